@@ -276,6 +276,10 @@ components:
         - {type: boolean}
         - {type: object, required: [b64], properties: {b64: {type: string, description: A base64-encoded string}}}
         - {type: array, items: {}}
+    Param:
+      description: The value of a parameter of the named scores, for this request. null keeps the bundle's value.
+      nullable: true
+      oneOf: [{type: number}, {type: string, description: A number in a string}]
     Tensor:
       type: object
       required: [name, shape, datatype]
@@ -306,6 +310,7 @@ components:
               parameters:
                 type: object
                 nullable: true
+                description: 'A member such as "params.a": 4 sets a parameter of the named scores for this request.'
                 properties: {binary_data_output: {type: boolean, nullable: true}}
               inputs: {type: array, items: {$ref: "#/components/schemas/Tensor"}}
               outputs:
@@ -339,6 +344,11 @@ components:
                 nullable: true
                 description: Values that all rows have in common. A row must not have its own value for these inputs.
                 additionalProperties: {$ref: "#/components/schemas/Value"}
+              params:
+                type: object
+                nullable: true
+                description: Other values for parameters of the named scores
+                additionalProperties: {$ref: "#/components/schemas/Param"}
               instances:
                 type: array
                 nullable: true
@@ -397,7 +407,9 @@ components:
               platform: {type: string}
               inputs: {type: array, items: {$ref: "#/components/schemas/Description"}}
               outputs: {type: array, items: {$ref: "#/components/schemas/Description"}}
-              parameters: {type: object}
+              parameters:
+                type: object
+                description: Facts about the version, and "params.NAME" with the value of each parameter of the named scores
     Status:
       description: The loaded versions
       content:
@@ -416,7 +428,7 @@ components:
               name: {type: string}
               ready: {type: boolean}
     Infer:
-      description: One tensor of scores for each output
+      description: One tensor for each task and named score. A missing score is null, or NaN in binary data.
       headers: {Mtps-Model-Version: {$ref: "#/components/headers/model_version"}}
       content:
         application/json:
@@ -429,7 +441,7 @@ components:
               outputs: {type: array, items: {$ref: "#/components/schemas/Tensor"}}
         application/octet-stream: {schema: {type: string, format: binary}}
     Predict:
-      description: The scores, by row (predictions) or by task (outputs)
+      description: The tasks and named scores, by row (predictions) or by name (outputs). A missing score is null.
       headers: {Mtps-Model-Version: {$ref: "#/components/headers/model_version"}}
       content:
         application/json:
@@ -440,9 +452,9 @@ components:
                 type: array
                 items:
                   anyOf:
-                    - {type: object, additionalProperties: {type: number}}
+                    - {type: object, additionalProperties: {type: number, nullable: true}}
                     - {type: number, description: "The form for a model with one output, if the server runs with --plain-output"}
               outputs:
                 anyOf:
-                  - {type: object, additionalProperties: {type: array, items: {type: number}}}
+                  - {type: object, additionalProperties: {type: array, items: {type: number, nullable: true}}}
                   - {type: array, items: {type: number}, description: "The form for a model with one output, if the server runs with --plain-output"}

@@ -51,9 +51,15 @@ static bool table_room(struct job_table *t, size_t values, size_t scores)
     return t->rows && t->scores;
 }
 
-static void score_alone(struct batch_job *job)
+static void add_named(struct batch_job *job)
+{
+    job->status = served_add_named(job->served, job->rows, job->n_rows, job->params, job->scores, &job->error);
+}
+
+void batcher_score_alone(struct batch_job *job)
 {
     job->status = served_score(job->served, job->rows, job->n_rows, job->scores, &job->error);
+    if (job->status == MTPS_OK) add_named(job);
 }
 
 /* All jobs at once; false when a row does not fit, or memory is short. */
@@ -68,7 +74,7 @@ static bool score_together(struct job_table *t, struct batch_job *jobs, size_t n
     at = 0;
     for (struct batch_job *j = jobs; j; at += j->n_rows, j = j->next) {
         memcpy(j->scores, t->scores + at * tasks, j->n_rows * tasks * sizeof *t->scores);
-        j->status = MTPS_OK;
+        add_named(j);
     }
     return true;
 }
@@ -79,7 +85,7 @@ static void run(struct job_table *t, struct batch_job *jobs)
     bool together = jobs->next && score_together(t, jobs, count_rows(jobs));
     for (struct batch_job *j = jobs, *next; j; j = next) {
         next = j->next; /* done may end the job's life */
-        if (!together) score_alone(j);
+        if (!together) batcher_score_alone(j);
         j->done(j);
     }
 }

@@ -12,7 +12,8 @@ struct batch_job {
     struct served *served; /* held by the owner */
     const struct mtps_value *rows;
     size_t n_rows;
-    float *scores;
+    const double *params; /* of named scores, which each job gets by itself; or NULL */
+    float *scores;        /* [n_rows, n_outputs] */
     void (*done)(struct batch_job *job); /* in a thread of the batcher, once */
     /* the outcome */
     enum mtps_status status;
@@ -21,6 +22,9 @@ struct batch_job {
     struct batch_job *next;
     int64_t arrived;
 };
+
+/* Scores one job in the calling thread and sets its outcome, but does not call `done`. */
+void batcher_score_alone(struct batch_job *job);
 
 struct batcher_spec {
     size_t n_threads;

@@ -11,7 +11,7 @@
 #include "common/base/os/input.h"
 #include "common/base/mem.h"
 #include "serve/http/protocol/rows_json.h"
-#include "serve/infer/loaded.h"
+#include "serve/infer/named.h"
 
 enum { BATCH = 128 }; /* rows of the largest piece that the library scores at once */
 
@@ -190,17 +190,40 @@ void served_release(struct served *v)
 
 /* ---- scoring ---- */
 
-enum mtps_status served_score(struct served *v, const struct mtps_value *rows, size_t n_rows, float *scores,
-                              struct mtps_error *error)
+static struct mtps_scorer *take_scorer(struct served *v)
 {
     pthread_mutex_lock(&v->lock);
     while (!v->n_idle) pthread_cond_wait(&v->back, &v->lock);
     struct mtps_scorer *scorer = v->idle[--v->n_idle];
     pthread_mutex_unlock(&v->lock);
-    enum mtps_status code = mtps_score(scorer, rows, n_rows, scores, error);
+    return scorer;
+}
+
+static void return_scorer(struct served *v, struct mtps_scorer *scorer)
+{
     pthread_mutex_lock(&v->lock);
     v->idle[v->n_idle++] = scorer;
     pthread_cond_signal(&v->back);
     pthread_mutex_unlock(&v->lock);
+}
+
+enum mtps_status served_score(struct served *v, const struct mtps_value *rows, size_t n_rows, float *scores,
+                              struct mtps_error *error)
+{
+    struct mtps_scorer *scorer = take_scorer(v);
+    enum mtps_status code = mtps_score(scorer, rows, n_rows, scores, error);
+    return_scorer(v, scorer);
+    return code;
+}
+
+enum mtps_status served_add_named(struct served *v, const struct mtps_value *rows, size_t n_rows,
+                                  const double *params, float *scores, struct mtps_error *error)
+{
+    size_t tasks = v->names.n_tasks, width = names_n_outputs(&v->names);
+    if (!v->names.n_named) return MTPS_OK;
+    for (size_t i = n_rows; i-- > 1;) memmove(scores + i * width, scores + i * tasks, tasks * sizeof *scores);
+    struct mtps_scorer *scorer = take_scorer(v);
+    enum mtps_status code = named_complete(scorer, rows, n_rows, params, scores, error);
+    return_scorer(v, scorer);
     return code;
 }

@@ -53,5 +53,9 @@ void served_release(struct served *v); /* NULL is fine */
 /* mtps_score with a scorer that is idle. Any thread. */
 enum mtps_status served_score(struct served *v, const struct mtps_value *rows, size_t n_rows, float *scores,
                               struct mtps_error *error);
+/* Turns the scores[n_rows, n_tasks] of served_score() into [n_rows, n_outputs], by adding the named
+ * scores with these parameters. Any thread. */
+enum mtps_status served_add_named(struct served *v, const struct mtps_value *rows, size_t n_rows,
+                                  const double *params, float *scores, struct mtps_error *error);
 
 #endif

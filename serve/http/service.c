@@ -163,6 +163,7 @@ static bool prepare(struct service *s, struct call *call)
     call->job = (struct batch_job){.served = call->served,
                                    .rows = call->ask.values,
                                    .n_rows = call->ask.n_rows,
+                                   .params = call->ask.params,
                                    .scores = call->ask.scores,
                                    .done = wake};
     return true;
@@ -176,8 +177,7 @@ static enum service_step score(struct service *s, struct call *call)
         return SERVICE_DONE;
     }
     if (s->batcher) return SERVICE_WAIT;
-    struct batch_job *job = &call->job;
-    job->status = served_score(call->served, job->rows, job->n_rows, job->scores, &job->error);
+    batcher_score_alone(&call->job);
     service_finish(s, call);
     return SERVICE_DONE;
 }

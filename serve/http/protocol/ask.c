@@ -55,7 +55,7 @@ enum ask_status ask_make_rows(struct ask *a, size_t n_rows, struct error *err)
     a->n_rows = n_rows;
     size_t n = n_rows * a->names->n_inputs;
     a->values = pad_take(a->pad, n + 1, sizeof *a->values);
-    a->scores = pad_take(a->pad, n_rows * a->names->n_tasks + 1, sizeof *a->scores);
+    a->scores = pad_take(a->pad, n_rows * names_n_outputs(a->names) + 1, sizeof *a->scores);
     if (!a->values || !a->scores) return ask_no_memory(err);
     memset(a->values, 0, n * sizeof *a->values);
     return ASK_OK;

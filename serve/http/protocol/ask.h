@@ -22,11 +22,13 @@ struct ask {
     struct pad *pad;
     size_t n_rows, n_values;
     struct mtps_value *values; /* [n_rows, n_inputs] */
-    float *scores;             /* [n_rows, n_tasks] */
+    float *scores;             /* [n_rows, names_n_outputs()] */
+    double *params;            /* [n_params] of named scores; NULL: those of the bundle */
+    bool *param_given;         /* [n_params] */
     /* of the answer */
     bool has_id;
     struct text id;      /* KServe: comes back */
-    size_t *outputs;     /* [n_outputs] tasks in the order asked for */
+    size_t *outputs;     /* [n_outputs] in the order asked for */
     signed char *binary; /* [n_outputs] 1: as bytes behind the JSON */
     size_t n_outputs;
     bool columns;        /* predict: "inputs", not "instances" */

@@ -3,6 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "serve/http/protocol/params_json.h"
+
 static void number_as_text(struct jsonout *out, uint64_t v)
 {
     char text[24];
@@ -45,7 +47,7 @@ static void put_outputs(const struct served *v, struct jsonout *out)
 {
     jsonout_key(out, "outputs");
     jsonout_begin(out, '[');
-    for (size_t k = 0; k < v->names.n_tasks; k++) put_tensor(out, mtps_task(v->model, k)->name, "FP32", 1);
+    for (size_t k = 0; k < names_n_outputs(&v->names); k++) put_tensor(out, names_output(&v->names, k), "FP32", 1);
     jsonout_finish(out, ']');
 }
 
@@ -73,6 +75,7 @@ void describe_model(struct models_item *item, const struct served *v, struct jso
     jsonout_text_of(out, "id", v->info.id);
     jsonout_text_of(out, "rows", v->info.rows);
     jsonout_whole_of(out, "step", v->info.step);
+    params_json_write_members(v->model, out);
     jsonout_finish(out, '}');
     jsonout_finish(out, '}');
     release_all(all, n);
@@ -167,7 +170,7 @@ static void put_signature(const struct served *v, struct jsonout *out)
     jsonout_finish(out, '}');
     jsonout_key(out, "outputs");
     jsonout_begin(out, '{');
-    for (size_t k = 0; k < v->names.n_tasks; k++) put_info(out, mtps_task(v->model, k)->name, "DT_FLOAT", 1);
+    for (size_t k = 0; k < names_n_outputs(&v->names); k++) put_info(out, names_output(&v->names, k), "DT_FLOAT", 1);
     jsonout_finish(out, '}');
     jsonout_text_of(out, "method_name", "tensorflow/serving/predict");
 }

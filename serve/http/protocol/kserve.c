@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "serve/http/protocol/params_json.h"
 #include "serve/http/protocol/tensor.h"
 
 static const char lengths_end[] = ".lengths";
@@ -28,21 +29,24 @@ static bool is_key(struct text key, const char *name)
     return raw_text_equal(key, raw_text_of(name));
 }
 
-/* Reads one flag of "parameters". The protocol lets clients add others, which are ignored unless they are
- * known to ask for a different response. */
+/* Reads a member of "parameters", which may be the flag `name`. The protocol lets clients add others, which
+ * are ignored unless they are known to ask for a different response. */
+static void flag_member(struct jsonin *r, struct text key, const char *name, bool *out)
+{
+    if (jsonin_passed_null(r)) return;
+    if (is_key(key, name))
+        jsonin_bool(r, out);
+    else if (is_key(key, "classification") || is_key(key, "shared_memory_region"))
+        jsonin_fault(r, "the classification and shared-memory extensions are not supported");
+    else
+        jsonin_skip(r);
+}
+
 static bool flag(struct jsonin *r, const char *name, bool *out)
 {
     struct text key;
     jsonin_object(r);
-    while (jsonin_key(r, &key))
-        if (jsonin_passed_null(r))
-            continue;
-        else if (is_key(key, name))
-            jsonin_bool(r, out);
-        else if (is_key(key, "classification") || is_key(key, "shared_memory_region"))
-            jsonin_fault(r, "the classification and shared-memory extensions are not supported");
-        else
-            jsonin_skip(r);
+    while (jsonin_key(r, &key)) flag_member(r, key, name, out);
     return !r->why;
 }
 
@@ -79,14 +83,14 @@ static enum ask_status read_output(struct reading *in, struct jsonin *r, struct 
         }
     }
     if (r->why) return ask_not_json(r, err);
-    size_t task = name.s ? names_task(a->names, name) : SIZE_MAX;
+    size_t output = name.s ? names_find_output(a->names, name) : SIZE_MAX;
     char shown[128];
     raw_text_print(name, 64, shown, sizeof shown);
-    if (task == SIZE_MAX) return ask_bad(err, "outputs: %s: the model has no such output", name.s ? shown :
+    if (output == SIZE_MAX) return ask_bad(err, "outputs: %s: the model has no such output", name.s ? shown :
             "(an output without a name)");
     for (size_t i = 0; i < a->n_outputs; i++)
-        if (a->outputs[i] == task) return ask_bad(err, "outputs: %s: is requested twice", shown);
-    a->outputs[a->n_outputs] = task;
+        if (a->outputs[i] == output) return ask_bad(err, "outputs: %s: is requested twice", shown);
+    a->outputs[a->n_outputs] = output;
     a->binary[a->n_outputs++] = binary;
     return ASK_OK;
 }
@@ -112,6 +116,18 @@ static void read_id(struct ask *a, struct jsonin *r)
     }
 }
 
+static enum ask_status read_parameters(struct reading *in, struct jsonin *r, struct error *err)
+{
+    struct text key;
+    jsonin_object(r);
+    while (jsonin_key(r, &key))
+        if (params_json_owns(in->a, key))
+            ASK_TRY(params_json_read_member(in->a, key, r, err));
+        else
+            flag_member(r, key, "binary_data_output", &in->binary_outputs);
+    return ASK_OK;
+}
+
 static enum ask_status read_members(struct reading *in, struct jsonin *r, struct error *err)
 {
     struct ask *a = in->a;
@@ -126,7 +142,7 @@ static enum ask_status read_members(struct reading *in, struct jsonin *r, struct
         } else if (is_key(key, "id")) {
             read_id(a, r);
         } else if (is_key(key, "parameters")) {
-            flag(r, "binary_data_output", &in->binary_outputs);
+            ASK_TRY(read_parameters(in, r, err));
         } else if (is_key(key, "model_name") || is_key(key, "model_version")) { /* clients repeat the URL's */
             jsonin_skip(r);
         } else {
@@ -146,11 +162,11 @@ static void choose_outputs(struct reading *in)
         for (size_t i = 0; i < a->n_outputs; i++) if (a->binary[i] < 0) a->binary[i] = in->binary_outputs;
         return;
     }
-    for (size_t k = 0; k < a->names->n_tasks; k++) {
+    for (size_t k = 0; k < names_n_outputs(a->names); k++) {
         a->outputs[k] = k;
         a->binary[k] = in->binary_outputs;
     }
-    a->n_outputs = a->names->n_tasks;
+    a->n_outputs = names_n_outputs(a->names);
 }
 
 /* ---- tensors to inputs ---- */
@@ -343,8 +359,8 @@ enum ask_status kserve_read(struct ask *a, const struct ask_body *body, struct e
     struct jsonin r;
     in.tensors = pad_take(a->pad, in.max + 1, sizeof *in.tensors);
     in.columns = pad_take(a->pad, a->names->n_inputs + 1, sizeof *in.columns);
-    a->outputs = pad_take(a->pad, a->names->n_tasks + 1, sizeof *a->outputs);
-    a->binary = pad_take(a->pad, a->names->n_tasks + 1, sizeof *a->binary);
+    a->outputs = pad_take(a->pad, names_n_outputs(a->names) + 1, sizeof *a->outputs);
+    a->binary = pad_take(a->pad, names_n_outputs(a->names) + 1, sizeof *a->binary);
     if (!in.tensors || !in.columns || !a->outputs || !a->binary) return ask_no_memory(err);
     memset(in.columns, 0, (a->names->n_inputs + 1) * sizeof *in.columns);
     /* The JSON ends with 0 while it is checked, though tensors may begin there. */
@@ -362,9 +378,9 @@ enum ask_status kserve_read(struct ask *a, const struct ask_body *body, struct e
 
 static void write_tensor(const struct ask *a, size_t i, struct jsonout *out)
 {
-    size_t tasks = a->names->n_tasks, task = a->outputs[i];
+    size_t width = names_n_outputs(a->names), output = a->outputs[i];
     jsonout_begin(out, '{');
-    jsonout_text_of(out, "name", mtps_task(a->names->model, task)->name);
+    jsonout_text_of(out, "name", names_output(a->names, output));
     jsonout_text_of(out, "datatype", "FP32");
     jsonout_key(out, "shape");
     jsonout_begin(out, '[');
@@ -378,7 +394,7 @@ static void write_tensor(const struct ask *a, size_t i, struct jsonout *out)
     } else {
         jsonout_key(out, "data");
         jsonout_begin(out, '[');
-        for (size_t row = 0; row < a->n_rows; row++) jsonout_float(out, a->scores[row * tasks + task]);
+        for (size_t row = 0; row < a->n_rows; row++) jsonout_float(out, a->scores[row * width + output]);
         jsonout_finish(out, ']');
     }
     jsonout_finish(out, '}');
@@ -400,9 +416,9 @@ size_t kserve_write(const struct ask *a, const char *model, uint64_t version, st
     for (size_t i = 0; i < a->n_outputs; i++) write_tensor(a, i, out);
     jsonout_finish(out, ']');
     jsonout_finish(out, '}');
-    size_t json = out->n, tasks = a->names->n_tasks;
+    size_t json = out->n, width = names_n_outputs(a->names);
     for (size_t i = 0; i < a->n_outputs; i++)
         for (size_t row = 0; a->binary[i] && row < a->n_rows; row++)
-            jsonout_raw(out, &a->scores[row * tasks + a->outputs[i]], sizeof(float));
+            jsonout_raw(out, &a->scores[row * width + a->outputs[i]], sizeof(float));
     return json;
 }

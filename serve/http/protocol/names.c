@@ -54,6 +54,7 @@ static enum status add_times(struct names *n, const struct text_cfg *time, struc
 enum status names_open(struct names *n, const struct mtps_model *model, struct error *err)
 {
     *n = (struct names){.model = model, .n_inputs = mtps_n_inputs(model), .n_tasks = mtps_n_tasks(model)};
+    n->n_named = mtps_n_named_scores(model);
     const struct data_cfg *data = &model->settings->data;
     enum status st = ST_OK;
     for (size_t i = 0; st == ST_OK && i < n->n_inputs; i++) st = add_input(n, mtps_input(model, i)->name, err);
@@ -77,10 +78,16 @@ size_t names_input(const struct names *n, struct text name, size_t after)
     return input != SET_NONE ? input : SIZE_MAX;
 }
 
-size_t names_task(const struct names *n, struct text name)
+const char *names_output(const struct names *n, size_t output)
 {
-    for (size_t k = 0; k < n->n_tasks; k++)
-        if (raw_text_equal(name, raw_text_of(mtps_task(n->model, k)->name))) return k;
+    if (output < n->n_tasks) return mtps_task(n->model, output)->name;
+    return mtps_named_score(n->model, output - n->n_tasks)->name;
+}
+
+size_t names_find_output(const struct names *n, struct text name)
+{
+    for (size_t k = 0; k < names_n_outputs(n); k++)
+        if (raw_text_equal(name, raw_text_of(names_output(n, k)))) return k;
     return SIZE_MAX;
 }
 

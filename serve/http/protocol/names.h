@@ -1,4 +1,4 @@
-/* Names of a model's inputs and tasks, found in constant time: a request may name each of
+/* Names of a model's inputs and outputs, found in constant time: a request may name each of
  * thousands of inputs on each of thousands of rows. Read-only after opening. */
 #ifndef MTPS_SERVE_HTTP_PROTOCOL_NAMES_H
 #define MTPS_SERVE_HTTP_PROTOCOL_NAMES_H
@@ -13,7 +13,7 @@
 
 struct names {
     const struct mtps_model *model;
-    size_t n_inputs, n_tasks;
+    size_t n_inputs, n_tasks, n_named;
     struct text_set inputs; /* numbered like the model's inputs */
     struct text_set outer;  /* "a" and "a.b" for an input "a.b.c" */
     struct text_set times;  /* columns that the times of counters are read from */
@@ -25,7 +25,13 @@ void names_close(struct names *n);
 /* SIZE_MAX when there is none. after: the input that was found before this one, or
  * SIZE_MAX; requests that keep the model's order are not hashed. */
 size_t names_input(const struct names *n, struct text name, size_t after);
-size_t names_task(const struct names *n, struct text name);
+/* The outputs are the tasks, then the named scores. */
+static inline size_t names_n_outputs(const struct names *n)
+{
+    return n->n_tasks + n->n_named;
+}
+const char *names_output(const struct names *n, size_t output);
+size_t names_find_output(const struct names *n, struct text name); /* SIZE_MAX: none */
 /* As in JSON Lines, the member "b" of a nested object "a" is the input "a.b". */
 bool names_is_object(const struct names *n, struct text name);
 /* A request may carry the time beside its counts. Unless it is an input, it is passed over. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "serve/http/protocol/params_json.h"
 
 /* What a request is about may be named by the caller: bounded, and in plain letters. */
 static enum ask_status at_input(const struct ask *a, size_t input, const struct jsonin *r, struct error *err)
@@ -282,10 +283,12 @@ enum ask_status rows_json_read(struct ask *a, const struct ask_body *body, struc
             ASK_TRY(a->columns ? read_columns(a, &r, err) : read_instances(a, &r, err));
         } else if (is_key(key, "context")) {
             ASK_TRY(read_context(a, &r, &context, err));
+        } else if (is_key(key, "params")) {
+            ASK_TRY(params_json_read(a, &r, err));
         } else if (is_key(key, "signature_name")) { /* a bundle has one signature */
             jsonin_skip(&r);
         } else {
-            return ask_unknown_member(key, "a request", "instances, inputs, context and signature_name", err);
+            return ask_unknown_member(key, "a request", "instances, inputs, context, params and signature_name", err);
         }
     }
     jsonin_end(&r);
@@ -306,26 +309,25 @@ static void write_plain(const struct ask *a, struct jsonout *out)
 
 void rows_json_write(const struct ask *a, struct jsonout *out)
 {
-    const struct mtps_model *m = a->names->model;
-    size_t tasks = a->names->n_tasks;
-    if (a->plain && tasks == 1) {
+    size_t width = names_n_outputs(a->names);
+    if (a->plain && width == 1) {
         write_plain(a, out);
         return;
     }
     jsonout_begin(out, '{');
     jsonout_key(out, a->columns ? "outputs" : "predictions");
     jsonout_begin(out, a->columns ? '{' : '[');
-    for (size_t k = 0; a->columns && k < tasks; k++) {
-        jsonout_key(out, mtps_task(m, k)->name);
+    for (size_t k = 0; a->columns && k < width; k++) {
+        jsonout_key(out, names_output(a->names, k));
         jsonout_begin(out, '[');
-        for (size_t i = 0; i < a->n_rows; i++) jsonout_float(out, a->scores[i * tasks + k]);
+        for (size_t i = 0; i < a->n_rows; i++) jsonout_float(out, a->scores[i * width + k]);
         jsonout_finish(out, ']');
     }
     for (size_t i = 0; !a->columns && i < a->n_rows; i++) {
         jsonout_begin(out, '{');
-        for (size_t k = 0; k < tasks; k++) {
-            jsonout_key(out, mtps_task(m, k)->name);
-            jsonout_float(out, a->scores[i * tasks + k]);
+        for (size_t k = 0; k < width; k++) {
+            jsonout_key(out, names_output(a->names, k));
+            jsonout_float(out, a->scores[i * width + k]);
         }
         jsonout_finish(out, '}');
     }

@@ -7,6 +7,7 @@
  *   -> {"outputs": {"click": [0.25, 0.5]}}
  *
  * "context": {"user": 7} beside either form gives its values to every row.
+ * "params": {"a": 4} changes parameters of the named scores, which follow the tasks.
  * An input that is absent or null is missing. An unknown input or member is an error.
  * {"b64": TEXT} is a text in base64. The values of a single input may stand without its name,
  * {"instances": [7, 8]} or {"inputs": [7, 8]}; so do the scores of a single task when

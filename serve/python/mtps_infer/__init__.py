@@ -6,6 +6,7 @@
         model.inputs                      # raw columns that a row may have
         model.score([{"user_id": 7, "video_id": "4711", "tab": 1}])
         # [{"click": 0.3817, "like": 0.0102, ...}]
+        model.score(rows, params={"a": 4})  # other weights for the named scores
 
 A row is a mapping from names of inputs to values:
 
@@ -41,6 +42,7 @@ import operator
 import os
 import struct
 import threading
+import types
 from collections import Counter
 from collections.abc import Mapping
 from typing import Any
@@ -88,6 +90,14 @@ class _Task(ctypes.Structure):
     _fields_ = [("name", ctypes.c_char_p), ("kind", ctypes.c_int)]
 
 
+class _NamedScore(ctypes.Structure):
+    _fields_ = [("name", ctypes.c_char_p), ("expression", ctypes.c_char_p)]
+
+
+class _Param(ctypes.Structure):
+    _fields_ = [("name", ctypes.c_char_p), ("value", ctypes.c_double)]
+
+
 class _Value(ctypes.Structure):
     pass  # a value may be a list of values
 
@@ -123,7 +133,7 @@ class _Column(ctypes.Structure):
 
 
 _TEXT, _INTEGER, _REAL, _LIST, _BYTES = 1, 2, 3, 4, 5
-_DATA, _SKIP_BIG_CHECKS, _BF16, _MMAP = 65, 1, 2, 4
+_USAGE, _DATA, _SKIP_BIG_CHECKS, _BF16, _MMAP = 64, 65, 1, 2, 4
 _SONAME = "libmtps_infer.so.0"
 
 
@@ -141,7 +151,7 @@ def _open():
 def _load():
     lib = _open()
     pointer, size, u64 = ctypes.c_void_p, ctypes.c_size_t, ctypes.c_uint64
-    error = ctypes.POINTER(_Error)
+    error, floats, doubles = map(ctypes.POINTER, (_Error, ctypes.c_float, ctypes.c_double))
     for name, result, *arguments in (
         ("mtps_version", ctypes.c_char_p),
         ("mtps_open", ctypes.c_int, ctypes.c_char_p, ctypes.c_uint, ctypes.POINTER(pointer), error),
@@ -160,6 +170,14 @@ def _load():
         ("mtps_make_keys", ctypes.c_int, pointer, ctypes.POINTER(_Value), size, ctypes.POINTER(_Column),
          ctypes.POINTER(ctypes.c_float), error),
         ("mtps_score", ctypes.c_int, pointer, ctypes.POINTER(_Value), size, ctypes.POINTER(ctypes.c_float), error),
+        ("mtps_n_named_scores", size, pointer),
+        ("mtps_named_score", ctypes.POINTER(_NamedScore), pointer, size),
+        ("mtps_n_params", size, pointer),
+        ("mtps_param", ctypes.POINTER(_Param), pointer, size),
+        ("mtps_combine", ctypes.c_int, pointer, ctypes.POINTER(_Value), floats, size, doubles, floats, error),
+        ("mtps_n_score_columns", size, pointer),
+        ("mtps_score_column", ctypes.c_char_p, pointer, size),
+        ("mtps_make_score_columns", ctypes.c_int, pointer, ctypes.POINTER(_Value), size, doubles, error),
     ):
         function = getattr(lib, name)
         function.restype, function.argtypes = result, arguments
@@ -219,6 +237,9 @@ class _Scorer:
 class Model:
     """An open bundle: a file, the folder of a version, or a folder of versions.
 
+    `named_scores` maps the name of each named score to its expression, and `params` has the
+    bundle's values of their parameters.
+
     close(), or the end of a `with`, frees the model once no score() call is running.
     Otherwise the garbage collector frees it.
 
@@ -250,6 +271,16 @@ class Model:
         features = (lib.mtps_feature(self._model, i).contents for i in range(lib.mtps_n_features(self._model)))
         self._features = [(_text(f.name), f.width, f.is_weighted) for f in features]
         self._describe()
+        self._describe_named_scores()
+
+    def _describe_named_scores(self) -> None:
+        lib, model = self._lib, self._model
+        named = (lib.mtps_named_score(model, i).contents for i in range(lib.mtps_n_named_scores(model)))
+        self.named_scores = {_text(s.name): _text(s.expression) for s in named}
+        params = (lib.mtps_param(model, i).contents for i in range(lib.mtps_n_params(model)))
+        self._params = {_text(p.name): p.value for p in params}
+        self.params = types.MappingProxyType(self._params)
+        self._score_columns = [_text(lib.mtps_score_column(model, i)) for i in range(lib.mtps_n_score_columns(model))]
 
     def _describe(self):
         info = _Info()
@@ -275,16 +306,41 @@ class Model:
         if getattr(self, "_model", None):
             self.close()
 
-    def score(self, rows):
-        """Scores an iterable of rows or a table, and returns one dict of task -> score per row.
+    def score(self, rows, params=None):
+        """Scores an iterable of rows or a table, and returns a dict with the tasks and named scores for each row.
 
+        params maps some parameters of the named scores to other values. A missing named score is NaN.
         Raises Error if a value is not valid for its input, and TypeError if a row is not a mapping."""
+        numbers = self._param_values(params)
         values, n_rows, _keep = self._read(rows)
         scorer = self._scorer()  # kept until the end: close() may come in another thread
         n = len(self.tasks)
         scores, error = (ctypes.c_float * max(n_rows * n, 1))(), _Error()
         _check(self._lib.mtps_score(scorer.pointer, values, n_rows, scores, ctypes.byref(error)), error)
-        return [dict(zip(self.tasks, scores[r * n : (r + 1) * n])) for r in range(n_rows)]
+        m, names = len(self.named_scores), [*self.tasks, *self.named_scores]
+        named = (ctypes.c_float * max(n_rows * m, 1))()
+        if m:
+            _check(self._lib.mtps_combine(scorer.pointer, values, scores, n_rows, numbers, named, ctypes.byref(error)), error)
+        return [dict(zip(names, scores[r * n : (r + 1) * n] + named[r * m : (r + 1) * m])) for r in range(n_rows)]
+
+    def _param_values(self, params: Any) -> Any:
+        """The values of all parameters as the library takes them; None stands for those of the bundle."""
+        if params is None:
+            return None
+        if not isinstance(params, Mapping):
+            raise TypeError(f"params: a mapping from names to numbers is expected, not {type(params).__name__}")
+        numbers = dict(self._params)
+        for name, value in params.items():
+            if name not in numbers:
+                hint = f"its parameters are {', '.join(numbers)}" if numbers else ""
+                raise Error(_USAGE, f"params: {name}: the model has no such parameter", hint)
+            try:
+                numbers[name] = float(value)
+            except (TypeError, ValueError, OverflowError):
+                numbers[name] = math.nan
+            if not math.isfinite(numbers[name]):
+                raise Error(_USAGE, f"params: {name}: expected a finite number, not {value!r}")
+        return (ctypes.c_double * max(len(numbers), 1))(*numbers.values())
 
     def onnx_inputs(self, rows):
         """The inputs of the exported ONNX graph for these rows, as a dict of numpy arrays.
@@ -294,7 +350,8 @@ class Model:
 
         Keys are int64 [rows]; the keys of a list feature are concatenated, with NAME.offsets and,
         if its items have weights, NAME.weights;
-        numbers are float32 [rows, width]. Tasks that predict a time also get TASK.duration."""
+        numbers are float32 [rows, width]. Tasks that predict a time also get TASK.duration.
+        The columns that named scores read are columns/NAME, float64 [rows]."""
         import numpy as np
 
         values, n_rows, _keep = self._read(rows)
@@ -304,6 +361,10 @@ class Model:
         to = durations.ctypes.data_as(ctypes.POINTER(ctypes.c_float))
         _check(self._lib.mtps_make_keys(scorer.pointer, values, n_rows, columns, to, ctypes.byref(error)), error)
         inputs = {f"{task}.duration": durations[:, k : k + 1].copy() for k, task in enumerate(self.tasks)}
+        numbers = np.zeros((n_rows, len(self._score_columns)))
+        to = numbers.ctypes.data_as(ctypes.POINTER(ctypes.c_double))
+        _check(self._lib.mtps_make_score_columns(scorer.pointer, values, n_rows, to, ctypes.byref(error)), error)
+        inputs.update({f"columns/{name}": numbers[:, i].copy() for i, name in enumerate(self._score_columns)})
 
         def copy(pointer, *shape):
             return np.ctypeslib.as_array(pointer, shape).copy() if pointer and 0 not in shape else np.zeros(shape, pointer._type_)
