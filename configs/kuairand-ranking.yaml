@@ -11,3 +11,8 @@ data:
   valid: {where: "date >= 20220502"}
 
 metrics: {top_k: [5]}
+
+ranking:
+  scores:
+    feed: "click * (1 + a * like) * pow(finish, b)"
+  params: {a: 8, b: 0.5}

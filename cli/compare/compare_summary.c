@@ -3,7 +3,7 @@
 #include <math.h>
 #include <string.h>
 
-enum { MAX_TASKS = 256, MAX_METRICS = 64 };
+enum { MAX_TASKS = 256, MAX_METRICS = 256 };
 
 enum metric_better metric_better(const char *metric)
 {

@@ -1,5 +1,6 @@
 #include "model/metrics/metric.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,6 +27,7 @@ struct metric_block {
     float *scores, *labels; /* [n, K] */
     float *weights;         /* [n, K] or NULL */
     uint64_t *group;        /* [n] or NULL */
+    float *named;           /* [n, n_named] or NULL */
 };
 
 struct metric {
@@ -33,6 +35,7 @@ struct metric {
     size_t n_tasks, n_blocks, cap;
     struct metric_block *blocks;
     struct sizes_cfg top_k;
+    size_t n_named, n_named_tasks;
     bool has_missing_group;
     uint64_t missing_group;
 };
@@ -58,6 +61,13 @@ void metric_set_missing_group(struct metric *m, uint64_t key)
     m->missing_group = key;
 }
 
+void metric_set_named(struct metric *m, size_t n, size_t n_tasks)
+{
+    assert(n <= MOST_NAMED_SCORES && m->n_blocks == 0);
+    m->n_named = n;
+    m->n_named_tasks = n_tasks;
+}
+
 void metric_destroy(struct metric *m)
 {
     if (m == NULL) return;
@@ -79,6 +89,7 @@ static enum status block_new(struct metric *m, uint64_t index, size_t n, bool we
     ARENA_WITH(mem_array, &m->arena, b->labels, n * K);
     if (weighted) ARENA_WITH(mem_array, &m->arena, b->weights, n * K);
     if (grouped) ARENA_WITH(mem_array, &m->arena, b->group, n);
+    if (m->n_named) ARENA_ARRAY(&m->arena, b->named, n * m->n_named);
     TRY(arena_status(&m->arena, "metrics", err));
     m->n_blocks++;
     return ST_OK;
@@ -131,6 +142,14 @@ enum status metric_add(struct metric *m, uint64_t block, size_t n, const float *
     return ST_OK;
 }
 
+void metric_add_named(struct metric *m, uint64_t block, const float *named)
+{
+    struct metric_block *b = m->n_blocks ? &m->blocks[m->n_blocks - 1] : NULL;
+    if (b == NULL || b->index != block) return; /* it had no label */
+    for (size_t i = 0; i < b->n * m->n_named; i++)
+        b->named[i] = isnan(named[i]) ? -INFINITY : named[i];
+}
+
 uint64_t metric_n_rows(const struct metric *m)
 {
     uint64_t n = 0;
@@ -157,6 +176,7 @@ void metric_pack(const struct metric *m, struct buffer *out)
         buffer_add(out, b->labels, b->n * K * sizeof *b->labels);
         if (head.weighted) buffer_add(out, b->weights, b->n * K * sizeof *b->weights);
         if (head.grouped) buffer_add(out, b->group, b->n * sizeof *b->group);
+        if (m->n_named) buffer_add(out, b->named, b->n * m->n_named * sizeof *b->named);
     }
 }
 
@@ -180,6 +200,7 @@ enum status metric_unpack(struct metric *m, const char **bytes, struct error *er
         take(bytes, b->labels, b->n * K * sizeof *b->labels);
         if (head.weighted) take(bytes, b->weights, b->n * K * sizeof *b->weights);
         if (head.grouped) take(bytes, b->group, b->n * sizeof *b->group);
+        if (m->n_named) take(bytes, b->named, b->n * m->n_named * sizeof *b->named);
     }
     return ST_OK;
 }
@@ -260,8 +281,11 @@ static void set_means(const struct metric *m, const struct sums *s, struct metri
 
 /* ---- metrics of the order ---- */
 
-/* Fills the share with this member's rows that count for task k. */
-static void collect(const struct metric *m, size_t k, struct metric_share *share)
+#define OWN_SCORE SIZE_MAX
+
+/* Fills the share with this member's rows that count for task k. They get a named score, or
+ * with OWN_SCORE the task's predictions. */
+static void collect(const struct metric *m, size_t k, size_t named, struct metric_share *share)
 {
     struct metric_row *to = share->rows;
     for (size_t i = 0; i < m->n_blocks; i++) {
@@ -270,7 +294,8 @@ static void collect(const struct metric *m, size_t k, struct metric_share *share
             float weight = b->weights != NULL ? b->weights[at] : 1;
             uint64_t group = b->group != NULL ? b->group[row] : 0;
             if (isnan(b->labels[at]) || weight == 0) continue;
-            *to++ = (struct metric_row){{[WORD_SCORE] = metric_word_of(b->scores[at]),
+            float score = named == OWN_SCORE ? b->scores[at] : b->named[row * m->n_named + named];
+            *to++ = (struct metric_row){{[WORD_SCORE] = metric_word_of(score),
                                          [WORD_LABEL] = metric_word_of(b->labels[at]),
                                          [WORD_GROUP] = (uint32_t)group,
                                          [WORD_GROUP_HIGH] = (uint32_t)(group >> 32)},
@@ -278,6 +303,21 @@ static void collect(const struct metric *m, size_t k, struct metric_share *share
         }
     }
     share->n = (size_t)(to - share->rows);
+}
+
+static enum status rank_named(struct finalizing *f, size_t k, const struct metric_grouping *which,
+                              struct metric_result *out, struct error *err)
+{
+    struct metric_result under = *out;
+    for (; out->n_named < f->metric->n_named; out->n_named++) {
+        struct metric_named *named = &out->named[out->n_named];
+        collect(f->metric, k, out->n_named, &f->share);
+        TRY(metric_rank_groups(&f->share, which, &under, err));
+        named->gauc = under.gauc;
+        named->gxauc = which->gxauc ? under.gxauc : under.gauc;
+        for (size_t i = 0; i < out->n_top; i++) named->ndcg[i] = under.top[i].ndcg;
+    }
+    return ST_OK;
 }
 
 static enum status rank_task(struct finalizing *f, size_t k, struct metric_result *out,
@@ -292,12 +332,13 @@ static enum status rank_task(struct finalizing *f, size_t k, struct metric_resul
                                           .gxauc = !two_classes,
                                           .top = m->top_k.n > 0 && !(s->seen & SEEN_NEGATIVE),
                                           .missing = m->has_missing_group ? &m->missing_group : NULL};
-    collect(m, k, &f->share);
+    collect(m, k, OWN_SCORE, &f->share);
     f->share.first = f->rows_before[k];
     f->share.total = s->rows;
     if (has_auc) TRY(metric_rank_auc(&f->share, out, err));
     if (!two_classes) TRY(metric_rank_xauc(&f->share, out, err));
     if (f->totals->grouped) TRY(metric_rank_groups(&f->share, &which, out, err));
+    if (f->totals->grouped && k < m->n_named_tasks) TRY(rank_named(f, k, &which, out, err));
     if (two_classes) {
         out->xauc = out->auc;
         out->gxauc = out->gauc;

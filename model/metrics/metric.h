@@ -15,6 +15,8 @@
  *            are left out
  *   top      means of the groups' nDCG@k and recall@k (metric_top.h), each group counted
  *            once; groups with one label are left out. NaN with a label below 0
+ *   named    gauc, gxauc and nDCG@k again, with the rows in the order of each named score
+ *            (docs/ranking.md) in place of that of the predictions
  *   tenths   means of predictions and labels in each tenth of the rows, in order of their
  *            predictions: a calibrated model has equal ones
  *
@@ -31,10 +33,16 @@
 #include <stdint.h>
 
 #include "common/base/team.h"
+#include "common/config/ranking_limits.h"
 #include "common/config/settings.h"
 #include "model/metrics/metric_top.h"
 
 enum { METRIC_TENTHS = 10 };
+
+struct metric_named {
+    const char *name; /* for the caller to set */
+    double gauc, gxauc, ndcg[MOST_TOP_K];
+};
 
 struct metric_result {
     double auc, logloss, pcoc, gauc, mae, rmse, xauc, gxauc;
@@ -45,6 +53,8 @@ struct metric_result {
     uint64_t ungrouped; /* rows with a label whose group is missing */
     struct metric_top top[MOST_TOP_K]; /* [n_top], as metric_set_top_k asked */
     size_t n_top;
+    struct metric_named named[MOST_NAMED_SCORES]; /* [n_named] */
+    size_t n_named;
     struct metric_tenth {
         double prediction, label;
     } tenths[METRIC_TENTHS]; /* of labels in [0, 1]; both 0 with fewer than ten rows */
@@ -59,6 +69,9 @@ void metric_destroy(struct metric *m);
 void metric_set_top_k(struct metric *m, struct sizes_cfg top_k);
 /* Rows with this group key are in no group. Call it before the first block. */
 void metric_set_missing_group(struct metric *m, uint64_t key);
+/* Asks for the metrics of the first n_tasks tasks under n named scores, which
+ * metric_add_named gives. Call it before the first block. */
+void metric_set_named(struct metric *m, size_t n, size_t n_tasks);
 
 /* A row block, once. scores (what users see), logits, labels: [n, n_tasks]; weights: the
  * same, at least 0, or NULL (then in all blocks): 1; group: [n] hashes, or NULL when there
@@ -67,6 +80,9 @@ enum status metric_add(struct metric *m, uint64_t block, size_t n, const float *
                        const float *logits, const float *labels, const float *weights,
                        const uint64_t *group,
                        struct error *err) MUST_USE;
+
+/* Follows metric_add, with the named scores[n, n_named] of the same block. NaN ranks last. */
+void metric_add_named(struct metric *m, uint64_t block, const float *named);
 
 /* Rows in the blocks so far. */
 uint64_t metric_n_rows(const struct metric *m);

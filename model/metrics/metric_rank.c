@@ -255,19 +255,18 @@ static double group_auc(const struct metric_row *rows, size_t n)
 }
 
 /* Most groups are too small to repay the tables of a radix sort. */
-static void sort_group_by_label(struct metric_part *group)
+static void sort_group(struct metric_part *group, enum metric_word by)
 {
     enum { FEW_ROWS = 192 };
     if (group->n > FEW_ROWS) {
-        metric_sort(group, WORD_LABEL);
+        metric_sort(group, by);
         return;
     }
     struct metric_row *rows = group->rows;
     for (size_t i = 1; i < group->n; i++) {
         struct metric_row row = rows[i];
         size_t to = i;
-        for (; to > 0 && rows[to - 1].word[WORD_LABEL] > row.word[WORD_LABEL]; to--)
-            rows[to] = rows[to - 1];
+        for (; to > 0 && rows[to - 1].word[by] > row.word[by]; to--) rows[to] = rows[to - 1];
         rows[to] = row;
     }
 }
@@ -278,7 +277,7 @@ static void add_group_xauc(struct group_mean *mean, struct metric_part group)
     struct xauc_summary s;
     struct xauc_total total = {0};
     count_by_score(group.rows, group.n, &s);
-    sort_group_by_label(&group);
+    sort_group(&group, WORD_LABEL);
     s.labels = metric_stretch_of(group.rows, group.n, WORD_LABEL, WORD_LABEL, PAIR_ALL);
     metric_pairs_join(&total.scores, &s.scores);
     metric_pairs_join(&total.both, &s.both);
@@ -354,4 +353,28 @@ enum status metric_rank_groups(struct metric_share *s,
         out->top[i].recall = ratio(total->top[i].recall, (double)total->n_top_groups);
     }
     return ST_OK;
+}
+
+/* ---- one group ---- */
+
+double metric_group_auc(struct metric_part group)
+{
+    sort_group(&group, WORD_SCORE);
+    return group_auc(group.rows, group.n);
+}
+
+double metric_group_xauc(struct metric_part group)
+{
+    struct group_mean mean = {0};
+    sort_group(&group, WORD_LABEL);
+    sort_group(&group, WORD_SCORE);
+    add_group_xauc(&mean, group);
+    return ratio(mean.sum, mean.weight);
+}
+
+double metric_group_ndcg(struct metric_part group, size_t k)
+{
+    struct group_summary s = {.top = {{.k = k}}};
+    add_group_top(&s, 1, &group);
+    return ratio(s.top[0].ndcg, (double)s.n_top_groups);
 }

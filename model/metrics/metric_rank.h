@@ -1,5 +1,5 @@
-/* The metrics of metric.h that depend on the order of the scores. All calls are collective,
- * and only the leader's result is set. No score may be NaN. */
+/* The metrics of metric.h that depend on the order of the scores. Calls with a share are
+ * collective, and only the leader's result is set. No score may be NaN. */
 #ifndef MTPS_MODEL_METRICS_METRIC_RANK_H
 #define MTPS_MODEL_METRICS_METRIC_RANK_H
 
@@ -19,5 +19,11 @@ struct metric_grouping {
 enum status metric_rank_groups(struct metric_share *s,
                                const struct metric_grouping *which,
                                struct metric_result *out, struct error *err) MUST_USE;
+
+/* The metrics of one group alone, which need no team. The rows may be in any order, and they
+ * and the spare are overwritten. NaN means that the group is left out of the mean. */
+double metric_group_auc(struct metric_part group);
+double metric_group_xauc(struct metric_part group);
+double metric_group_ndcg(struct metric_part group, size_t k);
 
 #endif

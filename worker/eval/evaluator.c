@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/math/target.h"
 #include "data/feature/feature.h"
+#include "worker/eval/named_scores.h"
 
 struct evaluation {
     const struct session *session;
@@ -12,6 +13,9 @@ struct evaluation {
     size_t n; /* columns: n_scores of the mean, then of each member */
     float *scores, *logits, *labels; /* [SCORE_BLOCK, n] */
     float *weights;                  /* the same; NULL: all are 1 */
+    size_t n_named;
+    struct named_scores ranking;
+    float *named; /* [SCORE_BLOCK, n_named] */
     struct metric *metric;
 };
 
@@ -28,8 +32,17 @@ static enum status add_block(void *arg, uint64_t block, const struct batch *b, c
             scorer_labels(s, b->labels + i * b->n_tasks, e->labels + at);
             if (e->weights) scorer_weights(s, b->weights + i * b->n_tasks, e->weights + at);
         }
-    return metric_add(e->metric, block, b->n_rows, e->scores, e->logits, e->labels, e->weights,
-                      b->group, err);
+    TRY(metric_add(e->metric, block, b->n_rows, e->scores, e->logits, e->labels, e->weights,
+                   b->group, err));
+    if (!e->n_named) return ST_OK;
+    TRY(named_scores_of(&e->ranking, b->row, b->n_rows, e->scores, e->n, e->named, e->n_named, err));
+    metric_add_named(e->metric, block, e->named);
+    return ST_OK;
+}
+
+size_t evaluator_n_named(const struct settings *s)
+{
+    return s->data.group.text ? s->ranking.scores.n : 0;
 }
 
 enum status evaluator_metric(const struct settings *s, size_t n, struct metric **out,
@@ -46,6 +59,10 @@ void evaluator_drop_meaningless(const struct settings *s, struct metric_result *
     for (size_t i = 0; i < s->n_scores; i++) {
         struct metric_result *r = &results[i];
         enum loss_kind loss = s->tasks[s->scores[i].task].loss;
+        for (size_t j = 0; j < r->n_named; j++) {
+            r->named[j].name = s->ranking.scores.key[j];
+            *(loss == LOSS_BCE ? &r->named[j].gxauc : &r->named[j].gauc) = NAN;
+        }
         if (loss == LOSS_BCE) {
             r->mae = r->rmse = r->xauc = r->gxauc = NAN;
             continue;
@@ -68,20 +85,25 @@ enum status evaluate_exchanged(const struct scorer_spec *spec, const struct scan
     struct evaluation e = {.session = spec->session, .n_scores = settings->n_scores};
     if (spec->members) e.n_members = model_n_members(spec->session->model);
     e.n = e.n_scores * (1 + e.n_members);
+    e.n_named = what ? 0 : evaluator_n_named(settings); /* importance does not need them */
     size_t n = SCORE_BLOCK * e.n;
     struct arena arena = {0};
     ARENA_ARRAY(&arena, e.scores, n);
     ARENA_ARRAY(&arena, e.logits, n);
     ARENA_ARRAY(&arena, e.labels, n);
     if (scorer_weighs(settings)) ARENA_ARRAY(&arena, e.weights, n);
+    ARENA_ARRAY(&arena, e.named, SCORE_BLOCK * e.n_named);
     enum status st = arena_status(&arena, "scores", err);
     if (st == ST_OK) st = evaluator_metric(settings, e.n, &e.metric, err);
+    if (st == ST_OK) metric_set_named(e.metric, e.n_named, e.n_scores);
+    if (st == ST_OK && e.n_named) st = named_scores_open(spec->data, &e.ranking, err);
     if (st == ST_OK) st = scorer_run(spec, what, add_block, &e, err);
     const struct team team = crew_team(spec->crew);
     st = team_agree(&team, st, err);
     if (st == ST_OK && spec->health) st = health_combine(spec->health, &team, err);
     if (st == ST_OK) st = metric_finalize(e.metric, &team, results, err);
     metric_destroy(e.metric);
+    named_scores_close(&e.ranking);
     arena_close(&arena);
     if (st != ST_OK) return st;
     for (size_t m = 0; m <= e.n_members; m++)

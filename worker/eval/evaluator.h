@@ -20,8 +20,11 @@ enum status evaluate_exchanged(const struct scorer_spec *spec, const struct scan
 enum status evaluator_metric(const struct settings *s, size_t n, struct metric **out,
                              struct error *err) MUST_USE;
 
-/* Metrics of the other kind of task say nothing (a regression has no AUC): NaN.
- * results[n_scores]. */
+/* The named scores under which the tasks are measured: none without data.group. */
+size_t evaluator_n_named(const struct settings *s);
+
+/* Metrics of the other kind of task say nothing (a regression has no AUC): NaN. It also names
+ * the metrics under the named scores. results[n_scores]. */
 void evaluator_drop_meaningless(const struct settings *s, struct metric_result *results);
 
 #endif

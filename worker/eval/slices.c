@@ -5,6 +5,7 @@
 
 #include "common/base/mem.h"
 #include "worker/eval/evaluator.h"
+#include "worker/eval/named_scores.h"
 
 /* A bin of at most this many rows is sent whole to one worker. Sharing its sorting would
  * take longer, in rounds of messages, than the sorting itself. */
@@ -26,7 +27,10 @@ struct slicing {
     size_t of_row[SCORE_BLOCK];
     float *scores, *logits, *labels; /* [SCORE_BLOCK, n_scores] rows of one bin, packed */
     float *weights;                  /* the same; NULL: all are 1 */
-    uint64_t group[SCORE_BLOCK];
+    uint64_t group[SCORE_BLOCK], row[SCORE_BLOCK];
+    size_t n_named;
+    struct named_scores ranking;
+    float *named; /* [SCORE_BLOCK, n_named] */
     struct arena arena;
 };
 
@@ -47,7 +51,9 @@ static enum status bin_of(struct slicing *s, struct text value, size_t *bin, str
     b->value = arena_strndup(&s->arena, value.s, value.n);
     if (!b->value) return mem_error(err, "--by", value.n);
     s->n++;
-    return evaluator_metric(s->spec->session->spec.settings, s->n_scores, &b->metric, err);
+    TRY(evaluator_metric(s->spec->session->spec.settings, s->n_scores, &b->metric, err));
+    metric_set_named(b->metric, s->n_named, s->n_scores);
+    return ST_OK;
 }
 
 static enum status add_bin(struct slicing *s, size_t bin, uint64_t block, const struct batch *b,
@@ -62,11 +68,16 @@ static enum status add_bin(struct slicing *s, size_t bin, uint64_t block, const 
         scorer_labels(session->spec.settings, b->labels + i * K, s->labels + at);
         if (s->weights)
             scorer_weights(session->spec.settings, b->weights + i * K, s->weights + at);
+        s->row[n] = b->row[i];
         s->group[n++] = b->group ? b->group[i] : 0;
     }
     if (!n) return ST_OK;
-    return metric_add(s->bins[bin].metric, block, n, s->scores, s->logits, s->labels,
-                      s->weights, b->group ? s->group : NULL, err);
+    TRY(metric_add(s->bins[bin].metric, block, n, s->scores, s->logits, s->labels, s->weights,
+                   b->group ? s->group : NULL, err));
+    if (!s->n_named) return ST_OK;
+    TRY(named_scores_of(&s->ranking, s->row, n, s->scores, s->n_scores, s->named, s->n_named, err));
+    metric_add_named(s->bins[bin].metric, block, s->named);
+    return ST_OK;
 }
 
 static enum status add_block(void *arg, uint64_t block, const struct batch *b, const float *logits,
@@ -196,7 +207,10 @@ static enum status make(struct slicing *s, const struct text_cfg *by, struct err
     ARENA_ARRAY(&s->arena, s->logits, n);
     ARENA_ARRAY(&s->arena, s->labels, n);
     if (scorer_weighs(s->spec->session->spec.settings)) ARENA_ARRAY(&s->arena, s->weights, n);
+    s->n_named = evaluator_n_named(s->spec->session->spec.settings);
+    ARENA_ARRAY(&s->arena, s->named, SCORE_BLOCK * s->n_named);
     TRY(arena_status(&s->arena, "--by", err));
+    if (s->n_named) TRY(named_scores_open(s->spec->data, &s->ranking, err));
     return row_values_open(s->spec->data, by, by->at.file, &s->by, err);
 }
 
@@ -217,6 +231,7 @@ enum status evaluate_slices(const struct scorer_spec *spec, const struct text_cf
     if (st == ST_OK) st = results(s, slices, n, err);
     for (size_t i = 0; i < s->n; i++) metric_destroy(s->bins[i].metric);
     row_values_close(s->by);
+    named_scores_close(&s->ranking);
     arena_close(&s->arena);
     mem_free(s);
     return st;

@@ -331,6 +331,19 @@ static void set_number(json_t *object, const char *name, double v)
     if (isfinite(v)) json_object_set_new(object, name, json_real(v));
 }
 
+static void set_named(json_t *object, const struct metric_result *m, const struct metric_named *named)
+{
+    char name[128 + TOP_NAME_BYTES];
+    snprintf(name, sizeof name, "%s.gauc", named->name);
+    set_number(object, name, named->gauc);
+    snprintf(name, sizeof name, "%s.gxauc", named->name);
+    set_number(object, name, named->gxauc);
+    for (size_t i = 0; i < m->n_top; i++) {
+        snprintf(name, sizeof name, "%s.ndcg@%zu", named->name, m->top[i].k);
+        set_number(object, name, named->ndcg[i]);
+    }
+}
+
 json_t *report_metric_json(const struct metric_result *m)
 {
     json_t *o = json_object();
@@ -349,6 +362,7 @@ json_t *report_metric_json(const struct metric_result *m)
         snprintf(name, sizeof name, "recall@%zu", m->top[i].k);
         set_number(o, name, m->top[i].recall);
     }
+    for (size_t i = 0; i < m->n_named; i++) set_named(o, m, &m->named[i]);
     json_object_set_new(o, "rows", json_integer((json_int_t)m->rows));
     return o;
 }
@@ -396,15 +410,14 @@ char *report_metric_line(const char *task, const struct metric_result *m)
 {
     json_t *metrics = report_metric_json(m), *value;
     const char *name;
-    char text[1024];
-    int n = snprintf(text, sizeof text, "%-12s", task);
+    struct buffer line = {0};
+    char *text;
+    buffer_printf(&line, "%-12s", task);
     json_object_foreach(metrics, name, value)
-        if (json_is_real(value) && n > 0 && (size_t)n < sizeof text)
-            n += snprintf(text + n, sizeof text - (size_t)n, "  %s %.5f", name, json_real_value(value));
+        if (json_is_real(value)) buffer_printf(&line, "  %s %.5f", name, json_real_value(value));
     json_decref(metrics);
-    if (n > 0 && (size_t)n < sizeof text)
-        snprintf(text + n, sizeof text - (size_t)n, "  rows %llu", (unsigned long long)m->rows);
-    return mem_strdup(text);
+    buffer_printf(&line, "  rows %llu", (unsigned long long)m->rows);
+    return buffer_take(&line, &text, NULL) == ST_OK ? text : NULL;
 }
 
 /* "valid auc click 0.7221 like 0.6440" in the line of progress, where that stays in place. */

@@ -3,8 +3,9 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/ranking_limits.h"
 
-enum { MOST_NAMES = 256, LONGEST_NAME = 64 };
+enum { MOST_PARAMS = 256, LONGEST_NAME = 64 };
 
 /* Such a name needs no quotes in an expression, a tensor's name, a metric or a URL. */
 static bool is_plain(const char *name)
@@ -15,12 +16,12 @@ static bool is_plain(const char *name)
 }
 
 static enum status check_names(const struct settings *s, const struct pairs_cfg *names,
-                               const char *key, struct error *err)
+                               const char *key, size_t most, struct error *err)
 {
-    if (names->n > MOST_NAMES)
-        return config_fail(err, names->where[MOST_NAMES],
-                           "%s: %zu entries, at most %d are allowed", key, names->n,
-                           MOST_NAMES);
+    if (names->n > most)
+        return config_fail(err, names->where[most],
+                           "%s: %zu entries, at most %zu are allowed", key, names->n,
+                           most);
     for (size_t i = 0; i < names->n; i++) {
         const char *name = names->key[i];
         if (!is_plain(name)) {
@@ -63,8 +64,8 @@ static enum status read_params(struct ranking_cfg *r, struct error *err)
 enum status check_ranking(struct settings *s, struct error *err)
 {
     struct ranking_cfg *r = &s->ranking;
-    TRY(check_names(s, &r->scores, "ranking.scores", err));
-    TRY(check_names(s, &r->params, "ranking.params", err));
+    TRY(check_names(s, &r->scores, "ranking.scores", MOST_NAMED_SCORES, err));
+    TRY(check_names(s, &r->params, "ranking.params", MOST_PARAMS, err));
     r->expr = arena_take(s->arena, r->scores.n + 1, sizeof *r->expr);
     r->value = arena_take(s->arena, r->params.n + 1, sizeof *r->value);
     if (!r->expr || !r->value) return config_no_memory(err);

@@ -5,6 +5,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/text/nearest.h"
+#include "data/feature/ranking/ranking.h"
 #include "data/raw/raw.h"
 
 enum { AS_NUMBER = 1, STRICT = 2 };
@@ -116,19 +117,28 @@ static void pack_distinct(struct choice *c, struct buffer *out)
     }
 }
 
+static enum status choose(const struct raw_columns *columns, const struct data_cfg *data,
+                          const struct source_cfg *source,
+                          const struct keep_request *keep, size_t n_keep,
+                          struct buffer *out, struct error *err)
+{
+    struct choice c = {.columns = *columns};
+    enum status st = add_filters(&c, data, source, err);
+    for (size_t i = 0; i < n_keep && st == ST_OK; i++)
+        st = add_requested(&c, &keep[i], err);
+    if (st == ST_OK) pack_distinct(&c, out);
+    mem_free(c.v);
+    arena_close(&c.names);
+    return st;
+}
+
 enum status layout_choose_among(const struct raw_columns *columns,
                                 const struct data_cfg *data,
                                 const struct source_cfg *source,
                                 const struct keep_request *keep, struct buffer *out,
                                 struct error *err)
 {
-    struct choice c = {.columns = *columns};
-    enum status st = add_filters(&c, data, source, err);
-    if (st == ST_OK) st = add_requested(&c, keep, err);
-    if (st == ST_OK) pack_distinct(&c, out);
-    mem_free(c.v);
-    arena_close(&c.names);
-    return st;
+    return choose(columns, data, source, keep, 1, out, err);
 }
 
 enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source,
@@ -137,8 +147,17 @@ enum status layout_choose_kept(const struct schema *s, const struct source_cfg *
 {
     const struct data_cfg *data = &s->settings->data;
     struct raw_columns columns;
+    struct ranking *ranking = NULL;
+    struct keep_request all[] = {*keep, {.option = "ranking.scores"}};
     TRY(raw_columns_read(data, source, &columns, err));
-    enum status st = layout_choose_among(&columns, data, source, keep, out, err);
+    enum status st = ST_OK;
+    if (data->group.text) st = ranking_create(s->settings, NULL, 0, &ranking, err);
+    if (ranking) {
+        all[1].names = ranking->columns;
+        all[1].n = ranking->n_columns;
+    }
+    if (st == ST_OK) st = choose(&columns, data, source, all, 2, out, err);
+    ranking_destroy(ranking);
     raw_columns_close(&columns);
     return st;
 }

@@ -43,12 +43,12 @@ struct keep_request {
 };
 
 /* Reads the source's header and packs the list of its kept columns. They cover the filters
- * of all sources with the same files, which can so share their segments. ST_USAGE when a
- * requested column is not in the data. */
+ * of all sources with the same files, which can so share their segments, and with data.group
+ * the inputs of the named scores. ST_USAGE when a requested column is not in the data. */
 enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source,
                                const struct keep_request *keep, struct buffer *out,
                                struct error *err) MUST_USE;
-/* The same for a source whose columns are known. */
+/* The same without those inputs, for a source whose columns are known. */
 enum status layout_choose_among(const struct raw_columns *columns,
                                 const struct data_cfg *data,
                                 const struct source_cfg *source,
