@@ -16,7 +16,9 @@ add_executable(mtps
   cmd/cmd_top.c cmd/cmd_train.c cmd/cmd_verify_export.c cmd/predict_bundle.c cmd/verify_onnx.c
   job/follow_job.c job/job.c job/layout.c job/scoring.c job/start_check.c
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c
-  plan/estimate.c plan/step_trial.c)
+  plan/estimate.c plan/step_trial.c
+  weights/cmd_weights.c weights/goal.c weights/groups.c weights/picture.c weights/result.c weights/search.c
+  weights/stored_scores.c)
 target_link_libraries(mtps PRIVATE
   mtps::compare mtps::report mtps::init mtps::launch mtps::cli mtps::export mtps::http mtps::worker mtps::ps mtps::synth mtps::prepared mtps::model mtps::store mtps::net mtps::math PkgConfig::JANSSON)
 add_dependencies(mtps mtps_build_id)

@@ -31,6 +31,7 @@ static const struct command commands[] = {
                                          "checkpoint"},
     {"serve", cmd_serve, "serve scores over HTTP"},
     {"importance", cmd_importance, "measure permutation feature importance"},
+    {"weights", cmd_weights, "search the weights of a score to rank by"},
     {"compare", cmd_compare, "train and compare combinations of settings and seeds"},
     {"report", cmd_report, "write an HTML report of one or more runs"},
     {"hotstart", cmd_hotstart, "preview what a hot start would load from a checkpoint"},
@@ -52,7 +53,8 @@ static void print_help(FILE *out)
           "'mtps COMMAND --help' describes a command.\n\n"
           "Exit codes:\n"
           "  0   success\n"
-          "  1   verify-export found a difference above the tolerance\n"
+          "  1   verify-export found a difference above the tolerance, or no weights meet\n"
+          "      the constraints\n"
           "  64  invalid command line or configuration\n"
           "  65  invalid data\n"
           "  66  an input or checkpoint is missing or unusable\n"

@@ -31,25 +31,6 @@ enum {
     COLOUR = 32
 };
 
-/* clang-format off */
-static const char plot_style[] =
-    ":root{--ink:#1d2430;--soft:#5b6472;--line:#dde1e7;--page:#fff}\n"
-    "@media (prefers-color-scheme:dark){\n"
-    ":root{--ink:#e6e9ee;--soft:#9aa4b2;--line:#333b47;--page:#14181e}}\n"
-    "svg{font:12px system-ui,sans-serif;fill:var(--ink)}\n"
-    ".ground{fill:var(--page)}\n"
-    ".grid{stroke:var(--line)}\n"
-    ".tick{fill:var(--soft);font-size:11px}\n"
-    ".title,.value.best{font-weight:600}\n"
-    ".first{stroke:var(--soft);stroke-dasharray:3 3}\n"
-    ".bar{stroke:var(--c);stroke-width:2}\n"
-    ".mean{fill:var(--c)}\n"
-    ".seed{fill:var(--c);fill-opacity:.4}\n"
-    "polyline{fill:none;stroke:var(--c)}\n"
-    ".curve{stroke-width:2}\n"
-    ".thin{stroke-opacity:.3}\n";
-/* clang-format on */
-
 static const char *colour_of(const struct compare *c, size_t cell, char *out)
 {
     return svg_colour(cell, c->n_cells, out, COLOUR);
@@ -160,22 +141,6 @@ static enum status put_task(const struct compare *c, const struct task_metrics *
     return ST_OK;
 }
 
-/* A picture that stands alone; svg_close ends it. */
-static void open_picture(const struct compare *c, double width, double height,
-                         struct buffer *out)
-{
-    buffer_printf(
-        out,
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 %.0f %.0f\" "
-        "width=\"%.0f\" height=\"%.0f\" role=\"img\"><title>",
-        width, height, width, height);
-    svg_text(out, c->name);
-    buffer_printf(out,
-                  "</title>\n<style>\n%s</style>\n<rect class=\"ground\" "
-                  "width=\"%.0f\" height=\"%.0f\"/>\n",
-                  plot_style, width, height);
-}
-
 enum status plot_bars_file(const struct compare *c, struct buffer *out, struct error *err)
 {
     struct task_metrics *tasks;
@@ -183,7 +148,7 @@ enum status plot_bars_file(const struct compare *c, struct buffer *out, struct e
     TRY(compare_tasks(c, c->on[0], &tasks, &n, err));
     for (size_t i = 0; i < n; i++) drawn += tasks[i].n > 0;
     double each = FILE_TITLE + bars_height(c), top = 0;
-    open_picture(c, BAR_WIDTH, each * (double)drawn + FILE_GAP, out);
+    svg_open_file(out, BAR_WIDTH, each * (double)drawn + FILE_GAP, c->name);
     for (size_t i = 0; i < n; i++) {
         if (!tasks[i].n) continue;
         TRY(put_task(c, &tasks[i], top, out, err));
@@ -416,7 +381,7 @@ enum status plot_curves_file(const struct compare *c, struct buffer *out, struct
     size_t rows = (drawn + FILE_COLUMNS - 1) / FILE_COLUMNS;
     if (st == ST_OK && body.failed) st = mem_error(err, "curves.svg", body.n);
     if (st == ST_OK && drawn) {
-        open_picture(c, FILE_COLUMNS * CURVE_WIDTH, top + (double)rows * CURVE_HEIGHT, out);
+        svg_open_file(out, FILE_COLUMNS * CURVE_WIDTH, top + (double)rows * CURVE_HEIGHT, c->name);
         buffer_puts(out, body.text);
         svg_close(out);
         if (out->failed) st = mem_error(err, "curves.svg", out->n);

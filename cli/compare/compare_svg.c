@@ -58,6 +58,39 @@ void svg_open(struct buffer *out, double width, double height, const char *title
     buffer_puts(out, "</title>\n");
 }
 
+/* clang-format off */
+static const char plot_style[] =
+    ":root{--ink:#1d2430;--soft:#5b6472;--line:#dde1e7;--page:#fff}\n"
+    "@media (prefers-color-scheme:dark){\n"
+    ":root{--ink:#e6e9ee;--soft:#9aa4b2;--line:#333b47;--page:#14181e}}\n"
+    "svg{font:12px system-ui,sans-serif;fill:var(--ink)}\n"
+    ".ground{fill:var(--page)}\n"
+    ".grid{stroke:var(--line)}\n"
+    ".tick{fill:var(--soft);font-size:11px}\n"
+    ".title,.value.best{font-weight:600}\n"
+    ".first{stroke:var(--soft);stroke-dasharray:3 3}\n"
+    ".bar{stroke:var(--c);stroke-width:2}\n"
+    ".mean{fill:var(--c)}\n"
+    ".seed{fill:var(--c);fill-opacity:.4}\n"
+    "polyline{fill:none;stroke:var(--c)}\n"
+    ".curve{stroke-width:2}\n"
+    ".thin{stroke-opacity:.3}\n";
+/* clang-format on */
+
+void svg_open_file(struct buffer *out, double width, double height, const char *title)
+{
+    buffer_printf(
+        out,
+        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 %.0f %.0f\" "
+        "width=\"%.0f\" height=\"%.0f\" role=\"img\"><title>",
+        width, height, width, height);
+    svg_text(out, title);
+    buffer_printf(out,
+                  "</title>\n<style>\n%s</style>\n<rect class=\"ground\" "
+                  "width=\"%.0f\" height=\"%.0f\"/>\n",
+                  plot_style, width, height);
+}
+
 void svg_close(struct buffer *out)
 {
     buffer_puts(out, "</svg>\n");

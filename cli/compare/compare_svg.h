@@ -13,6 +13,8 @@ void svg_text(struct buffer *out, const char *text);
 void svg_text_cut(struct buffer *out, const char *text, size_t chars);
 
 void svg_open(struct buffer *out, double width, double height, const char *title);
+/* The same for a picture that stands alone, with its styles and its background. */
+void svg_open_file(struct buffer *out, double width, double height, const char *title);
 void svg_close(struct buffer *out);
 
 /* A colour per cell: eight that differ for everybody, then hues. */

@@ -108,8 +108,13 @@ static enum status load(struct job *j, struct ckpt *ckpt, const char *given, str
 enum status scoring_open(struct job *j, const struct session_spec *data, const char *path,
                          const char *given, struct error *err)
 {
-    struct ckpt *ckpt = NULL;
     TRY(job_data(j, data, err));
+    return scoring_load(j, path, given, err);
+}
+
+enum status scoring_load(struct job *j, const char *path, const char *given, struct error *err)
+{
+    struct ckpt *ckpt = NULL;
     enum status st = j->is_server ? ST_OK : ckpt_open_to_load(path, &ckpt, err);
     st = job_agree(j, st, "opening the checkpoint", err);
     if (st == ST_OK && ckpt) j->step = ckpt_meta(ckpt)->step;

@@ -38,5 +38,8 @@ struct source_cfg scoring_files(const struct settings *s, const char **files, si
  * looked for when this one turns out to be damaged. */
 enum status scoring_open(struct job *j, const struct session_spec *data, const char *path,
                          const char *given, struct error *err) MUST_USE;
+/* Its second half, after job_data. */
+enum status scoring_load(struct job *j, const char *path, const char *given,
+                         struct error *err) MUST_USE;
 
 #endif

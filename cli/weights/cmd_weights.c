@@ -1,0 +1,312 @@
+/* mtps weights: searches the parameters of a named score on the validation rows.
+ *
+ * The job only scores the rows, unless their scores are stored. The leader then searches
+ * alone, after the other ranks have left. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/job/scoring.h"
+#include "cli/weights/picture.h"
+#include "cli/weights/result.h"
+#include "common/base/log.h"
+#include "common/base/text/number.h"
+#include "common/store/ckpt/ckpt.h"
+
+enum { TRIALS = 1000, LEAST_TRIALS = 20, MOST_TRIALS = 100000, MOST_MARGIN = 10 };
+enum { EXIT_INFEASIBLE = 1 };
+enum {
+    KEY_MAXIMIZE = 0x200,
+    KEY_MINIMIZE,
+    KEY_REQUIRE,
+    KEY_RANGE,
+    KEY_SCORE,
+    KEY_BASELINE,
+    KEY_MARGIN,
+    KEY_TRIALS
+};
+
+struct args {
+    struct scoring_args scoring;
+    struct goal_args goal;
+    const char *out; /* or NULL */
+};
+
+static void set_goal(struct goal_args *g, const char *arg, bool minimize,
+                     const struct argp_state *state)
+{
+    if (g->goal)
+        argp_error(state, "there can be only one goal; use --require for other tasks");
+    g->goal = arg;
+    g->minimize = minimize;
+}
+
+static error_t parse(int key, char *arg, struct argp_state *state)
+{
+    struct args *a = state->input;
+    struct goal_args *g = &a->goal;
+    switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &a->scoring;
+        return 0;
+    case KEY_MAXIMIZE:
+    case KEY_MINIMIZE:
+        set_goal(g, arg, key == KEY_MINIMIZE, state);
+        return 0;
+    case KEY_REQUIRE:
+        cli_append(state, g->constraints, &g->n_constraints, GOAL_MOST_WORDS, arg,
+                   "uses of --require");
+        return 0;
+    case KEY_RANGE:
+        cli_append(state, g->ranges, &g->n_ranges, GOAL_MOST_WORDS, arg,
+                   "uses of --range");
+        return 0;
+    case KEY_SCORE:
+        g->score = arg;
+        return 0;
+    case KEY_BASELINE:
+        g->baseline = arg;
+        return 0;
+    case KEY_MARGIN:
+        if (!number_real(arg, &g->margin) || g->margin < 0 || g->margin > MOST_MARGIN)
+            argp_error(state, "--margin: '%s' is not a number from 0 to %d", arg,
+                       MOST_MARGIN);
+        return 0;
+    case KEY_TRIALS:
+        g->trials = (size_t)cli_whole(state, "--trials", arg, LEAST_TRIALS, MOST_TRIALS);
+        return 0;
+    case 'o':
+        a->out = arg;
+        return 0;
+    case ARGP_KEY_END:
+        if (!g->goal) argp_error(state, "the goal is missing: give --maximize TASK");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_option options[] = {
+    {"maximize", KEY_MAXIMIZE, "METRIC", 0,
+     "the goal: a task's GAUC (like), or its nDCG (like.ndcg@5)", 0},
+    {"minimize", KEY_MINIMIZE, "METRIC", 0, "the goal, for an unwanted outcome", 0},
+    {"require", KEY_REQUIRE, "CONSTRAINT", 0,
+     "a bound on a metric's change from the baseline, such as 'click>=-0.005', "
+     "'click.ndcg@5>=-1%' or 'hate<=0'; may be repeated",
+     0},
+    {"range", KEY_RANGE, "NAME=RANGE", 0,
+     "values of a parameter: LOW:HIGH, LOW:HIGH:log or one value; may be repeated "
+     "(default: "
+     "from 0 to four times the configured value, or to 1 if that is 0)",
+     0},
+    {"score", KEY_SCORE, "NAME", 0, "the named score to search, if there are several", 0},
+    {"baseline", KEY_BASELINE, "NAME", 0,
+     "task or named score to compare with (default: the score with its configured "
+     "weights)",
+     0},
+    {"margin", KEY_MARGIN, "Z", 0,
+     "count each change as Z standard errors worse than it was measured (default: 1)", 0},
+    {"trials", KEY_TRIALS, "N", 0, "number of sets of weights to try (default: 1000)", 0},
+    {"out", 'o', "DIR", 0,
+     "folder for the stored scores and the picture (default: weights in the run "
+     "directory)",
+     0},
+    {0}};
+static const struct argp_child children[] = {{&scoring_argp, 0, NULL, 0}, {0}};
+static const struct argp argp = {
+    options,
+    parse,
+    "PATH",
+    "Search the weights of a named score (ranking.params) on the validation rows, for a "
+    "goal "
+    "with constraints. Print them with their effect on the validation and the evaluation "
+    "rows, "
+    "and draw the trade-off.\v"
+    "The scores of the rows are stored, so further searches do not load the model. The "
+    "exit "
+    "code is 1 if no weights meet the constraints. The configuration is read from the "
+    "checkpoint; -c and --set override it.\n\n"
+    "Example:\n"
+    "  mtps weights runs/my --maximize like --require 'click>=-0.005'",
+    children,
+    NULL,
+    NULL};
+
+/* ---- scoring ---- */
+
+enum split { SPLIT_VALID, SPLIT_EVAL, N_SPLITS };
+static const char *const split_names[N_SPLITS] = {"valid", "eval"};
+
+struct weights {
+    const struct args *args;
+    struct settings *settings;
+    char *ckpt; /* its folder */
+    struct goal goal;
+    struct stored_scores rows[N_SPLITS];
+    size_t n_splits;
+    const char *files[N_SPLITS], *picture;
+    struct arena arena;
+};
+
+/* RUN/weights for RUN/checkpoints/STEP. A checkpoint elsewhere has it in the current folder. */
+static const char *usual_folder(struct weights *w)
+{
+    static const char inner[] = "checkpoints/step-";
+    const char *last = NULL;
+    for (const char *at = w->ckpt; (at = strstr(at, inner)); at++)
+        if (at == w->ckpt || at[-1] == '/') last = at;
+    return arena_printf(&w->arena, "%.*sweights", last ? (int)(last - w->ckpt) : 0,
+                        w->ckpt);
+}
+
+static enum status make_folder(struct weights *w, struct error *err)
+{
+    const char *dir = w->args->out ? w->args->out : usual_folder(w);
+    if (!dir) return mem_error(err, "--out", strlen(w->ckpt));
+    const char *score = w->settings->ranking.scores.key[w->goal.score];
+    w->picture = arena_printf(&w->arena, "%s/%s.svg", dir, score);
+    for (size_t i = 0; i < N_SPLITS; i++)
+        w->files[i] = arena_printf(&w->arena, "%s/%s.scores", dir, split_names[i]);
+    TRY(arena_status(&w->arena, "--out", err));
+    enum status st = file_mkdirs(dir, err);
+    return st == ST_OK ? st : error_hint(err, st, "choose another folder with --out");
+}
+
+static struct dataset *data_of(const struct job *j, size_t split)
+{
+    return split == SPLIT_VALID ? j->session->valid : j->session->eval;
+}
+
+/* The leader reads what is stored. *missing is then NULL if that is all, and any text if not. */
+static enum status open_rows(struct weights *w, const struct job *j, char **missing,
+                             struct error *err)
+{
+    struct ckpt *ckpt;
+    bool complete = true;
+    if (j->is_server) return ST_OK;
+    if (j->leader) TRY(make_folder(w, err));
+    TRY(ckpt_open(w->ckpt, false, &ckpt, err));
+    enum status st = ST_OK;
+    for (size_t i = 0; i < w->n_splits && st == ST_OK; i++) {
+        st = stored_scores_open(w->goal.ranking, data_of(j, i), ckpt_sha256(ckpt),
+                                &w->rows[i], err);
+        if (st == ST_OK && j->leader)
+            complete &= stored_scores_read(&w->rows[i], w->files[i]);
+    }
+    ckpt_close(ckpt);
+    if (st != ST_OK || complete) return st;
+    *missing = mem_strdup("scores");
+    return *missing ? ST_OK : mem_error(err, "scores", 1);
+}
+
+static enum status score_rows_once(struct weights *w, struct job *j, struct error *err)
+{
+    TRY(scoring_load(j, w->ckpt, w->args->scoring.ckpt, err));
+    for (size_t i = 0; !j->is_server && i < w->n_splits; i++) {
+        const struct scorer_spec scorer = {.session = j->session,
+                                           .data = data_of(j, i),
+                                           .client = j->client,
+                                           .crew = &j->crew,
+                                           .threads = j->threads};
+        stored_scores_close(&w->rows[i]);
+        TRY(stored_scores_compute(&w->rows[i], &scorer, err));
+    }
+    return ST_OK;
+}
+
+/* The header line of the training files names the columns, so those are opened too, unless
+ * the validation and the evaluation rows have files of their own. */
+static unsigned uses_of(const struct data_cfg *data)
+{
+    if (!data->eval.files.n) return SESSION_VALID | SESSION_TRAIN;
+    return SESSION_VALID | SESSION_EVAL |
+           (data->valid.source.files.n ? 0 : SESSION_TRAIN);
+}
+
+static enum status get_rows(struct weights *w, struct job *j, bool *scored,
+                            struct error *err)
+{
+    const struct session_spec data = {
+        .settings = w->settings, .net = j->net, .uses = uses_of(&w->settings->data)};
+    char *missing = NULL;
+    w->n_splits = data.uses & SESSION_EVAL ? N_SPLITS : 1;
+    TRY(job_data(j, &data, err));
+    enum status st = job_agree(j, open_rows(w, j, &missing, err), "reading scores", err);
+    if (st == ST_OK) st = job_tell(j, &missing, err);
+    *scored = missing != NULL;
+    mem_free(missing);
+    return st == ST_OK && *scored ? score_rows_once(w, j, err) : st;
+}
+
+/* The search does not need the files, so a failure is only a warning. In place of a damaged
+ * checkpoint an older one was scored, and the key would name the wrong one. */
+static void store_rows(const struct weights *w)
+{
+    struct error why;
+    if (ckpt_is_damaged(w->ckpt)) return;
+    for (size_t i = 0; i < w->n_splits; i++)
+        if (stored_scores_write(&w->rows[i], w->files[i], &why) == ST_OK)
+            log_line(LOG_INFO, "weights", "the scores of %zu rows are now stored in %s",
+                     w->rows[i].n_rows, w->files[i]);
+        else
+            log_line(LOG_WARN, "weights", "the scores were not stored: %s", why.text);
+}
+
+/* ---- searching ---- */
+
+static enum status show(const struct weights *w, const struct search *s,
+                        struct error *err)
+{
+    enum status drawn = picture_write(s, w->picture, err);
+    if (s->feasible) result_warn(s);
+    if (w->args->scoring.common.json)
+        TRY(cli_print_json(result_json(s, w->picture), JSON_REAL_PRECISION(15), err));
+    else
+        result_print(s, w->picture);
+    return cli_flush(drawn, err);
+}
+
+static int search_and_show(const struct weights *w, size_t n_threads)
+{
+    const struct stored_scores *eval = w->n_splits > 1 ? &w->rows[SPLIT_EVAL] : NULL;
+    struct error err = {0};
+    struct search s;
+    enum status st =
+        search_run(&w->goal, &w->rows[SPLIT_VALID], eval, n_threads, &s, &err);
+    if (st == ST_OK) st = show(w, &s, &err);
+    bool infeasible = st == ST_OK && !s.feasible;
+    if (infeasible) result_explain_infeasible(&s, &err);
+    search_close(&s);
+    int code = cli_finish(infeasible ? ST_DATA : st, &err);
+    return infeasible ? EXIT_INFEASIBLE : code;
+}
+
+static void weights_close(struct weights *w)
+{
+    for (size_t i = 0; i < N_SPLITS; i++) stored_scores_close(&w->rows[i]);
+    goal_close(&w->goal);
+    settings_destroy(w->settings);
+    mem_free(w->ckpt);
+    arena_close(&w->arena);
+}
+
+int cmd_weights(int argc, char **argv)
+{
+    struct args a = {.scoring = {.servers = SIZE_MAX},
+                     .goal = {.margin = 1, .trials = TRIALS}};
+    struct weights w = {.args = &a};
+    struct error err = {0};
+    struct job job;
+    bool scored = false;
+    enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
+    if (st == ST_OK) st = scoring_settings(&a.scoring, &w.ckpt, &w.settings, &err);
+    if (st == ST_OK) st = goal_open(&a.goal, w.settings, &w.goal, &err);
+    st = job_open(&job, w.settings, a.scoring.servers, st, &err);
+    if (st == ST_OK) st = get_rows(&w, &job, &scored, &err);
+    size_t n_threads = st == ST_OK && job.leader ? threads_size(job.threads) : 0;
+    int code = job_close(&job, st, &err);
+    if (!code && n_threads && scored) store_rows(&w);
+    if (!code && n_threads) code = search_and_show(&w, n_threads);
+    weights_close(&w);
+    free(a.scoring.common.sets);
+    return code;
+}

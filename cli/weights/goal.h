@@ -1,0 +1,69 @@
+/* What `mtps weights` is asked for: a goal, constraints, and the ranges of the parameters.
+ * The goal and the constraints are about the change of a metric from that of a baseline. */
+#ifndef MTPS_CLI_WEIGHTS_GOAL_H
+#define MTPS_CLI_WEIGHTS_GOAL_H
+
+#include "data/feature/ranking/ranking.h"
+
+enum { GOAL_MOST_WORDS = 64 }; /* uses of --require, and of --range */
+
+/* The words of the command line. */
+struct goal_args {
+    const char *score, *baseline; /* or NULL */
+    const char *goal;
+    bool minimize;
+    const char *constraints[GOAL_MOST_WORDS], *ranges[GOAL_MOST_WORDS];
+    size_t n_constraints, n_ranges;
+    double margin;
+    size_t trials;
+};
+
+enum measure_kind { MEASURE_GAUC, MEASURE_GXAUC, MEASURE_NDCG };
+
+/* One metric of one task. */
+struct measure {
+    const char *name; /* "like.gauc" */
+    size_t task;      /* in settings.scores */
+    enum measure_kind kind;
+    size_t k;    /* of nDCG */
+    double sign; /* 1 if more is wanted, and -1 if less is */
+    /* A constraint asks for sign * change >= sign * bound. */
+    double bound;
+    bool relative; /* the bound is a share of the baseline's value */
+};
+
+/* Both ends are included. A parameter that is not searched has low == high. */
+struct param_range {
+    double low, high;
+    bool log;
+};
+
+struct goal {
+    const struct settings *settings; /* borrowed */
+    struct ranking *ranking;
+    size_t score; /* the named score whose parameters are searched */
+    /* The baseline ranks by a task, or by a named score with its configured parameters. */
+    const char *baseline_name;
+    size_t baseline;
+    bool baseline_is_task;
+    /* The goal, then the constraints, then the tasks that are only reported. */
+    struct measure *measures;
+    size_t n_measures, n_constraints;
+    size_t n_tried;             /* the first measures, which every trial computes */
+    struct param_range *ranges; /* [ranking->n_params] */
+    double margin;              /* in standard errors */
+    size_t trials;
+    struct arena arena;
+};
+
+/* ST_USAGE names the option that is wrong. Close the goal also after a failure. */
+enum status goal_open(const struct goal_args *args, const struct settings *s,
+                      struct goal *out, struct error *err) MUST_USE;
+void goal_close(struct goal *g);
+
+static inline bool goal_is_constraint(const struct goal *g, size_t measure)
+{
+    return measure >= 1 && measure <= g->n_constraints;
+}
+
+#endif

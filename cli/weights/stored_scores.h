@@ -1,0 +1,43 @@
+/* All that a search needs to know of the examples of a data set. They are scored once, and
+ * kept in a file for later searches.
+ *
+ * The file is a cache: the records as they lie in memory, and a checksum that is seeded with
+ * a key. Nothing in it says how to read it, and one whose size or checksum is not the
+ * expected one is made again. */
+#ifndef MTPS_CLI_WEIGHTS_STORED_SCORES_H
+#define MTPS_CLI_WEIGHTS_STORED_SCORES_H
+
+#include "data/feature/ranking/ranking.h"
+#include "worker/eval/scorer.h"
+
+struct stored_scores {
+    size_t n_rows, n_terms, n_scores;
+    uint64_t key;
+    char *records; /* in the order of the data set; NULL until read or scored */
+};
+
+/* One example. The pointers are into the records. */
+struct stored_row {
+    uint64_t *group;
+    double *terms;                    /* [n_terms] of the named scores */
+    float *scores, *labels, *weights; /* [n_scores] as in settings.scores */
+};
+struct stored_row stored_scores_row(const struct stored_scores *s, size_t row);
+
+/* Sets the sizes, and a key that names the checkpoint (by ckpt_sha256), the data and the
+ * settings on which the records depend. The weights of the named scores are not among them. */
+enum status stored_scores_open(const struct ranking *r, const struct dataset *data,
+                               const char *ckpt_sha256, struct stored_scores *out,
+                               struct error *err) MUST_USE;
+void stored_scores_close(struct stored_scores *s);
+
+/* False if the file does not hold these records. */
+bool stored_scores_read(struct stored_scores *s, const char *path);
+enum status stored_scores_write(const struct stored_scores *s, const char *path,
+                                struct error *err) MUST_USE;
+
+/* Collective over the workers, which all have opened s. Only the leader gets the records. */
+enum status stored_scores_compute(struct stored_scores *s, const struct scorer_spec *spec,
+                                  struct error *err) MUST_USE;
+
+#endif
