@@ -155,8 +155,10 @@ static enum status write_block(void *arg, const struct scored_block *b, struct e
     TRY(write_lines(p, err));
     if (p->to_stdout) return ST_OK;
     p->labelled |= has_label(b, s->n_tasks);
-    return metric_add(p->metric, b->index, b->n, p->scores, p->logits, p->labels,
-                      scorer_weighs(s) ? p->weights : NULL, b->group, err);
+    TRY(metric_add(p->metric, b->index, b->n, p->scores, p->logits, p->labels,
+                   scorer_weighs(s) ? p->weights : NULL, b->group, err));
+    metric_add_named(p->metric, b->index, b->named);
+    return ST_OK;
 }
 
 static void warn(void *unused, const char *text)
@@ -237,7 +239,9 @@ static enum status open_predicting(struct predicting *p, struct error *err)
     ARENA_ARRAY(&p->arena, p->weights, n);
     ARENA_ARRAY(&p->arena, p->task_labels, s->n_tasks);
     TRY(arena_status(&p->arena, "scores", err));
-    return evaluator_metric(s, s->n_scores, &p->metric, err);
+    TRY(evaluator_metric(s, s->n_scores, &p->metric, err));
+    metric_set_named(p->metric, evaluator_n_named(s), s->n_scores);
+    return ST_OK;
 }
 
 /* A bundle may be anybody's: a command that it names itself is not run. */

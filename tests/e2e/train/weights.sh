@@ -40,6 +40,10 @@ cp "$out" one.json
 same "repeats them in the slice" 1 "$(grep -oE '"feed.gxauc":[0-9.]+' one.json | uniq | wc -l)"
 expect_exit 0 "eval on two workers" ranks 3 "$MTPS" eval runs/my --by 'item >= 0' --json
 check "gives the same bytes" cmp one.json "$out"
+expect_exit 0 "an export" "$MTPS" export --ckpt runs/my -o bundle
+expect_exit 0 "predict with the bundle" "$MTPS" predict --bundle bundle -o bundle.csv --json
+cp "$out" bundle.json
+expect_exit 0 "reports them too" reference check_metrics bundle.json eval
 expect_exit 0 "eval as text" "$MTPS" eval runs/my
 check "has them in each task's line" grep -q '^like .* feed.gauc 0.* feed.ndcg@3 0.* plain.gauc 0.* rows' "$out"
 expect_exit 0 "eval without groups" "$MTPS" eval runs/my --set data.group=null --set metrics=null
