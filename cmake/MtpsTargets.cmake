@@ -12,6 +12,13 @@ target_compile_options(mtps_options INTERFACE
   $<$<CONFIG:Release>:-O3>
   $<$<BOOL:${MTPS_WERROR}>:-Werror>)
 
+# clang also warns of `#pragma GCC target` (see mtps_vector_file), of integer constants that are
+# enumerators, and of how VECTOR_CLONES is spelled.
+if(CMAKE_C_COMPILER_ID STREQUAL Clang)
+  target_compile_options(mtps_options INTERFACE
+    -Wno-unknown-pragmas -Wno-enum-float-conversion -Wno-target-clones-mixed-specifiers)
+endif()
+
 # Hardening, in every binary (docs/reasons.md; lint.hardening checks those that ship). What the
 # compiler does not know is left out.
 include(CheckCCompilerFlag)

@@ -401,7 +401,7 @@ static void score(const struct block *k)
     }
 }
 
-VECTOR_CLONES static void pool(const struct block *k, const struct segment *s)
+VECTOR_CLONES static void pool_forward(const struct block *k, const struct segment *s)
 {
     const struct network *t = k->t;
     const struct layer *last = &t->layers[k->a->n_layers - 1];
@@ -431,7 +431,7 @@ static void block_forward(struct block *k)
     memset(t->pooled, 0, k->n * t->ld * sizeof *t->pooled);
     while (next_piece(k)) {
         score(k);
-        for (size_t i = 0; i < t->n_segments; i++) pool(k, &t->segments[i]);
+        for (size_t i = 0; i < t->n_segments; i++) pool_forward(k, &t->segments[i]);
     }
     for (size_t r = 0; r < k->n; r++)
         copy_row(t->dim, t->pooled + r * t->ld, out + r * t->dim);
