@@ -7,7 +7,7 @@
 #include "cli/compare/compare_halving.h"
 #include "cli/compare/compare_write.h"
 #include "common/base/log.h"
-#include "common/net/transport.h"
+#include "common/base/os/launcher.h"
 #include "common/base/os/file.h"
 #include "common/store/lock.h"
 
@@ -174,7 +174,7 @@ static enum status check_args(const struct args *a, struct error *err)
             return error_hint(err, ST_USAGE,
                               "name the comparison's folder with --out DIR");
         }
-    if (!transport_mpi_launched()) return ST_OK;
+    if (launcher_size() == 1) return ST_OK;
     error_set(err, ST_USAGE,
               "compare starts its own processes and cannot be started by mpirun");
     return error_hint(err, ST_USAGE,

@@ -630,7 +630,7 @@ int cmd_data(int argc, char **argv)
         st = error_set(&err, ST_USAGE, "mtps data: put '%s' before all options", a.verb);
     if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
     if (st == ST_OK) log_setup("", 0, (enum log_level)settings->log.level);
-    bool shared = a.verb && !strcmp(a.verb, "prepare") && transport_mpi_launched();
+    bool shared = a.verb && !strcmp(a.verb, "prepare") && launcher_size() > 1;
     if (st == ST_OK && !shared) st = run(&a, settings, &err);
     int code = shared ? run_job(a, settings, st, &err) : cli_finish(st, &err);
     settings_destroy(settings);

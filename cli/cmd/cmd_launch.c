@@ -12,6 +12,7 @@
 #include "cli/launch/attempt.h"
 #include "cli/launch/daemon_guard.h"
 #include "cli/launch/hosts.h"
+#include "cli/launch/remote_shell.h"
 #include "cli/launch/restart_policy.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -22,7 +23,8 @@
 #include "worker/report/report.h"
 
 enum {
-
+    KEY_LOCAL = 1000,
+    KEY_PRINT_MPIRUN,
     MAX_RANKS = 4096,
     MAX_RETRIES = 1000000,
     MAX_WAIT_S = 86400
@@ -33,6 +35,8 @@ static const double PROBE_TIMEOUT_S = 10; /* the longest wait for a host to answ
 struct args {
     const char *hosts;
     size_t use, per_host, retries, wait;
+    size_t local; /* ranks; 0 without --local */
+    bool print_mpirun;
 };
 
 static error_t parse(int key, char *arg, struct argp_state *state)
@@ -53,6 +57,12 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         return 0;
     case 'w':
         a->wait = (size_t)cli_whole(state, "--wait", arg, 0, MAX_WAIT_S);
+        return 0;
+    case KEY_LOCAL:
+        a->local = (size_t)cli_whole(state, "--local", arg, 1, MAX_RANKS);
+        return 0;
+    case KEY_PRINT_MPIRUN:
+        a->print_mpirun = true;
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -80,6 +90,13 @@ static const struct argp_option options[] = {
      "before the first attempt, wait up to this long for hosts that are not reachable "
      "yet (default: 0)",
      0},
+    {"local", KEY_LOCAL, "N", 0,
+     "run the command line that follows, such as 'mtps predict ...', on N ranks of this "
+     "host, without restarts",
+     0},
+    {"print-mpirun", KEY_PRINT_MPIRUN, NULL, 0,
+     "print the path of the mpirun that belongs to this build (MTPS_MPIRUN overrides it)",
+     0},
     {0}};
 static const struct argp argp = {options,
                                  parse,
@@ -99,6 +116,7 @@ static const struct argp argp = {options,
 
 struct launch {
     struct args args;
+    struct mpirun mpirun;
     char **command; /* the command line of a rank; ends with NULL */
     struct settings *settings;
     struct hosts hosts;
@@ -114,12 +132,9 @@ struct launch {
 static enum status make_command(struct launch *l, int argc, char **argv,
                                 struct error *err)
 {
-    char program[4096];
-    ssize_t n = readlink("/proc/self/exe", program, sizeof program - 1);
-    program[n > 0 ? n : 0] = '\0';
     l->command = mem_zeroed((size_t)argc + 2, sizeof *l->command);
-    if (!l->command || !(l->command[0] = mem_strdup(program)))
-        return mem_error(err, "command", sizeof program);
+    if (!l->command) return mem_error(err, "command", (size_t)argc * sizeof *argv);
+    l->command[0] = l->mpirun.self;
     memcpy(l->command + 1, argv, (size_t)argc * sizeof *argv);
     return ST_OK;
 }
@@ -207,7 +222,9 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
         return ST_OK;
     }
     TRY(st);
-    *a = (struct attempt){.hosts = hosts,
+    *a = (struct attempt){.mpirun = &l->mpirun,
+                          .hosts = hosts,
+                          .remote = l->hosts.remote,
                           .n_ranks = n * l->args.per_host,
                           .command = l->command,
                           .run_dir = l->settings->run_dir,
@@ -244,7 +261,7 @@ static enum status run_attempts(struct launch *l, struct error *err)
             mem_free((char *)a.hosts);
             return st;
         }
-        /* A job that a signal killed cannot write its n_own_args final status. */
+        /* A job that a signal killed cannot write its own final status. */
         if (a.st == ST_PEER && (a.owned_run_dir || !a.hosts))
             report_failed(l->settings->run_dir, a.st, a.message);
         bool again =
@@ -272,14 +289,8 @@ static enum status check_single_instance(struct error *err)
     const char *task = getenv("SLURM_TASK_PID");
     bool in_shell =
         getenv("SLURM_PTY_PORT") && task && strtol(task, NULL, 10) != getpid();
-    if (in_shell || (!transport_mpi_launched() && !transport_mpi_strangers()))
-        return ST_OK;
-    static const char *const ranks[] = {"OMPI_COMM_WORLD_RANK", "PMI_RANK",
-                                        "SLURM_PROCID"};
-    const char *rank = NULL;
-    for (size_t i = 0; !rank && i < sizeof ranks / sizeof *ranks; i++)
-        rank = getenv(ranks[i]);
-    if (rank && strcmp(rank, "0") != 0) { /* leave rank 0 time to print the error */
+    if (in_shell || (launcher_size() == 1 && !launcher_strangers())) return ST_OK;
+    if (launcher_rank() != 0) { /* leave rank 0 time to print the error */
         sleep(1);
         _exit(status_exit_code(ST_USAGE));
     }
@@ -289,7 +300,7 @@ static enum status check_single_instance(struct error *err)
     return error_hint(
         err, ST_USAGE,
         "run 'mtps launch train ...' in the batch script without srun or mpirun, or use "
-        "'srun --mpi=pmix ... mtps train ...'");
+        "'srun ... mtps train ...'");
 }
 
 static enum status start(struct launch *l, int argc, char **argv, struct error *err)
@@ -298,8 +309,6 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
         error_set(err, ST_USAGE, "mtps launch: the 'train' command is missing");
         return error_hint(err, ST_USAGE, "usage: mtps launch --hosts a,b train -c FILE");
     }
-    TRY(transport_mpi_require(err));
-    TRY(check_single_instance(err));
     TRY(make_command(l, argc, argv, err));
     TRY(train_settings(argc, argv, &l->settings, err));
     TRY(hosts_read(l->args.hosts, &l->hosts, err));
@@ -314,18 +323,55 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
     return run_attempts(l, err);
 }
 
+static enum status run_local(struct launch *l, char **command, int *code,
+                             struct error *err)
+{
+    if (!*command) {
+        error_set(err, ST_USAGE, "--local: the command is missing");
+        return error_hint(err, ST_USAGE, "usage: mtps launch --local 3 mtps train -c FILE");
+    }
+    attempt_signals();
+    return attempt_run_local(&l->mpirun, l->args.local, command, code, err);
+}
+
+/* `argv` follows launch's own arguments. *code is that of a command run with --local. */
+static enum status run(struct launch *l, int argc, char **argv, int *code,
+                       struct error *err)
+{
+    TRY(transport_mpi_require(err));
+    TRY(mpirun_find(transport_mpi_launcher(), &l->mpirun, err));
+    if (l->args.print_mpirun) {
+        puts(l->mpirun.path);
+        return ST_OK;
+    }
+    TRY(check_single_instance(err));
+    return l->args.local ? run_local(l, argv, code, err) : start(l, argc, argv, err);
+}
+
+/* Launch's own arguments end before "train", or after the value of --local. */
+static int count_own_args(int argc, char **argv)
+{
+    for (int i = 1; i < argc; i++) {
+        if (!strcmp(argv[i], "train")) return i;
+        if (!strcmp(argv[i - 1], "--local") || !strncmp(argv[i], "--local=", 8))
+            return i + 1;
+    }
+    return argc;
+}
+
 int cmd_launch(int argc, char **argv)
 {
     struct launch l = {.args = {.use = SIZE_MAX, .per_host = 2, .retries = 5}};
     struct error err = {0};
     if (argc > 2 && !strcmp(argv[1], "--guard")) return daemon_guard_run(argv + 2);
-    int n_own_args = 1;
-    while (n_own_args < argc && strcmp(argv[n_own_args], "train") != 0) n_own_args++;
-    enum status st = cli_parse(&argp, n_own_args, argv, &l.args, NULL, &err);
-    if (st == ST_OK) st = start(&l, argc - n_own_args, argv + n_own_args, &err);
+    if (argc > 2 && !strcmp(argv[1], "--shell")) return remote_shell_run(argv + 2);
+    if (argc > 3 && !strcmp(argv[1], "--proxy")) return remote_shell_proxy(argv + 2);
+    int n_own = count_own_args(argc, argv), code = 0;
+    enum status st = cli_parse(&argp, n_own, argv, &l.args, NULL, &err);
+    if (st == ST_OK) st = run(&l, argc - n_own, argv + n_own, &code, &err);
     hosts_close(&l.hosts);
     settings_destroy(l.settings);
-    if (l.command) mem_free(l.command[0]);
     mem_free(l.command);
+    if (code) return code;
     return st != ST_OK && l.message_printed ? status_exit_code(st) : cli_finish(st, &err);
 }

@@ -1,6 +1,7 @@
 #include "cli/job/job.h"
 
 #include <jansson.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include "build_id.h"
 #include "cli/cli.h"
 #include "cli/job/layout.h"
+#include "cli/launch/mpirun.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/numa.h"
@@ -103,18 +105,61 @@ static enum status setup(struct job *j, struct error *err)
     return ST_OK;
 }
 
-/* One of the processes says it, before srun ends the others. */
+/* Processes that are no MPI job cannot agree on who speaks: the first does, while the others
+ * wait for the launcher to end them. */
+static enum status refuse_once(void)
+{
+    if (launcher_rank() == 0) return ST_USAGE;
+    sleep(1);
+    _exit(status_exit_code(ST_USAGE));
+}
+
+static enum status refuse_srun(long n, struct error *err)
+{
+    error_set(err, ST_USAGE, "srun started %ld independent processes instead of one MPI job", n);
+    error_hint(err, ST_USAGE, "use 'srun --mpi=%s', or 'mtps launch' inside the allocation",
+               transport_mpi_launcher() == LAUNCHER_HYDRA ? "pmi2" : "pmix");
+    return refuse_once();
+}
+
+static enum status refuse_mpirun(struct error *err)
+{
+    struct mpirun own;
+    bool found = mpirun_find(transport_mpi_launcher(), &own, NULL) == ST_OK;
+    error_set(err, ST_USAGE, "mtps was built with %s, but the mpirun of %s has started it",
+              launcher_name(own.kind), launcher_name(launcher_kind()));
+    if (found)
+        error_hint(err, ST_USAGE, "start it with %.300s, or with 'mtps launch'", own.path);
+    else
+        error_hint(err, ST_USAGE, "install or load %s, and use its mpirun", launcher_name(own.kind));
+    return refuse_once();
+}
+
+/* Under the wrong launcher, MPI would abort or make each process a job of its own. */
 static enum status check_launcher(struct error *err)
 {
-    long n = transport_mpi_strangers();
-    if (!n) return ST_OK;
+    enum launcher_kind kind = launcher_kind(), own = transport_mpi_launcher();
+    if (launcher_size() == 1 && !launcher_strangers()) return ST_OK;
     TRY(transport_mpi_require(err));
-    if (strcmp(getenv("SLURM_PROCID"), "0") != 0) {
-        sleep(1);
-        _exit(status_exit_code(ST_USAGE));
-    }
-    error_set(err, ST_USAGE, "srun started %ld independent processes instead of one MPI job", n);
-    return error_hint(err, ST_USAGE, "use 'srun --mpi=pmix', or run mpirun inside the allocation");
+    if (launcher_strangers()) return refuse_srun(launcher_strangers(), err);
+    bool fits = kind == own || kind == LAUNCHER_NONE || kind == LAUNCHER_SRUN ||
+                (kind == LAUNCHER_OPEN_MPI_4 && own == LAUNCHER_OPEN_MPI_5);
+    return fits ? ST_OK : refuse_mpirun(err);
+}
+
+static enum status join_ranks(struct job *j, struct error *err)
+{
+    /* Ranks inherit from MPICH's proxy that SIGTERM is blocked (cli/launch/daemon_guard.h). */
+    sigset_t term;
+    sigemptyset(&term);
+    sigaddset(&term, SIGTERM);
+    pthread_sigmask(SIG_UNBLOCK, &term, NULL);
+    if (launcher_size() == 1) return ST_OK;
+    double deadline = j->settings ? j->settings->cluster.deadline_s : 0;
+    TRY(transport_mpi_open(deadline, &j->net, err));
+    j->leader = transport_rank(j->net) == 0; /* speaks until roles are known */
+    if (transport_size(j->net) > 1) return ST_OK;
+    return launcher_kind() == LAUNCHER_SRUN ? refuse_srun(launcher_size(), err) : refuse_mpirun(err);
 }
 
 enum status job_open(struct job *j, struct settings *settings, size_t n_servers, enum status mine,
@@ -123,11 +168,7 @@ enum status job_open(struct job *j, struct settings *settings, size_t n_servers,
     *j = (struct job){.settings = settings, .leader = true};
     TRY(check_launcher(err));
     layout_unbind();
-    if (transport_mpi_launched()) {
-        double deadline = settings ? settings->cluster.deadline_s : 0;
-        TRY(transport_mpi_open(deadline, &j->net, err));
-        j->leader = transport_rank(j->net) == 0; /* speaks until roles are known */
-    }
+    TRY(join_ranks(j, err));
     TRY(job_agree(j, mine, "configuration", err));
     TRY(open_ranks(j, n_servers, err));
     int number = j->is_server ? (int)j->topology.index : (int)j->crew.worker;

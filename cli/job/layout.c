@@ -19,10 +19,7 @@ enum { MAX_LOGGED_HOSTS = 16 }; /* hosts that get a log line each */
 
 void layout_unbind(void)
 {
-    bool bound = getenv("OMPI_MCA_orte_bound_at_launch") != NULL;
-    bool asked = getenv("OMPI_MCA_hwloc_base_binding_policy") ||
-                 getenv("OMPI_MCA_rmaps_base_mapping_policy");
-    if (!bound || asked) return;
+    if (!launcher_bound_unasked()) return;
     cpu_set_t all;
     CPU_ZERO(&all);
     for (int i = 0; i < CPU_SETSIZE; i++) CPU_SET(i, &all);
@@ -56,6 +53,39 @@ static bool shares_cores(const struct job *j, int rank, const cpu_set_t *own)
     return CPU_COUNT(&both) > 0;
 }
 
+/* Adds the cores of those ranks that run on this host. False if some are unknown. */
+static bool add_cores(const struct job *j, const int *ranks, size_t n, cpu_set_t *sum)
+{
+    int own = transport_rank(j->net);
+    for (size_t i = 0; i < n; i++) {
+        cpu_set_t theirs;
+        if (strcmp(transport_host(j->net, ranks[i]), transport_host(j->net, own)))
+            continue;
+        pid_t pid = ranks[i] == own ? getpid() : (pid_t)transport_pid(j->net, ranks[i]);
+        if (!pid || sched_getaffinity(pid, sizeof theirs, &theirs)) return false;
+        CPU_OR(sum, sum, &theirs);
+    }
+    return true;
+}
+
+/* The cores that the job has on this host, but that binding keeps all workers from. They
+ * are those of its servers and of mpirun's daemon; Slurm's daemon has other jobs' too. */
+static size_t withheld_cores(const struct job *j)
+{
+    const struct topology *t = &j->topology;
+    cpu_set_t workers, all;
+    CPU_ZERO(&workers);
+    if (launcher_kind() == LAUNCHER_SRUN || sched_getaffinity(getppid(), sizeof all, &all))
+        CPU_ZERO(&all);
+    if (!add_cores(j, t->worker_rank, t->n_workers, &workers) ||
+        !add_cores(j, t->server_rank, t->n_servers, &all))
+        return 0;
+    CPU_OR(&all, &all, &workers);
+    size_t used = (size_t)CPU_COUNT(&workers), cores = (size_t)CPU_COUNT(&all);
+    if (cores > processors_allowed("")) cores = processors_allowed("");
+    return used && cores > used ? cores - used : 0;
+}
+
 size_t layout_threads(const struct job *j)
 {
     cpu_set_t own;
@@ -69,14 +99,18 @@ size_t layout_threads(const struct job *j)
 
 /* ---- hosts ---- */
 
+/* "node1" and "node1.example.org" are one host, whichever of them it calls itself. */
+static bool same_host(const char *a, const char *b)
+{
+    size_t n = strcspn(a, ".");
+    if (strchr(a, '.') && strchr(b, '.')) return !strcmp(a, b);
+    return n == strcspn(b, ".") && !strncmp(a, b, n);
+}
+
 static bool may_serve(const struct list_cfg *names, const char *host)
 {
-    for (size_t i = 0; i < names->n; i++) {
-        size_t length = strcspn(names->v[i], ".");
-        if (!strcmp(names->v[i], host) ||
-            (!strncmp(names->v[i], host, length) && !host[length]))
-            return true;
-    }
+    for (size_t i = 0; i < names->n; i++)
+        if (same_host(names->v[i], host)) return true;
     return !names->n;
 }
 
@@ -106,7 +140,8 @@ enum status layout_gather(struct job *j, struct error *err)
 {
     cpu_set_t set;
     struct rank_resources own = {(uint32_t)threads_size(j->threads),
-                                 (uint32_t)own_cores(&set)};
+                                 (uint32_t)own_cores(&set),
+                                 j->net ? (uint32_t)withheld_cores(j) : 0};
     j->all_threads = own.threads;
     if (!j->net) return ST_OK;
     size_t n = (size_t)transport_size(j->net);
@@ -154,7 +189,15 @@ static void log_hosts(const struct job *j)
         describe_host(j, r, text, sizeof text, &busy);
         log_line(LOG_INFO, "job", "%s  %u cores: %s", transport_host(j->net, r),
                  j->resources[r].cores, text);
-        if (busy < j->resources[r].cores && !j->settings->cluster.threads)
+        if (j->settings->cluster.threads) continue;
+        if (j->resources[r].withheld)
+            log_line(LOG_WARN, "job",
+                     "%s: CPU binding keeps the workers off %u of the job's cores; start "
+                     "the job with %s",
+                     transport_host(j->net, r), j->resources[r].withheld,
+                     launcher_kind() == LAUNCHER_SRUN ? "srun --cpu-bind=none"
+                                                      : "mpirun --bind-to none");
+        else if (busy < j->resources[r].cores)
             log_line(LOG_WARN, "job",
                      "%s: %u of %u cores are idle; start a worker and a server on each "
                      "host",

@@ -8,11 +8,13 @@
 /* The resources of one rank, as reported to the leader. */
 struct rank_resources {
     uint32_t threads, cores; /* compute threads; cores that it may use */
+    uint32_t withheld;       /* cores of its host that binding keeps all workers from */
 };
 
-/* By default mpirun binds each rank to one core (with two ranks) or one socket (with
- * more). This undoes that binding unless the user asked for one. The limits of a batch
- * system stay. Call it before MPI starts. */
+/* By default Open MPI binds each rank to one core (with two ranks) or one socket (with
+ * more). This undoes that binding where it is known that the user did not ask for it;
+ * layout_log() warns of the rest. The limits of a batch system stay. Call it before MPI
+ * starts. */
 void layout_unbind(void);
 
 /* The lowest rank on the host of `rank`. */

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <jansson.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -24,7 +25,7 @@ static const double EXIT_WAIT_S =
     4; /* for mpirun, after the job has reported a failure */
 static const double STOP_REPEAT_S = 2; /* a stop request is lost if mpirun is not ready */
 static const double SECOND_SIGINT_S = 2; /* an earlier second Ctrl-C is ignored */
-enum { POLL_MS = 100, IDLE_POLL_MS = 500, MAX_OPTIONS = 32 };
+enum { POLL_MS = 100, IDLE_POLL_MS = 500, LOCAL_POLL_MS = 20 };
 
 /* ---- signals ---- */
 
@@ -135,58 +136,10 @@ static bool is_new(const struct job_status *s, const struct job_status *before)
 
 /* ---- mpirun ---- */
 
-/* With these keepalive settings TCP detects a silent host after 11 s. That holds only while
- * mpirun sends nothing to it; otherwise the kernel retransmits for a quarter of an hour. */
-static const char *const flags[] = {"mpirun",
-                                    "--bind-to",
-                                    "none",
-                                    "--oversubscribe", /* ranks are counted by --host */
-                                    "--leave-session-attached",
-                                    "--mca",
-                                    "oob_tcp_keepalive_time",
-                                    "5",
-                                    "--mca",
-                                    "oob_tcp_keepalive_intvl",
-                                    "2",
-                                    "--mca",
-                                    "oob_tcp_keepalive_probes",
-                                    "3"};
-enum { N_FLAGS = sizeof flags / sizeof *flags };
-
-/* Starts mpirun with its stderr going to `errors`. ST_NOINPUT if it cannot be started. */
-static enum status start_mpirun(const struct attempt *a, int errors, pid_t *pid,
-                                struct error *err)
-{
-    char ranks[32], guard[4200];
-    size_t n = N_FLAGS, words = 0;
-    while (a->command[words]) words++;
-    const char **argv = mem_array(words + MAX_OPTIONS, sizeof *argv);
-    if (!argv) return mem_error(err, "mpirun's command line", words * sizeof *argv);
-    memcpy(argv, flags, sizeof flags);
-    snprintf(ranks, sizeof ranks, "%zu", a->n_ranks);
-    snprintf(guard, sizeof guard, "%s launch --guard orted", a->command[0]);
-    const char *const more[] = {
-        "--mca", "orte_launch_agent", guard, "--host", a->hosts, "-n", ranks};
-    memcpy(argv + n, more, sizeof more);
-    n += sizeof more / sizeof *more;
-    if (getuid() == 0) argv[n++] = "--allow-run-as-root";
-    assert(n < MAX_OPTIONS);
-    memcpy(argv + n, a->command, (words + 1) * sizeof *argv);
-    /* The terminal's signals must reach only launch, which forwards them. SIGUSR1 and SIGUSR2
-     * would kill mpirun and the ranks before they have installed their handlers. */
-    const struct child_spec spec = {.argv = argv,
-                                    .errors = {.fd = errors},
-                                    .own_group = true,
-                                    .death_signal = SIGKILL,
-                                    .ignored = {SIGUSR1, SIGUSR2}};
-    enum status st = child_start(&spec, pid, err);
-    mem_free(argv);
-    return st;
-}
-
 /* Signals wait until the job has begun, because mpirun may fail on one that it cannot
  * forward yet. */
-static void forward_signals(pid_t mpirun, bool begun, double *stop_sent_at)
+static void forward_signals(const struct mpirun *m, pid_t mpirun, bool begun,
+                            double *stop_sent_at)
 {
     if (kill_requested) kill(-mpirun, SIGKILL);
     if (!begun) return;
@@ -196,7 +149,7 @@ static void forward_signals(pid_t mpirun, bool begun, double *stop_sent_at)
     }
     if (!stop_requested || clock_seconds() - *stop_sent_at < STOP_REPEAT_S) return;
     *stop_sent_at = clock_seconds();
-    kill(mpirun, SIGUSR2);
+    kill(mpirun, mpirun_stop_signal(m));
 }
 
 /* How long mpirun may keep running after the job has reached this state; 0 is no limit. */
@@ -218,7 +171,7 @@ static int supervise(struct attempt *a, pid_t mpirun, struct stderr_relay *relay
         struct job_status s;
         bool begun = read_status(a->run_dir, &s) && is_new(&s, before);
         double limit = begun ? exit_wait_s(a, &s) : 0;
-        forward_signals(mpirun, begun, &stop_sent_at);
+        forward_signals(a->mpirun, mpirun, begun, &stop_sent_at);
         if (!limit)
             ended_at = 0;
         else if (!ended_at)
@@ -232,7 +185,7 @@ static int supervise(struct attempt *a, pid_t mpirun, struct stderr_relay *relay
         stderr_relay_forward(relay, idle ? IDLE_POLL_MS : POLL_MS);
         if (idle) a->idle_s += clock_seconds() - slept_at;
     }
-    return end.code;
+    return mpirun_exit_code(a->mpirun, end.code);
 }
 
 /* Pretraining has its own status and checkpoints. */
@@ -295,16 +248,6 @@ static void make_utf8(char *text)
     json_decref(valid);
 }
 
-/* A missing mpirun is recorded like any other attempt that a restart cannot help. */
-static enum status not_started(struct attempt *a, const struct error *why)
-{
-    a->st = ST_USAGE;
-    a->code = status_exit_code(ST_USAGE);
-    snprintf(a->message, sizeof a->message, "%.400s (is Open MPI installed and in PATH?)",
-             why->text);
-    return ST_OK;
-}
-
 enum status attempt_run(struct attempt *a, struct error *err)
 {
     assert(a->hosts && a->n_ranks > 0 && a->command[0] && err);
@@ -319,11 +262,12 @@ enum status attempt_run(struct attempt *a, struct error *err)
     if (pipe2(ends, O_CLOEXEC))
         return error_set(err, ST_INTERNAL, "mpirun cannot be started: %s",
                          strerror(errno));
-    enum status st = start_mpirun(a, ends[1], &pid, err);
+    const struct mpirun_job job = {a->hosts, a->remote, a->n_ranks, a->command, ends[1]};
+    enum status st = mpirun_start(a->mpirun, &job, &pid, err);
     close(ends[1]);
     if (st != ST_OK) {
         close(ends[0]);
-        return st == ST_NOINPUT ? not_started(a, err) : st;
+        return st;
     }
     fcntl(ends[0], F_SETFL, O_NONBLOCK);
     struct stderr_relay relay = {.from = ends[0], .to = STDERR_FILENO};
@@ -338,5 +282,23 @@ enum status attempt_run(struct attempt *a, struct error *err)
     conclude(a, &now, relay.error, own, killed);
     make_utf8(a->message);
     a->seconds = clock_seconds() - start;
+    return ST_OK;
+}
+
+enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char **command,
+                              int *code, struct error *err)
+{
+    const struct mpirun_job job = {.n_ranks = n_ranks, .command = command};
+    struct child_exit end;
+    double stop_sent_at = 0;
+    pid_t pid;
+    daemon_guard_adopt_orphans();
+    TRY(mpirun_start(mpirun, &job, &pid, err));
+    while (!child_poll(pid, &end)) {
+        forward_signals(mpirun, pid, true, &stop_sent_at);
+        poll(NULL, 0, LOCAL_POLL_MS);
+    }
+    daemon_guard_kill_children();
+    *code = mpirun_exit_code(mpirun, end.code);
     return ST_OK;
 }

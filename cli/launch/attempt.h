@@ -6,12 +6,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cli/launch/mpirun.h"
 #include "common/base/status.h"
 
 enum { OWNER_SIZE = 512 };
 
 struct attempt {
+    const struct mpirun *mpirun;
     const char *hosts; /* "a:2,b:2" */
+    bool remote;       /* one of them may be another host */
     size_t n_ranks;
     char **command;      /* the program and its arguments; ends with NULL */
     const char *run_dir; /* its status.json has the job's progress and outcome */
@@ -40,6 +43,11 @@ bool attempt_stopping(void);
 /* Runs the job. Its outcome is in a->st, so ST_OK does not mean that it succeeded. If the
  * job has ended but mpirun still waits for a lost host, mpirun is killed. */
 enum status attempt_run(struct attempt *a, struct error *err) MUST_USE;
+
+/* Runs any command on ranks of this host, once, and passes the signals of
+ * attempt_signals() on to them. *code is mpirun's exit code, or 128 + signal. */
+enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char **command,
+                              int *code, struct error *err) MUST_USE;
 
 /* The step of the newest checkpoint in a run directory, or 0 if there is none. */
 uint64_t attempt_checkpoint(const char *run_dir);

@@ -70,12 +70,21 @@ void daemon_guard_kill_children(void)
     }
 }
 
+/* Sleeps like nap(), but wakes when a child ends. SIGCHLD must be blocked. */
+static void await_child(void)
+{
+    sigset_t child;
+    sigemptyset(&child);
+    sigaddset(&child, SIGCHLD);
+    sigtimedwait(&child, NULL, &(struct timespec){.tv_nsec = POLL_MS * 1000000L});
+}
+
 /* Waits for the daemon, and kills it if it outlives its ranks for too long. */
 static int supervise(pid_t daemon)
 {
     struct child_exit ended;
     bool had_ranks = false;
-    for (double last_seen = 0; !child_poll(daemon, &ended); nap()) {
+    for (double last_seen = 0; !child_poll(daemon, &ended); await_child()) {
         if (children(daemon, NULL)) {
             had_ranks = true;
             last_seen = clock_seconds();
@@ -90,8 +99,19 @@ int daemon_guard_run(char **argv)
     daemon_guard_adopt_orphans();
     /* The connection that started the guard may break before the job ends. */
     signal(SIGHUP, SIG_IGN);
-    const struct child_spec spec = {
-        .argv = (const char *const *)argv, .death_signal = SIGKILL, .restored = SIGHUP};
+    /* Slurm sends these to the guard as it does to any task. */
+    sigset_t own, inherited;
+    sigemptyset(&inherited);
+    sigaddset(&inherited, SIGTERM);
+    own = inherited;
+    sigaddset(&own, SIGUSR1);
+    sigaddset(&own, SIGUSR2);
+    sigaddset(&own, SIGCHLD);
+    sigprocmask(SIG_BLOCK, &own, NULL);
+    const struct child_spec spec = {.argv = (const char *const *)argv,
+                                    .death_signal = SIGKILL,
+                                    .mask = &inherited,
+                                    .restored = SIGHUP};
     struct error err;
     pid_t pid;
     if (child_start(&spec, &pid, &err) != ST_OK) {

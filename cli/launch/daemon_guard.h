@@ -1,6 +1,9 @@
 /* Supervises mpirun's daemon on a host, so that no process outlives the job. A daemon that
  * has lost its network keeps retrying TCP for a quarter of an hour after its ranks have
- * ended. The guard kills such a daemon, and every process that it leaves. */
+ * ended. The guard kills such a daemon, and every process that it leaves.
+ *
+ * The guard and the daemon have SIGTERM blocked. A scheduler sends it to every process, and
+ * the daemon would kill the ranks while they write their checkpoint. */
 #ifndef MTPS_CLI_LAUNCH_DAEMON_GUARD_H
 #define MTPS_CLI_LAUNCH_DAEMON_GUARD_H
 

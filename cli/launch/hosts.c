@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "cli/launch/attempt.h"
+#include "cli/launch/remote_shell.h"
 #include "common/base/clock.h"
 #include "common/base/containers/array.h"
 #include "common/base/containers/buffer.h"
@@ -21,7 +22,7 @@
 #include "common/base/os/child.h"
 #include "common/base/os/file.h"
 
-enum { MAX_FILE_BYTES = 16 << 20, MAX_AGENT_WORDS = 16 };
+enum { MAX_FILE_BYTES = 16 << 20 };
 static const char DIGITS[] = "0123456789";
 /* A host counts as unreachable once its probe has taken SLOWER times as long as the slowest
  * successful one, and at least MIN_WAIT_S. */
@@ -204,7 +205,7 @@ static bool same_address(const struct sockaddr *a, const struct sockaddr *b)
            !getnameinfo(b, n, y, sizeof y, NULL, 0, NI_NUMERICHOST) && !strcmp(x, y);
 }
 
-static bool is_local(const char *name)
+bool hosts_is_local(const char *name)
 {
     char own[256] = "";
     gethostname(own, sizeof own - 1);
@@ -226,32 +227,15 @@ static bool is_local(const char *name)
     return here;
 }
 
-/* Builds the command that runs `true` on a host in the way that mpirun starts its daemon.
- * The words point into the buffer `agent`. */
-static void probe_command(const char *name, char *agent, size_t size, const char **words)
-{
-    static const char srun[] = "srun --mpi=none --nodes=1 --ntasks=1 --nodelist";
-    const char *set = getenv("OMPI_MCA_plm_rsh_agent");
-    size_t n = 0;
-    snprintf(agent, size, "%s",
-             set                      ? set
-             : getenv("SLURM_JOB_ID") ? srun
-                                      : "ssh -oBatchMode=yes");
-    agent[strcspn(agent, ":")] = '\0'; /* the first of several alternatives */
-    for (char *word, *at = agent; n < MAX_AGENT_WORDS && (word = strsep(&at, " "));)
-        if (*word) words[n++] = word;
-    words[n++] = name;
-    words[n++] = "true";
-    words[n] = NULL;
-}
-
 /* Starts a probe in its own process group, so that it can be killed with its children.
  * Gives 0 if it cannot be started. */
 static pid_t start_probe(const char *name)
 {
-    char agent[1024];
-    const char *words[MAX_AGENT_WORDS + 3];
-    probe_command(name, agent, sizeof agent, words);
+    char shell[REMOTE_SHELL_SIZE];
+    const char *words[REMOTE_SHELL_WORDS + 3] = {0};
+    size_t n = remote_shell_words(shell, words);
+    words[n] = name;
+    words[n + 1] = "true";
     const struct child_stream null = {.path = "/dev/null"};
     const struct child_spec spec = {
         .argv = words, .in = null, .out = null, .errors = null, .own_group = true};
@@ -281,7 +265,9 @@ void hosts_probe(struct hosts *h, double seconds)
 {
     pid_t *pids = mem_zeroed(h->n, sizeof *pids);
     for (size_t i = 0; i < h->n; i++) {
-        h->v[i].reachable = !pids || is_local(h->v[i].name);
+        bool local = hosts_is_local(h->v[i].name);
+        h->remote |= !local;
+        h->v[i].reachable = !pids || local;
         if (!h->v[i].reachable) pids[i] = start_probe(h->v[i].name);
     }
     double start = clock_seconds(), last = 0;

@@ -15,6 +15,7 @@ struct host {
 struct hosts {
     struct host *v;
     size_t n, capacity;
+    bool remote; /* hosts_probe() has found one that is not this host */
 };
 
 /* `list` is host names, or a file of them, separated by commas, spaces or line ends. Comments,
@@ -24,10 +25,12 @@ struct hosts {
 enum status hosts_read(const char *list, struct hosts *out, struct error *err) MUST_USE;
 void hosts_close(struct hosts *h);
 
+/* Whether a name or an address is one of this host's. */
+bool hosts_is_local(const char *name);
+
 /* Finds out which hosts are reachable. It probes all remote hosts in parallel, with the
- * command that mpirun uses: OMPI_MCA_plm_rsh_agent, srun in a Slurm allocation, or ssh. It
- * waits at most `seconds`, and less if other hosts answered much faster or a stop was
- * requested. */
+ * command that mpirun uses (remote_shell.h). It waits at most `seconds`, and less if other
+ * hosts answered much faster or a stop was requested. */
 void hosts_probe(struct hosts *h, double seconds);
 
 /* The value of mpirun's --host, "a:2,b:2", for the first `most` reachable hosts. *n is

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum {
     DEFAULT_EAGER_LIMIT = 64 << 10,
@@ -26,6 +27,13 @@ size_t mpi_tuning_before_init(void)
     setenv(eager, limit, 0);
     setenv(fragment, limit, 0);
     return EAGER_LIMIT - HEADER_BYTES;
+}
+
+bool mpi_tuning_may_use_ucx(void)
+{
+    const char *pml = getenv("OMPI_MCA_pml");
+    if (pml && *pml != '^') return strstr(pml, "ucx") != NULL;
+    return access("/dev/infiniband", F_OK) == 0;
 }
 
 void mpi_tuning_stop_yielding(void)

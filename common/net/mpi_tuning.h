@@ -2,12 +2,18 @@
 #ifndef MTPS_NET_MPI_TUNING_H
 #define MTPS_NET_MPI_TUNING_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* Call it before MPI_Init. It sets environment variables, unless the user has set them. Gives the
  * size of a message that Open MPI hands to the kernel at once over TCP; the kernel then sends it
  * while both ranks compute. A larger message waits until the receiver has polled. */
 size_t mpi_tuning_before_init(void);
+
+/* Whether Open MPI may send through UCX. It must then be asked for MPI_THREAD_MULTIPLE, although
+ * one thread calls it at a time: for MPI_THREAD_SERIALIZED, releases before 2024 tell UCX that
+ * there is only one thread, and UCX then omits a flush that InfiniBand adapters need. */
+bool mpi_tuning_may_use_ucx(void);
 
 /* Call it once the ranks have met. With more ranks than cores, Open MPI gives up the core for a
  * whole time slice at every poll that finds nothing. That suits its own waits at the start, but

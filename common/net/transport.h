@@ -17,6 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/os/launcher.h"
 #include "common/base/status.h"
 
 struct transport;
@@ -171,14 +172,8 @@ NORETURN void transport_abort(struct transport *t, int code);
  * everybody, is limited to the deadline (exit code 76). */
 enum status transport_close(struct transport *t, struct error *err) MUST_USE;
 
-/* MPI. launched: true when this process was started by mpirun/srun with more
- * than one rank (looks at the environment, before MPI_Init). */
-bool transport_mpi_launched(void);
-/* Number of processes that srun has started, when it has not told them of each other: each
- * would be a job of its own. 0: all is well. */
-long transport_mpi_strangers(void);
-/* The rank that mpirun or srun has given to this process, or 0 if neither started it. */
-long transport_mpi_rank(void);
+/* MPI. The kind of mpirun that belongs to this build's library. */
+enum launcher_kind transport_mpi_launcher(void);
 /* ST_USAGE in a build without MPI (transport_absent.c). Of several ranks only the first
  * returns to print the error; the others exit with its code. */
 enum status transport_mpi_require(struct error *err) MUST_USE;

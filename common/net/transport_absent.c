@@ -4,9 +4,14 @@
 
 #include "common/net/transport.h"
 
+enum launcher_kind transport_mpi_launcher(void)
+{
+    return LAUNCHER_NONE;
+}
+
 enum status transport_mpi_require(struct error *err)
 {
-    if (transport_mpi_rank() != 0) {
+    if (launcher_rank() != 0) {
         sleep(1); /* the launcher ends rank 0 as soon as another rank fails */
         _exit(status_exit_code(ST_USAGE));
     }

@@ -705,7 +705,9 @@ static enum status open_world(struct mpi_transport *m, struct error *err)
 {
     int provided = 0, rank = 0, size = 0;
     m->eager_bytes = mpi_tuning_before_init();
-    if (MPI_Init_thread(NULL, NULL, MPI_THREAD_SERIALIZED, &provided) != MPI_SUCCESS)
+    bool multiple = transport_mpi_launcher() != LAUNCHER_HYDRA && mpi_tuning_may_use_ucx();
+    int level = multiple ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED;
+    if (MPI_Init_thread(NULL, NULL, level, &provided) != MPI_SUCCESS)
         return error_set(err, ST_PEER, "MPI cannot be initialised");
     if (provided < MPI_THREAD_SERIALIZED)
         return error_set(err, ST_INTERNAL,
@@ -726,9 +728,18 @@ static enum status open_world(struct mpi_transport *m, struct error *err)
 static void limit_start(double deadline)
 {
     enum { APART = 2, LAST = 4 }; /* s between ranks; the rank from which all are alike */
-    long rank = transport_mpi_rank();
+    long rank = launcher_rank();
     double wait = deadline > MIN_START ? deadline : MIN_START;
     limit(wait + (double)(APART * (rank < LAST ? rank : LAST)), on_late_start);
+}
+
+enum launcher_kind transport_mpi_launcher(void)
+{
+#ifdef OMPI_MAJOR_VERSION
+    return OMPI_MAJOR_VERSION >= 5 ? LAUNCHER_OPEN_MPI_5 : LAUNCHER_OPEN_MPI_4;
+#else
+    return LAUNCHER_HYDRA;
+#endif
 }
 
 enum status transport_mpi_require(struct error *err UNUSED)

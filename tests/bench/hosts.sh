@@ -70,7 +70,7 @@ bound() {
 
 two_hosts() { # "KEY=VALUE..."
     settings "$batch" 2 "$1"
-    speed run on_host 1 "${recorder[@]}" mpirun --allow-run-as-root --hostfile "$work/hosts" --bind-to none -n 4 "$work/pinned" "$MTPS"
+    speed run on_host 1 "${recorder[@]}" "${mpirun[@]}" -n 4 "$work/pinned" "$MTPS"
 }
 
 plan() { # CORE GBIT
@@ -199,6 +199,7 @@ account() { # GBIT START_OF_ROW
 }
 
 SLOTS=2 hosts_up 2
+find_hosts_mpirun slot
 case $mode in
 full) heading workload link batch "one core, rows/s" plain "${variants[@]:1:2}" both bound ;;
 short) heading workload link "bound, rows/s" "link's limit, rows/s" cluster.wire=bf16 "and train.staleness=1" ;;

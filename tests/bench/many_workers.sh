@@ -14,7 +14,7 @@ MTPS=$(realpath "${MTPS:-$TOP/build/release/bin/mtps}")
 compute=${1:-100}
 
 measure() { # RANKS LANES MS options...: the JSON of the benchmark; ranks are dealt to the hosts in turn
-    (cd "$TOP" && on_host 1 mpirun --allow-run-as-root --hostfile "$work/hosts" --map-by node --bind-to none -n "$1" \
+    (cd "$TOP" && on_host 1 "${mpirun[@]}" -n "$1" \
         "$MTPS" bench cluster -q --json --steps 30 --set "data.cache=$work/cache" --set cluster.threads=1 \
         --set cluster.server_threads=1 --set "train.lanes=$2" --set "train.batch_size=$(($2 * 256))" --compute "${@:3}" \
         2>"$err" </dev/null) || { cat "$err" >&2; exit 1; }
@@ -30,6 +30,7 @@ line() { # NAME, then as measure; $one: a step of one worker, ms
 }
 
 SLOTS=13 hosts_up 8
+find_hosts_mpirun node
 hosts_rate 1gbit
 "$MTPS" data synth tasks -n 300000 --id-features 8 --ids 1000000 --zipf 1.1 --dense 4 -o zipf >/dev/null 2>&1
 overlap=(--set train.staleness=1 --set cluster.wire=bf16)

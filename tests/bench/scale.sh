@@ -19,7 +19,8 @@ parts=("$@")
 . "$TOP/tests/lib/hosts.sh"
 data=${DATA:-$work/log}
 files_per_million=8
-mpirun=(mpirun --allow-run-as-root --oversubscribe --bind-to none)
+find_mpirun
+mpirun+=(--bind-to none)
 
 calc() { jq -n "$1"; }
 quietly() { "$@" >"$out" 2>&1 </dev/null || { cat "$out" >&2; exit 1; }; }
@@ -29,7 +30,7 @@ megabytes() { du -sbL "$1" | awk '{ print $1 / 1e6 }'; }
 # include those of children that have ended.
 cat >"$work/measured" <<EOF
 #!/bin/bash
-file=$work/costs.\${OMPI_COMM_WORLD_RANK:-0}
+file=$work/costs.\$("$TOP/tests/lib/rank.sh")
 /usr/bin/time -o "\$file.time" -f '%e %U %S %M' "\$@" || exit
 awk -v host="\$(hostname)" '
     NR == 1 { printf "{\"host\": \"%s\", \"wall\": %s, \"cpu\": %s, \"mib\": %s", host, \$1, \$2 + \$3, \$4 / 1024 }
@@ -128,7 +129,9 @@ part_hosts() {
         --set cluster.servers=4 --set checkpoint.every=never)
     cd "$work" || exit
     SLOTS=2 hosts_up 4
-    local launcher=(on_host 1 "${mpirun[@]}" --hostfile "$work/hosts" -n 8)
+    local mpirun
+    find_hosts_mpirun slot
+    local launcher=(on_host 1 "${mpirun[@]}" -n 8)
     echo "| rows | phase | rank | wall, s | processor, s | peak memory, MiB | read, MB | written, MB |"
     echo "| --- | --- | --- | --- | --- | --- | --- | --- |"
     for millions in 3 30; do

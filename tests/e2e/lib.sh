@@ -15,11 +15,10 @@ n_cases=0
 n_failed=0
 children=()
 
-# Tests run at the same time, so each has its own folder for temporary files: two mpiruns would race
-# to create and remove one session folder. Some tests run commands as another user.
-export TMPDIR=$work.tmp OMPI_MCA_orte_tmpdir_base=$work.tmp
-# launch/local.sh says why a crowded machine needs this.
-export OMPI_MCA_orte_allowed_exit_without_sync=1
+# Tests run at the same time, so each has its own folder for temporary files. Some tests run commands
+# as another user.
+export TMPDIR=$work.tmp
+. "$TOP/tests/lib/mpi.sh"
 mkdir -m 1777 "$TMPDIR"
 # At every start, mpirun and each rank would load hwloc's plugins to look for GPUs and PCI devices.
 export HWLOC_PLUGINS_PATH=$TMPDIR/no-plugins
@@ -101,14 +100,6 @@ digest() { # RUN-DIR-OR-CHECKPOINT
 
 ranks() { # N command...: on N ranks of this machine
     "$TOP/launch/local.sh" "$@"
-}
-
-# Pid of a rank among the children of mpirun.
-rank_pid() { # PID-OF-MPIRUN RANK
-    local pid
-    for pid in $(pgrep -P "$1"); do
-        if tr '\0' '\n' <"/proc/$pid/environ" | grep -qx "OMPI_COMM_WORLD_RANK=$2"; then echo "$pid"; fi
-    done
 }
 
 # The seconds after which something that a test waits for counts as hung. A busy machine stays far

@@ -39,6 +39,7 @@ static int n_rules;
 __attribute__((constructor)) static void read_rules(void)
 {
     const char *rank = getenv("OMPI_COMM_WORLD_RANK");
+    if (!rank) rank = getenv("PMI_RANK"); /* MPICH */
     int own = rank ? atoi(rank) : 0;
     for (const char *s = getenv("FAULTS"); s && *s && n_rules < MAX_RULES;) {
         struct rule *r = &rules[n_rules];

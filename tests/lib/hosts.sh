@@ -50,23 +50,42 @@ hosts_up() { # N
         nsenter --net="/run/netns/$hosts_prefix-$i" ip link set eth0 up
         echo "10.77.0.$i slots=${SLOTS:-1}" >>hosts
     done
-    # Stands for ssh: AGENT HOST command...; a host without a cable does not answer.
-    cat >agent <<AGENT
-#!/usr/bin/env bash
-while [ "\${1#-}" != "\$1" ]; do shift; done
-i=\${1##*.}
+    hosts_make_ssh
+    mpi_on_network eth0
+    export HIDE_ON=${HIDE:-} PATH=$PWD/ssh:$PATH
+}
+
+# Writes ssh/ssh, which stands for ssh: ssh [option...] HOST command... A host without a cable does not
+# answer. With ServerAliveInterval, a client stays beside the command and gives up on such a host.
+hosts_make_ssh() {
+    mkdir -p ssh
+    printf '#!/usr/bin/env bash\nnet=/run/netns/%s mounts=%s\n' "$hosts_prefix" "${HIDE:+-m}" >ssh/ssh
+    cat >>ssh/ssh <<'SSH'
+for ((alive = 0; ; )); do
+    case $1 in -oServerAliveInterval=*) alive=${1#*=} ;; -*) ;; *) break ;; esac
+    shift
+done
+i=${1##*.}
 shift
-nsenter --net="/run/netns/$sw" ip -o link show "p\$i" | grep -q "state UP" || exec sleep 1000 # nobody answers
-exec nsenter --net="/run/netns/$hosts_prefix-\$i" unshare -u ${HIDE:+-m} bash -c '
-    hostname "node\$0"
-    set -- \$HIDE_ON "\$*"
-    if [ "\$#" = 3 ] && [ "\$1" = "\$0" ]; then mkdir -p "\$2" && mount -t tmpfs none "\$2"; fi
-    exec bash -c "\${!#}"' "\$i" "\$*"
-AGENT
-    chmod +x agent
-    export OMPI_MCA_plm_rsh_agent=$PWD/agent OMPI_MCA_plm_rsh_no_tree_spawn=1 OMPI_MCA_btl=tcp,self OMPI_MCA_pml=ob1
-    export OMPI_MCA_btl_tcp_if_include=10.77.0.0/24 OMPI_MCA_oob_tcp_if_include=10.77.0.0/24
-    export OMPI_MCA_mpi_yield_when_idle=1 HIDE_ON=${HIDE:-}
+answers() { nsenter --net="$net-sw" ip -o link show "p$i" 2>/dev/null | grep -q "state UP"; }
+answers || exec sleep 1000
+remote=(nsenter --net="$net-$i" unshare -u $mounts env --default-signal bash -c '
+    hostname "node$0"
+    set -- $HIDE_ON "$*"
+    if [ "$#" = 3 ] && [ "$1" = "$0" ]; then mkdir -p "$2" && mount -t tmpfs none "$2"; fi
+    exec bash -c "${!#}"' "$i" "$*")
+[ "$alive" != 0 ] || exec "${remote[@]}"
+setsid "${remote[@]}" <&0 &
+command=$!
+{
+    while sleep "$alive" && kill -0 $$; do answers || { sleep "$alive" && answers; } || kill -KILL $$; done
+} <&- >/dev/null 2>&1 &
+wait "$command" 2>/dev/null
+code=$?
+until answers; do sleep 1; done
+exit "$code"
+SSH
+    chmod +x ssh/ssh
 }
 
 on_host() { # I command...

@@ -17,8 +17,7 @@ slurm_up() { # N
     [ -n "${OWN_MOUNTS:-}" ] || skip "a mount namespace of its own cannot be made here"
     command -v munged slurmctld slurmd srun >/dev/null || skip "Slurm is not installed (slurmctld, slurmd, slurm-client, munge)"
     hosts_up "$1"
-    # Slurm starts ranks itself: nothing stands for ssh.
-    unset OMPI_MCA_plm_rsh_agent OMPI_MCA_plm_rsh_no_tree_spawn
+    rm ssh/ssh # Slurm starts ranks itself
     mkdir slurm slurm/state
     echo 'nameserver 127.0.0.1' >slurm/resolv.conf
     echo '127.0.0.1 localhost' >slurm/hosts

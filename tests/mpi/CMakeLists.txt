@@ -7,14 +7,14 @@ function(mtps_mpi_test name)
   endif()
   add_test(NAME mpi.${name}.n${ARG_RANKS}
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/expect.sh "${ARG_CODE}" "${ARG_LINE}"
-                   ${MPIEXEC_EXECUTABLE} --allow-run-as-root --oversubscribe --bind-to none
-                   --mca mpi_yield_when_idle 1 -n ${ARG_RANKS} ${ARG_COMMAND})
+                   $<TARGET_FILE:mtps> launch --local ${ARG_RANKS} ${ARG_COMMAND})
   mtps_test_properties(mpi.${name}.n${ARG_RANKS} COST 4 LABELS mpi ${rooms})
 endfunction()
 
 add_executable(test_mpi_layouts test_layouts.c ../lib/toy.c ../lib/toy_job.c)
 target_link_libraries(test_mpi_layouts PRIVATE mtps_options mtps::ps mtps::worker mtps::math
                       cmocka::cmocka)
+add_dependencies(test_mpi_layouts mtps) # which starts its ranks
 
 # Ranks, servers, dense floats: the bits are those of the plain reference.
 mtps_mpi_test(layouts COMMAND $<TARGET_FILE:test_mpi_layouts> 1 3000 RANKS 2)

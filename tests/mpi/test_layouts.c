@@ -66,7 +66,7 @@ int main(int argc, char **argv)
     struct error err;
     struct toy t;
     struct toy_state got;
-    if (argc < 3 || !transport_mpi_launched()) return 64;
+    if (argc < 3 || launcher_size() == 1) return 64;
     enum status st = transport_mpi_open(60, &net, &err);
     if (st != ST_OK) {
         fprintf(stderr, "error: %s\n", err.text);

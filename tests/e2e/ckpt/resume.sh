@@ -86,12 +86,13 @@ for signal in USR2 TERM; do
 done
 early early-mpi "$TOP/launch/local.sh" 3
 kill -USR2 "$pid"
-until_true grep -q 'Forwarding signal' "$err"
-ends_early early-mpi 75 "SIGUSR2 to mpirun does as well"
+sleep 1 # mpirun passes it on
+ends_early early-mpi 75 "SIGUSR2 to local.sh does as well"
 nothing_made early-mpi
 early early-term "$TOP/launch/local.sh" 3
 kill -TERM "$pid"
-ends_early early-term '1|75|143' "SIGTERM to mpirun, which passes it on after a second, ends the job"
+sleep 1 # mpirun passes it on
+ends_early early-term 75 "and so does SIGTERM"
 expect_exit 0 "the same command starts over" "$MTPS" train "${common[@]}" --run-dir runs/early-USR2 \
     --set 'data.train={files: [many.csv]}' --set data.cache=.cache/early-USR2 --set train.max_steps=3
 
@@ -109,7 +110,7 @@ wait "$pid" || code=$?
 same "SIGTERM to the server alone ends the job with 75" 75 "$code"
 same "and says so in status.json" stopped "$(json state <runs/server/status.json)"
 
-# ---- under mpirun: SIGUSR2 to mpirun reaches every rank
+# ---- under mpirun: SIGUSR2 to local.sh reaches every rank
 "$TOP/launch/local.sh" 3 "$MTPS" train "${slow[@]}" --servers 1 --run-dir runs/mpi >/dev/null 2>&1 </dev/null &
 pid=$!
 children+=("$pid")
@@ -117,7 +118,7 @@ eventually "three ranks start" started runs/mpi
 kill -USR2 "$pid"
 code=0
 wait "$pid" || code=$?
-same "SIGUSR2 to mpirun ends the job with 75" 75 "$code"
+same "SIGUSR2 to local.sh ends the job with 75" 75 "$code"
 step=$(last_step runs/mpi)
 expect_exit 0 "one process goes on from it" "$MTPS" train "${slow[@]}" --run-dir runs/mpi \
     --set "train.max_steps=$((step + 5))"

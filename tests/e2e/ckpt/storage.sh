@@ -99,7 +99,8 @@ expect_error 64 'srun started 3 independent processes' "srun without PMI is noti
 mkdir -p raw && mv train.csv raw/
 hosted=("${common[@]}" --servers 1 --set 'data.train={files: [raw/train.csv]}')
 on_hosts() { # [option...]: a rank on each; the clock of node3 is a minute ahead
-    on_host 1 mpirun --allow-run-as-root --bind-to none --hostfile hosts -n 3 \
+    find_hosts_mpirun node
+    on_host 1 "${mpirun[@]}" -n 3 \
         env LD_PRELOAD="$faults" FAULTS='clock * 60000 2 0;' "$MTPS" train "${hosted[@]}" "$@"
 }
 if ! unshare -m true 2>/dev/null; then

@@ -7,9 +7,10 @@ expect_exit 0 "(one process)" "$MTPS" train "${common[@]}" --run-dir runs/want
 want=$(digest runs/want)
 
 if unshare --pid --fork --mount-proc true 2>/dev/null; then
-    # By TCP, as between containers: memory that Open MPI itself shares goes by these numbers.
+    # By TCP, as between containers: memory that MPI itself shares goes by these numbers.
+    mpi_over_tcp
     expect_exit 0 "ranks with the same process number on one host" \
-        env OMPI_MCA_btl=tcp,self "$TOP/launch/local.sh" 3 unshare --pid --fork --mount-proc "$MTPS" train "${common[@]}" --servers 1 --run-dir runs/alike
+        ranks 3 unshare --pid --fork --mount-proc "$MTPS" train "${common[@]}" --servers 1 --run-dir runs/alike
     same "give the same model" "$want" "$(digest runs/alike)"
 else
     skip_cases "process namespaces cannot be made here"

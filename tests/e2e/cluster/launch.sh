@@ -68,6 +68,18 @@ until_true grep -q 'none of the 1 hosts is reachable' runs/away/attempts.jsonl
 host_mend 2
 finished runs/away "after its only host was away for a while"
 
+# A scheduler ends a job like this. The checkpoint at step 700 then takes longer than mpirun would wait.
+launch runs/all --hosts 10.77.0.1,10.77.0.2,10.77.0.3
+until_true compgen -G 'runs/all/checkpoints/.tmp-step-000000000700*'
+# shellcheck disable=SC2046 # one word for each process
+kill -TERM $(descendants "$job") 2>/dev/null || true
+sleep 3
+rm hold
+code=0
+wait "$job" || code=$?
+same "SIGTERM to every process on every host ends a job with 75" 75 "$code"
+check "after its checkpoint" test "$(json checkpoint <runs/all/attempts.jsonl)" -ge 700
+
 launch runs/stopped --hosts 10.77.0.1,10.77.0.2
 kill -TERM "$(pgrep -P "$job" mtps || echo "$job")"
 rm hold
@@ -77,10 +89,10 @@ same "SIGTERM ends a job with 75" 75 "$code"
 same "status.json says stopped" stopped "$(json state <runs/stopped/status.json)"
 printf '10.77.0.%s\n' 1 1 2 2 >nodes # as PBS has it: a line for each core
 # node2 comes up late: it refuses the first one who asks.
-printf '#!/bin/sh\n[ -e %s/down ] && rm %s/down && exit 255\nexec %s/agent "$@"\n' "$PWD" "$PWD" "$PWD" >late
+printf '#!/bin/sh\n[ -e %s/down ] && rm %s/down && exit 255\nexec %s/ssh/ssh "$@"\n' "$PWD" "$PWD" "$PWD" >late
 chmod +x late
 touch down
-on_host 1 env PBS_NODEFILE="$PWD/nodes" OMPI_MCA_plm_rsh_agent="$PWD/late" \
+with_remote_shell "$PWD/late" on_host 1 env PBS_NODEFILE="$PWD/nodes" \
     "$MTPS" launch --ranks-per-host 1 --wait 60 train "${long[@]}" --run-dir runs/stopped >"$out" 2>"$err" </dev/null
 same "it goes on to the same model, here on the hosts of PBS" "$want" "$(digest runs/stopped)"
 check "each of which counts once, and is waited for" grep -q '"hosts":"10.77.0.1:1,10.77.0.2:1".*"code":0' runs/stopped/attempts.jsonl
@@ -95,13 +107,16 @@ same "and leaves that job alone" running "$(json state <runs/taken/status.json)"
 host_kill 3
 host_mend 3
 
+# shellcheck disable=SC2016 # the inner shell expands it
+expect_exit 0 "--servers-on finds a host that calls itself by its full name" on_host 1 sh -c \
+    'hostname node1.example.org && exec "$@"' - "$MTPS" launch train "${common[@]}" --servers-on node1 --run-dir runs/full-name
 expect_error 64 'starts all ranks itself' "mpirun does not start it several times" \
     ranks 2 "$MTPS" launch train "${common[@]}" --run-dir runs/twice
 check "(nothing has begun)" test ! -e runs/twice
 in_background on_host 1 "$MTPS" launch --retries 0 train "${long[@]}" --set train.epochs=100000 \
     --set 'log.every=1000 s' --run-dir runs/behind
 until_true test -e runs/behind/checkpoints/step-000000000200
-kill -KILL "$(rank_pid "$(pgrep -x -P "$(pgrep -x -P "$job" mtps)" mpirun)" 0)"
+kill -KILL "$(rank_pid "$job" 0)"
 code=0
 wait "$job" || code=$?
 same "without a retry, a lost leader ends the job" 76 "$code"

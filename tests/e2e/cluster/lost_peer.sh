@@ -5,7 +5,7 @@ need pgrep
 small_data
 endless=(-c small.yaml --set train.epochs=100000 --set data.eval=null --set 'cluster.deadline=3 s' --set 'log.every=20 steps')
 
-start_job() { # RUN: three ranks; pid of mpirun in $job
+start_job() { # RUN: three ranks; pid of their launcher in $job
     in_background "$TOP/launch/local.sh" 3 "$MTPS" train "${endless[@]}" --servers 1 --run-dir "$1"
     until_true grep -q '"kind":"train"' "$1/metrics.jsonl"
 }
@@ -58,7 +58,7 @@ for rank in 1 2; do
 done
 
 # ---- before all ranks have come to MPI
-printf '#!/bin/sh\n[ "$OMPI_COMM_WORLD_RANK" = 1 ] && exec sleep 100\nexec "$@"\n' >late.sh
+printf '#!/bin/sh\n[ "$("$TOP/tests/lib/rank.sh")" = 1 ] && exec sleep 100\nexec "$@"\n' >late.sh
 chmod +x late.sh
 in_background "$TOP/launch/local.sh" 3 ./late.sh "$MTPS" train "${endless[@]}" --servers 1 --run-dir runs/late
 ended
@@ -95,9 +95,8 @@ for rank in 0 2; do
 done
 
 two_kinds() { # program and seed of rank 0, of rank 1: a worker and a server
-    local flags=(--bind-to none --oversubscribe)
-    if [ "$(id -u)" = 0 ]; then flags+=(--allow-run-as-root); fi
-    mpirun "${flags[@]}" -n 1 "$1" train -c small.yaml --servers 1 --run-dir runs/mixed --seed "$2" : \
+    find_mpirun
+    "${mpirun[@]}" --bind-to none -n 1 "$1" train -c small.yaml --servers 1 --run-dir runs/mixed --seed "$2" : \
         -n 1 "$3" train -c small.yaml --servers 1 --run-dir runs/mixed --seed "$4"
 }
 expect_error 64 'config.*rank 1|rank 1.*config' "ranks with different configurations" two_kinds "$MTPS" 7 "$MTPS" 8

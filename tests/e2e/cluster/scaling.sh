@@ -4,8 +4,9 @@
 . "$TOP/tests/lib/hosts.sh"
 small_data
 SLOTS=4 hosts_up 3
+find_hosts_mpirun node
 mpi() { # RANKS mtps-arguments...: ranks are dealt to the hosts in turn
-    on_host 1 mpirun --allow-run-as-root --hostfile hosts --map-by node --bind-to none -n "$1" "$MTPS" "${@:2}"
+    on_host 1 "${mpirun[@]}" -n "$1" "$MTPS" "${@:2}"
 }
 # Ten ids with wide rows are in every batch, and do not spread evenly over three servers.
 sed -i 's/day % 7/length % 10 + 11/' small.yaml

@@ -16,7 +16,7 @@ expect_error 64 'range can only be used with --random' "a range needs --random" 
 expect_error 64 'nothing is varied' "--random needs something to draw" compare --random 3
 expect_error 64 'gets its own folder' "run_dir is not the comparison's folder" compare --run-dir runs/x
 expect_error 64 'data.valid is not given' "--on valid needs validation rows" compare --on valid
-expect_error 64 'mpirun' "mpirun does not start it" env OMPI_COMM_WORLD_RANK=0 OMPI_COMM_WORLD_SIZE=2 \
+expect_error 64 'mpirun' "mpirun does not start it" as_rank_of mpich \
     "$MTPS" compare -c small.yaml
 check "nothing was written" test ! -e runs
 

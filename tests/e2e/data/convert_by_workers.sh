@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Text that a command makes of each file: under mpirun every worker makes a part of it, once.
 . "${TOP:?}/tests/e2e/lib.sh"
-command -v mpirun >/dev/null || skip "there is no mpirun"
 small_data
 mkdir logs
 for day in 1 2 3 4 5 6 7; do
@@ -39,7 +38,7 @@ expect_exit 0 "then it goes on" ranks 3 "$MTPS" train "${common[@]}" --servers 1
 same "  to the same model" "$(digest runs/one)" "$(digest runs/bad)"
 
 cat >mine.sh <<'EOF'
-test "${OMPI_COMM_WORLD_RANK:-0}" = "$(cat leader)" && exec sh rows.sh "$1"
+test "$("$TOP/tests/lib/rank.sh")" = "$(cat leader)" && exec sh rows.sh "$1"
 exit 4
 EOF
 mine=(--set 'data.command=[sh, mine.sh, "{file}"]')

@@ -88,7 +88,7 @@ mkdir stale
 sed '2,$s/^[0-9]*,/1,/' wide.csv >stale/wide.csv
 cp log.csv stale
 # shellcheck disable=SC2016
-expect_exit 0 "a worker with a stale copy" ranks 4 bash -c '[ "$OMPI_COMM_WORLD_RANK" != 1 ] || cd stale; exec "$@"' - \
+expect_exit 0 "a worker with a stale copy" ranks 4 bash -c '[ "$("$TOP/tests/lib/rank.sh")" != 1 ] || cd stale; exec "$@"' - \
     "$MTPS" predict --ckpt "$PWD/runs/c" -i wide.csv "${keep[@]}" --set "data.cache=$PWD/stale-cache" -o shared.csv
 check "leaves the counters to the leader" grep -q 'so the leader does: .*wide.csv' "$err"
 check "which are right" cmp plain.csv shared.csv

@@ -111,11 +111,9 @@ expect_error 64 "reads these rows with a command .\./rows.sh.; for safety, it is
     "$MTPS" predict --bundle bundle --input eval.csv -o scores.csv
 check "  indeed" test ! -e calls
 expect_exit 0 "unless it is said again" "$MTPS" predict --bundle bundle --input eval.csv -o scores.csv "${each[@]}"
-if have mpirun; then
-    rm -rf calls .cache
-    expect_exit 0 "of many ranks" ranks 3 "$MTPS" train -c small.yaml --run-dir runs/ranks --servers 1 "${each[@]}"
-    same "  one runs it" 2 "$(wc -l <calls)"
-fi
+rm -rf calls .cache
+expect_exit 0 "of many ranks" ranks 3 "$MTPS" train -c small.yaml --run-dir runs/ranks --servers 1 "${each[@]}"
+same "  one runs it" 2 "$(wc -l <calls)"
 
 # ---- standard input ----
 from_input() { # FILE SENTENCE command...

@@ -39,7 +39,9 @@ client() {
 }
 
 processes() {
-    if [ "$layout" -lt 2 ]; then echo "$job"; else pgrep -P "$job" || true; fi
+    local rank
+    if [ "$layout" -lt 2 ]; then echo "$job" && return; fi
+    for ((rank = 0; rank < layout; rank++)); do rank_pid "$job" "$rank"; done
 }
 
 has_started() { # the job has the run directory

@@ -15,7 +15,7 @@ cached() { (cd "$1" && sha256sum ./*.segment ./*.summary); }
 # counting command...: on one server and three workers, which write to read.RANK how many bytes they
 # have read from files. A shell's count includes its children once they have ended.
 counting() {
-    ranks 4 sh -c '"$@" && sed -n "s/^rchar: //p" /proc/$$/io >"read.$OMPI_COMM_WORLD_RANK"' _ "$@" --servers 1
+    ranks 4 sh -c '"$@" && sed -n "s/^rchar: //p" /proc/$$/io >"read.$("$TOP/tests/lib/rank.sh")"' _ "$@" --servers 1
 }
 # The server, rank 3, reads what a rank needs to start.
 reads_less() { # BYTES RANK...
@@ -45,7 +45,7 @@ check "  alike" cmp 1.csv 3.csv
 
 use blind large.csv
 expect_exit 0 "only the leader sees the raw files" \
-    ranks 3 sh -c '[ "$OMPI_COMM_WORLD_RANK" = 0 ] || cd elsewhere; exec "$@"' _ "${train[@]}" --servers 1
+    ranks 3 sh -c '[ "$("$TOP/tests/lib/rank.sh")" = 0 ] || cd elsewhere; exec "$@"' _ "${train[@]}" --servers 1
 check "  and parses them" grep -q 'worker 1 cannot parse its share of the files, so the leader does: .*large.csv' "$err"
 same "  to the same cache" "$want" "$(cached blind)"
 

@@ -1,0 +1,266 @@
+/* Finding and starting mpirun (mpirun.h). */
+#include "cli/launch/mpirun.h"
+
+#include <assert.h>
+#include <dlfcn.h>
+#include <errno.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/launch/remote_shell.h"
+#include "common/base/mem.h"
+#include "common/base/os/child.h"
+
+enum { MAX_OPTIONS = 32 };
+
+/* ---- finding it ---- */
+
+static bool is_program(const char *path)
+{
+    return access(path, X_OK) == 0;
+}
+
+/* PREFIX/bin/mpirun for PREFIX/lib/libmpi.so, as in environments and modules. */
+static bool beside_library(char path[PATH_MAX])
+{
+    Dl_info library;
+    char prefix[PATH_MAX];
+    void *symbol = dlsym(RTLD_DEFAULT, "PMPI_Init");
+    if (!symbol || !dladdr(symbol, &library) || !realpath(library.dli_fname, prefix))
+        return false;
+    for (int up = 0; up < 2; up++) {
+        char *slash = strrchr(prefix, '/');
+        if (slash) *slash = '\0';
+    }
+    return snprintf(path, PATH_MAX, "%s/bin/mpirun", prefix) < PATH_MAX &&
+           is_program(path);
+}
+
+static bool in_path(const char *name, char path[PATH_MAX])
+{
+    for (const char *at = getenv("PATH"); at && *at; at += *at == ':') {
+        int n = (int)strcspn(at, ":");
+        if (snprintf(path, PATH_MAX, "%.*s/%s", n, at, name) < PATH_MAX &&
+            is_program(path))
+            return true;
+        at += n;
+    }
+    return false;
+}
+
+/* Asks a launcher what it is; LAUNCHER_NONE if the answer is unknown. */
+static enum launcher_kind kind_of(const char *path)
+{
+    static const char open_mpi[] = "(Open MPI) ";
+    const char *const argv[] = {path, "--version", NULL};
+    const struct child_spec spec = {.argv = argv, .errors = {.path = "/dev/null"}};
+    char text[256] = "";
+    pid_t pid;
+    int fd;
+    if (child_start_piped(&spec, &pid, &fd, NULL) != ST_OK) return LAUNCHER_NONE;
+    while (read(fd, text, sizeof text - 1) < 0 && errno == EINTR) continue;
+    close(fd);
+    child_wait(pid);
+    const char *version = strstr(text, open_mpi);
+    if (version && strtol(version + strlen(open_mpi), NULL, 10) >= 5)
+        return LAUNCHER_OPEN_MPI_5;
+    if (version || strstr(text, "(OpenRTE)")) return LAUNCHER_OPEN_MPI_4;
+    return strstr(text, "HYDRA") ? LAUNCHER_HYDRA : LAUNCHER_NONE;
+}
+
+static enum status with_hint(enum launcher_kind kind, struct error *err)
+{
+    return error_hint(err, ST_USAGE,
+                      "install or load %s, or set MTPS_MPIRUN to the path of its mpirun",
+                      launcher_name(kind));
+}
+
+/* A launcher that does not say what it is may be a site's wrapper, and is trusted. */
+static enum status check_kind(const struct mpirun *m, struct error *err)
+{
+    enum launcher_kind found = kind_of(m->path);
+    if (found == m->kind || found == LAUNCHER_NONE) return ST_OK;
+    error_set(err, ST_USAGE, "%s belongs to %s, but mtps was built with %s", m->path,
+              launcher_name(found), launcher_name(m->kind));
+    return with_hint(m->kind, err);
+}
+
+enum status mpirun_find(enum launcher_kind kind, struct mpirun *out, struct error *err)
+{
+    const char *named = getenv("MTPS_MPIRUN");
+    /* Debian installs several MPIs side by side, and `mpirun` is any of them. */
+    const char *debian = kind == LAUNCHER_HYDRA ? "mpirun.mpich" : "mpirun.openmpi";
+    *out = (struct mpirun){.kind = kind};
+    if (!realpath(CHILD_SELF, out->self))
+        return error_set(err, ST_NOINPUT, "the path of mtps is unknown: %s",
+                         strerror(errno));
+    if (named && *named) {
+        snprintf(out->path, sizeof out->path, "%s", named);
+        if (strchr(named, '/') ? is_program(named) : in_path(named, out->path))
+            return check_kind(out, err);
+        error_set(err, ST_USAGE, "MTPS_MPIRUN: '%s' is not a program", named);
+        return with_hint(kind, err);
+    }
+    if (beside_library(out->path)) return ST_OK;
+    if (in_path(debian, out->path) || in_path("mpirun", out->path))
+        return check_kind(out, err);
+    error_set(err, ST_USAGE,
+              "the mpirun of %s is neither beside its library nor in PATH",
+              launcher_name(kind));
+    return with_hint(kind, err);
+}
+
+/* ---- its command line ---- */
+
+struct command_line {
+    const char **argv;
+    size_t n;
+    char ranks[32], hosts[48];
+    char guard[PATH_MAX + 32], shell[PATH_MAX + REMOTE_SHELL_SIZE + 32];
+};
+
+#define ADD(line, ...) add_words(line, (const char *const[]){__VA_ARGS__, NULL})
+
+static void add_words(struct command_line *line, const char *const *words)
+{
+    while (*words) line->argv[line->n++] = *words++;
+    assert(line->n < MAX_OPTIONS);
+}
+
+/* The names that changed between Open MPI 4 and 5. */
+struct open_mpi_names {
+    const char *option, *daemon, *launch_agent, *shell, *binding, *exit_without_sync;
+};
+
+static const struct open_mpi_names open_mpi_4 = {
+    .option = "--mca",
+    .daemon = "orted",
+    .launch_agent = "orte_launch_agent",
+    .shell = "plm_rsh_agent",
+    .binding = "OMPI_MCA_hwloc_base_binding_policy",
+    .exit_without_sync = "OMPI_MCA_orte_allowed_exit_without_sync"};
+static const struct open_mpi_names open_mpi_5 = {
+    .option = "--prtemca",
+    .daemon = "prted",
+    .launch_agent = "prte_launch_agent",
+    .shell = "plm_ssh_agent",
+    .binding = "PRTE_MCA_hwloc_default_binding_policy",
+    .exit_without_sync = "PRTE_MCA_prte_allowed_exit_without_sync"};
+
+static bool outnumber_cores(size_t n_ranks)
+{
+    cpu_set_t cores;
+    return !sched_getaffinity(0, sizeof cores, &cores) &&
+           n_ranks > (size_t)CPU_COUNT(&cores);
+}
+
+static void open_mpi_remote(const struct mpirun *m, const struct open_mpi_names *names,
+                            struct command_line *line)
+{
+    snprintf(line->guard, sizeof line->guard, "%s launch --guard %s", m->self,
+             names->daemon);
+    ADD(line, "--leave-session-attached", names->option, names->launch_agent, line->guard);
+    /* With these settings TCP detects a silent host after 11 s. That holds only while
+     * mpirun sends nothing to it; otherwise the kernel retransmits for 15 minutes. */
+    setenv("OMPI_MCA_oob_tcp_keepalive_time", "5", 0);
+    setenv("OMPI_MCA_oob_tcp_keepalive_intvl", "2", 0);
+    setenv("OMPI_MCA_oob_tcp_keepalive_probes", "3", 0);
+    /* Under Slurm and Grid Engine, Open MPI uses the scheduler's own way to other hosts. */
+    if (remote_shell_is_srun() || (getenv("PE_HOSTFILE") && !mpirun_remote_shell()))
+        return;
+    char shell[REMOTE_SHELL_SIZE];
+    remote_shell_text(shell);
+    snprintf(line->shell, sizeof line->shell, "%s launch --shell %s", m->self, shell);
+    ADD(line, names->option, names->shell, line->shell);
+}
+
+static void open_mpi_options(const struct mpirun *m, const struct mpirun_job *job,
+                             struct command_line *line)
+{
+    const struct open_mpi_names *names =
+        m->kind == LAUNCHER_OPEN_MPI_5 ? &open_mpi_5 : &open_mpi_4;
+    ADD(line, "--bind-to", "none", "--oversubscribe");
+    setenv(names->binding, "none", 1); /* tells the ranks, too */
+    if (getuid() == 0) ADD(line, "--allow-run-as-root");
+    if (job->hosts) ADD(line, "--host", job->hosts);
+    if (job->remote) {
+        open_mpi_remote(m, names, line);
+        return;
+    }
+    /* mpirun does not start without a remote shell, even if it needs none. */
+    ADD(line, names->option, names->shell, "false");
+    if (outnumber_cores(job->n_ranks)) setenv("OMPI_MCA_mpi_yield_when_idle", "1", 0);
+    /* On a crowded machine mpirun can see a rank exit before it sees its MPI_Finalize, and
+     * then fails a job that has succeeded. A rank that fails still ends the job. */
+    setenv(names->exit_without_sync, "1", 0);
+}
+
+/* Hydra takes mtps for its remote shell, and so starts each of its proxies, also that of
+ * this host, as `mtps launch --proxy HOST COMMAND...`. */
+static void hydra_options(const struct mpirun *m, const struct mpirun_job *job,
+                          struct command_line *line)
+{
+    snprintf(line->hosts, sizeof line->hosts, "localhost:%zu", job->n_ranks);
+    ADD(line, "-bind-to", "none", "-rmk", "user", "-launcher", "rsh", "-launcher-exec",
+        m->self, "-hosts", job->hosts ? job->hosts : line->hosts);
+    setenv("HYDRA_LAUNCHER_EXTRA_ARGS", "launch --proxy", 1);
+    setenv("HYDRA_LAUNCHER_AUTOFORK", "0", 1);
+}
+
+enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, pid_t *pid,
+                         struct error *err)
+{
+    size_t words = 0;
+    while (job->command[words]) words++;
+    struct command_line line = {.argv = mem_array(words + MAX_OPTIONS, sizeof(char *))};
+    if (!line.argv) return mem_error(err, "mpirun's command line", words * sizeof(char *));
+    snprintf(line.ranks, sizeof line.ranks, "%zu", job->n_ranks);
+    ADD(&line, m->path);
+    (m->kind == LAUNCHER_HYDRA ? hydra_options : open_mpi_options)(m, job, &line);
+    ADD(&line, "-n", line.ranks);
+    memcpy(line.argv + line.n, job->command, (words + 1) * sizeof *line.argv);
+    /* On SIGTERM, Open MPI kills its ranks within a second. Hydra only passes it on. */
+    sigset_t blocked;
+    sigemptyset(&blocked);
+    if (mpirun_stop_signal(m) != SIGTERM) sigaddset(&blocked, SIGTERM);
+    struct child_spec spec = {.argv = line.argv,
+                              .in = {.path = "/dev/null"},
+                              .errors = {.fd = job->errors},
+                              .own_group = true,
+                              .death_signal = SIGKILL,
+                              .mask = &blocked};
+    /* These would kill mpirun and the ranks before they have installed their handlers. */
+    if (job->hosts) memcpy(spec.ignored, (int[]){SIGUSR1, SIGUSR2}, sizeof spec.ignored);
+    enum status st = child_start(&spec, pid, err);
+    mem_free(line.argv);
+    return st;
+}
+
+/* ---- while it runs, and after ---- */
+
+int mpirun_stop_signal(const struct mpirun *m)
+{
+    return m->kind == LAUNCHER_HYDRA ? SIGTERM : SIGUSR2;
+}
+
+/* Hydra gives the bare number of the signal. mtps has no exit code in that range. */
+int mpirun_exit_code(const struct mpirun *m, int code)
+{
+    bool is_signal = m->kind == LAUNCHER_HYDRA && code > 1 && code <= SIGSYS;
+    return is_signal ? 128 + code : code;
+}
+
+const char *mpirun_remote_shell(void)
+{
+    static const char *const variables[] = {
+        "OMPI_MCA_plm_rsh_agent", "PRTE_MCA_plm_ssh_agent", "HYDRA_LAUNCHER_EXEC"};
+    for (size_t i = 0; i < sizeof variables / sizeof *variables; i++) {
+        const char *shell = getenv(variables[i]);
+        if (shell && *shell) return shell;
+    }
+    return NULL;
+}

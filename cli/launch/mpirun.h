@@ -1,0 +1,49 @@
+/* The mpirun of Open MPI 4, Open MPI 5 and MPICH: where it is, its options, its signals and
+ * its exit codes. No other file knows how they differ. */
+#ifndef MTPS_CLI_LAUNCH_MPIRUN_H
+#define MTPS_CLI_LAUNCH_MPIRUN_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+#include "common/base/os/launcher.h"
+#include "common/base/status.h"
+
+struct mpirun {
+    enum launcher_kind kind;
+    char path[PATH_MAX];
+    char self[PATH_MAX]; /* this program, which mpirun runs as its helper on every host */
+};
+
+/* Finds the mpirun of the MPI library that this program has loaded, which is of that kind:
+ * the one that MTPS_MPIRUN names, else the one installed with the library, else one in
+ * PATH. ST_USAGE if there is none, or if it belongs to another MPI. */
+enum status mpirun_find(enum launcher_kind kind, struct mpirun *out,
+                        struct error *err) MUST_USE;
+
+struct mpirun_job {
+    const char *hosts; /* "a:2,b:2"; NULL: this host, with any number of ranks */
+    bool remote;       /* one of them is another host */
+    size_t n_ranks;
+    char **command; /* of a rank; ends with NULL */
+    int errors;     /* a descriptor for stderr; 0: our own */
+};
+
+/* Starts mpirun in a process group of its own. Ranks are not bound to cores. A SIGTERM to
+ * all processes of the job ends only those ranks that do not handle it. This sets variables
+ * in the caller's environment. ST_NOINPUT if mpirun cannot be started. */
+enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, pid_t *pid,
+                         struct error *err) MUST_USE;
+
+/* The signal that mpirun passes on to the ranks as a request to stop, without ending them.
+ * Every mpirun passes on SIGUSR1. */
+int mpirun_stop_signal(const struct mpirun *m);
+/* mpirun's exit code, with 128 + signal for a rank that was killed. */
+int mpirun_exit_code(const struct mpirun *m, int code);
+
+/* The user's replacement for ssh in the variables of any MPI, or NULL. */
+const char *mpirun_remote_shell(void);
+
+#endif

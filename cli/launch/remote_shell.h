@@ -1,0 +1,27 @@
+/* How a command gets to another host: by the user's replacement for ssh, by srun inside a
+ * Slurm allocation, or else by ssh. */
+#ifndef MTPS_CLI_LAUNCH_REMOTE_SHELL_H
+#define MTPS_CLI_LAUNCH_REMOTE_SHELL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+enum { REMOTE_SHELL_SIZE = 1024, REMOTE_SHELL_WORDS = 16 };
+
+bool remote_shell_is_srun(void);
+/* The command, which a host and the words to run there have to follow. */
+void remote_shell_text(char text[REMOTE_SHELL_SIZE]);
+/* The same as words, which point into `text`. Gives their number. */
+size_t remote_shell_words(char text[REMOTE_SHELL_SIZE],
+                          const char *words[REMOTE_SHELL_WORDS]);
+
+/* The helpers that mpirun runs. Their arguments end with NULL, and they give an exit code.
+ *
+ * `mtps launch --shell COMMAND...` becomes the command, with SIGTERM blocked. mpirun ends
+ * the job at once when one of its remote shells ends. */
+int remote_shell_run(char **argv);
+/* `mtps launch --proxy HOST COMMAND...` runs Hydra's proxy on a host, under the guard of
+ * daemon_guard.h. */
+int remote_shell_proxy(char **argv);
+
+#endif

@@ -1,0 +1,87 @@
+/* The variables that launchers set for their ranks (launcher.h). */
+#include "common/base/os/launcher.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static long number_of(const char *variable)
+{
+    const char *text = getenv(variable);
+    return text ? strtol(text, NULL, 10) : 0;
+}
+
+/* mpirun may itself run under srun, so its variables come first. */
+enum launcher_kind launcher_kind(void)
+{
+    if (getenv("OMPI_COMM_WORLD_SIZE"))
+        return getenv("PRTE_LAUNCHED") ? LAUNCHER_OPEN_MPI_5 : LAUNCHER_OPEN_MPI_4;
+    if (getenv("MPI_LOCALNRANKS")) return LAUNCHER_HYDRA;
+    return getenv("SLURM_STEP_NUM_TASKS") ? LAUNCHER_SRUN : LAUNCHER_NONE;
+}
+
+const char *launcher_name(enum launcher_kind kind)
+{
+    static const char *const names[] = {[LAUNCHER_NONE] = "an unknown MPI",
+                                        [LAUNCHER_OPEN_MPI_4] = "Open MPI 4",
+                                        [LAUNCHER_OPEN_MPI_5] = "Open MPI 5",
+                                        [LAUNCHER_HYDRA] = "MPICH",
+                                        [LAUNCHER_SRUN] = "Slurm"};
+    return names[kind];
+}
+
+long launcher_rank(void)
+{
+    static const char *const ranks[] = {"OMPI_COMM_WORLD_RANK", "PMI_RANK", "PMIX_RANK"};
+    for (size_t i = 0; i < sizeof ranks / sizeof *ranks; i++)
+        if (getenv(ranks[i])) return number_of(ranks[i]);
+    return launcher_strangers() ? number_of("SLURM_PROCID") : 0;
+}
+
+long launcher_size(void)
+{
+    long n = getenv("OMPI_COMM_WORLD_SIZE") ? number_of("OMPI_COMM_WORLD_SIZE")
+             : getenv("PMI_SIZE")           ? number_of("PMI_SIZE")
+             : getenv("PMIX_RANK")          ? number_of("SLURM_STEP_NUM_TASKS")
+                                            : 1;
+    return n > 1 ? n : 1;
+}
+
+long launcher_strangers(void)
+{
+    static const char *const told[] = {"OMPI_COMM_WORLD_SIZE", "PMIX_RANK", "PMI_RANK",
+                                       "PMI_SIZE"};
+    for (size_t i = 0; i < sizeof told / sizeof *told; i++)
+        if (getenv(told[i])) return 0;
+    long n = getenv("SLURM_PROCID") ? number_of("SLURM_STEP_NUM_TASKS") : 0;
+    return n > 1 ? n : 0;
+}
+
+/* Whether the parent's command line has an option that places ranks. */
+static bool parent_places_ranks(void)
+{
+    static const char *const options[] = {"-bind-to", "-map-by", "-rankfile", "-cpu-"};
+    char path[64], line[4096];
+    snprintf(path, sizeof path, "/proc/%d/cmdline", (int)getppid());
+    FILE *f = fopen(path, "re");
+    size_t n = f ? fread(line, 1, sizeof line, f) : 0;
+    if (f) fclose(f);
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+        if (memmem(line, n, options[i], strlen(options[i]))) return true;
+    return false;
+}
+
+bool launcher_bound_unasked(void)
+{
+    if (getenv("OMPI_MCA_hwloc_base_binding_policy") ||
+        getenv("OMPI_MCA_rmaps_base_mapping_policy") ||
+        getenv("PRTE_MCA_hwloc_default_binding_policy") ||
+        getenv("PRTE_MCA_rmaps_default_mapping_policy"))
+        return false;
+    if (launcher_kind() != LAUNCHER_OPEN_MPI_5)
+        return getenv("OMPI_MCA_orte_bound_at_launch") != NULL;
+    /* Open MPI 5 does not tell ranks its options, and only those on mpirun's host can look
+     * them up. So this is limited to the worst case: up to two ranks get one core each. */
+    return launcher_size() <= 2 && !parent_places_ranks();
+}

@@ -1,0 +1,34 @@
+/* What a process knows of the launcher that started it: mpirun or srun. Everything is read
+ * from the environment, so it can be asked before MPI starts, and in a build without MPI.
+ * cli/launch/mpirun.h is the other side: how each launcher is started. */
+#ifndef MTPS_BASE_OS_LAUNCHER_H
+#define MTPS_BASE_OS_LAUNCHER_H
+
+#include <stdbool.h>
+
+enum launcher_kind {
+    LAUNCHER_NONE,
+    LAUNCHER_OPEN_MPI_4,
+    LAUNCHER_OPEN_MPI_5,
+    LAUNCHER_HYDRA, /* of MPICH and of the libraries derived from it */
+    LAUNCHER_SRUN
+};
+
+/* The launcher of this process. */
+enum launcher_kind launcher_kind(void);
+/* For messages, such as "Open MPI 5". */
+const char *launcher_name(enum launcher_kind kind);
+
+/* The rank of this process; 0 without a launcher. */
+long launcher_rank(void);
+/* The number of processes that were started as one MPI job; 1 without a launcher. */
+long launcher_size(void);
+/* The number of processes that srun has started without telling them of each other, so
+ * that each would be a job of its own; 0 if it has not. */
+long launcher_strangers(void);
+
+/* Whether the launcher is known to have bound this process to some cores although the
+ * user did not ask for it. */
+bool launcher_bound_unasked(void);
+
+#endif

@@ -1,0 +1,84 @@
+#!/usr/bin/env bash
+# What differs between MPIs, on one host and for any user: finding mpirun, signals, binding, exit codes.
+. "${TOP:?}/tests/e2e/lib.sh"
+need pgrep taskset
+small_data
+common=(-c small.yaml --set data.eval=null --set train.epochs=2)
+expect_exit 0 "(one process)" "$MTPS" train "${common[@]}" --run-dir runs/want
+want=$(digest runs/want)
+find_mpirun
+
+# ---- the launcher of another MPI
+if [ "$mpi" = mpich ]; then
+    other=open_mpi other_name='Open MPI 4' answer='mpirun (Open MPI) 4.1.4'
+else
+    other=mpich other_name=MPICH answer='HYDRA build details:'
+fi
+mkdir foreign
+printf '#!/bin/sh\necho "%s"\nexit 1\n' "$answer" >foreign/mpirun
+chmod +x foreign/mpirun
+expect_exit 0 "local.sh passes over another MPI's mpirun in PATH" env PATH="$PWD/foreign:$PATH" \
+    "$TOP/launch/local.sh" 3 "$MTPS" train "${common[@]}" --servers 1 --run-dir runs/local
+same "and trains the model of one process" "$want" "$(digest runs/local)"
+expect_error 64 "foreign/mpirun belongs to $other_name, but mtps was built with" "MTPS_MPIRUN must fit the program" \
+    env MTPS_MPIRUN=foreign/mpirun "$MTPS" launch train "${common[@]}"
+expect_error 64 "MTPS_MPIRUN: 'absent' is not a program" "and exist" env MTPS_MPIRUN=absent "$MTPS" launch train "${common[@]}"
+expect_error 64 "but the mpirun of $other_name has started it" "a rank notices another MPI's mpirun" \
+    as_rank_of "$other" "$MTPS" train "${common[@]}" --run-dir runs/foreign
+check "and names the right one" grep -qF "hint: start it with ${mpirun[0]}," "$err"
+expect_error 64 'the command is missing' "--local needs a command" "$MTPS" launch --local 2
+
+# ---- binding
+if [ "$(nproc)" -gt 1 ]; then
+    first_core=$(taskset -pc $$ | sed -E 's/.*: ([0-9]+).*/\1/')
+    expect_exit 0 "ranks that are bound to one core" \
+        ranks 2 taskset -c "$first_core" "$MTPS" train "${common[@]}" --run-dir runs/bound
+    check "are warned of" grep -q 'CPU binding keeps the workers off .*--bind-to none' "$err"
+fi
+
+# ---- signals. No checkpoint is completed until `rm hold`.
+endless=("${common[@]}" --set train.epochs=100000 --set 'log.every=10 steps')
+start() { # RUN launch-argument...
+    touch hold
+    in_background env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='fsync tmp-step- hold -1 0;' \
+        "$MTPS" launch "${@:2}" "${endless[@]}" --run-dir "$1"
+    until_true grep -q '"kind":"train"' "$1/metrics.jsonl"
+}
+ends_with() { # CODES SENTENCE
+    code=0
+    wait "$job" || code=$?
+    check "$2 (exit code $code)" grep -qxE "$1" <<<"$code"
+}
+stops() { # RUN SENTENCE
+    rm -f hold
+    ends_with 75 "$2"
+    check "with a checkpoint of its last step" \
+        test -d "$(printf '%s/checkpoints/step-%012d' "$1" "$(json step <"$1/status.json")")"
+}
+
+start runs/all train
+# shellcheck disable=SC2046 # one word for each process
+kill -TERM "$job" $(descendants "$job")
+until_true compgen -G 'runs/all/checkpoints/.tmp-step-*'
+sleep 3 # Open MPI would have killed its ranks by now
+stops runs/all "a SIGTERM to all processes leaves time for a slow checkpoint"
+
+start runs/signals --local 2 "$MTPS" train
+rm hold
+kill -USR1 "$job"
+eventually "SIGUSR1 to a local job writes a checkpoint" test -e runs/signals/checkpoints/LATEST
+kill -USR2 "$job"
+stops runs/signals "SIGUSR2 stops it"
+
+start runs/killed --local 2 "$MTPS" train
+kill -KILL "$(rank_pid "$job" 1)"
+ends_with '137|76' "a killed rank ends a local job"
+
+start runs/again train
+rm hold
+kill -KILL "$(rank_pid "$job" 1)"
+eventually "launch restarts such a job" grep -qs '"again":true' runs/again/attempts.jsonl
+until_true grep -q '"state": *"running"' runs/again/status.json
+kill -TERM "$job"
+ends_with 75 "and SIGTERM to launch alone stops it"
+finish
