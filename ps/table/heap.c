@@ -6,12 +6,12 @@
 
 #include <stdbool.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "common/base/mem.h"
 
 enum {
     LINE = 64,
-    PAGE = 4096,
     MIN_CHUNK = 64 << 10,
     MAX_CHUNK = 64 << 20, /* unless one block needs more */
     /* Heaps use huge pages from this size on. A smaller one fits the TLB without them, and
@@ -130,10 +130,10 @@ void heap_free(struct heap *h, void *memory)
 /* The huge pages around them are given up too, or the kernel would fill the gaps again. */
 void heap_release(void *memory, size_t bytes)
 {
-    size_t skip = -(uintptr_t)memory % PAGE;
-    if (bytes < skip + PAGE) return;
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE), skip = -(uintptr_t)memory % page;
+    if (bytes < skip + page) return;
     char *first = (char *)memory + skip;
-    size_t n = (bytes - skip) / PAGE * PAGE, before = (uintptr_t)first % MEM_HUGE_PAGE;
+    size_t n = (bytes - skip) / page * page, before = (uintptr_t)first % MEM_HUGE_PAGE;
     size_t after = -((uintptr_t)first + n) % MEM_HUGE_PAGE;
     (void)madvise(first - before, before + n + after, MADV_NOHUGEPAGE);
     (void)madvise(first, n, MADV_DONTNEED);

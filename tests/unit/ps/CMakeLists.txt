@@ -1,6 +1,6 @@
 mtps_test(unit server LINK mtps::ps mtps::worker mtps::math SOURCES ../../lib/toy.c)
 mtps_test(unit table LINK mtps::ps)
 mtps_test(unit table_snapshot LINK mtps::ps)
-mtps_test(unit heap LINK mtps::ps)
+mtps_test(unit heap LINK mtps::ps -Wl,--wrap=sysconf,--wrap=madvise)
 mtps_test(unit pulls LINK mtps::ps)
 mtps_test(unit table_changes LINK mtps::ps)

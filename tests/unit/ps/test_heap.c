@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <stdint.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -55,19 +56,49 @@ static void test_outgrown_space_is_reused(void **state)
     for (size_t i = 0; i < BLOCKS; i++) heap_free(&heap, blocks[i]);
 }
 
-/* Released pages read as zeros, and the bytes around them stay. */
-static void test_release_keeps_the_rest(void **state)
+/* The linker sends the heap's calls here, which act as Linux does with pages of this size. */
+static size_t page;
+
+/* NOLINTBEGIN: the names are the linker's. */
+long __real_sysconf(int name);
+long __wrap_sysconf(int name);
+int __real_madvise(void *first, size_t bytes, int advice);
+int __wrap_madvise(void *first, size_t bytes, int advice);
+
+long __wrap_sysconf(int name)
 {
-    (void)state;
-    enum { BYTES = 5 << 20, FIRST = 10001, END = BYTES - 7001, PAGE = 4096 };
+    return name == _SC_PAGESIZE && page ? (long)page : __real_sysconf(name);
+}
+
+int __wrap_madvise(void *first, size_t bytes, int advice)
+{
+    if (!page) return __real_madvise(first, bytes, advice);
+    if ((uintptr_t)first % page) return -1;
+    return __real_madvise(first, (bytes + page - 1) / page * page, advice);
+}
+/* NOLINTEND */
+
+static void release_with_pages_of(size_t bytes)
+{
+    enum { BYTES = 5 << 20, FIRST = 10001, END = BYTES - 7001 };
+    page = bytes;
     struct heap heap = {0};
     unsigned char *block = heap_alloc(&heap, BYTES);
     assert_non_null(block);
     memset(block, 1, BYTES);
     heap_release(block + FIRST, END - FIRST);
     assert_true(!memchr(block, 0, FIRST) && !memchr(block + END, 0, BYTES - END));
-    assert_null(memchr(block + FIRST + PAGE, 1, END - FIRST - 2 * PAGE));
+    assert_null(memchr(block + FIRST + page, 1, END - FIRST - 2 * page));
     heap_free(&heap, block);
+    page = 0;
+}
+
+/* Released pages read as zeros, and the bytes around them stay, with any size of pages. */
+static void test_release_keeps_the_rest(void **state)
+{
+    (void)state;
+    for (size_t bytes = (size_t)sysconf(_SC_PAGESIZE); bytes <= 64 << 10; bytes *= 4)
+        release_with_pages_of(bytes);
 }
 
 /* A request that fails leaves the heap usable. */
