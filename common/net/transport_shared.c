@@ -164,6 +164,9 @@ enum status shared_read(struct shared_in *in, long pid, const struct shared_note
     if (!in->buffers[i].head || in->buffers[i].version != note->version ||
         in->buffers[i].capacity != note->capacity)
         TRY(map_theirs(in, pid, note, err));
+    /* The note came another way, which need not order the reads of this memory. */
+    if (!atomic_load_explicit(&in->buffers[i].head->full, memory_order_acquire))
+        return refuse(err, pid, "the sender announced a message that it has not written");
     *data = (const unsigned char *)in->buffers[i].head + HEAD_BYTES;
     return ST_OK;
 }

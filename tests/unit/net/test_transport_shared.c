@@ -276,6 +276,11 @@ static void test_wrong_notes(void **state)
     bad = good;
     bad.fd = 12345;
     expect_refusal(getpid(), &bad, 5000, "No such file");
+    struct shared_in in = {0};
+    expect_message(&in, 1, 5000, &good);
+    shared_release(&in, good.buffer);
+    shared_in_close(&in);
+    expect_refusal(getpid(), &good, 5000, "has not written");
     shared_out_close(&out);
 }
 
