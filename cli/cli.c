@@ -187,6 +187,8 @@ void cli_say_bf16(void)
         log_line(LOG_WARN, "job", "%s computes wrong matrix products on this machine, so it is "
                                   "not used",
                  refused);
+    const char *obstacle = bf16_obstacle();
+    if (obstacle) log_line(LOG_WARN, "job", "%s", obstacle);
     log_line(LOG_INFO, "job", "bf16 matrix products use %s", bf16_name(kernels));
 }
 

@@ -11,6 +11,10 @@ target_compile_options(mtps_options INTERFACE
   -ffunction-sections -fdata-sections
   $<$<CONFIG:Release>:-O3>
   $<$<BOOL:${MTPS_WERROR}>:-Werror>)
+# Text is parsed and compared as on x86-64. A plain char is unsigned on aarch64.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  target_compile_options(mtps_options INTERFACE -fsigned-char)
+endif()
 
 # clang also warns of `#pragma GCC target` (see mtps_vector_file), of integer constants that are
 # enumerators, and of how VECTOR_CLONES is spelled.

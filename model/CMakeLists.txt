@@ -3,7 +3,7 @@ mtps_library(model
     chunk.c ensemble.c level.c model.c
     infer/infer.c infer/infer_ensemble.c infer/infer_project.c
     layer1/layer1.c layer1/layer1_kernels_avx2.c layer1/layer1_kernels_avx512.c
-    layer1/layer1_kernels_plain.c layer1/layer1_forms.c layer1/layer1_project.c
+    layer1/layer1_kernels_neon.c layer1/layer1_kernels_plain.c layer1/layer1_forms.c layer1/layer1_project.c
     layers/attention.c layers/attention_train.c layers/dropout.c layers/gather.c layers/layers.c
     layers/matrix.c layers/mix.c layers/norm.c layers/row_grads.c layers/sums.c layers/weights.c
     metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_parts.c metrics/metric_rank.c

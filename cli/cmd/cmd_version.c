@@ -45,6 +45,9 @@ static void describe_cpu(char *out, size_t size)
     vectors = __builtin_cpu_supports("avx512f") ? ", avx512f"
               : __builtin_cpu_supports("avx2")  ? ", avx2"
                                                 : ", sse";
+#elif defined(__aarch64__)
+    if (!strcmp(name, "unknown")) strcpy(name, "aarch64"); /* Linux lists no model name there */
+    vectors = ", neon";
 #endif
     snprintf(out, size, "%s%s", name, vectors);
 }

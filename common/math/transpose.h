@@ -1,4 +1,5 @@
-/* Transposing in registers, for any instruction set. */
+/* Transposing in registers, for any instruction set. transpose_8x8 sets to[j, i] = from[i, j]
+ * for 8 x 8 values of 4 bytes. Strides count values, and the squares must not overlap. */
 #ifndef MTPS_MATH_TRANSPOSE_H
 #define MTPS_MATH_TRANSPOSE_H
 
@@ -6,6 +7,33 @@
 
 #include "common/base/compiler.h"
 
+#if defined(__aarch64__)
+#include <arm_neon.h>
+
+/* A compiler would move the values of wider vectors one at a time. */
+ALWAYS_INLINE void transpose_4x4(const float *from, size_t ld_from, float *to, size_t ld_to)
+{
+    typedef float row LOOSE_VECTOR_OF(16);
+    float32x4x2_t even = vzipq_f32(*(const row *)from, *(const row *)(from + 2 * ld_from));
+    float32x4x2_t odd =
+        vzipq_f32(*(const row *)(from + ld_from), *(const row *)(from + 3 * ld_from));
+#pragma GCC unroll 2
+    for (size_t i = 0; i < 2; i++) {
+        *(row *)(to + 2 * i * ld_to) = vzip1q_f32(even.val[i], odd.val[i]);
+        *(row *)(to + (2 * i + 1) * ld_to) = vzip2q_f32(even.val[i], odd.val[i]);
+    }
+}
+
+ALWAYS_INLINE void transpose_8x8(const void *from, size_t ld_from, void *to, size_t ld_to)
+{
+#pragma GCC unroll 4
+    for (size_t square = 0; square < 4; square++) {
+        size_t i = square / 2 * 4, j = square % 2 * 4;
+        transpose_4x4((const float *)from + i * ld_from + j, ld_from,
+                      (float *)to + j * ld_to + i, ld_to);
+    }
+}
+#else
 typedef float transpose_row LOOSE_VECTOR_OF(32);
 typedef int transpose_indices VECTOR_OF(32);
 
@@ -17,7 +45,6 @@ typedef int transpose_indices VECTOR_OF(32);
     __builtin_shuffle(a, b, (transpose_indices){__VA_ARGS__})
 #endif
 
-/* to[j, i] = from[i, j] for 8 x 8 values of 4 bytes; strides count values. */
 ALWAYS_INLINE void transpose_8x8(const void *from, size_t ld_from, void *to, size_t ld_to)
 {
     transpose_row a[8], b[8];
@@ -43,5 +70,6 @@ ALWAYS_INLINE void transpose_8x8(const void *from, size_t ld_from, void *to, siz
             TRANSPOSE_PICK(a[j], a[j + 4], 4, 5, 6, 7, 12, 13, 14, 15);
     }
 }
+#endif
 
 #endif

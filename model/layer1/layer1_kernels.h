@@ -51,7 +51,8 @@ struct layer1_kernels {
     void (*sum)(const struct kernel_ids *ids, const float *dy, size_t ldy, size_t cols, float *s);
 };
 
-extern const struct layer1_kernels layer1_kernels_avx512, layer1_kernels_avx2, layer1_kernels_plain;
+extern const struct layer1_kernels layer1_kernels_avx512, layer1_kernels_avx2, layer1_kernels_neon,
+    layer1_kernels_plain;
 
 /* The best one this machine can run. */
 const struct layer1_kernels *layer1_kernels_pick(void);

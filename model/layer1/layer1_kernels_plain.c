@@ -11,6 +11,8 @@ const struct layer1_kernels *layer1_kernels_pick(void)
     if (__builtin_cpu_supports("avx512f")) return &layer1_kernels_avx512;
     if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma") && __builtin_cpu_supports("bmi"))
         return &layer1_kernels_avx2;
+#elif defined(__aarch64__)
+    return &layer1_kernels_neon;
 #endif
     return &layer1_kernels_plain;
 }

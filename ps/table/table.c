@@ -5,6 +5,8 @@
 #include <string.h>
 #ifdef __SSE2__
 #include <emmintrin.h>
+#elif defined(__aarch64__)
+#include <arm_neon.h>
 #endif
 
 #include "common/base/bfloat16.h"
@@ -21,7 +23,7 @@ enum {
     ROW_ALIGNMENT = 32,
     LINE = 64,
     PREFETCH_LINES = 5, /* of a row; the processor's own prefetching takes over from there */
-    PAGE = 4096,
+    LEAST_RELEASED = 4096, /* bytes: the smallest page */
     INDEX_BYTES = 13, /* a row's, with slots 60 to 75 % full */
     SPARE = 32,       /* this part of a slab may stay without rows */
 };
@@ -212,6 +214,13 @@ static size_t match_window(const struct index_slot *s, uint32_t hash)
     __m128i same = _mm_packs_epi32(_mm_cmpeq_epi32(_mm_castps_si128(low), wanted),
                                    _mm_cmpeq_epi32(_mm_castps_si128(high), wanted));
     return (size_t)__builtin_ctz((unsigned)_mm_movemask_epi8(same) | 1u << 2 * SLOT_WINDOW) / 2;
+#elif defined(__aarch64__)
+    const uint32_t *words = (const void *)s;
+    uint32x4_t wanted = vdupq_n_u32(hash);
+    uint16x8_t same = vcombine_u16(vmovn_u32(vceqq_u32(vld2q_u32(words).val[0], wanted)),
+                                   vmovn_u32(vceqq_u32(vld2q_u32(words + 8).val[0], wanted)));
+    uint64_t bytes = vget_lane_u64(vreinterpret_u64_u8(vmovn_u16(same)), 0);
+    return bytes ? (size_t)__builtin_ctzll(bytes) / 8 : SLOT_WINDOW;
 #else
     size_t i = 0;
     while (i < SLOT_WINDOW && s[i].hash != hash) i++;
@@ -536,7 +545,8 @@ static void release_rows(struct table *t)
 
 enum status table_shrink(struct table *t, struct index_part *p, struct error *err)
 {
-    if (t->most_rows - t->n_rows > t->n_rows / SPARE + PAGE / t->stride) release_rows(t);
+    if (t->most_rows - t->n_rows > t->n_rows / SPARE + LEAST_RELEASED / t->stride)
+        release_rows(t);
     size_t rows = p->n_rows;
     if (p->n_slots <= 2 * (rows + FIRST_OF_BUCKET)) return ST_OK;
     return grow_part(t, p, rows + rows / 2 + FIRST_OF_BUCKET, err);

@@ -14,6 +14,8 @@ const struct bf16_kernels *const bf16_kernels_all[] = {
 #if defined(__x86_64__)
     &bf16_kernels_amx,    &bf16_kernels_avx512_bf16,
     &bf16_kernels_avx512, &bf16_kernels_avx2,
+#elif defined(__aarch64__)
+    &bf16_kernels_neon,
 #endif
     &bf16_kernels_plain,  NULL};
 
@@ -153,4 +155,18 @@ const struct bf16_kernels *bf16_pick(const char **refused)
 const char *bf16_name(const struct bf16_kernels *kernels)
 {
     return kernels->name;
+}
+
+const char *bf16_order(const struct bf16_kernels *kernels)
+{
+    return kernels->own_order ? kernels->name : "f32 vectors";
+}
+
+const char *bf16_obstacle(void)
+{
+    for (const struct bf16_kernels *const *k = bf16_kernels_all; *k != NULL; k++) {
+        const char *why = (*k)->obstacle != NULL ? (*k)->obstacle() : NULL;
+        if (why != NULL) return why;
+    }
+    return NULL;
 }

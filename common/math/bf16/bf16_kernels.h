@@ -92,7 +92,10 @@ struct bf16_kernels {
     const char *name;
     size_t rows, depth; /* a strip's a is padded to multiples of these */
     bool tiles;         /* rows of a must be contiguous: pair_step is 2 */
+    bool own_order;     /* its sums are not one chain in the order of k */
     bool (*runs_here)(void);
+    /* Returns why a processor that has the instructions may not use them, or NULL. May be NULL. */
+    const char *(*obstacle)(void);
     /* The thread calls these before and after all strips of a product. May be NULL. */
     void (*begin)(void);
     void (*end)(void);
@@ -104,6 +107,8 @@ extern const struct bf16_kernels bf16_kernels_plain;
 #if defined(__x86_64__)
 extern const struct bf16_kernels bf16_kernels_amx, bf16_kernels_avx512_bf16,
     bf16_kernels_avx512, bf16_kernels_avx2;
+#elif defined(__aarch64__)
+extern const struct bf16_kernels bf16_kernels_neon;
 #endif
 /* All kernels of this build, fastest first. The list ends with NULL. */
 extern const struct bf16_kernels *const bf16_kernels_all[];

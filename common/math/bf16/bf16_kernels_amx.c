@@ -2,6 +2,7 @@
 #if defined(__x86_64__)
 #pragma GCC target("amx-tile,amx-bf16")
 #include <cpuid.h>
+#include <errno.h>
 #include <immintrin.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -9,18 +10,45 @@
 
 #include "common/math/bf16/bf16_kernels.h"
 
-/* This uses cpuid because __builtin_cpu_supports of gcc 12 does not know AMX. Linux lets a
- * process use tiles only after it has asked; the permission covers all of its threads. */
-static bool tiles_here(void)
+/* This uses cpuid because __builtin_cpu_supports of gcc 12 does not know AMX. */
+static bool has_tiles(void)
 {
-    enum { ARCH_REQ_XCOMP_PERM = 0x1023, XFEATURE_XTILEDATA = 18 };
     const unsigned amx_bf16 = 1u << 22, amx_tile = 1u << 24;
     unsigned a, b, c, d;
     if (!__builtin_cpu_supports("avx512f"))
         return false; /* or users have turned it off */
     if (!__get_cpuid_count(7, 0, &a, &b, &c, &d)) return false;
-    if (!(d & amx_bf16) || !(d & amx_tile)) return false;
+    return (d & amx_bf16) && (d & amx_tile);
+}
+
+/* Linux lets a process use tiles only after it has asked; the permission covers all of its
+ * threads. */
+static bool tiles_granted(void)
+{
+    enum { ARCH_REQ_XCOMP_PERM = 0x1023, XFEATURE_XTILEDATA = 18 };
     return syscall(SYS_arch_prctl, ARCH_REQ_XCOMP_PERM, XFEATURE_XTILEDATA) == 0;
+}
+
+static bool tiles_here(void)
+{
+    return has_tiles() && tiles_granted();
+}
+
+#define REFUSED(why) "the processor has AMX, but Linux refuses it: " why
+
+static const char *tiles_obstacle(void)
+{
+    if (!has_tiles() || tiles_granted()) return NULL;
+    switch (errno) {
+    case EINVAL:
+        return REFUSED("AMX needs Linux 5.16 or later");
+    case ENOSPC:
+        return REFUSED("a library has installed a signal stack that is too small");
+    case EOPNOTSUPP:
+        return REFUSED("the kernel or the hypervisor has turned AMX off");
+    default:
+        return REFUSED("a sandbox does not allow arch_prctl");
+    }
 }
 
 /* All eight tiles get 16 rows of 64 bytes. This must be a constant: gcc 12 assumes that the
@@ -132,7 +160,9 @@ const struct bf16_kernels bf16_kernels_amx = {.name = "amx",
                                               .rows = BLOCK,
                                               .depth = 2 * TILE,
                                               .tiles = true,
+                                              .own_order = true,
                                               .runs_here = tiles_here,
+                                              .obstacle = tiles_obstacle,
                                               .begin = tiles_begin,
                                               .end = tiles_end,
                                               .multiply = multiply};

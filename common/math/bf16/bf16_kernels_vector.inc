@@ -262,6 +262,9 @@ static const struct bf16_passes passes = {narrow, widen, sum_rows, pair_rows, fi
 const struct bf16_kernels KERNELS = {.name = NAME,
                                      .rows = ROWS,
                                      .depth = 2,
+#ifdef HAS_BF16_INSTRUCTIONS
+                                     .own_order = true,
+#endif
                                      .runs_here = runs_here,
                                      .multiply = multiply,
                                      .passes = &passes};

@@ -17,6 +17,8 @@ static const float *advanced(const float *x, size_t floats)
 const struct gemm_kernels *const gemm_kernels_all[] = {
 #if defined(__x86_64__)
     &gemm_kernels_avx512, &gemm_kernels_avx2,
+#elif defined(__aarch64__)
+    &gemm_kernels_neon,
 #endif
     &gemm_kernels_plain, NULL};
 

@@ -15,6 +15,8 @@ struct gemm_kernels {
 extern const struct gemm_kernels gemm_kernels_plain;
 #if defined(__x86_64__)
 extern const struct gemm_kernels gemm_kernels_avx512, gemm_kernels_avx2;
+#elif defined(__aarch64__)
+extern const struct gemm_kernels gemm_kernels_neon;
 #endif
 /* All kernels of this build, fastest first. The list ends with NULL. */
 extern const struct gemm_kernels *const gemm_kernels_all[];

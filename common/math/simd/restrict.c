@@ -9,8 +9,10 @@
 #if defined(__x86_64__)
 #include <stdbool.h>
 
-#if __has_include(<sys/platform/x86.h>) /* glibc 2.33 */
+#if __has_include(<sys/platform/x86.h>)
 #include <sys/platform/x86.h>
+#endif
+#ifdef CPU_FEATURE_ACTIVE /* glibc 2.34 */
 #define IS_ACTIVE(feature) CPU_FEATURE_ACTIVE(feature)
 #else
 #define IS_ACTIVE(feature) true

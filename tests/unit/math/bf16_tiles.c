@@ -3,6 +3,7 @@
  * kernels are what is tested. It knows the six instructions that they have. */
 #include "tests/unit/math/bf16_tiles.h"
 
+#if defined(__x86_64__)
 #include <signal.h>
 #include <stdint.h>
 #include <string.h>
@@ -159,3 +160,9 @@ bool tiles_emulate(void)
     struct sigaction action = {.sa_sigaction = on_illegal, .sa_flags = SA_SIGINFO};
     return sigaction(SIGILL, &action, NULL) == 0;
 }
+#else
+bool tiles_emulate(void)
+{
+    return false;
+}
+#endif

@@ -105,22 +105,24 @@ static void same_as_reference(struct space *s, const struct bf16_kernels *kernel
     }
 }
 
-/* A processor that has tiles runs them itself; on others their instructions are emulated, in the test
- * that calls this: cmocka sets handlers of its own around each. */
-static void use_tiles(void)
+/* Returns the kernels that this machine runs or emulates, and then NULL. A processor that has tiles
+ * runs them itself; on others their instructions are emulated, in the test itself: cmocka sets a
+ * handler of SIGILL around each. */
+static const struct bf16_kernels *const *tested_kernels(void)
 {
-    assert_true(bf16_kernels_amx.runs_here() || tiles_emulate());
+    static const struct bf16_kernels *list[8] = {&avx512_bf16};
+    size_t n = 1;
+    for (const struct bf16_kernels *const *k = bf16_kernels_all; *k; k++) {
+        if ((*k)->tiles) assert_true((*k)->runs_here() || tiles_emulate());
+        if ((*k)->tiles || (*k)->runs_here()) list[n++] = *k;
+    }
+    return list;
 }
 
 static void every_kernel(struct space *s, struct shape d)
 {
-    use_tiles();
-    same_as_reference(s, &bf16_kernels_amx, d, false);
-    same_as_reference(s, &avx512_bf16, d, false);
-    for (const struct bf16_kernels *const *k = bf16_kernels_all; *k; k++) {
-        bool f32 = *k != &bf16_kernels_amx && *k != &bf16_kernels_avx512_bf16;
-        if ((*k)->runs_here()) same_as_reference(s, *k, d, f32);
-    }
+    for (const struct bf16_kernels *const *k = tested_kernels(); *k; k++)
+        same_as_reference(s, *k, d, !(*k)->own_order);
 }
 
 /* Products of whole blocks and of cut ones, in every form that a layer uses: the bits of plain
@@ -182,12 +184,9 @@ static void test_narrow_matrices_give_the_same_bits(void **state)
 {
     static const size_t shapes[][3] = {
         {1, 1, 1}, {64, 48, 64}, {37, 135, 33}, {40, 7, 1058}};
-    const struct bf16_kernels *kernels[] = {&bf16_kernels_amx, &avx512_bf16,
-                                            bf16_pick(NULL), &bf16_kernels_avx2,
-                                            &bf16_kernels_plain};
+    const struct bf16_kernels *const *kernels = tested_kernels();
     struct space *s = *state;
-    use_tiles();
-    for (size_t i = 0; i < 5 * 4; i++)
+    for (size_t i = 0; kernels[i / 4]; i++)
         for (unsigned form = 0; form < 8; form++) {
             const size_t *size = shapes[i % 4];
             struct gemm g = {
@@ -195,8 +194,7 @@ static void test_narrow_matrices_give_the_same_bits(void **state)
             g.relu = form & 2;
             g.bias = g.relu ? s->b + 5 : NULL;
             g.mask = form & 4 ? s->a + 9 : NULL;
-            if (kernels[i / 4] != &bf16_kernels_avx2 || bf16_kernels_avx2.runs_here())
-                same_when_narrow(s, kernels[i / 4], g);
+            same_when_narrow(s, kernels[i / 4], g);
         }
 }
 
@@ -205,9 +203,7 @@ static void test_a_product_may_be_split_at_multiples_of_32_terms(void **state)
 {
     enum { M = 37, N = 40, K = 107, FIRST = 64 };
     struct space *s = *state;
-    use_tiles();
-    for (const struct bf16_kernels *const *k = bf16_kernels_all; *k; k++) {
-        if (*k != &bf16_kernels_amx && !(*k)->runs_here()) continue;
+    for (const struct bf16_kernels *const *k = tested_kernels(); *k; k++) {
         bf16_pack(false, K, N, s->b, N, s->packed);
         multiply(*k, true, M, N, K, s->a, M, s->packed, false, s->want, N);
         bf16_pack(false, FIRST, N, s->b, N, s->packed);
@@ -298,11 +294,9 @@ static void test_a_row_does_not_depend_on_its_neighbours(void **state)
 {
     struct space *s = *state;
     enum { M = 45, N = 64, K = 600 };
-    use_tiles();
     bf16_pack(false, K, N, s->b, N, s->packed);
-    const struct bf16_kernels *kernels[] = {&bf16_kernels_amx, bf16_pick(NULL),
-                                            &bf16_kernels_plain};
-    for (size_t i = 0; i < 3; i++) {
+    const struct bf16_kernels *const *kernels = tested_kernels();
+    for (size_t i = 0; kernels[i]; i++) {
         multiply(kernels[i], false, M, N, K, s->a, K, s->packed, false, s->c, N);
         for (size_t r = 0; r < M; r += 11) {
             multiply(kernels[i], false, 1, N, K, s->a + r * K, K, s->packed, false,
@@ -349,11 +343,11 @@ static void test_kernels_with_wrong_products_are_found(void **state)
 {
     (void)state;
     const char *refused;
-    use_tiles();
     const struct bf16_kernels *here = bf16_pick(&refused);
     assert_null(refused);
     assert_true(bf16_kernels_self_test(here));
-    assert_true(bf16_kernels_self_test(&bf16_kernels_amx));
+    for (const struct bf16_kernels *const *k = tested_kernels(); *k; k++)
+        assert_true(bf16_kernels_self_test(*k));
     struct bf16_kernels wrong = bf16_kernels_plain;
     wrong.multiply = wrong_strip;
     assert_false(bf16_kernels_self_test(&wrong));
