@@ -1,14 +1,15 @@
 # Writes OUTPUT (build_id.h): version, and an id that tells two builds apart. The
-# id is a hash of the sources and of how they are compiled (FLAGS), so that it
-# needs no git and changes with every edit. Written only when it changes.
-#   cmake -DSOURCE=DIR -DOUTPUT=FILE -DVERSION=X -DFLAGS=... -DLIBRARIES=... -P BuildId.cmake
+# id is a hash of the sources, so that it needs no git and changes with every edit.
+# The compiler, its flags and the processor are left out: they change no result, so
+# the ranks of a job may differ in them. Written only when it changes.
+#   cmake -DSOURCE=DIR -DOUTPUT=FILE -DVERSION=X -DLIBRARIES=... -P BuildId.cmake
 cmake_minimum_required(VERSION 3.25)
 file(GLOB_RECURSE sources RELATIVE ${SOURCE}
   ${SOURCE}/common/*.[ch] ${SOURCE}/model/*.[ch] ${SOURCE}/data/*.[ch] ${SOURCE}/ps/*.[ch]
   ${SOURCE}/worker/*.[ch] ${SOURCE}/cli/*.[ch] ${SOURCE}/serve/*.[ch]
   ${SOURCE}/common/*.inc ${SOURCE}/model/*.inc)
 list(SORT sources)
-set(all "${FLAGS}")
+set(all "")
 foreach(name IN LISTS sources)
   file(SHA256 ${SOURCE}/${name} hash)
   string(APPEND all "\n${name} ${hash}")

@@ -1,5 +1,4 @@
 # build_id.h is made anew in every build, and written when it changed.
-string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
 pkg_check_modules(OMPI QUIET ompi-c)
 if(OMPI_VERSION)
   set(mpi "Open MPI ${OMPI_VERSION}")
@@ -15,7 +14,6 @@ add_custom_target(mtps_build_id ALL
     -DSOURCE=${CMAKE_SOURCE_DIR} -DOUTPUT=${CMAKE_BINARY_DIR}/generated/build_id.h
     -DVERSION=${PROJECT_VERSION} -DBUILD_TYPE=${CMAKE_BUILD_TYPE}
     "-DCOMPILER=${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}"
-    "-DFLAGS=${CMAKE_C_FLAGS} ${CMAKE_C_FLAGS_${build_type}} ${MTPS_SANITIZE}"
     "-DLIBRARIES=${libraries}"
     -P ${CMAKE_SOURCE_DIR}/cmake/BuildId.cmake
   BYPRODUCTS ${CMAKE_BINARY_DIR}/generated/build_id.h

@@ -17,7 +17,7 @@ mtps_library(worker
     publish/publisher.c publish/row_queue.c
     report/curves.c report/pass_report.c report/report.c report/report_health.c report/tensorboard.c
     report/wait_times.c
-    session/data_warnings.c session/session.c session/session_data.c
+    session/data_warnings.c session/kernels.c session/session.c session/session_data.c
     session/signals.c
     state/expiry.c state/train_state.c
     step/batches.c

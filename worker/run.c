@@ -11,6 +11,7 @@
 #include "worker/loss_warning.h"
 #include "worker/pause.h"
 #include "worker/step/rebalance.h"
+#include "worker/session/kernels.h"
 #include "worker/session/signals.h"
 #include "worker/step/trainer.h"
 #include "worker/report/wait_times.h"
@@ -737,6 +738,7 @@ enum status run_open(struct train_run *r, struct error *err)
     const struct run_spec *spec = r->spec;
     struct ckpt *ckpt = spec->start_ckpt;
     TRY(prepare_run(r, err));
+    if (ckpt && leads(r)) kernels_compare_resumed(&r->settings->train, ckpt_meta(ckpt)->kernels);
     if (ckpt && ckpt_meta(ckpt)->lanes != r->settings->train.lanes) ckpt = NULL;
     return dwa_create(spec->session, spec->crew, ckpt, &r->dwa, err);
 }

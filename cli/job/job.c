@@ -16,6 +16,7 @@
 #include "common/base/os/numa.h"
 #include "common/math/gemm/blas.h"
 #include "common/store/sha256.h"
+#include "worker/session/kernels.h"
 #include "worker/session/signals.h"
 #include "worker/step/staleness.h"
 
@@ -196,6 +197,38 @@ enum status job_tell(struct job *j, char **text, struct error *err)
     return ST_OK;
 }
 
+/* ---- kernels ---- */
+
+static void warn_of_kernels(const struct job *j, const struct kernels *of_rank)
+{
+    const int *rank = j->topology.worker_rank;
+    for (size_t w = 1; w < j->topology.n_workers; w++) {
+        if (!strcmp(of_rank[rank[w]].text, of_rank[rank[0]].text)) continue;
+        log_line(LOG_WARN, "job",
+                 "the workers have different kernels, so the last bits of the model depend on "
+                 "the hosts: worker 0 on %s has %s, and worker %zu on %s has %s; the defaults "
+                 "of train.precision and train.products give the same bits everywhere",
+                 transport_host(j->net, rank[0]), of_rank[rank[0]].text, w,
+                 transport_host(j->net, rank[w]), of_rank[rank[w]].text);
+        return;
+    }
+}
+
+/* Collective. All ranks have the same settings, so either all have kernels to name or none. */
+static enum status compare_kernels(struct job *j, struct error *err)
+{
+    const struct kernels own = kernels_here(&j->settings->train);
+    if (!j->net || !*own.text) return ST_OK;
+    size_t n = (size_t)transport_size(j->net);
+    struct kernels *all = j->leader ? mem_array(n, sizeof *all) : NULL;
+    enum status st = j->leader && !all ? mem_error(err, "ranks", n * sizeof *all) : ST_OK;
+    st = job_agree(j, st, "comparing kernels", err);
+    if (st == ST_OK) st = transport_gather(j->net, &own, sizeof own, all, err);
+    if (st == ST_OK && all) warn_of_kernels(j, all);
+    mem_free(all);
+    return st;
+}
+
 /* ---- data ---- */
 
 enum status job_data(struct job *j, const struct session_spec *spec, struct error *err)
@@ -204,6 +237,7 @@ enum status job_data(struct job *j, const struct session_spec *spec, struct erro
     layout_log(j);
     if (j->leader && spec->uses & SESSION_TRAIN && j->settings->train.precision == PRECISION_BF16)
         cli_say_bf16();
+    if (spec->uses & SESSION_TRAIN) TRY(compare_kernels(j, err));
     struct session_spec own = *spec;
     own.crew = &j->crew;
     own.threads = j->net ? threads_size(j->threads) : 0;

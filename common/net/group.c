@@ -203,7 +203,7 @@ static enum status compare_all(struct transport *t, const char *text, size_t n,
         st = error_set(&e, ST_USAGE,
                        "ranks do not run the same job: %s differs on rank %s: %s", what,
                        ranks, values);
-        error_hint(&e, st, "start all ranks with the same mtps binary and the same configuration");
+        error_hint(&e, st, "start all ranks with builds of the same mtps sources and with the same configuration");
     }
     verdict_make(v, st, &e);
     return ST_OK;

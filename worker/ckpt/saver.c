@@ -13,6 +13,7 @@
 #include "common/store/lock.h"
 #include "worker/ckpt/dense.h"
 #include "worker/hot/plan/rates.h"
+#include "worker/session/kernels.h"
 
 enum {
     TENSOR_BYTES = 500,     /* in a file, beside its numbers */
@@ -206,6 +207,7 @@ static enum status commit(const struct saving *g, char **path, struct error *err
     enum status st = describe_tables(s->session, &arena, &tables, &n_tables, err);
     if (st == ST_OK) st = settings_print(settings, false, &config, err);
     if (st == ST_OK) {
+        const struct kernels kernels = kernels_here(&settings->train);
         struct ckpt_meta meta = {.step = state->step,
                                  .updates = state->updates,
                                  .seed = settings->seed,
@@ -217,6 +219,7 @@ static enum status commit(const struct saving *g, char **path, struct error *err
                                  .run_uuid = s->run_uuid,
                                  .data_digest = s->session->data_digest,
                                  .build = s->build,
+                                 .kernels = *kernels.text ? kernels.text : NULL,
                                  .base = g->changes ? g->base.name : NULL,
                                  .base_sha256 = g->base.sha256};
         st = ckpt_commit(g->save, &meta, tables, n_tables, g->files, g->n_sparse + 2, still_ours,

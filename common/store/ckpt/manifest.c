@@ -152,6 +152,7 @@ static json_t *print_all(const struct manifest *m, bool *ok)
                      "buckets", N_BUCKETS, "config", config, "config_sha256", hash,
                      "tables", print_tables(m, ok), "tensors", print_tensors(m, ok),
                      "dense_slots", slots, "files", print_files(m, ok), "digest", digest);
+    if (root && meta->kernels) json_object_set_new(root, "kernels", text(meta->kernels));
     if (root && meta->base)
         json_object_set_new(root, "base",
                             json_pack("{s:s, s:s}", "name", meta->base, "sha256", meta->base_sha256));
@@ -427,6 +428,7 @@ static enum status read_meta(const struct reader *r, const json_t *root)
     TRY(get_number(r, root, "attempt", &meta->attempt));
     TRY(get_text(r, root, "run_uuid", &meta->run_uuid));
     TRY(get_text(r, root, "build", &meta->build));
+    if (json_object_get(root, "kernels")) TRY(get_text(r, root, "kernels", &meta->kernels));
     TRY(get_text(r, root, "data_digest", &meta->data_digest));
     TRY(get_text(r, root, "config", &meta->config));
     TRY(get_text(r, root, "config_sha256", &config_hash));
