@@ -12,6 +12,10 @@ mtps_library(team_run SOURCES lib/team_run.c PUBLIC mtps::loopback PRIVATE mtps:
 add_library(mtps_faults MODULE lib/faults.c)
 target_link_libraries(mtps_faults PRIVATE mtps_options Threads::Threads ${CMAKE_DL_LIBS})
 set_target_properties(mtps_faults PROPERTIES C_VISIBILITY_PRESET default)
+# Another one: a qsort and a libm that give other results.
+add_library(mtps_other_libc MODULE lib/other_libc.c)
+target_link_libraries(mtps_other_libc PRIVATE mtps_options ${CMAKE_DL_LIBS})
+set_target_properties(mtps_other_libc PROPERTIES C_VISIBILITY_PRESET default)
 
 # mtps_test_folder(FOLDER [room...]): adds a folder of tests. `rooms` are the source folders that
 # they check, and become their labels (docs/testing.md).
