@@ -17,7 +17,9 @@ enum {
 };
 /* The reach of the first round that closes in, as a share of a range, and its decay. */
 static const double FIRST_REACH = 0.3, REACH_DECAY = 0.7;
-static const double PROGRESS_S = 2;
+/* More than a half, so that some of the spread trials lie on the ends of each range. */
+static const double SPREAD_REACH = 0.55;
+static const double PROGRESS_S = 5;
 
 struct searching {
     struct search *search;
@@ -128,28 +130,36 @@ static void make_steps(struct searching *w)
     }
 }
 
-/* Values are rounded before they are tried, so that the printed ones are short and exact. */
-static double value_at(const struct param_range *r, double point)
+/* A weight acts by its order of magnitude, so points lie closer together near an end at 0. */
+static double exact_value_at(const struct param_range *r, double point)
 {
-    enum { MOST_DIGITS = 17 };
-    if (point <= 0 || r->low == r->high) return r->low;
-    if (point >= 1) return r->high;
-    double value = r->log ? r->low * fmath_exp(point * fmath_log(r->high / r->low))
-                          : r->low + point * (r->high - r->low);
-    int digits = DIGITS;
-    for (double width = r->high - r->low; width < fabs(value) && digits < MOST_DIGITS;
-         digits++)
-        width *= 10;
-    char text[32];
-    snprintf(text, sizeof text, "%.*g", digits, value);
-    return fmin(fmax(strtod(text, NULL), r->low), r->high);
+    if (r->log) return r->low * fmath_exp(point * fmath_log(r->high / r->low));
+    if (r->low == 0) return r->high * point * point;
+    if (r->high == 0) return r->low * (1 - point) * (1 - point);
+    return r->low + point * (r->high - r->low);
 }
 
 static double point_at(const struct param_range *r, double value)
 {
     if (r->low == r->high) return 0;
-    return r->log ? fmath_log(value / r->low) / fmath_log(r->high / r->low)
-                  : (value - r->low) / (r->high - r->low);
+    if (r->log) return fmath_log(value / r->low) / fmath_log(r->high / r->low);
+    if (r->low == 0) return sqrt(value / r->high);
+    if (r->high == 0) return 1 - sqrt(value / r->low);
+    return (value - r->low) / (r->high - r->low);
+}
+
+/* Values are rounded before they are tried, so that the printed ones are short and exact. */
+static double value_at(const struct param_range *r, double point)
+{
+    enum { MOST_DIGITS = 15 };
+    if (point <= 0 || r->low == r->high) return r->low;
+    if (point >= 1) return r->high;
+    double value = exact_value_at(r, point), width = r->high - r->low;
+    int digits = DIGITS;
+    for (; width < fabs(value) && digits < MOST_DIGITS; digits++) width *= 10;
+    char text[32];
+    snprintf(text, sizeof text, "%.*g", digits, value);
+    return fmin(fmax(strtod(text, NULL), r->low), r->high);
 }
 
 /* The first trial has the configured weights, as far as the ranges allow. It wins a tie, so
@@ -211,7 +221,7 @@ static void try_all(struct searching *w, size_t n_all)
     make_steps(w);
     add_configured(w);
     for (size_t round = 1; round <= ROUNDS; round++) {
-        add_trials(w, w->n_spread * round / ROUNDS, NULL, 0.5);
+        add_trials(w, w->n_spread * round / ROUNDS, NULL, SPREAD_REACH);
         measure_new_trials(w, n_all);
     }
     for (size_t round = 1; round <= ROUNDS; round++) {

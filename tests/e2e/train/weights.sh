@@ -80,7 +80,7 @@ done
 check "and stores the same scores" cmp stored/valid.scores runs/my/weights/valid.scores
 
 expect_exit 0 "the result as text" weights "${wish[@]}"
-a=$(sed -n 's/^export .*--param a=\([^ ]*\) .*/\1/p' "$out")
+a=$(sed -n 's/^export .*ranking.params.a=\([^ ]*\) .*/\1/p' "$out")
 b=$(sed -n 's/^request .*"b": \([^}]*\)}$/\1/p' "$out")
 want=$(awk '$1 == "like.gauc" { printf "%.3f", $8 + $9 }' "$out")
 expect_exit 0 "eval with the printed weights" "$MTPS" eval runs/my --set "ranking.params.a=$a" --set "ranking.params.b=$b"
@@ -100,7 +100,7 @@ check "is doubted" grep -qE 'may be noise|no weights were found' "$err"
 expect_exit 0 "a range that is too narrow" weights --maximize like --range a=0.1:0.2 --range b=0
 check "is pointed out" grep -q 'a=0.2 is at the end of its range' "$err"
 expect_error 1 'no weights meet the constraints.*click.gauc.*>= 0.5' "a bound that no weights reach" weights --maximize like --require 'click>=0.5'
-check "prints no weights to export" test "$(grep -c -e --param "$out")" = 0
+check "prints no weights to export" test "$(grep -c ranking.params "$out")" = 0
 
 # ---- stored scores are never stale ----
 
