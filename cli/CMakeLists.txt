@@ -10,6 +10,7 @@ add_dependencies(mtps_cli mtps_build_id)
 
 add_executable(mtps
   main.c
+  calibrate/cmd_calibrate.c
   cmd/ckpt_diff.c cmd/ckpt_table.c cmd/cmd_bench.c cmd/cmd_ckpt.c cmd/cmd_compare.c cmd/cmd_data.c
   cmd/cmd_data_cache.c cmd/cmd_data_synth.c cmd/cmd_eval.c cmd/cmd_export.c cmd/cmd_hotstart.c cmd/cmd_importance.c
   cmd/cmd_init.c cmd/cmd_launch.c cmd/cmd_plan.c cmd/cmd_predict.c cmd/cmd_report.c cmd/cmd_serve.c

@@ -91,6 +91,7 @@ int cmd_config(int argc, char **argv);
 int cmd_data(int argc, char **argv);
 int cmd_train(int argc, char **argv);
 int cmd_eval(int argc, char **argv);
+int cmd_calibrate(int argc, char **argv);
 int cmd_predict(int argc, char **argv);
 int cmd_importance(int argc, char **argv);
 int cmd_weights(int argc, char **argv);

@@ -25,6 +25,7 @@ static const struct command commands[] = {
     {"top", cmd_top, "show the live status of a training run"},
     {"passes", cmd_passes, "list, accept or roll back the passes of a followed log"},
     {"eval", cmd_eval, "print the metrics of a checkpoint on held-out data"},
+    {"calibrate", cmd_calibrate, "calibrate the probabilities of a trained model"},
     {"predict", cmd_predict, "write a score for every row"},
     {"export", cmd_export, "export a checkpoint as a bundle or as ONNX, for inference"},
     {"verify-export", cmd_verify_export, "check that a bundle gives the same scores as its "

@@ -2,6 +2,7 @@ mtps_library(worker
   SOURCES
     early_stop.c loss_warning.c pause.c run.c validation.c
     bench/bench.c bench/bench_cluster.c bench/bench_data.c bench/bench_phases.c
+    calibrate/calibrator.c calibrate/histograms.c calibrate/map_fit.c calibrate/maps.c calibrate/renewal.c
     ckpt/ckpt_import.c ckpt/dense.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
     eval/evaluator.c eval/importance.c eval/predictor.c eval/score_text.c eval/scorer.c eval/slices.c
@@ -18,7 +19,7 @@ mtps_library(worker
     report/curves.c report/pass_report.c report/report.c report/report_health.c report/tensorboard.c
     report/wait_times.c
     session/data_warnings.c session/kernels.c session/session.c session/session_data.c
-    session/signals.c
+    session/session_calibration.c session/signals.c
     state/expiry.c state/train_state.c
     step/batches.c
     step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c step/trainer.c

@@ -6,6 +6,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "model/assemble/calibration.h"
 #include "worker/state/epochs.h"
 #include "worker/eval/evaluator.h"
 #include "worker/loss_warning.h"
@@ -257,9 +258,8 @@ enum status run_settle(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
-enum status run_commit(struct train_run *r, bool must, struct error *err)
+static enum status commit(struct train_run *r, const struct calibration *maps, bool must, struct error *err)
 {
-    if (leads(r)) TRY(run_settle(r, err));
     r->last_commit = r->state.step;
     r->last_commit_s = clock_seconds();
     struct stale_state *stale_state = NULL;
@@ -271,6 +271,7 @@ enum status run_commit(struct train_run *r, bool must, struct error *err)
     }
     struct error why;
     struct saver_spec saver = saver_of(r);
+    saver.calibration = follows(r) ? r->spec->session->calibration : maps;
     saver.base = &r->base;
     saver.full = r->state.step == r->total_steps || r->state.stopped_early; /* what is left stands alone */
     saver.stale_state = stale_state;
@@ -282,6 +283,16 @@ enum status run_commit(struct train_run *r, bool must, struct error *err)
     r->must_save = must;
     st = saver_begin(&saver, &r->saved, &r->saving, &why);
     return st == ST_OK ? ST_OK : judge(r, st, &why, must, r->state.step, err);
+}
+
+enum status run_commit(struct train_run *r, bool must, struct error *err)
+{
+    struct calibration *maps;
+    if (leads(r)) TRY(run_settle(r, err));
+    enum status st = validation_calibrate(r, &maps, err);
+    if (st == ST_OK) st = commit(r, maps, must, err);
+    calibration_destroy(maps);
+    return st;
 }
 
 /* ---- early stopping ---- */
@@ -428,6 +439,7 @@ static enum status edge(struct train_run *r, uint32_t flags, struct error *err)
     if (r->spec->session->valid && r->looked) TRY(validate(r, err));
     bool commit_due = due(r, &r->settings->checkpoint.every, step) || flags & WIRE_CHECKPOINT;
     bool must = last || flags & WIRE_STOP || r->state.stopped_early;
+    r->hurries = flags & WIRE_STOP && !last && !(r->until && step >= r->until);
     if ((commit_due || must) && r->last_commit != step) TRY(run_commit(r, must, err));
     return ST_OK;
 }
@@ -628,6 +640,7 @@ static json_t *result_json(const struct train_run *r)
     }
     if (doc && r->spec->publisher)
         json_object_set_new(doc, "version", json_integer((json_int_t)publisher_newest(r->spec->publisher)));
+    if (doc && r->calibrated) json_object_set(doc, "calibrated", r->calibrated);
     if (doc && r->spec->session->eval) {
         json_object_set_new(doc, "calibration", report_calibration_json(r->settings, r->results));
         json_object_set_new(doc, "eval", metrics_json(r, r->results)); /* last, where scripts look for it */
@@ -677,8 +690,10 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (unseen && ends_with_validation(r)) TRY(validation_look(r, &better, err));
     uint64_t scored;
     TRY(validation_load_best(r, &scored, err));
+    TRY(validation_load_calibration(r, err));
     TRY(session_open_eval(r->spec->session, err));
     if (r->spec->session->eval) TRY(validation_measure(r, r->spec->session->eval, "eval", scored, err));
+    TRY(validation_compare(r, &r->calibrated, err));
     if (!leads(r)) return ST_OK;
     const struct session *s = r->spec->session;
     if (s->valid && !s->eval && r->valid_step == scored) loss_warn_held_out(s, s->valid, "data.valid", r->valid, scored);
@@ -752,6 +767,7 @@ void run_close(struct train_run *r, enum status st)
     mem_free(r->path);
     mem_free(r->results);
     mem_free(r->valid);
+    json_decref(r->calibrated);
     mem_free(r->undefined);
     mem_free(r->earlier);
 }

@@ -6,10 +6,12 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "worker/calibrate/calibrator.h"
 #include "worker/early_stop.h"
 #include "worker/eval/evaluator.h"
 #include "worker/loss_warning.h"
 #include "worker/session/data_warnings.h"
+#include "worker/session/session_calibration.h"
 #include "worker/step/trainer.h"
 
 /* Lists the names of the scores i for which marked[i] is set, for a message. */
@@ -50,6 +52,15 @@ static enum status watch(struct train_run *r, double *value, struct error *err)
         "choose another task or metric in train.early_stop");
 }
 
+static struct scorer_spec scorer_of(const struct train_run *r, struct dataset *data)
+{
+    return (struct scorer_spec){.session = r->spec->session,
+                                .data = data,
+                                .client = r->spec->client,
+                                .crew = r->spec->crew,
+                                .threads = r->spec->threads};
+}
+
 enum status validation_measure(struct train_run *r, struct dataset *data,
                                const char *kind, uint64_t step, struct error *err)
 {
@@ -58,12 +69,9 @@ enum status validation_measure(struct train_run *r, struct dataset *data,
         data == session->eval; /* once a run, when training has met what it will */
     struct health_result found;
     if (r->trainer) TRY(trainer_settle(r->trainer, err));
-    struct scorer_spec scorer = {.session = session,
-                                 .data = data,
-                                 .client = r->spec->client,
-                                 .crew = r->spec->crew,
-                                 .threads = r->spec->threads,
-                                 .members = last};
+    struct scorer_spec scorer = scorer_of(r, data);
+    scorer.members = last;
+    scorer.uncalibrated = !last; /* so that calibration never changes what is trained */
     enum status st = health_create(session->model, &scorer.health, err);
     if (st == ST_OK && last) st = unseen_create(session, &scorer.unseen, err);
     if (st == ST_OK) st = evaluate(&scorer, r->results, err);
@@ -158,4 +166,42 @@ enum status validation_load_best(struct train_run *r, uint64_t *step, struct err
                  "check the new data's labels and the learning rates");
     return crew_tell(r->spec->crew, step, sizeof *step,
                      "the best checkpoint to be loaded", err);
+}
+
+/* ---- calibration ---- */
+
+enum status validation_calibrate(struct train_run *r, struct calibration **out,
+                                 struct error *err)
+{
+    const struct scorer_spec scorer = scorer_of(r, r->spec->session->valid);
+    *out = NULL;
+    if (!r->settings->calibration.given || !scorer.data || r->hurries) return ST_OK;
+    if (r->trainer) TRY(trainer_settle(r->trainer, err));
+    return calibrator_fit(&scorer, "data.valid", out, err);
+}
+
+static enum status read_calibration(const struct train_run *r, struct error *err)
+{
+    struct ckpt *ckpt;
+    TRY(ckpt_open(r->path, false, &ckpt, err));
+    enum status st = session_read_calibration(r->spec->session, ckpt, err);
+    if (st == ST_OK) session_warn_uncalibrated(r->spec->session, r->path);
+    ckpt_close(ckpt);
+    return st;
+}
+
+enum status validation_load_calibration(struct train_run *r, struct error *err)
+{
+    struct session *s = r->spec->session;
+    if (!r->settings->calibration.given) return ST_OK;
+    TRY(team_agree(s->team, leads(r) && r->path ? read_calibration(r, err) : ST_OK, err));
+    return session_share_calibration(s, err);
+}
+
+enum status validation_compare(struct train_run *r, json_t **out, struct error *err)
+{
+    const struct session *s = r->spec->session;
+    const struct scorer_spec scorer = scorer_of(r, s->eval ? s->eval : s->valid);
+    return calibrator_compare(&scorer, s->eval ? "data.eval" : "data.valid",
+                              s->eval ? r->results : NULL, out, err);
 }

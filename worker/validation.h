@@ -18,4 +18,14 @@ enum status validation_look(struct train_run *r, bool *better, struct error *err
  * step of the model that the servers hold afterwards. */
 enum status validation_load_best(struct train_run *r, uint64_t *step, struct error *err);
 
+/* Fits the calibration for a checkpoint of this step. *out is NULL except at the leader, and also
+ * there if the configuration has none, the job follows a log, or it hurries to stop. */
+enum status validation_calibrate(struct train_run *r, struct calibration **out,
+                                 struct error *err) MUST_USE;
+/* Gives the session the calibration of the checkpoint that is the run's result. */
+enum status validation_load_calibration(struct train_run *r, struct error *err) MUST_USE;
+/* Compares the result without and with it (calibrator_compare), after the evaluation on data.eval
+ * if there is one, and otherwise on data.valid. */
+enum status validation_compare(struct train_run *r, json_t **out, struct error *err) MUST_USE;
+
 #endif

@@ -8,13 +8,15 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"
+#include "worker/calibrate/calibrator.h"
 #include "worker/session/data_warnings.h"
 #include "worker/eval/evaluator.h"
 #include "worker/loss_warning.h"
 #include "worker/report/report.h"
 #include "worker/eval/slices.h"
+#include "worker/session/session_calibration.h"
 
-enum { MAX_COLUMNS = 64, MAX_FILES = 4096 };
+enum { MAX_COLUMNS = 64, MAX_FILES = 4096, KEY_UNCALIBRATED = 0x200 };
 
 /* Rows to measure on. */
 struct rows {
@@ -30,6 +32,7 @@ static const struct rows given_rows = {"eval", "FILE", SESSION_EVAL, SESSION_EVA
 struct args {
     struct scoring_args scoring;
     const char *by; /* expression, or NULL */
+    bool uncalibrated;
     const struct rows *on; /* NULL: not said */
     const char *files[MAX_FILES]; /* in place of data.eval's */
     size_t n_files;
@@ -57,6 +60,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case 'b':
         a->by = arg;
         return 0;
+    case KEY_UNCALIBRATED:
+        a->uncalibrated = true;
+        return 0;
     case 'o':
         a->on = &all_rows[cli_choice(state, "--on", arg, "eval, valid, train")];
         return 0;
@@ -76,6 +82,7 @@ static const struct argp_option options[] = {
     {"on", 'o', "eval|valid|train", 0,
      "rows to evaluate on: eval is data.eval (the default), valid is the validation rows, and train "
      "is the training rows without the validation rows", 0},
+    {"uncalibrated", KEY_UNCALIBRATED, NULL, 0, "measure the scores without the checkpoint's calibration", 0},
     {0}};
 static const struct argp_child children[] = {{&scoring_argp, 0, NULL, 0}, {0}};
 static const struct argp argp = {
@@ -121,10 +128,11 @@ static void print_text(const struct settings *s, const struct metric_result *res
 
 static void print_json(const struct settings *s, uint64_t rows, const struct metric_result *results,
                        size_t n_members, const struct health_result *health, bool by, const struct slice *slices,
-                       size_t n)
+                       size_t n, json_t *calibrated)
 {
     json_t *doc = json_pack("{s:I, s:o}", "rows", (json_int_t)rows, "eval", tasks_json(s, results));
     if (n_members) json_object_set_new(doc, "members", report_members_json(s, results, n_members));
+    if (calibrated) json_object_set(doc, "calibrated", calibrated);
     json_t *values = json_object();
     for (size_t i = 0; i < n; i++)
         json_object_set_new(values, slices[i].value, tasks_json(s, slices[i].results));
@@ -144,7 +152,7 @@ static struct dataset *data_of(const struct args *a, const struct session *s)
 
 static enum status print(const struct args *a, const struct job *j, uint64_t rows,
                          const struct metric_result *results, struct health *health,
-                         const struct slice *slices, size_t n, struct error *err)
+                         const struct slice *slices, size_t n, json_t *calibrated, struct error *err)
 {
     struct health_result found;
     char text[512];
@@ -153,9 +161,10 @@ static enum status print(const struct args *a, const struct job *j, uint64_t row
     report_health_line(j->settings, &found, text, sizeof text);
     if (*text) log_line(LOG_INFO, a->on->name, "%s", text);
     if (a->scoring.common.json)
-        print_json(j->settings, rows, results, members, &found, a->by != NULL, slices, n);
+        print_json(j->settings, rows, results, members, &found, a->by != NULL, slices, n, calibrated);
     else
         print_text(j->settings, results, members, slices, n);
+    if (!a->scoring.common.json) calibrator_print(calibrated, stdout);
     return ST_OK;
 }
 
@@ -173,6 +182,8 @@ static enum status measure(const struct args *a, struct job *j, const struct tex
                        watched = scorer;
     struct slice *slices = NULL;
     size_t n = 0;
+    json_t *calibrated = NULL;
+    if (a->uncalibrated) session_set_calibration(j->session, NULL);
     watched.members = true;
     enum status st = health_create(j->session->model, &watched.health, err);
     if (st == ST_OK) st = unseen_create(j->session, &watched.unseen, err);
@@ -182,9 +193,11 @@ static enum status measure(const struct args *a, struct job *j, const struct tex
         warn_results(j->settings, results, a->on->what);
         loss_warn_held_out(j->session, scorer.data, a->on->what, results, j->step);
     }
+    if (st == ST_OK) st = calibrator_compare(&scorer, a->on->what, results, &calibrated, err);
     if (st == ST_OK && by) st = evaluate_slices(&scorer, by, &slices, &n, err);
     if (st == ST_OK && j->leader)
-        st = print(a, j, dataset_rows(scorer.data), results, watched.health, slices, n, err);
+        st = print(a, j, dataset_rows(scorer.data), results, watched.health, slices, n, calibrated, err);
+    json_decref(calibrated);
     health_destroy(watched.health);
     unseen_destroy(watched.unseen);
     slices_free(slices, n);

@@ -18,6 +18,7 @@
 #include "common/base/os/file.h"
 #include "common/store/journal.h"
 #include "common/store/lock.h"
+#include "worker/calibrate/calibrator.h"
 #include "worker/early_stop.h"
 #include "worker/hot/hot_report.h"
 #include "worker/report/report.h"
@@ -200,6 +201,8 @@ static enum status check_config(const struct settings *now, const char *path, st
     if (st == ST_OK && n_diff) {
         st = error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", path, diff);
         error_hint(err, st, "use a new run directory (--run-dir NEW), or undo the change");
+        if (!strncmp(diff, "calibration", strlen("calibration")))
+            error_hint(err, st, "undo the change; `mtps calibrate %s -o NEW` calibrates a trained model", now->run_dir);
     }
     mem_free(diff);
     settings_destroy(then);
@@ -283,6 +286,10 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
     const struct settings *s = j->settings;
     char dir[4096];
     snprintf(dir, sizeof dir, "%s/checkpoints", s->run_dir);
+    if (s->calibration.given && !s->data.valid.given && !s->follow.enabled) {
+        error_set(err, ST_USAGE, "calibration needs data.valid or --follow");
+        return error_hint(err, ST_USAGE, "for example data.valid: {fraction: 0.1}");
+    }
     TRY(lock_run_dir(a, j, p, err));
     if (!a->dry_run && journal_exists(s->run_dir)) {
         error_set(err, ST_MISMATCH, "%s belongs to a job that follows a log", s->run_dir);
@@ -420,6 +427,7 @@ static void print_result(const struct args *a, json_t *result)
             printf(json_is_integer(value) ? "  %s %.0f" : "  %s %.5f", name, json_number_value(value));
         putchar('\n');
     }
+    calibrator_print(json_object_get(result, "calibrated"), stdout);
     printf("checkpoint    %s\n", json_string_value(json_object_get(result, "checkpoint")));
     json_t *version = json_object_get(result, "version");
     if (version) printf("version       %lld\n", (long long)json_integer_value(version));

@@ -4,6 +4,7 @@
 
 #include "common/base/mem.h"
 #include "worker/ckpt/saver.h"
+#include "worker/session/session_calibration.h"
 
 static error_t parse(int key, char *arg, struct argp_state *state)
 {
@@ -101,6 +102,7 @@ static enum status load(struct job *j, struct ckpt *ckpt, const char *given, str
     TRY(ckpt_open_resolved(given, cli_warn, NULL, &valid, err));
     st = saver_check_fallback(ckpt, valid, err);
     if (st == ST_OK) st = saver_load(j->session, j->client, ckpt_path(valid), valid, NULL, err);
+    if (st == ST_OK) st = session_read_calibration(j->session, valid, err);
     ckpt_close(valid);
     return st;
 }
@@ -123,6 +125,9 @@ enum status scoring_load(struct job *j, const char *path, const char *given, str
     uint8_t ready = 1;
     if (st == ST_OK && !j->is_server)
         st = crew_tell(&j->crew, &ready, sizeof ready, "the tables", err);
+    /* The leader may have loaded an older checkpoint. */
+    if (st == ST_OK && !j->is_server) st = session_share_calibration(j->session, err);
+    if (st == ST_OK && j->leader && !j->session->spec.calibrates) session_warn_uncalibrated(j->session, path);
     ckpt_close(ckpt);
     return st;
 }

@@ -108,6 +108,8 @@ enum status check_features(struct settings *s, struct error *err) MUST_USE;
 enum status check_metrics(const struct settings *s, struct error *err) MUST_USE;
 /* check_ranking.c, called by it: also fills ranking.expr and ranking.value. */
 enum status check_ranking(struct settings *s, struct error *err) MUST_USE;
+/* check_calibration.c, called by it. */
+enum status check_calibration(const struct settings *s, struct error *err) MUST_USE;
 /* check_hot_start.c, called by it: also fills what follows from the mode. */
 enum status check_hot_start(struct settings *s, struct error *err) MUST_USE;
 /* The parts of two_tower (sides.c): both are there, with vectors of one width, and share

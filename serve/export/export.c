@@ -15,6 +15,7 @@
 #include "common/store/sha256.h"
 #include "data/prepared/fit/lists.h"
 #include "data/raw/raw.h"
+#include "model/assemble/calibration.h"
 #include "model/assemble/tables.h"
 
 /* ---- the checkpoint ---- */
@@ -124,11 +125,20 @@ static void avoid_taken_version(struct export *e)
     if (file_exists(path)) e->version = bundle_newest_version(e->spec->dir) + 1;
 }
 
+static void warn_uncalibrated(const struct export *e)
+{
+    char text[PATH_MAX + sizeof CALIBRATION_MISSING];
+    if (!e->settings->calibration.given || !e->spec->warn || ckpt_find_state(e->ckpt, CALIBRATION_PREFIX "by")) return;
+    snprintf(text, sizeof text, CALIBRATION_MISSING, ckpt_path(e->ckpt));
+    e->spec->warn(NULL, text);
+}
+
 static enum status open_export(struct export *e, struct error *err)
 {
     TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), e->spec->sets, e->spec->n_sets, &e->settings,
                        err));
     TRY(ckpt_read_state(e->ckpt, err));
+    warn_uncalibrated(e);
     TRY(export_columns(e, err));
     TRY(export_describe(e, err));
     TRY(find_tables(e, err));
@@ -242,6 +252,7 @@ static enum status make_head(const struct export *e, bool projected, char **out,
 /* Those of lists go with the side tables, as they may be counted anew. */
 static bool is_statistic(const char *name)
 {
+    if (!strncmp(name, CALIBRATION_PREFIX, strlen(CALIBRATION_PREFIX))) return true;
     return !strncmp(name, "fit/", 4) && strncmp(name, LISTS_PREFIX, strlen(LISTS_PREFIX)) != 0;
 }
 

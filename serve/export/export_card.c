@@ -6,6 +6,7 @@
 
 #include "data/feature/schema_index.h"
 #include "common/store/ckpt/ckpt.h"
+#include "model/assemble/calibration.h"
 #include "serve/infer/lookup.h"
 
 static const char *kind_name(const struct schema_feature *f)
@@ -107,6 +108,12 @@ static void put_counters(struct buffer *b, const struct export *e, const struct 
     }
 }
 
+static const char *kind_of_score(const struct mtps_model *m, size_t task)
+{
+    if (m->calibration && m->calibration->maps[task]) return "calibrated probability";
+    return m->settings->tasks[task].loss == LOSS_BCE ? "probability" : "value";
+}
+
 static void put_tasks(struct buffer *b, const struct export *e, const struct mtps_model *m)
 {
     buffer_puts(b, "\n## Outputs\n\n| task | score | label in training |\n| --- | --- | --- |\n");
@@ -114,7 +121,7 @@ static void put_tasks(struct buffer *b, const struct export *e, const struct mtp
         const struct task_cfg *t = &e->settings->tasks[m->output_task[k]];
         buffer_puts(b, "| ");
         export_put_cell(b, t->name);
-        buffer_printf(b, " | %s | ", t->loss == LOSS_BCE ? "probability" : "value");
+        buffer_printf(b, " | %s | ", kind_of_score(m, m->output_task[k]));
         export_put_code(b, t->label.text);
         buffer_puts(b, " |\n");
     }

@@ -159,6 +159,7 @@ static void describe_ids(struct mtps_scorer *s)
 static void write_scores(const struct mtps_scorer *s, float *scores)
 {
     size_t tasks = s->model->settings->n_tasks;
+    chunk_calibrate(s);
     fmath_sigmoids(s->n_rows * tasks, s->logits, scores); /* the link of most tasks */
     for (size_t k = 0; k < tasks; k++) {
         enum loss_kind loss = s->model->settings->tasks[k].loss;

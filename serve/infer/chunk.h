@@ -116,6 +116,8 @@ enum status chunk_fill_keys(struct mtps_scorer *s, const struct mtps_column *col
                             size_t first, size_t n, struct error *err) MUST_USE;
 /* Scores of the chunk, which is empty then: scores[n_rows, n_tasks]. */
 enum status chunk_run(struct mtps_scorer *s, float *scores, struct error *err) MUST_USE;
+/* Calibrates s->logits of the chunk's rows, if the model has a calibration. */
+void chunk_calibrate(const struct mtps_scorer *s);
 /* From all[n_rows, n_tasks] to out[n_rows, n_outputs]. */
 void chunk_pick_outputs(const struct mtps_model *m, const float *all, size_t n_rows, float *out);
 /* The vectors of one side in place of scores (two_tower): [n_rows, n_tasks, width]. */

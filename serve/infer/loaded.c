@@ -8,6 +8,7 @@
 
 #include "data/feature/feature.h"
 #include "model/assemble/assemble.h"
+#include "model/assemble/calibration.h"
 #include "serve/infer/named.h"
 
 struct loaded_options {
@@ -128,6 +129,7 @@ struct statistics {
     bool no_memory; /* then an array only seems to be missing */
 };
 
+/* A calibration checks its own numbers, because a map that is missing is no error. */
 static const struct named_array *find_state(void *arg, const char *name)
 {
     static const enum dtype types[SECTION_TYPES] = {DTYPE_U8,  DTYPE_U32, DTYPE_U64,   DTYPE_I64,
@@ -136,7 +138,7 @@ static const struct named_array *find_state(void *arg, const char *name)
     const struct mtps_model *m = from->model;
     const char *full = arena_printf(m->arena, "state/%s", name);
     const struct bundle_section *s = full ? bundle_find(m->bundle, full) : NULL;
-    bool good = s && bundle_is_finite(s);
+    bool good = s && (bundle_is_finite(s) || !strncmp(name, CALIBRATION_PREFIX, strlen(CALIBRATION_PREFIX)));
     struct named_array *a = good ? arena_take(m->arena, 1, sizeof *a) : NULL;
     from->no_memory |= !full || (good && !a);
     if (a) *a = (struct named_array){name, types[s->type], s->rows, s->cols, 0, (void *)s->data};
@@ -148,6 +150,7 @@ static enum status make_model(struct mtps_model *m, struct error *err)
     struct statistics statistics = {m, false};
     struct fit_source from = {find_state, &statistics};
     enum status st = fit_from_arrays(m->schema, &from, &m->fit, err);
+    if (st == ST_OK) st = calibration_read(m->schema, &from, &m->calibration, err);
     if (statistics.no_memory) return loaded_no_memory(err);
     TRY(as_fault(m, st, err));
     TRY(as_fault(m, model_tables_make(m->settings, m->schema, &m->kinds, err), err));
@@ -450,6 +453,7 @@ static void destroy(struct mtps_model *m)
     infer_destroy(m->infer);
     model_destroy(m->model);
     model_tables_destroy(m->kinds);
+    calibration_destroy(m->calibration);
     fit_destroy(m->fit);
     schema_destroy(m->schema);
     settings_destroy(m->settings);

@@ -61,6 +61,7 @@ struct mtps_model {
     struct settings *settings;
     struct schema *schema;
     struct fit *fit;
+    struct calibration *calibration; /* or NULL */
     struct model *model;
     struct infer *infer;
     struct model_tables *kinds;   /* the model's tables */

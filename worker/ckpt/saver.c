@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/store/lock.h"
+#include "model/assemble/calibration.h"
 #include "worker/ckpt/dense.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/kernels.h"
@@ -326,11 +327,28 @@ static enum status copy_arrays(struct saving *g, const struct named_array **arra
     return arena_status(&g->copies, "the state of a checkpoint", err);
 }
 
+/* Its arrays join the spec's `more`. */
+static enum status add_calibration(struct saving *g, struct error *err)
+{
+    struct saver_spec *s = &g->spec;
+    struct named_array *all;
+    if (!s->calibration) return ST_OK;
+    ARENA_ARRAY(&g->copies, all, s->n_more + s->calibration->n_arrays);
+    TRY(arena_status(&g->copies, "the state of a checkpoint", err));
+    if (s->n_more) memcpy(all, s->more, s->n_more * sizeof *all);
+    memcpy(all + s->n_more, s->calibration->arrays, s->calibration->n_arrays * sizeof *all);
+    s->more = all;
+    s->n_more += s->calibration->n_arrays;
+    s->calibration = NULL;
+    return ST_OK;
+}
+
 /* The checkpoint's contents are those of this moment. */
 static enum status take_snapshot(struct saving *g, struct error *err)
 {
     uint64_t step, updates;
     TRY(copy_arrays(g, &g->spec.balance, 1, err));
+    TRY(add_calibration(g, err));
     TRY(copy_arrays(g, &g->spec.more, g->spec.n_more, err));
     TRY(dense_make(g->spec.session, &g->dense, err));
     TRY(client_dense_get(g->spec.client, g->dense.params, g->dense.slots, &step, &updates, err));

@@ -34,6 +34,7 @@ struct saver_spec {
     const struct named_array *balance; /* more state, or NULL; copied */
     const struct named_array *more;    /* [n_more] likewise, without strides */
     size_t n_more;
+    const struct calibration *calibration; /* or NULL; copied */
     struct saver_base *base; /* renewed by saver_end */
     bool full;               /* all rows are written, whatever the configuration says */
     struct stale_state *stale_state;                 /* the same; saver_begin takes it over */

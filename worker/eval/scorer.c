@@ -5,6 +5,7 @@
 
 #include "common/base/mem.h"
 #include "common/math/funnel.h"
+#include "worker/session/session_calibration.h"
 
 /* What one thread owns. */
 struct scorer_thread {
@@ -195,6 +196,8 @@ static void infer_phase(void *arg, size_t thread)
         infer_vectors(s->infer, h->batch, &rows, *s->spec->vectors, h->work, h->logits);
     else
         infer_forward(s->infer, h->batch, &rows, h->work, h->logits);
+    if (!s->spec->vectors && !s->spec->uncalibrated)
+        session_calibrate(s->spec->session, h->batch, h->logits);
     size_t n_members = s->spec->members ? model_n_members(s->spec->session->model) : 0;
     for (size_t i = 0; i < n_members; i++)
         memcpy((float *)(uintptr_t)scorer_member(h->batch, h->logits, i), infer_member(h->work, i),

@@ -23,6 +23,7 @@ struct scorer_spec {
     const enum model_side *vectors; /* two_tower: this side's vectors in place of logits; or NULL */
     struct health *health; /* gets every block that this worker scores; NULL: nobody asks */
     bool members; /* the outputs of each member follow those of their mean: scorer_member */
+    bool uncalibrated; /* the session's calibration is not applied; members never get it */
     struct unseen *unseen; /* counts ids that training never met; NULL: nobody asks */
 };
 

@@ -125,6 +125,7 @@ static enum status take_pass(struct follow_run *f, struct follow_pass *p,
         TRY(team_agree(session->team, leads(r) ? order_record(f, p, err) : ST_OK, err));
     f->first_taken = true;
     if (!p->aside) {
+        TRY(hooks_before_pass(f, p, err));
         TRY(run_pass(r, hooks_after_step, f, &f->asked, err));
         TRY(evict(f, p, err));
         if (leads(r)) log_pass(f, p);

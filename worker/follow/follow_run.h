@@ -43,6 +43,7 @@ struct follow_run {
     const struct run_spec *spec;
     const struct settings *settings;
     struct gates *gates;
+    struct renewal *renewal; /* of the calibration, or NULL */
     struct train_run run; /* run.state has the step */
     /* The checkpoint with the state of the hooks: resumed, or this run's own that the stage
      * hot-starts from. NULL in a new run. */
@@ -78,6 +79,9 @@ void hooks_close(struct follow_run *f);
 /* May set a new pass aside; the leader then gives its record "aside". */
 enum status hooks_judge(struct follow_run *f, struct follow_pass *p,
                         struct error *err) MUST_USE;
+/* The pass will be trained on next. */
+enum status hooks_before_pass(struct follow_run *f, const struct follow_pass *p,
+                              struct error *err) MUST_USE;
 /* A step_observer for the follow_run; not collective. */
 enum status hooks_after_step(void *follow_run, const struct trainer *t, uint64_t index,
                              uint64_t n_steps, struct error *err) MUST_USE;

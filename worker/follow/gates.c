@@ -4,6 +4,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/text/raw_text.h"
+#include "worker/calibrate/renewal.h"
 #include "worker/report/pass_report.h"
 
 #define STATE_NAME "guard"
@@ -31,7 +32,8 @@ static enum status make(struct follow_run *f, struct error *err)
     const struct scorer_spec scorer = {.session = run->session,
                                        .client = run->client,
                                        .crew = run->crew,
-                                       .threads = run->threads};
+                                       .threads = run->threads,
+                                       .uncalibrated = true};
     struct gates *g = f->gates = mem_zeroed(1, sizeof *g);
     if (!g) return mem_error(err, "the guard", sizeof *g);
     TRY(guard_create(&scorer, &g->guard, err));
@@ -182,6 +184,7 @@ void gates_report_pass(const struct follow_run *f, const struct follow_pass *p)
                                          .replayed = p->replayed,
                                          .accepted = p->accepted,
                                          .events = json_object_get(p->record, "events"),
+                                         .calibrated = renewal_comparison(f->renewal),
                                          .verdict = &f->gates->verdict,
                                          .review = gates_review(f->gates),
                                          .version = newest_version(f)};

@@ -1,21 +1,38 @@
-/* Connects the loop with the guard, the publisher and eviction by time. */
+/* Connects the loop with the guard, the calibration and the publisher. */
+#include "model/assemble/calibration.h"
+#include "worker/calibrate/renewal.h"
 #include "worker/follow/follow_run.h"
 #include "worker/follow/gates.h"
 #include "worker/follow/versions.h"
 
 enum status hooks_open(struct follow_run *f, struct error *err)
 {
-    return gates_open(f, err);
+    struct session *session = f->spec->session;
+    const struct scorer_spec scorer = {.session = session,
+                                       .client = f->spec->client,
+                                       .crew = f->spec->crew,
+                                       .threads = f->spec->threads};
+    TRY(gates_open(f, err));
+    enum status st =
+        renewal_open(session, &scorer, f->spec->start_ckpt, &f->renewal, err);
+    return team_agree(session->team, st, err);
 }
 
 void hooks_close(struct follow_run *f)
 {
     gates_close(f->gates);
+    renewal_close(f->renewal);
 }
 
 enum status hooks_judge(struct follow_run *f, struct follow_pass *p, struct error *err)
 {
     return gates_judge(f, p, err);
+}
+
+enum status hooks_before_pass(struct follow_run *f, const struct follow_pass *p,
+                              struct error *err)
+{
+    return renewal_before_pass(f->renewal, p->data, f->run.state.position.rows, err);
 }
 
 enum status hooks_after_step(void *follow_run, const struct trainer *t, uint64_t index,
@@ -53,6 +70,7 @@ enum status hooks_caught_up(struct follow_run *f, struct error *err)
 enum status hooks_list_state(struct follow_run *f, size_t *n, struct error *err)
 {
     *n = 0;
+    renewal_list_state(f->renewal, f->arrays, n);
     return gates_state(f->gates, &f->arrays[(*n)++], err);
 }
 

@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/threads.h"
+#include "model/assemble/calibration.h"
 #include "serve/publish/version_writer.h"
 #include "worker/ckpt/dense.h"
 #include "worker/publish/row_queue.h"
@@ -145,11 +146,14 @@ static void *copy_bytes(struct arena *a, const void *data, size_t bytes)
 static enum status copy_statistics(struct publication *v, const struct session *s,
                                    struct error *err)
 {
-    size_t n;
-    const struct named_array *fit = fit_arrays(s->fit, &n);
-    struct named_array *copies = copy_bytes(&v->arena, fit, n * sizeof *fit);
+    size_t n_fit;
+    const struct named_array *fit = fit_arrays(s->fit, &n_fit);
+    size_t n = n_fit + (s->calibration ? s->calibration->n_arrays : 0);
+    struct named_array *copies = arena_take(&v->arena, n + 1, sizeof *copies);
     for (size_t i = 0; copies && i < n; i++) {
-        const struct named_array *a = &fit[i];
+        const struct named_array *a =
+            i < n_fit ? &fit[i] : &s->calibration->arrays[i - n_fit];
+        copies[i] = *a;
         size_t stride = a->stride ? a->stride : a->cols ? a->cols : 1;
         copies[i].name = arena_strdup(&v->arena, a->name);
         copies[i].data =

@@ -184,6 +184,8 @@ static void write_line(const struct pass_report *r, const struct pass_summary *p
         json_object_set_new(line, "backlog", json_integer((json_int_t)p->backlog));
     }
     if (!p->verdict->aside) add_review(r, p->review, line);
+    if (!p->verdict->aside && p->calibrated)
+        json_object_set(line, "calibrated", p->calibrated);
     report_line(r->report, "pass", p->step, line);
 }
 

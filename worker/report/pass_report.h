@@ -19,6 +19,7 @@ struct pass_summary {
     bool replayed;      /* then there is no lag */
     bool accepted;      /* it had been set aside */
     json_t *events;     /* the counts of event logs in its journal record, or NULL */
+    json_t *calibrated; /* its scores before and after calibration, or NULL */
     const struct verdict *verdict;
     const struct review *review; /* of the pass, or of the last one that was learnt */
     uint64_t version;            /* the newest that has been published; 0: none */

@@ -10,6 +10,7 @@
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/data_warnings.h"
+#include "worker/session/session_calibration.h"
 #include "worker/state/epochs.h"
 
 enum status session_open(const struct session_spec *spec, struct session **out, struct error *err)
@@ -34,6 +35,7 @@ void session_close(struct session *s)
 {
     if (!s) return;
     model_destroy(s->model);
+    calibration_destroy(s->calibration);
     rates_destroy(s->rates);
     hot_changes_destroy(s->changes);
     fit_destroy(s->fit);
@@ -128,6 +130,9 @@ static enum status begin_model(struct session *s, struct ckpt *ckpt, struct erro
     s->project = mem_zeroed(s->schema->n_features, 1);
     if (!s->project) return mem_error(err, "model", s->schema->n_features);
     TRY(model_tables_make(s->spec.settings, s->schema, &s->tables, err));
+    size_t by;
+    TRY(calibration_feature(s->schema, &by, err));
+    if (ckpt) TRY(session_read_calibration(s, ckpt, err));
     if (!ckpt) ckpt = s->hot;
     return ckpt ? ckpt_read_state(ckpt, err) : ST_OK;
 }

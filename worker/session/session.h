@@ -23,6 +23,7 @@ struct session_spec {
     const char *const *keep;         /* columns whose text is kept */
     size_t n_keep;
     const char *keep_option;         /* who asks for them: "--keep" */
+    bool calibrates;                 /* the command replaces the checkpoint's calibration */
     /* The columns of a followed log, or NULL. With them no data is opened: each pass becomes
      * the training data in turn. */
     const struct raw_columns *columns;
@@ -38,6 +39,7 @@ struct session {
     struct dataset *train, *valid, *eval; /* those in use; eval also holds SESSION_INPUT */
     struct fit *fit;
     struct model *model;
+    struct calibration *calibration; /* that scoring applies, or NULL: session_calibration.h */
     uint8_t *project;  /* [n_features] form of layer 1, kept in checkpoints */
     struct model_tables *tables;
     enum use preparing;     /* the source that is being prepared, ... */

@@ -457,8 +457,8 @@ static enum status check_train(struct settings *s, struct error *err)
         config_fail(err, at, "train.early_stop needs data.valid");
         return error_hint(err, ST_USAGE, "for example data.valid: {fraction: 0.1}");
     }
-    if (every && !s->train.eval_every.epochs && !s->train.eval_every.steps &&
-        !s->train.eval_every.seconds)
+    if (every && s->train.eval_every.epochs == 0 && !s->train.eval_every.steps &&
+        s->train.eval_every.seconds == 0)
         return config_fail(err, at, "train.early_stop needs validation, but train.eval_every is "
                                     "never");
     return check_metric(s, err);
@@ -475,6 +475,7 @@ enum status check_settings(struct settings *s, struct error *err)
     TRY(check_wide(s, err));
     TRY(check_funnel(s, err));
     TRY(check_metrics(s, err));
+    TRY(check_calibration(s, err));
     TRY(check_ranking(s, err));
     TRY(check_train(s, err));
     TRY(check_hot_start(s, err));

@@ -20,6 +20,7 @@ static const char *const fixed_changes[] = {
     "hot_start=",
     "follow=",
     "metrics=",
+    "calibration=",
     "ranking=",
     "data.eval=",
     "data.valid=",

@@ -14,6 +14,8 @@
 /* A key that only says where or how fast a job runs, or what it logs and saves. */
 #define OPERATIONAL .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE
 
+/* option_calibration.c */
+extern const struct option_group option_calibration;
 /* option_features.c */
 extern const struct option_group option_feature, option_table;
 extern const struct option_group option_sparse_optimizer, option_dense_optimizer;

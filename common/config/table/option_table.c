@@ -322,6 +322,11 @@ static const struct option root_rows[] = {
     {"ranking", OPTION_GROUP, .group = &option_ranking, AT(settings, ranking),
      .def_text = "no named scores", .shapes = SHAPES_METRICS, .flags = OPTION_RESUMABLE,
      .help = "Named scores that combine the tasks into one number to rank by (docs/ranking.md)."},
+    {"calibration", OPTION_GROUP, .group = &option_calibration, AT(settings, calibration),
+     FLAG(settings, calibration.given), .def_text = "no calibration",
+     .shapes = SHAPES_TRAINING, .unhashed = "not given",
+     .help = "Calibrates the probabilities on data.valid, or with --follow on the passes "
+             "(docs/ranking.md). {} takes the defaults."},
     {"checkpoint", OPTION_GROUP, .group = &checkpoint, AT(settings, checkpoint),
      .help = "When checkpoints are saved, and how many are kept."},
     {"publish", OPTION_GROUP, .group = &publish, AT(settings, publish),

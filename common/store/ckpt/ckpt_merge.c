@@ -58,6 +58,7 @@ enum status ckpt_copy_state(struct ckpt *c, const char *temp, struct ckpt_file_i
 
 struct merging {
     struct ckpt *ckpt;
+    const struct ckpt_changes *changes;
     const char *temp;
     struct ckpt_table *tables;
     size_t n_tables, n_files; /* n_files counts sparse files only */
@@ -101,22 +102,35 @@ static enum status merge_all(struct merging *m, struct ckpt_save *save, char **p
 {
     struct ckpt_meta meta = *ckpt_meta(m->ckpt);
     meta.base = meta.base_sha256 = NULL;
+    meta.config = m->changes->config;
     for (size_t t = 0; t < m->n_tables; t++) m->tables[t] = *ckpt_table(m->ckpt, t);
     m->temp = ckpt_save_path(save);
     TRY(ckpt_in_threads(0, m->n_files, merge_file, m, err));
     TRY(ckpt_check_rest(m->ckpt, err));
     TRY(ckpt_copy_dense(m->ckpt, m->temp, &m->files[m->n_files], err));
-    TRY(ckpt_copy_state(m->ckpt, m->temp, &m->files[m->n_files + 1], err));
+    TRY(ckpt_state_write(m->temp, m->changes->state, m->changes->n_state,
+                         &m->files[m->n_files + 1], err));
     return ckpt_commit(save, &meta, m->tables, m->n_tables, m->files, m->n_files + 2,
                        NULL, NULL, path, err);
 }
 
 enum status ckpt_merge(struct ckpt *c, const char *dir, char **path, struct error *err)
 {
+    struct ckpt_changes none = {.config = ckpt_meta(c)->config};
+    TRY(ckpt_read_state(c, err));
+    none.state = ckpt_state(c, &none.n_state);
+    return ckpt_merge_with(c, &none, dir, path, err);
+}
+
+enum status ckpt_merge_with(struct ckpt *c, const struct ckpt_changes *changes,
+                            const char *dir, char **path, struct error *err)
+{
     struct ckpt_save *save;
     const struct ckpt_meta *meta = ckpt_meta(c);
-    struct merging m = {
-        .ckpt = c, .n_tables = ckpt_n_tables(c), .n_files = ckpt_manifest(c)->n_sparse};
+    struct merging m = {.ckpt = c,
+                        .changes = changes,
+                        .n_tables = ckpt_n_tables(c),
+                        .n_files = ckpt_manifest(c)->n_sparse};
     TRY(ckpt_begin(dir, meta->step, meta->attempt, ckpt_full_bytes(c), &save, err));
     m.tables = mem_array(m.n_tables + 1, sizeof *m.tables);
     m.files = mem_zeroed(m.n_files + 2, sizeof *m.files);

@@ -16,4 +16,13 @@ enum status ckpt_copy_state(struct ckpt *c, const char *temp, struct ckpt_file_i
 enum status ckpt_merge(struct ckpt *c, const char *dir, char **path,
                        struct error *err) MUST_USE;
 
+/* The same with another configuration and another state file. */
+struct ckpt_changes {
+    const char *config;
+    const struct named_array *state;
+    size_t n_state;
+};
+enum status ckpt_merge_with(struct ckpt *c, const struct ckpt_changes *changes,
+                            const char *dir, char **path, struct error *err) MUST_USE;
+
 #endif

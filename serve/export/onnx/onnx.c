@@ -63,7 +63,7 @@ static const char *sigmoid_times(struct onnx_graph *g, const char *x, const char
 
 /* 1 / (1 + e^-z). ONNX Runtime's Sigmoid is an approximation with an absolute error of 1e-7, which leaves
  * small probabilities few digits, or none. */
-static const char *probability(struct onnx_graph *g, const char *z)
+const char *onnx_probability(struct onnx_graph *g, const char *z)
 {
     const char *odds = onnx_node(g->o, "Exp", NULL, NULL, onnx_node(g->o, "Neg", NULL, NULL, z, NULL), NULL);
     return onnx_node(g->o, "Div", NULL, NULL, onnx_number(g, 1), add(g, odds, onnx_number(g, 1)), NULL);
@@ -198,7 +198,7 @@ static op_value trace_one(void *arg, enum op_step step, op_value a, op_value b)
     static const char *const names[] = {"Add", "Sub", "Mul", "Div", "Relu", "Sigmoid", "Sqrt", "Log"};
     struct onnx_graph *g = arg;
     struct buffer keep = {0};
-    if (step == STEP_SIGMOID) return probability(g, a);
+    if (step == STEP_SIGMOID) return onnx_probability(g, a);
     if (step != STEP_ROW_SUM) return onnx_node(g->o, names[step], NULL, NULL, a, b, NULL);
     onnx_attribute_int(&keep, "keepdims", 1);
     return onnx_node(g->o, "ReduceSum", NULL, &keep, a, g->axis1, NULL);
@@ -252,7 +252,7 @@ static const char *link(struct onnx_graph *g, size_t task, const char *z)
     switch (g->m->settings->tasks[task].loss) {
     case LOSS_BCE:
     case LOSS_COMPLETION:
-        return probability(g, z);
+        return onnx_probability(g, z);
     case LOSS_WEIGHTED_LOGISTIC:
         return onnx_node(g->o, "Exp", NULL, NULL, z, NULL);
     case LOSS_LOG_MSE:
@@ -265,8 +265,8 @@ static const char *link(struct onnx_graph *g, size_t task, const char *z)
     return z;
 }
 
-/* sum[K] += the values of this member's tasks, [batch, 1]. */
-static void add_values(struct onnx_graph *g, const char **sum)
+/* sum[K] += the values of this member's tasks, [batch, 1]; logits[k * stride] are their logits. */
+static void add_values(struct onnx_graph *g, const char **sum, const char **logits, size_t stride)
 {
     const struct model *m = g->model;
     const char *direct = direct_sum(g);
@@ -276,7 +276,8 @@ static void add_values(struct onnx_graph *g, const char **sum)
         const char *own = direct ? onnx_columns(g, direct, k, k + 1) : NULL;
         z = z && own ? add(g, z, own) : z ? z : own;
         if (!z) g->o->failed = true;
-        const char *value = link(g, k, z ? z : "");
+        logits[k * stride] = z ? z : "";
+        const char *value = link(g, k, logits[k * stride]);
         sum[k] = sum[k] ? add(g, sum[k], value) : value;
     }
 }
@@ -289,11 +290,10 @@ static const char *times_duration(struct onnx_graph *g, const char *task, const 
     return onnx_node(g->o, "Mul", NULL, NULL, share, duration ? duration : "", NULL);
 }
 
-static void put_outputs(struct onnx_graph *g, const char *const *sum, size_t n_members)
+static void put_outputs(struct onnx_graph *g, const char *const *sum)
 {
     for (size_t k = 0; k < g->m->model->n_tasks; k++) {
         const char *task = g->m->tasks[k].name, *value = sum[k];
-        if (n_members > 1) value = scaled(g, value, 1 / (float)n_members);
         if (g->m->settings->tasks[k].loss == LOSS_COMPLETION) value = times_duration(g, task, value);
         onnx_node(g->o, "Squeeze", task, NULL, value, g->axis1, NULL);
         onnx_output(g->o, task, "task", task, "batch", 0);
@@ -363,7 +363,8 @@ static void put_net(struct onnx_graph *g)
     const float *params = g->params;
     int64_t zero = 0, one = 1;
     const char **sum = arena_take(g->o->arena, g->m->model->n_tasks, sizeof *sum);
-    if (!sum) {
+    const char **logits = arena_take(g->o->arena, g->m->model->n_tasks * n, sizeof *logits);
+    if (!sum || !logits) {
         g->o->failed = true;
         return;
     }
@@ -374,9 +375,11 @@ static void put_net(struct onnx_graph *g)
     for (size_t i = 0; i < n; i++) {
         choose(g, i, params);
         put_levels(g);
-        add_values(g, sum);
+        add_values(g, sum, logits + i, n);
     }
-    put_outputs(g, sum, n);
+    for (size_t k = 0; n > 1 && k < g->m->model->n_tasks; k++) sum[k] = scaled(g, sum[k], 1 / (float)n);
+    onnx_calibrate(g, logits, n, sum);
+    put_outputs(g, sum);
 }
 
 static enum status write_graph(struct onnx_graph *g, char **bytes, size_t *n, struct error *err)
@@ -397,6 +400,7 @@ enum status onnx_write(struct mtps_model *m, const struct onnx_options *opt, cha
     struct onnx o;
     float *params;
     TRY(check(m, err));
+    TRY(onnx_check_calibration(m, opt, err));
     TRY(loaded_params(m, &params, err));
     enum status st = onnx_init(&o, err);
     if (st == ST_OK) {

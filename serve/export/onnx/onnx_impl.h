@@ -34,6 +34,18 @@ const char *onnx_product_of(struct onnx_graph *g, size_t input, const float *w, 
 const char *onnx_one_hot(struct onnx_graph *g, const char *index, size_t width);
 const char *onnx_number(struct onnx_graph *g, float v); /* a scalar constant */
 const char *onnx_columns(struct onnx_graph *g, const char *value, size_t first, size_t end);
+/* 1 / (1 + e^-z), with all digits of a small result. */
+const char *onnx_probability(struct onnx_graph *g, const char *z);
+/* For a feature with one key in each row, int64 [batch]: its level, its bucket, or the place of its id among
+ * ids[n_ids]. A row without one gets the number of them. */
+const char *onnx_key_place(struct onnx_graph *g, size_t feature, const uint64_t *ids, size_t n_ids);
+
+/* ST_USAGE if the graph lacks an input that the model's calibration needs. */
+enum status onnx_check_calibration(const struct mtps_model *m, const struct onnx_options *opt,
+                                   struct error *err) MUST_USE;
+/* Replaces values[n_tasks] of the calibrated tasks. logits[n_tasks, n_members] are overwritten. All are
+ * [batch, 1]. */
+void onnx_calibrate(struct onnx_graph *g, const char **logits, size_t n_members, const char **values);
 
 /* Adds the named scores, which read the outputs of the tasks. r is of ranking_create_numeric(). */
 void onnx_ranking(struct onnx *o, const struct ranking *r);

@@ -201,7 +201,8 @@ static const char *is_nan(struct onnx_graph *g, const char *value)
     return onnx_node(g->o, "IsNaN", NULL, NULL, value, NULL);
 }
 
-static const char *bucket(struct onnx_graph *g, size_t feature, const struct lookup *t)
+/* The number of buckets stands for a missing number. */
+static const char *bucket_index(struct onnx_graph *g, size_t feature)
 {
     struct onnx *o = g->o;
     const char *name = g->m->schema->features[feature].name;
@@ -213,7 +214,12 @@ static const char *bucket(struct onnx_graph *g, size_t feature, const struct loo
     const char *below = onnx_node(o, "LessOrEqual", NULL, NULL, borders, name, NULL);
     const char *index = onnx_node(o, "ReduceSum", NULL, &keep, cast(g, below, ONNX_INT64), g->axis1, NULL);
     const char *missing = onnx_node(o, "Squeeze", NULL, NULL, is_nan(g, name), g->axis1, NULL);
-    index = onnx_node(o, "Where", NULL, NULL, missing, int_scalar(g, (int64_t)n), index, NULL);
+    return onnx_node(o, "Where", NULL, NULL, missing, int_scalar(g, (int64_t)n), index, NULL);
+}
+
+static const char *bucket(struct onnx_graph *g, size_t feature, const struct lookup *t)
+{
+    const char *index = bucket_index(g, feature);
     return gather(g, bucket_rows(g, feature, t), index);
 }
 
@@ -259,6 +265,13 @@ static const char *level_input(struct onnx_graph *g, size_t i)
     const struct schema_feature *f = &g->m->schema->features[i];
     declare(g, i, f->name, ONNX_INT64, "batch", 0);
     return encode(g, f->name, (const int64_t *)g->m->fit->levels[f->place], g->m->fit->n_levels[f->place]);
+}
+
+const char *onnx_key_place(struct onnx_graph *g, size_t feature, const uint64_t *ids, size_t n_ids)
+{
+    const struct schema_feature *f = &g->m->schema->features[feature];
+    if (f->kind == FEATURE_ONE_HOT) return level_input(g, feature);
+    return f->cfg->bucketize ? bucket_index(g, feature) : encode(g, f->name, (const int64_t *)ids, n_ids);
 }
 
 /* Step i of the transforms of x [batch, width]. The columns share their steps, but not their statistics.

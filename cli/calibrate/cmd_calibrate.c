@@ -1,0 +1,254 @@
+/* mtps calibrate: a copy of a checkpoint with a new calibration, without training. */
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "build_id.h"
+#include "cli/job/scoring.h"
+#include "cli/report/run_page.h"
+#include "common/store/ckpt/ckpt_merge.h"
+#include "worker/calibrate/calibrator.h"
+#include "worker/report/report.h"
+#include "worker/session/session_calibration.h"
+
+enum { MAX_FILES = 4096, MAX_NAME = 255 };
+
+struct args {
+    struct scoring_args scoring;
+    const char *output;
+    char by[8 * MAX_NAME];        /* as an assignment */
+    const char *files[MAX_FILES]; /* in place of data.valid */
+    size_t n_files;
+};
+
+static error_t parse(int key, char *arg, struct argp_state *state)
+{
+    struct args *a = state->input;
+    struct common_args *common = &a->scoring.common;
+    switch (key) {
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = &a->scoring;
+        return 0;
+    case ARGP_KEY_ARG:
+        if (!a->scoring.ckpt || cli_is_config(arg)) return ARGP_ERR_UNKNOWN;
+        cli_append(state, a->files, &a->n_files, MAX_FILES, arg, "files");
+        return 0;
+    case 'b':
+        if (settings_assign_bytes("calibration.by", arg) > sizeof a->by) {
+            argp_error(state, "--by: the name is too long for a feature");
+            return 0;
+        }
+        settings_assign_text("calibration.by", arg, a->by);
+        common->sets[common->n_sets++] = a->by;
+        return 0;
+    case 'o':
+        a->output = arg;
+        return 0;
+    case ARGP_KEY_END:
+        if (!a->output) argp_error(state, "-o is missing: name a new run directory");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_option options[] = {
+    {"output", 'o', "RUN", 0, "new run directory for the calibrated checkpoint", 0},
+    {"by", 'b', "FEATURE", 0,
+     "calibrate each value of this feature separately; same as --set calibration.by=", 0},
+    {0}};
+static const struct argp_child children[] = {{&scoring_argp, 0, NULL, 0}, {0}};
+static const struct argp argp = {
+    options,
+    parse,
+    "PATH [FILE...] -o RUN",
+    "Calibrate the probabilities of a trained model on data.valid, or on all rows of the "
+    "given files, which it must not have been trained on. The new run directory gets a "
+    "copy of the checkpoint with the calibration, and a report of the scores before and "
+    "after it on data.eval. The keys under `calibration` are read from the checkpoint; -c "
+    "and --set override them.\v"
+    "Examples:\n"
+    "  mtps calibrate runs/my -o runs/calibrated\n"
+    "  mtps calibrate runs/my yesterday.csv --by country -o runs/calibrated",
+    children,
+    NULL,
+    NULL};
+
+/* ---- settings ---- */
+
+/* A configuration without `calibration` gets the defaults. */
+static enum status load_settings(struct args *a, char **path, struct settings **out,
+                                 struct error *err)
+{
+    struct scoring_args with = a->scoring;
+    size_t n = with.common.n_sets++;
+    TRY(scoring_settings(&a->scoring, path, out, err));
+    if ((*out)->calibration.given) return ST_OK;
+    settings_destroy(*out);
+    *out = NULL;
+    with.ckpt = *path;
+    with.common.sets = mem_array(n + 1, sizeof *with.common.sets);
+    if (!with.common.sets) return mem_error(err, "--set", n * sizeof *with.common.sets);
+    for (size_t i = 0; i < n; i++) with.common.sets[i] = a->scoring.common.sets[i];
+    with.common.sets[n] = "calibration={}";
+    char *again = NULL;
+    enum status st = scoring_settings(&with, &again, out, err);
+    mem_free(again);
+    mem_free(with.common.sets);
+    return st;
+}
+
+/* Chooses the data sets to open. The columns are named by data.eval if there is one. */
+static enum status choose_data(struct args *a, struct settings *s, unsigned *uses,
+                               struct error *err)
+{
+    const struct source_cfg files = scoring_files(s, a->files, a->n_files, "FILE");
+    *uses = SESSION_VALID | (s->data.eval.files.n ? SESSION_EVAL : SESSION_TRAIN);
+    if (a->n_files && s->data.eval.files.n) {
+        s->data.valid = (struct valid_cfg){.given = true, .source = files};
+    } else if (a->n_files) {
+        s->data.eval = files;
+        *uses = SESSION_EVAL;
+    } else if (!s->data.valid.given) {
+        error_set(err, ST_USAGE, "the configuration has no data.valid to calibrate on");
+        return error_hint(err, ST_USAGE,
+                          "name files of labelled rows that the model was not trained on");
+    }
+    return ST_OK;
+}
+
+static enum status checkpoints_dir(const char *run_dir, char out[PATH_MAX],
+                                   struct error *err)
+{
+    int n = snprintf(out, PATH_MAX, "%s/checkpoints", run_dir);
+    if (n < 0 || n >= PATH_MAX)
+        return error_set(err, ST_CANTCREATE, "%s: the path is too long", run_dir);
+    if (!file_is_dir(out)) return ST_OK;
+    error_set(err, ST_CANTCREATE, "%s: already contains checkpoints", run_dir);
+    return error_hint(err, ST_CANTCREATE, "name another folder with -o");
+}
+
+/* ---- the new run directory, at the leader ---- */
+
+/* The model's state, with this calibration in place of all that belongs to an earlier one. */
+static enum status list_state(struct ckpt *ckpt, const struct calibration *c,
+                              struct named_array **out, size_t *n, struct error *err)
+{
+    size_t n_old;
+    TRY(ckpt_read_state(ckpt, err));
+    const struct named_array *old = ckpt_state(ckpt, &n_old);
+    *out = mem_array(n_old + c->n_arrays, sizeof **out);
+    if (!*out) return mem_error(err, "state", n_old * sizeof **out);
+    memcpy(*out, c->arrays, c->n_arrays * sizeof **out);
+    *n = c->n_arrays;
+    for (size_t i = 0; i < n_old; i++)
+        if (strncmp(old[i].name, "calibration", strlen("calibration")) != 0)
+            (*out)[(*n)++] = old[i];
+    return ST_OK;
+}
+
+static enum status write_checkpoint(const struct job *j, const char *from,
+                                    const char *run_dir, char **path, struct error *err)
+{
+    char dir[PATH_MAX], *config = NULL;
+    struct named_array *state = NULL;
+    struct ckpt *ckpt;
+    size_t n = 0;
+    TRY(checkpoints_dir(run_dir, dir, err));
+    TRY(ckpt_open(from, true, &ckpt, err));
+    enum status st = list_state(ckpt, j->session->calibration, &state, &n, err);
+    if (st == ST_OK) st = settings_print(j->settings, false, &config, err);
+    if (st == ST_OK)
+        st = ckpt_merge_with(ckpt, &(struct ckpt_changes){config, state, n}, dir, path, err);
+    if (st != ST_OK) rmdir(dir); /* it would be in the way of the next try */
+    mem_free(config);
+    mem_free(state);
+    ckpt_close(ckpt);
+    return st;
+}
+
+static enum status write_report(const struct job *j, const char *run_dir,
+                                const json_t *result, struct error *err)
+{
+    char page[PATH_MAX + 16];
+    struct report *report;
+    TRY(report_open(run_dir, j->settings, &report, err));
+    enum status st = report_result(report, result, err);
+    report_state(report, "done", j->step, NULL);
+    report_close(report);
+    TRY(st);
+    snprintf(page, sizeof page, "%s/report.html", run_dir);
+    return run_page_write(&run_dir, 1, NULL, "mtps " MTPS_VERSION, page, err);
+}
+
+static enum status write_run(const struct args *a, const struct job *j, const char *from,
+                             json_t *comparison, struct error *err)
+{
+    char *path = NULL;
+    TRY(write_checkpoint(j, from, a->output, &path, err));
+    json_t *result = json_pack("{s:I, s:s*, s:O}", "steps", (json_int_t)j->step,
+                               "checkpoint", path, "calibrated", comparison);
+    enum status st = result ? write_report(j, a->output, result, err)
+                            : mem_error(err, "result", sizeof *result);
+    if (st == ST_OK && a->scoring.common.json) {
+        st = cli_print_json(json_incref(result), JSON_REAL_PRECISION(12), err);
+    } else if (st == ST_OK) {
+        calibrator_print(comparison, stdout);
+        printf("checkpoint    %s\n", path);
+    }
+    json_decref(result);
+    mem_free(path);
+    return st;
+}
+
+/* ---- the command ---- */
+
+static enum status calibrate(const struct args *a, struct job *j, const char *path,
+                             struct error *err)
+{
+    struct session *s = j->session;
+    struct scorer_spec scorer = {.session = s,
+                                 .data = s->valid ? s->valid : s->eval,
+                                 .client = j->client,
+                                 .crew = &j->crew,
+                                 .threads = j->threads};
+    const char *what = a->n_files ? "the given files" : "data.valid";
+    struct calibration *fitted;
+    json_t *comparison;
+    TRY(calibrator_fit(&scorer, what, &fitted, err));
+    session_set_calibration(s, fitted);
+    TRY(session_share_calibration(s, err));
+    if (s->valid && s->eval) {
+        scorer.data = s->eval;
+        what = "data.eval";
+    }
+    TRY(calibrator_compare(&scorer, what, NULL, &comparison, err));
+    enum status st = j->leader ? write_run(a, j, path, comparison, err) : ST_OK;
+    json_decref(comparison);
+    return team_agree(s->team, st, err);
+}
+
+int cmd_calibrate(int argc, char **argv)
+{
+    static struct args a = {.scoring = {.servers = SIZE_MAX, .hash_first = true}};
+    struct settings *settings = NULL;
+    struct error err = {0};
+    struct job job;
+    char *path = NULL, dir[PATH_MAX];
+    unsigned uses = 0;
+    enum status st = cli_parse(&argp, argc, argv, &a, NULL, &err);
+    if (st == ST_OK) st = checkpoints_dir(a.output, dir, &err);
+    if (st == ST_OK) st = load_settings(&a, &path, &settings, &err);
+    if (st == ST_OK) st = choose_data(&a, settings, &uses, &err);
+    st = job_open(&job, settings, a.scoring.servers, st, &err);
+    const struct session_spec data = {
+        .settings = settings, .net = job.net, .uses = uses, .calibrates = true};
+    if (st == ST_OK) st = scoring_open(&job, &data, path, path, &err);
+    if (st == ST_OK && !job.is_server) st = calibrate(&a, &job, path, &err);
+    int code = job_close(&job, st, &err);
+    settings_destroy(settings);
+    mem_free(path);
+    free(a.scoring.common.sets);
+    return code;
+}

@@ -1,0 +1,73 @@
+/* The maps that calibrate a model's probabilities (docs/ranking.md), as checkpoints and
+ * bundles store them and as scoring applies them. worker/calibrate fits them.
+ *
+ * A *map* adds a shift to a logit z. It has one shift for each whole z from -16 to 16,
+ * interpolates linearly between them, and keeps the outermost ones beyond. The calibrated
+ * logit rises with z, so a map keeps the order of its rows.
+ *
+ * A calibrated task has a map for all rows, and one for each *segment*: a key of the
+ * feature `by`. Afterwards each step of a funnel is capped at the step before it.
+ *
+ * A calibration is read-only once it is filled, and any thread may use it. */
+#ifndef MTPS_MODEL_ASSEMBLE_CALIBRATION_H
+#define MTPS_MODEL_ASSEMBLE_CALIBRATION_H
+
+#include "common/base/mem.h"
+#include "data/feature/fit.h"
+
+#define CALIBRATION_PREFIX "calibration/" /* of the names of its arrays */
+/* The warning about a checkpoint, %s, whose configuration asks for a calibration. */
+#define CALIBRATION_MISSING \
+    "%s has no calibration, so its scores are not calibrated; `mtps calibrate` adds one"
+
+enum {
+    CALIBRATION_REACH = 16, /* the outermost knots are at plus and minus this logit */
+    CALIBRATION_KNOTS = 2 * CALIBRATION_REACH + 1,
+    CALIBRATION_MOST_SEGMENTS = 1024
+};
+
+struct calibration_map {
+    float shift[CALIBRATION_KNOTS];
+};
+
+struct calibration {
+    const struct schema *schema; /* borrowed */
+    size_t by;                   /* a feature of the schema; SIZE_MAX: none */
+    uint64_t *segments;          /* [n_segments] ascending */
+    size_t n_segments;
+    /* [n_tasks][1 + n_segments] first the map for all other rows. NULL for a task that is
+     * not calibrated. */
+    struct calibration_map **maps;
+    struct named_array *arrays; /* [n_arrays] views of the above, to be stored */
+    size_t n_arrays;
+    struct arena arena;
+};
+
+/* Whether the configuration asks for the task to be calibrated. */
+bool calibration_covers(const struct settings *s, size_t task);
+/* The feature that calibration.by names, or SIZE_MAX without that key. ST_USAGE if there
+ * is no such feature, or if it does not give each scored row one key. */
+enum status calibration_feature(const struct schema *schema, size_t *by,
+                                struct error *err) MUST_USE;
+
+/* Makes the maps that the schema's settings ask for, with all shifts 0. The caller fills
+ * in the segments and the shifts. */
+enum status calibration_create(const struct schema *schema, size_t n_segments,
+                               struct calibration **out, struct error *err) MUST_USE;
+void calibration_destroy(struct calibration *c);
+
+/* Reads the stored arrays, which alone say what is calibrated. *out is NULL if there are
+ * none. ST_MISMATCH if they are malformed or do not fit the schema. */
+enum status calibration_read(const struct schema *schema, const struct fit_source *from,
+                             struct calibration **out, struct error *err) MUST_USE;
+
+/* The segment of a one_hot feature's level. A value without a level counts as missing. */
+uint64_t calibration_level_key(const struct fit *fit, size_t one_hot, uint32_t level);
+/* The index of a segment's map in maps[task]; 0 if it has none of its own. */
+size_t calibration_find(const struct calibration *c, uint64_t segment);
+/* The calibrated logit. */
+double calibration_map_value(const struct calibration_map *map, double z);
+/* Calibrates logits[n_tasks] of one row in place. Without `by`, any segment will do. */
+void calibration_apply(const struct calibration *c, uint64_t segment, float *logits);
+
+#endif

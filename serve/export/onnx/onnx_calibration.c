@@ -1,0 +1,110 @@
+/* The model's calibration (model/assemble/calibration.h) as nodes of a graph. */
+#include "data/feature/feature.h"
+#include "model/assemble/calibration.h"
+#include "serve/export/onnx/onnx_impl.h"
+
+static const char *unary(struct onnx_graph *g, const char *op, const char *a)
+{
+    return onnx_node(g->o, op, NULL, NULL, a, NULL);
+}
+
+static const char *binary(struct onnx_graph *g, const char *op, const char *a,
+                          const char *b)
+{
+    return onnx_node(g->o, op, NULL, NULL, a, b, NULL);
+}
+
+enum status onnx_check_calibration(const struct mtps_model *m,
+                                   const struct onnx_options *opt, struct error *err)
+{
+    const struct calibration *c = m->calibration;
+    if (!c || !c->n_segments || opt->tables) return ST_OK;
+    const struct schema_feature *f = &m->schema->features[c->by];
+    if (f->kind != FEATURE_ID || f->cfg->bucketize) return ST_OK;
+    error_set(err, ST_USAGE,
+              "the scores are calibrated by the ids of feature %s, but a graph without "
+              "embedding tables gets no ids",
+              f->name);
+    return error_hint(err, ST_USAGE,
+                      "raise --onnx-rows so that the tables go inside, calibrate by a "
+                      "one_hot feature, or export a bundle");
+}
+
+/* The logit of the members' mean score, [batch, 1]. */
+static const char *mean_logit(struct onnx_graph *g, const char *const *z, size_t n_members)
+{
+    const char *yes = NULL, *no = NULL;
+    if (n_members == 1) return z[0];
+    for (size_t i = 0; i < n_members; i++) {
+        const char *p = onnx_probability(g, z[i]);
+        const char *q = onnx_probability(g, unary(g, "Neg", z[i]));
+        yes = yes ? binary(g, "Add", yes, p) : p;
+        no = no ? binary(g, "Add", no, q) : q;
+    }
+    return binary(g, "Sub", unary(g, "Log", yes), unary(g, "Log", no));
+}
+
+/* The map of place i of onnx_key_place(), which has n places and one for the rest. */
+static size_t map_of_place(const struct mtps_model *m, size_t i, size_t n)
+{
+    const struct calibration *c = m->calibration;
+    const struct schema_feature *f = &m->schema->features[c->by];
+    if (f->kind == FEATURE_ID && !f->cfg->bucketize) return i < n ? 1 + i : 0;
+    if (i == n) return calibration_find(c, feature_missing_key());
+    if (f->kind == FEATURE_ID) return calibration_find(c, feature_bucket_key(i));
+    return calibration_find(c, calibration_level_key(m->fit, f->place, (uint32_t)i));
+}
+
+/* The index of each row's map, int64 [batch], or a scalar. */
+static const char *map_index(struct onnx_graph *g)
+{
+    const struct calibration *c = g->m->calibration;
+    if (!c->n_segments) return onnx_ints(g->o, 0, &(int64_t){0});
+    const struct schema_feature *f = &g->m->schema->features[c->by];
+    size_t n = f->cfg->bucketize ? f->cfg->bucketize : c->n_segments;
+    if (f->kind == FEATURE_ONE_HOT) n = fit_levels(g->m->fit, f->place);
+    int64_t *maps = arena_take(g->o->arena, n + 1, sizeof *maps);
+    g->o->failed |= !maps;
+    if (!maps) return "";
+    for (size_t i = 0; i <= n; i++) maps[i] = (int64_t)map_of_place(g->m, i, n);
+    const char *place = onnx_key_place(g, c->by, c->segments, c->n_segments);
+    return binary(g, "Gather", onnx_ints(g->o, n + 1, maps), place);
+}
+
+/* Linear interpolation weighs each knot by 1 - its distance from z, or by 0. */
+static const char *shifted(struct onnx_graph *g, size_t task, const char *map,
+                           const char *z)
+{
+    const struct calibration *c = g->m->calibration;
+    float knots[CALIBRATION_KNOTS];
+    for (size_t j = 0; j < CALIBRATION_KNOTS; j++) knots[j] = (float)j - CALIBRATION_REACH;
+    const char *within = onnx_node(g->o, "Clip", NULL, NULL, z,
+                                   onnx_number(g, -CALIBRATION_REACH),
+                                   onnx_number(g, CALIBRATION_REACH), NULL);
+    const char *offsets =
+        binary(g, "Sub", within, onnx_floats(g->o, CALIBRATION_KNOTS, 0, 0, knots));
+    const char *weights =
+        unary(g, "Relu", binary(g, "Sub", onnx_number(g, 1), unary(g, "Abs", offsets)));
+    const char *table = onnx_floats(g->o, 1 + c->n_segments, CALIBRATION_KNOTS,
+                                    CALIBRATION_KNOTS, (const float *)c->maps[task]);
+    const char *terms = binary(g, "Mul", weights, binary(g, "Gather", table, map));
+    return binary(g, "Add", z, binary(g, "ReduceSum", terms, g->axis1));
+}
+
+void onnx_calibrate(struct onnx_graph *g, const char **logits, size_t n_members,
+                    const char **values)
+{
+    const struct calibration *c = g->m->calibration;
+    const struct settings *s = g->m->settings;
+    if (!c) return;
+    const char *map = map_index(g);
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        const char **z = &logits[k * n_members];
+        if (c->maps[k]) *z = shifted(g, k, map, mean_logit(g, z, n_members));
+        if (c->maps[k]) values[k] = onnx_probability(g, *z);
+    }
+    for (size_t i = 1; i < s->model.steps.n; i++) {
+        size_t k = s->model.steps.v[i], before = s->model.steps.v[i - 1];
+        if (c->maps[k]) values[k] = binary(g, "Min", values[k], values[before]);
+    }
+}

@@ -1,0 +1,165 @@
+#include "worker/calibrate/calibrator.h"
+
+#include <math.h>
+
+#include "common/base/log.h"
+#include "worker/calibrate/maps.h"
+#include "worker/eval/evaluator.h"
+#include "worker/session/session_calibration.h"
+
+/* ---- fitting ---- */
+
+void calibrator_add(struct histograms *t, const struct session *s, size_t by,
+                    const struct batch *b, const float *logits)
+{
+    for (size_t k = 0; k < b->n_tasks; k++) {
+        if (!calibration_covers(s->spec.settings, k)) continue;
+        for (size_t i = 0, at = k; i < b->n_rows; i++, at += b->n_tasks) {
+            uint64_t segment = session_segment(s, by, b, i);
+            histograms_add(t, &(struct labelled_logit){k, by == SIZE_MAX ? NULL : &segment,
+                                             logits[at], b->labels[at], b->weights[at]});
+        }
+    }
+}
+
+struct fitting {
+    const struct session *session;
+    size_t by;
+    struct histograms histograms;
+};
+
+static enum status add_block(void *arg, UNUSED uint64_t block, const struct batch *b,
+                             const float *logits, UNUSED struct error *err)
+{
+    struct fitting *f = arg;
+    calibrator_add(&f->histograms, f->session, f->by, b, logits);
+    return ST_OK;
+}
+
+static enum status fit_maps(const struct schema *schema, const struct evidence *e,
+                            const char *what, struct calibration **out, struct error *err)
+{
+    const struct settings *s = schema->settings;
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (calibration_covers(s, k) && !maps_can_fit(e, k))
+            log_line(LOG_WARN, "calibration",
+                     "task %s is left as it is, because %s lacks positive or negative "
+                     "labels for it",
+                     s->tasks[k].name, what);
+    return maps_fit(schema, e, out, err);
+}
+
+enum status calibrator_fit(const struct scorer_spec *scorer, const char *what,
+                           struct calibration **out, struct error *err)
+{
+    const struct team team = crew_team(scorer->crew);
+    const struct schema *schema = scorer->session->schema;
+    struct scorer_spec raw = *scorer;
+    struct fitting f = {.session = scorer->session};
+    struct evidence evidence = {0};
+    raw.uncalibrated = true;
+    *out = NULL;
+    enum status st = calibration_feature(schema, &f.by, err);
+    if (st == ST_OK) st = scorer_run(&raw, NULL, add_block, &f, err);
+    st = team_agree(&team, st, err);
+    if (st == ST_OK) st = histograms_join(&f.histograms, &team, &evidence, err);
+    if (st == ST_OK) {
+        if (!team.self) st = fit_maps(schema, &evidence, what, out, err);
+        st = team_agree(&team, st, err);
+    }
+    histograms_close(&f.histograms);
+    evidence_close(&evidence);
+    return st;
+}
+
+/* ---- before and after ---- */
+
+static void set_number(json_t *object, const char *name, double v)
+{
+    if (isfinite(v)) json_object_set_new(object, name, json_real(v));
+}
+
+static json_t *metrics_json(const struct metric_result *m, bool has_tenths)
+{
+    json_t *all = json_object();
+    set_number(all, "auc", m->auc);
+    set_number(all, "logloss", m->logloss);
+    set_number(all, "pcoc", m->pcoc);
+    if (!has_tenths || m->rows < METRIC_TENTHS) return all;
+    json_t *tenths = json_array();
+    double distance = 0;
+    for (const struct metric_tenth *t = m->tenths; t < m->tenths + METRIC_TENTHS; t++) {
+        json_array_append_new(tenths, json_pack("[f, f]", t->prediction, t->label));
+        distance += fabs(t->prediction - t->label);
+    }
+    set_number(all, "error", distance / METRIC_TENTHS);
+    json_object_set_new(all, "tenths", tenths);
+    return all;
+}
+
+json_t *calibrator_comparison(const struct calibration *c, const char *what,
+                              const struct metric_result *before,
+                              const struct metric_result *after, bool measured)
+{
+    const struct settings *s = c->schema->settings;
+    json_t *tasks = json_object();
+    for (size_t k = 0; k < (measured ? s->n_scores : s->n_tasks); k++) {
+        if (!c->maps[s->scores[k].task] || !after[k].rows) continue;
+        json_object_set_new(tasks, s->scores[k].name,
+                            json_pack("{s:o, s:o}", "before",
+                                      metrics_json(&before[k], measured), "after",
+                                      metrics_json(&after[k], measured)));
+    }
+    const char *by = c->by == SIZE_MAX ? NULL : c->schema->features[c->by].name;
+    return json_pack("{s:s, s:s*, s:I, s:o}", "on", what, "by", by, "segments",
+                     (json_int_t)c->n_segments, "tasks", tasks);
+}
+
+enum status calibrator_compare(const struct scorer_spec *scorer, const char *what,
+                               const struct metric_result *after, json_t **out,
+                               struct error *err)
+{
+    const struct team team = crew_team(scorer->crew);
+    const struct calibration *c = scorer->session->calibration;
+    size_t n = scorer->session->spec.settings->n_scores;
+    struct scorer_spec raw = *scorer;
+    raw.uncalibrated = true;
+    *out = NULL;
+    if (!c) return ST_OK;
+    struct metric_result *results = mem_zeroed(2 * n, sizeof *results);
+    enum status st = results ? ST_OK : mem_error(err, "results", 2 * n * sizeof *results);
+    st = team_agree(&team, st, err);
+    if (st == ST_OK) st = evaluate(&raw, results, err);
+    if (st == ST_OK && !after) st = evaluate(scorer, results + n, err);
+    if (st == ST_OK && results && !team.self)
+        *out = calibrator_comparison(c, what, results, after ? after : results + n, true);
+    mem_free(results);
+    return st;
+}
+
+static void print_task(const char *task, const json_t *own, FILE *to)
+{
+    static const char *const names[] = {"pcoc", "logloss", "error"};
+    fprintf(to, "  %-12s", task);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const json_t *before = json_object_get(json_object_get(own, "before"), names[i]);
+        const json_t *after = json_object_get(json_object_get(own, "after"), names[i]);
+        if (before && after)
+            fprintf(to, "  %s %.5f -> %.5f", names[i], json_real_value(before),
+                    json_real_value(after));
+    }
+    fputc('\n', to);
+}
+
+void calibrator_print(json_t *comparison, FILE *to)
+{
+    const char *task, *by = json_string_value(json_object_get(comparison, "by"));
+    json_int_t n = json_integer_value(json_object_get(comparison, "segments"));
+    json_t *own;
+    if (!comparison) return;
+    fputs("before and after calibration", to);
+    if (by) fprintf(to, " by %s (%lld segment%s)", by, (long long)n, n == 1 ? "" : "s");
+    fprintf(to, ", on %s:\n", json_string_value(json_object_get(comparison, "on")));
+    json_object_foreach(json_object_get(comparison, "tasks"), task, own)
+        print_task(task, own, to);
+}

@@ -1,0 +1,42 @@
+/* Fits a calibration on held-out rows, and measures what it changes. All functions that
+ * take a scorer are collective over the workers, and score its data. */
+#ifndef MTPS_WORKER_CALIBRATE_CALIBRATOR_H
+#define MTPS_WORKER_CALIBRATE_CALIBRATOR_H
+
+#include <jansson.h>
+#include <stdio.h>
+
+#include "model/metrics/metric.h"
+#include "worker/calibrate/histograms.h"
+#include "worker/eval/scorer.h"
+
+/* Adds the rows of a scored batch, with their uncalibrated logits, for the tasks that the
+ * configuration calibrates. `by` is from calibration_feature(). */
+void calibrator_add(struct histograms *t, const struct session *s, size_t by,
+                    const struct batch *b, const float *logits);
+
+/* Fits the maps that the configuration asks for. The leader gets *out, the others NULL.
+ * `what` names the rows in warnings. */
+enum status calibrator_fit(const struct scorer_spec *scorer, const char *what,
+                           struct calibration **out, struct error *err) MUST_USE;
+
+/* Compares scores without and with the session's calibration. `after` is what evaluate()
+ * has given for these rows, or NULL if they must be evaluated. *out is a new reference at
+ * the leader, and NULL elsewhere or without a calibration:
+ *
+ *   {"on": what, "by": FEATURE, "segments": N, "tasks": {SCORE: {"before": M, "after": M}}}
+ *
+ * M has auc, logloss, pcoc, `tenths` as in report_calibration_json(), and `error`, the mean
+ * distance between the prediction and the label of these tenths. */
+enum status calibrator_compare(const struct scorer_spec *scorer, const char *what,
+                               const struct metric_result *after, json_t **out,
+                               struct error *err) MUST_USE;
+/* The same from results[n_tasks] that are known. `measured`: they have tenths, and are
+ * results[n_scores]. */
+json_t *calibrator_comparison(const struct calibration *c, const char *what,
+                              const struct metric_result *before,
+                              const struct metric_result *after, bool measured);
+/* Prints a comparison for people; nothing for NULL. */
+void calibrator_print(json_t *comparison, FILE *to);
+
+#endif

@@ -1,0 +1,63 @@
+/* What a calibration is fitted on: histograms of uncalibrated logits with their labels,
+ * one for each task and segment, and one for each task over all rows.
+ *
+ * Each worker adds its rows to histograms whose sums are whole numbers. The leader joins
+ * them into *evidence*, which therefore depends neither on the order of the rows
+ * nor on who added them. */
+#ifndef MTPS_WORKER_CALIBRATE_HISTOGRAMS_H
+#define MTPS_WORKER_CALIBRATE_HISTOGRAMS_H
+
+#include "common/base/containers/sets.h"
+#include "common/base/team.h"
+#include "model/assemble/calibration.h"
+
+enum { HISTOGRAM_BINS_PER_UNIT = 16, HISTOGRAM_BINS = 2 * CALIBRATION_REACH * HISTOGRAM_BINS_PER_UNIT };
+
+/* Bins are sorted by these members, in this order. */
+struct bin_place {
+    uint64_t in_segment; /* 0: the bin is of all rows, and `segment` is 0 */
+    uint64_t segment;
+    uint32_t task, bin;
+};
+
+/* Plain data, which checkpoints store. */
+struct evidence_bin {
+    struct bin_place place;
+    double rows, weight, positive, logit; /* the sums of 1, w, w y and w z */
+};
+
+/* A zeroed struct is empty. */
+struct evidence {
+    struct evidence_bin *bins; /* [n] sorted by place; each has some weight */
+    size_t n;
+};
+void evidence_close(struct evidence *e);
+/* Multiplies all sums by a factor up to 1, and drops the bins that have faded away. */
+void evidence_fade(struct evidence *e, double factor);
+/* Replaces it by stored bins. ST_NOINPUT if they are not valid for so many tasks. */
+enum status evidence_read(struct evidence *e, struct text bytes, size_t n_tasks,
+                          struct error *err) MUST_USE;
+
+/* A zeroed struct is empty. */
+struct histograms {
+    struct key_set segments, places;
+    struct exact_bin *bins; /* [places.n] */
+    size_t max_bins;
+    bool failed; /* memory was short */
+};
+void histograms_close(struct histograms *t);
+
+struct labelled_logit {
+    size_t task;
+    const uint64_t *segment; /* NULL without segments */
+    float logit, label, weight;
+};
+/* A row without a label, a weight or a finite logit does not count. */
+void histograms_add(struct histograms *t, const struct labelled_logit *row);
+
+/* Collective. Adds the histograms of all members to the leader's evidence, and empties them.
+ * The evidence keeps the CALIBRATION_MOST_SEGMENTS segments with the most rows. */
+enum status histograms_join(struct histograms *t, const struct team *team, struct evidence *e,
+                       struct error *err) MUST_USE;
+
+#endif

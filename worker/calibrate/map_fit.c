@@ -1,0 +1,176 @@
+/* The unknowns x describe the difference d from the prior map: x[j] is its slope between
+ * knots j and j + 1, and x[LEVEL] its value at the centre. So d(z) = x . basis(z), and a
+ * map rises if each slope is above a bound of its own. */
+#include "worker/calibrate/map_fit.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "common/math/fmath.h"
+
+enum { PIECES = CALIBRATION_KNOTS - 1, LEVEL = PIECES, N = PIECES + 1 };
+enum { MOST_ITERATIONS = 100, MOST_HALVINGS = 40 };
+#define ENOUGH 1e-9 /* a step that gains less ends the search */
+
+struct problem {
+    const struct map_point *points;
+    size_t n;
+    const struct map_prior *prior;
+    double centre, least[N];
+};
+
+/* The part of a piece that lies below z. */
+static double covered(size_t piece, double z)
+{
+    double part = z + CALIBRATION_REACH - (double)piece;
+    return part < 0 ? 0 : part > 1 ? 1 : part;
+}
+
+/* Sets basis(z), and returns the calibrated logit. */
+static double value_at(const struct problem *p, const double *x, double z, double *basis)
+{
+    double value = calibration_map_value(&p->prior->map, z);
+    for (size_t j = 0; j < PIECES; j++) basis[j] = covered(j, z) - covered(j, p->centre);
+    basis[LEVEL] = 1;
+    for (size_t j = 0; j < N; j++) value += x[j] * basis[j];
+    return value;
+}
+
+static double objective(const struct problem *p, const double *x)
+{
+    double basis[N], sum = p->prior->level * x[LEVEL] * x[LEVEL] / 2;
+    for (size_t j = 0; j < PIECES; j++) {
+        double bend = j ? x[j] - x[j - 1] : 0;
+        sum += (p->prior->slope * x[j] * x[j] + p->prior->bend * bend * bend) / 2;
+    }
+    for (const struct map_point *q = p->points; q < p->points + p->n; q++) {
+        double value = value_at(p, x, q->logit, basis);
+        sum += q->weight * fmath_softplus(value) - q->positive * value;
+    }
+    return sum;
+}
+
+/* ---- Newton's step ---- */
+
+struct derivatives {
+    double gradient[N], hessian[N][N]; /* its lower triangle */
+};
+
+static void add_prior(const struct map_prior *prior, const double *x,
+                      struct derivatives *d)
+{
+    for (size_t j = 0; j < N; j++) {
+        double precision = j == LEVEL ? prior->level : prior->slope;
+        d->gradient[j] += precision * x[j];
+        d->hessian[j][j] += precision;
+    }
+    for (size_t j = 1; j < PIECES; j++) {
+        d->gradient[j] += prior->bend * (x[j] - x[j - 1]);
+        d->gradient[j - 1] -= prior->bend * (x[j] - x[j - 1]);
+        d->hessian[j][j] += prior->bend;
+        d->hessian[j - 1][j - 1] += prior->bend;
+        d->hessian[j][j - 1] -= prior->bend;
+    }
+}
+
+static void add_points(const struct problem *p, const double *x, struct derivatives *d)
+{
+    double basis[N];
+    for (const struct map_point *q = p->points; q < p->points + p->n; q++) {
+        double score = fmath_sigmoid(value_at(p, x, q->logit, basis));
+        double curvature = q->weight * score * (1 - score);
+        for (size_t i = 0; i < N; i++) {
+            if (basis[i] == 0) continue;
+            d->gradient[i] += (q->weight * score - q->positive) * basis[i];
+            for (size_t j = 0; j <= i; j++)
+                d->hessian[i][j] += curvature * basis[i] * basis[j];
+        }
+    }
+}
+
+/* A slope that presses against its bound stays there during this step. */
+static void hold_at_bounds(const struct problem *p, const double *x,
+                           struct derivatives *d)
+{
+    for (size_t i = 0; i < PIECES; i++) {
+        if (x[i] > p->least[i] || d->gradient[i] <= 0) continue;
+        for (size_t j = 0; j < N; j++) d->hessian[i][j] = d->hessian[j][i] = 0;
+        d->hessian[i][i] = 1;
+        d->gradient[i] = 0;
+    }
+}
+
+/* Replaces the gradient by hessian^-1 gradient, by Cholesky's method. */
+static void solve(struct derivatives *d)
+{
+    double(*l)[N] = d->hessian, *v = d->gradient;
+    for (size_t i = 0; i < N; i++) {
+        for (size_t j = 0; j <= i; j++) {
+            for (size_t k = 0; k < j; k++) l[i][j] -= l[i][k] * l[j][k];
+            l[i][j] = j < i ? l[i][j] / l[j][j] : sqrt(l[i][i]);
+        }
+        for (size_t k = 0; k < i; k++) v[i] -= l[i][k] * v[k];
+        v[i] /= l[i][i];
+    }
+    for (size_t i = N; i-- > 0;) {
+        for (size_t k = i + 1; k < N; k++) v[i] -= l[k][i] * v[k];
+        v[i] /= l[i][i];
+    }
+}
+
+/* Moves x as far along Newton's step as lowers *loss, and returns the gain. */
+static double improve(const struct problem *p, double *x, double *loss)
+{
+    struct derivatives d = {0};
+    add_prior(p->prior, x, &d);
+    add_points(p, x, &d);
+    hold_at_bounds(p, x, &d);
+    solve(&d);
+    double next[N], length = 1;
+    for (size_t halvings = 0; halvings < MOST_HALVINGS; halvings++) {
+        for (size_t j = 0; j < N; j++)
+            next[j] = fmax(x[j] - length * d.gradient[j], p->least[j]);
+        double next_loss = objective(p, next), gain = *loss - next_loss;
+        length /= 2;
+        if (!(gain >= 0)) continue;
+        memcpy(x, next, sizeof next);
+        *loss = next_loss;
+        return gain;
+    }
+    return 0;
+}
+
+/* ---- the whole ---- */
+
+static struct problem problem_of(const struct map_point *points, size_t n,
+                                 const struct map_prior *prior)
+{
+    struct problem p = {.points = points, .n = n, .prior = prior};
+    double weight = 0;
+    for (size_t i = 0; i < n; i++) {
+        weight += points[i].weight;
+        p.centre += points[i].weight * points[i].logit;
+    }
+    p.centre /= weight;
+    for (size_t j = 0; j < PIECES; j++) {
+        double slope = 1 + (double)prior->map.shift[j + 1] - (double)prior->map.shift[j];
+        p.least[j] = fmin(MAP_LEAST_SLOPE - slope, 0);
+    }
+    p.least[LEVEL] = -(double)INFINITY;
+    return p;
+}
+
+struct calibration_map map_fit(const struct map_point *points, size_t n,
+                               const struct map_prior *prior)
+{
+    const struct problem p = problem_of(points, n, prior);
+    struct calibration_map map;
+    double x[N] = {0}, basis[N], loss = objective(&p, x);
+    for (size_t i = 0; i < MOST_ITERATIONS; i++)
+        if (improve(&p, x, &loss) < ENOUGH) break;
+    for (size_t j = 0; j < CALIBRATION_KNOTS; j++) {
+        double z = (double)j - CALIBRATION_REACH;
+        map.shift[j] = (float)(value_at(&p, x, z, basis) - z);
+    }
+    return map;
+}

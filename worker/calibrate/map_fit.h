@@ -1,0 +1,33 @@
+/* Fits one calibration map (model/assemble/calibration.h) to labelled logits.
+ *
+ * The map minimises the log loss plus a Gaussian penalty for leaving a prior map, and no
+ * piece of it has a slope below MAP_LEAST_SLOPE. With few rows it is close to a shifted and
+ * scaled prior, as in Platt scaling; with many it bends wherever the labels say, as in
+ * isotonic regression, but without its ties. The problem is convex, and is solved by a
+ * projected Newton method in one fixed sequence of operations. */
+#ifndef MTPS_WORKER_CALIBRATE_MAP_FIT_H
+#define MTPS_WORKER_CALIBRATE_MAP_FIT_H
+
+#include "model/assemble/calibration.h"
+
+#define MAP_LEAST_SLOPE 0.05
+
+/* Rows with nearly the same logit, which lies within the outermost knots. A weight of 1
+ * counts as one observation. */
+struct map_point {
+    double logit, weight, positive;
+};
+
+/* The difference d(z) between the map and `map` has these precisions (1 / variance). */
+struct map_prior {
+    struct calibration_map map;
+    double level; /* of d at the mean logit of the rows */
+    double slope; /* of the slope of d in each piece */
+    double bend;  /* of the change of that slope from piece to piece */
+};
+
+/* The points must have some weight, and the precisions must be above 0. */
+struct calibration_map map_fit(const struct map_point *points, size_t n,
+                               const struct map_prior *prior);
+
+#endif

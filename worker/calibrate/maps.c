@@ -1,0 +1,144 @@
+#include "worker/calibrate/maps.h"
+
+#include <math.h>
+
+#include "common/math/fmath.h"
+#include "worker/calibrate/map_fit.h"
+
+static const struct map_prior OVERALL_PRIOR = {.level = 0.1, .slope = 1, .bend = 50};
+static const struct map_prior SEGMENT_PRIOR = {.slope = 4, .bend = 200};
+/* The variance of the segments' levels is kept within these bounds. The lower one lets a
+ * large segment find its own level even if all others agree. */
+#define LEAST_VARIANCE 0.01
+#define MOST_VARIANCE 4.0
+
+/* The bins of one task in one segment, or in all rows. */
+struct histogram {
+    struct bin_place place;
+    double rows, positives;
+    size_t n;
+    struct map_point points[HISTOGRAM_BINS];
+};
+
+/* Reads the histogram that begins at bin *at, and moves on; false at the end. The weights
+ * are scaled to a mean of 1, so that their unit does not change the pull of a prior. */
+static bool next_histogram(const struct evidence *e, size_t *at, struct histogram *h)
+{
+    if (*at == e->n) return false;
+    const struct evidence_bin *bins = &e->bins[*at];
+    double weight = 0;
+    h->place = bins->place;
+    h->rows = h->positives = 0;
+    for (h->n = 0; *at < e->n; h->n++, ++*at) {
+        const struct bin_place *p = &bins[h->n].place;
+        if (p->in_segment != h->place.in_segment || p->segment != h->place.segment ||
+            p->task != h->place.task)
+            break;
+        h->rows += bins[h->n].rows;
+        weight += bins[h->n].weight;
+    }
+    for (size_t i = 0; i < h->n; i++) {
+        const struct evidence_bin *b = &bins[i];
+        h->points[i] = (struct map_point){b->logit / b->weight, b->weight * h->rows / weight,
+                                          b->positive * h->rows / weight};
+        h->positives += h->points[i].positive;
+    }
+    return true;
+}
+
+bool maps_can_fit(const struct evidence *e, size_t task)
+{
+    bool positives = false, negatives = false;
+    for (size_t i = 0; i < e->n && !e->bins[i].place.in_segment; i++) {
+        const struct evidence_bin *b = &e->bins[i];
+        positives |= b->place.task == task && b->positive > 0;
+        negatives |= b->place.task == task && b->positive < b->weight;
+    }
+    return positives && negatives;
+}
+
+static bool has_own_map(const struct schema *schema, const struct histogram *h)
+{
+    return h->place.in_segment && h->rows >= (double)schema->settings->calibration.min_rows;
+}
+
+/* Counts the segments in which some task has its own map, and lists them unless keys is
+ * NULL. */
+static size_t list_segments(const struct schema *schema, const struct evidence *e,
+                            uint64_t *keys)
+{
+    struct histogram h;
+    size_t n = 0;
+    uint64_t last = 0;
+    for (size_t at = 0; next_histogram(e, &at, &h);) {
+        if (!has_own_map(schema, &h) || (n && h.place.segment == last)) continue;
+        last = h.place.segment;
+        if (keys) keys[n] = last;
+        n++;
+    }
+    return n;
+}
+
+/* The number of positives that a map expects, and its variance. */
+struct expectation {
+    double positives, variance;
+};
+
+static struct expectation expectation_of(const struct histogram *h,
+                                         const struct calibration_map *map)
+{
+    struct expectation sum = {0, 0};
+    for (const struct map_point *q = h->points; q < h->points + h->n; q++) {
+        double score = fmath_sigmoid(calibration_map_value(map, q->logit));
+        sum.positives += q->weight * score;
+        sum.variance += q->weight * score * (1 - score);
+    }
+    return sum;
+}
+
+/* The variance of the segments' true levels, by the method of moments: what their squared
+ * errors have beyond chance. A segment's share of all rows is already fitted by `overall`. */
+static double level_variance(const struct schema *schema, const struct evidence *e,
+                             size_t task, const struct calibration_map *overall)
+{
+    struct histogram h;
+    double total = 0, excess = 0, scale = 0;
+    for (size_t at = 0; next_histogram(e, &at, &h);) {
+        if (h.place.task != task) continue;
+        const struct expectation x = expectation_of(&h, overall);
+        if (!h.place.in_segment) total = x.variance;
+        if (!has_own_map(schema, &h) || !(x.variance > 0 && x.variance < total)) continue;
+        double error = h.positives - x.positives, rest = 1 - x.variance / total;
+        excess += error * error / x.variance - rest;
+        scale += x.variance * rest;
+    }
+    return fmin(fmax(scale > 0 ? excess / scale : 0, LEAST_VARIANCE), MOST_VARIANCE);
+}
+
+/* The histogram of all rows comes before those of the segments. */
+static void fit_task(struct calibration *c, const struct evidence *e, size_t task)
+{
+    struct calibration_map *maps = c->maps[task];
+    struct map_prior prior = SEGMENT_PRIOR;
+    struct histogram h;
+    for (size_t at = 0; next_histogram(e, &at, &h);) {
+        if (h.place.task != task) continue;
+        if (!h.place.in_segment) {
+            prior.map = map_fit(h.points, h.n, &OVERALL_PRIOR);
+            prior.level = 1 / level_variance(c->schema, e, task, &prior.map);
+            for (size_t i = 0; i <= c->n_segments; i++) maps[i] = prior.map;
+        } else if (has_own_map(c->schema, &h)) {
+            maps[calibration_find(c, h.place.segment)] = map_fit(h.points, h.n, &prior);
+        }
+    }
+}
+
+enum status maps_fit(const struct schema *schema, const struct evidence *e,
+                     struct calibration **out, struct error *err)
+{
+    TRY(calibration_create(schema, list_segments(schema, e, NULL), out, err));
+    list_segments(schema, e, (*out)->segments);
+    for (size_t k = 0; k < schema->settings->n_tasks; k++)
+        if ((*out)->maps[k] && maps_can_fit(e, k)) fit_task(*out, e, k);
+    return ST_OK;
+}

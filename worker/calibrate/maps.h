@@ -1,0 +1,18 @@
+/* From evidence to the maps of all tasks and segments.
+ *
+ * The map of all rows is drawn towards the identity, and that of a segment towards the map
+ * of all rows. How far a segment's level may stray is estimated from how much the segments
+ * differ (empirical Bayes), so segments that differ only by chance do little harm. */
+#ifndef MTPS_WORKER_CALIBRATE_MAPS_H
+#define MTPS_WORKER_CALIBRATE_MAPS_H
+
+#include "worker/calibrate/histograms.h"
+
+/* A task whose rows lack positives or negatives gets the identity. */
+enum status maps_fit(const struct schema *schema, const struct evidence *e,
+                     struct calibration **out, struct error *err) MUST_USE;
+
+/* Whether the evidence has positives and negatives of the task. */
+bool maps_can_fit(const struct evidence *e, size_t task);
+
+#endif

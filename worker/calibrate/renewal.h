@@ -1,0 +1,39 @@
+/* Renews the calibration of a job that follows a log.
+ *
+ * Before a pass is learnt, it is scored as a served model would score it: without dropout
+ * and without features for training only. These rows are held out, so they join the
+ * evidence, and the maps are fitted anew. Older evidence fades. Its half-life is 1,000
+ * times calibration.min_rows rows, or an eighth of the rows learnt if that is less, because
+ * a young model changes fast. Of a longer pass, only that many last rows are scored.
+ *
+ * All of it depends on the passes alone, so a resume, a replay and any layout give the same
+ * bits. */
+#ifndef MTPS_WORKER_CALIBRATE_RENEWAL_H
+#define MTPS_WORKER_CALIBRATE_RENEWAL_H
+
+#include <jansson.h>
+
+#include "worker/eval/scorer.h"
+
+struct renewal;
+/* *out is NULL if the configuration has no calibration, and the other functions then do
+ * nothing. The scorer needs no data. `resumed` is the checkpoint that the session was made
+ * from, or NULL. Not collective. Close the result also after a failure. */
+enum status renewal_open(struct session *session, const struct scorer_spec *scorer,
+                         struct ckpt *resumed, struct renewal **out,
+                         struct error *err) MUST_USE;
+void renewal_close(struct renewal *r);
+
+/* Collective. Scores a pass that is about to be learnt, and gives the session new maps.
+ * The model has learnt `rows_learnt` rows, not counting those before a hot start. */
+enum status renewal_before_pass(struct renewal *r, struct dataset *pass,
+                                uint64_t rows_learnt, struct error *err) MUST_USE;
+
+/* The rest is for the leader. */
+
+/* How the earlier maps did on the last pass (calibrator_comparison), or NULL. Borrowed. */
+json_t *renewal_comparison(const struct renewal *r);
+/* Appends the evidence as one array for a checkpoint, valid until the next pass. */
+void renewal_list_state(const struct renewal *r, struct named_array *arrays, size_t *n);
+
+#endif

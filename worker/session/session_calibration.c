@@ -1,0 +1,104 @@
+#include "worker/session/session_calibration.h"
+
+#include "common/base/log.h"
+#include "common/store/ckpt/ckpt.h"
+#include "data/prepared/rows/packed.h"
+
+void session_set_calibration(struct session *s, struct calibration *c)
+{
+    calibration_destroy(s->calibration);
+    s->calibration = c;
+}
+
+static enum status read_from(struct session *s, struct fit_source from, struct error *err)
+{
+    struct calibration *c;
+    TRY(calibration_read(s->schema, &from, &c, err));
+    session_set_calibration(s, c);
+    return ST_OK;
+}
+
+static const struct named_array *find_state(void *ckpt, const char *name)
+{
+    return ckpt_find_state(ckpt, name);
+}
+
+enum status session_read_calibration(struct session *s, struct ckpt *ckpt,
+                                     struct error *err)
+{
+    TRY(ckpt_read_state(ckpt, err));
+    enum status st = read_from(s, (struct fit_source){find_state, ckpt}, err);
+    return st == ST_OK ? ST_OK : error_wrap(err, st, "%s", ckpt_path(ckpt));
+}
+
+void session_warn_uncalibrated(const struct session *s, const char *checkpoint)
+{
+    if (s->calibration || !s->spec.settings->calibration.given) return;
+    log_line(LOG_WARN, "ckpt", CALIBRATION_MISSING, checkpoint);
+}
+
+/* ---- from the leader to all ---- */
+
+static size_t bytes_of(const struct named_array *a)
+{
+    return a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type);
+}
+
+static void pack_arrays(const struct calibration *c, struct buffer *out)
+{
+    for (size_t i = 0; c && i < c->n_arrays; i++) {
+        pack_string(out, c->arrays[i].name);
+        pack(out, &c->arrays[i], sizeof *c->arrays);
+        pack(out, c->arrays[i].data, bytes_of(&c->arrays[i]));
+    }
+}
+
+/* Points the packed array of this name at its data, which follow it. */
+static const struct named_array *find_packed(void *buffer, const char *name)
+{
+    for (struct unpacker u = unpacker_of(buffer); u.left;) {
+        const char *own = unpack_string(&u);
+        struct named_array *a = (struct named_array *)unpack(&u, 1, sizeof *a);
+        if (!a) return NULL;
+        a->name = own;
+        a->data = (void *)unpack(&u, bytes_of(a), 1);
+        if (a->data && strcmp(own, name) == 0) return a;
+    }
+    return NULL;
+}
+
+enum status session_share_calibration(struct session *s, struct error *err)
+{
+    struct buffer packed = {0};
+    bool leads = !team_self(s->team);
+    if (leads) pack_arrays(s->calibration, &packed);
+    enum status st = team_tell(s->team, &packed, err);
+    if (st == ST_OK) {
+        if (!leads) st = read_from(s, (struct fit_source){find_packed, &packed}, err);
+        st = team_agree(s->team, st, err);
+    }
+    buffer_close(&packed);
+    return st;
+}
+
+/* ---- batches ---- */
+
+uint64_t session_segment(const struct session *s, size_t by, const struct batch *b,
+                         size_t row)
+{
+    if (by == SIZE_MAX) return 0;
+    const struct schema_feature *f = &s->schema->features[by];
+    if (f->kind == FEATURE_ONE_HOT)
+        return calibration_level_key(s->fit, f->place, b->one_hot[f->place][row]);
+    const struct model_tables *t = s->tables;
+    const struct batch_id *id = &b->ids[f->place];
+    size_t table = t->deep[by] ? t->deep_table[f->table] : t->wide_table[f->table];
+    return b->tables[table].keys[id->row[id->idx[row]]];
+}
+
+void session_calibrate(const struct session *s, const struct batch *b, float *logits)
+{
+    const struct calibration *c = s->calibration;
+    for (size_t i = 0; c && i < b->n_rows; i++)
+        calibration_apply(c, session_segment(s, c->by, b, i), logits + i * b->n_tasks);
+}
