@@ -1,6 +1,8 @@
 # build_id.h is made anew in every build, and written when it changed.
 pkg_check_modules(OMPI QUIET ompi-c)
-if(OMPI_VERSION)
+if(NOT MTPS_MPI)
+  set(mpi none)
+elseif(OMPI_VERSION)
   set(mpi "Open MPI ${OMPI_VERSION}")
 else()
   set(mpi "standard ${MPI_C_VERSION}")

@@ -18,10 +18,9 @@ enum status transport_mpi_require(struct error *err)
     error_set(err, ST_USAGE,
               "this build of mtps has no MPI, so it cannot run on several ranks");
     return error_hint(err, ST_USAGE,
-                      "run 'mtps train' without mpirun, srun or launch, and it uses all "
-                      "cores of this host; "
-                      "for several hosts, build mtps with MPI (docs/install.md), which "
-                      "can resume the same run");
+                      "run 'mtps train' without mpirun, srun or launch to use all cores "
+                      "of this host; for several hosts, build mtps with MPI "
+                      "(docs/install.md), which can resume the same run");
 }
 
 enum status transport_mpi_open(double deadline UNUSED, struct transport **out,

@@ -12,7 +12,8 @@ Every data argument accepts a pandas, polars or pyarrow table, or the path of a 
 docs/values.md explains how ids, numbers, times, lists and missing values are interpreted.
 Tables are copied to .cache/mtps/frames, which you can delete when no run needs them.
 
-The package runs the `mtps` found in PATH, or the program named by MTPS_PROGRAM.
+The package runs the program named by MTPS_PROGRAM, else the one that came with it in the wheel,
+else the `mtps` found in PATH.
 """
 
 from mtps.config import Config, init

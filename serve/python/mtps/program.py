@@ -15,6 +15,7 @@ from typing import IO, Optional
 from mtps.progress import Progress, open_progress
 
 _STOP_S = 60  # time for a stopped run to save its checkpoint
+PACKAGED = os.path.join(os.path.dirname(__file__), "native", "bin", "mtps")  # only the wheel has it
 
 
 class Error(Exception):
@@ -26,14 +27,19 @@ class Error(Exception):
 
 
 def find() -> str:
-    """The path of the mtps program."""
+    """The path of the mtps program: MTPS_PROGRAM, else the wheel's own, else the one in PATH."""
     named = os.environ.get("MTPS_PROGRAM")
-    path = shutil.which(named or "mtps")
+    path = shutil.which(named) if named else shutil.which(PACKAGED) or shutil.which("mtps")
     if path:
         return path
     if named:
         raise Error(f"MTPS_PROGRAM: {named} is not an executable file", "set it to the path of the mtps program")
     raise Error("the mtps program was not found", "add its folder to PATH, or set MTPS_PROGRAM to its path")
+
+
+def program_environment() -> dict[str, str]:
+    """The environment in which the program reads Parquet files and checks ONNX with this Python."""
+    return {**os.environ, "MTPS_PYTHON": os.environ.get("MTPS_PYTHON") or sys.executable or "python3"}
 
 
 def call(words: Sequence[str], progress: Optional[bool] = False, home: Optional[str] = None) -> str:
@@ -48,7 +54,6 @@ def call(words: Sequence[str], progress: Optional[bool] = False, home: Optional[
     if shutil.which("setpriv"):  # training must not outlive a killed notebook kernel
         command = ["setpriv", "--pdeathsig", "TERM", *command]
     shown = open_progress(progress is not False)
-    environment = {"MTPS_PYTHON": sys.executable or "python3", **os.environ}  # reads Parquet files
     with tempfile.TemporaryFile() as output:
         # In its own session, the child gets a Ctrl-C only through _stop.
         child = subprocess.Popen(
@@ -56,7 +61,7 @@ def call(words: Sequence[str], progress: Optional[bool] = False, home: Optional[
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=subprocess.PIPE,
-            env=environment,
+            env=program_environment(),
             cwd=home,
             start_new_session=True,
         )

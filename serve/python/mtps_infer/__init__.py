@@ -30,7 +30,8 @@ Model.onnx_inputs computes them for whole rows; key and cross_key do so for sing
 If the bundle has f32 embedding rows, scores equal those of `mtps predict` bit for bit.
 
 This is a thin layer over libmtps_infer (mtps.h), loaded by ctypes: from the path in
-MTPS_INFER_LIBRARY, else where the system finds it. A Model may be used by several threads.
+MTPS_INFER_LIBRARY, else the copy that came in the wheel, else where the system finds it.
+A Model may be used by several threads.
 """
 
 import ctypes
@@ -141,6 +142,9 @@ def _open():
     path = os.environ.get("MTPS_INFER_LIBRARY")
     if path:
         return ctypes.CDLL(path)
+    packaged = os.path.join(os.path.dirname(__file__), _SONAME)
+    if os.path.exists(packaged):
+        return ctypes.CDLL(packaged)
     try:
         # As the loader finds it. ctypes.util.find_library needs gcc or ld for LD_LIBRARY_PATH.
         return ctypes.CDLL(_SONAME)

@@ -1,0 +1,125 @@
+"""Makes a wheel portable: bundle_wheel.py WHEEL FOLDER. launch/wheel.sh runs it.
+
+auditwheel copies the shared libraries into the wheel, but not their licences. This script adds
+them, from the Debian or conda packages that own the libraries, and prints the new wheel's path.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NoReturn
+
+
+@dataclass
+class Package:
+    name: str
+    origin: str  # says where its sources can be found
+    licences: dict[str, Path]  # by the names that they get in the wheel
+
+
+def fail(text: str, hint: str) -> NoReturn:
+    print(f"error: wheel: {text}\nhint: {hint}", file=sys.stderr)
+    sys.exit(70)
+
+
+def output(*command: str | Path) -> str:
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    if done.returncode:
+        sys.stderr.write(done.stderr)
+        fail(f"{command[0]} failed", "the messages above say why")
+    return done.stdout
+
+
+def unpack(wheel: Path, folder: Path) -> Path:
+    output("wheel", "unpack", "--dest", folder, wheel)
+    return next(folder.iterdir())
+
+
+def conda_package(file: Path) -> Package | None:
+    prefix = next((folder for folder in file.parents if (folder / "conda-meta").is_dir()), None)
+    if prefix is None:
+        return None
+    for path in prefix.glob("conda-meta/*.json"):
+        record = json.loads(path.read_text())
+        if str(file.relative_to(prefix)) in record["files"]:
+            folder = Path(record["extracted_package_dir"], "info", "licenses")
+            texts = {str(text.relative_to(folder)): text for text in folder.rglob("*") if text.is_file()}
+            return Package(record["name"], f"conda package {path.stem}", texts)
+    return None
+
+
+def debian_package(file: Path) -> Package | None:
+    if not shutil.which("dpkg-query"):
+        return None
+    names = [str(file), str(file).removeprefix("/usr")]  # dpkg knows some files by their old place in /lib
+    found = subprocess.run(["dpkg-query", "-S", *names], capture_output=True, text=True, check=False).stdout
+    if not found:
+        return None
+    owner = found.partition(": ")[0]
+    name = owner.partition(":")[0]
+    origin = output("dpkg-query", "-W", "-f", "Debian source package ${source:Package} ${source:Version}", owner)
+    notice = Path("/usr/share/doc", name, "copyright")
+    if not notice.is_file():
+        return Package(name, origin, {})
+    # The notice refers to the common licences instead of quoting them.
+    common = [Path(path) for path in re.findall(r"/usr/share/common-licenses/[\w.-]*\w", notice.read_text("latin-1"))]
+    return Package(name, origin, {text.name: text for text in [notice, *common] if text.is_file()})
+
+
+def package_of(file: Path) -> Package:
+    package = conda_package(file) or debian_package(file)
+    if package is None or not package.licences:
+        fail(
+            f"the licence of {file} was not found",
+            "build with the libraries of Debian's packages, or of a conda environment whose package cache still exists",
+        )
+    return package
+
+
+def bundled_files(plain: Path, repaired: Path) -> list[Path]:
+    """The files of this machine that the repaired wheel contains."""
+    loaded = re.findall(r"=> (/.*) \(0x", output("ldd", plain / "mtps/native/bin/mtps"))
+    by_name = {path.name: path for path in (Path(name).resolve() for name in loaded)}
+    copies = sorted((repaired / "mtps.libs").iterdir())
+    libraries = [by_name[re.sub(r"-[0-9a-f]{8}\.", ".", copy.name, count=1)] for copy in copies]
+    # xxHash is compiled in from its header.
+    includes = output("pkg-config", "--variable=includedir", "libxxhash").strip()
+    return [*libraries, Path(includes, "xxhash.h").resolve()]
+
+
+def add_licences(files: list[Path], folder: Path) -> None:
+    lines = ["This wheel contains these files of other projects. Each package's licence is in its folder.", ""]
+    for file in files:
+        package = package_of(file)
+        lines.append(f"{file.name}: {package.name}/ ({package.origin})")
+        for name, text in package.licences.items():
+            copy = folder / package.name / name
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(text, copy)
+    (folder / "README").write_text("\n".join(lines) + "\n")
+
+
+def bundle(wheel: Path, folder: Path, work: Path) -> Path:
+    output("auditwheel", "repair", "--zip-compression-level=0", "--wheel-dir", work / "stored", wheel)
+    stored = next((work / "stored").iterdir())
+    repaired = unpack(stored, work / "repaired")
+    for library in repaired.glob("mtps_infer/*.so*"):  # conda's compiler records its own folder
+        output("patchelf", "--remove-rpath", library)
+    files = bundled_files(unpack(wheel, work / "plain"), repaired)
+    add_licences(files, next(repaired.glob("*.dist-info")) / "licenses" / "bundled")
+    (work / "packed").mkdir()
+    output("wheel", "pack", "--dest-dir", work / "packed", repaired)
+    packed = next((work / "packed").iterdir())
+    return shutil.move(packed, folder / packed.name)
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as temporary:
+        print(bundle(Path(sys.argv[1]), Path(sys.argv[2]), Path(temporary)))
