@@ -6,7 +6,7 @@ FROM debian:12 AS build
 COPY . /src
 WORKDIR /src
 RUN launch/install.sh
-RUN launch/build.sh build/image -DCMAKE_BUILD_TYPE=Release -DMTPS_TESTS=OFF
+RUN launch/build.sh build/image -DCMAKE_BUILD_TYPE=Release -DMTPS_TESTS=OFF -DMTPS_SERVER=ON
 RUN cpack -G DEB --config build/image/CPackConfig.cmake -B /packages
 
 FROM debian:12-slim

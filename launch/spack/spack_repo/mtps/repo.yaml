@@ -1,0 +1,3 @@
+repo:
+  namespace: mtps
+  api: v2.0
