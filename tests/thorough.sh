@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # The checks before a release, which take hours: the tests with the label thorough, the unit tests
-# and a million mutated requests under sanitizers, the server with slow clients and with too many
-# (needs wrk), and each fuzz target (needs clang).
+# and a million mutated requests under sanitizers, a step's threads under ThreadSanitizer, every
+# other stack (tests/stacks.sh), the server with slow clients and with too many (needs wrk), and
+# each fuzz target (needs clang).
 #
 #   tests/thorough.sh [SECONDS]     the time for each fuzz target (default: 3600)
 #
@@ -23,6 +24,14 @@ ASAN_OPTIONS=detect_leaks=0 UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 \
 
 ASAN_OPTIONS=detect_leaks=0 UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 \
     ctest --test-dir build/asan -R '^unit.serve_load_full$' --output-on-failure --no-tests=error </dev/null
+
+echo "== the threads of a step under ThreadSanitizer"
+launch/build.sh build/tsan -DCMAKE_BUILD_TYPE=Debug -DMTPS_SANITIZE=thread -- test_unit_step_threads
+# ThreadSanitizer of gcc 12 cannot start where addresses are as random as newer kernels make them.
+TSAN_OPTIONS=halt_on_error=1 setarch "$(uname -m)" --addr-no-randomize \
+    ctest --test-dir build/tsan -R '^unit.step_threads$' --output-on-failure --no-tests=error </dev/null
+
+tests/stacks.sh --all mpich openmpi5 clang aarch64
 
 echo "== the server with slow clients, and with too many"
 launch/build.sh build/release -DCMAKE_BUILD_TYPE=Release

@@ -1,4 +1,4 @@
-# Shared by the scripts that run a set of tests (run.sh, extended.sh, thorough.sh). Sourced.
+# Shared by the scripts that run a set of tests (run.sh, extended.sh, thorough.sh, stacks.sh). Sourced.
 # shellcheck shell=bash
 set -euo pipefail
 export LC_ALL=C
@@ -21,11 +21,11 @@ build_tests() {
         -DMTPS_TESTS=ON -DMTPS_WERROR=$strict
 }
 
-# run_set NAME CTEST-ARGUMENT...: runs tests, writes their results to build/tests/NAME.xml (JUnit)
-# and prints the slowest. Returns the exit code of ctest.
-run_set() {
-    local results=$PWD/build/tests/$1.xml code=0
-    shift
+# run_tests BUILD RESULTS CTEST-ARGUMENT...: runs tests, writes their results to a file (JUnit) and
+# prints the slowest. Returns the exit code of ctest.
+run_tests() {
+    local dir=$1 results=$PWD/$2 code=0
+    shift 2
     # Most tests spend part of their time waiting for a disk, for mpirun or for a deadline, so it
     # takes three tests to keep a core busy. Beyond 24, the longest test decides the total time.
     local jobs=$((3 * $(nproc)))
@@ -34,8 +34,13 @@ run_set() {
     local PATH=$PATH
     if conda_is_made build/tools; then PATH=$PWD/build/tools/bin:$PATH; fi
     # The whole output of a passed test is kept, because it says which cases were skipped.
-    ctest --test-dir build/tests -j "$jobs" --output-on-failure --no-tests=error --no-label-summary \
+    ctest --test-dir "$dir" -j "$jobs" --output-on-failure --no-tests=error --no-label-summary \
         --output-junit "$results" --test-output-size-passed 10000000 "$@" </dev/null || code=$?
     if [ -f "$results" ]; then python3 tests/summary.py slowest "$results" || true; fi
     return "$code"
+}
+
+# run_set NAME CTEST-ARGUMENT...: the same in build/tests, with results in build/tests/NAME.xml.
+run_set() {
+    run_tests build/tests "build/tests/$1.xml" "${@:2}"
 }

@@ -1,0 +1,116 @@
+#!/usr/bin/env bash
+# Builds mtps with other compilers and libraries than Debian's, with warnings as errors, and tests it.
+#
+#   tests/stacks.sh [--all] NAME...
+#
+#   mpich      conda-forge: the newest gcc, MPICH, the newest HDF5
+#   openmpi5   conda-forge: the newest clang, Open MPI 5, HDF5 1.14, glibc 2.28
+#   clang      the system's clang and libraries, without libmicrohttpd
+#   aarch64    cross-compiled, under qemu: tests/aarch64.sh, which has its own set of tests
+#
+# A short set of tests runs; --all builds everything and runs the default set. A stack lies in
+# build/stacks/NAME, and its results in build/stacks/NAME.xml (JUnit). For root, a user without
+# rights builds the stacks from conda-forge, in a copy of the tree that is removed afterwards.
+. "$(dirname "${BASH_SOURCE[0]}")/lib/sets.sh"
+
+# What depends most on a stack: the bits of a model, MPI's launcher, and each library.
+short_unit=(base_rng config_yaml h5 h5_hostile raw_compressed)
+short_e2e=(golden_digests mpirun checkpoint serve_values)
+
+fail() { # what, hint, exit code
+    printf 'error: stacks: %s\nhint: %s\n' "$1" "$2" >&2
+    exit "$3"
+}
+
+# build_and_test NAME [cmake option...]: without symbols, to save time.
+build_and_test() {
+    local name=$1 dir=build/stacks/$1/build targets=() tests=(-LE '^(extended|thorough)$') names='' test
+    shift
+    if ((${#all[@]} == 0)); then
+        targets=(-- mtps mtps_infer mtps_faults "${short_unit[@]/#/test_unit_}")
+        names="${short_unit[*]/#/unit.} ${short_e2e[*]/#/e2e.}"
+        tests=(-R "^(${names// /|})\$")
+    fi
+    launch/build.sh "$dir" -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 \
+        -DMTPS_WERROR=ON "$@" "${targets[@]}"
+    "$dir/bin/mtps" version
+    for test in $names; do
+        ctest --test-dir "$dir" -N -R "^$test\$" | grep -qx 'Total Tests: 1' ||
+            fail "there is no test $test" "correct the short set in tests/stacks.sh" 70
+    done
+    run_tests "$dir" "build/stacks/$name.xml" "${tests[@]}"
+}
+
+from_conda() { # NAME PACKAGE...
+    export MTPS_ENV=$PWD/build/stacks/$1/env
+    conda_make "$MTPS_ENV" "${@:2}"
+    conda_use "$MTPS_ENV"
+    build_and_test "$1"
+}
+
+# Runs this script for one stack as the user nobody, who may be unable to read the tree or to reach
+# the conda program. The other variables pass, since they may say how to reach conda-forge.
+without_root() { # NAME
+    local program code=0 user=65534
+    program=$(conda_program) || fail "$1: there is no micromamba, mamba or conda" "put one of them on the PATH" 66
+    home=$(mktemp -d /tmp/mtps-stack-XXXXXX)
+    trap 'rm -rf "$home"' EXIT
+    mkdir "$home/mtps" "$home/bin"
+    tar -c --exclude=./{.git,build,runs,.cache,samples} . | tar -x -C "$home/mtps"
+    if [ "${program##*/}" = micromamba ]; then cp "$program" "$home/bin"; fi
+    chown -R "$user:$user" "$home"
+    (cd "$home" && setpriv --reuid "$user" --regid "$user" --clear-groups \
+        env -u TMPDIR -u MAMBA_ROOT_PREFIX -u CONDA_PKGS_DIRS -u XDG_CACHE_HOME -u XDG_CONFIG_HOME -u XDG_DATA_HOME \
+        HOME="$home" PATH="$home/bin:$PATH" mtps/tests/stacks.sh "${all[@]}" "$1") || code=$?
+    cp "$home/mtps/build/stacks/$1.xml" build/stacks 2>/dev/null || true
+    return "$code"
+}
+
+run_stack() { # NAME
+    local packages
+    if [[ $1 =~ ^(mpich|openmpi5)$ && $(id -u) = 0 ]]; then
+        without_root "$1"
+        return
+    fi
+    case $1 in
+    mpich)
+        mapfile -t packages < <(conda_packages openmpi=mpich 'hdf5=hdf5=2.*=nompi*')
+        from_conda "$1" "${packages[@]}"
+        ;;
+    openmpi5)
+        mapfile -t packages < <(conda_packages gcc=clang 'openmpi=openmpi=5' 'hdf5=hdf5=1.14.*=nompi*')
+        from_conda "$1" "${packages[@]}" "sysroot_linux-64=2.28"
+        ;;
+    clang)
+        command -v clang >/dev/null || fail "clang is not installed" "apt-get install clang" 66
+        MTPS_ENV=/nonexistent CC=clang build_and_test "$1" -DMTPS_SERVER=OFF
+        ;;
+    aarch64)
+        build_tests # for jobs of both kinds of processor
+        tests/aarch64.sh build/tests/bin/mtps
+        ;;
+    esac
+}
+
+all=()
+if [ "${1:-}" = --all ]; then all=(--all) && shift; fi
+for name in "${@:-}"; do
+    [[ $name =~ ^(mpich|openmpi5|clang|aarch64)$ ]] ||
+        fail "'$name' is no stack" "tests/stacks.sh [--all] mpich openmpi5 clang aarch64" 64
+done
+mkdir -p build/stacks
+failed=()
+for name in "$@"; do
+    echo "== stack $name, as $(id -un)"
+    rm -f "build/stacks/$name.xml"
+    # In a condition, a failed command would not end the subshell.
+    set +e
+    (
+        set -e
+        run_stack "$name"
+    )
+    code=$?
+    set -e
+    ((code == 0)) || failed+=("$name")
+done
+((${#failed[@]} == 0)) || fail "failed: ${failed[*]}" "the messages above say why" 70
