@@ -3,6 +3,7 @@
 # and the last two for evaluation.
 #
 #   mtps train -c configs/kuairand-ranking.yaml
+#   mtps weights runs/kuairand-ranking --baseline click --maximize like --require 'click>=-0.005'
 version: 2
 name: kuairand-ranking
 include: kuairand-mmoe.yaml

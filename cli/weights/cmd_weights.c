@@ -213,22 +213,13 @@ static enum status score_rows_once(struct weights *w, struct job *j, struct erro
     return ST_OK;
 }
 
-/* The header line of the training files names the columns, so those are opened too, unless
- * the validation and the evaluation rows have files of their own. */
-static unsigned uses_of(const struct data_cfg *data)
-{
-    if (!data->eval.files.n) return SESSION_VALID | SESSION_TRAIN;
-    return SESSION_VALID | SESSION_EVAL |
-           (data->valid.source.files.n ? 0 : SESSION_TRAIN);
-}
-
 static enum status get_rows(struct weights *w, struct job *j, bool *scored,
                             struct error *err)
 {
     const struct session_spec data = {
-        .settings = w->settings, .net = j->net, .uses = uses_of(&w->settings->data)};
+        .settings = w->settings, .net = j->net, .uses = SESSION_VALID | SESSION_EVAL};
     char *missing = NULL;
-    w->n_splits = data.uses & SESSION_EVAL ? N_SPLITS : 1;
+    w->n_splits = w->settings->data.eval.files.n ? N_SPLITS : 1;
     TRY(job_data(j, &data, err));
     enum status st = job_agree(j, open_rows(w, j, &missing, err), "reading scores", err);
     if (st == ST_OK) st = job_tell(j, &missing, err);

@@ -105,7 +105,7 @@ void result_print(const struct search *s, const char *picture)
     print_params(s, s->feasible ? "chosen" : "closest", "");
     print_table(s);
     if (s->feasible) {
-        printf("%-10s%+.5f ± %.5f in %s, by cross-validating the search\n", "unseen",
+        printf("%-10s%+.5f ± %.5f in %s, by cross-validating the search\n", "held out",
                s->cross_validated.mean, s->cross_validated.error, g->measures[0].name);
         print_params(s, "export", "--set ranking.params.");
         print_request(s);

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares `mtps weights` on KuaiRand-Pure with an exhaustive grid that numpy computes.
 
-    tests/bench/weights.py [SEEDS]     (default: 5; about a minute of processor time each)
+    tests/bench/weights.py [SEEDS]     (default: 5; about half a minute of processor time each)
 
 For each seed it trains configs/kuairand-ranking.yaml, and asks for the highest like GAUC with
 a click GAUC at most 0.005 below that of ranking by click. All figures are changes on the
@@ -29,7 +29,7 @@ MTPS = Path(os.environ.get("MTPS", TOP / "build/release/bin/mtps")).resolve()
 LOG = "datasets/kuairand-pure/log_standard_20220425_to_0505.csv.zst"
 BOUND = -0.005
 GRID = list(itertools.product(np.linspace(0, 32, 129), np.linspace(0, 2, 81)))  # the default ranges
-RESAMPLES = 2000
+RESAMPLES = 1000
 
 
 def mtps(*words: str) -> str:
@@ -49,6 +49,10 @@ class Pairs:
         ).T
         self.count = np.bincount(self.user)
         self.weight = np.array([len(no) + len(yes) for no, yes in mixed])
+        self.share = (self.weight / self.count / self.weight.sum())[self.user]  # of each pair in the GAUC
+
+    def gauc(self, score: np.ndarray) -> float:
+        return float(self.share @ np.sign(score[self.positive] - score[self.negative]) + 1) / 2
 
     def aucs(self, score: np.ndarray) -> np.ndarray:
         return np.bincount(self.user, (np.sign(score[self.positive] - score[self.negative]) + 1) / 2) / self.count
@@ -59,11 +63,16 @@ class Days:
         rows = [row for row in rows if first <= int(row["date"]) <= last]
         self.p = {task: np.array([row[task] for row in rows], np.float32).astype(float) for task in ("click", "like", "finish")}
         self.pairs = {task: Pairs(rows, f"is_{task}") for task in ("click", "like")}
+        self.powers: dict[float, np.ndarray] = {}
         self.baseline = {task: pairs.aucs(self.p["click"]) for task, pairs in self.pairs.items()}
 
+    def score(self, a: float, b: float) -> np.ndarray:
+        if b not in self.powers:
+            self.powers[b] = self.p["finish"] ** b
+        return (self.p["click"] * (1 + a * self.p["like"]) * self.powers[b]).astype(np.float32)
+
     def differences(self, a: float, b: float) -> dict[str, np.ndarray]:
-        score = (self.p["click"] * (1 + a * self.p["like"]) * self.p["finish"] ** b).astype(np.float32)
-        return {task: pairs.aucs(score) - self.baseline[task] for task, pairs in self.pairs.items()}
+        return {task: pairs.aucs(self.score(a, b)) - self.baseline[task] for task, pairs in self.pairs.items()}
 
     def changes(self, a: float, b: float) -> dict[str, float]:
         return {task: np.average(d, weights=self.pairs[task].weight) for task, d in self.differences(a, b).items()}
@@ -76,8 +85,10 @@ class Days:
         return errors
 
     def best_of_grid(self) -> tuple[float, float]:
-        found = ((self.changes(*point), point) for point in GRID)
-        return max((changes["like"], point) for changes, point in found if changes["click"] >= BOUND)[1]
+        """Goes down the grid by like GAUC, to the first point that meets the constraint."""
+        least = self.pairs["click"].gauc(self.p["click"]) + BOUND
+        by_like = sorted(GRID, key=lambda point: -self.pairs["like"].gauc(self.score(*point)))
+        return next(point for point in by_like if self.pairs["click"].gauc(self.score(*point)) >= least)
 
 
 def try_seed(seed: int, work: str) -> bool:

@@ -121,6 +121,8 @@ expect_exit 0 "other rows" weights --maximize like
 check "are scored" scored
 expect_exit 0 "a search without evaluation rows" weights --maximize like --set data.eval=null --out other
 check "reports the validation rows alone" test "$(grep -c evaluation "$out")" = 0
+mv train.csv gone.csv
+expect_exit 0 "a search needs no training rows" weights --maximize like --set data.eval=null --out other
 
 # ---- mistakes ----
 
