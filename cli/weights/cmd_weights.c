@@ -126,7 +126,7 @@ static const struct argp argp = {
     "code is 1 if no weights meet the constraints. The configuration is read from the "
     "checkpoint; -c and --set override it.\n\n"
     "Example:\n"
-    "  mtps weights runs/my --maximize like --require 'click>=-0.005'",
+    "  mtps weights runs/my --maximize buy --require 'click>=-0.005'",
     children,
     NULL,
     NULL};

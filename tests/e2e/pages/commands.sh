@@ -4,6 +4,8 @@ before() {
     mtps data synth funnel --rows 4000 --eval-rows 1000 -o . >"$out"
     { echo 'name: my' && grep -v '^name:' config.yaml; } >my.yaml
     cp eval.csv new.csv
+    shorten weights --trials 20 --set data.group=id0 --set 'data.valid={files: [train.csv]}' \
+        --set 'ranking={scores: {feed: "click + a * buy"}, params: {a: 1}}'
 }
 
 after() {
