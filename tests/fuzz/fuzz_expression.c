@@ -1,8 +1,10 @@
-/* Expressions: any text is parsed or refused; what is parsed gives the same on the same row. */
+/* Expressions: any text is parsed or refused; what is parsed gives the same on the same row. It is
+ * also compiled as a named score, with the task a and the parameter b. */
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "data/feature/expr/expr.h"
+#include "data/feature/ranking/ranking.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { ROWS = 6, COLUMNS = 8 };
@@ -34,6 +36,40 @@ static void evaluate(const struct expr *e, size_t row, struct expr_scratch *one,
     (void)value_id_text(&a, buf);
 }
 
+static void compute(const struct ranking *r)
+{
+    static const float tasks[] = {0.25f, 0, NAN};
+    struct ranking_work *work;
+    float out[3];
+    double *terms = calloc(3 * r->n_terms + 1, sizeof *terms);
+    struct text *missing = calloc(r->n_columns + 1, sizeof *missing);
+    FUZZ_CHECK(terms && missing && ranking_work_create(r, &work, NULL) == ST_OK);
+    FUZZ_CHECK(ranking_terms_of_file(work, missing, terms, NULL) == ST_OK);
+    ranking_compute(work, 0, &(struct ranking_rows){3, tasks, 1, terms}, NULL, out, 1);
+    for (size_t i = 0; i < 3; i++) FUZZ_CHECK(!isinf(out[i]));
+    ranking_work_destroy(work);
+    free(missing);
+    free(terms);
+}
+
+static void compile_as_score(const struct text_cfg *cfg)
+{
+    struct origin at[2] = {cfg->at, cfg->at};
+    struct settings s = {.tasks = &(struct task_cfg){.name = "a"},
+                         .n_tasks = 1,
+                         .ranking = {.scores = {(const char *[]){"s", "t"}, NULL, at, 2},
+                                     .expr = (struct text_cfg[]){*cfg, {.text = "b"}},
+                                     .params = {(const char *[]){"b"}, NULL, at, 1},
+                                     .value = (double[]){1.5}}};
+    for (int numeric = 0; numeric < 2; numeric++) {
+        struct ranking *r;
+        struct error err;
+        if ((numeric ? ranking_create_numeric(&s, &r, &err) : ranking_create(&s, NULL, 0, &r, &err)) != ST_OK) continue;
+        compute(r);
+        ranking_destroy(r);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     static const char *const known[] = {"a", "b", "day", "item id", "tags"};
@@ -48,6 +84,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         for (size_t row = 0; row < ROWS && expr_n_columns(e) <= COLUMNS; row++) evaluate(e, row, one, two);
         expr_destroy(e);
     }
+    compile_as_score(&cfg);
     expr_scratch_destroy(one);
     expr_scratch_destroy(two);
     free(text);

@@ -130,7 +130,7 @@ class Run:
         return frame[sorted(frame, key=lambda name: name.startswith(("valid.", "eval.")))]
 
     def predict(self, data: Optional[Data] = None, *, keep: Texts = (), progress: bool = False) -> pandas.DataFrame:
-        """Scores each row of data (by default the evaluation data), with one column per task.
+        """Scores each row of data (by default the evaluation data), with one column per task and named score.
 
         The scores of a pandas table have its index.
         keep: input columns to put before the scores, as text. A column with the name of a task is named NAME_input."""

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Named scores are the same in predict, bundles, Python and the server, and follow their parameters.
-# named_scores.py computes them independently. With the argument `runtime`, ONNX Runtime runs the graphs.
+# named_scores.py computes them independently. With the argument `runtime`, ONNX Runtime runs the graphs;
+# with `browser`, Chromium fills in the server's form.
 . "${TOP:?}/tests/e2e/lib.sh"
 : "${BUILD:?the build folder}"
 need python3
@@ -51,6 +52,20 @@ if [ "${1:-}" = runtime ]; then
     finish
 fi
 
+if [ "${1:-}" = browser ]; then
+    need_server
+    # shellcheck source=tests/lib/browser.sh
+    . "$TOP/tests/lib/browser.sh"
+    in_background "$MTPS" serve --bundle m=bundle --port 0 --json
+    until_true grep -q '"url"' "$out"
+    browse "$(json url <"$out")/#m?user=u1&params.a=0&params.b=0"
+    check "the form has a field for each parameter" grep -q 'data-name="b"[^>]*placeholder="0.5"' "$out"
+    shown() { grep -oP "<td>$1</td><td class=\"score\">\K[^<]*" "$out"; }
+    same "and sends their values" "$(shown click)" "$(shown feed)"
+    same "a missing score is shown as such" none "$(shown ads)"
+    finish
+fi
+
 # ---- the configuration
 expect_error 64 "small.yaml:[0-9]+:[0-9]+: .*no task, parameter or column 'bid'" "an unknown name ends a run before it trains" \
     "$MTPS" train -c small.yaml --set data.joins=null --run-dir runs/wrong
@@ -81,6 +96,8 @@ done
 same "a published version has the same scores" "$want" "$(scores --bundle published)"
 expect_exit 0 "verify-export compares them" env MTPS_PYTHON=false "$MTPS" verify-export runs/small --bundle bundle
 check "bit for bit" grep -q '^ads .*bit-identical' "$out"
+"$MTPS" export runs/small -o plain --set ranking=null >/dev/null
+same "a bundle without them has no key that older libraries refuse" 0 "$(grep -ac 'ranking:\|score_columns' plain/32/model.mtps)"
 check "the card has the formulas" grep -q '^| .watch. | .finish \* length. |' bundle/32/MODEL_CARD.md
 new=(--set 'ranking={scores: {x: like * play}}')
 same "a bundle takes new scores" "$(scores --ckpt runs/small "${new[@]}")" "$(scores --bundle bundle "${new[@]}")"

@@ -294,6 +294,12 @@ void bundle_sample_write_with(struct bundle_sample *s, const char *path, const c
     write_file(s, path, SECTION_F32, NULL, &(struct change){.members = members});
 }
 
+void bundle_sample_write_both(struct bundle_sample *s, const char *path, const char *old, const char *new,
+                              const char *members)
+{
+    write_file(s, path, SECTION_F32, NULL, &(struct change){old, new, members});
+}
+
 void bundle_sample_write_whole(struct bundle_sample *s, const char *path)
 {
     struct infer *f;

@@ -35,6 +35,9 @@ void bundle_sample_write(struct bundle_sample *s, const char *path, enum section
 void bundle_sample_write_changed(struct bundle_sample *s, const char *path, const char *old, const char *new);
 /* The same with more members in its header. */
 void bundle_sample_write_with(struct bundle_sample *s, const char *path, const char *members);
+/* With both changes; members may be NULL. */
+void bundle_sample_write_both(struct bundle_sample *s, const char *path, const char *old, const char *new,
+                              const char *members);
 /* The same with projected rows, and with the side table inside: items "0" to "19" have the
  * prices of bundle_sample_price. */
 void bundle_sample_write_whole(struct bundle_sample *s, const char *path);
