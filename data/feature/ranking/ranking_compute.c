@@ -2,6 +2,7 @@
  * turns into vector instructions. */
 #include "data/feature/ranking/ranking_program.h"
 
+#include <assert.h>
 #include <float.h>
 #include <math.h>
 #include <stdio.h>
@@ -185,6 +186,7 @@ static void load(const struct ranking *r, const struct ranking_step *step,
                  const struct ranking_rows *rows, const double *params, double *x)
 {
     size_t n = rows->n, k = step->index;
+    assert(step->kind != RANKING_TERM || rows->terms);
     // clang-format off
     switch (step->kind) {
     case RANKING_TASK: EACH_ROW((double)rows->tasks[i * rows->stride + k]);

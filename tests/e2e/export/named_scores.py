@@ -28,8 +28,8 @@ REQUEST = [{name: row[name] for name in INPUTS if row[name]} for row in ROWS]
 
 
 def check(results, a, b, rows=ROWS):
-    assert len(results) == len(rows) > 0
-    for got, row in zip(results, rows):
+    assert rows
+    for got, row in zip(results, rows, strict=True):
         click, like, finish = (single(got[task]) for task in ("click", "like", "finish"))
         shop = SHOPS.get(row["item"])
         want = {"feed": click * (1 + a * like) * finish**b, "ads": None, "watch": finish * float(row["length"])}
@@ -56,7 +56,7 @@ def library(bundle):
     assert "length" in model.inputs and "bid" not in model.inputs
     rows = [{name: row[name] for name in row if name in model.inputs} for row in REQUEST]
     check(model.score(rows, params={"b": 1.7}), 8, 1.7)
-    for got, want in zip(model.score(rows), read("want.csv")):
+    for got, want in zip(model.score(rows), read("want.csv"), strict=True):
         assert all(single(got[name]) == single(want[name]) for name in got), (got, want)
     for rows, params, said in (
         ([{}], {"c": 1}, "c: the model has no such parameter"),
@@ -109,7 +109,7 @@ def graph(path, bundle):
     names = [o.name for o in session.get_outputs()]
     assert names[3:] == ["feed", "watch"]
     for a, params in ((8, {}), (3, {"params/a": np.array([3.0])})):
-        check([dict(zip(names, row)) for row in zip(*session.run(None, feed | params))], a, 0.5)
+        check([dict(zip(names, row, strict=True)) for row in zip(*session.run(None, feed | params), strict=True)], a, 0.5)
 
 
 if __name__ == "__main__":

@@ -32,20 +32,21 @@ expect_exit 0 "and exported" "$MTPS" export runs/small -o bundle --with-joins
 if [ "${1:-}" = runtime ]; then
     python=$(python_with numpy onnxruntime) || skip "no Python has onnxruntime (launch/install.sh extended)"
     # Every operation, on values that include halves, zeros, negative numbers and missing ones.
-    all=$(
-        n=0
-        while read -r form; do
-            form=${form//X/(price - 4 * a * b / 4 + 0 * click)}
-            printf "s%d: '%s', " $((n += 1)) "${form//Y/(length / 2 - 7)}"
-        done < <(printf '%s\n' 'X '{+,-,\*,/,%,==,!=,\<,\<=,\>,\>=,and,or}' Y' 'Y % X' 'Y and X' '-X' 'not X' \
-            {abs,floor,ceil,round,sqrt,exp,log,log2,log1p,is_missing}'(X)' 'floor(log2(X))' 'exp(100 * X)' \
-            {pow,min,max,coalesce}'(X, Y)' 'pow(Y, X)' 'min(Y, like, X)' 'clip(X, Y, 3)' 'clip(Y, -1, X)' 'if(X, Y, like)' \
-            'if(Y > 0, X, 2)' 'X in [0, 2]' 'X not in [0, 2]' 'a + 1' 'bid' 'coalesce(missing, 3)')
-    )
-    expect_exit 0 "a bundle with every operation" "$MTPS" export runs/small -o all --set "ranking.scores={$all}"
-    expect_exit 0 "has the same scores in ONNX Runtime" env MTPS_PYTHON="$python" "$MTPS" verify-export runs/small --bundle all
-    same "which has computed each" 88 "$(grep -c '^s[0-9]' "$out")"
-    check "on all rows" grep -q '^ONNX Runtime, on the 1000 rows' "$out"
+    forms=('X '{+,-,\*,/,%,==,!=,\<,\<=,\>,\>=,and,or}' Y' 'Y % X' 'Y and X' '-X' 'not X'
+        {abs,floor,ceil,round,sqrt,exp,log,log2,log1p,is_missing}'(X)' 'floor(log2(X))' 'exp(100 * X)'
+        {pow,min,max,coalesce}'(X, Y)' 'pow(Y, X)' 'min(Y, like, X)' 'clip(X, Y, 3)' 'clip(Y, -1, X)' 'if(X, Y, like)'
+        'if(Y > 0, X, 2)' 'X in [0, 2]' 'X not in [0, 2]' 'a + 1' 'bid' 'coalesce(missing, 3)' 'X * X')
+    for first in 0 15 30; do # a model has at most 16 scores
+        some=
+        for i in $(seq "$first" $((first + 14))); do
+            form=${forms[i]//X/(price - a * b + 0 * click)}
+            some+="s$i: '${form//Y/(length / 2 - 7)}', "
+        done
+        "$MTPS" export runs/small -o "from$first" --set "ranking.scores={$some}" >/dev/null
+        expect_exit 0 "operations from $first on have the same results in ONNX Runtime" \
+            env MTPS_PYTHON="$python" "$MTPS" verify-export runs/small --bundle "from$first"
+        same "which has computed each, on all rows" 15 "$(sed '1,/^ONNX Runtime, on the 1000 rows/d' "$out" | grep -c '^s[0-9]')"
+    done
     need_library
     "$MTPS" export runs/small -o onnx --to onnx --version 1 --set ranking.scores.ads=null >/dev/null
     expect_exit 0 "a graph takes other parameters" compare graph onnx/1/model.onnx bundle
@@ -63,6 +64,8 @@ if [ "${1:-}" = browser ]; then
     shown() { grep -oP "<td>$1</td><td class=\"score\">\K[^<]*" "$out"; }
     same "and sends their values" "$(shown click)" "$(shown feed)"
     same "a missing score is shown as such" none "$(shown ads)"
+    kill "$job"
+    wait "$job" || true
     finish
 fi
 
