@@ -47,6 +47,8 @@ outputs:
         - openssl
         - xxhash
         - zlib
+      run:
+        - libopenblas # the other libraries add themselves
       ignore_run_exports:
         from_package:
           - xxhash # only its header is used
