@@ -8,18 +8,21 @@
 
 typedef float v8 VECTOR_OF(32);
 
+/* Without the pragma, -O2 keeps the accumulators in memory. */
+#define EACH_VECTOR(v, N) _Pragma("GCC unroll 8") for (size_t v = 0; v < (N); v++)
+
 /* Columns [c, c + 8 n) of a mixture: n accumulators stay in registers. */
 #define MIX_COLUMNS(N)                                                                   \
     do {                                                                                 \
         v8 acc[N];                                                                       \
         const v8 *f0 = (const v8 *)(f[0].p + r * f[0].ld + c);                           \
-        for (size_t v = 0; v < (N); v++) acc[v] = f0[v] * gr[0];                         \
+        EACH_VECTOR(v, N) acc[v] = f0[v] * gr[0];                                        \
         for (size_t i = 1; i < n; i++) {                                                 \
             const v8 *fi = (const v8 *)(f[i].p + r * f[i].ld + c);                       \
-            for (size_t v = 0; v < (N); v++) acc[v] = acc[v] + fi[v] * gr[i];            \
+            EACH_VECTOR(v, N) acc[v] = acc[v] + fi[v] * gr[i];                           \
         }                                                                                \
         v8 *o = (v8 *)(out.p + r * out.ld + c);                                          \
-        for (size_t v = 0; v < (N); v++) o[v] = acc[v];                                  \
+        EACH_VECTOR(v, N) o[v] = acc[v];                                                 \
     } while (0)
 
 VECTOR_CLONES
