@@ -16,21 +16,15 @@ enum { PACKED_FROM = 8 }; /* rows of a product that reads packed weights */
 
 /* ---- creation ---- */
 
-/* Inputs of x, shared ones first, and direct inputs, by name. */
-static void sort_inputs(struct infer *f, const bool *shared)
+/* Inputs of x and direct inputs, by name. */
+static void sort_inputs(struct infer *f)
 {
     size_t n_direct = 0;
     for (size_t i = 0; i < f->m->n_inputs; i++) {
         size_t input = f->m->by_name[i];
         if (f->m->inputs[input].direct)
             f->direct[n_direct++] = input;
-        else if (shared != NULL && shared[input])
-            f->order[f->n_order++] = input;
-    }
-    f->n_shared = f->n_order;
-    for (size_t i = 0; i < f->m->n_inputs; i++) {
-        size_t input = f->m->by_name[i];
-        if (!f->m->inputs[input].direct && (shared == NULL || !shared[input]))
+        else
             f->order[f->n_order++] = input;
     }
 }
@@ -46,7 +40,6 @@ static void make_segments(struct infer *f)
             in->kind == INPUT_ONE_HOT ? SEGMENT_ONE_HOT : SEGMENT_DENSE;
         size_t width = in->width;
         struct segment *last = f->n_segments > 0 ? &f->segments[f->n_segments - 1] : NULL;
-        if (i == f->n_shared) last = NULL;
         if (kind == SEGMENT_DENSE && last != NULL && last->kind == kind) {
             last->n_inputs++;
             last->k += width;
@@ -54,7 +47,6 @@ static void make_segments(struct infer *f)
             f->segments[f->n_segments++] = (struct segment){kind, i, 1, row, width, true, 0};
         }
         row += width;
-        if (i < f->n_shared) f->n_shared_segments = f->n_segments;
     }
 }
 
@@ -71,7 +63,7 @@ static void reorder_weights(struct infer *f)
     }
 }
 
-static enum status copy_params(struct infer *f, const float *params, const bool *shared, struct error *err)
+static enum status copy_params(struct infer *f, const float *params, struct error *err)
 {
     const struct model *m = f->m;
     size_t n = model_layer1_width(m);
@@ -84,7 +76,7 @@ static enum status copy_params(struct infer *f, const float *params, const bool 
     ARENA_ARRAY(&f->arena, f->others, model_n_members(m));
     TRY(arena_status(&f->arena, "weights for scoring", err));
     memcpy(f->params, params, m->net.n_params * sizeof *params);
-    sort_inputs(f, shared);
+    sort_inputs(f);
     if (m->net.x_block == NET_NONE) return ST_OK;
     f->bias = f->params + m->net.blocks[m->net.x_block].b;
     make_segments(f);
@@ -98,19 +90,13 @@ static enum status copy_params(struct infer *f, const float *params, const bool 
 enum status infer_create(const struct model *m, const float *params, struct infer **out,
                          struct error *err)
 {
-    return infer_create_shared(m, params, NULL, out, err);
-}
-
-enum status infer_create_shared(const struct model *m, const float *params, const bool *shared,
-                                struct infer **out, struct error *err)
-{
     struct infer *f = *out = mem_zeroed(1, sizeof *f);
     if (f == NULL) return mem_error(err, "weights for scoring", sizeof *f);
     f->m = m;
-    enum status st = copy_params(f, params, shared, err);
+    enum status st = copy_params(f, params, err);
     for (size_t i = 1; st == ST_OK && i < model_n_members(m); i++)
-        st = infer_create_shared(m->ensemble->members[i], params + i * m->ensemble->stride, shared,
-                                 &f->others[f->n_others++], err);
+        st = infer_create(m->ensemble->members[i], params + i * m->ensemble->stride,
+                          &f->others[f->n_others++], err);
     if (st == ST_OK) return ST_OK;
     infer_destroy(f);
     *out = NULL;
@@ -162,7 +148,6 @@ enum status infer_work_create(const struct infer *f, size_t max_rows,
     w->f = f;
     ARENA_ARRAY(&w->arena, w->x, NET_CHUNK * f->m->n_x);
     ARENA_ARRAY(&w->arena, w->y, NET_CHUNK * ld);
-    ARENA_ARRAY(&w->arena, w->user, ld + f->m->n_x);
     if (infer_projected_width(f) > 0) w->lists = infer_lists_create(&w->arena);
     enum status st = arena_status(&w->arena, "buffers for scoring", err);
     if (st == ST_OK) st = level_chunk_create(&f->m->net, false, NET_CHUNK, &w->chunk, err);
@@ -272,119 +257,18 @@ void infer_add_bias(const struct infer *f, size_t n, struct infer_work *w)
     for (size_t r = 0; r < n; r++) vec_add(ld, f->bias, w->y + r * ld);
 }
 
-/* ---- shared values ---- */
-
-/* Inputs of segment s that are levels say the same in rows r and r - 1. */
-static bool same_levels(const struct infer *f, const struct segment *s, const struct batch *b, size_t r)
-{
-    const uint32_t *level = b->one_hot[f->m->inputs[f->order[s->first]].place];
-    return s->kind != SEGMENT_ONE_HOT || level[r] == level[r - 1];
-}
-
-/* Finds leaders and groups of rows whose shared x is in w->x; gives the number of leaders. */
-static size_t find_leaders(const struct infer *f, const struct batch *b, size_t first, size_t n,
-                           struct infer_work *w)
-{
-    const struct segment *last = &f->segments[f->n_shared_segments - 1];
-    size_t n_x = f->m->n_x, width = last->row + last->k, leaders = 0;
-    for (size_t r = 0; r < n; r++) {
-        const float *x = w->x + r * n_x;
-        bool same = r > 0 && memcmp(x, x - n_x, width * sizeof *x) == 0;
-        for (size_t i = 0; i < f->n_shared_segments && same; i++)
-            same = same_levels(f, &f->segments[i], b, first + r);
-        if (!same) w->leader[leaders++] = (uint32_t)r;
-        w->group[r] = (uint32_t)leaders - 1;
-    }
-    return leaders;
-}
-
-void infer_spread(const struct infer *f, size_t n, struct infer_work *w)
-{
-    size_t ld = f->m->net.buffers[NET_Y].width;
-    for (size_t r = n; r-- > 0;)
-        if (w->group[r] != r) memcpy(w->y + r * ld, w->y + w->group[r] * ld, ld * sizeof *w->y);
-}
-
-/* The shared segments, once for every leader. */
-static void layer1_shared(const struct infer *f, const struct batch *b,
-                          const struct model_rows *rows, size_t first, size_t n,
-                          struct infer_work *w)
-{
-    size_t ld = f->m->net.buffers[NET_Y].width, n_x = f->m->n_x;
-    for (size_t i = 0; i < f->n_shared_segments; i++)
-        if (f->segments[i].kind == SEGMENT_DENSE)
-            gather_segment(f, &f->segments[i], b, rows, first, n, w->x);
-    size_t leaders = find_leaders(f, b, first, n, w);
-    for (size_t j = 0; j < leaders; j++)
-        if (w->leader[j] != j) memcpy(w->x + j * n_x, w->x + w->leader[j] * n_x, n_x * sizeof *w->x);
-    for (size_t i = 0; i < f->n_shared_segments; i++) {
-        const struct segment *s = &f->segments[i];
-        if (s->kind == SEGMENT_DENSE) {
-            multiply_segment(f, s, leaders, w, i > 0);
-            continue;
-        }
-        if (i == 0) memset(w->y, 0, leaders * ld * sizeof *w->y);
-        for (size_t j = 0; j < leaders; j++)
-            add_levels(f, s, b, first + w->leader[j], 1, w->y + j * ld, ld);
-    }
-    infer_spread(f, n, w);
-}
-
-/* Candidates of one user: all shared inputs are ids, each with one row of its table. */
-static bool is_one_user(const struct infer *f, const struct batch *b, size_t first, size_t n)
-{
-    for (size_t i = 0; i < f->n_shared; i++) {
-        const struct model_input *in = &f->m->inputs[f->order[i]];
-        if (in->kind != INPUT_ID) return false;
-        const struct batch_id *id = &b->ids[in->place];
-        if (id->off != NULL || id->factor != NULL ||
-            memcmp(id->idx + first, id->idx + first + 1, (n - 1) * sizeof *id->idx) != 0)
-            return false;
-    }
-    return f->n_shared > 0;
-}
-
-/* Their part of y, which is kept for the next chunk. */
-static const float *user_part(const struct infer *f, const struct batch *b,
-                              const struct model_rows *rows, size_t row, struct infer_work *w)
-{
-    size_t ld = f->m->net.buffers[NET_Y].width, bytes = f->segments[0].k * sizeof *w->x;
-    gather_segment(f, &f->segments[0], b, rows, row, 1, w->x);
-    if (w->has_user && memcmp(w->user + ld, w->x, bytes) == 0) return w->user;
-    multiply_segment(f, &f->segments[0], 1, w, false);
-    memcpy(w->user + ld, w->x, bytes);
-    w->has_user = true;
-    return memcpy(w->user, w->y, ld * sizeof *w->y);
-}
-
 static void layer1_chain(const struct infer *f, const struct batch *b,
                          const struct model_rows *rows, size_t first, size_t n,
                          struct infer_work *w)
 {
     size_t ld = f->m->net.buffers[NET_Y].width;
     if (f->n_segments == 0) memset(w->y, 0, n * ld * sizeof *w->y);
-    if (n >= PACKED_FROM && is_one_user(f, b, first, n)) {
-        const float *user = user_part(f, b, rows, first, w);
-        const struct segment *s = &f->segments[1];
-        if (f->n_segments == 2 && s->kind == SEGMENT_DENSE && f->rounded_w == NULL) {
-            gather_segment(f, s, b, rows, first, n, w->x);
-            struct gemm g = segment_product(f, s, n, w);
-            g.start = user;
-            g.ld_start = 0;
-            g.bias = f->bias;
-            gemm_chain(&g);
-            return;
-        }
-        for (size_t r = 0; r < n; r++) memcpy(w->y + r * ld, user, ld * sizeof *w->y);
-    } else if (f->n_shared_segments > 0) {
-        layer1_shared(f, b, rows, first, n, w);
-    }
-    for (size_t i = f->n_shared_segments; i < f->n_segments; i++)
+    for (size_t i = 0; i < f->n_segments; i++)
         infer_add_segment(f, &f->segments[i], b, rows, first, n, i > 0, w);
     infer_add_bias(f, n, w);
 }
 
-static void copy_logits(const struct model *m, const struct level_chunk *c, float *logits)
+void infer_copy_logits(const struct model *m, const struct level_chunk *c, float *logits)
 {
     for (size_t k = 0; k < m->n_tasks; k++) {
         const struct net_head *h = &m->net.heads[k];
@@ -410,7 +294,7 @@ void infer_after_layer1(const struct infer *f, const struct batch *b, const stru
                         size_t first, struct infer_work *w, float *logits)
 {
     levels_forward(f, b, rows, first, w);
-    copy_logits(f->m, w->chunk, logits + first * f->m->n_tasks);
+    infer_copy_logits(f->m, w->chunk, logits + first * f->m->n_tasks);
 }
 
 /* Rows [first, first + w->chunk->n) of the batch. */
@@ -444,7 +328,7 @@ void infer_one_model(const struct infer *f, const struct batch *b, const struct 
 {
     for (size_t first = 0; first < b->n_rows; first += NET_CHUNK) {
         next_chunk(f, b, rows, first, w);
-        copy_logits(f->m, w->chunk, logits + first * f->m->n_tasks);
+        infer_copy_logits(f->m, w->chunk, logits + first * f->m->n_tasks);
         if (w->see != NULL) w->see(w->see_arg, f->params, b, first, w->chunk);
     }
 }

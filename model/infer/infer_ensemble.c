@@ -7,13 +7,6 @@
 #include "model/infer/infer_impl.h"
 #include "model/layers/gather.h"
 
-struct infer_ensemble_work {
-    size_t max_rows;
-    float **logits;       /* [members][max_rows, K] of the last forward pass */
-    float **pooled;       /* [n_ids] for model_rows.pooled; points into pooled_floats */
-    float *pooled_floats; /* [max_rows, members * widths of all id inputs] */
-};
-
 enum status infer_ensemble_work_create(const struct ensemble *e, size_t max_rows,
                                        struct arena *arena,
                                        struct infer_ensemble_work **out,
@@ -62,11 +55,10 @@ void infer_ensemble_forward(const struct infer *f, const struct batch *b,
     assert(b->n_rows <= w->ensemble->max_rows);
     pool_lists(e, b, rows, w->ensemble);
     for (size_t i = 0; i < e->n; i++) {
-        const struct infer *member = i == 0 ? f : f->others[i - 1];
+        const struct infer *member = infer_of_member(f, i);
         struct model_rows own = ensemble_rows(e, i, rows);
         own.pooled = w->ensemble->pooled;
         w->chunk->weights = member->rounded;
-        w->has_user = false; /* the cached sum belongs to the previous member */
         infer_one_model(member, b, &own, w, w->ensemble->logits[i]);
         w->see = NULL; /* health statistics cover member 0 only */
     }

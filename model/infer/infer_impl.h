@@ -27,14 +27,26 @@ struct infer {
     float *w;              /* [D, N] rows of layer 1 in name order */
     float *packed;         /* [D, N] the same, every segment as gemm_pack has it */
     const float *bias;     /* [N] in params */
-    size_t *order;         /* [n_order] inputs of x by name, shared ones first */
-    size_t n_order, n_shared;
+    size_t *order;         /* [n_order] inputs of x by name */
+    size_t n_order;
     size_t *direct; /* [m->n_direct] direct inputs by name */
     struct segment *segments;
-    size_t n_segments, n_shared_segments; /* the first ones, of the shared inputs */
+    size_t n_segments;
     const struct bf16_kernels *bf16; /* NULL: f32 */
     struct weights *rounded;
     uint32_t *rounded_w; /* w for products on bf16; NULL: layer 1 gives logits, which stay f32 */
+};
+
+static inline const struct infer *infer_of_member(const struct infer *f, size_t member)
+{
+    return member == 0 ? f : f->others[member - 1];
+}
+
+struct infer_ensemble_work {
+    size_t max_rows;
+    float **logits;       /* [members][max_rows, K] of the last forward pass */
+    float **pooled;       /* [n_ids] for model_rows.pooled; points into pooled_floats */
+    float *pooled_floats; /* [max_rows, members * widths of all id inputs] */
 };
 
 struct infer_work {
@@ -45,10 +57,6 @@ struct infer_work {
     struct attention_work *attention; /* NULL: none */
     float *x; /* [NET_CHUNK, D] pooled rows and numbers in name order */
     float *y; /* [NET_CHUNK, N] */
-    float *user; /* [N + D] the last user: its part of y, then its part of x */
-    bool has_user;
-    uint32_t leader[NET_CHUNK]; /* rows of the chunk whose shared values are not those of the row before */
-    uint32_t group[NET_CHUNK];  /* of each row: which leader's they are */
     struct infer_lists *lists; /* NULL: the model has no projected rows */
     infer_see *see; /* NULL: nobody watches */
     void *see_arg;
@@ -63,8 +71,8 @@ void infer_add_bias(const struct infer *f, size_t n, struct infer_work *w);
 void infer_after_layer1(const struct infer *f, const struct batch *b, const struct model_rows *rows,
                         size_t first, struct infer_work *w, float *logits);
 
-/* Rows with the same shared values computed once, in w->y[0 .. n_leaders): to every row's place. */
-void infer_spread(const struct infer *f, size_t n, struct infer_work *w);
+/* From the chunk's last buffers to logits[c->n, K]. */
+void infer_copy_logits(const struct model *m, const struct level_chunk *c, float *logits);
 /* infer_forward() for f alone, even if its model owns an ensemble. */
 void infer_one_model(const struct infer *f, const struct batch *b, const struct model_rows *rows,
                      struct infer_work *w, float *logits);
@@ -77,5 +85,16 @@ void infer_ensemble_forward(const struct infer *f, const struct batch *b, const 
 
 /* infer_project.c. A failure shows in arena_status(). */
 struct infer_lists *infer_lists_create(struct arena *arena);
+/* Some inputs, and the rows of layer 1's sums to which they are added. */
+struct infer_summed {
+    const size_t *inputs;
+    size_t n_inputs;
+    float *y;
+    size_t ld;
+};
+/* Adds those that are projected, for rows [first, first + n) of the batch. */
+void infer_add_projected(const struct infer *f, const struct batch *b,
+                         const struct infer_projected *projected, const struct infer_summed *to,
+                         size_t first, size_t n, struct infer_work *w);
 
 #endif

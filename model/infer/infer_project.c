@@ -13,6 +13,7 @@ enum { LISTED = 6144 }; /* projected rows that are added together */
 /* Projected rows that wait to be added to those of examples [begin, end) of the chunk. */
 struct infer_lists {
     size_t begin, end, n;
+    size_t width; /* of a projected row */
     uint32_t first[NET_CHUNK + 1]; /* first[l]: of example begin + l */
     float scale[LISTED];
     const float *row[LISTED + VEC_AHEAD];
@@ -61,7 +62,7 @@ static void add_waiting(struct infer_lists *p, bool far, float *y, size_t ld)
     if (p->n == 0) return;
     for (size_t i = 0; i < VEC_AHEAD; i++) p->row[p->n + i] = p->row[p->n - 1];
     p->first[p->end - p->begin] = (uint32_t)p->n;
-    (far ? vec_axpy_far_lists : vec_axpy_lists)(ld, p->end - p->begin, p->first, p->scale,
+    (far ? vec_axpy_far_lists : vec_axpy_lists)(p->width, p->end - p->begin, p->first, p->scale,
                                                 p->row, y + p->begin * ld, ld);
     p->n = 0;
 }
@@ -85,79 +86,41 @@ static void list_input(struct infer_lists *p, const struct model_input *in,
     }
 }
 
-/* Inputs [from, to) of infer.order that are projected, of near or of far tables. Row r of w->y, of n,
- * is row first + row[r] of the batch; row NULL: first + r. */
-struct summed {
-    size_t from, to;
-    bool far;
-    const uint32_t *row;
-};
-
-static void add_projected(const struct infer *f, const struct batch *b,
-                          const struct infer_projected *projected, struct summed which, size_t first,
-                          size_t n, struct infer_work *w)
+/* The projected inputs of near or of far tables. */
+static void add_tables(const struct infer *f, const struct batch *b,
+                       const struct infer_projected *projected, const struct infer_summed *to,
+                       bool far, size_t first, size_t n, struct infer_lists *p)
 {
-    bool far = which.far;
-    size_t ld = f->m->net.buffers[NET_Y].width;
-    struct infer_lists *p = w->lists;
     p->begin = p->n = 0;
     for (size_t r = 0; r < n; r++) {
         p->first[r - p->begin] = (uint32_t)p->n;
         p->end = r + 1;
-        size_t at = first + (which.row != NULL ? which.row[r] : r);
-        for (size_t i = which.from; i < which.to; i++) {
-            size_t input = f->order[i];
+        for (size_t i = 0; i < to->n_inputs; i++) {
+            size_t input = to->inputs[i];
             const struct model_input *in = &f->m->inputs[input];
             if (projected[input].row != NULL && projected[input].far == far)
-                list_input(p, in, &b->ids[in->place], projected[input].row, at, far, w->y, ld);
+                list_input(p, in, &b->ids[in->place], projected[input].row, first + r, far, to->y, to->ld);
         }
     }
-    add_waiting(p, far, w->y, ld);
+    add_waiting(p, far, to->y, to->ld);
 }
 
-/* Do rows r and r - 1 of the batch have the same projected rows of an input? */
-static bool same_as_before(const struct batch_id *ids, const float *const *row, size_t r)
+void infer_add_projected(const struct infer *f, const struct batch *b,
+                         const struct infer_projected *projected, const struct infer_summed *to,
+                         size_t first, size_t n, struct infer_work *w)
 {
-    if (ids->off == NULL && ids->factor == NULL) return row[r] == row[r - 1];
-    size_t before = gather_first(ids, r - 1), begin = gather_first(ids, r), n = gather_first(ids, r + 1) - begin;
-    if (begin - before != n || memcmp(row + before, row + begin, n * sizeof *row) != 0) return false;
-    return ids->factor == NULL || memcmp(ids->factor + before, ids->factor + begin, n * sizeof(float)) == 0;
-}
-
-/* The sums of shared inputs, once for rows that follow one another with the same ones. */
-static void add_shared(const struct infer *f, const struct batch *b,
-                       const struct infer_projected *projected, size_t first, size_t n,
-                       struct infer_work *w)
-{
-    bool leads[NET_CHUNK] = {true};
-    for (size_t i = 0; i < f->n_shared; i++) {
-        const float *const *row = projected[f->order[i]].row;
-        if (row == NULL) continue;
-        const struct batch_id ids = b->ids[f->m->inputs[f->order[i]].place];
-        for (size_t r = 1; r < n; r++) leads[r] |= !same_as_before(&ids, row, first + r);
-    }
-    size_t leaders = 0;
-    for (size_t r = 0; r < n; r++) {
-        if (leads[r]) w->leader[leaders++] = (uint32_t)r;
-        w->group[r] = (uint32_t)leaders - 1;
-    }
-    memset(w->y, 0, leaders * f->m->net.buffers[NET_Y].width * sizeof *w->y);
-    add_projected(f, b, projected, (struct summed){0, f->n_shared, false, w->leader}, first, leaders, w);
-    add_projected(f, b, projected, (struct summed){0, f->n_shared, true, w->leader}, first, leaders, w);
-    infer_spread(f, n, w);
+    w->lists->width = f->m->net.buffers[NET_Y].width;
+    add_tables(f, b, projected, to, false, first, n, w->lists);
+    add_tables(f, b, projected, to, true, first, n, w->lists);
 }
 
 static void sum_projected(const struct infer *f, const struct batch *b,
                         const struct model_rows *rows, const struct infer_projected *projected,
                         size_t first, size_t n, struct infer_work *w)
 {
-    size_t row = 0;
-    if (f->n_shared > 0)
-        add_shared(f, b, projected, first, n, w);
-    else
-        memset(w->y, 0, n * f->m->net.buffers[NET_Y].width * sizeof *w->y);
-    add_projected(f, b, projected, (struct summed){f->n_shared, f->n_order, false, NULL}, first, n, w);
-    add_projected(f, b, projected, (struct summed){f->n_shared, f->n_order, true, NULL}, first, n, w);
+    size_t row = 0, ld = f->m->net.buffers[NET_Y].width;
+    memset(w->y, 0, n * ld * sizeof *w->y);
+    infer_add_projected(f, b, projected, &(struct infer_summed){f->order, f->n_order, w->y, ld}, first, n, w);
     for (size_t i = 0; i < f->n_order; i++) {
         const struct model_input *in = &f->m->inputs[f->order[i]];
         enum segment_kind kind = in->kind == INPUT_ONE_HOT ? SEGMENT_ONE_HOT : SEGMENT_DENSE;

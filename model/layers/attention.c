@@ -315,22 +315,25 @@ static const struct activations *score(const struct attention *a, const float *p
     return x;
 }
 
+void attention_pool(const struct model *m, size_t i, const float *params, struct attention_work *w)
+{
+    const struct attention *a = &m->attention[i];
+    size_t dim = a->list.width, n = w->view.batch.n_rows, some;
+    struct cursor c = {0, n, gather_first(&w->ids[a->list.place], 0)};
+    memset(w->pooled[i], 0, n * dim * sizeof(float));
+    while ((some = next_piece(a, &w->view.batch, &w->view.rows, &c, w)) > 0) {
+        const struct activations *s = score(a, params, some, w);
+        for (size_t o = 0; o < some; o++)
+            vec_axpy(dim, w->piece[o].factor * s->y[o * s->ld], w->piece[o].e,
+                     w->pooled[i] + w->piece[o].example * dim);
+    }
+}
+
 const struct attention_view *attention_score(const struct model *m, const float *params,
                                              const struct batch *b, const struct model_rows *rows,
                                              size_t first, size_t n, struct attention_work *w)
 {
     attention_view_of(m, b, rows, first, n, w);
-    for (size_t i = 0; i < m->n_attention; i++) {
-        const struct attention *a = &m->attention[i];
-        size_t dim = a->list.width, some;
-        struct cursor c = {0, n, gather_first(&w->ids[a->list.place], 0)};
-        memset(w->pooled[i], 0, n * dim * sizeof(float));
-        while ((some = next_piece(a, &w->view.batch, rows, &c, w)) > 0) {
-            const struct activations *s = score(a, params, some, w);
-            for (size_t o = 0; o < some; o++)
-                vec_axpy(dim, w->piece[o].factor * s->y[o * s->ld], w->piece[o].e,
-                         w->pooled[i] + w->piece[o].example * dim);
-        }
-    }
+    for (size_t i = 0; i < m->n_attention; i++) attention_pool(m, i, params, w);
     return &w->view;
 }

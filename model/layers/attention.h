@@ -54,8 +54,10 @@ const struct attention_view *attention_view_of(const struct model *m, const stru
                                                size_t first, size_t n,
                                                struct attention_work *w);
 
-/* Pools those examples for scoring. It computes the formula above as it is written, because
- * the order of its sums defines the scores of a stored model. */
+/* Pools list number i of the last view for scoring. It computes the formula above as it is
+ * written, because the order of its sums defines the scores of a stored model. */
+void attention_pool(const struct model *m, size_t i, const float *params, struct attention_work *w);
+/* attention_view_of(), then attention_pool() for every list. */
 const struct attention_view *attention_score(const struct model *m, const float *params,
                                              const struct batch *b, const struct model_rows *rows,
                                              size_t first, size_t n, struct attention_work *w);

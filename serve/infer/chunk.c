@@ -7,6 +7,8 @@
 #include "common/math/fmath.h"
 #include "data/feature/feature.h"
 #include "model/assemble/tables.h"
+#include "serve/infer/rank/ranker.h"
+#include "serve/infer/rank/shared.h"
 
 /* ---- making ---- */
 
@@ -61,6 +63,7 @@ enum mtps_status mtps_scorer_create(struct mtps_model *model, struct mtps_scorer
     struct mtps_scorer *s = *scorer = mem_zeroed(1, sizeof *s);
     if (!s) return loaded_fail(mem_error(&err, "scorer", sizeof *s), &err, error);
     s->model = model;
+    s->cache_bytes = MTPS_DEFAULT_CACHE;
     atomic_fetch_add(&model->holders, 1);
     enum status st = create(s, &err);
     if (st == ST_OK) return MTPS_OK;
@@ -87,7 +90,8 @@ void mtps_scorer_destroy(struct mtps_scorer *s)
     named_work_close(&s->named);
     feature_scratch_destroy(s->scratch);
     infer_work_destroy(s->work);
-    void *blocks[] = {s->digits, s->places, s->identity, s->list.v, s->born};
+    ranker_destroy(s->ranker);
+    void *blocks[] = {s->digits, s->places, s->identity, s->list.v, s->born, s->unranked, s->users};
     for (size_t i = 0; i < sizeof blocks / sizeof *blocks; i++) mem_free(blocks[i]);
     arena_close(&s->row_arena);
     arena_close(&s->arena);
@@ -170,21 +174,21 @@ static void write_scores(const struct mtps_scorer *s, float *scores)
     }
 }
 
-/* The rows of tables that the chunk asks for, and the batch of it. */
-static enum status look_up(struct mtps_scorer *s, struct batch *b, struct error *err)
+enum status chunk_look_up(struct mtps_scorer *s, struct chunk_batch *out, struct error *err)
 {
     const struct schema *schema = s->model->schema;
     TRY(chunk_find_rows(s, err));
     describe_ids(s);
-    *b = (struct batch){.n_rows = s->n_rows,
-                        .n_tables = s->model->kinds->n,
-                        .n_ids = schema->n_ids,
-                        .n_one_hot = schema->n_one_hot,
-                        .n_dense = schema->n_dense,
-                        .n_tasks = s->model->settings->n_tasks,
-                        .ids = s->batch_ids,
-                        .one_hot = (const uint32_t *const *)s->one_hot,
-                        .dense = s->dense};
+    out->batch = (struct batch){.n_rows = s->n_rows,
+                                .n_tables = s->model->kinds->n,
+                                .n_ids = schema->n_ids,
+                                .n_one_hot = schema->n_one_hot,
+                                .n_dense = schema->n_dense,
+                                .n_tasks = s->model->settings->n_tasks,
+                                .ids = s->batch_ids,
+                                .one_hot = (const uint32_t *const *)s->one_hot,
+                                .dense = s->dense};
+    out->rows = (struct model_rows){.rows = (const float *const *)s->rows, .at = (const float *const *const *)s->at};
     return ST_OK;
 }
 
@@ -194,17 +198,23 @@ void chunk_empty(struct mtps_scorer *s)
     for (size_t i = 0; i < s->model->schema->n_ids; i++) s->ids[i].n = 0;
 }
 
-enum status chunk_run(struct mtps_scorer *s, float *scores, struct error *err)
+void chunk_finish(struct mtps_scorer *s, float *scores)
 {
-    struct batch b;
-    TRY(look_up(s, &b, err));
-    struct model_rows rows = {.rows = (const float *const *)s->rows, .at = (const float *const *const *)s->at};
-    if (s->model->projected_width)
-        infer_forward_projected(s->model->infer, &b, &rows, s->projected, s->work, s->logits);
-    else
-        infer_forward(s->model->infer, &b, &rows, s->work, s->logits);
     write_scores(s, scores);
     chunk_empty(s);
+}
+
+enum status chunk_run(struct mtps_scorer *s, float *scores, struct error *err)
+{
+    struct chunk_batch b;
+    TRY(chunk_look_up(s, &b, err));
+    if (s->model->split)
+        TRY(shared_forward(s, &b, err));
+    else if (s->model->projected_width)
+        infer_forward_projected(s->model->infer, &b.batch, &b.rows, s->projected, s->work, s->logits);
+    else
+        infer_forward(s->model->infer, &b.batch, &b.rows, s->work, s->logits);
+    chunk_finish(s, scores);
     return ST_OK;
 }
 
@@ -216,10 +226,9 @@ void chunk_pick_outputs(const struct mtps_model *m, const float *all, size_t n_r
 
 enum status chunk_vectors(struct mtps_scorer *s, enum model_side side, float *vectors, struct error *err)
 {
-    struct batch b;
-    TRY(look_up(s, &b, err));
-    struct model_rows rows = {.rows = (const float *const *)s->rows, .at = (const float *const *const *)s->at};
-    infer_vectors(s->model->infer, &b, &rows, side, s->work, vectors);
+    struct chunk_batch b;
+    TRY(chunk_look_up(s, &b, err));
+    infer_vectors(s->model->infer, &b.batch, &b.rows, side, s->work, vectors);
     chunk_empty(s);
     return ST_OK;
 }

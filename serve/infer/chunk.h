@@ -74,6 +74,12 @@ struct mtps_scorer {
     float *all_scores; /* the same, for a model with withheld tasks */
     struct named_work named;
     struct captured_feature *captured; /* [n_features] of chunk_capture; NULL before the first call */
+    /* ranking */
+    struct ranker *ranker; /* NULL before the first request */
+    size_t cache_bytes;    /* of its items, at most */
+    float *unranked;       /* the scores of all candidates */
+    float *users;          /* the partials of a chunk's users, for a model with shared features */
+    size_t max_unranked, max_users;
 };
 
 /* What a feature is made of on a row: keys of ids and levels (n 0: none), with numbers[n] when
@@ -118,6 +124,13 @@ enum status chunk_fill_keys(struct mtps_scorer *s, const struct mtps_column *col
 enum status chunk_run(struct mtps_scorer *s, float *scores, struct error *err) MUST_USE;
 /* Calibrates s->logits of the chunk's rows, if the model has a calibration. */
 void chunk_calibrate(const struct mtps_scorer *s);
+/* The first and the last step of chunk_run(), for those who compute s->logits in another way. */
+struct chunk_batch {
+    struct batch batch;
+    struct model_rows rows;
+};
+enum status chunk_look_up(struct mtps_scorer *s, struct chunk_batch *out, struct error *err) MUST_USE;
+void chunk_finish(struct mtps_scorer *s, float *scores);
 /* From all[n_rows, n_tasks] to out[n_rows, n_outputs]. */
 void chunk_pick_outputs(const struct mtps_model *m, const float *all, size_t n_rows, float *out);
 /* The vectors of one side in place of scores (two_tower): [n_rows, n_tasks, width]. */

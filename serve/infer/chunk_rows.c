@@ -52,6 +52,15 @@ static void request(struct mtps_scorer *s, size_t i, size_t n, size_t table, siz
     *place += n;
 }
 
+/* Keys that all rows have, as a user's are among candidates, are looked up once. Returns the
+ * number of keys after which they only repeat. */
+static size_t period_of(const struct chunk_ids *ids, size_t n_rows)
+{
+    size_t n = n_rows > 1 ? ids->off[1] : 0;
+    bool repeats = n > 0 && !memcmp(ids->keys, ids->keys + n, (ids->n - n) * sizeof *ids->keys);
+    return repeats ? n : ids->n;
+}
+
 static void request_rows(struct mtps_scorer *s)
 {
     const struct mtps_model *m = s->model;
@@ -63,14 +72,13 @@ static void request_rows(struct mtps_scorer *s)
     for (size_t i = 0; i < schema->n_ids; i++) {
         size_t feature = schema->plan->ids[i], t = schema->features[feature].table, slot = s->n_slots[t];
         struct chunk_ids *ids = &s->ids[i];
-        /* One key in all rows, as a user's are among candidates, is looked up once. */
-        bool one = ids->n > 1 && !memcmp(ids->keys, ids->keys + 1, (ids->n - 1) * sizeof *ids->keys);
-        size_t n = one ? 1 : ids->n;
+        size_t n = period_of(ids, s->n_rows);
+        if (n == 0 && !m->projected[feature]) continue;
         if (m->projected[feature]) {
             request(s, i, n, kinds->deep_table[t], SIZE_MAX, &place);
             continue;
         }
-        for (size_t j = 0; j < ids->n; j++) ids->idx[j] = (uint32_t)(slot + (one ? 0 : j));
+        for (size_t j = 0; j < ids->n; j++) ids->idx[j] = j < n ? (uint32_t)(slot + j) : ids->idx[j - n];
         if (kinds->deep[feature]) request(s, i, n, kinds->deep_table[t], slot, &place);
         if (kinds->wide[feature]) request(s, i, n, kinds->wide_table[t], slot, &place);
         s->n_slots[t] += n;
@@ -127,7 +135,7 @@ static void point_at_projected(struct mtps_scorer *s, const struct lookup_reques
         ids->projected[j] = *born;
         *born += width;
     }
-    for (size_t j = r->n; j < ids->n; j++) ids->projected[j] = ids->projected[0];
+    for (size_t j = r->n; j < ids->n; j++) ids->projected[j] = ids->projected[j - r->n];
 }
 
 enum status chunk_find_rows(struct mtps_scorer *s, struct error *err)

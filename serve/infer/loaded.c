@@ -9,7 +9,9 @@
 #include "data/feature/feature.h"
 #include "model/assemble/assemble.h"
 #include "model/assemble/calibration.h"
+#include "model/infer/infer_split.h"
 #include "serve/infer/named.h"
+#include "serve/infer/rank/shared.h"
 
 struct loaded_options {
     unsigned flags; /* enum bundle_flags */
@@ -199,30 +201,11 @@ enum status loaded_params(struct mtps_model *m, float **out, struct error *err)
     return ST_OK;
 }
 
-/* `shared` of the header: names of features. *out: which inputs of the model they are; NULL: none. */
-static enum status find_shared(struct mtps_model *m, bool **out, struct error *err)
-{
-    const struct node *list = node_get(m->bundle->header, "shared");
-    *out = NULL;
-    if (!list) return ST_OK;
-    if (list->kind != NODE_LIST) return loaded_fault(m, err, "header: shared: expected a list of feature names");
-    *out = arena_take(m->arena, model_n_inputs(m->model) + 1, sizeof **out);
-    if (!*out) return loaded_no_memory(err);
-    for (size_t i = 0; i < list->n; i++) {
-        const char *name = list->items[i]->kind == NODE_SCALAR ? list->items[i]->text : "";
-        size_t input = model_find_input(m->model, name);
-        if (input < model_n_inputs(m->model)) (*out)[input] = true;
-    }
-    return ST_OK;
-}
-
 static enum status make_infer(struct mtps_model *m, struct error *err)
 {
     float *flat;
-    bool *shared;
-    TRY(find_shared(m, &shared, err));
     TRY(loaded_params(m, &flat, err));
-    enum status st = infer_create_shared(m->model, flat, shared, &m->infer, err);
+    enum status st = infer_create(m->model, flat, &m->infer, err);
     mem_free(flat);
     return st;
 }
@@ -450,6 +433,7 @@ static enum status load(struct mtps_model *m, const char *path, const struct loa
 static void destroy(struct mtps_model *m)
 {
     ranking_destroy(m->ranking);
+    infer_split_destroy(m->split);
     infer_destroy(m->infer);
     model_destroy(m->model);
     model_tables_destroy(m->kinds);
@@ -518,6 +502,7 @@ static enum status open_with_flags(const char *path, unsigned open_flags, struct
     if (open_flags & MTPS_MMAP) options.flags |= BUNDLE_MAPPED;
     TRY(open_newest(path, &options, out, err));
     enum status st = open_flags & MTPS_BF16 ? infer_use_bf16((*out)->infer, err) : ST_OK;
+    if (st == ST_OK) st = shared_open(*out, err);
     if (st == ST_OK) return ST_OK;
     loaded_release(*out);
     *out = NULL;

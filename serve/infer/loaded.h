@@ -64,6 +64,8 @@ struct mtps_model {
     struct calibration *calibration; /* or NULL */
     struct model *model;
     struct infer *infer;
+    bool *shared;                 /* [n_features] those of `export --shared`; NULL: none */
+    struct infer_split *split;    /* of these from the others; NULL: none */
     struct model_tables *kinds;   /* the model's tables */
     const size_t *table_dim;      /* [kinds->n] */
     struct lookup *tables;        /* [kinds->n] */

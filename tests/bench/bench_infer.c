@@ -1,4 +1,4 @@
-/* How long the inference library takes: bench_infer BUNDLE [ROWS [bf16]] [<ROWS.csv]
+/* How long the inference library takes: bench_infer BUNDLE [ROWS [f32|bf16 [INPUT]]] [<ROWS.csv]
  *
  * One thread. Texts are those of the csv rows on standard input, whose first line names the
  * columns (no quotes), and prepared keys are made of them: a call scores neighbouring rows
@@ -9,7 +9,10 @@
  * made resident, mapped pages of the file included.
  *
  * With ROWS also for requests of so many: rows 0 to ROWS - 1, the next ROWS, and so on. bf16: with
- * matrix products on it. */
+ * matrix products on it.
+ *
+ * With INPUT it measures only mtps_rank, with and without the cache of items. A request has the
+ * texts of one row for its user, and as candidates the values of INPUT on ROWS neighbouring rows. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +23,7 @@
 #include "serve/infer/chunk.h"
 
 enum { DRAWN_ROWS = 4096, DRAWN_LIST = 5, MOST_ROWS = 65536, WARM = 50, MOST_COLUMNS = 1024, OPENINGS = 3 };
+enum { REQUESTS = 1000, TOP_K = 10 };
 
 /* What a feature is made of on all rows; a row takes one key, or as many as its list has. */
 struct prepared {
@@ -201,6 +205,13 @@ static size_t some_row(struct bench *b, size_t end)
     return row - row % b->request;
 }
 
+static void report(const char *what, size_t n, double *took, size_t times)
+{
+    qsort(took, times, sizeof *took, by_value);
+    printf("{\"name\":\"infer.%s.batch%zu\",\"value\":%.2f,\"p99\":%.2f,\"unit\":\"us\"}\n", what, n,
+           took[times / 2], took[times * 99 / 100]);
+}
+
 static void measure(struct bench *b, bool keys, size_t n, size_t times)
 {
     size_t rows = b->n_rows;
@@ -208,10 +219,47 @@ static void measure(struct bench *b, bool keys, size_t n, size_t times)
     double *took = mem_array(times, sizeof *took);
     for (size_t i = 0; i < WARM; i++) score(b, keys, some_row(b, rows - n), n);
     for (size_t i = 0; i < times; i++) took[i] = score(b, keys, some_row(b, rows - n), n);
-    qsort(took, times, sizeof *took, by_value);
-    printf("{\"name\":\"infer.%s.batch%zu\",\"value\":%.2f,\"p99\":%.2f,\"unit\":\"us\"}\n", keys ? "keys" : "texts", n,
-           took[times / 2], took[times * 99 / 100]);
+    report(keys ? "keys" : "texts", n, took, times);
     mem_free(took);
+}
+
+static double rank(struct bench *b, size_t input, const struct mtps_value *ids, size_t n)
+{
+    size_t first = next(b) % (b->n_rows - n), order[TOP_K];
+    const struct mtps_request request = {.user = b->values + first * b->n_inputs, .inputs = &input, .n_inputs = 1,
+                                         .candidates = ids + first, .n_candidates = n};
+    struct mtps_error err;
+    double start = now_us();
+    enum mtps_status st = mtps_rank(b->scorer, &request, mtps_n_scores(b->model) - 1, TOP_K, order, b->scores, &err);
+    double took = now_us() - start;
+    if (st != MTPS_OK) {
+        fprintf(stderr, "error: %s\n", err.text);
+        exit(status_exit_code(ST_INTERNAL));
+    }
+    return took;
+}
+
+/* The cache starts empty, so the first requests are slower. */
+static int measure_ranking(struct bench *b, const char *name, size_t n)
+{
+    static double took[REQUESTS];
+    size_t input = (size_t)mtps_find_input(b->model, name);
+    if (input >= b->n_inputs || !b->values || b->n_rows <= n) {
+        fprintf(stderr, "error: %s must be an input, with more than %zu rows on standard input\n", name, n);
+        return status_exit_code(ST_USAGE);
+    }
+    struct mtps_value *ids = mem_array(b->n_rows, sizeof *ids);
+    for (size_t r = 0; r < b->n_rows; r++) {
+        ids[r] = b->values[r * b->n_inputs + input];
+        b->values[r * b->n_inputs + input] = mtps_text(NULL);
+    }
+    for (int cached = 1; cached >= 0; cached--) {
+        if (!cached) mtps_scorer_set_cache(b->scorer, 0);
+        for (size_t i = 0; i < REQUESTS; i++) took[i] = rank(b, input, ids, n);
+        report(cached ? "rank" : "rank_uncached", n, took, REQUESTS);
+    }
+    mem_free(ids);
+    return 0;
 }
 
 /* Leaves the model open. */
@@ -238,8 +286,8 @@ int main(int argc, char **argv)
     struct mtps_error err;
     size_t request = argc > 2 ? strtoul(argv[2], NULL, 10) : 0;
     unsigned flags = argc > 3 && !strcmp(argv[3], "bf16") ? MTPS_BF16 : 0;
-    if (argc < 2 || argc > 4 || (argc > 2 && !request) || (argc > 3 && !flags)) {
-        fprintf(stderr, "usage: bench_infer BUNDLE [ROWS [bf16]] [<ROWS.csv]\n");
+    if (argc < 2 || argc > 5 || (argc > 2 && !request) || (argc > 3 && !flags && strcmp(argv[3], "f32") != 0)) {
+        fprintf(stderr, "usage: bench_infer BUNDLE [ROWS [f32|bf16 [INPUT]]] [<ROWS.csv]\n");
         return status_exit_code(ST_USAGE);
     }
     flags |= MTPS_MMAP; /* so that only the pages which scoring touches are resident */
@@ -255,7 +303,8 @@ int main(int argc, char **argv)
     if (b.n_features > MOST_COLUMNS) return status_exit_code(ST_USAGE);
     if (!isatty(STDIN_FILENO)) read_rows(&b);
     if (!b.n_rows) draw_rows(&b);
-    b.scores = mem_array(b.n_rows * b.n_tasks, sizeof *b.scores);
+    b.scores = mem_array(b.n_rows * mtps_n_scores(b.model), sizeof *b.scores);
+    if (argc > 4) return measure_ranking(&b, argv[4], request);
     long ready = resident();
     measure(&b, true, 1, 4000);
     measure(&b, true, 256, 400);

@@ -202,6 +202,58 @@ MTPS_API enum mtps_status mtps_make_score_columns(struct mtps_scorer *scorer,
                                                   const struct mtps_value *rows, size_t n_rows,
                                                   double *numbers, struct mtps_error *error);
 
+/* ---- ranking the candidates of one user ----
+ *
+ *   size_t video = (size_t)mtps_find_input(model, "video_id"), order[2];
+ *   struct mtps_value ids[] = {mtps_integer(17), mtps_integer(4711), mtps_integer(5)};
+ *   struct mtps_request request = {.user = row, .inputs = &video, .n_inputs = 1,
+ *                                  .candidates = ids, .n_candidates = 3};
+ *   size_t by = (size_t)mtps_find_score(model, "click");
+ *   if (mtps_rank(scorer, &request, by, 2, order, NULL, &error) != MTPS_OK) ...
+ *
+ * The user's features are computed once for a request. Those that an item's id alone decides,
+ * such as the columns of its side table, are computed once for the scorer, which keeps them in
+ * a cache. Scores agree with those of mtps_score within 1e-6. Their bits depend on which inputs
+ * the candidates have, but neither on the other candidates nor on the cache. */
+
+/* The scores of a candidate: the tasks, then the named scores. */
+MTPS_API size_t mtps_n_scores(const struct mtps_model *model);
+/* NULL unless i < mtps_n_scores. */
+MTPS_API const char *mtps_score_name(const struct mtps_model *model, size_t i);
+/* The place of a score by name; -1 when there is none. */
+MTPS_API ptrdiff_t mtps_find_score(const struct mtps_model *model, const char *name);
+
+struct mtps_request {
+    /* [mtps_n_inputs] what all candidates have in common, with the candidates' own inputs
+     * missing; NULL if all is missing. */
+    const struct mtps_value *user;
+    const size_t *inputs; /* [n_inputs] the places of the inputs that candidates have */
+    size_t n_inputs;
+    const struct mtps_value *candidates; /* [n_candidates][n_inputs] */
+    size_t n_candidates;
+    const double *params; /* [mtps_n_params] all finite; NULL for those of the bundle */
+};
+
+/* Finds the k = min(top_k, n_candidates) candidates with the highest score number `by`. Fills
+ * order[k] with their places in the request, best first, and unless it is NULL,
+ * scores[k][mtps_n_scores]. Equal scores keep the request's order, and NaN comes last.
+ *
+ * After MTPS_DATA, error->row is the candidate at fault, or SIZE_MAX for a value of the user.
+ * A scorer is fastest if its requests keep the same `inputs`. It then allocates nothing once
+ * it has had requests as large. */
+MTPS_API enum mtps_status mtps_rank(struct mtps_scorer *scorer, const struct mtps_request *request,
+                                    size_t by, size_t top_k, size_t *order, float *scores,
+                                    struct mtps_error *error);
+/* The same without sorting: fills scores[n_candidates][mtps_n_scores]. */
+MTPS_API enum mtps_status mtps_score_candidates(struct mtps_scorer *scorer,
+                                                const struct mtps_request *request, float *scores,
+                                                struct mtps_error *error);
+
+/* Limits the scorer's cache of items from its next request on; 0 switches it off. An item takes
+ * 4 bytes for each output of the model's first layer, and about 130 more. */
+enum { MTPS_DEFAULT_CACHE = 32 << 20 };
+MTPS_API void mtps_scorer_set_cache(struct mtps_scorer *scorer, size_t bytes);
+
 /* ---- scoring prepared keys ---- */
 
 /* Features are what the model is made of, in the order of the configuration. */

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Scoring configs/kuairand-w2.yaml on one thread, in turn with ONNX Runtime, in microseconds a call: one row,
-# 256 rows, and the 200 candidates of one user.
+# 256 rows, and the 200 candidates of one user, as whole rows of prepared keys and through mtps_rank.
 #
 #   tests/bench/peers/scoring.sh [ROUNDS] [DIR]         rounds.sh has the settings
 #
@@ -19,7 +19,6 @@ bundle() { # NAME export-option...
 bundle plain
 bundle projected --project
 bundle shared --shared "$user_features"
-bundle projected-shared --project --shared "$user_features"
 [ -f "$dir/w2.onnx" ] || "$python" "$peers/onnx_score.py" "$dir"
 
 # The evaluation rows, and the same with one user for each 200 rows.
@@ -34,10 +33,15 @@ score() { # BUNDLE
         for size in 1 256; do note "$1-$input-$size" "$(grep -w "$input.batch$size" <<<"$out" | number value)"; done
     done
 }
-rank() { # BUNDLE PRECISION
-    local precision=${2#f32}
-    note "rank-$1-$2" "$(taskset -c 1 "$bench" "$dir/$1/1/model.mtps" $candidates ${precision:+"$precision"} \
+rows_of_user() { # BUNDLE PRECISION
+    note "rank-$1-$2" "$(taskset -c 1 "$bench" "$dir/$1/1/model.mtps" $candidates "$2" \
         <"$dir/candidates.csv" | grep -w "keys.batch$candidates" | number value)"
+}
+rank() { # PRECISION
+    local out
+    out=$(taskset -c 1 "$bench" "$dir/plain/1/model.mtps" $candidates "$1" video_id <"$dir/rows.csv")
+    note "rank-ids-$1" "$(grep -w "rank.batch$candidates" <<<"$out" | number value)"
+    note "rank-ids-uncached-$1" "$(grep -w "rank_uncached.batch$candidates" <<<"$out" | number value)"
 }
 
 for round in $(seq "$rounds"); do
@@ -48,8 +52,11 @@ for round in $(seq "$rounds"); do
     note onnx-1 "${onnx[0]:-}"
     note onnx-256 "${onnx[1]:-}"
     note rank-onnx "${onnx[2]:-}"
-    for precision in $precisions; do rank plain "$precision" && rank shared "$precision"; done
-    rank projected-shared f32
+    for precision in $precisions; do
+        rank "$precision"
+        rows_of_user plain "$precision"
+        rows_of_user shared "$precision"
+    done
 done
 
 heading onnxruntime
@@ -58,6 +65,6 @@ for case in onnx {plain,projected}-{keys,texts}; do
     row "$case" "$(median "$case-1" %.1f)" "$(ratio onnx-1 "$case-1")" "$(median "$case-256")" "$(ratio onnx-256 "$case-256")"
 done
 row "" "$candidates candidates" "ONNX Runtime / this"
-for case in onnx {plain,shared,projected-shared}-{f32,bf16}; do
+for case in onnx {plain,shared,ids-uncached,ids}-{f32,bf16}; do
     [ -z "$(values "rank-$case")" ] || row "$case" "$(median "rank-$case")" "$(ratio rank-onnx "rank-$case")"
 done

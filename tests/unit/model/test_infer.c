@@ -9,7 +9,9 @@
 #include <cmocka.h>
 
 #include "common/base/mem.h"
+#include "common/base/smaller.h"
 #include "common/math/vec.h"
+#include "model/infer/infer_split.h"
 #include "tests/lib/reference.h"
 #include "tests/unit/model/test_model_toy.h"
 
@@ -187,21 +189,52 @@ static const struct toy_cfg every_type[] = {
 };
 enum { N_TYPES = sizeof every_type / sizeof every_type[0] };
 
-/* bf16: products on it; shared: bits of inputs whose part is computed once for equal rows. */
+/* bf16: products on it; user, item: bits of the inputs that have these roles in a split, which
+ * is made if there are any; packed: the user's weights are packed. */
 struct how {
     bool bf16;
-    unsigned shared;
+    unsigned user, item;
+    bool packed;
 };
 
 static struct infer *create(const struct toy *t, struct how how)
 {
     struct infer *f;
     struct error err;
-    bool shared[TOY_INPUTS + TOY_WIDE];
-    for (size_t i = 0; i < TOY_INPUTS + TOY_WIDE; i++) shared[i] = how.shared >> i & 1;
-    assert_int_equal(infer_create_shared(t->model, t->params, how.shared ? shared : NULL, &f, &err), ST_OK);
+    assert_int_equal(infer_create(t->model, t->params, &f, &err), ST_OK);
     if (how.bf16) assert_int_equal(infer_use_bf16(f, &err), ST_OK);
     return f;
+}
+
+/* Computes partials of their own for all rows, then the logits from them. */
+static void infer_split(const struct infer *f, struct how how, struct infer_split_rows in, struct infer_work *w,
+                        float *out)
+{
+    enum infer_role role[TOY_INPUTS + TOY_WIDE];
+    bool projected[TOY_INPUTS + TOY_WIDE];
+    struct infer_partials partials[INFER_SPLIT_ROWS];
+    struct infer_split *s;
+    struct error err;
+    for (size_t i = 0; i < TOY_INPUTS + TOY_WIDE; i++) {
+        role[i] = how.user >> i & 1 ? ROLE_USER : how.item >> i & 1 ? ROLE_ITEM : ROLE_PAIR;
+        projected[i] = in.projected != NULL && in.projected[i].row != NULL;
+    }
+    assert_int_equal(infer_split_create(f, &(struct infer_split_spec){role, projected, how.packed}, &s, &err), ST_OK);
+    size_t user_width = infer_split_width(s, ROLE_USER), item_width = infer_split_width(s, ROLE_ITEM);
+    float *users = mem_array(INFER_SPLIT_ROWS * user_width, sizeof *users);
+    float *items = mem_array(INFER_SPLIT_ROWS * item_width, sizeof *items);
+    for (size_t r = 0; r < INFER_SPLIT_ROWS; r++)
+        partials[r] = (struct infer_partials){users + r * user_width, how.item ? items + r * item_width : NULL};
+    for (size_t i = 0; i < in.batch->n_rows * in.batch->n_tasks; i++) out[i] = 1e9f;
+    for (; in.first < in.batch->n_rows; in.first += in.n) {
+        in.n = smaller(in.batch->n_rows - in.first, INFER_SPLIT_ROWS);
+        infer_split_partials(s, ROLE_USER, &in, w, users);
+        if (how.item) infer_split_partials(s, ROLE_ITEM, &in, w, items);
+        infer_split_finish(s, partials, &in, w, out + in.first * in.batch->n_tasks);
+    }
+    mem_free(users);
+    mem_free(items);
+    infer_split_destroy(s);
 }
 
 static void infer_as(const struct toy *t, struct how how, const struct batch *b,
@@ -211,7 +244,10 @@ static void infer_as(const struct toy *t, struct how how, const struct batch *b,
     struct error err;
     struct infer *f = create(t, how);
     assert_int_equal(infer_work_create(f, b->n_rows, &w, &err), ST_OK);
-    infer_forward(f, b, rows, w, out);
+    if (how.user || how.item)
+        infer_split(f, how, (struct infer_split_rows){.batch = b, .rows = rows}, w, out);
+    else
+        infer_forward(f, b, rows, w, out);
     infer_work_destroy(w);
     infer_destroy(f);
 }
@@ -274,12 +310,20 @@ static double gap(const float *a, const float *b, size_t n)
     return sqrt(off / size);
 }
 
-/* On bf16, and with inputs that neighbours share: near the plain logits, and the same bits for a
- * row among any others. Rows of a toy often have the user, the level or empty lists of the one before. */
-static void test_infer_on_bf16_and_with_shared_inputs(void **state)
+/* On bf16, and with inputs split by role: near the plain logits, and the same bits for a row among
+ * any others. The inputs 0x25 are the user's side of two_tower, and 0x5a the item's. */
+static void test_infer_on_bf16_and_split_by_role(void **state)
 {
     (void)state;
-    static const struct how hows[] = {{true, 0}, {false, 1}, {false, 1 << 3}, {false, 0x1b}, {true, 0x1b}, {false, 0x7f}};
+    static const struct how hows[] = {
+        {.bf16 = true},
+        {.user = 1},
+        {.user = 0x25, .item = 0x5a},
+        {.user = 0x5a, .item = 0x21, .packed = true},
+        {.user = 0x183, .item = 0x21c},
+        {.user = 0x7ff, .packed = true},
+        {.item = 0x7ff},
+        {.bf16 = true, .user = 0x25, .item = 0x1a}};
     for (size_t i = 0; i < N_TYPES; i++)
         for (size_t h = 0; h < sizeof hows / sizeof *hows; h++) {
             static float plain[ROWS * MOST_TASKS], all[ROWS * MOST_TASKS], some[ROWS * MOST_TASKS];
@@ -302,33 +346,6 @@ static void test_infer_on_bf16_and_with_shared_inputs(void **state)
             }
             toy_destroy(&t);
         }
-}
-
-/* One user has all rows, or another begins in the first chunk or with the second. Three inputs
- * leave one product after the user's, seven leave several. */
-static void test_candidates_of_one_user_have_the_bits_of_single_rows(void **state)
-{
-    (void)state;
-    static const size_t changes[] = {ROWS, 127, 128};
-    for (size_t i = 0; i < 12; i++) {
-        const struct how how = {i / 6, 1};
-        float all[ROWS * 2], one[2];
-        struct toy t;
-        toy_create(&t, &(struct toy_cfg){.type = MODEL_MMOE, .n_rows = ROWS, .n_tasks = 2, .count = 3,
-                                         .experts = {9}, .n_inputs = i % 2 ? 3 : 7, .seed = 3});
-        toy_randomise(&t);
-        uint32_t *user = (uint32_t *)(uintptr_t)t.batch.ids[t.inputs[0].place].idx;
-        for (size_t r = 0; r < ROWS; r++) user[r] = r >= changes[i % 3];
-        infer_as(&t, how, &t.batch, &t.rows, all);
-        for (size_t r = 1; r < ROWS; r += 9) {
-            struct toy_part p;
-            toy_part_create(&t, r, 1, &p);
-            infer_as(&t, how, &p.batch, &p.rows, one);
-            assert_memory_equal(one, all + 2 * r, sizeof one);
-            toy_part_destroy(&p);
-        }
-        toy_destroy(&t);
-    }
 }
 
 /* Features are added in order of name, whatever order the configuration has. */
@@ -580,7 +597,7 @@ static void test_link_is_sigmoid_for_binary_tasks(void **state)
 static bool infer_with_projected(const struct toy *t, unsigned shared, const struct batch *b,
                                  const struct model_rows *rows, float *out)
 {
-    struct infer *f = create(t, (struct how){false, shared});
+    struct infer *f = create(t, (struct how){0});
     struct infer_work *w;
     struct error err;
     struct infer_projected projected[TOY_INPUTS + TOY_WIDE] = {0};
@@ -604,7 +621,10 @@ static bool infer_with_projected(const struct toy *t, unsigned shared, const str
         projected[i] = (struct infer_projected){occurrences, i % 2};
         n_projected++;
     }
-    if (n_projected) infer_forward_projected(f, b, rows, projected, w, out);
+    if (n_projected && shared)
+        infer_split(f, (struct how){.user = shared, .item = 0x20}, (struct infer_split_rows){b, rows, projected, 0, 0}, w, out);
+    else if (n_projected)
+        infer_forward_projected(f, b, rows, projected, w, out);
     while (n_memory) mem_free(memory[--n_memory]);
     infer_work_destroy(w);
     infer_destroy(f);
@@ -710,8 +730,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_infer_agrees_with_the_reference),
         cmocka_unit_test(test_infer_bits_do_not_depend_on_neighbours),
-        cmocka_unit_test(test_infer_on_bf16_and_with_shared_inputs),
-        cmocka_unit_test(test_candidates_of_one_user_have_the_bits_of_single_rows),
+        cmocka_unit_test(test_infer_on_bf16_and_split_by_role),
         cmocka_unit_test(test_infer_bits_do_not_depend_on_feature_order),
         cmocka_unit_test(test_infer_new_feature_with_zero_weights_changes_nothing),
         cmocka_unit_test(test_infer_new_task_leaves_the_others),

@@ -1,0 +1,67 @@
+/* Scores rows that have inputs in common, such as the candidates of one user.
+ *
+ * Each input has a role. What the inputs of one role contribute to a row is a vector, its
+ * *partial*, which is computed once and used for any number of rows. It holds, for each member:
+ *
+ *   - their terms of layer 1's sums;
+ *   - their columns of x, if the model reads x itself (fm, cross layers), or the output of a tower
+ *     of two_tower, if they are all of its inputs;
+ *   - their terms of the logits, if some are direct inputs.
+ *
+ * A row's bits depend on the row, the parameters and the roles alone. Its sums have another
+ * order than those of infer_forward(), so logits agree within 1e-6 of their size. */
+#ifndef MTPS_MODEL_INFER_INFER_SPLIT_H
+#define MTPS_MODEL_INFER_INFER_SPLIT_H
+
+#include "model/model.h"
+
+enum infer_role {
+    ROLE_USER,
+    ROLE_ITEM,
+    ROLE_PAIR, /* computed for each row; it has no partial */
+    N_ROLES
+};
+
+enum { INFER_SPLIT_ROWS = 128 }; /* of a call, at most */
+
+struct infer_split_spec {
+    const enum infer_role *role; /* [n_inputs] */
+    const bool *projected;       /* [n_inputs] the input comes as projected rows */
+    bool many_users; /* a call may have many users, so their weights are worth packing */
+};
+
+/* Read-only after creation. It borrows f. */
+struct infer_split;
+enum status infer_split_create(const struct infer *f, const struct infer_split_spec *spec,
+                               struct infer_split **out, struct error *err) MUST_USE;
+void infer_split_destroy(struct infer_split *s);
+
+/* The floats of a partial: a multiple of 16, and possibly 0. */
+size_t infer_split_width(const struct infer_split *s, enum infer_role role);
+
+/* Rows [first, first + n) of a batch. Only the inputs of the role that is computed need values,
+ * and the targets of those that attention pools. */
+struct infer_split_rows {
+    const struct batch *batch;
+    const struct model_rows *rows;
+    const struct infer_projected *projected; /* as for infer_forward_projected() */
+    size_t first, n;
+};
+
+/* Computes partials[n, width] of ROLE_USER or ROLE_ITEM. */
+void infer_split_partials(const struct infer_split *s, enum infer_role role,
+                          const struct infer_split_rows *in, struct infer_work *w,
+                          float *partials);
+
+/* The partials of one row. `item` may be NULL if no input has that role. */
+struct infer_partials {
+    const float *user, *item;
+};
+
+/* Computes logits[n, K] from partials[n] and from the inputs of ROLE_PAIR. */
+void infer_split_finish(const struct infer_split *s,
+                        const struct infer_partials *partials,
+                        const struct infer_split_rows *in, struct infer_work *w,
+                        float *logits);
+
+#endif

@@ -1,0 +1,61 @@
+/* The plan of a split, which infer_split_plan.c makes and infer_split.c follows. */
+#ifndef MTPS_MODEL_INFER_INFER_SPLIT_IMPL_H
+#define MTPS_MODEL_INFER_INFER_SPLIT_IMPL_H
+
+#include "model/infer/infer_impl.h"
+#include "model/infer/infer_split.h"
+
+/* Inputs of the model, in order of name. */
+struct input_list {
+    size_t *v, n;
+    size_t width; /* the sum of theirs */
+};
+
+/* A role's rows of layer 1's weights, for one member. With neither, they are read in place. */
+struct role_weights {
+    float *packed;
+    uint32_t *rounded; /* for products on bf16 */
+};
+
+struct role_plan {
+    /* The inputs of layer 1, by the way in which they enter its sums. */
+    struct input_list multiplied, projected, levels;
+    struct role_weights *weights;       /* [members] of `multiplied` */
+    struct input_list x[NET_PARTS];     /* the inputs of each part of the input stage */
+    struct input_list direct, attended; /* `attended` indexes model.attention */
+    /* Where things begin in a member's partial. The sums of layer 1 come first. */
+    size_t at_x[NET_PARTS], at_logits, width;
+};
+
+/* Nodes of the net, as levels in the order in which they run. */
+struct node_list {
+    struct net_level *v;
+    size_t n;
+};
+
+struct infer_split {
+    const struct infer *f;
+    struct arena arena;
+    struct role_plan roles[N_ROLES];
+    size_t n_members; /* 1 without an ensemble */
+    size_t n_sums;    /* N; 0 without layer 1 */
+    /* Of two_tower: the nodes of each tower, and the role that runs them. */
+    struct node_list towers[NET_PARTS];
+    enum infer_role tower_role[NET_PARTS];
+    struct node_list rest; /* all other nodes */
+};
+
+/* The buffer that holds the output of a tower of two_tower. */
+static inline size_t split_tower_output(const struct net *net, size_t side)
+{
+    return net->ops[net->match].src[side];
+}
+
+/* The first of an input's rows of layer 1's weights, which have N columns. */
+static inline const float *split_weights(const struct infer *f, size_t input)
+{
+    const struct net_block *b = &f->m->net.blocks[f->m->net.x_block];
+    return f->params + b->w + f->m->x_offset[input] * b->n;
+}
+
+#endif

@@ -1,0 +1,126 @@
+#include "serve/infer/rank/item_cache.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "common/base/compiler.h"
+#include "common/base/hash.h"
+#include "common/base/mem.h"
+#include "common/base/text/text.h"
+
+enum { MOST_ITEMS = 1 << 30 };
+
+/* Ids are compared in full, so that no id can be made to get another one's partial. */
+struct cached_item {
+    _Alignas(64) uint32_t next; /* in its chain, plus 1 */
+    uint32_t bucket;            /* of that chain */
+    uint8_t kind, n;
+    bool found; /* since the hand last passed */
+    char id[ITEM_CACHE_ID_BYTES];
+};
+
+void item_cache_open(struct item_cache *c, size_t width, size_t bytes)
+{
+    size_t each = width * sizeof *c->partials + sizeof *c->items + 2 * sizeof *c->buckets;
+    size_t capacity = bytes / each < MOST_ITEMS ? bytes / each : MOST_ITEMS,
+           n_buckets = 1;
+    *c = (struct item_cache){0};
+    if (capacity == 0) return;
+    while (n_buckets < capacity) n_buckets *= 2;
+    *c = (struct item_cache){.width = width,
+                             .capacity = capacity,
+                             .items = mem_array(capacity, sizeof *c->items),
+                             .partials = mem_huge(capacity * width, sizeof *c->partials),
+                             .buckets = mem_zeroed(n_buckets, sizeof *c->buckets),
+                             .mask = n_buckets - 1};
+    if (!c->items || !c->partials || !c->buckets) item_cache_close(c);
+}
+
+void item_cache_close(struct item_cache *c)
+{
+    mem_free(c->items);
+    mem_free(c->partials);
+    mem_free(c->buckets);
+    *c = (struct item_cache){0};
+}
+
+/* The bytes that tell an id from others of its kind. False if it is none that is kept. */
+static bool bytes_of(const struct mtps_value *id, struct text *out)
+{
+    if (id->kind == MTPS_INTEGER || id->kind == MTPS_REAL) {
+        *out = (struct text){(const char *)&id->u, sizeof id->u.integer};
+        return true;
+    }
+    *out = (struct text){id->u.text, id->n};
+    return (id->kind == MTPS_TEXT || id->kind == MTPS_BYTES) && id->n > 0 &&
+           id->n <= ITEM_CACHE_ID_BYTES;
+}
+
+static size_t bucket_of(const struct item_cache *c, struct text id)
+{
+    return hash_id(id.s, id.n) & c->mask;
+}
+
+static const float *search(struct item_cache *c, size_t bucket, enum mtps_kind kind,
+                           struct text id)
+{
+    for (size_t at = c->buckets[bucket]; at > 0; at = c->items[at - 1].next) {
+        struct cached_item *item = &c->items[at - 1];
+        if (item->kind != kind || item->n != id.n || memcmp(item->id, id.s, id.n) != 0)
+            continue;
+        item->found = true;
+        return c->partials + (at - 1) * c->width;
+    }
+    return NULL;
+}
+
+/* Three passes, so that the ids wait for memory at the same time. */
+void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t stride,
+                     size_t n, const float **partials)
+{
+    struct text bytes[ITEM_CACHE_BATCH];
+    size_t bucket[ITEM_CACHE_BATCH];
+    assert(n <= ITEM_CACHE_BATCH);
+    for (size_t i = 0; i < n; i++) {
+        bool kept = c->n > 0 && bytes_of(&ids[i * stride], &bytes[i]);
+        bucket[i] = kept ? bucket_of(c, bytes[i]) : SIZE_MAX;
+        if (kept) PREFETCH(&c->buckets[bucket[i]]);
+    }
+    for (size_t i = 0; i < n; i++)
+        if (bucket[i] != SIZE_MAX && c->buckets[bucket[i]] > 0)
+            PREFETCH(&c->items[c->buckets[bucket[i]] - 1]);
+    for (size_t i = 0; i < n; i++)
+        partials[i] = bucket[i] != SIZE_MAX
+                          ? search(c, bucket[i], ids[i * stride].kind, bytes[i])
+                          : NULL;
+}
+
+/* Returns the place of the item that has gone. */
+static size_t evict(struct item_cache *c)
+{
+    for (; c->items[c->hand].found; c->hand = (c->hand + 1) % c->capacity)
+        c->items[c->hand].found = false;
+    size_t place = c->hand;
+    uint32_t *link = &c->buckets[c->items[place].bucket];
+    while (*link != place + 1) link = &c->items[*link - 1].next;
+    *link = c->items[place].next;
+    c->hand = (place + 1) % c->capacity;
+    return place;
+}
+
+void item_cache_add(struct item_cache *c, const struct mtps_value *id,
+                    const float *partial)
+{
+    struct text t;
+    if (c->capacity == 0 || !bytes_of(id, &t)) return;
+    size_t bucket = bucket_of(c, t);
+    if (search(c, bucket, id->kind, t)) return;
+    size_t place = c->n < c->capacity ? c->n++ : evict(c);
+    c->items[place] = (struct cached_item){.next = c->buckets[bucket],
+                                           .bucket = (uint32_t)bucket,
+                                           .kind = (uint8_t)id->kind,
+                                           .n = (uint8_t)t.n};
+    memcpy(c->items[place].id, t.s, t.n);
+    memcpy(c->partials + place * c->width, partial, c->width * sizeof *partial);
+    c->buckets[bucket] = (uint32_t)place + 1;
+}

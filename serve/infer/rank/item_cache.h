@@ -1,0 +1,36 @@
+/* The partials (infer_split.h) of recently ranked items, by the raw value of their id. It
+ * belongs to one scorer. When it is full, an item that was not found lately makes room (CLOCK). */
+#ifndef MTPS_SERVE_INFER_RANK_ITEM_CACHE_H
+#define MTPS_SERVE_INFER_RANK_ITEM_CACHE_H
+
+#include <stdbool.h>
+
+#include "serve/infer/include/mtps.h"
+
+enum { ITEM_CACHE_ID_BYTES = 112 }; /* longer ids are not kept */
+enum { ITEM_CACHE_BATCH = 128 };
+
+/* A zeroed struct keeps nothing. */
+struct item_cache {
+    size_t width;              /* floats of a partial */
+    size_t n, capacity, hand;  /* in items */
+    struct cached_item *items; /* [capacity] */
+    float *partials;           /* [capacity, width] */
+    uint32_t *buckets;         /* [mask + 1] the first item of each chain, plus 1 */
+    size_t mask;
+};
+
+/* Takes at most `bytes`, which become resident as items are added. It keeps nothing if memory
+ * is short, as ranking works without it. */
+void item_cache_open(struct item_cache *c, size_t width, size_t bytes);
+void item_cache_close(struct item_cache *c);
+
+/* Fills partials[n] for ids[0], ids[stride] and so on, with NULL for the items that are not there.
+ * They are valid until the next item is added. n is at most ITEM_CACHE_BATCH. */
+void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t stride,
+                     size_t n, const float **partials);
+/* Does nothing if the item is there already. */
+void item_cache_add(struct item_cache *c, const struct mtps_value *id,
+                    const float *partial);
+
+#endif

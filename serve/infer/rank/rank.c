@@ -1,0 +1,145 @@
+/* The functions of mtps.h that score and rank the candidates of one user. */
+#include <math.h>
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "serve/infer/rank/ranker.h"
+
+/* ---- the best candidates ---- */
+
+/* One score of all candidates. */
+struct column {
+    const float *v;
+    size_t stride;
+};
+
+/* Does candidate a come after b? NaN comes last, and equal scores keep their order. */
+static bool is_behind(struct column c, size_t a, size_t b)
+{
+    float x = c.v[a * c.stride], y = c.v[b * c.stride];
+    if (x < y || x > y) return x < y;
+    return !isnan(x) == !isnan(y) ? a > b : isnan(x);
+}
+
+/* In the heap, each candidate is behind those below it. Puts one at place i or below. */
+static void sift(struct column c, size_t *heap, size_t n, size_t i, size_t candidate)
+{
+    for (size_t child = 2 * i + 1; child < n; i = child, child = 2 * i + 1) {
+        child += child + 1 < n && is_behind(c, heap[child + 1], heap[child]);
+        if (!is_behind(c, heap[child], candidate)) break;
+        heap[i] = heap[child];
+    }
+    heap[i] = candidate;
+}
+
+/* Fills order[k] with the best k <= n candidates, in O(n log k). */
+static void select_best(struct column c, size_t n, size_t k, size_t *order)
+{
+    for (size_t i = k; i-- > 0;) sift(c, order, k, i, i);
+    for (size_t i = k; k > 0 && i < n; i++)
+        if (is_behind(c, order[0], i)) sift(c, order, k, 0, i);
+    while (k-- > 1) {
+        size_t last = order[0];
+        sift(c, order, k, 0, order[k]);
+        order[k] = last;
+    }
+}
+
+/* ---- arguments ---- */
+
+static enum status check_request(const struct mtps_scorer *s,
+                                 const struct mtps_request *q, struct error *err)
+{
+    if (!s) return error_set(err, ST_USAGE, "scorer is NULL");
+    if (!q) return error_set(err, ST_USAGE, "request is NULL");
+    if (!q->inputs && q->n_inputs)
+        return error_set(err, ST_USAGE, "request.inputs is NULL");
+    if (!q->candidates && q->n_inputs && q->n_candidates)
+        return error_set(err, ST_USAGE, "request.candidates is NULL");
+    for (size_t i = 0; i < q->n_inputs; i++)
+        if (q->inputs[i] >= s->model->n_inputs)
+            return error_set(err, ST_USAGE,
+                             "request.inputs[%zu] is %td, but the model has %zu inputs",
+                             i, (ptrdiff_t)q->inputs[i], s->model->n_inputs);
+    return named_check_params(s->model, q->params, err);
+}
+
+static enum mtps_status fail(enum status st, const char *function, size_t at,
+                             struct error *err, struct mtps_error *error)
+{
+    if (at != SIZE_MAX) error_wrap(err, st, "candidate %zu", at);
+    if (st == ST_USAGE) error_wrap(err, st, "%s", function);
+    enum mtps_status code = loaded_fail(st, err, error);
+    if (error) error->row = at;
+    return code;
+}
+
+/* ---- mtps.h ---- */
+
+size_t mtps_n_scores(const struct mtps_model *model)
+{
+    return mtps_n_tasks(model) + mtps_n_named_scores(model);
+}
+
+const char *mtps_score_name(const struct mtps_model *model, size_t i)
+{
+    if (i >= mtps_n_scores(model)) return NULL;
+    return i < model->n_outputs ? model->tasks[i].name
+                                : model->named[i - model->n_outputs].name;
+}
+
+ptrdiff_t mtps_find_score(const struct mtps_model *model, const char *name)
+{
+    for (size_t i = 0; name && i < mtps_n_scores(model); i++)
+        if (strcmp(mtps_score_name(model, i), name) == 0) return (ptrdiff_t)i;
+    return -1;
+}
+
+void mtps_scorer_set_cache(struct mtps_scorer *scorer, size_t bytes)
+{
+    if (scorer) scorer->cache_bytes = bytes;
+}
+
+enum mtps_status mtps_score_candidates(struct mtps_scorer *scorer,
+                                       const struct mtps_request *request, float *scores,
+                                       struct mtps_error *error)
+{
+    struct error err;
+    size_t at = SIZE_MAX;
+    enum status st = check_request(scorer, request, &err);
+    if (st == ST_OK && !scores && request->n_candidates)
+        st = error_set(&err, ST_USAGE, "scores is NULL");
+    if (st == ST_OK) st = ranker_score(scorer, request, scores, &at, &err);
+    return st == ST_OK ? MTPS_OK : fail(st, "mtps_score_candidates", at, &err, error);
+}
+
+static enum status rank(struct mtps_scorer *s, const struct mtps_request *q, size_t by,
+                        size_t top_k, size_t *order, float *scores, size_t *at,
+                        struct error *err)
+{
+    TRY(check_request(s, q, err));
+    size_t width = mtps_n_scores(s->model), n = q->n_candidates,
+           k = top_k < n ? top_k : n;
+    if (by >= width)
+        return error_set(err, ST_USAGE, "by is %td, but the model has %zu scores",
+                         (ptrdiff_t)by, width);
+    if (!order && k > 0) return error_set(err, ST_USAGE, "order is NULL");
+    if (n >= SIZE_MAX / width / sizeof *scores) return mem_error(err, "scores", SIZE_MAX);
+    TRY(ARRAY_NEED(s->unranked, s->max_unranked, (n + 1) * width, "scores", err));
+    TRY(ranker_score(s, q, s->unranked, at, err));
+    select_best((struct column){s->unranked + by, width}, n, k, order);
+    for (size_t i = 0; scores && i < k; i++)
+        memcpy(scores + i * width, s->unranked + order[i] * width,
+               width * sizeof *scores);
+    return ST_OK;
+}
+
+enum mtps_status mtps_rank(struct mtps_scorer *scorer, const struct mtps_request *request,
+                           size_t by, size_t top_k, size_t *order, float *scores,
+                           struct mtps_error *error)
+{
+    struct error err;
+    size_t at = SIZE_MAX;
+    enum status st = rank(scorer, request, by, top_k, order, scores, &at, &err);
+    return st == ST_OK ? MTPS_OK : fail(st, "mtps_rank", at, &err, error);
+}

@@ -1,0 +1,314 @@
+#include "serve/infer/rank/ranker.h"
+
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "serve/infer/rank/item_cache.h"
+#include "serve/infer/rank/roles.h"
+
+/* The keys of one of the user's lists, and their weights if they have any. */
+struct kept_list {
+    uint64_t *keys;
+    float *factor;
+    size_t n, max_keys, max_factors;
+};
+
+struct ranker {
+    struct arena arena;
+    struct roles roles; /* of the last request; without a split if there are none */
+    /* An item's partial does not depend on which other inputs vary, so the cache outlives the
+     * roles as long as the item's input is the same. */
+    struct item_cache cache;
+    size_t cached_input, cache_bytes;
+    bool *varies;            /* [n_inputs] of this request */
+    struct mtps_value *row;  /* [n_inputs] what is parsed next */
+    struct kept_list *lists; /* [n_lists] by the place of the id feature */
+    size_t n_lists;
+    float *user,
+        *fresh; /* the user's partial, and those of a chunk's items that were not cached */
+    size_t max_user, max_fresh;
+    struct infer_partials partials[CHUNK_ROWS];
+    size_t
+        missed[CHUNK_ROWS]; /* [n_missed] the candidates whose partials are in `fresh` */
+    size_t n_missed;
+};
+
+/* One request. */
+struct job {
+    struct mtps_scorer *s;
+    struct ranker *r;
+    const struct mtps_request *request;
+    size_t item_column; /* of the candidates */
+    size_t first, n;    /* the candidates of the current chunk */
+    size_t at;          /* the candidate that is being parsed, or SIZE_MAX */
+    struct error *err;
+};
+
+/* ---- the ranker ---- */
+
+void ranker_destroy(struct ranker *r)
+{
+    if (!r) return;
+    for (size_t i = 0; r->lists && i < r->n_lists; i++) {
+        mem_free(r->lists[i].keys);
+        mem_free(r->lists[i].factor);
+    }
+    mem_free(r->user);
+    mem_free(r->fresh);
+    item_cache_close(&r->cache);
+    roles_close(&r->roles);
+    arena_close(&r->arena);
+    mem_free(r);
+}
+
+static enum status create(const struct mtps_model *m, struct ranker **out,
+                          struct error *err)
+{
+    struct ranker *r = mem_zeroed(1, sizeof *r);
+    if (!r) return mem_error(err, "ranking", sizeof *r);
+    r->cached_input = SIZE_MAX;
+    r->n_lists = m->schema->n_ids;
+    ARENA_ARRAY(&r->arena, r->varies, m->n_inputs);
+    ARENA_ARRAY(&r->arena, r->row, m->n_inputs);
+    ARENA_ARRAY(&r->arena, r->lists, r->n_lists);
+    enum status st = arena_status(&r->arena, "ranking", err);
+    if (st == ST_OK)
+        *out = r;
+    else
+        ranker_destroy(r);
+    return st;
+}
+
+/* ---- before the candidates ---- */
+
+static enum status mark_inputs(const struct job *j)
+{
+    const struct mtps_model *m = j->s->model;
+    const struct mtps_request *q = j->request;
+    memset(j->r->varies, 0, m->n_inputs * sizeof *j->r->varies);
+    for (size_t i = 0; i < q->n_inputs; i++) {
+        size_t input = q->inputs[i];
+        const char *name = m->inputs[input].name;
+        if (j->r->varies[input])
+            return error_set(j->err, ST_USAGE,
+                             "%s: is twice among the candidates' inputs", name);
+        if (q->user && q->user[input].kind != MTPS_MISSING)
+            return error_set(j->err, ST_DATA,
+                             "%s: is given both for the user and for the candidates",
+                             name);
+        j->r->varies[input] = true;
+    }
+    return ST_OK;
+}
+
+static enum status find_roles(const struct job *j)
+{
+    struct ranker *r = j->r;
+    size_t bytes = j->s->model->n_inputs * sizeof *r->varies;
+    TRY(mark_inputs(j));
+    if (r->roles.split && memcmp(r->roles.varies, r->varies, bytes) == 0) return ST_OK;
+    roles_close(&r->roles);
+    return roles_open(&r->roles, j->s->model, r->varies, j->err);
+}
+
+static enum status prepare_items(struct job *j)
+{
+    struct ranker *r = j->r;
+    size_t input = r->roles.item_input,
+           width = infer_split_width(r->roles.split, ROLE_ITEM);
+    if (input == SIZE_MAX) return ST_OK;
+    while (j->request->inputs[j->item_column] != input) j->item_column++;
+    if (input != r->cached_input || j->s->cache_bytes != r->cache_bytes) {
+        item_cache_close(&r->cache);
+        item_cache_open(&r->cache, width, j->s->cache_bytes);
+        r->cached_input = input;
+        r->cache_bytes = j->s->cache_bytes;
+    }
+    return ARRAY_NEED(r->fresh, r->max_fresh, CHUNK_ROWS * width + 1, "ranking", j->err);
+}
+
+/* The partials of the chunk's rows. The chunk is empty afterwards. */
+static enum status compute_partials(const struct job *j, enum infer_role role,
+                                    float *partials)
+{
+    struct chunk_batch b;
+    TRY(chunk_look_up(j->s, &b, j->err));
+    const struct infer_split_rows in = {&b.batch, &b.rows, j->s->projected, 0,
+                                        j->s->n_rows};
+    infer_split_partials(j->r->roles.split, role, &in, j->s->work, partials);
+    chunk_empty(j->s);
+    return ST_OK;
+}
+
+static enum status keep_list(const struct chunk_ids *ids, struct kept_list *l,
+                             struct error *err)
+{
+    l->n = ids->n;
+    if (l->n == 0) return ST_OK;
+    TRY(ARRAY_NEED(l->keys, l->max_keys, l->n, "keys", err));
+    memcpy(l->keys, ids->keys, l->n * sizeof *l->keys);
+    if (!ids->weighted) return ST_OK;
+    TRY(ARRAY_NEED(l->factor, l->max_factors, l->n, "keys", err));
+    memcpy(l->factor, ids->factor, l->n * sizeof *l->factor);
+    return ST_OK;
+}
+
+/* Leaves in r->row only the user's values that pairs read. */
+static enum status compute_user(const struct job *j)
+{
+    struct ranker *r = j->r;
+    size_t n_inputs = j->s->model->n_inputs;
+    size_t width = infer_split_width(r->roles.split, ROLE_USER);
+    TRY(ARRAY_NEED(r->user, r->max_user, width + 1, "ranking", j->err));
+    for (size_t i = 0; i < n_inputs; i++)
+        r->row[i] = j->request->user ? j->request->user[i] : (struct mtps_value){0};
+    enum status st = chunk_add_part(j->s, r->row, &r->roles.parts[ROLE_USER], j->err);
+    if (st != ST_OK) return error_wrap(j->err, st, "user");
+    for (size_t i = 0; i < r->roles.n_lists; i++)
+        TRY(keep_list(&j->s->ids[r->roles.lists[i]], &r->lists[r->roles.lists[i]],
+                      j->err));
+    for (size_t i = 0; i < n_inputs; i++)
+        if (!r->roles.pair_inputs[i]) r->row[i] = (struct mtps_value){0};
+    return compute_partials(j, ROLE_USER, r->user);
+}
+
+/* ---- a chunk of candidates ---- */
+
+static const struct mtps_value *item_id(const struct job *j, size_t candidate)
+{
+    return &j->request->candidates[candidate * j->request->n_inputs + j->item_column];
+}
+
+static enum status add_candidate(struct job *j, size_t candidate, enum infer_role role)
+{
+    const struct mtps_request *q = j->request;
+    for (size_t i = 0; i < q->n_inputs; i++)
+        j->r->row[q->inputs[i]] = q->candidates[candidate * q->n_inputs + i];
+    j->at = candidate;
+    return chunk_add_part(j->s, j->r->row, &j->r->roles.parts[role], j->err);
+}
+
+static enum status find_items(struct job *j)
+{
+    struct ranker *r = j->r;
+    size_t width = infer_split_width(r->roles.split, ROLE_ITEM);
+    const float *cached[CHUNK_ROWS];
+    item_cache_find(&r->cache, item_id(j, j->first), j->request->n_inputs, j->n, cached);
+    for (size_t i = 0; i < j->n; i++) {
+        r->partials[i].item = cached[i] ? cached[i] : r->fresh + r->n_missed * width;
+        if (cached[i]) continue;
+        TRY(add_candidate(j, j->first + i, ROLE_ITEM));
+        r->missed[r->n_missed++] = j->first + i;
+    }
+    j->at = SIZE_MAX;
+    return r->n_missed > 0 ? compute_partials(j, ROLE_ITEM, r->fresh) : ST_OK;
+}
+
+/* Comes after the chunk's logits, because it may evict partials that they read. */
+static void cache_partials(const struct job *j)
+{
+    struct ranker *r = j->r;
+    for (size_t i = 0; i < r->n_missed; i++)
+        item_cache_add(&r->cache, item_id(j, r->missed[i]),
+                       r->fresh + i * r->cache.width);
+}
+
+/* Gives each of the chunk's rows the list. chunk_look_up() finds its embedding rows once. */
+static enum status repeat_list(const struct job *j, size_t place)
+{
+    const struct kept_list *l = &j->r->lists[place];
+    struct chunk_ids *ids = &j->s->ids[place];
+    if (!chunk_ids_room(ids, j->n * l->n))
+        return mem_error(j->err, "keys", j->n * l->n * sizeof *l->keys);
+    for (size_t i = 0; l->n > 0 && i < j->n; i++, ids->n += l->n) {
+        ids->off[i] = (uint32_t)ids->n;
+        memcpy(ids->keys + ids->n, l->keys, l->n * sizeof *l->keys);
+        if (ids->weighted)
+            memcpy(ids->factor + ids->n, l->factor, l->n * sizeof *l->factor);
+    }
+    return ST_OK;
+}
+
+/* The terms of named scores on the row that was added last. */
+static enum status add_terms(const struct job *j)
+{
+    struct mtps_scorer *s = j->s;
+    size_t n = s->model->ranking->n_terms;
+    if (n == 0) return ST_OK;
+    return ranking_terms(s->named.work, named_texts(s),
+                         s->named.terms + (s->n_rows - 1) * n, j->err);
+}
+
+static enum status add_pairs(struct job *j)
+{
+    const struct roles *roles = &j->r->roles;
+    for (size_t i = 0; roles->has_pairs && i < j->n; i++) {
+        TRY(add_candidate(j, j->first + i, ROLE_PAIR));
+        TRY(add_terms(j));
+    }
+    j->at = SIZE_MAX;
+    j->s->n_rows = j->n;
+    for (size_t i = 0; i < roles->n_lists; i++) TRY(repeat_list(j, roles->lists[i]));
+    return ST_OK;
+}
+
+/* From the chunk's logits to its tasks, as mtps_score makes them, and to its named scores. */
+static void write_scores(const struct job *j, float *scores)
+{
+    struct mtps_scorer *s = j->s;
+    const struct mtps_model *m = s->model;
+    size_t width = mtps_n_scores(m), n_tasks = m->settings->n_tasks;
+    chunk_finish(s, s->all_scores);
+    for (size_t i = 0; i < j->n; i++)
+        chunk_pick_outputs(m, s->all_scores + i * n_tasks, 1, scores + i * width);
+    const struct ranking_rows rows = {j->n, scores, width, s->named.terms};
+    named_compute(s, &rows, j->request->params, scores + m->n_outputs, width);
+}
+
+static enum status score_chunk(struct job *j, float *scores)
+{
+    struct mtps_scorer *s = j->s;
+    struct chunk_batch b;
+    j->r->n_missed = 0;
+    for (size_t i = 0; i < j->n; i++)
+        j->r->partials[i] = (struct infer_partials){.user = j->r->user};
+    if (j->r->roles.item_input != SIZE_MAX) TRY(find_items(j));
+    TRY(add_pairs(j));
+    TRY(chunk_look_up(s, &b, j->err));
+    const struct infer_split_rows in = {&b.batch, &b.rows, s->projected, 0, j->n};
+    infer_split_finish(j->r->roles.split, j->r->partials, &in, s->work, s->logits);
+    cache_partials(j);
+    write_scores(j, scores);
+    return ST_OK;
+}
+
+/* ---- a request ---- */
+
+static enum status score_all(struct job *j, float *scores)
+{
+    size_t n = j->request->n_candidates;
+    TRY(find_roles(j));
+    TRY(prepare_items(j));
+    TRY(compute_user(j));
+    for (; j->first < n; j->first += j->n) {
+        j->n = n - j->first < CHUNK_ROWS ? n - j->first : CHUNK_ROWS;
+        TRY(score_chunk(j, scores + j->first * mtps_n_scores(j->s->model)));
+    }
+    return ST_OK;
+}
+
+enum status ranker_score(struct mtps_scorer *s, const struct mtps_request *request,
+                         float *scores, size_t *at, struct error *err)
+{
+    *at = SIZE_MAX;
+    if (!s->ranker) TRY(create(s->model, &s->ranker, err));
+    struct job j = {
+        .s = s, .r = s->ranker, .request = request, .at = SIZE_MAX, .err = err};
+    locale_t before = uselocale(s->model->plain);
+    chunk_empty(s);
+    enum status st = score_all(&j, scores);
+    chunk_empty(s);
+    uselocale(before);
+    *at = j.at;
+    return st;
+}

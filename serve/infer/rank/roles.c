@@ -1,0 +1,230 @@
+#include "serve/infer/rank/roles.h"
+
+#include <string.h>
+
+#include "model/assemble/calibration.h"
+#include "model/assemble/tables.h"
+
+/* ---- what a feature reads ---- */
+
+typedef void column_visit(const struct mtps_model *m, size_t column, void *arg);
+
+static void visit_expr(const struct mtps_model *m, const struct schema_expr *e,
+                       column_visit *visit, void *arg)
+{
+    for (size_t i = 0; i < e->n; i++) visit(m, e->inputs[i], arg);
+}
+
+static void visit_feature(const struct mtps_model *m, size_t feature, column_visit *visit,
+                          void *arg)
+{
+    const struct feature_plan *p = &m->schema->plan->features[feature];
+    if (p->from == FROM_COLUMN) visit(m, p->column, arg);
+    if (p->from == FROM_EXPR) visit_expr(m, &p->expr, visit, arg);
+    for (size_t i = 0; p->from == FROM_CROSS && i < 2; i++)
+        visit_feature(m, p->cross[i], visit, arg);
+}
+
+/* The input that gives a column its value, itself or as the key of side tables. */
+static size_t input_of(const struct mtps_model *m, size_t column)
+{
+    const struct loaded_column *c = &m->columns[column];
+    while (c->join) c = &c->join->key;
+    return c->input;
+}
+
+static bool is_attended(const struct schema_feature *f)
+{
+    return f->kind == FEATURE_ID && f->pool == POOL_ATTENTION;
+}
+
+/* The inputs that something reads. */
+struct sources {
+    const bool *varies;
+    bool any_varies;
+    size_t first; /* SIZE_MAX: none */
+    bool several;
+};
+
+static void add_source(const struct mtps_model *m, size_t column, void *arg)
+{
+    struct sources *s = arg;
+    size_t input = input_of(m, column);
+    if (s->first == SIZE_MAX) s->first = input;
+    s->several |= input != s->first;
+    s->any_varies |= s->varies[input];
+}
+
+static struct sources sources_of_keys(const struct mtps_model *m, const bool *varies,
+                                      size_t feature)
+{
+    struct sources s = {.varies = varies, .first = SIZE_MAX};
+    visit_feature(m, feature, add_source, &s);
+    return s;
+}
+
+/* A list under attention depends on its target, too. */
+static struct sources sources_of(const struct mtps_model *m, const bool *varies,
+                                 size_t feature)
+{
+    const struct schema_feature *f = &m->schema->features[feature];
+    struct sources s = sources_of_keys(m, varies, feature);
+    if (is_attended(f)) visit_feature(m, f->target, add_source, &s);
+    return s;
+}
+
+/* ---- roles ---- */
+
+/* `width` is zeroed scratch for each input. */
+static size_t find_item_input(const struct mtps_model *m, const bool *varies,
+                              size_t *width)
+{
+    size_t best = SIZE_MAX;
+    for (size_t i = 0; i < m->schema->n_features; i++) {
+        struct sources s = sources_of(m, varies, i);
+        if (!s.any_varies || s.several) continue;
+        if (m->inputs[s.first].is_list || m->inputs[s.first].is_number) continue;
+        width[s.first] += m->schema->features[i].width;
+        if (best == SIZE_MAX || width[s.first] > width[best]) best = s.first;
+    }
+    return best;
+}
+
+static enum infer_role role_of(const struct roles *r, const struct mtps_model *m,
+                               size_t feature)
+{
+    struct sources s = sources_of(m, r->varies, feature);
+    if (!s.any_varies) return ROLE_USER;
+    return !s.several && s.first == r->item_input ? ROLE_ITEM : ROLE_PAIR;
+}
+
+/* ---- what is parsed for each role ---- */
+
+/* A chunk_part that is being made. */
+struct choice {
+    bool *columns, *features;
+};
+
+static void choose_column(const struct mtps_model *m, size_t column, void *choice)
+{
+    (void)m;
+    ((struct choice *)choice)->columns[column] = true;
+}
+
+static void choose_keys(const struct mtps_model *m, size_t feature, struct choice *c)
+{
+    c->features[feature] = true;
+    visit_feature(m, feature, choose_column, c);
+}
+
+static void choose_feature(struct roles *r, const struct mtps_model *m, size_t feature,
+                           enum infer_role role, struct choice *choices)
+{
+    const struct schema_feature *f = &m->schema->features[feature];
+    if (is_attended(f)) choose_keys(m, f->target, &choices[role]);
+    if (role == ROLE_PAIR && !sources_of_keys(m, r->varies, feature).any_varies) {
+        r->lists[r->n_lists++] = f->place;
+        role = ROLE_USER;
+    }
+    choose_keys(m, feature, &choices[role]);
+}
+
+/* What turns a candidate's logits into its scores. */
+static void choose_last_steps(const struct mtps_model *m, struct choice *c)
+{
+    if (m->calibration && m->calibration->by != SIZE_MAX)
+        choose_keys(m, m->calibration->by, c);
+    for (size_t k = 0; k < m->settings->n_tasks; k++)
+        if (m->settings->tasks[k].loss == LOSS_COMPLETION)
+            visit_expr(m, &m->schema->plan->tasks[k].duration, choose_column, c);
+    for (size_t t = 0; t < m->ranking->n_terms; t++)
+        visit_expr(m, &m->term_exprs[t], choose_column, c);
+}
+
+static void find_pair_inputs(struct roles *r, const struct mtps_model *m)
+{
+    const struct chunk_part *pairs = &r->parts[ROLE_PAIR];
+    r->has_pairs = m->has_durations || m->ranking->n_terms > 0;
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++)
+        if (pairs->columns[c]) r->has_pairs = r->pair_inputs[input_of(m, c)] = true;
+    for (size_t i = 0; i < m->schema->n_features; i++) r->has_pairs |= pairs->features[i];
+}
+
+static enum status make_parts(struct roles *r, const struct mtps_model *m,
+                              const enum infer_role *of_feature, struct error *err)
+{
+    struct choice choices[N_ROLES];
+    for (size_t role = 0; role < N_ROLES; role++) {
+        ARENA_ARRAY(&r->arena, choices[role].columns, m->schema->plan->n_columns);
+        ARENA_ARRAY(&r->arena, choices[role].features, m->schema->n_features);
+        r->parts[role] = (struct chunk_part){.columns = choices[role].columns,
+                                             .features = choices[role].features,
+                                             .features_only = role != ROLE_PAIR};
+    }
+    TRY(arena_status(&r->arena, "the plan for ranking", err));
+    for (size_t i = 0; i < m->schema->n_features; i++)
+        choose_feature(r, m, i, of_feature[i], choices);
+    choose_last_steps(m, &choices[ROLE_PAIR]);
+    find_pair_inputs(r, m);
+    return ST_OK;
+}
+
+/* ---- the whole ---- */
+
+/* The model's inputs are the deep features, then the wide ones (assemble.c). */
+static void fill_inputs(const struct mtps_model *m, const enum infer_role *of_feature,
+                        enum infer_role *role, bool *projected)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < m->schema->n_features; i++) {
+        if (!m->kinds->deep[i]) continue;
+        projected[n] = m->projected[i] != NULL;
+        role[n++] = of_feature[i];
+    }
+    for (size_t i = 0; i < m->schema->n_features; i++)
+        if (m->kinds->wide[i]) role[n++] = of_feature[i];
+}
+
+enum status roles_split(const struct mtps_model *m, const enum infer_role *of_feature,
+                        bool many_users, struct infer_split **out, struct error *err)
+{
+    struct arena arena = {0};
+    enum infer_role *role;
+    bool *projected;
+    ARENA_ARRAY(&arena, role, model_n_inputs(m->model));
+    ARENA_ARRAY(&arena, projected, model_n_inputs(m->model));
+    enum status st = arena_status(&arena, "the plan for ranking", err);
+    if (st == ST_OK) {
+        const struct infer_split_spec spec = {role, projected, many_users};
+        fill_inputs(m, of_feature, role, projected);
+        st = infer_split_create(m->infer, &spec, out, err);
+    }
+    arena_close(&arena);
+    return st;
+}
+
+enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *varies,
+                       struct error *err)
+{
+    enum infer_role *of_feature;
+    size_t *width;
+    *r = (struct roles){0};
+    ARENA_ARRAY(&r->arena, r->varies, m->n_inputs);
+    ARENA_ARRAY(&r->arena, r->pair_inputs, m->n_inputs);
+    ARENA_ARRAY(&r->arena, r->lists, m->schema->n_ids);
+    ARENA_ARRAY(&r->arena, of_feature, m->schema->n_features);
+    ARENA_ARRAY(&r->arena, width, m->n_inputs);
+    TRY(arena_status(&r->arena, "the plan for ranking", err));
+    memcpy(r->varies, varies, m->n_inputs * sizeof *varies);
+    r->item_input = find_item_input(m, varies, width);
+    for (size_t i = 0; i < m->schema->n_features; i++) of_feature[i] = role_of(r, m, i);
+    TRY(make_parts(r, m, of_feature, err));
+    return roles_split(m, of_feature, false, &r->split, err);
+}
+
+void roles_close(struct roles *r)
+{
+    infer_split_destroy(r->split);
+    arena_close(&r->arena);
+    *r = (struct roles){0};
+}

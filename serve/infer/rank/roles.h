@@ -1,0 +1,39 @@
+/* Divides a model's features among the roles of infer_split.h, by the inputs that a request
+ * gives for each candidate.
+ *
+ *   user   The feature reads none of these inputs.
+ *   item   It reads one of them, the item's id, and no other input. Side tables count as their key.
+ *   pair   All others: crosses of user and item, attention, further inputs of the candidates.
+ *
+ * The item's id is the input that alone decides the most columns of x. */
+#ifndef MTPS_SERVE_INFER_RANK_ROLES_H
+#define MTPS_SERVE_INFER_RANK_ROLES_H
+
+#include "model/infer/infer_split.h"
+#include "serve/infer/chunk.h"
+
+struct roles {
+    struct arena arena;
+    bool *varies;      /* [n_inputs] each candidate has its own value */
+    size_t item_input; /* SIZE_MAX: no feature has the item's role */
+    struct infer_split *split;
+    /* What is parsed for each role. That of pairs includes what follows the logits. */
+    struct chunk_part parts[N_ROLES];
+    bool *pair_inputs; /* [n_inputs] those that the pairs' part reads */
+    bool has_pairs;    /* that part is not empty */
+    /* The user's lists that attention pools against each candidate, as places among the id
+     * features. They are parsed with the user's part. */
+    size_t *lists, n_lists;
+};
+
+/* Close *r also after a failure. */
+enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *varies,
+                       struct error *err) MUST_USE;
+void roles_close(struct roles *r);
+
+/* The split of a model whose features have these roles. */
+enum status roles_split(const struct mtps_model *m, const enum infer_role *of_feature,
+                        bool many_users, struct infer_split **out,
+                        struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,96 @@
+#include "serve/infer/rank/shared.h"
+
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "serve/infer/loaded_impl.h"
+#include "serve/infer/rank/roles.h"
+
+/* ---- opening ---- */
+
+static bool is_named(const struct node *list, const struct schema_feature *f)
+{
+    for (size_t i = 0; i < list->n; i++)
+        if (list->items[i]->kind == NODE_SCALAR && !strcmp(list->items[i]->text, f->name))
+            return true;
+    return false;
+}
+
+enum status shared_open(struct mtps_model *m, struct error *err)
+{
+    const struct node *list = node_get(m->bundle->header, "shared");
+    const struct schema *schema = m->schema;
+    if (!list) return ST_OK;
+    if (list->kind != NODE_LIST)
+        return loaded_fault(m, err, "header: shared: expected a list of feature names");
+    enum infer_role *role = arena_take(m->arena, schema->n_features + 1, sizeof *role);
+    m->shared = arena_take(m->arena, schema->n_features + 1, sizeof *m->shared);
+    if (!role || !m->shared) return loaded_no_memory(err);
+    for (size_t i = 0; i < schema->n_features; i++) {
+        const struct schema_feature *f = &schema->features[i];
+        bool attended = f->kind == FEATURE_ID && f->pool == POOL_ATTENTION;
+        m->shared[i] = is_named(list, f) &&
+                       (!attended || is_named(list, &schema->features[f->target]));
+        role[i] = m->shared[i] ? ROLE_USER : ROLE_PAIR;
+    }
+    return roles_split(m, role, true, &m->split, err);
+}
+
+/* ---- scoring ---- */
+
+static bool same_keys(const struct chunk_ids *ids, size_t row)
+{
+    size_t before = ids->off[row - 1], begin = ids->off[row], n = begin - before;
+    if (ids->off[row + 1] - begin != n) return false;
+    for (size_t i = 0; i < n; i++) {
+        if (ids->keys[before + i] != ids->keys[begin + i]) return false;
+        if (ids->weighted && ids->factor[before + i] != ids->factor[begin + i])
+            return false;
+    }
+    return true;
+}
+
+/* Does the feature have the same value in this row as in the one before? */
+static bool same_value(const struct mtps_scorer *s, const struct schema_feature *f,
+                       size_t row)
+{
+    if (f->kind == FEATURE_ID) return same_keys(&s->ids[f->place], row);
+    if (f->kind == FEATURE_ONE_HOT)
+        return s->one_hot[f->place][row] == s->one_hot[f->place][row - 1];
+    size_t ld = s->model->schema->n_dense;
+    const float *x = s->dense + row * ld + f->place;
+    return memcmp(x, x - ld, f->width * sizeof *x) == 0;
+}
+
+static void find_new_users(const struct mtps_scorer *s, bool *is_new)
+{
+    const struct schema *schema = s->model->schema;
+    for (size_t i = 0; i < schema->n_features; i++)
+        for (size_t row = 1; s->model->shared[i] && row < s->n_rows; row++)
+            is_new[row] = is_new[row] || !same_value(s, &schema->features[i], row);
+}
+
+enum status shared_forward(struct mtps_scorer *s, const struct chunk_batch *b,
+                           struct error *err)
+{
+    const struct infer_split *split = s->model->split;
+    size_t width = infer_split_width(split, ROLE_USER), n = s->n_rows;
+    struct infer_split_rows in = {&b->batch, &b->rows, s->projected, 0, 0};
+    struct infer_partials partials[CHUNK_ROWS];
+    bool is_new[CHUNK_ROWS + 1] = {true};
+    TRY(ARRAY_NEED(s->users, s->max_users, CHUNK_ROWS * width + 1, "scorer", err));
+    find_new_users(s, is_new);
+    for (size_t row = 0; row < n; row++) {
+        partials[row] = is_new[row]
+                            ? (struct infer_partials){.user = s->users + row * width}
+                            : partials[row - 1];
+        if (!is_new[row]) in.first = row + 1;
+        if (!is_new[row] || is_new[row + 1]) continue;
+        /* New users that follow one another are computed together. */
+        in.n = row + 1 - in.first;
+        infer_split_partials(split, ROLE_USER, &in, s->work, s->users + in.first * width);
+    }
+    in = (struct infer_split_rows){&b->batch, &b->rows, s->projected, 0, n};
+    infer_split_finish(split, partials, &in, s->work, s->logits);
+    return ST_OK;
+}
