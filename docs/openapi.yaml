@@ -206,6 +206,22 @@ paths:
         "500": {$ref: "#/components/responses/Failed"}
         "503": {$ref: "#/components/responses/Busy"}
         default: {$ref: "#/components/responses/Error"}
+  /v1/models/{model}:rank:
+    parameters: [{$ref: "#/components/parameters/model"}]
+    post:
+      operationId: rank
+      summary: Rank the candidates of one user with the newest version
+      requestBody: {$ref: "#/components/requestBodies/Rank"}
+      responses:
+        "200": {$ref: "#/components/responses/Rank"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "411": {$ref: "#/components/responses/NoLength"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/OtherType"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Busy"}
+        default: {$ref: "#/components/responses/Error"}
   /v1/models/{model}/versions/{version}:
     parameters: [{$ref: "#/components/parameters/model"}, {$ref: "#/components/parameters/version"}]
     get:
@@ -234,6 +250,22 @@ paths:
       requestBody: {$ref: "#/components/requestBodies/Predict"}
       responses:
         "200": {$ref: "#/components/responses/Predict"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "411": {$ref: "#/components/responses/NoLength"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/OtherType"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Busy"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/models/{model}/versions/{version}:rank:
+    parameters: [{$ref: "#/components/parameters/model"}, {$ref: "#/components/parameters/version"}]
+    post:
+      operationId: rankVersion
+      summary: Rank the candidates of one user with this version
+      requestBody: {$ref: "#/components/requestBodies/Rank"}
+      responses:
+        "200": {$ref: "#/components/responses/Rank"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "404": {$ref: "#/components/responses/NotFound"}
         "411": {$ref: "#/components/responses/NoLength"}
@@ -280,6 +312,22 @@ components:
       description: The value of a parameter of the named scores, for this request. null keeps the bundle's value.
       nullable: true
       oneOf: [{type: number}, {type: string, description: A number in a string}]
+    User:
+      type: object
+      nullable: true
+      description: The values that all candidates have in common. Each item of a list counts toward --max-values for each candidate.
+      additionalProperties: {$ref: "#/components/schemas/Value"}
+    Candidates:
+      description: An array of rows or bare ids, or an object of columns
+      nullable: true
+      anyOf:
+        - type: array
+          items:
+            anyOf:
+              - {type: object, additionalProperties: {$ref: "#/components/schemas/Value"}}
+              - {$ref: "#/components/schemas/Value"}
+        - type: object
+          additionalProperties: {type: array, items: {$ref: "#/components/schemas/Value"}}
     Tensor:
       type: object
       required: [name, shape, datatype]
@@ -362,6 +410,38 @@ components:
                   - type: object
                     additionalProperties: {type: array, items: {$ref: "#/components/schemas/Value"}}
                   - {type: array, items: {$ref: "#/components/schemas/Value"}}
+    Rank:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            description: >
+              Send candidates, under this name or as examples, instances or inputs. An input cannot have a value
+              both for the user and for a candidate.
+            additionalProperties: false
+            properties:
+              user: {$ref: "#/components/schemas/User"}
+              context: {$ref: "#/components/schemas/User"}
+              candidates: {$ref: "#/components/schemas/Candidates"}
+              examples: {$ref: "#/components/schemas/Candidates"}
+              instances: {$ref: "#/components/schemas/Candidates"}
+              inputs: {$ref: "#/components/schemas/Candidates"}
+              item:
+                type: string
+                nullable: true
+                description: The input that bare ids are values of. By default, the only one that the user does not mention.
+              top_k: {type: integer, nullable: true, minimum: 0, description: "How many candidates to return. By default, all."}
+              by:
+                type: string
+                nullable: true
+                description: The named score or task to rank by. By default, the first named score, or else the only task.
+              params:
+                type: object
+                nullable: true
+                description: Other values for parameters of the named scores
+                additionalProperties: {$ref: "#/components/schemas/Param"}
+              signature_name: {type: string, nullable: true, description: Ignored}
   responses:
     Error:
       description: An error that any endpoint can return (see the introduction)
@@ -458,3 +538,19 @@ components:
                 anyOf:
                   - {type: object, additionalProperties: {type: array, items: {type: number, nullable: true}}}
                   - {type: array, items: {type: number}, description: "The form for a model with one output, if the server runs with --plain-output"}
+    Rank:
+      description: The best candidates in order. Equal scores keep the request's order, and missing ones (null) come last.
+      headers: {Mtps-Model-Version: {$ref: "#/components/headers/model_version"}}
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              by: {type: string}
+              ranking:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    index: {type: integer, description: "The candidate's place in the request, from 0"}
+                    scores: {type: object, additionalProperties: {type: number, nullable: true}}

@@ -25,6 +25,7 @@ struct models_spec {
     /* A line for people; any thread. failed: somebody should look. */
     void (*say)(void *arg, bool failed, const char *text);
     void *arg;
+    size_t rank_cache; /* of served_spec */
 };
 
 struct models_item {

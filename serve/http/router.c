@@ -20,9 +20,11 @@ const struct route routes[] = {
     {"GET", "/v1/models/{model}", ROUTE_STATUS, false},
     {"GET", "/v1/models/{model}/metadata", ROUTE_METADATA, false},
     {"POST", "/v1/models/{model}:predict", ROUTE_PREDICT, true},
+    {"POST", "/v1/models/{model}:rank", ROUTE_RANK, true},
     {"GET", "/v1/models/{model}/versions/{version}", ROUTE_STATUS, false},
     {"GET", "/v1/models/{model}/versions/{version}/metadata", ROUTE_METADATA, false},
-    {"POST", "/v1/models/{model}/versions/{version}:predict", ROUTE_PREDICT, true}};
+    {"POST", "/v1/models/{model}/versions/{version}:predict", ROUTE_PREDICT, true},
+    {"POST", "/v1/models/{model}/versions/{version}:rank", ROUTE_RANK, true}};
 const size_t n_routes = sizeof routes / sizeof *routes;
 
 static bool matches(const char *pattern, const char *path, struct route_names *names)

@@ -20,7 +20,8 @@ enum route_operation {
     ROUTE_INFER,
     ROUTE_STATUS,
     ROUTE_METADATA,
-    ROUTE_PREDICT
+    ROUTE_PREDICT,
+    ROUTE_RANK
 };
 
 struct route {

@@ -10,6 +10,7 @@
 
 #include "common/base/os/input.h"
 #include "common/base/mem.h"
+#include "serve/http/protocol/rank_json.h"
 #include "serve/http/protocol/rows_json.h"
 #include "serve/infer/named.h"
 
@@ -130,7 +131,7 @@ static enum status make_scorers(struct served *v, const struct served_spec *spec
     while (v->n_idle < spec->n_scorers) {
         enum mtps_status code = mtps_scorer_create(v->model, &v->idle[v->n_idle], &error);
         if (code != MTPS_OK) return library_error(code, &error, err);
-        v->n_idle++;
+        mtps_scorer_set_cache(v->idle[v->n_idle++], spec->rank_cache);
         enum status st = warm_scorer(v, spec->warm_up, err);
         if (st != ST_OK) return error_wrap(err, st, "warm-up");
     }
@@ -224,6 +225,14 @@ enum mtps_status served_add_named(struct served *v, const struct mtps_value *row
     for (size_t i = n_rows; i-- > 1;) memmove(scores + i * width, scores + i * tasks, tasks * sizeof *scores);
     struct mtps_scorer *scorer = take_scorer(v);
     enum mtps_status code = named_complete(scorer, rows, n_rows, params, scores, error);
+    return_scorer(v, scorer);
+    return code;
+}
+
+enum mtps_status served_rank(struct served *v, const struct ask_rank *rank, float *scores, struct mtps_error *error)
+{
+    struct mtps_scorer *scorer = take_scorer(v);
+    enum mtps_status code = mtps_rank(scorer, &rank->request, rank->by, rank->top_k, rank->order, scores, error);
     return_scorer(v, scorer);
     return code;
 }

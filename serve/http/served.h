@@ -17,6 +17,7 @@ struct served_spec {
     const char *warm_up; /* JSON lines, a row each as in "instances"; or NULL */
     struct mtps_model *const *open; /* [n_open] models that a delta may share as its base */
     size_t n_open;
+    size_t rank_cache; /* bytes of each scorer's cache of items */
 };
 
 /* What tells a file from the one that takes its place. */
@@ -57,5 +58,8 @@ enum mtps_status served_score(struct served *v, const struct mtps_value *rows, s
  * scores with these parameters. Any thread. */
 enum mtps_status served_add_named(struct served *v, const struct mtps_value *rows, size_t n_rows,
                                   const double *params, float *scores, struct mtps_error *error);
+/* mtps_rank with a scorer that is idle. Any thread. */
+struct ask_rank;
+enum mtps_status served_rank(struct served *v, const struct ask_rank *rank, float *scores, struct mtps_error *error);
 
 #endif

@@ -30,7 +30,9 @@ const struct server_option server_options[] = {
     OPTION("batch-window", batch_window, "US", 0, 1000000, 500, "microseconds that a batch waits for more requests"),
     OPTION("max-waiting", max_waiting, "N", 1, 1000000, 256,
             "maximum number of requests waiting for a batch; further ones get HTTP 503"),
-    OPTION("max-rows", max_rows, "N", 1, 1 << 24, 4096, "maximum rows per request; larger requests get HTTP 413"),
+    OPTION("rank-cache", rank_cache, "BYTES", 0, UINT64_C(1) << 40, MTPS_DEFAULT_CACHE,
+           "memory in which each thread keeps the items that it has ranked, for each loaded version; 0 keeps none"),
+    OPTION("max-rows", max_rows, "N", 1, 1 << 24, 4096, "maximum rows or candidates per request; larger requests get HTTP 413"),
     OPTION("max-values", max_values, "N", 1, 1 << 30, 1000000,
             "maximum values per request, over all rows and inputs; larger requests get HTTP 413"),
     OPTION("max-body", max_body, "BYTES", 1, UINT64_C(1) << 31, 8 * MIB,
@@ -129,7 +131,7 @@ static enum status open_places(struct model_server *s, bool *waits, struct error
 static enum status open_models(struct model_server *s, struct error *err)
 {
     const struct server_numbers *n = &s->spec.numbers;
-    struct models_spec spec = {n->versions, n->threads, s->spec.open_flags, s->spec.say, s->spec.arg};
+    struct models_spec spec = {n->versions, n->threads, s->spec.open_flags, s->spec.say, s->spec.arg, n->rank_cache};
     TRY(models_create(&spec, &s->service.models, err));
     bool *waits = mem_zeroed(s->spec.n_places, sizeof *waits);
     if (!waits) return mem_error(err, "models", s->spec.n_places);

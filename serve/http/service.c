@@ -10,6 +10,7 @@
 #include "serve/http/protocol/describe.h"
 #include "serve/http/protocol/kserve.h"
 #include "serve/http/page.h"
+#include "serve/http/protocol/rank_json.h"
 #include "serve/http/protocol/rows_json.h"
 
 enum {
@@ -24,6 +25,7 @@ static enum metrics_form form_of(const struct call *call)
     if (!call->route) return METRICS_OTHER;
     return call->route->operation == ROUTE_INFER     ? METRICS_INFER
            : call->route->operation == ROUTE_PREDICT ? METRICS_PREDICT
+           : call->route->operation == ROUTE_RANK    ? METRICS_RANK
                                                      : METRICS_OTHER;
 }
 
@@ -113,6 +115,8 @@ static void write_scores(struct call *call)
         size_t json = kserve_write(&call->ask, call->item->name, call->served->version, &out);
         tensors = json != out.n;
         if (tensors) call->json = json;
+    } else if (call->route->operation == ROUTE_RANK) {
+        rank_json_write(&call->ask, &out);
     } else {
         rows_json_write(&call->ask, &out);
     }
@@ -147,6 +151,7 @@ static enum ask_status read_ask(struct service *s, struct call *call, struct err
 {
     call->ask = (struct ask){.names = &call->served->names, .limits = &s->limits, .pad = call->pad, .plain = s->plain};
     if (call->route->operation == ROUTE_INFER) return kserve_read(&call->ask, &call->body, err);
+    if (call->route->operation == ROUTE_RANK) return rank_json_read(&call->ask, &call->body, err);
     return rows_json_read(&call->ask, &call->body, err);
 }
 
@@ -164,6 +169,7 @@ static bool prepare(struct service *s, struct call *call)
                                    .rows = call->ask.values,
                                    .n_rows = call->ask.n_rows,
                                    .params = call->ask.params,
+                                   .rank = call->ask.rank,
                                    .scores = call->ask.scores,
                                    .done = wake};
     return true;
@@ -298,7 +304,7 @@ enum service_step service_begin(struct service *s, struct call *call)
 {
     enum route_operation op = call->route->operation;
     call->began = clock_nanoseconds();
-    if (op == ROUTE_INFER || op == ROUTE_PREDICT) return score(s, call);
+    if (op == ROUTE_INFER || op == ROUTE_PREDICT || op == ROUTE_RANK) return score(s, call);
     bool found = !call->names.model.n || find_model(s, call);
     bool waits = !found && op == ROUTE_MODEL_READY && call->status == 503;
     if (found || waits) tell(s, call);

@@ -5,17 +5,18 @@
 #include <string.h>
 
 #include "serve/http/protocol/kserve.h"
+#include "serve/http/protocol/rank_json.h"
 #include "serve/http/protocol/rows_json.h"
 #include "serve/http/served.h"
 #include "tests/fuzz/fuzz.h"
 
-enum { TENSORS = 1, BEHIND = 2 };
+enum { TENSORS = 1, BEHIND = 2, RANK = 4 };
 
 /* Opened once: the bundle of another target's corpus. */
 static struct served *model(void)
 {
     static struct served *v;
-    static const struct served_spec spec = {.n_scorers = 1};
+    static const struct served_spec spec = {.n_scorers = 1, .rank_cache = 4096};
     struct error err;
     if (!v) FUZZ_CHECK(served_open(FUZZ_BUNDLE, 0, &spec, &v, &err) == ST_OK);
     return v;
@@ -26,7 +27,8 @@ static void check_answer(struct ask *a, bool tensors)
     struct jsonout out;
     struct jsonin in;
     jsonout_open(&out, a->pad);
-    size_t json = tensors ? kserve_write(a, "m", 1, &out) : (rows_json_write(a, &out), out.n);
+    if (!tensors) (a->rank ? rank_json_write : rows_json_write)(a, &out);
+    size_t json = tensors ? kserve_write(a, "m", 1, &out) : out.n;
     if (out.failed) return;
     char *text = fuzz_text((const uint8_t *)out.text, json);
     jsonin_open(&in, text, json);
@@ -35,7 +37,7 @@ static void check_answer(struct ask *a, bool tensors)
     free(text);
 }
 
-static void take(const struct ask_body *body, bool tensors)
+static void take(const struct ask_body *body, uint8_t form)
 {
     static const struct ask_limits limits = {64, 4096};
     struct served *v = model();
@@ -44,11 +46,13 @@ static void take(const struct ask_body *body, bool tensors)
     struct error err = {.text = ""};
     pad_open(&pad, &budget);
     struct ask ask = {.names = &v->names, .limits = &limits, .pad = &pad};
-    enum ask_status st = tensors ? kserve_read(&ask, body, &err) : rows_json_read(&ask, body, &err);
+    bool tensors = form & TENSORS;
+    enum ask_status st = (tensors ? kserve_read : form & RANK ? rank_json_read : rows_json_read)(&ask, body, &err);
     if (st != ASK_OK) {
         FUZZ_CHECK(err.text[0] && !strchr(err.text, '\n'));
     } else {
-        enum mtps_status scored = served_score(v, ask.values, ask.n_rows, ask.scores, NULL);
+        enum mtps_status scored = ask.rank ? served_rank(v, ask.rank, ask.scores, NULL)
+                                           : served_score(v, ask.values, ask.n_rows, ask.scores, NULL);
         FUZZ_CHECK(scored == MTPS_OK || scored == MTPS_DATA);
         if (scored == MTPS_OK) check_answer(&ask, tensors);
     }
@@ -66,7 +70,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct ask_body body = {text, n - skip, n - skip};
     size_t json = form & BEHIND ? data[1] + ((size_t)data[2] << 8) : body.n;
     if (json < body.n) body.json = json;
-    take(&body, form & TENSORS);
+    take(&body, form);
     free(text);
     return 0;
 }

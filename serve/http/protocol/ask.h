@@ -25,6 +25,7 @@ struct ask {
     float *scores;             /* [n_rows, names_n_outputs()] */
     double *params;            /* [n_params] of named scores; NULL: those of the bundle */
     bool *param_given;         /* [n_params] */
+    struct ask_rank *rank;     /* of a request to rank (rank_json.h), or NULL */
     /* of the answer */
     bool has_id;
     struct text id;      /* KServe: comes back */

@@ -165,25 +165,21 @@ enum ask_status rows_json_row(struct ask *a, struct jsonin *r, struct mtps_value
     return read_members(a, r, &row, (struct text){NULL, 0}, err);
 }
 
-/* A model of one input takes its value without its name. */
-static bool is_bare_value(const struct ask *a, struct jsonin *r)
+static enum ask_status read_instance(struct ask *a, struct jsonin *r, size_t bare, struct mtps_value *values,
+                                     struct error *err)
 {
-    return a->names->n_inputs == 1 && (jsonin_peek(r) != JSONIN_OBJECT || ask_is_coded(r));
+    bool is_bare = bare != SIZE_MAX && (jsonin_peek(r) != JSONIN_OBJECT || ask_is_coded(r));
+    return is_bare ? read_value(a, bare, r, &values[bare], err) : rows_json_row(a, r, values, err);
 }
 
-static enum ask_status read_instance(struct ask *a, struct jsonin *r, struct mtps_value *values, struct error *err)
-{
-    return is_bare_value(a, r) ? read_value(a, 0, r, values, err) : rows_json_row(a, r, values, err);
-}
-
-static enum ask_status read_instances(struct ask *a, struct jsonin *r, struct error *err)
+static enum ask_status read_instances(struct ask *a, struct jsonin *r, size_t bare, struct error *err)
 {
     size_t n;
     count_items(r, &n);
     ASK_TRY(ask_make_rows(a, n, err));
     jsonin_array(r);
     for (size_t row = 0; jsonin_item(r); row++)
-        ASK_TRY(ask_at_row(read_instance(a, r, ask_value(a, row, 0), err), row, err));
+        ASK_TRY(ask_at_row(read_instance(a, r, bare, ask_value(a, row, 0), err), row, err));
     return r->why ? ask_not_json(r, err) : ASK_OK;
 }
 
@@ -233,6 +229,11 @@ static enum ask_status read_columns(struct ask *a, struct jsonin *r, struct erro
 
 /* ---- the whole ---- */
 
+enum ask_status rows_json_rows(struct ask *a, struct jsonin *r, size_t bare, struct error *err)
+{
+    return jsonin_peek(r) == JSONIN_OBJECT ? read_columns(a, r, err) : read_instances(a, r, bare, err);
+}
+
 static size_t count_values(const struct mtps_value *v)
 {
     return v->kind == MTPS_LIST ? v->n : 1;
@@ -269,6 +270,7 @@ enum ask_status rows_json_read(struct ask *a, const struct ask_body *body, struc
     struct jsonin r;
     struct text key;
     struct mtps_value *context = NULL;
+    size_t bare = a->names->n_inputs == 1 ? 0 : SIZE_MAX; /* a single input needs no name */
     bool found = false;
     if (body->json != body->n) return ask_bad(err, "binary tensor data after the JSON is accepted only by the /infer "
                                                    "endpoint");
@@ -280,7 +282,7 @@ enum ask_status rows_json_read(struct ask *a, const struct ask_body *body, struc
             if (found) return ask_bad(err, "the request must have exactly one of \"instances\" and \"inputs\"");
             found = true;
             a->columns = is_key(key, "inputs");
-            ASK_TRY(a->columns ? read_columns(a, &r, err) : read_instances(a, &r, err));
+            ASK_TRY(a->columns ? read_columns(a, &r, err) : read_instances(a, &r, bare, err));
         } else if (is_key(key, "context")) {
             ASK_TRY(read_context(a, &r, &context, err));
         } else if (is_key(key, "params")) {

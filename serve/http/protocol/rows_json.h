@@ -22,5 +22,8 @@ void rows_json_write(const struct ask *a, struct jsonout *out);
 
 /* One row, an object, as it stands in "instances"; fills values[n_inputs]. */
 enum ask_status rows_json_row(struct ask *a, struct jsonin *r, struct mtps_value *values, struct error *err) MUST_USE;
+/* An array of rows, or an object of columns; fills a->values. In the array, a value that is no
+ * object is that of the input `bare`, unless this is SIZE_MAX. */
+enum ask_status rows_json_rows(struct ask *a, struct jsonin *r, size_t bare, struct error *err) MUST_USE;
 
 #endif

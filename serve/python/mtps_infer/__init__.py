@@ -7,6 +7,8 @@
         model.score([{"user_id": 7, "video_id": "4711", "tab": 1}])
         # [{"click": 0.3817, "like": 0.0102, ...}]
         model.score(rows, params={"a": 4})  # other weights for the named scores
+        model.rank({"user_id": 7, "tab": 1, "hourmin": 1830}, [17, 4711, 5], top_k=2, by="click")
+        # [{"index": 2, "scores": {"click": 0.52, "like": 0.0214, ...}}, {"index": 0, ...}]
 
 A row is a mapping from names of inputs to values:
 
@@ -34,6 +36,7 @@ MTPS_INFER_LIBRARY, else the copy that came in the wheel, else where the system 
 A Model may be used by several threads.
 """
 
+import array
 import ctypes
 import datetime
 import decimal
@@ -45,7 +48,7 @@ import struct
 import threading
 import types
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 __all__ = ["Error", "Model", "cross_key", "key", "version"]
@@ -114,6 +117,18 @@ class _Union(ctypes.Union):
 
 _Value._fields_ = [("kind", ctypes.c_int), ("n", ctypes.c_size_t), ("u", _Union)]
 
+
+class _Request(ctypes.Structure):
+    _fields_ = [
+        ("user", ctypes.POINTER(_Value)),
+        ("inputs", ctypes.POINTER(ctypes.c_size_t)),
+        ("n_inputs", ctypes.c_size_t),
+        ("candidates", ctypes.POINTER(_Value)),
+        ("n_candidates", ctypes.c_size_t),
+        ("params", ctypes.POINTER(ctypes.c_double)),
+    ]
+
+
 class _Feature(ctypes.Structure):
     _fields_ = [
         ("name", ctypes.c_char_p),
@@ -135,6 +150,8 @@ class _Column(ctypes.Structure):
 
 _TEXT, _INTEGER, _REAL, _LIST, _BYTES = 1, 2, 3, 4, 5
 _USAGE, _DATA, _SKIP_BIG_CHECKS, _BF16, _MMAP = 64, 65, 1, 2, 4
+_NO_ROW = ctypes.c_size_t(-1).value
+_WORDS = ctypes.sizeof(_Value) // 8  # of a value: its kind, n and u
 _SONAME = "libmtps_infer.so.0"
 
 
@@ -179,6 +196,8 @@ def _load():
         ("mtps_n_params", size, pointer),
         ("mtps_param", ctypes.POINTER(_Param), pointer, size),
         ("mtps_combine", ctypes.c_int, pointer, ctypes.POINTER(_Value), floats, size, doubles, floats, error),
+        ("mtps_rank", ctypes.c_int, pointer, ctypes.POINTER(_Request), size, size, ctypes.POINTER(size), floats, error),
+        ("mtps_scorer_set_cache", None, pointer, size),
         ("mtps_n_score_columns", size, pointer),
         ("mtps_score_column", ctypes.c_char_p, pointer, size),
         ("mtps_make_score_columns", ctypes.c_int, pointer, ctypes.POINTER(_Value), size, doubles, error),
@@ -222,7 +241,7 @@ def cross_key(first: int, second: int) -> int:
 
 def _check(status, error):
     if status:
-        row = error.row if status == _DATA else None
+        row = error.row if status == _DATA and error.row != _NO_ROW else None
         raise Error(status, error.text.decode("utf-8", "replace"), error.hint.decode("utf-8", "replace"), row)
 
 
@@ -249,12 +268,17 @@ class Model:
 
     The file is read into memory. With mmap=True it is mapped, so processes share its pages,
     but it must not be overwritten while the model is open.
+
+    rank_cache limits the bytes in which each thread keeps the items that it has ranked (32 MiB).
     """
 
-    def __init__(self, path, check_all=True, precision="f32", mmap=False):
+    def __init__(self, path, check_all=True, precision="f32", mmap=False, rank_cache=None):
         path = os.fsencode(path)
         if b"\0" in path:
             raise ValueError("mtps_infer.Model: the path contains a NUL character")
+        if rank_cache is not None and not 0 <= operator.index(rank_cache) <= _NO_ROW:
+            raise ValueError(f"mtps_infer.Model: rank_cache {rank_cache} is not a number of bytes")
+        self._rank_cache = rank_cache
         lib = self._lib = _library()
         self._lock = threading.Lock()  # of what close() takes away
         self._scorers = threading.local()
@@ -326,6 +350,80 @@ class Model:
         if m:
             _check(self._lib.mtps_combine(scorer.pointer, values, scores, n_rows, numbers, named, ctypes.byref(error)), error)
         return [dict(zip(names, scores[r * n : (r + 1) * n] + named[r * m : (r + 1) * m])) for r in range(n_rows)]
+
+    def rank(
+        self, user: Any, candidates: Any, top_k: Any = None, by: Any = None, params: Any = None, item: Any = None
+    ) -> list[dict[str, Any]]:
+        """Returns the best top_k candidates in order, each as {"index": its place, "scores": as of score()}.
+
+        user is a row with what all candidates have in common. candidates are rows, a table or bare ids.
+        Ids are values of the input `item`, by default the only one that the user does not mention.
+        `by` is a named score or a task, by default the first named score or the only task.
+        Equal scores keep their order, and NaN comes last. Scores agree with score() within 1e-6."""
+        names = [*self.tasks, *self.named_scores]
+        if top_k is not None and operator.index(top_k) < 0:
+            raise ValueError(f"top_k: expected a whole number that is not negative, not {top_k}")
+        place, numbers = self._score_place(names, by), self._param_values(params)
+        own, _keep_user = self._read_user(user)
+        inputs, values, n, _keep = self._read_candidates(candidates, user, item)
+        request = _Request(own, (ctypes.c_size_t * len(inputs))(*inputs), len(inputs), values, n, numbers)
+        k, width, scorer = n if top_k is None else min(operator.index(top_k), n), len(names), self._scorer()
+        order, scores, error = (ctypes.c_size_t * k)(), (ctypes.c_float * (k * width))(), _Error()
+        _check(self._lib.mtps_rank(scorer.pointer, request, place, k, order, scores, ctypes.byref(error)), error)
+        return [{"index": order[i], "scores": dict(zip(names, scores[i * width : (i + 1) * width]))} for i in range(k)]
+
+    def _score_place(self, names: list[str], by: Any) -> int:
+        if by is None and (self.named_scores or len(names) == 1):
+            return len(self.tasks) if self.named_scores else 0
+        if by in names:
+            return names.index(by)
+        why = "is needed, because the model has several tasks and no named score"
+        why = why if by is None else f"{by}: the model has no such score"
+        raise Error(_USAGE, f"by: {why}", f"its scores are {', '.join(names)}")
+
+    def _read_user(self, user: Any) -> tuple[Any, Any]:
+        if not hasattr(user, "items"):
+            raise TypeError(f"user: a mapping from inputs to values is expected, not {type(user).__name__}")
+        try:
+            values, _, keep = self._read([user])
+        except Error as e:
+            raise Error(e.status, f"user: {e.text.removeprefix('row 0: ')}", e.hint) from None
+        return values, keep
+
+    def _read_candidates(self, candidates: Any, user: Any, item: Any) -> tuple[list[int], Any, int, Any]:
+        """The inputs that they have, their values of these, their number, and what pointers lead to."""
+        if isinstance(candidates, (Mapping, str, bytes)):
+            raise TypeError(f"candidates: a list of ids or rows, or a table, is expected, not {type(candidates).__name__}")
+        if not hasattr(candidates, "columns"):
+            candidates = list(_python(candidates))
+            if candidates and all(type(c) is int and -(2**63) <= c < 2**63 for c in candidates):
+                words = array.array("q", [_INTEGER, 0, 0]) * len(candidates)  # spares ctypes a call for each id
+                words[2::_WORDS] = array.array("q", candidates)
+                return [self._place[self._item_input(user, item)]], _values_of(words), len(candidates), None
+            if not all(hasattr(c, "items") for c in candidates):
+                name = self._item_input(user, item)
+                candidates = [c if hasattr(c, "items") else {name: c} for c in candidates]
+        values, n, keep = self._read(candidates)
+        inputs, packed = _given_inputs(values, n, len(self.inputs))
+        return inputs, packed, n, keep
+
+    def _item_input(self, user: Any, item: Any) -> str:
+        """The name of the input that bare ids are values of."""
+        if item is not None and item not in self._place:
+            raise Error(_USAGE, f"item: {item}: the model has no such input", self._nearest(item))
+        mentioned = set(self._names_in(user))
+        left = [name for name in self.inputs if name not in mentioned] if item is None else [item]
+        if not left:
+            raise Error(_USAGE, "candidates: the user has all inputs, so none is left for these ids")
+        if len(left) > 1:
+            raise Error(_USAGE, "candidates: the input of these ids is not clear", f"set item to one of {', '.join(left)}")
+        return str(left[0])
+
+    def _names_in(self, row: Any, outer: str = "") -> Iterator[str]:
+        for name, value in row.items():
+            yield outer + name
+            if outer + name in self._objects and isinstance(members := _python(value), Mapping):
+                yield from self._names_in(members, f"{outer}{name}.")
 
     def _param_values(self, params: Any) -> Any:
         """The values of all parameters as the library takes them; None stands for those of the bundle."""
@@ -434,7 +532,24 @@ class Model:
                 raise ValueError("the model is closed")
             if not hasattr(self._scorers, "scorer"):
                 self._scorers.scorer = _Scorer(self._lib, self._model)
+                if self._rank_cache is not None:
+                    self._lib.mtps_scorer_set_cache(self._scorers.scorer.pointer, self._rank_cache)
             return self._scorers.scorer
+
+
+def _values_of(words: Any) -> Any:
+    return (_Value * (len(words) // _WORDS)).from_buffer(words)
+
+
+def _given_inputs(values: Any, n_rows: int, n_inputs: int) -> tuple[list[int], Any]:
+    """The inputs that some row has, and the rows with only those."""
+    words, step = array.array("q", bytes(values)), _WORDS * n_inputs
+    inputs = [i for i in range(n_inputs) if any(words[_WORDS * i :: step])]
+    packed = array.array("q", [0]) * (_WORDS * len(inputs) * n_rows)
+    for column, i in enumerate(inputs):
+        for word in range(_WORDS):
+            packed[_WORDS * column + word :: _WORDS * len(inputs)] = words[_WORDS * i + word :: step]
+    return inputs, _values_of(packed)
 
 
 def _text(name):

@@ -1,0 +1,282 @@
+#include "serve/http/protocol/rank_json.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/smaller.h"
+#include "common/base/text/raw_text.h"
+#include "serve/http/protocol/params_json.h"
+#include "serve/http/protocol/rows_json.h"
+
+enum { SHOWN = 64 }; /* characters of a name in a message */
+
+/* ---- members ---- */
+
+enum member { USER, CANDIDATES, ITEM, TOP_K, BY, PARAMS, SIGNATURE, N_MEMBERS };
+
+static const struct {
+    const char *name;
+    enum member member;
+} spellings[] = {{"user", USER},
+                 {"context", USER},
+                 {"candidates", CANDIDATES},
+                 {"examples", CANDIDATES},
+                 {"instances", CANDIDATES},
+                 {"inputs", CANDIDATES},
+                 {"item", ITEM},
+                 {"top_k", TOP_K},
+                 {"by", BY},
+                 {"params", PARAMS},
+                 {"signature_name", SIGNATURE}};
+
+/* Members are read in our order, not in the request's, because bare ids depend on the user. */
+struct members {
+    const char *name[N_MEMBERS]; /* as the request spells it; NULL: absent */
+    struct jsonin at[N_MEMBERS];
+};
+
+static enum ask_status note_member(struct members *m, struct text key,
+                                   const struct jsonin *r, struct error *err)
+{
+    for (size_t i = 0; i < sizeof spellings / sizeof *spellings; i++) {
+        enum member member = spellings[i].member;
+        if (!raw_text_equal(key, raw_text_of(spellings[i].name))) continue;
+        if (m->name[member])
+            return ask_bad(err, "%s: the request already has \"%s\"", spellings[i].name,
+                           m->name[member]);
+        m->name[member] = spellings[i].name;
+        m->at[member] = *r;
+        return ASK_OK;
+    }
+    return ask_unknown_member(key, "a request to rank",
+                              "user, candidates, item, top_k, by and params", err);
+}
+
+static enum ask_status find_members(const struct ask_body *body, struct members *m,
+                                    struct error *err)
+{
+    struct jsonin r;
+    struct text key;
+    if (body->json != body->n)
+        return ask_bad(err,
+                       "binary tensor data after the JSON is accepted only by the /infer "
+                       "endpoint");
+    jsonin_open(&r, body->bytes, body->n);
+    jsonin_object(&r);
+    while (jsonin_key(&r, &key)) {
+        if (jsonin_passed_null(&r)) continue;
+        ASK_TRY(note_member(m, key, &r, err));
+        jsonin_skip_unread(&r);
+    }
+    if (!jsonin_end(&r)) return ask_not_json(&r, err);
+    return m->name[CANDIDATES] ? ASK_OK
+                               : ask_bad(err, "the request has no \"candidates\"");
+}
+
+/* Gives st; what is bad is bad in this member. */
+static enum ask_status in_member(enum ask_status st, const char *name, struct error *err)
+{
+    if (st == ASK_BAD) error_wrap(err, ST_DATA, "%s", name);
+    return st;
+}
+
+/* Appends a name to a list in text[size], as far as it fits. */
+static void list_name(char *text, size_t size, const char *name)
+{
+    size_t n = strlen(text);
+    snprintf(text + n, size - n, "%s%s", n ? ", " : "", name);
+}
+
+/* ---- what is asked for ---- */
+
+static enum ask_status read_top_k(struct ask *a, struct members *m, struct error *err)
+{
+    struct jsonin_number k;
+    a->rank->top_k = SIZE_MAX;
+    if (!m->name[TOP_K]) return ASK_OK;
+    if (!jsonin_number(&m->at[TOP_K], &k) || k.real < 0 || k.real != floor(k.real))
+        return ask_bad(err, "top_k: expected a whole number that is not negative");
+    if (k.real < (double)a->limits->rows) a->rank->top_k = (size_t)k.real;
+    return ASK_OK;
+}
+
+static enum ask_status hint_scores(const struct names *n, struct error *err)
+{
+    char all[256] = "";
+    for (size_t i = 0; i < names_n_outputs(n); i++)
+        list_name(all, sizeof all, names_output(n, i));
+    error_hint(err, ST_DATA, "the model's scores are %s", all);
+    return ASK_BAD;
+}
+
+/* By default, the first named score or the only task. */
+static enum ask_status read_by(struct ask *a, struct members *m, struct error *err)
+{
+    const struct names *n = a->names;
+    char shown[4 * SHOWN + 8];
+    struct text name;
+    if (!m->name[BY]) {
+        a->rank->by = n->n_named ? n->n_tasks : 0;
+        if (n->n_named || n->n_tasks == 1) return ASK_OK;
+        ask_bad(err,
+                "the request needs \"by\", because the model has several tasks and no "
+                "named score");
+        return hint_scores(n, err);
+    }
+    if (!jsonin_string(&m->at[BY], &name))
+        return in_member(ask_not_json(&m->at[BY], err), "by", err);
+    a->rank->by = names_find_output(n, name);
+    if (a->rank->by != SIZE_MAX) return ASK_OK;
+    raw_text_print(name, SHOWN, shown, sizeof shown);
+    ask_bad(err, "by: %s: the model has no such score", shown);
+    return hint_scores(n, err);
+}
+
+/* ---- the user ---- */
+
+/* A missing value that tells an input which the user does not mention from one that is null. */
+static const struct mtps_value unmentioned = {.kind = MTPS_MISSING, .n = SIZE_MAX};
+
+static bool is_unmentioned(const struct mtps_value *v)
+{
+    return v->kind == unmentioned.kind && v->n == unmentioned.n;
+}
+
+static enum ask_status read_user(struct ask *a, struct members *m, struct error *err)
+{
+    struct mtps_value *user = pad_take(a->pad, a->names->n_inputs + 1, sizeof *user);
+    if (!user) return ask_no_memory(err);
+    for (size_t i = 0; i < a->names->n_inputs; i++) user[i] = unmentioned;
+    a->rank->request.user = user;
+    if (!m->name[USER]) return ASK_OK;
+    return in_member(rows_json_row(a, &m->at[USER], user, err), m->name[USER], err);
+}
+
+/* ---- the candidates ---- */
+
+static bool begins_with_bare_id(struct jsonin r)
+{
+    return jsonin_peek(&r) == JSONIN_ARRAY && jsonin_array(&r) && jsonin_item(&r) &&
+           (jsonin_peek(&r) != JSONIN_OBJECT || ask_is_coded(&r));
+}
+
+static enum ask_status read_item(struct ask *a, struct jsonin *r, size_t *input,
+                                 struct error *err)
+{
+    struct text name;
+    if (!jsonin_string(r, &name)) return ask_not_json(r, err);
+    *input = names_input(a->names, name, SIZE_MAX);
+    if (*input != SIZE_MAX) return ASK_OK;
+    names_unknown_input(a->names, name, err);
+    return ASK_BAD;
+}
+
+/* Finds the input of bare ids; SIZE_MAX if it is unknown and the candidates need none. */
+static enum ask_status find_item(struct ask *a, struct members *m, size_t *input,
+                                 struct error *err)
+{
+    char left[256] = "";
+    size_t n_left = 0;
+    if (m->name[ITEM])
+        return in_member(read_item(a, &m->at[ITEM], input, err), "item", err);
+    for (size_t i = 0; i < a->names->n_inputs; i++) {
+        if (!is_unmentioned(&a->rank->request.user[i])) continue;
+        list_name(left, sizeof left, mtps_input(a->names->model, i)->name);
+        *input = i;
+        n_left++;
+    }
+    if (n_left == 1) return ASK_OK;
+    *input = SIZE_MAX;
+    if (!begins_with_bare_id(m->at[CANDIDATES])) return ASK_OK;
+    if (n_left == 0)
+        return ask_bad(err, "%s: the user has all inputs, so none is left for these ids",
+                       m->name[CANDIDATES]);
+    ask_bad(err, "%s: the input of these ids is not clear", m->name[CANDIDATES]);
+    error_hint(err, ST_DATA, "set \"item\" to one of %s", left);
+    return ASK_BAD;
+}
+
+static bool any_row_has(const struct ask *a, size_t input)
+{
+    for (size_t row = 0; row < a->n_rows; row++)
+        if (ask_value(a, row, input)->kind != MTPS_MISSING) return true;
+    return false;
+}
+
+/* Leaves in a->values only the inputs that some candidate has. */
+static enum ask_status pack_candidates(struct ask *a, struct error *err)
+{
+    size_t n = 0, *inputs = pad_take(a->pad, a->names->n_inputs + 1, sizeof *inputs);
+    if (!inputs) return ask_no_memory(err);
+    for (size_t i = 0; i < a->names->n_inputs; i++)
+        if (any_row_has(a, i)) inputs[n++] = i;
+    for (size_t row = 0; row < a->n_rows; row++)
+        for (size_t i = 0; i < n; i++)
+            a->values[row * n + i] = *ask_value(a, row, inputs[i]);
+    struct mtps_request *q = &a->rank->request;
+    *q = (struct mtps_request){q->user, inputs, n, a->values, a->n_rows, a->params};
+    return ASK_OK;
+}
+
+/* Attention reads a user's list again for each candidate, so the limit counts it for each. */
+static enum ask_status count_lists(struct ask *a, struct error *err)
+{
+    const struct mtps_value *user = a->rank->request.user;
+    for (size_t i = 0; i < a->names->n_inputs; i++)
+        for (size_t row = 1; user[i].kind == MTPS_LIST && row < a->n_rows; row++)
+            ASK_TRY(ask_count(a, user[i].n, err));
+    return ASK_OK;
+}
+
+static enum ask_status read_candidates(struct ask *a, struct members *m,
+                                       struct error *err)
+{
+    size_t item = SIZE_MAX;
+    ASK_TRY(find_item(a, m, &item, err));
+    ASK_TRY(in_member(rows_json_rows(a, &m->at[CANDIDATES], item, err),
+                      m->name[CANDIDATES], err));
+    ASK_TRY(count_lists(a, err));
+    return pack_candidates(a, err);
+}
+
+/* ---- the whole ---- */
+
+enum ask_status rank_json_read(struct ask *a, const struct ask_body *body,
+                               struct error *err)
+{
+    struct members m = {0};
+    ASK_TRY(find_members(body, &m, err));
+    a->rank = pad_take(a->pad, 1, sizeof *a->rank);
+    if (!a->rank) return ask_no_memory(err);
+    ASK_TRY(read_top_k(a, &m, err));
+    ASK_TRY(read_by(a, &m, err));
+    if (m.name[PARAMS]) ASK_TRY(params_json_read(a, &m.at[PARAMS], err));
+    ASK_TRY(read_user(a, &m, err));
+    ASK_TRY(read_candidates(a, &m, err));
+    a->rank->top_k = smaller(a->rank->top_k, a->n_rows);
+    a->rank->order = pad_take(a->pad, a->rank->top_k + 1, sizeof *a->rank->order);
+    return a->rank->order ? ASK_OK : ask_no_memory(err);
+}
+
+void rank_json_write(const struct ask *a, struct jsonout *out)
+{
+    size_t width = names_n_outputs(a->names);
+    jsonout_begin(out, '{');
+    jsonout_text_of(out, "by", names_output(a->names, a->rank->by));
+    jsonout_key(out, "ranking");
+    jsonout_begin(out, '[');
+    for (size_t i = 0; i < a->rank->top_k; i++) {
+        jsonout_begin(out, '{');
+        jsonout_whole_of(out, "index", a->rank->order[i]);
+        jsonout_key(out, "scores");
+        jsonout_begin(out, '{');
+        for (size_t k = 0; k < width; k++) {
+            jsonout_key(out, names_output(a->names, k));
+            jsonout_float(out, a->scores[i * width + k]);
+        }
+        jsonout_finish(out, '}');
+        jsonout_finish(out, '}');
+    }
+    jsonout_finish(out, ']');
+    jsonout_finish(out, '}');
+}

@@ -1,0 +1,28 @@
+/* The `:rank` form: one user, candidates, and the best of them in order.
+ *
+ *   {"user": {"user_id": 7}, "candidates": [17, 4711, 5], "top_k": 2, "by": "feed"}
+ *   -> {"by": "feed", "ranking": [{"index": 2, "scores": {"click": 0.5, "feed": 0.7}}, ...]}
+ *
+ * Candidates are rows or columns as in rows_json.h, or bare ids. These are values of the input
+ * that "item" names, or else of the only one that the user leaves. "params" is as in
+ * params_json.h. TensorFlow Serving's names work too: "context" for the user, and "examples",
+ * "instances" or "inputs" for the candidates. */
+#ifndef MTPS_SERVE_HTTP_PROTOCOL_RANK_JSON_H
+#define MTPS_SERVE_HTTP_PROTOCOL_RANK_JSON_H
+
+#include "serve/http/protocol/ask.h"
+
+/* The arguments of mtps_rank. Its scores go to ask.scores. */
+struct ask_rank {
+    struct mtps_request request;
+    size_t by;
+    size_t top_k;  /* no more than there are candidates */
+    size_t *order; /* [top_k] */
+};
+
+/* Sets a->rank. */
+enum ask_status rank_json_read(struct ask *a, const struct ask_body *body,
+                               struct error *err) MUST_USE;
+void rank_json_write(const struct ask *a, struct jsonout *out);
+
+#endif

@@ -1,0 +1,76 @@
+#!/usr/bin/env bash
+# The server's :rank, with and without batches: its order, its forms, its limits and its errors.
+. "${TOP:?}/tests/e2e/lib.sh"
+need_server
+need python3
+# shellcheck source=tests/e2e/serve/rank_data.sh
+. "$TOP/tests/e2e/serve/rank_data.sh"
+expect_exit 0 "a model" "$MTPS" train -c rank.yaml
+expect_exit 0 "its bundle" "$MTPS" export runs/rank -o bundle --with-joins --version 3
+
+user='{"user": "u4", "day": 1, "tags": ["t1", "t2"], "price": null}'
+ids='["i3", "i10", "i7", "i3", "new", "i44"]'
+rows=$(sed -E 's/"[a-z0-9]+"/{"item": &}/g' <<<"$ids")
+post() { curl -sS -m "$patience" -H 'Content-Type: application/json' -d "{$2}" "${@:3}" "$url/v1/models/m$1"; }
+
+# agrees BY TOP_K PARAMS: the ranking is that of the scores of :predict.
+agrees() {
+    post :predict "\"context\": $user, \"instances\": $rows, \"params\": $3" >want.json
+    post :rank "\"user\": $user, \"candidates\": $ids, \"by\": \"$1\", \"top_k\": $2, \"params\": $3" >got.json
+    python3 -c '
+import json, math, sys
+by, want, got = sys.argv[1], json.load(open("want.json"))["predictions"], json.load(open("got.json"))
+order = sorted(range(len(want)), key=lambda i: math.inf if want[i][by] is None else -want[i][by])
+assert got["by"] == by and [e["index"] for e in got["ranking"]] == order[: int(sys.argv[2])], got
+for entry in got["ranking"]:
+    for name, value in want[entry["index"]].items():
+        assert entry["scores"][name] == value or abs(entry["scores"][name] - value) < 1e-5, entry' "$1" "$2"
+}
+
+refused() { # STATUS PART MEMBERS
+    check "$1: $2" grep -q "$2.* $1\$" <(post :rank "$3" -w ' %{http_code}')
+}
+
+check_forms() {
+    local want
+    want=$(post :rank "\"user\": $user, \"candidates\": $ids, \"by\": \"feed\"")
+    same "the first named score is the default" "$want" "$(post :rank "\"user\": $user, \"candidates\": $ids")"
+    same "a version ranks" "$want" "$(post /versions/3:rank "\"user\": $user, \"candidates\": $rows")"
+    same "TensorFlow Serving's names work" "$want" "$(post :rank "\"examples\": $rows, \"context\": $user")"
+    same "and columns" "$want" "$(post :rank "\"context\": $user, \"inputs\": {\"item\": $ids}")"
+    same "item names the input of ids" "$want" \
+        "$(post :rank "\"user\": ${user/, \"price\": null/}, \"candidates\": $ids, \"item\": \"item\"")"
+    same "no candidate gives no ranking" '{"by":"feed","ranking":[]}' "$(post :rank '"candidates": []')"
+}
+
+check_errors() {
+    refused 400 'has no .*candidates' "\"user\": $user"
+    refused 400 'set .*item.* to one of .*price' '"user": {"user": "u1"}, "candidates": ["i1"]'
+    refused 400 'item: itm: the model has no such input' '"item": "itm", "candidates": ["i1"]'
+    refused 400 'scores are click, like, feed, boosted' '"by": "fed", "candidates": []'
+    refused 400 'top_k: expected a whole number' '"top_k": -1, "candidates": []'
+    refused 400 'topk: a request to rank has no such member' '"topk": 1, "candidates": []'
+    refused 400 'context: the request already has' '"user": {}, "context": {}, "candidates": []'
+    refused 400 'day: is given both' '"user": {"day": 1}, "candidates": [{"day": 2}]'
+    refused 400 'candidate 1: price: not a number' '"candidates": [{}, {"price": "dear"}]'
+    refused 400 'user: price: not a number' '"user": {"price": "dear"}, "candidates": [{}]'
+    refused 413 'more than 8 rows' "\"user\": $user, \"candidates\": [1, 2, 3, 4, 5, 6, 7, 8, 9]"
+    refused 413 'more than 60 values' "\"user\": {\"tags\": [$(seq -s, 31)]}, \"candidates\": [{}, {}]"
+}
+
+for options in "--rank-cache 0" "--batch-rows 64"; do
+    # shellcheck disable=SC2086 # an option and its value
+    in_background "$MTPS" serve --bundle m=bundle --port 0 --json --threads 1 --max-rows 8 --max-values 60 $options
+    until_true grep -q '"url"' "$out"
+    url=$(json url <"$out")
+    check "with $options, a task orders the candidates" agrees like 9 null
+    check "and so does a named score with other parameters" agrees feed 3 '{"a": 50}'
+    check "missing scores come last" agrees boosted 6 null
+    check_forms
+    check_errors
+    curl -sS -m "$patience" "$url/metrics" >metrics.txt
+    check "the answers are counted" grep -qx 'mtps_answers_total{form="rank",code="200"} 10' metrics.txt
+    kill "$job"
+    wait "$job" || true
+done
+finish
