@@ -20,6 +20,9 @@ for type in esmm aitm; do bundle $type rank.yaml model.type=$type 'model.funnel=
 bundle wide_deep attention.yaml model.type=wide_deep 'model.wide.features=[user, item, both, age, kind]'
 bundle deepfm rank.yaml model.type=deepfm model.members=2
 bundle crossed attention.yaml model.cross.layers=1 model.members=2
+for by in day country kind price; do
+    bundle "calibrated_by_$by" rank.yaml 'data.valid.files=[train.csv]' calibration.by=$by calibration.min_rows=20
+done
 towers=(model.type=two_tower 'model.user.layers=[12, 8]' 'model.item.layers=[12, 8]'
     'model.user.features=[user, day, age, seen]' 'model.item.features=[item, author, country, kind, tags, price, both]')
 bundle two_tower rank.yaml "${towers[@]}" model.cross.layers=1
