@@ -124,6 +124,12 @@ same "a model whose features are a pattern" "$(scores --ckpt runs/pattern)" "$(s
 "$MTPS" train -c small.yaml --run-dir runs/funnel --set 'model={type: esmm, funnel: [click, like], towers: {layers: [4]}}' \
     --publish funnel >/dev/null 2>&1
 expect_exit 0 "and a funnel" env MTPS_PYTHON=false "$MTPS" verify-export runs/funnel --bundle funnel
+"$MTPS" calibrate runs/small eval.csv -o runs/calibrated >/dev/null 2>&1
+"$MTPS" predict -q runs/calibrated eval.csv -o calibrated.csv >/dev/null
+check "a calibration changes them" test "$(cut -d , -f 4 calibrated.csv)" != "$(cut -d , -f 4 want.csv)"
+expect_exit 0 "because they read the calibrated tasks" compare file calibrated.csv 8 0.5
+"$MTPS" export runs/calibrated -o calibrated >/dev/null
+same "in a bundle too" "$(cksum <calibrated.csv)" "$(scores --bundle calibrated)"
 
 # ---- graphs
 expect_error 64 'ranking.scores.ads: it uses strings or times' "a graph takes no strings" "$MTPS" export runs/small -o triton --to triton
