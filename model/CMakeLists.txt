@@ -9,8 +9,9 @@ mtps_library(model
     metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_parts.c metrics/metric_rank.c
     metrics/metric_top.c metrics/progressive.c metrics/watch.c
     ops/op_cross.c ops/op_fm.c ops/op_joint.c ops/op_match.c ops/op_sum.c ops/op_transfer.c
-    plan/plan.c plan/plan_block.c plan/plan_funnel.c plan/plan_level.c plan/plan_two_tower.c plan/tensors.c
-    train/balance.c train/chunk_loss.c train/loss.c train/step.c train/surgery.c train/work.c
+    plan/plan.c plan/plan_bias.c plan/plan_block.c plan/plan_funnel.c plan/plan_level.c plan/plan_two_tower.c
+    plan/tensors.c
+    train/balance.c train/bias_tower.c train/chunk_loss.c train/loss.c train/step.c train/surgery.c train/work.c
   PUBLIC mtps::base mtps::math)
 # The meeting point of data and model: features and statistics -> a model.
 mtps_library(assemble

@@ -3,6 +3,7 @@
 #include "model/ensemble.h"
 #include "model/layers/weights.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -217,6 +218,10 @@ static enum status check_inputs(const struct model_spec *s, struct error *err)
     if (s->n_inputs == 0)
         return error_set(err, ST_USAGE, "features: the model needs at least one feature");
     TRY(check_attention(s, err));
+    for (size_t i = 0; i < s->n_bias_inputs; i++) {
+        assert(s->bias_inputs[i].kind != INPUT_ID);
+        TRY(check_input(s, &s->bias_inputs[i], err));
+    }
     struct name_index names = {0};
     enum status st = ST_OK;
     for (size_t i = 0; st == ST_OK && i < s->n_inputs; i++) {
@@ -251,7 +256,7 @@ static void copy_tasks(struct model *m, const struct model_spec *s)
     struct sizes_cfg *const sizes[] = {&m->cfg.bottom.layers, &m->cfg.experts.layers,
                                        &m->cfg.gates.layers, &m->cfg.towers.layers,
                                        &m->cfg.user.mlp.layers, &m->cfg.item.mlp.layers,
-                                       &m->cfg.steps};
+                                       &m->cfg.bias_tower.layers, &m->cfg.steps};
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) copy_sizes(m->arena, sizes[i]);
 }
 
@@ -267,6 +272,10 @@ static void copy_inputs(struct model *m, const struct model_spec *s)
         if (in->kind == INPUT_ID && in->place >= m->n_ids) m->n_ids = in->place + 1;
         if (in->kind == INPUT_ONE_HOT && in->place >= m->n_one_hot)
             m->n_one_hot = in->place + 1;
+    }
+    for (size_t i = 0; i < s->n_bias_inputs; i++) {
+        m->bias_inputs[i] = s->bias_inputs[i];
+        m->bias_inputs[i].name = arena_strdup(m->arena, s->bias_inputs[i].name);
     }
     if (s->n_tables > 0)
         memcpy(m->table_dim, s->table_dim, s->n_tables * sizeof *m->table_dim);
@@ -285,6 +294,8 @@ static enum status copy_spec(struct model *m, const struct model_spec *s,
     m->n_parts = s->cfg.type == MODEL_TWO_TOWER ? N_SIDES : 1;
     m->vector = s->vector;
     m->inputs = arena_take(m->arena, s->n_inputs, sizeof *m->inputs);
+    m->n_bias_inputs = s->n_bias_inputs;
+    m->bias_inputs = arena_take(m->arena, s->n_bias_inputs + 1, sizeof *m->bias_inputs);
     m->x_offset = arena_take(m->arena, s->n_inputs, sizeof *m->x_offset);
     m->part = arena_take(m->arena, s->n_inputs, sizeof *m->part);
     m->by_name = arena_take(m->arena, s->n_inputs, sizeof *m->by_name);

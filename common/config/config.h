@@ -117,6 +117,8 @@ enum status check_hot_start(struct settings *s, struct error *err) MUST_USE;
 enum status check_sides(struct settings *s, struct error *err) MUST_USE;
 /* check_funnel.c: model.funnel; fills in model.steps and the scores. */
 enum status check_funnel(struct settings *s, struct error *err) MUST_USE;
+/* check_bias.c: data.negatives, whose decisive tasks it fills in, and training_only. */
+enum status check_bias(struct settings *s, struct error *err) MUST_USE;
 /* Warn about features that read what a label reads (check_columns.c). */
 enum status check_columns(struct settings *s, struct error *err) MUST_USE;
 

@@ -628,6 +628,13 @@ static enum status check_time(const struct schema *s, size_t task,
     return ST_OK;
 }
 
+static bool reads_absent(const struct feature_scratch *x, const struct schema_expr *e)
+{
+    for (size_t i = 0; x->absent && i < e->n; i++)
+        if (x->absent[e->inputs[i]]) return true;
+    return false;
+}
+
 static enum status label_and_weight(const struct schema *s, size_t task,
                                     const struct raw_field *fields,
                                     struct feature_scratch *x, float *label,
@@ -649,7 +656,7 @@ static enum status label_and_weight(const struct schema *s, size_t task,
                    "the label is outside [0, 1]", t->name);
     if (target_is_time(t->loss)) TRY(check_time(s, task, fields, x, &y, err));
     if (isnan(y)) return ST_OK;
-    if (p->weight.expr) TRY(expr_float(s, &p->weight, fields, t->name, x, &w, err));
+    if (p->weight.expr && !reads_absent(x, &p->weight)) TRY(expr_float(s, &p->weight, fields, t->name, x, &w, err));
     if (isnan(w)) return ST_OK;
     if (w < 0)
         return bad(x, p->weight.n == 1 ? p->weight.inputs[0] : SIZE_MAX, err,

@@ -34,6 +34,7 @@ struct feature_scratch {
     size_t max_pieces, max_weights;
     char *room, *shown; /* bytes of its items: with escapes; as ids */
     size_t max_room, max_shown;
+    const bool *absent; /* [columns] that the files lack, or NULL. Borrowed */
     size_t bad_column; /* index into the schema's columns */
     struct feature_note *notes; /* [columns]; NULL: values are normalized */
     char hex_note[FEATURE_HEX_NOTE]; /* the first hexadecimal id that was read as a number */

@@ -16,6 +16,9 @@ static enum status no_memory(struct error *err)
     return mem_error(err, "schema", sizeof(struct schema));
 }
 
+/* What the rows of a schema are for. */
+enum purpose { FOR_TRAINING, FOR_EVALUATION, FOR_SCORING };
+
 /* ---- columns ---- */
 
 static size_t known_index(const struct schema_plan *p, const char *name)
@@ -224,8 +227,19 @@ static enum status parse_if_there(struct schema *s, const struct text_cfg *text,
     return st == ST_NOMEM ? no_memory(err) : ST_OK;
 }
 
-static enum status build_task(struct schema *s, const struct task_cfg *t, struct task_plan *plan,
-                              struct error *err)
+/* Whether the expression is well-formed, and names a column that the data lacks. */
+static bool lacks_column(const struct schema *s, const struct text_cfg *text)
+{
+    struct expr *known = NULL, *any = NULL;
+    bool lacks = parse_known(s->plan, text, &known, NULL) == ST_USAGE &&
+                 expr_parse(text, NULL, 0, &any, NULL) == ST_OK;
+    expr_destroy(known);
+    expr_destroy(any);
+    return lacks;
+}
+
+static enum status build_task(struct schema *s, const struct task_cfg *t, enum purpose purpose,
+                              struct task_plan *plan, struct error *err)
 {
     struct schema_plan *p = s->plan;
     if (t->duration.text && p->labels_optional && !p->has_features) {
@@ -242,19 +256,20 @@ static enum status build_task(struct schema *s, const struct task_cfg *t, struct
     if (p->labels_optional) /* nothing is learned from these rows */
         return parse_if_there(s, &t->present, &plan->present, err);
     if (t->present.text) TRY(parse_of(s, t, "present", &t->present, &plan->present, err));
-    if (t->row_weight.text) TRY(parse_of(s, t, "row_weight", &t->row_weight, &plan->weight, err));
+    if (t->row_weight.text && (purpose == FOR_TRAINING || !lacks_column(s, &t->row_weight)))
+        TRY(parse_of(s, t, "row_weight", &t->row_weight, &plan->weight, err));
     if (plan->weight.expr) p->row_weights = true;
     return ST_OK;
 }
 
-static enum status build_tasks(struct schema *s, struct error *err)
+static enum status build_tasks(struct schema *s, enum purpose purpose, struct error *err)
 {
     const struct settings *settings = s->settings;
     struct schema_plan *p = s->plan;
     p->tasks = arena_take(s->arena, settings->n_tasks + 1, sizeof *p->tasks);
     if (!p->tasks) return no_memory(err);
     for (size_t k = 0; k < settings->n_tasks; k++)
-        TRY(build_task(s, &settings->tasks[k], &p->tasks[k], err));
+        TRY(build_task(s, &settings->tasks[k], purpose, &p->tasks[k], err));
     return ST_OK;
 }
 
@@ -284,7 +299,14 @@ struct feature_names {
     struct schema_expr *expr; /* per entry */
     bool *taken;              /* per known column: read by something else */
     struct name_match except; /* of the entry at hand */
+    enum purpose purpose;
 };
+
+/* Such an entry gives no feature, but patterns still leave its columns alone. */
+static bool is_left_out(const struct feature_names *n, const struct feature_cfg *c)
+{
+    return c->training_only && n->purpose != FOR_TRAINING;
+}
 
 static void take_column(const struct schema *s, struct feature_names *n, const char *name)
 {
@@ -299,6 +321,19 @@ static void take_inputs(const struct schema *s, struct feature_names *n,
         take_column(s, n, s->plan->columns[e->inputs[i]].name);
 }
 
+/* The same for an expression that is not evaluated, and whose columns may be absent. */
+static enum status take_unread(const struct schema *s, struct feature_names *n,
+                               const struct text_cfg *text, struct error *err)
+{
+    struct expr *e;
+    enum status st = expr_parse(text, NULL, 0, &e, NULL);
+    take_column(s, n, text->text);
+    if (st != ST_OK) return st == ST_NOMEM ? no_memory(err) : ST_OK;
+    for (size_t i = 0; i < expr_n_columns(e); i++) take_column(s, n, expr_column(e, i));
+    expr_destroy(e);
+    return ST_OK;
+}
+
 /* Columns that patterns leave alone; parses the entries' expressions. */
 static enum status take_columns(struct schema *s, struct feature_names *n,
                                 struct error *err)
@@ -309,9 +344,15 @@ static enum status take_columns(struct schema *s, struct feature_names *n,
         take_inputs(s, n, &t->label);
         take_inputs(s, n, &t->present);
         take_inputs(s, n, &t->weight);
+        if (settings->tasks[k].row_weight.text && !t->weight.expr)
+            TRY(take_unread(s, n, &settings->tasks[k].row_weight, err));
     }
     for (size_t i = 0; i < settings->n_features; i++) {
         const struct feature_cfg *c = &settings->features[i];
+        if (c->expr.text && is_left_out(n, c)) {
+            TRY(take_unread(s, n, &c->expr, err));
+            continue;
+        }
         if (c->expr.text) {
             TRY(parse(s, &c->expr, c->has_missing ? &c->missing : NULL, &n->expr[i],
                       err));
@@ -371,9 +412,9 @@ static enum status expand_pattern(struct schema *s, struct feature_names *n,
         matched = true;
         if (n->taken[i] || name_match(&n->except, name)) continue;
         n->taken[i] = true;
-        TRY(add_feature(s, c, &none, name, err));
+        if (!is_left_out(n, c)) TRY(add_feature(s, c, &none, name, err));
     }
-    if (s->n_features != before) return ST_OK;
+    if (s->n_features != before || is_left_out(n, c)) return ST_OK;
     return config_fail(err, c->at, "pattern \"%s\" %s", pattern,
                        matched ? "matches only columns that are already used elsewhere "
                                  "or are listed in `except`"
@@ -389,13 +430,13 @@ static enum status expand_entry(struct schema *s, struct feature_names *n, size_
         const char *name = c->names.v[j];
         if (is_pattern(c, name))
             TRY(expand_pattern(s, n, c, name, err));
-        else if (!name_match(&n->except, name))
+        else if (!name_match(&n->except, name) && !is_left_out(n, c))
             TRY(add_feature(s, c, &n->expr[entry], name, err));
     }
     return ST_OK;
 }
 
-static enum status expand(struct schema *s, struct error *err)
+static enum status expand(struct schema *s, enum purpose purpose, struct error *err)
 {
     const struct settings *settings = s->settings;
     size_t most = 1;
@@ -404,7 +445,8 @@ static enum status expand(struct schema *s, struct error *err)
     most += s->plan->n_known;
     struct feature_names n = {
         .expr = arena_take(s->arena, settings->n_features + 1, sizeof *n.expr),
-        .taken = arena_take(s->arena, s->plan->n_known + 1, sizeof *n.taken)};
+        .taken = arena_take(s->arena, s->plan->n_known + 1, sizeof *n.taken),
+        .purpose = purpose};
     s->features = arena_take(s->arena, most, sizeof *s->features);
     s->plan->features = arena_take(s->arena, most, sizeof *s->plan->features);
     if (!n.expr || !n.taken || !s->features || !s->plan->features) return no_memory(err);
@@ -543,104 +585,6 @@ static enum status place_features(struct schema *s, struct error *err)
     return ST_OK;
 }
 
-/* ---- crosses ---- */
-
-static enum status cross_error(const struct schema_feature *f, const char *part,
-                               const char *why, struct error *err)
-{
-    return config_fail(err, f->cfg->at, "feature %s: cannot cross with \"%s\": %s",
-                       f->name, part, why);
-}
-
-static enum status find_cross(struct schema *s, size_t index, struct error *err)
-{
-    struct schema_feature *f = &s->features[index];
-    struct feature_plan *p = &s->plan->features[index];
-    if (f->cfg->cross.n != 2)
-        return config_fail(err, f->cfg->at, "feature %s: cross takes two features, not %zu",
-                           f->name, f->cfg->cross.n);
-    for (size_t side = 0; side < 2; side++) {
-        const char *name = f->cfg->cross.v[side];
-        size_t i = name_index_find(&s->plan->index->features, name);
-        if (i == SIZE_MAX) return cross_error(f, name, "there is no such feature", err);
-        const struct schema_feature *g = &s->features[i];
-        if (g->kind != FEATURE_ID)
-            return cross_error(f, name, "it is not an id feature", err);
-        if (g->multi) return cross_error(f, name, "it is multi-valued", err);
-        if (g->cfg->bucketize)
-            return cross_error(
-                f, name,
-                "it uses `bucketize`; compute the buckets with an `expr` instead", err);
-        if (s->plan->features[i].from == FROM_CROSS)
-            return cross_error(f, name, "it is itself a cross", err);
-        p->cross[side] = i;
-    }
-    int a = s->plan->features[p->cross[0]].owner,
-        b = s->plan->features[p->cross[1]].owner;
-    p->owner = a == b ? a : -1;
-    return ST_OK;
-}
-
-static enum status find_crosses(struct schema *s, struct error *err)
-{
-    for (size_t i = 0; i < s->n_features; i++)
-        if (s->plan->features[i].from == FROM_CROSS) TRY(find_cross(s, i, err));
-    return ST_OK;
-}
-
-/* ---- attention ---- */
-
-static enum status attention_error(const struct schema_feature *f, const char *why,
-                                   struct error *err)
-{
-    return config_fail(err, f->cfg->at,
-                       "feature %s: cannot pool by attention with the target \"%s\": %s",
-                       f->name, f->cfg->attention.target, why);
-}
-
-static enum status unknown_target(const struct schema *s, const struct schema_feature *f,
-                                  struct error *err)
-{
-    enum { SOME = 256 };
-    const char *names[SOME];
-    size_t n = s->n_features < SOME ? s->n_features : SOME;
-    for (size_t i = 0; i < n; i++) names[i] = s->features[i].name;
-    const char *nearest = nearest_word(f->cfg->attention.target, names, n);
-    attention_error(f, "there is no such feature", err);
-    return nearest ? error_hint(err, ST_USAGE, "did you mean '%s'?", nearest) : ST_USAGE;
-}
-
-static enum status find_target(struct schema *s, struct schema_feature *f,
-                               struct error *err)
-{
-    size_t i = name_index_find(&s->plan->index->features, f->cfg->attention.target);
-    if (i == SIZE_MAX) return unknown_target(s, f, err);
-    const struct schema_feature *g = &s->features[i];
-    if (!f->multi) return attention_error(f, "only a list feature can be pooled", err);
-    if (g->kind != FEATURE_ID)
-        return attention_error(f, "the target is not an id feature", err);
-    if (g->multi)
-        return attention_error(f, "the target must be a single id, but it is a list",
-                               err);
-    if (g->width != f->width) {
-        attention_error(f, "the target and the list have different embedding sizes", err);
-        return error_hint(err, ST_USAGE,
-                          "the target has dim %zu and the list has dim %zu; let them "
-                          "share a table, or give both tables the same dim",
-                          g->width, f->width);
-    }
-    f->target = i;
-    return ST_OK;
-}
-
-static enum status find_targets(struct schema *s, struct error *err)
-{
-    for (size_t i = 0; i < s->n_features; i++)
-        if (s->features[i].kind == FEATURE_ID && s->features[i].pool == POOL_ATTENTION)
-            TRY(find_target(s, &s->features[i], err));
-    return ST_OK;
-}
-
 /* ---- building ---- */
 
 static enum status find_group(struct schema *s, struct error *err)
@@ -687,19 +631,17 @@ static enum status check_scores(struct schema *s, struct error *err)
     return ST_OK;
 }
 
-static enum status build_features(struct schema *s, struct error *err)
+static enum status build_features(struct schema *s, enum purpose purpose, struct error *err)
 {
-    TRY(expand(s, err));
+    TRY(expand(s, purpose, err));
     for (size_t f = 0; f < s->n_features; f++) TRY(check_no_events(s, f, err));
     TRY(build_tables(s, err));
     TRY(place_features(s, err));
-    TRY(find_crosses(s, err));
-    return find_targets(s, err);
+    return schema_link_features(s, err);
 }
 
 static enum status build(struct schema *s, const struct raw_columns *columns,
-                         bool labels_optional, bool features,
-                         struct error *err)
+                         enum purpose purpose, bool features, struct error *err)
 {
     s->plan = arena_take(s->arena, 1, sizeof *s->plan);
     if (!s->plan) return no_memory(err);
@@ -707,26 +649,27 @@ static enum status build(struct schema *s, const struct raw_columns *columns,
     s->plan->exprs = arena_take(s->arena, n, sizeof *s->plan->exprs);
     s->plan->index = arena_take(s->arena, 1, sizeof *s->plan->index);
     if (!s->plan->exprs || !s->plan->index) return no_memory(err);
-    s->plan->labels_optional = labels_optional;
+    s->plan->labels_optional = purpose == FOR_SCORING;
     s->plan->has_features = features;
     TRY(copy_columns(s, columns, err));
-    TRY(build_tasks(s, err));
-    if (features) TRY(build_features(s, err));
+    TRY(build_tasks(s, purpose, err));
+    if (features) TRY(build_features(s, purpose, err));
     TRY(find_group(s, err));
-    if (s->settings->ranking.scores.n && !labels_optional) TRY(check_scores(s, err));
+    if (s->settings->ranking.scores.n && purpose != FOR_SCORING) TRY(check_scores(s, err));
+    schema_mark_training_columns(s);
     s->plan->text = schema_describe(s);
     return s->plan->text ? ST_OK : no_memory(err);
 }
 
 static enum status create(const struct settings *settings, const struct raw_columns *columns,
-                          bool labels_optional, bool features, struct schema **out,
+                          enum purpose purpose, bool features, struct schema **out,
                           struct error *err)
 {
     struct schema *s = mem_zeroed(1, sizeof *s);
     if (!s) return no_memory(err);
     s->settings = settings;
     enum status st = arena_create(&s->arena, err);
-    if (st == ST_OK) st = build(s, columns, labels_optional, features, err);
+    if (st == ST_OK) st = build(s, columns, purpose, features, err);
     if (st == ST_OK)
         *out = s;
     else
@@ -738,14 +681,21 @@ enum status schema_build(const struct settings *settings,
                          const struct raw_columns *columns, bool labels_optional,
                          struct schema **out, struct error *err)
 {
-    return create(settings, columns, labels_optional, true, out, err);
+    return create(settings, columns, labels_optional ? FOR_SCORING : FOR_TRAINING, true, out, err);
+}
+
+enum status schema_build_evaluation(const struct settings *settings,
+                                    const struct raw_columns *columns, struct schema **out,
+                                    struct error *err)
+{
+    return create(settings, columns, FOR_EVALUATION, true, out, err);
 }
 
 enum status schema_build_tasks(const struct settings *settings,
                                const struct raw_columns *columns, bool labels_optional,
                                struct schema **out, struct error *err)
 {
-    return create(settings, columns, labels_optional, false, out, err);
+    return create(settings, columns, labels_optional ? FOR_SCORING : FOR_EVALUATION, false, out, err);
 }
 
 void schema_destroy(struct schema *s)

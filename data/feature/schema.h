@@ -69,7 +69,12 @@ struct schema {
 enum status schema_build(const struct settings *s, const struct raw_columns *columns,
                          bool labels_optional, struct schema **out,
                          struct error *err) MUST_USE;
-/* The same without features: for labels, durations and the group of rows that something
+/* Rows that are only scored (labels_optional) have no features for training only. Neither have
+ * the rows of this schema, which are evaluated; they may also lack a column of `row_weight`. */
+enum status schema_build_evaluation(const struct settings *s,
+                                    const struct raw_columns *columns, struct schema **out,
+                                    struct error *err) MUST_USE;
+/* As schema_build(), but without features: for labels, durations and the group of rows that something
  * else scores. When labels_optional, durations may be absent, too: their labels are then. */
 enum status schema_build_tasks(const struct settings *s,
                                const struct raw_columns *columns, bool labels_optional,

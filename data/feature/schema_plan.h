@@ -80,6 +80,11 @@ size_t schema_column_add(struct schema *s, const char *name,
 /* Returns the join that provides a column; -1 for main columns and unknown ones. */
 int schema_owner(struct schema_plan *p, const char *name);
 
+/* Finds the parts of crosses and the targets of attention, once all features are placed. */
+enum status schema_link_features(struct schema *s, struct error *err) MUST_USE;
+/* Sets for_training of the columns that only row weights and features for training read. */
+void schema_mark_training_columns(struct schema *s);
+
 /* The canonical text of what the schema computes, without names of files. In the
  * schema's arena; NULL when out of memory. */
 const char *schema_describe(const struct schema *s);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "common/base/containers/array.h"
+#include "data/feature/negatives.h"
 #include "data/prepared/cache/catalog.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/read/cursor.h"
@@ -20,8 +21,9 @@ enum status dataset_check_stop(const struct dataset_spec *spec, struct error *er
     return error_hint(err, ST_STOPPED, "run the same command again to continue");
 }
 
-enum status dataset_add_segment(struct dataset *d, struct data_segment s, struct text report,
-                                uint64_t first_line, struct error *err)
+enum status dataset_add_segment(struct dataset *d, struct data_segment s,
+                                struct text report, uint64_t first_line,
+                                struct error *err)
 {
     TRY(ARRAY_NEED(d->segments, d->max_segments, d->n_segments + 2, "segments", err));
     TRY(parse_report_add(&d->report, report, first_line, err));
@@ -30,7 +32,7 @@ enum status dataset_add_segment(struct dataset *d, struct data_segment s, struct
     s.first_skipped = end->first_skipped;
     end[0] = s;
     end[1] = (struct data_segment){.first_row = s.first_row + s.n_rows,
-                              .first_skipped = s.first_skipped + s.n_skipped};
+                                   .first_skipped = s.first_skipped + s.n_skipped};
     return ST_OK;
 }
 
@@ -75,7 +77,9 @@ enum status dataset_open(const struct dataset_spec *spec, struct bad_rows *bad,
     enum status st = d ? ST_OK : mem_error(err, "data set", sizeof *d);
     if (st == ST_OK && uses_cache) st = catalog_enter(cache, &preparing, err);
     st = team_agree(spec->team, st, err);
-    if (d) *d = (struct dataset){.spec = *spec, .limit = *bad, .report.bad = *bad, .lock = -1};
+    if (d)
+        *d = (struct dataset){
+            .spec = *spec, .limit = *bad, .report.bad = *bad, .lock = -1};
     if (d && st == ST_OK) st = fill(d, err);
     if (d) *bad = d->report.bad;
     if (preparing >= 0) close(preparing);
@@ -109,6 +113,18 @@ const struct schema *dataset_schema(const struct dataset *d)
 uint64_t dataset_rows(const struct dataset *d)
 {
     return d->before[d->n_blocks];
+}
+
+/* Rows of the training files are a sample whatever they are used for. */
+float dataset_negative_weight(const struct dataset *d)
+{
+    const struct data_cfg *data = &d->spec.schema->settings->data;
+    const struct source_cfg *source = d->spec.source;
+    if (d->spec.use == USE_TRAIN) return negatives_training_weight(&data->negatives);
+    bool sampled =
+        source == &data->train || (d->spec.use != USE_INPUT && !source->command.n &&
+                                   layout_same_files(source, &data->train));
+    return sampled ? negatives_file_weight(&data->negatives) : 1;
 }
 
 uint64_t dataset_rows_all(const struct dataset *d)

@@ -42,6 +42,8 @@ struct dataset_spec {
     /* Called about once a second, by one thread at a time, with this worker's bytes. */
     void (*progress)(void *arg, uint64_t done, uint64_t total, uint64_t rows,
                      const char *phase);
+    /* Called when this worker has its first rows out of so many bytes that are not cached. */
+    void (*parsing)(void *arg, uint64_t bytes);
     bool (*stop)(void *arg); /* asked often, by any thread; true gives ST_STOPPED */
     void *arg;
 };
@@ -73,8 +75,8 @@ const char *dataset_digest(const struct dataset *d);
 bool dataset_digest_is_released(const char *digest);
 /* Computes that kind, by reading the files. It is "" for Parquet, whose old digest depended on
  * the old reader. Checkpoints have it without the `where` of side tables. */
-enum status dataset_released_digest(const struct dataset *d, bool side_filters, char out[DATASET_DIGEST],
-                                    struct error *err) MUST_USE;
+enum status dataset_released_digest(const struct dataset *d, bool side_filters,
+                                    char out[DATASET_DIGEST], struct error *err) MUST_USE;
 
 /* The largest U_f (batch.h) of a batch of `rows`, for each id feature. For a list it is
  * also the largest N. */
@@ -87,7 +89,8 @@ enum status dataset_kept(struct dataset *d, const char *column, uint64_t row,
                          struct text *out, struct error *err) MUST_USE;
 /* The same for n columns, except that the s of a missing value is NULL. */
 enum status dataset_kept_values(struct dataset *d, const char *const *columns, size_t n,
-                                uint64_t row, struct text *out, struct error *err) MUST_USE;
+                                uint64_t row, struct text *out,
+                                struct error *err) MUST_USE;
 /* The number of bad rows; how many accepted rows precede bad row i; and, after that call,
  * the text of one of its kept columns ("" if it has none). */
 size_t dataset_skipped(const struct dataset *d);

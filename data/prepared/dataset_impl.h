@@ -54,4 +54,7 @@ enum status dataset_prepare(struct dataset *d, struct error *err) MUST_USE; /* c
 enum status dataset_sample(struct dataset *d, struct error *err) MUST_USE;  /* pass/ */
 enum status dataset_select(struct dataset *d, struct error *err) MUST_USE;  /* read/ */
 
+/* What the weights of its negative rows are multiplied by (data/feature/negatives.h). */
+float dataset_negative_weight(const struct dataset *d);
+
 #endif

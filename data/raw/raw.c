@@ -59,6 +59,7 @@ struct raw {
     struct name_index known, wanted; /* columns by name, while plan() runs */
     struct owned_column *columns;
     size_t n, n_asked; /* the columns that were asked for, then those of the moments */
+    bool *absent;      /* [n_asked] of raw_open_uncounted(), while it runs; or NULL */
     const struct raw_followed *followed; /* or NULL */
     /* For event logs and followed counters; a shared reader has a view of them. The counters
      * come first, in the order of counted.which. */
@@ -274,9 +275,11 @@ static enum status plan(struct raw *r, const struct raw_columns *known, bool spa
     for (size_t i = 0; i < r->n_asked; i++) {
         bool again = name_index_find(&r->wanted, names[i]) != i;
         int owner = owner_of(r, known, sparse, names[i]);
-        if (owner == OF_NOBODY) return no_column(known, names[i], err);
+        bool absent = owner == OF_NOBODY;
+        if (absent && !(r->absent && r->absent[i])) return no_column(known, names[i], err);
+        if (r->absent) r->absent[i] = absent;
         r->columns[i] = (struct owned_column){
-            owner, want(r, owner, names[i], missing ? missing[i] : NULL, again)};
+            owner, absent ? 0 : want(r, owner, names[i], missing ? missing[i] : NULL, again)};
         r->direct = (r->direct || !i) && owner == -1 && r->columns[i].place == i;
     }
     TRY(plan_moment_columns(r, known, sparse, err));
@@ -353,8 +356,8 @@ enum status raw_switch(struct raw *r, const struct source_cfg *source, struct er
 
 static enum status create(const struct data_cfg *data, const struct raw_followed *followed,
                           const struct source_cfg *source, const char *const *columns,
-                          const struct list_cfg *const *missing, size_t n, struct bad_rows *bad,
-                          struct raw **out, struct error *err)
+                          const struct list_cfg *const *missing, bool *absent, size_t n,
+                          struct bad_rows *bad, struct raw **out, struct error *err)
 {
     struct raw *r = mem_zeroed(1, sizeof *r);
     if (!r) return mem_error(err, "raw rows", sizeof *r);
@@ -362,7 +365,9 @@ static enum status create(const struct data_cfg *data, const struct raw_followed
     r->followed = followed;
     r->bad = bad;
     r->n_asked = n;
+    r->absent = absent;
     enum status st = set_up(r, source, columns, missing, err);
+    r->absent = NULL;
     if (st != ST_OK) {
         raw_close(r);
         return st;
@@ -373,16 +378,17 @@ static enum status create(const struct data_cfg *data, const struct raw_followed
 
 enum status raw_open_uncounted(const struct data_cfg *data, const struct source_cfg *source,
                                const char *const *columns, const struct list_cfg *const *missing,
-                               size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
+                               bool *absent, size_t n, struct bad_rows *bad, struct raw **out,
+                               struct error *err)
 {
-    return create(data, NULL, source, columns, missing, n, bad, out, err);
+    return create(data, NULL, source, columns, missing, absent, n, bad, out, err);
 }
 
 enum status raw_open_followed(const struct raw_followed *f, const struct source_cfg *source,
                               const char *const *columns, const struct list_cfg *const *missing,
                               size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
 {
-    return create(f->data, f, source, columns, missing, n, bad, out, err);
+    return create(f->data, f, source, columns, missing, NULL, n, bad, out, err);
 }
 
 bool raw_has_counters(const struct raw *r)
@@ -404,7 +410,7 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
                      size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
 {
     struct raw *r = NULL;
-    TRY(raw_open_uncounted(data, source, columns, missing, n, bad, &r, err));
+    TRY(raw_open_uncounted(data, source, columns, missing, NULL, n, bad, &r, err));
     const struct raw_counters_spec spec = {data, source, r->counted.which, r->counted.n};
     enum status st = spec.n ? raw_counters_of_files(&spec, &r->counted.table, err) : ST_OK;
     if (st == ST_OK)
@@ -551,6 +557,7 @@ static void gather(struct raw *r, const struct raw_field *main, size_t first, si
     for (size_t i = first; i < end; i++) {
         struct owned_column c = r->columns[i];
         r->fields[i] = c.owner == COLUMN_OF_COUNTER ? r->counted.row.fields[c.place]
+                       : c.owner == OF_NOBODY       ? (struct raw_field){0}
                        : c.owner < 0                ? main[c.place]
                                                     : r->joins[c.owner].fields[c.place];
     }

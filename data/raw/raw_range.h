@@ -73,12 +73,14 @@ struct raw_assignment {
     void *arg;
 };
 
-/* Like raw_open(), but leaves the counters to raw_count(). */
+/* Like raw_open(), but leaves the counters to raw_count(). absent[n], which may be NULL, says
+ * which columns the source may lack, and afterwards which it does lack. Their values are
+ * missing. */
 enum status raw_open_uncounted(const struct data_cfg *data,
                                const struct source_cfg *source,
                                const char *const *columns,
-                               const struct list_cfg *const *missing, size_t n,
-                               struct bad_rows *bad, struct raw **out,
+                               const struct list_cfg *const *missing, bool *absent,
+                               size_t n, struct bad_rows *bad, struct raw **out,
                                struct error *err) MUST_USE;
 /* Whether a column that was asked for is a counter. */
 bool raw_has_counters(const struct raw *r);

@@ -83,7 +83,8 @@ enum status schema_check_header(const struct settings *s, const struct source_cf
                                 const struct raw_columns *c, struct error *err)
 {
     struct schema *schema = NULL;
-    TRY(schema_build(s, c, false, &schema, err));
+    TRY(source == &s->data.train ? schema_build(s, c, false, &schema, err)
+                                 : schema_build_evaluation(s, c, &schema, err));
     enum status st = schema_check_pretrain(schema, err);
     schema_destroy(schema);
     TRY(st);

@@ -44,6 +44,15 @@ static size_t fill_inputs(const struct assembly *a, struct model_input *inputs,
     return n;
 }
 
+static size_t fill_bias_inputs(const struct assembly *a, struct model_input *inputs)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < a->schema->n_features; i++)
+        if (a->schema->features[i].cfg->training_only)
+            inputs[n++] = make_input(a, i, a->tables->deep_table);
+    return n;
+}
+
 /* [n_features] in the arena; NULL when out of memory. */
 static const char **make_wide_names(struct arena *arena, const struct assembly *a)
 {
@@ -88,11 +97,12 @@ static void fill_tasks(const struct assembly *a, struct model_task *tasks)
 /* Of two_tower: the side on which the lists name each feature. */
 static enum status fill_sides(const struct assembly *a, enum model_side *sides, struct error *err)
 {
-    size_t n = a->schema->n_features;
+    size_t all = a->schema->n_features, n = 0;
     if (a->settings->model.type != MODEL_TWO_TOWER) return ST_OK;
-    const char **names = mem_array(n, sizeof *names);
-    if (!names) return mem_error(err, "model", n * sizeof *names);
-    for (size_t i = 0; i < n; i++) names[i] = a->schema->features[i].name;
+    const char **names = mem_array(all, sizeof *names);
+    if (!names) return mem_error(err, "model", all * sizeof *names);
+    for (size_t i = 0; i < all; i++)
+        if (a->tables->deep[i]) names[n++] = a->schema->features[i].name;
     enum status st = settings_sides(a->settings, names, n, sides, err);
     mem_free(names);
     return st;
@@ -126,11 +136,12 @@ static enum status assemble(const struct assembly *a, struct arena *arena,
 {
     size_t n = 2 * a->schema->n_features;
     struct model_input *inputs = arena_take(arena, n, sizeof *inputs);
+    struct model_input *bias_inputs = arena_take(arena, n, sizeof *bias_inputs);
     struct model_task *tasks = arena_take(arena, a->settings->n_tasks, sizeof *tasks);
     const char **names = make_wide_names(arena, a);
     struct model_attention *attention = arena_take(arena, n, sizeof *attention);
     enum model_side *sides = arena_take(arena, n, sizeof *sides);
-    if (!inputs || !tasks || !names || !attention || !sides)
+    if (!inputs || !bias_inputs || !tasks || !names || !attention || !sides)
         return mem_error(err, "model", n * sizeof *inputs);
     TRY(fill_sides(a, sides, err));
     fill_tasks(a, tasks);
@@ -138,6 +149,8 @@ static enum status assemble(const struct assembly *a, struct arena *arena,
     struct model_spec spec = {.cfg = a->settings->model,
                               .inputs = inputs,
                               .n_inputs = n_inputs,
+                              .bias_inputs = bias_inputs,
+                              .n_bias_inputs = fill_bias_inputs(a, bias_inputs),
                               .tasks = tasks,
                               .n_tasks = a->settings->n_tasks,
                               .table_dim = a->tables->dim,

@@ -23,17 +23,21 @@ static bool has_pairs(enum model_type type)
 static enum status read_wide_lists(const struct model_cfg *m, const struct schema *schema,
                                    struct model_tables *t, struct error *err)
 {
-    size_t n = schema->n_features, n_wide = 0;
+    size_t n = schema->n_features, n_known = 0, n_wide = 0;
     const char **names = arena_take(t->arena, n + 1, sizeof *names);
     bool *only = arena_take(t->arena, n + 1, sizeof *only);
     if (names == NULL || only == NULL) return no_memory(err);
+    /* A feature for training only is unknown to these lists, as it is when scoring. */
+    for (size_t i = 0; i < n; i++)
+        if (t->deep[i]) names[n_known++] = schema->features[i].name;
+    TRY(name_match_all_known(&m->wide_features, "model.wide.features", names, n_known, err));
     for (size_t i = 0; i < n; i++) names[i] = schema->features[i].name;
-    TRY(name_match_all_known(&m->wide_features, "model.wide.features", names, n, err));
     TRY(name_match_each(&m->wide_features, names, n, t->wide, err));
     TRY(name_match_each(&m->wide_only, names, n, only, err));
     for (size_t i = 0; i < n; i++) {
         if (!m->has_wide_only) only[i] = schema->features[i].cfg->cross.n > 0;
-        t->deep[i] = !(t->wide[i] && only[i]);
+        t->wide[i] &= t->deep[i];
+        t->deep[i] &= !(t->wide[i] && only[i]);
         if (t->wide[i]) names[n_wide++] = names[i];
     }
     return name_match_all_known(&m->wide_only, "model.wide.only", names, n_wide, err);
@@ -61,8 +65,8 @@ static enum status choose_readers(const struct settings *s, const struct schema 
 {
     const struct model_cfg *m = &s->model;
     for (size_t i = 0; i < schema->n_features; i++) {
-        t->wide[i] = has_pairs(m->type);
-        t->deep[i] = true;
+        t->deep[i] = !schema->features[i].cfg->training_only;
+        t->wide[i] = t->deep[i] && has_pairs(m->type);
     }
     if (m->type != MODEL_WIDE_DEEP) return ST_OK;
     TRY(read_wide_lists(m, schema, t, err));

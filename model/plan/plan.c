@@ -182,6 +182,7 @@ static size_t longest_stack(const struct model *m)
     size_t n = c->bottom.layers.n;
     if (c->experts.layers.n > n) n = c->experts.layers.n;
     if (c->gates.layers.n > n) n = c->gates.layers.n;
+    if (c->bias_tower.layers.n > n) n = c->bias_tower.layers.n;
     if (c->user.mlp.layers.n > n) n = c->user.mlp.layers.n;
     if (c->item.mlp.layers.n > n) n = c->item.mlp.layers.n;
     for (size_t k = 0; k < m->n_tasks; k++) {
@@ -201,18 +202,18 @@ static enum status plan_reserve(struct plan *p)
     size_t K = m->n_tasks, levels = m->cfg.expert_levels + 1;
     size_t experts = m->cfg.expert_count + m->cfg.expert_shared;
     for (size_t k = 0; k < K; k++) experts += m->tasks[k].own;
-    size_t units = levels * (experts + K + 1) + K + 1;
+    size_t units = levels * (experts + K + 1) + 2 * K + 1;
     size_t layers = units * longest_stack(m);
-    size_t blocks = levels * (K + 1) + K + 1, cross = NET_PARTS * m->cfg.cross_layers;
+    size_t blocks = levels * (K + 1) + K + 2, cross = NET_PARTS * m->cfg.cross_layers;
     net->units = arena_take(m->arena, units, sizeof *net->units);
     net->layers = arena_take(m->arena, layers, sizeof *net->layers);
     net->blocks = arena_take(m->arena, blocks, sizeof *net->blocks);
-    net->buffers = arena_take(m->arena, layers + 2 * blocks + 2 + OPS + 3 * cross + 4 * K,
+    net->buffers = arena_take(m->arena, layers + 2 * blocks + 4 + OPS + 3 * cross + 4 * K,
                               sizeof *net->buffers);
     net->mixes = arena_take(m->arena, blocks, sizeof *net->mixes);
     net->experts = arena_take(m->arena, levels * experts + 1, sizeof *net->experts);
     net->ops = arena_take(m->arena, OPS + cross, sizeof *net->ops);
-    net->levels = arena_take(m->arena, levels + 2 + OPS, sizeof *net->levels);
+    net->levels = arena_take(m->arena, levels + 3 + OPS, sizeof *net->levels);
     net->heads = arena_take(m->arena, K, sizeof *net->heads);
     p->branch = arena_take(m->arena, K + 1, sizeof *p->branch);
     p->width = arena_take(m->arena, K + 1, sizeof *p->width);
@@ -333,5 +334,6 @@ enum status plan_build(struct model *m, struct error *err)
     attention_plan(&p);
     TRY(plan_direct(&p));
     TRY(plan_balance(&p));
+    TRY(plan_bias(&p));
     return plan_gradients(&p);
 }

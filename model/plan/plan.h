@@ -70,6 +70,14 @@ struct plan_level {
 /* Adds the level: reads p->branch, then points it at the level's outputs. */
 enum status plan_extraction(struct plan *p, const struct plan_level *x) MUST_USE;
 
+/* ---- the bias tower, plan_bias.c ---- */
+
+/* Comes last, and does nothing without inputs for training only. */
+enum status plan_bias(struct plan *p) MUST_USE;
+/* Its units are those from this one on. */
+size_t plan_first_bias_unit(const struct net *net);
+enum status plan_bias_tensors(struct model *m, struct error *err) MUST_USE;
+
 /* ---- an architecture of its own, plan_two_tower.c ---- */
 
 enum status plan_two_tower(struct plan *p) MUST_USE;

@@ -4,6 +4,7 @@
 #include "model/layers/attention.h"
 #include "model/ensemble.h"
 #include "model/ops/op.h"
+#include "model/plan/plan.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -122,7 +123,7 @@ static enum status balance_tensors(struct model *m, struct error *err)
 
 enum status tensors_build(struct model *m, struct error *err)
 {
-    for (size_t i = 0; i < m->net.n_units; i++) {
+    for (size_t i = 0; i < plan_first_bias_unit(&m->net); i++) {
         const struct net_unit *u = &m->net.units[i];
         for (size_t j = 0; j < u->n_layers; j++) TRY(layer_tensors(m, u, j, err));
     }
@@ -132,6 +133,7 @@ enum status tensors_build(struct model *m, struct error *err)
     }
     for (size_t i = 0; i < m->n_direct; i++) TRY(direct_tensors(m, m->direct[i], err));
     TRY(attention_tensors(m, err));
+    TRY(plan_bias_tensors(m, err));
     return balance_tensors(m, err);
 }
 

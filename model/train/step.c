@@ -18,6 +18,7 @@
 #include "model/ensemble.h"
 #include "model/layers/gather.h"
 #include "model/train/balance.h"
+#include "model/train/bias_tower.h"
 #include "model/train/chunk_loss.h"
 #include "model/train/work.h"
 
@@ -102,6 +103,20 @@ static void keep_logits(const struct member_step *s, size_t first,
     ensemble_mean(e, z, c->n, s->lane->logits + at);
 }
 
+/* The losses of a chunk, and the gradients of its logits. */
+static void chunk_gradients(const struct member_step *s, size_t thread, size_t first,
+                            struct level_chunk *c)
+{
+    const struct model *m = s->m;
+    const double *factor = s->w->thread[thread].factor;
+    double *loss = s->w->block_loss + first / NET_BLOCK * m->n_tasks;
+    chunk_losses(m, s->b, first, s->scale, factor, c, loss);
+    if (m->net.bias.heads == NULL) return;
+    bias_tower_forward(m, s->params, s->b, first, c);
+    chunk_losses(m, s->b, first, s->scale, factor, c, loss);
+    bias_tower_backward(m, s->params, c);
+}
+
 /* One chunk, there and back. */
 static void chunk_step(const struct member_step *s, size_t thread, size_t round,
                        struct range examples)
@@ -125,8 +140,7 @@ static void chunk_step(const struct member_step *s, size_t thread, size_t round,
         level_forward(net, &net->levels[i], s->params, PRODUCT_TRAINING, c);
     gather_direct_forward(m, m->direct, m->n_direct, s->params, b, s->rows, first, c);
     keep_logits(s, first, c);
-    chunk_losses(m, b, first, s->scale, w->thread[thread].factor, c,
-                 w->block_loss + first / NET_BLOCK * m->n_tasks);
+    chunk_gradients(s, thread, first, c);
     for (size_t i = net->n_levels; i-- > 0;)
         level_backward(net, &net->levels[i], s->params, c);
     if (w->layer1 != NULL) layer1_backward(w->layer1, examples, dy_of(s));
@@ -155,6 +169,7 @@ static void walk_levels(const struct member_step *s, size_t thread, struct sums 
     const struct net *net = &s->m->net;
     const struct level_chunk *round = s->w->thread[thread].view;
     for (size_t i = 0; i < net->n_levels; i++) level_sums(net, &net->levels[i], round, sums);
+    if (net->bias.heads != NULL) bias_tower_sums(s->m, round, sums);
     if (s->w->attention != NULL) attention_sums(s->w->attention, round->n, sums);
     if (!sums->last) return;
     /* The rest has all rows of the lane at once. */

@@ -5,6 +5,7 @@
 
 #include "common/base/mem.h"
 #include "common/math/funnel.h"
+#include "data/feature/negatives.h"
 #include "worker/session/session_calibration.h"
 
 /* What one thread owns. */
@@ -83,7 +84,7 @@ bool scorer_weighs(const struct settings *s)
 {
     for (size_t k = 0; k < s->n_tasks; k++)
         if (s->tasks[k].row_weight.text) return true;
-    return false;
+    return negatives_file_weight(&s->data.negatives) != 1;
 }
 
 /* ---- making ---- */

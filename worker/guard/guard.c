@@ -200,6 +200,8 @@ static void consult_model(struct guard *g)
     for (size_t k = 0; k < g->n_tasks; k++) {
         size_t n = g->records[k].state == TASK_TRUSTED ? collect_rows(g, k) : 0;
         g->scores[k] = task_scores_of(&g->settings->tasks[k], g->rows, n);
+        /* Among sampled negatives, scores are far below the rate of the labels. */
+        if (g->settings->data.negatives.decisive.n) g->scores[k].mean = 0;
     }
 }
 

@@ -1,5 +1,6 @@
 #include "worker/guard/sample.h"
 
+#include "data/feature/negatives.h"
 #include "data/prepared/read/builder.h"
 
 struct sample {
@@ -17,7 +18,8 @@ static enum status fill(struct sample *s, const struct schema *schema,
                         const struct fit *fit, struct error *err)
 {
     for (uint32_t i = 0; i < SAMPLE_ROWS; i++) s->order[i] = i;
-    TRY(record_open(schema, fit, &s->record, err));
+    float negative_weight = negatives_training_weight(&schema->settings->data.negatives);
+    TRY(record_open(schema, fit, negative_weight, &s->record, err));
     TRY(store_create(&s->record, 1, &s->store, err));
     for (size_t i = 0; i < SAMPLE_BATCHES; i++)
         TRY(batch_buffer_create(&s->record, SAMPLE_BATCH, &s->buffers[i], err));

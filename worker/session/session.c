@@ -101,8 +101,17 @@ static enum status choose_forms(struct session *s, struct error *err)
     return ST_OK;
 }
 
+static bool has_training_only(const struct settings *s)
+{
+    for (size_t i = 0; i < s->n_features; i++)
+        if (s->features[i].training_only) return true;
+    return false;
+}
+
 static enum status forms_from(struct session *s, struct ckpt *ckpt, struct error *err)
 {
+    /* Scoring needs no forms, and may know fewer features than training did. */
+    if (!(s->spec.uses & SESSION_TRAIN) && has_training_only(s->spec.settings)) return ST_OK;
     const struct named_array *forms = ckpt_find_state(ckpt, "layer1_project");
     if (!forms || forms->type != DTYPE_U8 || forms->rows != s->schema->n_features)
         return error_set(err, ST_MISMATCH,

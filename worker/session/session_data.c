@@ -24,15 +24,16 @@ static bool leads(const struct session *s)
 
 /* ---- progress ---- */
 
-static void advise_one_pass(struct session *s, uint64_t own_bytes)
+static void advise_one_pass(void *arg, uint64_t own_bytes)
 {
+    struct session *s = arg;
     const struct settings *settings = s->spec.settings;
     double bytes = (double)own_bytes * (double)team_size(s->team);
     /* Validation rows from the training files come first, and have all of these prepared. */
     bool training_files = s->preparing == USE_TRAIN ||
                           (s->preparing == USE_VALID && s->spec.uses & SESSION_TRAIN &&
                            !settings->data.valid.source.files.n);
-    if (s->advised || !training_files || bytes < ONE_PASS_ADVICE_BYTES ||
+    if (!leads(s) || s->advised || !training_files || bytes < ONE_PASS_ADVICE_BYTES ||
         settings->train.epochs > 1 || settings->data.n_counters)
         return;
     s->advised = true;
@@ -48,7 +49,6 @@ static void on_progress(void *arg, uint64_t done, uint64_t total, uint64_t rows,
     struct session *s = arg;
     if (s->spec.net) transport_progress(s->spec.net, done);
     if (!total || !leads(s)) return; /* the leader's share stands for all */
-    if (rows) advise_one_pass(s, total);
     char text[128], time[DURATION_SIZE], left[64] = "";
     double part = (double)done / (double)total,
            took = clock_seconds() - s->preparing_since;
@@ -128,6 +128,7 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
                                 .team = s->team,
                                 .threads = s->spec.threads,
                                 .progress = on_progress,
+                                .parsing = advise_one_pass,
                                 .stop = on_stop,
                                 .arg = s};
     spec.one_pass = data->one_pass && spec.source == &data->train && use != USE_INPUT;
@@ -189,7 +190,10 @@ enum status session_schema(const struct settings *settings,
     if (st == ST_OK) st = team_tell(team, &packed, err);
     if (st == ST_OK) {
         if (!leader) st = raw_columns_unpack(packed.text, packed.n, &columns, err);
-        if (st == ST_OK) st = schema_build(settings, &columns, labels_optional, out, err);
+        if (st == ST_OK)
+            st = labels_optional || source == &settings->data.train
+                     ? schema_build(settings, &columns, labels_optional, out, err)
+                     : schema_build_evaluation(settings, &columns, out, err);
         st = team_agree(team, st, err);
     }
     raw_columns_close(&columns);

@@ -474,6 +474,7 @@ enum status check_settings(struct settings *s, struct error *err)
     TRY(check_model(s, err));
     TRY(check_wide(s, err));
     TRY(check_funnel(s, err));
+    TRY(check_bias(s, err));
     TRY(check_metrics(s, err));
     TRY(check_calibration(s, err));
     TRY(check_ranking(s, err));

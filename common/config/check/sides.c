@@ -113,6 +113,7 @@ static enum status check_lists(struct settings *s, struct error *err)
     struct name_list all = {0};
     for (size_t i = 0; i < s->n_features; i++) {
         const struct feature_cfg *f = &s->features[i];
+        if (f->training_only) continue;
         bool *excepted = arena_take(s->arena, f->names.n + 1, sizeof *excepted);
         if (!excepted) return config_no_memory(err);
         TRY(name_match_each(&f->except, f->names.v, f->names.n, excepted, err));

@@ -25,6 +25,7 @@ static const char *const fixed_changes[] = {
     "data.eval=",
     "data.valid=",
     "data.group=",
+    "data.negatives=",
     "data.shuffle=",
     "data.one_pass=",
     "train.max_steps=",

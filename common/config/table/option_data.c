@@ -278,6 +278,21 @@ static const struct option bad_rows_rows[] = {
 };
 static const struct option_group bad_rows = {ROWS(bad_rows_rows)};
 
+static const struct option negatives_rows[] = {
+    {"keep", OPTION_SHARE, .def = "1", .min = 1e-6, .max = 1, AT(negatives_cfg, keep),
+     .unhashed = UNHASHED_ALWAYS,
+     .help = "Share of the negative rows that training uses. The seed decides which, and "
+             "every epoch has the same ones. Validation and evaluation keep all rows."},
+    {"sampled", OPTION_SHARE, .def = "1", .min = 1e-6, .max = 1,
+     AT(negatives_cfg, sampled), .unhashed = UNHASHED_ALWAYS,
+     .help = "Share of the log's negative rows that the files of data.train hold, if they "
+             "were sampled when they were written. Other files count as complete."},
+    {"tasks", OPTION_STRINGS, .def_text = "all tasks with the loss bce",
+     AT(negatives_cfg, tasks), .unhashed = UNHASHED_ALWAYS,
+     .help = "A row is negative if none of these tasks has a label above 0 on it."},
+};
+static const struct option_group negatives = {ROWS(negatives_rows)};
+
 static const struct option data_rows[] = {
     {"train", OPTION_GROUP, .group = &option_source, AT(data_cfg, train),
      .flags = OPTION_REQUIRED | OPTION_SOURCE,
@@ -356,6 +371,10 @@ static const struct option data_rows[] = {
      .unhashed = UNHASHED_ALWAYS,
      .help = "Timestamp of a row: a column or an expression (docs/values.md). Event logs "
              "need it, and tables.TABLE.evict.unseen uses it instead of the clock."},
+    {"negatives", OPTION_GROUP, .group = &negatives, AT(data_cfg, negatives),
+     .shapes = SHAPES_DATA | SHAPES_TRAINING,
+     .help = "Training on a sample of the rows without a positive label. Each of them is "
+             "weighted by 1 / share, so all tasks stay calibrated (docs/ranking.md)."},
     {"bad_rows", OPTION_GROUP, .group = &bad_rows,
      .help = "Tolerance for unreadable rows."},
     {"cache", OPTION_STRING, .def = ".cache/mtps", AT(data_cfg, cache),

@@ -63,6 +63,14 @@ static const struct option mlp_rows[] = {
 };
 static const struct option_group mlp = {ROWS(mlp_rows)};
 
+static const struct option bias_tower_rows[] = {
+    {"layers", OPTION_SIZES, .def = "[32]", .min = 1, .max = 65536, .unit = "units",
+     AT(mlp_cfg, layers), .unhashed = UNHASHED_ALWAYS,
+     .help = "Hidden layer widths, with the activation tanh. [] gives one weight for each "
+             "input, which learns slowly."},
+};
+static const struct option_group bias_tower = {ROWS(bias_tower_rows)};
+
 static const struct option expert_mlp_rows[] = {
     {"layers", OPTION_SIZES, .min = 1, .max = 65536, .unit = "units",
      .def_text = "none; required by the model types that use it", AT(mlp_cfg, layers),
@@ -235,6 +243,9 @@ static const struct option model_rows[] = {
              "each tower needs at least one layer, and the towers of the funnel must end "
              "with "
              "the same width."},
+    {"bias_tower", OPTION_GROUP, .group = &bias_tower, AT(model_cfg, bias_tower),
+     .help = "A small network for each task over the features with `training_only`. Its "
+             "output is added to the task's logit in training, and left out in scoring."},
     {"cross", OPTION_GROUP, .group = &cross, .models = DEEP,
      .help = "DCN-v2 cross layers, applied to the inputs before all other layers. Each "
              "tower of "

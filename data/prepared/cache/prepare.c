@@ -76,8 +76,11 @@ static enum status progress(struct preparation *p, double bytes, uint64_t rows,
 {
     double now = clock_seconds();
     pthread_mutex_lock(&p->lock);
+    bool first_rows = rows && !p->rows;
     p->done += bytes;
     p->rows += rows;
+    if (first_rows && p->spec->parsing)
+        p->spec->parsing(p->spec->arg, (uint64_t)p->total);
     if (p->spec->progress && now - p->told >= 1) {
         p->told = now;
         p->spec->progress(p->spec->arg, (uint64_t)p->done, (uint64_t)p->total, p->rows,

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "common/math/target.h"
+#include "data/feature/negatives.h"
 #include "data/prepared/read/survey.h"
 
 enum {
@@ -125,13 +126,17 @@ static void count_labels(struct summary *s, const struct page *p, size_t row)
     const struct layout *l = p->layout;
     for (size_t k = 0; k < settings->n_tasks; k++)
         s->row_labels[k] = column_number(&p->columns[l->labels + k], row);
+    const struct negatives_cfg *negatives = &settings->data.negatives;
+    float factor = negatives_include(negatives, s->row_labels)
+                       ? negatives_training_weight(negatives)
+                       : 1;
     for (size_t k = 0; k < settings->n_tasks; k++) {
         struct label_summary *t = &s->labels[k];
-        float y = funnel_label(settings, s->row_labels, k), weight = 1, duration = 0;
+        float y = funnel_label(settings, s->row_labels, k), weight = factor, duration = 0;
         funnel_count(settings, s->row_labels, k, &t->funnel);
         if (isnan(y)) continue;
         if (schema->plan->row_weights)
-            weight = column_number(&p->columns[l->weights + k], row);
+            weight *= column_number(&p->columns[l->weights + k], row);
         if (schema->plan->durations)
             duration = column_number(&p->columns[l->durations + k], row);
         if (y < t->low) t->low = y;
@@ -229,6 +234,11 @@ static struct source_hash first_round_key(const struct summary_request *r)
         const uint64_t task[] = {s->settings->tasks[k].loss, funnel_step(s->settings, k)};
         source_hash_add(&h, task, sizeof task);
     }
+    const struct negatives_cfg *negatives = &s->settings->data.negatives;
+    const float weight = negatives_training_weight(negatives);
+    if (!negatives->decisive.n) return h;
+    source_hash_add(&h, &weight, sizeof weight);
+    source_hash_add(&h, negatives->decisive.v, negatives->decisive.n * sizeof(size_t));
     return h;
 }
 

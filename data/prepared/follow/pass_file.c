@@ -6,6 +6,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/os/file.h"
+#include "data/feature/negatives.h"
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset_impl.h"
 
@@ -26,6 +27,11 @@ static uint64_t hash_rules(const struct schema *s)
         const char *where = data->joins[j].source.where.text;
         source_hash_text(&h, where ? where : "");
     }
+    const struct negatives_cfg *negatives = &data->negatives;
+    if (!negatives_are_dropped(negatives)) return h.a;
+    source_hash_add(&h, &negatives->keep, sizeof negatives->keep);
+    source_hash_add(&h, negatives->decisive.v, negatives->decisive.n * sizeof(size_t));
+    source_hash_add(&h, &s->settings->seed, sizeof s->settings->seed);
     return h.a;
 }
 

@@ -187,6 +187,7 @@ static enum status open_parsing(struct pass_maker *m, struct error *err)
     TRY(layout_open(m->schema, &kept, &m->layout, err));
     /* This use applies `where`, and leaves no rows to validation. */
     TRY(filter_open(&m->layout, &m->source, USE_EVAL, &m->filter, err));
+    filter_drop_negatives(&m->filter, m->spec.settings);
     TRY(page_writer_open(&m->layout, &m->writer, err));
     TRY(page_open(&m->layout, &m->page, err));
     TRY(parse_report_open(m->schema, &m->report, err));
@@ -245,7 +246,9 @@ static enum status add_selected(struct pass_maker *m, const struct page_rows *ro
                                 struct error *err)
 {
     struct page_slice s;
-    TRY(filter_page(&m->filter, rows->page, 0, &s, err));
+    /* A row's number follows from its file and its place there, as in a replay. */
+    uint64_t first_row = m->hash + file_rows_position(m->rows).row - rows->end;
+    TRY(filter_page(&m->filter, rows->page, first_row, &s, err));
     for (; s.n && s.rows[0] < rows->first; s.n--) s.rows++, s.offsets++;
     while (s.n && s.rows[s.n - 1] >= rows->end) s.n--;
     m->open.accepted += rows->end - rows->first;

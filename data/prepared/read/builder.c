@@ -313,6 +313,19 @@ static void gather_words(const uint32_t *const *records, size_t n, size_t at,
     }
 }
 
+/* Multiplies the row weights by the factors of sampled negatives. */
+static void weigh_negatives(const struct builder *b, float *weights)
+{
+    const size_t tasks = b->schema->settings->n_tasks;
+    const bool given = b->schema->plan->row_weights;
+    for (size_t r = 0; r < b->rows->n; r++, weights += tasks) {
+        float factor;
+        memcpy(&factor, b->own[r] + b->record->factor, sizeof factor);
+        for (size_t k = 0; k < tasks; k++)
+            weights[k] = given ? weights[k] * factor : factor;
+    }
+}
+
 static void build_rest(const struct builder *b, struct batch_buffer *to)
 {
     const struct schema *s = b->schema;
@@ -323,6 +336,7 @@ static void build_rest(const struct builder *b, struct batch_buffer *to)
     gather_words(b->own, n, w->labels, tasks, to->labels, tasks);
     if (s->plan->row_weights)
         gather_words(b->own, n, w->weights, tasks, to->weights, tasks);
+    if (w->factor < w->bounds) weigh_negatives(b, to->weights);
     if (to->durations) gather_words(b->own, n, w->durations, tasks, to->durations, tasks);
     if (dense) gather_words(b->own, n, w->dense, dense, to->dense, dense);
     for (size_t k = 0; k < s->n_one_hot; k++)

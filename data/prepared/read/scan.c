@@ -25,7 +25,8 @@ struct scan {
 
 static enum status fill(struct scan *s, const struct fit *fit, struct error *err)
 {
-    TRY(record_open(s->d->spec.schema, fit, &s->record, err));
+    TRY(record_open(s->d->spec.schema, fit, dataset_negative_weight(s->d), &s->record,
+                    err));
     TRY(loader_open(s->d, 1, &s->loader, err));
     TRY(store_create(&s->record, 1, &s->store, err));
     TRY(builder_create(&s->record, s->batch_rows, &s->builder, err));
@@ -65,8 +66,9 @@ enum status scan_open_exchanged(struct dataset *d, const struct fit *fit, uint64
     return st;
 }
 
-enum status scan_open(struct dataset *d, const struct fit *fit, uint64_t first, uint64_t end,
-                      size_t batch_rows, struct scan **out, struct error *err)
+enum status scan_open(struct dataset *d, const struct fit *fit, uint64_t first,
+                      uint64_t end, size_t batch_rows, struct scan **out,
+                      struct error *err)
 {
     return scan_open_exchanged(d, fit, first, end, batch_rows, NULL, out, err);
 }
@@ -128,7 +130,8 @@ enum status dataset_read(struct dataset *d, const struct fit *fit, struct error 
     struct record record;
     struct loader *loader = NULL;
     struct store *store = NULL;
-    enum status st = record_open(d->spec.schema, fit, &record, err);
+    enum status st =
+        record_open(d->spec.schema, fit, dataset_negative_weight(d), &record, err);
     if (st == ST_OK) st = loader_open(d, n_threads, &loader, err);
     if (st == ST_OK) st = store_create(&record, n_threads, &store, err);
     for (uint64_t at = 0, n = dataset_rows(d); st == ST_OK && at < n; at += window)

@@ -52,12 +52,12 @@ static enum status place_singles(struct record *r, struct error *err)
     return ST_OK;
 }
 
-enum status record_open(const struct schema *s, const struct fit *fit, struct record *out,
-                        struct error *err)
+enum status record_open(const struct schema *s, const struct fit *fit,
+                        float negative_weight, struct record *out, struct error *err)
 {
     struct record *r = out;
     size_t n_tasks = s->settings->n_tasks, n_lists = s->plan->n_multi;
-    *r = (struct record){.schema = s, .fit = fit};
+    *r = (struct record){.schema = s, .fit = fit, .negative_weight = negative_weight};
     ARENA_ARRAY(&r->arena, r->id_word, s->n_ids);
     ARENA_ARRAY(&r->arena, r->bucket_keys, s->n_ids);
     ARENA_ARRAY(&r->arena, r->level_keys, s->n_one_hot);
@@ -69,7 +69,8 @@ enum status record_open(const struct schema *s, const struct fit *fit, struct re
     r->durations = r->weights + (s->plan->row_weights ? n_tasks : 0);
     r->group = r->durations + (s->plan->durations ? n_tasks : 0);
     r->row = r->group + (s->plan->group != SIZE_MAX ? KEY_WORDS : 0);
-    r->bounds = r->row + KEY_WORDS;
+    r->factor = r->row + KEY_WORDS;
+    r->bounds = r->factor + (negative_weight != 1);
     r->lists = r->bounds + (n_lists ? n_lists + 1 : 0);
     for (size_t m = 0; m < n_lists; m++)
         r->id_word[s->features[s->plan->multi[m]].place] = r->bounds + m;
@@ -340,6 +341,17 @@ static void copy_lists(const struct record *r, const struct tile *t)
     }
 }
 
+static void set_factor(const struct record *r, uint32_t *record)
+{
+    const struct sizes_cfg *tasks = &r->schema->settings->data.negatives.decisive;
+    float factor = r->negative_weight, label;
+    for (size_t i = 0; i < tasks->n; i++) {
+        memcpy(&label, record + r->labels + tasks->v[i], sizeof label);
+        if (label > 0) factor = 1;
+    }
+    memcpy(record + r->factor, &factor, sizeof factor);
+}
+
 /* As funnel_label() does, for each step. */
 static void multiply_labels(const struct record *r, uint32_t *record)
 {
@@ -372,6 +384,7 @@ static void copy_tile(const struct store_writer *w, const struct page_slice *s,
     for (size_t i = 0; i < t.n; i++) {
         uint64_t number = s->first_row + s->offsets[first + i];
         memcpy(t.records[i] + r->row, &number, sizeof number);
+        if (r->factor < r->bounds) set_factor(r, t.records[i]);
         multiply_labels(r, t.records[i]);
     }
     if (r->bounds < r->lists) copy_lists(r, &t);

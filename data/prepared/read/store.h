@@ -2,7 +2,7 @@
  * row is one record of 32-bit words, in which a key takes two:
  *
  *   keys[S'] levels[O] dense[D] labels[K] (weights[K]) (durations[K]) (group) row number
- *   bounds[M + 1] lists[M]
+ *   (factor of the weights) bounds[M + 1] lists[M]
  *
  * S' counts the single-valued id features, bucketized ones too, in the configuration's
  * order. List m takes the words [bounds[m], bounds[m + 1]) of its record: first its keys, then
@@ -23,15 +23,17 @@ struct record {
     const struct schema *schema;
     const struct fit *fit;
     /* The first word of each kind. A kind without words has that of the next. */
-    size_t levels, dense, labels, weights, durations, group, row, bounds, lists;
-    size_t *id_word;            /* [n_ids] of the feature's key, or of its list's bound */
-    uint64_t **bucket_keys;     /* [n_ids] of each bucket, and last of a missing number */
+    size_t levels, dense, labels, weights, durations, group, row, factor, bounds, lists;
+    float negative_weight;  /* the factor of negative rows; with 1 no record has one */
+    size_t *id_word;        /* [n_ids] of the feature's key, or of its list's bound */
+    uint64_t **bucket_keys; /* [n_ids] of each bucket, and last of a missing number */
     struct key_set *level_keys; /* [O] */
     struct arena arena;
 };
 
 /* Close it also after a failure. */
-enum status record_open(const struct schema *s, const struct fit *fit, struct record *out,
+enum status record_open(const struct schema *s, const struct fit *fit,
+                        float negative_weight, struct record *out,
                         struct error *err) MUST_USE;
 void record_close(struct record *r);
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/hash.h"
+#include "data/feature/negatives.h"
 #include "data/feature/values/values.h"
 
 enum {
@@ -127,6 +128,17 @@ static enum status open_part(struct filter *f, const struct layout *l,
     return row_expr_open(l, text, what, out, err);
 }
 
+void filter_drop_negatives(struct filter *f, const struct settings *s)
+{
+    const struct negatives_cfg *c = &s->data.negatives;
+    if (!negatives_are_dropped(c)) return;
+    f->negatives = c;
+    f->negatives_rng = rng_make(s->seed, RNG_NEGATIVES, 0);
+    source_hash_add(&f->hash, &c->keep, sizeof c->keep);
+    source_hash_add(&f->hash, c->decisive.v, c->decisive.n * sizeof *c->decisive.v);
+    source_hash_add(&f->hash, &s->seed, sizeof s->seed);
+}
+
 enum status filter_open(const struct layout *l, const struct source_cfg *source,
                         enum use use, struct filter *out, struct error *err)
 {
@@ -136,6 +148,7 @@ enum status filter_open(const struct layout *l, const struct source_cfg *source,
     for (uint32_t i = 0; i < PAGE_ROWS; i++) out->rows[i] = i;
     if (!source) return ST_OK;
     TRY(open_part(out, l, &source->where, "where", &out->where, err));
+    if (use == USE_TRAIN) filter_drop_negatives(out, s);
     bool split = (use == USE_TRAIN || use == USE_VALID) && v->given && !v->source.files.n;
     if (!split) return ST_OK;
     out->wants_valid = use == USE_VALID;
@@ -162,12 +175,12 @@ static bool splits(const struct filter *f)
 
 bool filter_selects_all(const struct filter *f)
 {
-    return !f->where.expr && !splits(f);
+    return !f->where.expr && !splits(f) && !f->negatives;
 }
 
 bool filter_uses_numbers(const struct filter *f)
 {
-    return f->fraction > 0 && !f->by.expr;
+    return (f->fraction > 0 && !f->by.expr) || f->negatives;
 }
 
 static enum status is_valid(struct filter *f, size_t row, uint64_t number, bool *out,
@@ -183,6 +196,16 @@ static enum status is_valid(struct filter *f, size_t row, uint64_t number, bool 
     return ST_OK;
 }
 
+static bool is_dropped(const struct filter *f, const struct page *p, size_t row,
+                       uint64_t number)
+{
+    const struct negatives_cfg *c = f->negatives;
+    for (size_t i = 0; i < c->decisive.n; i++)
+        if (column_number(&p->columns[p->layout->labels + c->decisive.v[i]], row) > 0)
+            return false;
+    return rng_uniform(&f->negatives_rng, number, 0) >= c->keep;
+}
+
 enum status filter_page(struct filter *f, const struct page *p, uint64_t first_row,
                         struct page_slice *out, struct error *err)
 {
@@ -194,6 +217,7 @@ enum status filter_page(struct filter *f, const struct page *p, uint64_t first_r
     out->n = 0;
     for (uint32_t row = 0; row < p->n_rows; row++) {
         bool selected = true, valid = f->wants_valid;
+        if (f->negatives && is_dropped(f, p, row, first_row + row)) continue;
         if (f->where.expr) TRY(is_true(&f->where, row, &selected, err));
         if (selected && splits(f)) TRY(is_valid(f, row, first_row + row, &valid, err));
         if (selected && valid == f->wants_valid) f->rows[out->n++] = row;

@@ -1,5 +1,6 @@
 /* Expressions over the kept columns of pages: `where`, the validation split, and the values
- * by which metrics are sliced. Each distinct text of a page is parsed once. */
+ * by which metrics are sliced. Each distinct text of a page is parsed once. A filter also
+ * samples the negative rows of training. */
 #ifndef MTPS_DATA_PREPARED_ROWS_FILTER_H
 #define MTPS_DATA_PREPARED_ROWS_FILTER_H
 
@@ -45,6 +46,8 @@ struct filter {
     double fraction; /* of the rows that go to validation by chance */
     struct rng rng;
     bool wants_valid;
+    const struct negatives_cfg *negatives; /* NULL: all negative rows are kept */
+    struct rng negatives_rng;
     struct source_hash hash; /* of all that decides the selection */
     uint32_t rows[PAGE_ROWS];
 };
@@ -52,6 +55,8 @@ struct filter {
 /* With source NULL it selects all rows. Close it also after a failure. */
 enum status filter_open(const struct layout *l, const struct source_cfg *source,
                         enum use use, struct filter *out, struct error *err) MUST_USE;
+/* Makes it drop negative rows as data.negatives.keep says. USE_TRAIN does so by itself. */
+void filter_drop_negatives(struct filter *f, const struct settings *s);
 void filter_close(struct filter *f);
 bool filter_selects_all(const struct filter *f);
 /* Whether the selection depends on the rows' numbers, and so on the files before them. */

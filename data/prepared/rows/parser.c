@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "common/base/log.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/rows/runs.h"
 
@@ -24,6 +25,7 @@ struct parsers {
     const struct source_cfg *source;
     const char **names; /* [n_names] the raw columns that are read */
     const struct list_cfg **missing;
+    bool *absent; /* [n_names] only training needs the column, and these files lack it */
     size_t n_names;
     size_t *kept_field; /* [n_kept] index into names */
     struct raw *raw;
@@ -54,12 +56,20 @@ struct parser {
 
 /* ---- shared by all parsers ---- */
 
+/* A followed log reads a copy of data.train. */
+static bool is_training_source(const struct parsers *all)
+{
+    const struct data_cfg *data = &all->layout->schema->settings->data;
+    return all->source != &data->eval && all->source != &data->valid.source;
+}
+
 static enum status list_columns(struct parsers *all, struct error *err)
 {
     const struct layout *l = all->layout;
     const struct schema_plan *plan = l->schema->plan;
     ARENA_ARRAY(&all->arena, all->names, plan->n_columns + l->n_kept);
     ARENA_ARRAY(&all->arena, all->missing, plan->n_columns + l->n_kept);
+    ARENA_ARRAY(&all->arena, all->absent, plan->n_columns + l->n_kept);
     ARENA_ARRAY(&all->arena, all->kept_field, l->n_kept);
     TRY(arena_status(&all->arena, "columns", err));
     for (size_t k = 0; k < l->n_kept; k++) all->kept_field[k] = SIZE_MAX;
@@ -68,6 +78,8 @@ static enum status list_columns(struct parsers *all, struct error *err)
         all->missing[i] = plan->columns[i].missing;
         size_t k = all->missing[i] ? SIZE_MAX : layout_kept(l, all->names[i]);
         if (k != SIZE_MAX) all->kept_field[k] = i;
+        all->absent[i] =
+            plan->columns[i].for_training && k == SIZE_MAX && !is_training_source(all);
     }
     all->n_names = plan->n_columns;
     for (size_t k = 0; k < l->n_kept; k++) {
@@ -111,6 +123,23 @@ static enum status set_uses(struct parsers *all, struct error *err)
     return raw_set_uses(all->raw, uses, err);
 }
 
+/* Metrics without row weights are other metrics, so that is said, once for each process. */
+static void note_absent_weights(const struct parsers *all)
+{
+    static atomic_flag said = ATOMIC_FLAG_INIT;
+    const struct schema *s = all->layout->schema;
+    for (size_t k = 0; k < s->settings->n_tasks; k++) {
+        const struct schema_expr *e = &s->plan->tasks[k].weight;
+        for (size_t i = 0; i < e->n; i++)
+            if (all->absent[e->inputs[i]] && !atomic_flag_test_and_set(&said))
+                log_line(LOG_INFO, "data",
+                         "%s has no column '%s', so its rows have no row_weight",
+                         all->source == &s->settings->data.eval ? "data.eval"
+                                                                : "data.valid",
+                         all->names[e->inputs[i]]);
+    }
+}
+
 enum status parsers_open(const struct layout *l, const struct source_cfg *source,
                          const struct bad_rows *limit, struct parsers **out,
                          struct error *err)
@@ -137,8 +166,9 @@ enum status parsers_open_followed(const struct layout *l, const struct source_cf
                                &all->side_bad, &all->raw, err);
     else if (st == ST_OK)
         st = raw_open_uncounted(&l->schema->settings->data, source, all->names,
-                                all->missing, all->n_names, &all->side_bad, &all->raw,
-                                err);
+                                all->missing, all->absent, all->n_names, &all->side_bad,
+                                &all->raw, err);
+    if (st == ST_OK) note_absent_weights(all);
     if (st == ST_OK) st = set_uses(all, err);
     if (st == ST_OK) st = group_features(all, err);
     if (st == ST_OK)
@@ -484,6 +514,7 @@ static enum status set_up(struct parser *p, const char *path,
     const struct layout *l = p->all->layout;
     TRY(parse_report_open(l->schema, &p->report, err));
     TRY(feature_scratch_create(l->schema, &p->scratch, err));
+    p->scratch->absent = p->all->absent;
     TRY(page_writer_open(l, &p->writer, err));
     TRY(page_open(l, &p->page, err));
     TRY(raw_share(p->all->raw, &p->report.bad, &p->raw, err));

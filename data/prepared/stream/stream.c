@@ -27,7 +27,7 @@ static enum status fill(struct stream *s, const struct dataset *d, const struct 
 {
     size_t lane_rows = s->spec.batch_size / s->spec.n_lanes;
     size_t window_steps = d->spec.schema->settings->data.shuffle_window / lane_rows;
-    TRY(record_open(d->spec.schema, fit, &s->record, err));
+    TRY(record_open(d->spec.schema, fit, dataset_negative_weight(d), &s->record, err));
     TRY(ahead_create(&s->record, &s->spec, window_steps ? window_steps : 1, &s->ahead,
                      err));
     if (d->spec.schema->settings->data.shuffle && !s->spec.position)

@@ -69,6 +69,9 @@ key features.price.transform '[minmax]' '[]'
 key features.price.default 3
 key features.level.max_levels 2
 key features.user.missing '[u1, u2, u3]'
+key features.level.training_only true
+on features.level.training_only=true
+key model.bias_tower.layers '[]' '[4, 4]'
 on features.tags.max_len=1
 key features.tags.keep last
 on features.tags.pool=sum

@@ -146,7 +146,7 @@ static void test_very_long_lists(void **state)
     assert_true(expect_pages(s, &shape) & 1 << 4);
     assert_int_equal(dataset_report(s->data)->longest[1], 110000);
     expect_ok(s, cursor_open(s->data, &c, &s->err));
-    expect_ok(s, record_open(s->schema, s->fit, &record, &s->err));
+    expect_ok(s, record_open(s->schema, s->fit, 1, &record, &s->err));
     expect_ok(s, store_create(&record, 1, &store, &s->err));
     expect_ok(s, store_begin(store, shape.n_rows, &s->err));
     expect_ok(s, cursor_walk(c, NULL, 0, shape.n_rows, store_add,
@@ -172,7 +172,7 @@ static void test_store_of_few_rows(void **state)
     write_rows(s, &shape);
     data_sample_train(s, BODY, SETS("data.train.where=x % 101 == 3"));
     expect_ok(s, cursor_open(s->data, &c, &s->err));
-    expect_ok(s, record_open(s->schema, s->fit, &record, &s->err));
+    expect_ok(s, record_open(s->schema, s->fit, 1, &record, &s->err));
     expect_ok(s, store_create(&record, 1, &store, &s->err));
     expect_ok(s, store_begin(store, 30, &s->err));
     expect_ok(

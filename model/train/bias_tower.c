@@ -1,0 +1,85 @@
+/* The training pass of the bias tower. Its layers are an ordinary level of the net. */
+#include "model/train/bias_tower.h"
+
+#include <string.h>
+
+#include "common/base/smaller.h"
+
+/* One task's outputs or their gradients: that of row r is v[r * ld]. */
+struct head_column {
+    float *v;
+    size_t ld;
+};
+
+static struct head_column column_of(const struct net *net, float *const *base,
+                                    struct net_head h)
+{
+    return (struct head_column){base[h.buf] + h.col, net->buffers[h.buf].width};
+}
+
+static void gather_inputs(const struct model *m, const struct batch *b, size_t row,
+                          float *x)
+{
+    for (size_t i = 0; i < m->n_bias_inputs; i++) {
+        const struct model_input *in = &m->bias_inputs[i];
+        if (in->kind == INPUT_DENSE) {
+            memcpy(x, b->dense + row * b->n_dense + in->place, in->width * sizeof *x);
+        } else {
+            uint32_t level = b->one_hot[in->place][row];
+            memset(x, 0, in->width * sizeof *x);
+            if (level != ONE_HOT_NONE) x[level] = 1;
+        }
+        x += in->width;
+    }
+}
+
+void bias_tower_forward(const struct model *m, const float *params, const struct batch *b,
+                        size_t first, struct level_chunk *c)
+{
+    const struct net *net = &m->net;
+    size_t ld = net->buffers[net->bias.x].width;
+    for (size_t r = 0; r < c->n; r++)
+        gather_inputs(m, b, first + r, c->act[net->bias.x] + r * ld);
+    level_forward(net, &net->levels[net->n_levels], params, PRODUCT_TRAINING, c);
+    for (size_t k = 0; k < m->n_tasks; k++) {
+        struct head_column z = column_of(net, c->act, net->heads[k]),
+                           g = column_of(net, c->grad, net->heads[k]),
+                           t = column_of(net, c->act, net->bias.heads[k]),
+                           dt = column_of(net, c->grad, net->bias.heads[k]);
+        for (size_t r = 0; r < c->n; r++) {
+            z.v[r * z.ld] += t.v[r * t.ld];
+            dt.v[r * dt.ld] = g.v[r * g.ld]; /* kept there for the backward pass */
+        }
+    }
+}
+
+/* dt[n] holds g(z), and becomes the gradient of t. */
+static void block_gradient(size_t n, struct head_column g, struct head_column dt)
+{
+    float change[NET_BLOCK], sum = 0;
+    for (size_t r = 0; r < n; r++) sum += change[r] = g.v[r * g.ld] - dt.v[r * dt.ld];
+    for (size_t r = 0; r < n; r++)
+        dt.v[r * dt.ld] =
+            g.v[r * g.ld] + (n > 1 ? (sum - change[r]) / (float)(n - 1) : 0);
+}
+
+void bias_tower_backward(const struct model *m, const float *params,
+                         struct level_chunk *c)
+{
+    const struct net *net = &m->net;
+    for (size_t k = 0; k < m->n_tasks; k++) {
+        struct head_column g = column_of(net, c->grad, net->heads[k]),
+                           dt = column_of(net, c->grad, net->bias.heads[k]);
+        for (size_t r = 0; r < c->n; r += NET_BLOCK)
+            block_gradient(smaller(c->n - r, NET_BLOCK),
+                           (struct head_column){g.v + r * g.ld, g.ld},
+                           (struct head_column){dt.v + r * dt.ld, dt.ld});
+    }
+    level_backward(net, &net->levels[net->n_levels], params, c);
+}
+
+void bias_tower_sums(const struct model *m, const struct level_chunk *round,
+                     struct sums *s)
+{
+    level_sums(&m->net, &m->net.levels[m->net.n_levels], round, s);
+}
