@@ -10,6 +10,7 @@
 #include "common/base/os/installed.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/launcher.h"
 #include "common/config/table/key_search.h"
 #include "common/base/text/nearest.h"
 #include "common/math/bf16/bf16.h"
@@ -355,12 +356,7 @@ enum status cli_parse(const struct argp *argp, int argc, char **argv, void *inpu
 /* Under mpirun every rank reads the configuration; one tells about it. */
 static bool is_first_rank(void)
 {
-    static const char *const ranks[] = {"OMPI_COMM_WORLD_RANK", "PMIX_RANK", "PMI_RANK"};
-    for (size_t i = 0; i < sizeof ranks / sizeof *ranks; i++) {
-        const char *rank = getenv(ranks[i]);
-        if (rank) return !strcmp(rank, "0");
-    }
-    return true;
+    return launcher_rank() == 0;
 }
 
 void cli_verbosity(const struct common_args *args, struct settings *s)

@@ -111,7 +111,8 @@ int cmd_top(int argc, char **argv);
 int cmd_plan(int argc, char **argv);
 
 /* What a `mtps train` with these arguments would run by; for commands that start one. */
-enum status train_settings(int argc, char **argv, struct settings **out, struct error *err) MUST_USE;
+enum status train_settings(int argc, char **argv, struct settings **out, bool *dry_run,
+                           struct error *err) MUST_USE;
 
 /* The next of names that are separated by commas, cut out of *list; NULL after the last. One in double
  * quotes, which are doubled inside it, may have commas. Empty ones are passed over, as by strtok. */

@@ -4,6 +4,8 @@
 #   kubectl create -f launch/mpijob.yaml
 #
 # The volume `shared` holds the configuration, the data and the run directory; all pods see it.
+# The operator fails the whole job when a pod is evicted. Delete the job and create it again to
+# resume from the last checkpoint.
 apiVersion: kubeflow.org/v2beta1
 kind: MPIJob
 metadata:

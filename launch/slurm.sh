@@ -5,7 +5,7 @@
 #
 # The arguments after the script are passed to `mtps train`. Ten minutes before the limit Slurm sends
 # SIGUSR2 to this shell: the job saves a checkpoint, exits with code 75 and is requeued. `scancel`
-# ends it permanently.
+# ends it permanently, after a checkpoint if that is written within Slurm's KillWait.
 #SBATCH --job-name=mtps
 #SBATCH --exclusive
 #SBATCH --ntasks-per-node=2
@@ -18,13 +18,13 @@ set -uo pipefail
 mtps launch train "$@" &
 job=$!
 limit=0
-trap 'limit=1; kill -USR2 "$job"' USR2
-wait "$job"
-code=$?
-if [ "$limit" = 1 ]; then # the signal interrupted wait, and the job still runs
-    trap '' USR2
+trap 'limit=1 signalled=1; kill -USR2 "$job"' USR2
+trap 'signalled=1; kill -TERM "$job"' TERM # Slurm kills the job as soon as this shell ends
+signalled=1
+while [ "$signalled" = 1 ]; do # a signal interrupts wait while the job still runs
+    signalled=0
     wait "$job"
     code=$?
-fi
+done
 if [ "$limit" = 1 ] && { [ "$code" = 75 ] || [ "$code" = 76 ]; }; then scontrol requeue "$SLURM_JOB_ID"; fi
 exit "$code"

@@ -119,6 +119,7 @@ struct launch {
     struct mpirun mpirun;
     char **command; /* the command line of a rank; ends with NULL */
     struct settings *settings;
+    bool dry_run;
     struct hosts hosts;
     struct restart_policy policy;
     size_t n;             /* attempts so far */
@@ -228,6 +229,7 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
                           .n_ranks = n * l->args.per_host,
                           .command = l->command,
                           .run_dir = l->settings->run_dir,
+                          .dry_run = l->dry_run,
                           .deadline_s = l->settings->cluster.deadline_s};
     l->n++;
     log_line(LOG_INFO, "launch", "attempt %zu: %zu ranks on %s", l->n, a->n_ranks, hosts);
@@ -310,7 +312,7 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
         return error_hint(err, ST_USAGE, "usage: mtps launch --hosts a,b train -c FILE");
     }
     TRY(make_command(l, argc, argv, err));
-    TRY(train_settings(argc, argv, &l->settings, err));
+    TRY(train_settings(argc, argv, &l->settings, &l->dry_run, err));
     TRY(hosts_read(l->args.hosts, &l->hosts, err));
     TRY(file_mkdirs(l->settings->run_dir, err));
     const struct attempt none = {.checkpoint = attempt_checkpoint(l->settings->run_dir)};
@@ -365,7 +367,7 @@ int cmd_launch(int argc, char **argv)
     struct error err = {0};
     if (argc > 2 && !strcmp(argv[1], "--guard")) return daemon_guard_run(argv + 2);
     if (argc > 2 && !strcmp(argv[1], "--shell")) return remote_shell_run(argv + 2);
-    if (argc > 3 && !strcmp(argv[1], "--proxy")) return remote_shell_proxy(argv + 2);
+    if (argc > 4 && !strcmp(argv[1], "--proxy")) return remote_shell_proxy(argv + 2);
     int n_own = count_own_args(argc, argv), code = 0;
     enum status st = cli_parse(&argp, n_own, argv, &l.args, NULL, &err);
     if (st == ST_OK) st = run(&l, argc - n_own, argv + n_own, &code, &err);

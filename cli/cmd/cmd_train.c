@@ -661,11 +661,13 @@ static enum status follow(const struct args *a, struct job *j, struct place *p, 
     return st;
 }
 
-enum status train_settings(int argc, char **argv, struct settings **out, struct error *err)
+enum status train_settings(int argc, char **argv, struct settings **out, bool *dry_run,
+                           struct error *err)
 {
     struct args a = {.servers = SIZE_MAX};
     enum status st = cli_parse(&argp, argc, argv, &a, NULL, err);
     if (st == ST_OK) st = cli_settings(&a.common, out, err);
+    *dry_run = a.dry_run;
     mem_free(a.common.sets);
     return st;
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/launch/daemon_guard.h"
+#include "cli/launch/remote_shell.h"
 #include "cli/launch/stderr_relay.h"
 #include "cli/launch/restart_policy.h"
 #include "common/base/clock.h"
@@ -30,12 +31,17 @@ enum { POLL_MS = 100, IDLE_POLL_MS = 500, LOCAL_POLL_MS = 20 };
 /* ---- signals ---- */
 
 static volatile sig_atomic_t stop_requested, checkpoint_requested, kill_requested;
+static volatile sig_atomic_t host_lost; /* in the current attempt */
 static volatile double stopped_at;
 
 static void on_signal(int sig)
 {
     if (sig == SIGUSR1) {
         checkpoint_requested = 1;
+        return;
+    }
+    if (sig == REMOTE_SHELL_LOST) {
+        host_lost = 1;
         return;
     }
     double now = clock_seconds();
@@ -47,7 +53,8 @@ static void on_signal(int sig)
 
 void attempt_signals(void)
 {
-    static const int all[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2};
+    static const int all[] = {SIGTERM, SIGINT,  SIGHUP,
+                              SIGUSR1, SIGUSR2, REMOTE_SHELL_LOST};
     struct sigaction act = {.sa_handler = on_signal};
     sigemptyset(&act.sa_mask);
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) sigaction(all[i], &act, NULL);
@@ -148,6 +155,7 @@ static void forward_signals(const struct mpirun *m, pid_t mpirun, bool begun,
         kill(mpirun, SIGUSR1);
     }
     if (!stop_requested || clock_seconds() - *stop_sent_at < STOP_REPEAT_S) return;
+    if (*stop_sent_at && !mpirun_loses_signals(m)) return;
     *stop_sent_at = clock_seconds();
     kill(mpirun, mpirun_stop_signal(m));
 }
@@ -171,6 +179,7 @@ static int supervise(struct attempt *a, pid_t mpirun, struct stderr_relay *relay
         struct job_status s;
         bool begun = read_status(a->run_dir, &s) && is_new(&s, before);
         double limit = begun ? exit_wait_s(a, &s) : 0;
+        if (host_lost && !limit) limit = EXIT_WAIT_S;
         forward_signals(a->mpirun, mpirun, begun, &stop_sent_at);
         if (!limit)
             ended_at = 0;
@@ -199,6 +208,13 @@ static void add_pretraining(struct attempt *a, bool own)
         a->trained |= first.step > 0 || a->pretrain_checkpoint > 0;
 }
 
+/* Whether a job that has left no final status was cut off, whatever mpirun says. */
+static bool was_cut_off(const struct attempt *a, bool killed)
+{
+    if (host_lost && killed) return true;
+    return !a->code && a->remote && !a->dry_run && mpirun_hides_lost_hosts(a->mpirun);
+}
+
 /* Fills in the outcome. The job's status.json is the best source if this attempt wrote it
  * (`own`), then the last error that the job printed, then mpirun's exit code. */
 static void conclude(struct attempt *a, const struct job_status *s,
@@ -214,10 +230,11 @@ static void conclude(struct attempt *a, const struct job_status *s,
     add_pretraining(a, own);
     bool failed = own && !strcmp(s->name, "failed");
     a->st = restart_policy_status(a->code);
-    if (killed)
-        a->st = !strcmp(s->name, "done")      ? ST_OK
-                : !strcmp(s->name, "stopped") ? ST_STOPPED
-                                              : ST_PEER;
+    bool done = own && !strcmp(s->name, "done");
+    bool stopped = own && !strcmp(s->name, "stopped");
+    bool cut_off = !done && !stopped && was_cut_off(a, killed);
+    if (killed || cut_off || (stopped && a->st == ST_PEER))
+        a->st = done ? ST_OK : stopped ? ST_STOPPED : ST_PEER;
     if (failed && s->code) a->st = restart_policy_status(s->code);
     if (a->st == ST_PEER && stop_requested && !a->trained) {
         a->st = ST_STOPPED;
@@ -232,6 +249,8 @@ static void conclude(struct attempt *a, const struct job_status *s,
                  a->run_dir, s->owner);
     else if (a->message_printed)
         snprintf(a->message, sizeof a->message, "%s", reason);
+    else if (cut_off)
+        snprintf(a->message, sizeof a->message, "the connection to a host was lost");
     else if (a->code > 128 && a->code < 128 + 65)
         snprintf(a->message, sizeof a->message, "a rank was killed by signal %d (%s)",
                  a->code - 128, strsignal(a->code - 128));
@@ -256,6 +275,7 @@ enum status attempt_run(struct attempt *a, struct error *err)
     double start = clock_seconds();
     read_status(a->run_dir, &before);
     a->checkpoint = attempt_checkpoint(a->run_dir);
+    host_lost = 0;
     daemon_guard_adopt_orphans();
     int ends[2];
     pid_t pid = 0;

@@ -19,6 +19,7 @@ struct attempt {
     char **command;      /* the program and its arguments; ends with NULL */
     const char *run_dir; /* its status.json has the job's progress and outcome */
     double deadline_s;   /* cluster.deadline */
+    bool dry_run;        /* the job writes no status */
 
     /* attempt_run() fills in the rest. */
     enum status st;               /* ST_STOPPED if the job stopped on request */

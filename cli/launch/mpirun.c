@@ -108,8 +108,7 @@ enum status mpirun_find(enum launcher_kind kind, struct mpirun *out, struct erro
     if (beside_library(out->path)) return ST_OK;
     if (in_path(debian, out->path) || in_path("mpirun", out->path))
         return check_kind(out, err);
-    error_set(err, ST_USAGE,
-              "the mpirun of %s is neither beside its library nor in PATH",
+    error_set(err, ST_USAGE, "the mpirun of %s is neither beside its library nor in PATH",
               launcher_name(kind));
     return with_hint(kind, err);
 }
@@ -120,7 +119,7 @@ struct command_line {
     const char **argv;
     size_t n;
     char ranks[32], hosts[48];
-    char guard[PATH_MAX + 32], shell[PATH_MAX + REMOTE_SHELL_SIZE + 32];
+    char guard[2 * PATH_MAX + 32], shell[PATH_MAX + REMOTE_SHELL_SIZE + 32];
 };
 
 #define ADD(line, ...) add_words(line, (const char *const[]){__VA_ARGS__, NULL})
@@ -158,17 +157,30 @@ static bool outnumber_cores(size_t n_ranks)
            n_ranks > (size_t)CPU_COUNT(&cores);
 }
 
+/* Other hosts may not have the daemon in PATH. It lies beside mpirun, unless that is a
+ * wrapper. */
+static void daemon_path(const struct mpirun *m, const char *name, char path[PATH_MAX])
+{
+    const char *slash = strrchr(m->path, '/');
+    int n = slash ? (int)(slash - m->path) : 0;
+    if (snprintf(path, PATH_MAX, "%.*s/%s", n, m->path, name) >= PATH_MAX ||
+        *path != '/' || !is_program(path))
+        snprintf(path, PATH_MAX, "%s", name);
+}
+
 static void open_mpi_remote(const struct mpirun *m, const struct open_mpi_names *names,
                             struct command_line *line)
 {
-    snprintf(line->guard, sizeof line->guard, "%s launch --guard %s", m->self,
-             names->daemon);
-    ADD(line, "--leave-session-attached", names->option, names->launch_agent, line->guard);
+    char daemon[PATH_MAX];
+    daemon_path(m, names->daemon, daemon);
+    snprintf(line->guard, sizeof line->guard, "%s launch --guard %s", m->self, daemon);
+    ADD(line, "--leave-session-attached", names->option, names->launch_agent,
+        line->guard);
     /* With these settings TCP detects a silent host after 11 s. That holds only while
      * mpirun sends nothing to it; otherwise the kernel retransmits for 15 minutes. */
-    setenv("OMPI_MCA_oob_tcp_keepalive_time", "5", 0);
-    setenv("OMPI_MCA_oob_tcp_keepalive_intvl", "2", 0);
-    setenv("OMPI_MCA_oob_tcp_keepalive_probes", "3", 0);
+    ADD(line, names->option, "oob_tcp_keepalive_time", "5");
+    ADD(line, names->option, "oob_tcp_keepalive_intvl", "2");
+    ADD(line, names->option, "oob_tcp_keepalive_probes", "3");
     /* Under Slurm and Grid Engine, Open MPI uses the scheduler's own way to other hosts. */
     if (remote_shell_is_srun() || (getenv("PE_HOSTFILE") && !mpirun_remote_shell()))
         return;
@@ -200,14 +212,15 @@ static void open_mpi_options(const struct mpirun *m, const struct mpirun_job *jo
 }
 
 /* Hydra takes mtps for its remote shell, and so starts each of its proxies, also that of
- * this host, as `mtps launch --proxy HOST COMMAND...`. */
+ * this host, as `mtps launch --proxy PID HOST COMMAND...`. */
 static void hydra_options(const struct mpirun *m, const struct mpirun_job *job,
                           struct command_line *line)
 {
     snprintf(line->hosts, sizeof line->hosts, "localhost:%zu", job->n_ranks);
     ADD(line, "-bind-to", "none", "-rmk", "user", "-launcher", "rsh", "-launcher-exec",
         m->self, "-hosts", job->hosts ? job->hosts : line->hosts);
-    setenv("HYDRA_LAUNCHER_EXTRA_ARGS", "launch --proxy", 1);
+    snprintf(line->shell, sizeof line->shell, "launch --proxy %d", (int)getpid());
+    setenv("HYDRA_LAUNCHER_EXTRA_ARGS", line->shell, 1);
     setenv("HYDRA_LAUNCHER_AUTOFORK", "0", 1);
 }
 
@@ -217,9 +230,12 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
     size_t words = 0;
     while (job->command[words]) words++;
     struct command_line line = {.argv = mem_array(words + MAX_OPTIONS, sizeof(char *))};
-    if (!line.argv) return mem_error(err, "mpirun's command line", words * sizeof(char *));
+    if (!line.argv)
+        return mem_error(err, "mpirun's command line", words * sizeof(char *));
     snprintf(line.ranks, sizeof line.ranks, "%zu", job->n_ranks);
-    ADD(&line, m->path);
+    /* Called by its full path, Open MPI 4 puts its folder first in the ranks' PATH. They
+     * would then run /usr/bin/python3 instead of the user's. */
+    ADD(&line, m->kind == LAUNCHER_OPEN_MPI_4 ? "mpirun" : m->path);
     (m->kind == LAUNCHER_HYDRA ? hydra_options : open_mpi_options)(m, job, &line);
     ADD(&line, "-n", line.ranks);
     memcpy(line.argv + line.n, job->command, (words + 1) * sizeof *line.argv);
@@ -228,6 +244,7 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
     sigemptyset(&blocked);
     if (mpirun_stop_signal(m) != SIGTERM) sigaddset(&blocked, SIGTERM);
     struct child_spec spec = {.argv = line.argv,
+                              .program = m->path,
                               .in = {.path = "/dev/null"},
                               .errors = {.fd = job->errors},
                               .own_group = true,
@@ -247,11 +264,21 @@ int mpirun_stop_signal(const struct mpirun *m)
     return m->kind == LAUNCHER_HYDRA ? SIGTERM : SIGUSR2;
 }
 
+bool mpirun_loses_signals(const struct mpirun *m)
+{
+    return m->kind != LAUNCHER_HYDRA;
+}
+
 /* Hydra gives the bare number of the signal. mtps has no exit code in that range. */
 int mpirun_exit_code(const struct mpirun *m, int code)
 {
     bool is_signal = m->kind == LAUNCHER_HYDRA && code > 1 && code <= SIGSYS;
     return is_signal ? 128 + code : code;
+}
+
+bool mpirun_hides_lost_hosts(const struct mpirun *m)
+{
+    return m->kind == LAUNCHER_OPEN_MPI_5;
 }
 
 const char *mpirun_remote_shell(void)

@@ -53,12 +53,17 @@ static int not_started(const char *name)
     return NOT_STARTED;
 }
 
-int remote_shell_run(char **argv)
+static void block_sigterm(void)
 {
     sigset_t blocked;
     sigemptyset(&blocked);
     sigaddset(&blocked, SIGTERM);
     sigprocmask(SIG_BLOCK, &blocked, NULL);
+}
+
+int remote_shell_run(char **argv)
+{
+    block_sigterm();
     signal(SIGPIPE, SIG_DFL);
     execvp(argv[0], argv);
     return not_started(argv[0]);
@@ -88,12 +93,17 @@ static int run_on(const char *host, const char *line)
     }
     words[n++] = line;
     words[n] = NULL;
-    return remote_shell_run((char **)words);
+    const struct child_spec spec = {.argv = words, .death_signal = SIGKILL};
+    pid_t pid;
+    block_sigterm();
+    if (child_start(&spec, &pid, NULL) != ST_OK) return not_started(words[0]);
+    return child_wait(pid).code;
 }
 
 int remote_shell_proxy(char **argv)
 {
-    char *host = argv[0], **command = argv + 1;
+    pid_t launch = (pid_t)strtol(argv[0], NULL, 10);
+    char *host = argv[1], **command = argv + 2;
     size_t length = strlen(command[0]);
     if (length > 1 && command[0][0] == '"') { /* Hydra quotes the program alone. */
         command[0][length - 1] = '\0';
@@ -109,5 +119,6 @@ int remote_shell_proxy(char **argv)
     for (; *command; command++) add_quoted(&line, *command);
     int code = line.failed ? not_started(self) : run_on(host, line.text);
     buffer_close(&line);
+    if (code && launch > 0) kill(launch, REMOTE_SHELL_LOST);
     return code;
 }

@@ -3,10 +3,12 @@
 #ifndef MTPS_CLI_LAUNCH_REMOTE_SHELL_H
 #define MTPS_CLI_LAUNCH_REMOTE_SHELL_H
 
+#include <signal.h>
 #include <stdbool.h>
 #include <stddef.h>
 
 enum { REMOTE_SHELL_SIZE = 1024, REMOTE_SHELL_WORDS = 16 };
+enum { REMOTE_SHELL_LOST = SIGURG }; /* a signal that is ignored by default */
 
 bool remote_shell_is_srun(void);
 /* The command, which a host and the words to run there have to follow. */
@@ -20,8 +22,9 @@ size_t remote_shell_words(char text[REMOTE_SHELL_SIZE],
  * `mtps launch --shell COMMAND...` becomes the command, with SIGTERM blocked. mpirun ends
  * the job at once when one of its remote shells ends. */
 int remote_shell_run(char **argv);
-/* `mtps launch --proxy HOST COMMAND...` runs Hydra's proxy on a host, under the guard of
- * daemon_guard.h. */
+/* `mtps launch --proxy PID HOST COMMAND...` runs Hydra's proxy on a host, under the guard
+ * of daemon_guard.h. Hydra takes no notice when a remote shell fails while the job runs, so
+ * the process PID is then sent REMOTE_SHELL_LOST. */
 int remote_shell_proxy(char **argv);
 
 #endif

@@ -7,14 +7,17 @@ export OMPI_MCA_orte_tmpdir_base=${TMPDIR:-/tmp} PRTE_MCA_prte_tmpdir_base=${TMP
 # cli/launch/mpirun.c says why a crowded machine needs this.
 export OMPI_MCA_orte_allowed_exit_without_sync=1 PRTE_MCA_prte_allowed_exit_without_sync=1
 
-# Sets `mpi` to open_mpi or mpich, and the array `mpirun` to the program's own mpirun, with no more
+# Sets `mpi` to open_mpi or mpich, `mpirun_path`, and the array `mpirun` to that mpirun with no more
 # options than any user and any number of ranks need. All of them know -n and --bind-to.
 find_mpirun() {
-    mpirun=("$("$MTPS" launch --print-mpirun)")
+    mpirun_path=$("$MTPS" launch --print-mpirun)
+    mpirun=("$mpirun_path")
     mpi=mpich
-    [[ $("${mpirun[0]}" --version) != *HYDRA* ]] || return 0
+    [[ $("$mpirun_path" --version) != *HYDRA* ]] || return 0
     mpi=open_mpi
-    mpirun+=(--allow-run-as-root --oversubscribe)
+    # By its full path, Open MPI 4 would put its folder first in PATH, before the ssh of hosts.sh.
+    # shellcheck disable=SC2016 # the inner shell expands it
+    mpirun=(bash -c 'exec -a mpirun "$0" "$@"' "$mpirun_path" --allow-run-as-root --oversubscribe)
     # Open MPI does not start without a remote shell, even if it needs none.
     command -v ssh >/dev/null || mpirun+=(--mca plm_rsh_agent false)
 }
@@ -31,6 +34,11 @@ find_hosts_mpirun() { # node|slot
     mpich-slot) mpirun+=(-hosts "$list") ;;
     esac
     mpirun+=(--bind-to none)
+}
+
+srun_mpi() { # the value of srun's --mpi for the program
+    find_mpirun
+    if [ "$mpi" = mpich ]; then echo pmi2; else echo pmix; fi
 }
 
 # Makes ranks talk by TCP, also where they could share memory.

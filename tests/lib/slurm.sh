@@ -40,12 +40,12 @@ SlurmdSpoolDir=$PWD/slurm/spool-%n
 TmpFS=$PWD/slurm/tmp-%n
 SlurmdParameters=config_overrides
 ProctrackType=proctrack/linuxproc
-TaskPlugin=task/none
+TaskPlugin=task/affinity
 SelectType=select/cons_tres
 SelectTypeParameters=CR_Core
 SwitchType=switch/none
 JobRequeue=1
-KillWait=5
+KillWait=60
 NodeName=node[1-$1] NodeAddr=10.77.0.[1-$1] CPUs=2 State=UNKNOWN
 PartitionName=main Nodes=ALL Default=YES MaxTime=INFINITE State=UP
 CONF

@@ -16,7 +16,7 @@ launch() { # RUN [launch option...]: in the background, on node1; pid in $job
     shift
     touch hold
     on_host 1 env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='fsync tmp-step-000000000700 hold -1 0;' \
-        "$MTPS" launch --ranks-per-host 1 "$@" train "${long[@]}" --run-dir "$run_dir" >"$out" 2>"$err" </dev/null &
+        "$MTPS" launch --ranks-per-host 1 "$@" train "${long[@]}" ${EPOCHS:+--set "train.epochs=$EPOCHS"} --run-dir "$run_dir" >"$out" 2>"$err" </dev/null &
     job=$!
     children+=("$job")
     until_true test -e "$run_dir/checkpoints/step-000000000100"
@@ -67,9 +67,11 @@ host_cut 2
 until_true grep -q 'none of the 1 hosts is reachable' runs/away/attempts.jsonl
 host_mend 2
 finished runs/away "after its only host was away for a while"
+expect_exit 0 "a finished job is not taken for a lost one" on_host 1 "$MTPS" launch --retries 0 --hosts 10.77.0.2 train "${long[@]}" --run-dir runs/away
+expect_exit 0 "nor is a dry run" on_host 1 "$MTPS" launch --retries 0 --hosts 10.77.0.2 train "${long[@]}" --run-dir runs/dry --dry-run
 
 # A scheduler ends a job like this. The checkpoint at step 700 then takes longer than mpirun would wait.
-launch runs/all --hosts 10.77.0.1,10.77.0.2,10.77.0.3
+EPOCHS=100000 launch runs/all --hosts 10.77.0.1,10.77.0.2,10.77.0.3
 until_true compgen -G 'runs/all/checkpoints/.tmp-step-000000000700*'
 # shellcheck disable=SC2046 # one word for each process
 kill -TERM $(descendants "$job") 2>/dev/null || true

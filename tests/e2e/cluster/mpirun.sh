@@ -20,12 +20,13 @@ chmod +x foreign/mpirun
 expect_exit 0 "local.sh passes over another MPI's mpirun in PATH" env PATH="$PWD/foreign:$PATH" \
     "$TOP/launch/local.sh" 3 "$MTPS" train "${common[@]}" --servers 1 --run-dir runs/local
 same "and trains the model of one process" "$want" "$(digest runs/local)"
+same "ranks keep the user's PATH" "$PATH" "$(ranks 1 printenv PATH)"
 expect_error 64 "foreign/mpirun belongs to $other_name, but mtps was built with" "MTPS_MPIRUN must fit the program" \
     env MTPS_MPIRUN=foreign/mpirun "$MTPS" launch train "${common[@]}"
 expect_error 64 "MTPS_MPIRUN: 'absent' is not a program" "and exist" env MTPS_MPIRUN=absent "$MTPS" launch train "${common[@]}"
 expect_error 64 "but the mpirun of $other_name has started it" "a rank notices another MPI's mpirun" \
     as_rank_of "$other" "$MTPS" train "${common[@]}" --run-dir runs/foreign
-check "and names the right one" grep -qF "hint: start it with ${mpirun[0]}," "$err"
+check "and names the right one" grep -qF "hint: start it with $mpirun_path," "$err"
 expect_error 64 'the command is missing' "--local needs a command" "$MTPS" launch --local 2
 
 # ---- binding

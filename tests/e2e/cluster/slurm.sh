@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# A first job on Slurm, as docs/cluster.md has it: ranks started by srun, with PMIx and without;
-# a batch job that is stopped before its time limit, queued again and finished; a lost node.
+# A first job on Slurm, as docs/cluster.md has it: ranks started by srun, with PMI and without;
+# a batch job that is stopped before its time limit, queued again and finished; a cancelled
+# one; a lost node.
 . "${TOP:?}/tests/lib/slurm.sh"
 in_own_mounts "$0" "$@"
 . "$TOP/tests/e2e/lib.sh"
@@ -11,15 +12,19 @@ expect_exit 0 "(one process)" "$MTPS" train "${options[@]}" --run-dir runs/want
 want=$(digest runs/want)
 slurm_up 3
 PATH=$(dirname "$MTPS"):$PATH
+pmi=$(srun_mpi)
 
 expect_exit 0 "ranks that srun starts are one job" \
-    on_host 1 srun --mpi=pmix --nodes=3 --ntasks-per-node=1 mtps train "${options[@]}" --run-dir runs/srun
+    on_host 1 srun "--mpi=$pmi" --nodes=3 --ntasks-per-node=1 mtps train "${options[@]}" --run-dir runs/srun
 same "with the model of one process" "$want" "$(digest runs/srun)"
+expect_exit 0 "a worker and a server that srun binds to a core each" \
+    on_host 1 srun "--mpi=$pmi" --nodes=1 --ntasks=2 --cpu-bind=threads mtps train "${options[@]}" --set train.max_steps=3 --run-dir runs/bound
+check "are warned of" grep -q 'CPU binding keeps the workers off 1 .*--cpu-bind=none' "$err"
 run on_host 1 srun --mpi=none --nodes=3 --ntasks-per-node=1 mtps train "${options[@]}" --run-dir runs/strangers
 same "three processes that do not know of each other are refused" 64 "$code"
-check "with what to write instead" grep -q 'srun --mpi=pmix' "$err"
+check "with what to write instead" grep -q "srun --mpi=$pmi" "$err"
 check "and train nothing" test ! -e runs/strangers
-for mpi in none pmix; do
+for mpi in none "$pmi"; do
     run on_host 1 srun "--mpi=$mpi" --nodes=3 --ntasks-per-node=1 mtps launch train "${options[@]}" --run-dir runs/launches
     same "so are three launches, with --mpi=$mpi" 64 "$code"
     same "(one says it)" 1 "$(grep -c '^error: mtps launch was started several times .* starts all ranks itself' "$err")"
@@ -45,6 +50,16 @@ same "the time limit stops a job, which is queued again" stopped "$(json state <
 on_host 1 scontrol update "JobId=$job" StartTime=now+2
 until_true is COMPLETED
 same "and goes on to the same model" "$want" "$(digest runs/limit)"
+
+check "its workers have whole hosts" grep -q 'node3 *2 cores: worker 2 (rank [0-9], 2 threads)' limit.log
+
+submit cancelled
+until_true compgen -G 'runs/cancelled/checkpoints/.tmp-step-*'
+on_host 1 scancel "$job"
+sleep 3 # Open MPI would have killed its ranks by now
+rm hold
+until_true is CANCELLED
+same "scancel leaves time for a slow checkpoint" 75 "$(json code <runs/cancelled/attempts.jsonl)"
 
 submit lost
 host_kill 3
