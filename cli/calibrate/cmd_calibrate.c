@@ -66,7 +66,8 @@ static const struct argp argp = {
     "Calibrate the probabilities of a trained model on data.valid, or on all rows of the "
     "given files, which it must not have been trained on. The new run directory gets a "
     "copy of the checkpoint with the calibration, and a report of the scores before and "
-    "after it on data.eval. The keys under `calibration` are read from the checkpoint; -c "
+    "after it on data.eval. The keys under `calibration` are read from the checkpoint; "
+    "-c "
     "and --set override them.\v"
     "Examples:\n"
     "  mtps calibrate runs/my -o runs/calibrated\n"
@@ -112,8 +113,9 @@ static enum status choose_data(struct args *a, struct settings *s, unsigned *use
         *uses = SESSION_EVAL;
     } else if (!s->data.valid.given) {
         error_set(err, ST_USAGE, "the configuration has no data.valid to calibrate on");
-        return error_hint(err, ST_USAGE,
-                          "name files of labelled rows that the model was not trained on");
+        return error_hint(
+            err, ST_USAGE,
+            "name files of labelled rows that the model was not trained on");
     }
     return ST_OK;
 }
@@ -160,7 +162,8 @@ static enum status write_checkpoint(const struct job *j, const char *from,
     enum status st = list_state(ckpt, j->session->calibration, &state, &n, err);
     if (st == ST_OK) st = settings_print(j->settings, false, &config, err);
     if (st == ST_OK)
-        st = ckpt_merge_with(ckpt, &(struct ckpt_changes){config, state, n}, dir, path, err);
+        st = ckpt_merge_with(ckpt, &(struct ckpt_changes){config, state, n}, dir, path,
+                             err);
     if (st != ST_OK) rmdir(dir); /* it would be in the way of the next try */
     mem_free(config);
     mem_free(state);

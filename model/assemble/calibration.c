@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/text/nearest.h"
+#include "common/config/config.h"
 #include "data/feature/batch.h"
 #include "data/feature/feature.h"
 #include "data/feature/fit_impl.h"
@@ -49,7 +50,8 @@ static enum status unknown_feature(const struct schema *schema, const char *name
     for (; n < schema->n_features && n < MAX_KNOWN; n++)
         known[n] = schema->features[n].name;
     const char *nearest = nearest_word(name, known, n);
-    error_set(err, ST_USAGE, "calibration.by: there is no feature '%s'", name);
+    config_fail(err, schema->settings->calibration.by.at,
+                "calibration.by: there is no feature '%s'", name);
     if (nearest) return error_hint(err, ST_USAGE, "did you mean '%s'?", nearest);
     return error_hint(err, ST_USAGE,
                       "name a feature; a column or an expression must be added to "
@@ -65,7 +67,8 @@ enum status calibration_feature(const struct schema *schema, size_t *by,
     if (*by == SIZE_MAX) return unknown_feature(schema, name, err);
     const char *why = obstacle(&schema->features[*by]);
     if (!why) return ST_OK;
-    error_set(err, ST_USAGE, "calibration.by: feature '%s' %s", name, why);
+    config_fail(err, schema->settings->calibration.by.at,
+                "calibration.by: feature '%s' %s", name, why);
     return error_hint(err, ST_USAGE,
                       "name a single id, a one_hot or a bucketized feature that "
                       "requests have");
@@ -171,8 +174,8 @@ static enum status read_segments(struct calibration *c, const struct schema *sch
                                  const struct named_array *keys, struct error *err)
 {
     bool is_text = name->type == DTYPE_U8 && !name->cols;
-    size_t by = is_text && name->rows ? find_feature(schema, name->data, name->rows)
-                                      : SIZE_MAX;
+    size_t by =
+        is_text && name->rows ? find_feature(schema, name->data, name->rows) : SIZE_MAX;
     if (by == SIZE_MAX ? !is_text || name->rows : obstacle(&schema->features[by]) != NULL)
         return malformed(BY_ARRAY, "the name of a feature with one key in each row", err);
     size_t most = by == SIZE_MAX ? 0 : CALIBRATION_MOST_SEGMENTS;

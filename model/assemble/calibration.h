@@ -17,7 +17,7 @@
 
 #define CALIBRATION_PREFIX "calibration/" /* of the names of its arrays */
 /* The warning about a checkpoint, %s, whose configuration asks for a calibration. */
-#define CALIBRATION_MISSING \
+#define CALIBRATION_MISSING                                                              \
     "%s has no calibration, so its scores are not calibrated; `mtps calibrate` adds one"
 
 enum {

@@ -16,8 +16,9 @@ void calibrator_add(struct histograms *t, const struct session *s, size_t by,
         if (!calibration_covers(s->spec.settings, k)) continue;
         for (size_t i = 0, at = k; i < b->n_rows; i++, at += b->n_tasks) {
             uint64_t segment = session_segment(s, by, b, i);
-            histograms_add(t, &(struct labelled_logit){k, by == SIZE_MAX ? NULL : &segment,
-                                             logits[at], b->labels[at], b->weights[at]});
+            histograms_add(
+                t, &(struct labelled_logit){k, by == SIZE_MAX ? NULL : &segment,
+                                            logits[at], b->labels[at], b->weights[at]});
         }
     }
 }

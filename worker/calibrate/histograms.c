@@ -59,12 +59,13 @@ void histograms_add(struct histograms *t, const struct labelled_logit *row)
     double units = fmin((double)row->weight, LARGEST_WEIGHT) / WEIGHT_UNIT;
     if (!(units >= 1)) return;
     uint32_t bin = (uint32_t)((z + CALIBRATION_REACH) * HISTOGRAM_BINS_PER_UNIT);
-    struct exact_bin one = {
-        .weight = (int64_t)units,
-        .positive = (int64_t)(units * (double)row->label),
-        .logit = (__int128_t)(int64_t)units * (int64_t)(z / LOGIT_UNIT),
-        .place = {0, 0, (uint32_t)row->task, bin < HISTOGRAM_BINS ? bin : HISTOGRAM_BINS - 1},
-        .rows = 1};
+    struct exact_bin one = {.weight = (int64_t)units,
+                            .positive = (int64_t)(units * (double)row->label),
+                            .logit =
+                                (__int128_t)(int64_t)units * (int64_t)(z / LOGIT_UNIT),
+                            .place = {0, 0, (uint32_t)row->task,
+                                      bin < HISTOGRAM_BINS ? bin : HISTOGRAM_BINS - 1},
+                            .rows = 1};
     add_bin(t, &one);
     if (!row->segment) return;
     one.place.in_segment = 1;
@@ -158,7 +159,8 @@ struct segment_span {
 static int by_falling_rows(const void *first, const void *second)
 {
     const struct segment_span *a = first, *b = second;
-    return a->rows != b->rows ? (a->rows < b->rows ? 1 : -1) : compare(a->first, b->first);
+    return a->rows != b->rows ? (a->rows < b->rows ? 1 : -1)
+                              : compare(a->first, b->first);
 }
 
 static enum status keep_largest_segments(struct evidence *e, struct error *err)
@@ -211,8 +213,8 @@ static enum status take_bins(void *histograms, UNUSED size_t from, struct text b
     return ST_OK;
 }
 
-enum status histograms_join(struct histograms *t, const struct team *team, struct evidence *e,
-                       struct error *err)
+enum status histograms_join(struct histograms *t, const struct team *team,
+                            struct evidence *e, struct error *err)
 {
     struct buffer own = {.failed = t->failed};
     bool leads = !team_self(team);

@@ -11,7 +11,10 @@
 #include "common/base/team.h"
 #include "model/assemble/calibration.h"
 
-enum { HISTOGRAM_BINS_PER_UNIT = 16, HISTOGRAM_BINS = 2 * CALIBRATION_REACH * HISTOGRAM_BINS_PER_UNIT };
+enum {
+    HISTOGRAM_BINS_PER_UNIT = 16,
+    HISTOGRAM_BINS = 2 * CALIBRATION_REACH * HISTOGRAM_BINS_PER_UNIT
+};
 
 /* Bins are sorted by these members, in this order. */
 struct bin_place {
@@ -57,7 +60,7 @@ void histograms_add(struct histograms *t, const struct labelled_logit *row);
 
 /* Collective. Adds the histograms of all members to the leader's evidence, and empties them.
  * The evidence keeps the CALIBRATION_MOST_SEGMENTS segments with the most rows. */
-enum status histograms_join(struct histograms *t, const struct team *team, struct evidence *e,
-                       struct error *err) MUST_USE;
+enum status histograms_join(struct histograms *t, const struct team *team,
+                            struct evidence *e, struct error *err) MUST_USE;
 
 #endif

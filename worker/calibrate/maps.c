@@ -39,8 +39,9 @@ static bool next_histogram(const struct evidence *e, size_t *at, struct histogra
     }
     for (size_t i = 0; i < h->n; i++) {
         const struct evidence_bin *b = &bins[i];
-        h->points[i] = (struct map_point){b->logit / b->weight, b->weight * h->rows / weight,
-                                          b->positive * h->rows / weight};
+        h->points[i] =
+            (struct map_point){b->logit / b->weight, b->weight * h->rows / weight,
+                               b->positive * h->rows / weight};
         h->positives += h->points[i].positive;
     }
     return true;
@@ -59,7 +60,8 @@ bool maps_can_fit(const struct evidence *e, size_t task)
 
 static bool has_own_map(const struct schema *schema, const struct histogram *h)
 {
-    return h->place.in_segment && h->rows >= (double)schema->settings->calibration.min_rows;
+    return h->place.in_segment &&
+           h->rows >= (double)schema->settings->calibration.min_rows;
 }
 
 /* Counts the segments in which some task has its own map, and lists them unless keys is

@@ -75,7 +75,8 @@ void renewal_close(struct renewal *r)
 
 static double longest_half_life(const struct renewal *r)
 {
-    return HALF_LIFE_PER_MIN_ROWS * (double)r->session->spec.settings->calibration.min_rows;
+    return HALF_LIFE_PER_MIN_ROWS *
+           (double)r->session->spec.settings->calibration.min_rows;
 }
 
 static enum status add_block(void *arg, UNUSED uint64_t block, const struct batch *b,
@@ -94,7 +95,8 @@ static enum status add_block(void *arg, UNUSED uint64_t block, const struct batc
 static enum status score_last_rows(struct renewal *r, struct error *err)
 {
     size_t n_blocks = scorer_n_blocks(r->scorer.data);
-    size_t n = (size_t)fmin(ceil(longest_half_life(r) / SCORE_BLOCK) + 1, (double)n_blocks);
+    size_t n =
+        (size_t)fmin(ceil(longest_half_life(r) / SCORE_BLOCK) + 1, (double)n_blocks);
     struct range own = partition_part(n, r->team.self, r->team.size);
     struct scorer *scorer;
     if (own.first == own.end) return ST_OK;

@@ -31,7 +31,8 @@ enum status onnx_check_calibration(const struct mtps_model *m,
 }
 
 /* The logit of the members' mean score, [batch, 1]. */
-static const char *mean_logit(struct onnx_graph *g, const char *const *z, size_t n_members)
+static const char *mean_logit(struct onnx_graph *g, const char *const *z,
+                              size_t n_members)
 {
     const char *yes = NULL, *no = NULL;
     if (n_members == 1) return z[0];
@@ -77,10 +78,11 @@ static const char *shifted(struct onnx_graph *g, size_t task, const char *map,
 {
     const struct calibration *c = g->m->calibration;
     float knots[CALIBRATION_KNOTS];
-    for (size_t j = 0; j < CALIBRATION_KNOTS; j++) knots[j] = (float)j - CALIBRATION_REACH;
-    const char *within = onnx_node(g->o, "Clip", NULL, NULL, z,
-                                   onnx_number(g, -CALIBRATION_REACH),
-                                   onnx_number(g, CALIBRATION_REACH), NULL);
+    for (size_t j = 0; j < CALIBRATION_KNOTS; j++)
+        knots[j] = (float)j - CALIBRATION_REACH;
+    const char *within =
+        onnx_node(g->o, "Clip", NULL, NULL, z, onnx_number(g, -CALIBRATION_REACH),
+                  onnx_number(g, CALIBRATION_REACH), NULL);
     const char *offsets =
         binary(g, "Sub", within, onnx_floats(g->o, CALIBRATION_KNOTS, 0, 0, knots));
     const char *weights =

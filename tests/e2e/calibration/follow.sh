@@ -53,4 +53,5 @@ for version in 2 12 14 24; do
 done
 expect_exit 0 "a rollback" "$MTPS" passes rollback killed 18
 same "restores the calibration too" "$(scores killed/out/17)" "$(scores killed/out)"
+check "the report has the passes before and after calibration" grep -q '"calibrated":{"by":"page"' again/report.html
 finish

@@ -20,8 +20,10 @@ runs=(overall id level band wide)
 if [ "${1:-}" = runtime ]; then
     python=$(python_with numpy onnxruntime) || skip "no Python has onnxruntime (launch/install.sh extended)"
     for run in "${runs[@]}"; do
-        "$MTPS" export $run -o $run/onnx --to onnx >/dev/null
-        expect_exit 0 "ONNX Runtime has the scores of $run" env MTPS_PYTHON="$python" "$MTPS" verify-export --ckpt $run --bundle $run/onnx
+        "$MTPS" export $run -o $run/bundle >/dev/null
+        expect_exit 0 "ONNX Runtime has the scores of $run" \
+            env MTPS_PYTHON="$python" "$MTPS" verify-export --ckpt $run --bundle $run/bundle --json
+        check "(on the rows whose ids have embeddings)" test "$(json onnx_rows <"$out")" -gt 450
     done
     finish
 fi
@@ -43,7 +45,7 @@ printf 'user,item,page,price\nu3,i30,a,2\n' >one.csv
 row='{"user": "u3", "item": "i30", "page": "a", "price": 2}'
 want=$("$MTPS" predict -q --ckpt band -i one.csv -o - | tail -n 1 | cut -d, -f1)
 holds "Python has the calibrated score" "abs($want - $(python3 -c "import mtps_infer
-print(mtps_infer.Model('band/bundle').score([$row])['click'][0])")) < 1e-7"
+print(mtps_infer.Model('band/bundle').score([$row])[0]['click'])")) < 1e-7"
 have curl || finish
 in_background "$MTPS" serve --port 0 --json --threads 1 --bundle m=band/bundle
 until_true grep -q '"url"' "$out"

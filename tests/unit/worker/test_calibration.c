@@ -1,4 +1,4 @@
-/* worker/calibrate/map_fit.h and histograms.h. */
+/* worker/calibrate/map_fit.h and histograms.h, and model/assemble/calibration.h. */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -112,7 +112,8 @@ static struct evidence evidence_of(size_t stride)
         size_t i = n * stride % ROWS;
         uint64_t segment = i < 3000 ? i % SEGMENTS : i % 1000;
         float logit = (float)(20 * sin((double)i)), weight = 0.1f + (float)(i % 7);
-        histograms_add(&t, &(struct labelled_logit){0, &segment, logit, (float)(i % 2), weight});
+        histograms_add(
+            &t, &(struct labelled_logit){0, &segment, logit, (float)(i % 2), weight});
         histograms_add(&t, &(struct labelled_logit){0, &segment, logit, NAN, weight});
         histograms_add(&t, &(struct labelled_logit){0, &segment, NAN, 1, weight});
         histograms_add(&t, &(struct labelled_logit){0, &segment, logit, 1, 0});
@@ -149,11 +150,85 @@ static void test_damaged_evidence_is_refused(UNUSED void **state)
     assert_int_equal(evidence_read(&read, bytes, 1, NULL), ST_OK);
     assert_int_equal(read.n, e.n);
     assert_int_equal(evidence_read(&read, bytes, 0, NULL), ST_NOINPUT);
-    assert_int_equal(evidence_read(&read, (struct text){bytes.s, 9}, 1, NULL), ST_NOINPUT);
+    assert_int_equal(evidence_read(&read, (struct text){bytes.s, 9}, 1, NULL),
+                     ST_NOINPUT);
     e.bins[1] = e.bins[0];
     assert_int_equal(evidence_read(&read, bytes, 1, NULL), ST_NOINPUT);
     evidence_close(&e);
     evidence_close(&read);
+}
+
+/* ---- stored maps ---- */
+
+static const struct named_array *find_array(void *arg, const char *name)
+{
+    const struct calibration *c = arg;
+    for (size_t i = 0; i < c->n_arrays; i++)
+        if (strcmp(c->arrays[i].name, name) == 0) return &c->arrays[i];
+    return NULL;
+}
+
+static enum status read_back(struct calibration *stored, uint64_t segment, float *logits)
+{
+    struct calibration *c;
+    TRY(calibration_read(stored->schema, &(struct fit_source){find_array, stored}, &c,
+                         NULL));
+    calibration_apply(c, segment, logits);
+    calibration_destroy(c);
+    return ST_OK;
+}
+
+static void check_refusals(struct calibration *c)
+{
+    float logits[2] = {0, 0};
+    c->maps[0][1].shift[3] = NAN;
+    assert_int_equal(read_back(c, 0, logits), ST_MISMATCH);
+    c->maps[0][1].shift[3] = -1; /* the map would be flat */
+    assert_int_equal(read_back(c, 0, logits), ST_MISMATCH);
+    c->maps[0][1].shift[3] = 0;
+    c->segments[1] = c->segments[0]++;
+    assert_int_equal(read_back(c, 0, logits), ST_MISMATCH);
+    c->segments[0] = 0;
+    for (size_t i = 0; i < c->n_arrays; i++) {
+        c->arrays[i].rows--;
+        assert_int_equal(read_back(c, 0, logits), ST_MISMATCH);
+        c->arrays[i].rows++;
+    }
+    assert_int_equal(read_back(c, 0, logits), ST_OK);
+}
+
+static void test_stored_maps_are_applied_or_refused(UNUSED void **state)
+{
+    static const char text[] =
+        "{data: {train: {files: x}}, features: [{name: page}],"
+        " tasks: {a: {label: a}, b: {label: b}}, calibration: {by: page},"
+        " model: {type: lr, funnel: [a, b]}}";
+    const struct raw_columns columns = {.names = (const char *[]){"page", "a", "b"},
+                                        .owner = (int[]){-1, -1, -1},
+                                        .n = 3};
+    struct settings *settings;
+    struct schema *schema;
+    struct calibration *c;
+    struct error err;
+    assert_int_equal(settings_parse(text, "test", NULL, 0, &settings, &err), ST_OK);
+    assert_int_equal(schema_build(settings, &columns, false, &schema, &err), ST_OK);
+    assert_int_equal(calibration_create(schema, 2, &c, &err), ST_OK);
+    c->segments[0] = 5;
+    c->segments[1] = 9;
+    c->maps[0][2].shift[CALIBRATION_REACH + 1] = -0.5f;
+    c->maps[0][2].shift[CALIBRATION_KNOTS - 1] = 2;
+    c->maps[1][2].shift[0] = -3;
+    float between[2] = {0.5f, 0.375f}, beyond[2] = {40, -40}, unseen[2] = {0.5f, 0.375f};
+    assert_int_equal(read_back(c, 9, between), ST_OK);
+    assert_int_equal(read_back(c, 9, beyond), ST_OK);
+    assert_int_equal(read_back(c, 7, unseen), ST_OK);
+    assert_true(between[0] == 0.25f && between[1] == 0.25f); /* the funnel's cap */
+    assert_true(beyond[0] == 42 && beyond[1] == -43);
+    assert_true(unseen[0] == 0.5f && unseen[1] == 0.375f);
+    check_refusals(c);
+    calibration_destroy(c);
+    schema_destroy(schema);
+    settings_destroy(settings);
 }
 
 int main(void)
@@ -165,6 +240,7 @@ int main(void)
         cmocka_unit_test(test_evidence_does_not_depend_on_the_order_of_rows),
         cmocka_unit_test(test_evidence_keeps_all_rows_and_the_largest_segments),
         cmocka_unit_test(test_damaged_evidence_is_refused),
+        cmocka_unit_test(test_stored_maps_are_applied_or_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
