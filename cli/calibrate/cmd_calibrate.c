@@ -162,7 +162,7 @@ static enum status write_checkpoint(const struct job *j, const char *from,
     enum status st = list_state(ckpt, j->session->calibration, &state, &n, err);
     if (st == ST_OK) st = settings_print(j->settings, false, &config, err);
     if (st == ST_OK)
-        st = ckpt_merge_with(ckpt, &(struct ckpt_changes){config, state, n}, dir, path,
+        st = ckpt_merge_with(ckpt, &(struct ckpt_rewrite){config, state, n}, dir, path,
                              err);
     if (st != ST_OK) rmdir(dir); /* it would be in the way of the next try */
     mem_free(config);

@@ -58,7 +58,7 @@ enum status ckpt_copy_state(struct ckpt *c, const char *temp, struct ckpt_file_i
 
 struct merging {
     struct ckpt *ckpt;
-    const struct ckpt_changes *changes;
+    const struct ckpt_rewrite *changes;
     const char *temp;
     struct ckpt_table *tables;
     size_t n_tables, n_files; /* n_files counts sparse files only */
@@ -116,13 +116,13 @@ static enum status merge_all(struct merging *m, struct ckpt_save *save, char **p
 
 enum status ckpt_merge(struct ckpt *c, const char *dir, char **path, struct error *err)
 {
-    struct ckpt_changes none = {.config = ckpt_meta(c)->config};
+    struct ckpt_rewrite none = {.config = ckpt_meta(c)->config};
     TRY(ckpt_read_state(c, err));
     none.state = ckpt_state(c, &none.n_state);
     return ckpt_merge_with(c, &none, dir, path, err);
 }
 
-enum status ckpt_merge_with(struct ckpt *c, const struct ckpt_changes *changes,
+enum status ckpt_merge_with(struct ckpt *c, const struct ckpt_rewrite *changes,
                             const char *dir, char **path, struct error *err)
 {
     struct ckpt_save *save;

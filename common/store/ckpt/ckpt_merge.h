@@ -17,12 +17,12 @@ enum status ckpt_merge(struct ckpt *c, const char *dir, char **path,
                        struct error *err) MUST_USE;
 
 /* The same with another configuration and another state file. */
-struct ckpt_changes {
+struct ckpt_rewrite {
     const char *config;
     const struct named_array *state;
     size_t n_state;
 };
-enum status ckpt_merge_with(struct ckpt *c, const struct ckpt_changes *changes,
+enum status ckpt_merge_with(struct ckpt *c, const struct ckpt_rewrite *changes,
                             const char *dir, char **path, struct error *err) MUST_USE;
 
 #endif
