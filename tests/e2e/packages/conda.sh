@@ -15,6 +15,8 @@ reference_run
 user() { PATH=$work/env/bin:/usr/bin:/bin "$@"; }
 expect_exit 0 "the program runs" user mtps --version
 same "and has the version of the sources" "$("$MTPS" --version)" "$(cat "$out")"
+same "only glibc is loaded from outside the environment" none \
+    "$(ldd env/bin/mtps | grep -vE "=> $work/env/|vdso|ld-linux|lib(c|m|dl|rt|pthread|resolv|util)\.so" || echo none)"
 if [ "$mpi" = nompi ]; then
     expect_exit 0 "it trains" user mtps train -c small.yaml
 else

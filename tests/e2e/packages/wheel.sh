@@ -110,4 +110,7 @@ if [ "$mode" != bare ]; then
     expect_error 64 'has no MPI' "and one of three ranks under mpirun" "${mpirun[@]}" -n 3 venv/bin/mtps train -c small.yaml
 fi
 check "none of these has trained anything" test ! -e runs/small/checkpoints
+
+chmod -x "$site/mtps/native/bin/mtps"
+expect_error 70 'cannot be started' "a damaged installation gets a message" user mtps --version
 finish
