@@ -61,17 +61,18 @@ static size_t bucket_of(const struct item_cache *c, struct text id)
     return hash_id(id.s, id.n) & c->mask;
 }
 
-static const float *search(struct item_cache *c, size_t bucket, enum mtps_kind kind,
-                           struct text id)
+/* Returns the item's place, or SIZE_MAX. */
+static size_t search(struct item_cache *c, size_t bucket, enum mtps_kind kind,
+                     struct text id)
 {
     for (size_t at = c->buckets[bucket]; at > 0; at = c->items[at - 1].next) {
         struct cached_item *item = &c->items[at - 1];
         if (item->kind != kind || item->n != id.n || memcmp(item->id, id.s, id.n) != 0)
             continue;
         item->found = true;
-        return c->partials + (at - 1) * c->width;
+        return at - 1;
     }
-    return NULL;
+    return SIZE_MAX;
 }
 
 /* Three passes, so that the ids wait for memory at the same time. */
@@ -89,10 +90,12 @@ void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t 
     for (size_t i = 0; i < n; i++)
         if (bucket[i] != SIZE_MAX && c->buckets[bucket[i]] > 0)
             PREFETCH(&c->items[c->buckets[bucket[i]] - 1]);
-    for (size_t i = 0; i < n; i++)
-        partials[i] = bucket[i] != SIZE_MAX
-                          ? search(c, bucket[i], ids[i * stride].kind, bytes[i])
-                          : NULL;
+    for (size_t i = 0; i < n; i++) {
+        size_t place = bucket[i] != SIZE_MAX
+                           ? search(c, bucket[i], ids[i * stride].kind, bytes[i])
+                           : SIZE_MAX;
+        partials[i] = place != SIZE_MAX ? c->partials + place * c->width : NULL;
+    }
 }
 
 /* Returns the place of the item that has gone. */
@@ -114,7 +117,7 @@ void item_cache_add(struct item_cache *c, const struct mtps_value *id,
     struct text t;
     if (c->capacity == 0 || !bytes_of(id, &t)) return;
     size_t bucket = bucket_of(c, t);
-    if (search(c, bucket, id->kind, t)) return;
+    if (search(c, bucket, id->kind, t) != SIZE_MAX) return;
     size_t place = c->n < c->capacity ? c->n++ : evict(c);
     c->items[place] = (struct cached_item){.next = c->buckets[bucket],
                                            .bucket = (uint32_t)bucket,
