@@ -1,6 +1,7 @@
 # What training.sh and scoring.sh share; sourced, not run. They take [ROUNDS] [DIR]: 5 rounds, and
 # build/peers for data and models, which later runs use again. PYTHON has the packages of
-# requirements.txt, and MTPS names the program. Nothing else should run meanwhile.
+# requirements.txt, of which `modules` may name the script's own peers, and MTPS names the program.
+# Nothing else should run meanwhile.
 # shellcheck shell=bash disable=SC2034 # the scripts use the variables
 set -euo pipefail
 export LC_ALL=C
@@ -19,7 +20,7 @@ trap 'rm -f "$figures"' EXIT
 instructions=$(grep -m 1 -owE 'amx_bf16|avx512_bf16' /proc/cpuinfo | paste -sd ' ' || true)
 precisions=${PRECISIONS:-f32${instructions:+ bf16}}
 
-if ! "$python" -c 'import jax, onnx, onnxruntime, pandas, pyarrow, torch, vowpalwabbit, zstandard' 2>/dev/null; then
+if ! "$python" -c "import pandas, pyarrow, torch, zstandard, ${modules:-jax, vowpalwabbit}" 2>/dev/null; then
     printf 'error: %s lacks the peers\nhint: pip install -r tests/bench/peers/requirements.txt\n' "$python" >&2
     exit 69
 fi

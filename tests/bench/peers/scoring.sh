@@ -5,6 +5,7 @@
 #   tests/bench/peers/scoring.sh [ROUNDS] [DIR]         rounds.sh has the settings
 #
 # BENCH_INFER names bench_infer, which a build with -DMTPS_TESTS=ON has beside mtps.
+modules='onnx, onnxruntime'
 # shellcheck source=tests/bench/peers/rounds.sh
 . "$(dirname "${BASH_SOURCE[0]}")/rounds.sh"
 bench=$(realpath -e "${BENCH_INFER:-${mtps%/*}/bench_infer}")
