@@ -37,7 +37,7 @@ outputs:
       host:
         - if: mpi != "nompi"
           then: ${{ mpi }}
-        - hdf5 * nompi_*
+        - hdf5 1.14.* nompi_* # HDF5 2 needs other versions of the AWS libraries than pyarrow
         - jansson
         - libarchive
         - libfyaml

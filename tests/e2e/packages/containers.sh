@@ -30,7 +30,7 @@ check "it has no compiler" test ! -e final/usr/bin/gcc
 
 reference_run
 expect_exit 0 "it trains on three ranks" \
-    inside final sh -c "$(section 2 %runscript)" run launch --hosts localhost --per-host 3 train -c small.yaml
+    inside final sh -c "$(section 2 %runscript)" run launch --hosts localhost --ranks-per-host 3 train -c small.yaml
 same "to the digest of the build under test" "$(digest whole)" "$(digest runs/small)"
 
 same "the Dockerfile builds with the same commands" \
