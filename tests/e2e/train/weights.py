@@ -41,7 +41,7 @@ def single(x):
 def read_groups(split):
     groups = defaultdict(list)
     with open(f"{split}.csv") as rows, open(f"{split}.scores.csv") as scores:
-        for row, predicted in zip(csv.DictReader(rows), csv.DictReader(scores)):
+        for row, predicted in zip(csv.DictReader(rows), csv.DictReader(scores), strict=True):
             row["p"] = {task: single(float(predicted[task])) for task in ("click", "like")}
             groups[row["user"]].append(row)
     del groups[""]
@@ -92,7 +92,8 @@ def mean(values):
 
 
 def differences(groups, name, score, baseline):
-    return [(v - u, w) for (v, w), (u, _) in zip(per_group(groups, name, score), per_group(groups, name, baseline))]
+    both = zip(per_group(groups, name, score), per_group(groups, name, baseline), strict=True)
+    return [(v - u, w) for (v, w), (u, _) in both]
 
 
 def near(got, want, tolerance=1e-6):
@@ -106,8 +107,7 @@ def load(path):
 
 def check_metrics(path, split):
     tasks, groups = load(path)["eval"], read_groups(split)
-    for task, metric in itertools.product(("click", "like", "watch"), ("gauc", "ndcg@3")):
-        metric = "gxauc" if (task, metric) == ("watch", "gauc") else metric
+    for task, metric in [*itertools.product(("click", "like"), ("gauc", "ndcg@3")), ("watch", "gxauc"), ("watch", "ndcg@3")]:
         for name, score in (("feed", feed()), ("plain", by_click)):
             near(tasks[task][f"{name}.{metric}"], mean(list(per_group(groups, f"{task}.{metric}", score))))
     assert "feed.gauc" not in tasks["watch"] and "feed.gxauc" not in tasks["click"]
@@ -150,6 +150,19 @@ def check_choice(path):
     assert 0 < len(feasible) < len(result["trials"])
     assert feasible == [trial for trial in result["trials"] if trial["feasible"]]
     assert result["params"] == max(feasible, key=lambda trial: worst(trial, goal, sign))["params"]
+
+
+def check_real_gain(path):
+    result = load(path)
+    held_out, later = result["cross_validated"], result["eval"][result["maximize"]]
+    assert held_out["change"] > 3 * held_out["error"] > 0
+    near(held_out["change"], later["change"], 3 * math.hypot(held_out["error"], later["error"]))
+
+
+def check_luck(path):
+    """The best trial of a goal that is noise gains less on users that had no part in its choice."""
+    result = load(path)
+    assert result["cross_validated"]["change"] < result["valid"]["coin.gauc"]["change"]
 
 
 def check_grid(path):

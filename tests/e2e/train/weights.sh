@@ -48,6 +48,9 @@ expect_exit 0 "eval as text" "$MTPS" eval runs/my
 check "has them in each task's line" grep -q '^like .* feed.gauc 0.* feed.ndcg@3 0.* plain.gauc 0.* rows' "$out"
 expect_exit 0 "eval without groups" "$MTPS" eval runs/my --set data.group=null --set metrics=null
 check "has none" test "$(grep -c feed "$out")" = 0
+expect_exit 0 "a training in one pass" "$MTPS" train -c my.yaml --run-dir once --set data.one_pass=true \
+    --set data.valid=null --set 'data.valid={fraction: 0.2}' --set data.eval=null
+check "has them for its validation rows" grep -q '^like .* feed.gauc 0' "$out"
 expect_exit 0 "a comparison of weights" "$MTPS" compare -c my.yaml --vary ranking.params.a=0,2 --seeds 1 --out study
 check "tells them apart" awk -F, '$(NF - 2) == "like" && $(NF - 1) == "feed.gauc" { v[n++] = $NF }
     END { exit !(n == 2 && v[1] > v[0] + 0.1) }' study/compare.csv
@@ -68,6 +71,7 @@ check "and does not doubt a real gain" test "$(grep -c noise "$err")" = 0
 expect_exit 0 "its changes are those of the definitions" reference check_outcomes first.json
 expect_exit 0 "its errors are those of resampling the users" reference check_errors first.json
 expect_exit 0 "its choice is the best trial after the margins" reference check_choice first.json
+expect_exit 0 "its gain holds on other users" reference check_real_gain first.json
 expect_exit 0 "its picture has a panel for each constraint" reference check_picture runs/my/weights/feed.svg 2
 expect_exit 0 "the same search on three threads" weights "${wish[@]}" --json --set cluster.threads=3
 check "uses the stored scores" not_scored
@@ -95,8 +99,10 @@ expect_exit 0 "a search for less of something" weights --minimize watch --requir
 cp "$out" less.json
 expect_exit 0 "compares with the configured weights" reference check_outcomes less.json
 expect_exit 0 "and chooses by the same rule" reference check_choice less.json
-expect_exit 0 "a goal that is pure noise" weights --maximize coin
-check "is doubted" grep -qE 'may be noise|no weights were found' "$err"
+expect_exit 0 "a goal that is pure noise" weights --maximize coin --margin 0 --json
+cp "$out" noise.json
+check "is doubted" grep -q 'gain in coin.gauc may be noise' "$err"
+expect_exit 0 "and cross-validation sees through it" reference check_luck noise.json
 expect_exit 0 "a range that is too narrow" weights --maximize like --range a=0.1:0.2 --range b=0
 check "is pointed out" grep -q 'a=0.2 is at the end of its range' "$err"
 expect_error 1 'no weights meet the constraints.*click.gauc.*>= 0.5' "a bound that no weights reach" weights --maximize like --require 'click>=0.5'
