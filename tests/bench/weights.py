@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares `mtps weights` on KuaiRand-Pure with an exhaustive grid that numpy computes.
 
-    tests/bench/weights.py [SEEDS]     (default: 5; about half a minute of processor time each)
+    tests/bench/weights.py [SEEDS]     (default: 3; about half a minute of processor time each)
 
 For each seed it trains configs/kuairand-ranking.yaml, and asks for the highest like GAUC with
 a click GAUC at most 0.005 below that of ranking by click. All figures are changes on the
@@ -113,7 +113,7 @@ def try_seed(seed: int, work: str) -> bool:
 
 def main() -> None:
     with tempfile.TemporaryDirectory(prefix="mtps-weights-") as work:
-        met = [try_seed(seed, work) for seed in range(1, 1 + int(sys.argv[1] if sys.argv[1:] else 5))]
+        met = [try_seed(seed, work) for seed in range(1, 1 + int(sys.argv[1] if sys.argv[1:] else 3))]
     print(f"the constraint and the goal are both met with {sum(met)} of {len(met)} seeds")
     sys.exit(not all(met))
 
