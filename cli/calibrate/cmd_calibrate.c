@@ -69,9 +69,8 @@ static const struct argp argp = {
     "after it on data.eval. The keys under `calibration` are read from the checkpoint; "
     "-c "
     "and --set override them.\v"
-    "Examples:\n"
-    "  mtps calibrate runs/my -o runs/calibrated\n"
-    "  mtps calibrate runs/my yesterday.csv --by country -o runs/calibrated",
+    "Example:\n"
+    "  mtps calibrate runs/my new.csv -o runs/calibrated",
     children,
     NULL,
     NULL};

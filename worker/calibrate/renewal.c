@@ -12,7 +12,7 @@
 
 #define STATE_NAME "calibration_evidence"
 
-enum { HALF_LIFE_PER_MIN_ROWS = 1000, HALF_LIVES_PER_AGE = 8 };
+enum { HALF_LIFE_PER_MIN_ROWS = 1000, HALF_LIVES_PER_AGE = 8, LEAST_AGE_IN_PASSES = 4 };
 
 struct renewal {
     struct session *session;
@@ -127,8 +127,8 @@ enum status renewal_before_pass(struct renewal *r, struct dataset *pass,
     json_decref(r->comparison);
     r->comparison = NULL;
     r->scorer.data = pass;
-    /* The scores of a model that starts here say nothing about those after the pass. */
-    if (rows_learnt) TRY(team_agree(&r->team, score_last_rows(r, err), err));
+    if ((double)rows_learnt >= LEAST_AGE_IN_PASSES * rows)
+        TRY(team_agree(&r->team, score_last_rows(r, err), err));
     evidence_fade(&r->evidence, fmath_pow(0.5, rows / half_life));
     TRY(histograms_join(&r->histograms, &r->team, &r->evidence, err));
     TRY(progressive_take(r->before, &r->team, r->results, err));

@@ -37,6 +37,7 @@ deliver 14 24
 expect_exit 0 "a job is killed between checkpoints, and resumes" "${follow[@]}" --run-dir killed --publish killed/out "${until_idle[@]}"
 expect_exit 0 "one without calibration" "${follow[@]}" --run-dir raw --publish raw/out "${until_idle[@]}" --set calibration=null
 same "trains the same model" "$(digest raw)" "$(digest killed)"
+same "a young model is not calibrated yet" "$(scores raw/out/4)" "$(scores killed/out/4)"
 holds "a version is close to the truth before the change" "$(scored --bundle killed/out/8 calm.csv | mean "$distance") < 0.04"
 holds "without calibration it stays far from it afterwards" "$(scored --bundle raw/out drifted.csv | mean "$distance") > 0.09"
 holds "with it, the old rows are forgotten" "$(scored --bundle killed/out drifted.csv | mean "$distance") < 0.04"
@@ -48,10 +49,14 @@ holds "a pass is reported as the version before it scores it, without and with c
      abs($(pass after) - $(scored --bundle killed/out/19 log/120.csv | mean "$logloss")) < 1e-4"
 
 expect_exit 0 "a replay on two workers and a server" ranks 3 "$MTPS" train -c job.yaml --replay killed --servers 1 --run-dir again --publish again/out
-for version in 2 12 14 24; do
+for version in 5 12 14 24; do
     same "has the same version $version" "$(scores killed/out/$version)" "$(scores again/out/$version)"
 done
 expect_exit 0 "a rollback" "$MTPS" passes rollback killed 18
 same "restores the calibration too" "$(scores killed/out/17)" "$(scores killed/out)"
+
+expect_exit 0 "a job that keeps a third of the negatives" "${follow[@]}" --run-dir sampled --publish sampled/out "${until_idle[@]}" \
+    --set data.negatives.keep=33%
+holds "is calibrated to the whole log" "$(scored --bundle sampled/out drifted.csv | mean "$distance") < 0.05"
 check "the report has the passes before and after calibration" grep -q '"calibrated":{"by":"page"' again/report.html
 finish

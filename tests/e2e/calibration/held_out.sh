@@ -87,6 +87,10 @@ expect_exit 0 "a task with row weights" "${train[@]}" --run-dir weighted --set t
 scored --ckpt weighted valid.csv >fitted.csv
 holds "is calibrated to the weighted labels" "abs($(mean 'w * p' <fitted.csv) / $(mean 'w * y' <fitted.csv) - 1) < 0.002"
 same "a task that is not listed keeps its scores" "$(cut -d, -f6 raw.csv | cksum)" "$(scored --ckpt weighted eval.csv | cut -d, -f6 | cksum)"
+awk -F, 'NR == 1 || $6 || NR % 4 == 0' valid.csv >sampled.csv
+expect_exit 0 "validation rows from a file with sampled negatives" "${train[@]}" --run-dir sampled "${by_page[@]}" \
+    --set 'data.train.files=[sampled.csv]' --set 'data.valid={fraction: 0.5}' --set data.negatives.sampled=25%
+holds "calibrate to the whole log" "$(scored --ckpt sampled valid.csv | mean "$distance") < 0.05"
 expect_exit 0 "a funnel" "${train[@]}" --run-dir funnel "${by_page[@]}" --set model.type=esmm --set 'model.funnel=[click, buy]'
 scored --ckpt funnel eval.csv >funnel.csv
 holds "has no step above the one before, though some reach it" "$(mean '($6 > p)' <funnel.csv) == 0 && $(mean '($6 == p)' <funnel.csv) > 0"
@@ -97,6 +101,7 @@ wrong() { expect_error 64 "$1" "$2" "${train[@]}" --run-dir wrong "${@:3}"; }
 wrong 'needs data.valid' "no validation rows" "${by_page[@]}" --set data.valid=null
 wrong "there is no feature 'pagee'" "an unknown feature" --set calibration.by=pagee
 wrong "'price' is a number" "a number as the segment" --set calibration.by=price
+wrong "'level' is for training only" "a feature that requests lack" --set calibration.by=level --set features.level.training_only=true
 wrong "there is no task 'clik'" "an unknown task" --set 'calibration.tasks=[clik]'
 wrong "task 'buy' is not bce" "a regression" --set 'calibration.tasks=[buy]' --set tasks.buy.loss=mse
 wrong "only one of the funnel's steps" "a part of a funnel" --set 'calibration.tasks=[buy]' --set 'model.funnel=[click, buy]'
