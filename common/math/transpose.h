@@ -7,14 +7,27 @@
 
 #include "common/base/compiler.h"
 
+typedef float transpose_row LOOSE_VECTOR_OF(32);
+typedef int transpose_indices VECTOR_OF(32);
+
+/* Selects eight of the sixteen values of two rows, by index. */
+#if defined(__clang__)
+#define TRANSPOSE_PICK(a, b, ...) __builtin_shufflevector(a, b, __VA_ARGS__)
+#else
+#define TRANSPOSE_PICK(a, b, ...)                                                        \
+    __builtin_shuffle(a, b, (transpose_indices){__VA_ARGS__})
+#endif
+
 #if defined(__aarch64__)
 #include <arm_neon.h>
 
 /* A compiler would move the values of wider vectors one at a time. */
-ALWAYS_INLINE void transpose_4x4(const float *from, size_t ld_from, float *to, size_t ld_to)
+ALWAYS_INLINE void transpose_4x4(const float *from, size_t ld_from, float *to,
+                                 size_t ld_to)
 {
     typedef float row LOOSE_VECTOR_OF(16);
-    float32x4x2_t even = vzipq_f32(*(const row *)from, *(const row *)(from + 2 * ld_from));
+    float32x4x2_t even =
+        vzipq_f32(*(const row *)from, *(const row *)(from + 2 * ld_from));
     float32x4x2_t odd =
         vzipq_f32(*(const row *)(from + ld_from), *(const row *)(from + 3 * ld_from));
 #pragma GCC unroll 2
@@ -34,17 +47,6 @@ ALWAYS_INLINE void transpose_8x8(const void *from, size_t ld_from, void *to, siz
     }
 }
 #else
-typedef float transpose_row LOOSE_VECTOR_OF(32);
-typedef int transpose_indices VECTOR_OF(32);
-
-/* Selects eight of the sixteen values of two rows, by index. */
-#if defined(__clang__)
-#define TRANSPOSE_PICK(a, b, ...) __builtin_shufflevector(a, b, __VA_ARGS__)
-#else
-#define TRANSPOSE_PICK(a, b, ...)                                                        \
-    __builtin_shuffle(a, b, (transpose_indices){__VA_ARGS__})
-#endif
-
 ALWAYS_INLINE void transpose_8x8(const void *from, size_t ld_from, void *to, size_t ld_to)
 {
     transpose_row a[8], b[8];

@@ -110,8 +110,11 @@ static void same_as_reference(struct space *s, const struct bf16_kernels *kernel
  * handler of SIGILL around each. */
 static const struct bf16_kernels *const *tested_kernels(void)
 {
-    static const struct bf16_kernels *list[8] = {&avx512_bf16};
-    size_t n = 1;
+    static const struct bf16_kernels *list[8];
+    size_t n = 0;
+#if defined(__x86_64__)
+    list[n++] = &avx512_bf16;
+#endif
     for (const struct bf16_kernels *const *k = bf16_kernels_all; *k; k++) {
         if ((*k)->tiles) assert_true((*k)->runs_here() || tiles_emulate());
         if ((*k)->tiles || (*k)->runs_here()) list[n++] = *k;
@@ -270,7 +273,9 @@ static void test_the_passes_of_every_instruction_set_round_alike(void **state)
     memcpy(s->a + 1, special, sizeof special);
     memset(s->a + 7, 0xff, sizeof *s->a); /* a NaN that rounding would carry into 0 */
     for (size_t n = 1; n <= 90; n += n < 18 ? 1 : 9) {
+#if defined(__x86_64__)
         check_passes(s, avx512_bf16.passes, 1 + n % 22, n);
+#endif
         for (const struct bf16_kernels *const *k = bf16_kernels_all; *k; k++)
             if ((*k)->passes != NULL && (*k)->runs_here())
                 check_passes(s, (*k)->passes, 1 + n % 22, n);

@@ -152,7 +152,9 @@ static void check_kernels(struct space *s, const struct gemm_kernels *kernels,
 static void check_bits(struct space *s, struct shape d, unsigned form)
 {
     expect(s, d, form, chain_of);
+#if defined(__x86_64__)
     if (!gemm_kernels_all[0]->runs_here()) check_kernels(s, &avx512_gemm, d, form);
+#endif
     for (const struct gemm_kernels *const *kernels = gemm_kernels_all; *kernels;
          kernels++)
         if ((*kernels)->runs_here()) check_kernels(s, *kernels, d, form);

@@ -325,7 +325,9 @@ static void test_bits_do_not_depend_on_the_width_of_vectors(void **state)
     static const size_t rows[] = {1, 2, 3, 7, 13, 130, MANY_ROWS}, dims[] = {1, 6, 16, 33, 64};
     for (size_t b = 0; b < sizeof rows / sizeof *rows; b++)
         for (size_t d = 0; d < sizeof dims / sizeof *dims; d++) {
+#if defined(__x86_64__)
             check_kernels(&avx512_layer1, rows[b], dims[d], 112);
+#endif
             check_kernels(&layer1_kernels_plain, rows[b], dims[d], 112);
         }
 }
@@ -372,9 +374,13 @@ static void test_bf16_is_near_f32(void **state)
     static const size_t sizes[][3] = {{0, 4, 16},   {1, 1, 16},     {7, 33, 32},
                                       {64, 16, 128}, {130, 17, 112}, {MANY_ROWS, 16, 80}};
     static const unsigned projects[] = {0, 31, 6};
+#if defined(__x86_64__)
     const struct bf16_kernels *kernels[] = {&bf16_kernels_amx, &avx512_bf16, bf16_pick(NULL)};
     assert_true(bf16_kernels_amx.runs_here() || tiles_emulate());
-    for (size_t k = 0; k < 3; k++)
+#else
+    const struct bf16_kernels *kernels[] = {bf16_pick(NULL)};
+#endif
+    for (size_t k = 0; k < sizeof kernels / sizeof *kernels; k++)
         for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++)
             for (size_t p = 0; p < 3; p++) check_bf16(kernels[k], sizes[i], projects[p]);
 }
