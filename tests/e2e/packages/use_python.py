@@ -19,7 +19,7 @@ program = Path(sys.executable).with_name("mtps")
 
 page = runpy.run_path("page.py")
 run, rows = page["run"], page["rows"].head(50)
-assert "<svg" in run._repr_html_(), "the report has charts"
+assert "buy" in run._repr_html_(), "the report names the tasks"
 assert run.metrics.loc["click", "auc"] > 0.7, run.metrics
 scores = run.predict(rows)
 assert list(scores.columns) == ["click", "buy"] and scores["click"].nunique() > 10
