@@ -529,9 +529,10 @@ static bool mpi_gone(const struct transport *t, int peer)
     return pid && kill((pid_t)pid, 0) != 0 && errno == ESRCH;
 }
 
-NORETURN static void mpi_abort(struct transport *t, int code)
+/* For any other communicator, MPICH only exits, and mpirun reports the ranks that it kills. */
+NORETURN static void mpi_abort(UNUSED struct transport *t, int code)
 {
-    MPI_Abort(mpi_of(t)->comm, code);
+    MPI_Abort(MPI_COMM_WORLD, code);
     _exit(code);
 }
 

@@ -6,6 +6,8 @@
 export OMPI_MCA_orte_tmpdir_base=${TMPDIR:-/tmp} PRTE_MCA_prte_tmpdir_base=${TMPDIR:-/tmp}
 # cli/launch/mpirun.c says why a crowded machine needs this.
 export OMPI_MCA_orte_allowed_exit_without_sync=1 PRTE_MCA_prte_allowed_exit_without_sync=1
+# Open MPI 5 complains at every start about interfaces of the machine that it cannot use.
+export OMPI_MCA_btl_tcp_if_include=lo
 
 # Sets `mpi` to open_mpi or mpich, `mpirun_path`, and the array `mpirun` to that mpirun with no more
 # options than any user and any number of ranks need. All of them know -n and --bind-to.
@@ -42,13 +44,9 @@ srun_mpi() { # the value of srun's --mpi for the program
 }
 
 # Makes ranks talk by TCP, also where they could share memory.
-mpi_over_tcp() {
+mpi_on_network() { # INTERFACE
     export OMPI_MCA_btl=tcp,self OMPI_MCA_pml=ob1
     export MPIR_CVAR_NOLOCAL=1 MPIR_CVAR_CH4_NETMOD=ofi FI_PROVIDER=tcp
-}
-
-mpi_on_network() { # INTERFACE: the one that hosts reach each other by
-    mpi_over_tcp
     export OMPI_MCA_btl_tcp_if_include=$1 OMPI_MCA_oob_tcp_if_include=$1 PRTE_MCA_prte_if_include=$1
     export HYDRA_IFACE=$1 FI_TCP_IFACE=$1
     export OMPI_MCA_plm_rsh_no_tree_spawn=1 PRTE_MCA_plm_ssh_no_tree_spawn=1 OMPI_MCA_mpi_yield_when_idle=1

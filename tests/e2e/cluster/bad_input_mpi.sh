@@ -63,9 +63,10 @@ if [ "$(id -u)" = 0 ] && mount -t tmpfs -o size=96k tmpfs disk 2>/dev/null; then
     check "leaves no half-made checkpoint" test -z "$(find disk/run/checkpoints -name 'step-*')"
     umount -l disk
 else
-    small_disk() { (ulimit -f 64 && trap '' XFSZ && "$@"); }
-    expect_error 74 'runs/full.*File too large' "a full disk (files cannot grow)" small_disk timeout --signal=KILL "$patience" \
-        "$TOP/launch/local.sh" 3 "$MTPS" train -c small.yaml --servers 1 --run-dir runs/full
+    # `ulimit -f` would also limit the files in which MPI shares memory.
+    expect_error '73|74' 'runs/full.*No space' "a full disk (writes fail)" timeout --signal=KILL "$patience" \
+        "$TOP/launch/local.sh" 3 env LD_PRELOAD="$BUILD/tests/libmtps_faults.so" FAULTS='write tmp-step- ENOSPC -1 0;' \
+        "$MTPS" train -c small.yaml --servers 1 --run-dir runs/full
 fi
 check "a run that could not start leaves no checkpoint" test ! -e runs/bad/checkpoints
 finish

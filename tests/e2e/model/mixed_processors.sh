@@ -15,7 +15,7 @@ wrapper() { # NAME VARIABLE=VALUE: makes ./NAME, which runs mtps with this varia
 cat >by-rank <<'SH'
 #!/usr/bin/env bash
 mapfile -t programs <programs.txt
-exec "${programs[${OMPI_COMM_WORLD_RANK:-$PMI_RANK}]}" "$@"
+exec "${programs[$("$TOP/tests/lib/rank.sh")]}" "$@"
 SH
 chmod +x by-rank
 
