@@ -44,9 +44,13 @@ srun_mpi() { # the value of srun's --mpi for the program
 }
 
 # Makes ranks talk by TCP, also where they could share memory.
-mpi_on_network() { # INTERFACE
+mpi_over_tcp() {
     export OMPI_MCA_btl=tcp,self OMPI_MCA_pml=ob1
-    export MPIR_CVAR_NOLOCAL=1 MPIR_CVAR_CH4_NETMOD=ofi FI_PROVIDER=tcp
+    export MPIR_CVAR_NOLOCAL=1 MPIR_CVAR_CH4_NETMOD=ofi FI_PROVIDER=tcp FI_TCP_IFACE=lo
+}
+
+mpi_on_network() { # INTERFACE: the one that hosts reach each other by
+    mpi_over_tcp
     export OMPI_MCA_btl_tcp_if_include=$1 OMPI_MCA_oob_tcp_if_include=$1 PRTE_MCA_prte_if_include=$1
     export HYDRA_IFACE=$1 FI_TCP_IFACE=$1
     export OMPI_MCA_plm_rsh_no_tree_spawn=1 PRTE_MCA_plm_ssh_no_tree_spawn=1 OMPI_MCA_mpi_yield_when_idle=1

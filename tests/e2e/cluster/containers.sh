@@ -8,7 +8,7 @@ want=$(digest runs/want)
 
 if unshare --pid --fork --mount-proc true 2>/dev/null; then
     # By TCP, as between containers: memory that MPI itself shares goes by these numbers.
-    mpi_on_network lo
+    mpi_over_tcp
     expect_exit 0 "ranks with the same process number on one host" \
         ranks 3 unshare --pid --fork --mount-proc "$MTPS" train "${common[@]}" --servers 1 --run-dir runs/alike
     same "give the same model" "$want" "$(digest runs/alike)"
