@@ -130,9 +130,10 @@ static void gather_in_place(const struct pass *p, size_t side)
     }
 }
 
-/* The same chain of sums as with packed weights, an input at a time. */
+/* The same chain of sums as with packed weights, an input at a time. It is faster for one row. */
 static void multiply_in_place(const struct pass *p, struct gemm g)
 {
+    g.packed = NULL;
     for (size_t i = 0; i < p->role->multiplied.n; i++) {
         size_t input = p->role->multiplied.v[i];
         g.k = p->f->m->inputs[input].width;
@@ -158,7 +159,7 @@ static void add_products(const struct pass *p, struct columns y)
     gather_side_by_side(p, inputs, (struct columns){p->w->x, inputs->width});
     if (weights->rounded != NULL)
         bf16_run(p->f->bf16, &g, (struct bf16_operands){.b = weights->rounded});
-    else if (weights->packed != NULL)
+    else if (weights->packed != NULL && p->n > 1)
         gemm_chain(&g);
     else
         multiply_in_place(p, g);

@@ -78,7 +78,7 @@ static void request_rows(struct mtps_scorer *s)
             request(s, i, n, kinds->deep_table[t], SIZE_MAX, &place);
             continue;
         }
-        for (size_t j = 0; j < ids->n; j++) ids->idx[j] = j < n ? (uint32_t)(slot + j) : ids->idx[j - n];
+        for (size_t j = 0, k = 0; j < ids->n; j++, k = k + 1 < n ? k + 1 : 0) ids->idx[j] = (uint32_t)(slot + k);
         if (kinds->deep[feature]) request(s, i, n, kinds->deep_table[t], slot, &place);
         if (kinds->wide[feature]) request(s, i, n, kinds->wide_table[t], slot, &place);
         s->n_slots[t] += n;
@@ -135,7 +135,7 @@ static void point_at_projected(struct mtps_scorer *s, const struct lookup_reques
         ids->projected[j] = *born;
         *born += width;
     }
-    for (size_t j = r->n; j < ids->n; j++) ids->projected[j] = ids->projected[j - r->n];
+    for (size_t j = r->n, k = 0; j < ids->n; j++, k = k + 1 < r->n ? k + 1 : 0) ids->projected[j] = ids->projected[k];
 }
 
 enum status chunk_find_rows(struct mtps_scorer *s, struct error *err)

@@ -62,12 +62,23 @@ static bool same_value(const struct mtps_scorer *s, const struct schema_feature 
     return memcmp(x, x - ld, f->width * sizeof *x) == 0;
 }
 
+/* The usual case, which takes one comparison: a single id that all rows have. */
+static bool is_constant_id(const struct mtps_scorer *s, const struct schema_feature *f)
+{
+    if (f->kind != FEATURE_ID || f->multi || s->n_rows < 2) return false;
+    const uint64_t *keys = s->ids[f->place].keys;
+    return memcmp(keys, keys + 1, (s->n_rows - 1) * sizeof *keys) == 0;
+}
+
 static void find_new_users(const struct mtps_scorer *s, bool *is_new)
 {
     const struct schema *schema = s->model->schema;
-    for (size_t i = 0; i < schema->n_features; i++)
-        for (size_t row = 1; s->model->shared[i] && row < s->n_rows; row++)
-            is_new[row] = is_new[row] || !same_value(s, &schema->features[i], row);
+    for (size_t i = 0; i < schema->n_features; i++) {
+        const struct schema_feature *f = &schema->features[i];
+        if (!s->model->shared[i] || is_constant_id(s, f)) continue;
+        for (size_t row = 1; row < s->n_rows; row++)
+            is_new[row] = is_new[row] || !same_value(s, f, row);
+    }
 }
 
 enum status shared_forward(struct mtps_scorer *s, const struct chunk_batch *b,
