@@ -58,8 +58,24 @@ check_errors() {
     refused 413 'more than 60 values' "\"user\": {\"tags\": [$(seq -s, 31)]}, \"candidates\": [{}, {}]"
 }
 
-for options in "--rank-cache 0" "--batch-rows 64"; do
-    # shellcheck disable=SC2086 # an option and its value
+# Requests to rank and to predict wait in one queue, and each gets its own answer.
+check_together() {
+    local i route posts=()
+    for i in 1 2 3; do
+        for route in predict rank; do
+            post ":$route" "\"context\": $user, \"instances\": $rows" >"$route$i.json" &
+            posts+=($!)
+        done
+    done
+    wait "${posts[@]}"
+    for route in predict rank; do
+        same ":$route among other requests" "$(post ":$route" "\"context\": $user, \"instances\": $rows")" \
+            "$(sort -u "$route"[123].json)"
+    done
+}
+
+for options in "--rank-cache 0" "--batch-rows 64 --batch-window 100000"; do
+    # shellcheck disable=SC2086 # options and their values
     in_background "$MTPS" serve --bundle m=bundle --port 0 --json --threads 1 --max-rows 8 --max-values 60 $options
     until_true grep -q '"url"' "$out"
     url=$(json url <"$out")
@@ -70,6 +86,7 @@ for options in "--rank-cache 0" "--batch-rows 64"; do
     check_errors
     curl -sS -m "$patience" "$url/metrics" >metrics.txt
     check "the answers are counted" grep -qx 'mtps_answers_total{form="rank",code="200"} 10' metrics.txt
+    check_together
     kill "$job"
     wait "$job" || true
 done
