@@ -16,7 +16,8 @@ sysroot=$build/sysroot
 
 libraries=(libc6-dev libopenmpi-dev libopenblas-pthread-dev libhdf5-dev libfyaml-dev libjansson-dev
     libarchive-dev zlib1g-dev libxxhash-dev libssl-dev libmicrohttpd-dev libcmocka-dev)
-units=(gemm bf16 layer1 vec activation fmath optim row_init half exact_sum heap table transport_shared
+# Tests that limit virtual memory are left out, because qemu ignores that limit.
+units=(gemm bf16 layer1 vec activation fmath optim row_init half exact_sum heap table
     threads base_hash base_rng bfloat16 values expr source_lines table_snapshot)
 
 for program in aarch64-linux-gnu-gcc qemu-aarch64 apt-get; do
