@@ -225,14 +225,10 @@ bool model_has_dropout(const struct model *m);
  * the parameters alone. logits[B, K]; apply model_link() for what users see.
  *   infer_create copies and reorders params once (features by name); it must be
  *   made again after params change.
- *   infer_create_shared puts the inputs for which shared[n_inputs] says so in front of
- *   layer 1's sums. Rows that follow one another with the same values of all of these
- *   compute that part once. Sums in another order: logits agree within 1e-6 of their size. */
+ *   infer/infer_split.h scores rows that have inputs in common. */
 struct infer;
 enum status infer_create(const struct model *m, const float *params, struct infer **out,
                          struct error *err) MUST_USE;
-enum status infer_create_shared(const struct model *m, const float *params, const bool *shared,
-                                struct infer **out, struct error *err) MUST_USE;
 void infer_destroy(struct infer *f);
 /* Products of layer 1, experts, gates and towers on bf16 (bf16.h) from here on, before any work is
  * made. A row's bits then depend on the kind of processor, too. Rows that were projected stay f32. */
