@@ -9,6 +9,9 @@ export OMPI_MCA_orte_allowed_exit_without_sync=1 PRTE_MCA_prte_allowed_exit_with
 # Open MPI 5 complains at every start about interfaces of the machine that it cannot use.
 export OMPI_MCA_btl_tcp_if_include=lo
 
+# After MPI_Abort, Open MPI 5 prints a zero byte, and grep would then print no line of that output.
+grep() { command grep -a "$@"; }
+
 # Sets `mpi` to open_mpi or mpich, `mpirun_path`, and the array `mpirun` to that mpirun with no more
 # options than any user and any number of ranks need. All of them know -n and --bind-to.
 find_mpirun() {
