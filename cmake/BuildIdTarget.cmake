@@ -1,11 +1,16 @@
 # build_id.h is made anew in every build, and written when it changed.
-pkg_check_modules(OMPI QUIET ompi-c)
-if(NOT MTPS_MPI)
-  set(mpi none)
-elseif(OMPI_VERSION)
-  set(mpi "Open MPI ${OMPI_VERSION}")
-else()
+set(mpi none)
+if(MTPS_MPI) # its own header names it; pkg-config may know another MPI
   set(mpi "standard ${MPI_C_VERSION}")
+  set(defines "")
+  if(EXISTS "${MPI_C_HEADER_DIR}/mpi.h")
+    file(STRINGS ${MPI_C_HEADER_DIR}/mpi.h defines REGEX "^#define (OMPI_[A-Z]+|MPICH)_VERSION ")
+  endif()
+  if(defines MATCHES "MAJOR_VERSION ([0-9]+).*MINOR_VERSION ([0-9]+).*RELEASE_VERSION ([0-9]+)")
+    set(mpi "Open MPI ${CMAKE_MATCH_1}.${CMAKE_MATCH_2}.${CMAKE_MATCH_3}")
+  elseif(defines MATCHES "MPICH_VERSION \"([^\"]+)")
+    set(mpi "MPICH ${CMAKE_MATCH_1}")
+  endif()
 endif()
 set(libraries
   "MPI=${mpi}" "HDF5=${HDF5_VERSION}" "OpenBLAS=${OPENBLAS_VERSION}"

@@ -16,11 +16,12 @@ if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   target_compile_options(mtps_options INTERFACE -fsigned-char)
 endif()
 
-# clang also warns of `#pragma GCC target` (see mtps_vector_file), of integer constants that are
-# enumerators, and of how VECTOR_CLONES is spelled.
+# clang also warns of what is meant here: `#pragma GCC target` (see mtps_vector_file), enumerators
+# as plain numbers, doubles as conditions, `|` to call both sides, the spelling of VECTOR_CLONES.
 if(CMAKE_C_COMPILER_ID STREQUAL Clang)
   target_compile_options(mtps_options INTERFACE
-    -Wno-unknown-pragmas -Wno-enum-float-conversion -Wno-target-clones-mixed-specifiers)
+    -Wno-unknown-pragmas -Wno-enum-float-conversion -Wno-enum-enum-conversion -Wno-float-conversion
+    -Wno-bitwise-instead-of-logical -Wno-target-clones-mixed-specifiers)
 endif()
 
 # Hardening, in every binary (docs/reasons.md; lint.hardening checks those that ship). What the

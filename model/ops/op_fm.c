@@ -43,8 +43,8 @@ enum { TILE = 8 };                  /* floats that are summed in a register */
 
 /* s_j and p_j of one row; base[made] + at is a vector. */
 VECTOR_CLONES
-static void sums(const struct op_fm_spec *f, const float *const base[2],
-                 float *restrict s, float *restrict p)
+static void sum_all(const struct op_fm_spec *f, const float *const base[2],
+                    float *restrict s, float *restrict p)
 {
     size_t j = 0;
     for (; j + TILE <= f->d; j += TILE) {
@@ -95,7 +95,7 @@ static void forward(const struct op_run *r)
         const float *base[2] = {op_act(r, x) + row * op_ld(r, x),
                                 op_act(r, dst[DST_MADE]) + row * op_ld(r, dst[DST_MADE])};
         float *s = op_act(r, dst[DST_SUMS]) + row * op_ld(r, dst[DST_SUMS]);
-        sums(f, base, s, s + f->ld);
+        sum_all(f, base, s, s + f->ld);
         logits(f, r->params, s + f->ld, op_act(r, dst[DST_Z]) + row * op_ld(r, dst[DST_Z]));
     }
 }
