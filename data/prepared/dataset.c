@@ -56,10 +56,47 @@ static enum status make_arrays(struct dataset *d, struct error *err)
     return ST_OK;
 }
 
+static enum status has_training_files(const struct dataset *d, bool *out,
+                                      struct error *err)
+{
+    const struct data_cfg *data = &d->spec.schema->settings->data;
+    size_t common = d->inputs.n_files;
+    if (d->spec.source != &data->train)
+        TRY(raw_common_files(&data->train, d->spec.source, &common, err));
+    *out = common > 0;
+    if (!common || common >= d->inputs.n_files) return ST_OK;
+    error_set(err, ST_USAGE,
+              "%s: %zu of its %zu files are training files, which data.negatives.sampled "
+              "calls a sample, and the others count as complete",
+              d->spec.use == USE_EVAL ? "data.eval" : "data.valid", common,
+              d->inputs.n_files);
+    return error_hint(err, ST_USAGE, "list either only training files or none of them");
+}
+
+/* Rows of the training files are a sample, whatever they are used for. */
+static enum status find_sampled(struct dataset *d, struct error *err)
+{
+    const struct team *team = d->spec.team;
+    if (negatives_file_weight(&d->spec.schema->settings->data.negatives) == 1 ||
+        d->spec.use == USE_TRAIN || d->spec.use == USE_INPUT)
+        return ST_OK;
+    bool sampled = false;
+    TRY(team_agree(team, team_self(team) ? ST_OK : has_training_files(d, &sampled, err),
+                   err));
+    struct buffer message = {0};
+    pack_u64(&message, sampled);
+    enum status st = team_tell(team, &message, err);
+    struct unpacker u = unpacker_of(&message);
+    d->sampled_files = st == ST_OK && unpack_u64(&u);
+    buffer_close(&message);
+    return st;
+}
+
 static enum status fill(struct dataset *d, struct error *err)
 {
     const struct team *team = d->spec.team;
     TRY(inputs_open(&d->spec, &d->inputs, err));
+    TRY(find_sampled(d, err));
     TRY(team_agree(team, make_arrays(d, err), err));
     TRY(d->spec.one_pass ? dataset_sample(d, err) : dataset_prepare(d, err));
     TRY(bad_rows_check(&d->report.bad, true, err));
@@ -115,16 +152,11 @@ uint64_t dataset_rows(const struct dataset *d)
     return d->before[d->n_blocks];
 }
 
-/* Rows of the training files are a sample whatever they are used for. */
 float dataset_negative_weight(const struct dataset *d)
 {
-    const struct data_cfg *data = &d->spec.schema->settings->data;
-    const struct source_cfg *source = d->spec.source;
-    if (d->spec.use == USE_TRAIN) return negatives_training_weight(&data->negatives);
-    bool sampled =
-        source == &data->train || (d->spec.use != USE_INPUT && !source->command.n &&
-                                   layout_same_files(source, &data->train));
-    return sampled ? negatives_file_weight(&data->negatives) : 1;
+    const struct negatives_cfg *c = &d->spec.schema->settings->data.negatives;
+    if (d->spec.use == USE_TRAIN) return negatives_training_weight(c);
+    return d->sampled_files ? negatives_file_weight(c) : 1;
 }
 
 uint64_t dataset_rows_all(const struct dataset *d)

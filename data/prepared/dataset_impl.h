@@ -26,6 +26,7 @@ struct dataset {
     size_t n_segments, max_segments;
     struct parse_report report;
     char digest[DATASET_DIGEST];
+    bool sampled_files; /* not for training, but from files of data.negatives.sampled */
     size_t n_blocks;
     uint64_t *before; /* [n_blocks + 1] selected rows in earlier blocks */
     /* With one_pass: the segments' bytes, and the raw bytes that they stand for. */

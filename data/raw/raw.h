@@ -87,9 +87,10 @@ struct raw; /* an open stream of rows */
 enum status raw_expand(const struct source_cfg *source, const char ***files, size_t *n,
                        struct error *err) MUST_USE;
 
-/* Is some file one of both sources, under whatever names? Files that are not there are not. */
-enum status raw_common_file(const struct source_cfg *a, const struct source_cfg *b, bool *shared,
-                            struct error *err) MUST_USE;
+/* Counts the files of b that are also files of a, under whatever names. Files that are not
+ * there do not count. */
+enum status raw_common_files(const struct source_cfg *a, const struct source_cfg *b, size_t *common,
+                             struct error *err) MUST_USE;
 
 /* The columns of a source (data/feature/schema.h): of its first file, then those of each
  * join (a name that an earlier one has is skipped; the join's key is the main column). For

@@ -280,7 +280,7 @@ enum status raw_expand(const struct source_cfg *source, const char ***files, siz
 }
 
 static enum status find_common(const char *const *a, size_t n_a, const char *const *b, size_t n_b,
-                               bool *shared, struct error *err)
+                               size_t *common, struct error *err)
 {
     struct text_set known = {0};
     struct stat s;
@@ -289,22 +289,22 @@ static enum status find_common(const char *const *a, size_t n_a, const char *con
         if (stat(a[i], &s) == 0 &&
             text_set_add(&known, as_text(&(struct identity){s.st_dev, s.st_ino})) == SET_NONE)
             st = mem_error(err, "input files", i * sizeof(struct identity));
-    for (size_t k = 0; k < n_b && !*shared; k++)
-        *shared = stat(b[k], &s) == 0 &&
-                  text_set_find(&known, as_text(&(struct identity){s.st_dev, s.st_ino})) != SET_NONE;
+    for (size_t k = 0; k < n_b; k++)
+        *common += stat(b[k], &s) == 0 &&
+                   text_set_find(&known, as_text(&(struct identity){s.st_dev, s.st_ino})) != SET_NONE;
     text_set_close(&known);
     return st;
 }
 
-enum status raw_common_file(const struct source_cfg *a, const struct source_cfg *b, bool *shared,
-                            struct error *err)
+enum status raw_common_files(const struct source_cfg *a, const struct source_cfg *b, size_t *common,
+                             struct error *err)
 {
     const char **of_a = NULL, **of_b = NULL;
     size_t n_a = 0, n_b = 0;
-    *shared = false;
+    *common = 0;
     enum status st = raw_expand(a, &of_a, &n_a, err);
     if (st == ST_OK) st = raw_expand(b, &of_b, &n_b, err);
-    if (st == ST_OK) st = find_common(of_a, n_a, of_b, n_b, shared, err);
+    if (st == ST_OK) st = find_common(of_a, n_a, of_b, n_b, common, err);
     mem_free(of_a);
     mem_free(of_b);
     return st == ST_NOMEM ? st : ST_OK;

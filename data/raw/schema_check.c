@@ -62,10 +62,10 @@ enum status schema_check_pretrain(const struct schema *schema, struct error *err
     const struct schema_plan *p = schema->plan;
     for (size_t j = 0; schema->settings->made_of && j < d->n_joins; j++) {
         const struct source_cfg *side = &d->joins[j].source;
-        bool shared = false;
+        size_t shared = 0;
         size_t c = 0;
         while (c < p->n_columns && p->columns[c].owner != (int)j) c++;
-        if (c < p->n_columns) TRY(raw_common_file(side, &d->train, &shared, err));
+        if (c < p->n_columns) TRY(raw_common_files(side, &d->train, &shared, err));
         if (!shared) continue;
         config_fail(
             err, side->at,

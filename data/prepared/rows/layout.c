@@ -43,7 +43,7 @@ static enum status add_filter(struct choice *c, const struct text_cfg *text,
     return st;
 }
 
-bool layout_same_files(const struct source_cfg *a, const struct source_cfg *b)
+static bool same_files(const struct source_cfg *a, const struct source_cfg *b)
 {
     if (!a->files.n || a->files.n != b->files.n) return false;
     for (size_t i = 0; i < a->files.n; i++)
@@ -57,12 +57,12 @@ static enum status add_filters(struct choice *c, const struct data_cfg *d,
     const struct source_cfg *all[] = {&d->train, &d->eval, &d->valid.source};
     TRY(add_filter(c, &source->where, err));
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
-        if (all[i] == source || !layout_same_files(source, all[i])) continue;
+        if (all[i] == source || !same_files(source, all[i])) continue;
         /* A mistake in another source's filter is reported when that source is opened. */
         if (add_filter(c, &all[i]->where, NULL) == ST_NOMEM)
             return mem_error(err, "kept columns", 0);
     }
-    if (!layout_same_files(source, &d->train) || !d->valid.given ||
+    if (!same_files(source, &d->train) || !d->valid.given ||
         d->valid.source.files.n)
         return ST_OK;
     TRY(add_filter(c, &d->valid.where, err));

@@ -54,8 +54,6 @@ enum status layout_choose_among(const struct raw_columns *columns,
                                 const struct source_cfg *source,
                                 const struct keep_request *keep, struct buffer *out,
                                 struct error *err) MUST_USE;
-/* Whether two sources list the same files, in the same words. */
-bool layout_same_files(const struct source_cfg *a, const struct source_cfg *b);
 /* Unpacks the list of kept columns, whose bytes stay borrowed. Close the layout also after
  * a failure. */
 enum status layout_open(const struct schema *s, struct unpacker *kept, struct layout *out,

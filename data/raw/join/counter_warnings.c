@@ -108,7 +108,7 @@ void counter_warn_restart(const struct schema *schema, const struct source_cfg *
     for (size_t i = 0; i < data->n_counters; i++)
         counted |= is_counted(schema->plan, columns, data->counters[i].name);
     if (!counted || same_first_file(source, &data->train)) return;
-    if (raw_common_file(source, &data->train, &shared, NULL) != ST_OK || shared) return;
+    if (raw_common_files(source, &data->train, &shared, NULL) != ST_OK || shared) return;
     log_line(LOG_WARN, "data",
              "%s: counters start at zero because this source does not include the files "
              "of data.train; to count earlier rows, add their files to the source and "

@@ -81,6 +81,11 @@ last_validation() { grep '"valid"' "$1/metrics.jsonl" | tail -n 1 | sed 's/.*"cl
 same "  validation rows of the sampled file are weighted in both" "$(last_validation told)" "$(last_validation column)"
 expect_exit 0 "mtps eval" "$MTPS" eval column --json
 same "  does without the column too" "$(sed 's/.*"click"://' "$out" | json pcoc)" "$told"
+own=("$MTPS" eval told --json --set)
+expect_exit 0 "the sampled file under another name" "${own[@]}" data.eval=./sampled.csv
+check "  is weighted too" near "$(sed 's/.*"click"://' "$out" | json pcoc)" 1 0.2
+expect_error 64 '1 of its 2 files are training files' "sampled and complete files together" \
+    "${own[@]}" 'data.eval=[sampled.csv, eval.csv]'
 expect_error 64 "'w'|\"w\"" "training needs the column" "${short[@]}" --run-dir lacking --set tasks.click.row_weight=w
 
 # ---- a followed log
