@@ -104,7 +104,8 @@ void counter_warn_restart(const struct schema *schema, const struct source_cfg *
                           const struct raw_columns *columns)
 {
     const struct data_cfg *data = &schema->settings->data;
-    bool counted = false, shared;
+    bool counted = false;
+    size_t shared;
     for (size_t i = 0; i < data->n_counters; i++)
         counted |= is_counted(schema->plan, columns, data->counters[i].name);
     if (!counted || same_first_file(source, &data->train)) return;
