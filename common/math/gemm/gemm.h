@@ -44,7 +44,7 @@ void gemm_run(const struct gemm *g);
 /* Computes a product in the order above. It needs 70 KB of stack, or 400 KB if a is
  * transposed. */
 void gemm_chain(const struct gemm *g);
-/* Names what gemm_run uses: "avx512", "avx2", "plain" or "BLAS". */
+/* Names what gemm_run uses: "avx512", "avx2", "neon", "plain" or "BLAS". */
 const char *gemm_name(void);
 
 /* Returns the rows [i, i + m) and columns [j, j + n) of a product. If b is packed, j must be
