@@ -2,6 +2,11 @@
 add_library(mtps_testlib STATIC lib/tmpdir.c)
 add_library(mtps::testlib ALIAS mtps_testlib)
 target_link_libraries(mtps_testlib PUBLIC mtps_options mtps::base cmocka::cmocka)
+# cmocka 2 deprecates assert_in_range, whose successors cmocka 1 lacks. Tests join strings in tables,
+# and compare counts with fractions.
+target_compile_options(mtps_testlib PUBLIC
+  $<$<VERSION_GREATER_EQUAL:${CMOCKA_VERSION},2>:-Wno-deprecated-declarations>
+  "$<$<C_COMPILER_ID:Clang>:-Wno-string-concatenation;-Wno-implicit-int-float-conversion>")
 
 # The plain reference of every model, and ranks that are threads of one process.
 mtps_library(reference SOURCES lib/reference.c PUBLIC mtps::model)

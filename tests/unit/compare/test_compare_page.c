@@ -19,7 +19,7 @@ enum { CELLS = 2, SEEDS = 3 };
 
 static const char hostile[] = "<b>\"x\" & 'y',z</b>";
 
-static json_t *parsed(const char *format, ...)
+PRINTF_LIKE(1, 2) static json_t *parsed(const char *format, ...)
 {
     char text[1024];
     va_list args;

@@ -127,7 +127,8 @@ static void write_table(const struct bundle_sample *s, struct bundle_writer *w, 
 const char *bundle_sample_price(size_t item)
 {
     static char text[16];
-    snprintf(text, sizeof text, item % 4 ? "%zu.5" : "", item);
+    text[0] = '\0';
+    if (item % 4) snprintf(text, sizeof text, "%zu.5", item);
     return text;
 }
 

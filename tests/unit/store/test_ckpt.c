@@ -166,7 +166,7 @@ static void test_rows_of_any_bucket_range(void **state)
     mem_free(keys);
 }
 
-static enum status stop(void *arg, const struct ckpt_rows *rows, struct error *err)
+static enum status refuse_rows(void *arg, const struct ckpt_rows *rows, struct error *err)
 {
     (void)arg;
     (void)rows;
@@ -180,7 +180,7 @@ static void test_visitor_can_stop(void **state)
     struct ckpt *c;
     char *path = save(f, 1, 2);
     OK(f, ckpt_open(path, false, &c, &f->err));
-    assert_int_equal(ckpt_read_rows(c, 0, (struct range){0, 1024}, stop, NULL, &f->err),
+    assert_int_equal(ckpt_read_rows(c, 0, (struct range){0, 1024}, refuse_rows, NULL, &f->err),
                      ST_MISMATCH);
     assert_string_equal(f->err.text, "stop");
     ckpt_close(c);

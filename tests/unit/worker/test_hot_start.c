@@ -79,7 +79,7 @@ static void start(struct started *s, const char *const *sets)
     model_init_params(s->side.session->model, s->side.settings->seed, s->fresh.params);
 }
 
-static void stop(struct started *s)
+static void release(struct started *s)
 {
     dense_close(&s->now);
     dense_close(&s->fresh);
@@ -186,7 +186,7 @@ static void all_is_taken_as_it_is(void **state)
     assert_int_equal(s.state.past.steps, 100 + HOT_STEP);
     assert_int_equal(s.state.past.sparse_updates, 90 + HOT_UPDATES);
     assert_int_equal(s.state.past.dense_updates, 80 + HOT_UPDATES);
-    stop(&s);
+    release(&s);
 }
 
 /* Mode sparse: tensors are a fresh model's, their state too; t starts anew for them alone. */
@@ -199,11 +199,11 @@ static void sparse_leaves_tensors_fresh(void **state)
     for (size_t i = 0; i < s.now.n; i++) assert_true(s.now.slots[0][i] == 0);
     assert_int_equal(s.state.past.sparse_updates, 90 + HOT_UPDATES);
     assert_int_equal(s.state.past.dense_updates, 0);
-    stop(&s);
+    release(&s);
     start(&s, SETS(FROM, "hot_start.state.sparse=reset"));
     assert_int_equal(s.state.past.sparse_updates, 0);
     assert_int_equal(s.state.past.steps, 100 + HOT_STEP);
-    stop(&s);
+    release(&s);
 }
 
 /* A new expert's column is closed: weights 0, a bias that makes its share 0. */
@@ -224,7 +224,7 @@ static void closed_columns_have_no_share(void **state)
         for (size_t r = 0; r < w.rows; r++)
             assert_true(at(&w, r, j) == (closed ? 0 : at(old_w, r, from)));
     }
-    stop(&s);
+    release(&s);
 }
 
 /* Padding: old inputs and outputs as they were, no weight from new inputs to old outputs,
@@ -250,11 +250,11 @@ static void padding_keeps_the_old_part(void **state)
         assert_true(at(&now, r, 0) == (r < old->rows ? 2 * fabsf(at(old, r, 0)) : 0));
     row(&s, 0, hot_sample_key(3), w);
     for (size_t j = 0; j < 6; j++) assert_true(w[j] == (j < 4 ? hot_sample_row(3, j) : 0.5f));
-    stop(&s);
+    release(&s);
     start(&s, SETS(FROM, "tables.default.dim=2", "hot_start.resize=cut"));
     row(&s, 0, hot_sample_key(3), w);
     assert_true(w[0] == hot_sample_row(3, 0) && w[1] == hot_sample_row(3, 1));
-    stop(&s);
+    release(&s);
 }
 
 /* A new feature's weights are 0 in loaded layers and fresh in others. */
@@ -273,7 +273,7 @@ static void new_features_have_no_weight(void **state)
     struct named_array fresh = view(&s, s.fresh.params, "expert/level0/like/0/layer0/w/new");
     equal(&now, &fresh, 1);
     assert_true(at(&now, 0, 0) != 0);
-    stop(&s);
+    release(&s);
 }
 
 /* Rows seen too rarely, or too long ago, stay behind. */
@@ -288,11 +288,11 @@ static void rows_are_filtered(void **state)
     assert_true(w[0] == 0.5f); /* its first value */
     row(&s, 0, hot_sample_key(10), w);
     assert_true(w[0] == hot_sample_row(10, 0));
-    stop(&s);
+    release(&s);
     /* Now is step 150 of all runs; the rows' last steps are 0 to 39. */
     start(&s, SETS(FROM, "hot_start.rows.max_age=115"));
     assert_int_equal(n_rows(&s), TABLES * (HOT_ROWS - 35));
-    stop(&s);
+    release(&s);
 }
 
 /* A table leaves behind what its last days have not seen, others keep all; the new run's days
@@ -309,13 +309,13 @@ static void unseen_rows_are_evicted(void **state)
         start(&s, SETS(FROM, set));
         assert_int_equal(n_rows(&s), kept[days - 1] + HOT_ROWS);
         assert_true(s.state.n_days == 3 && s.state.days[0] == 20 && s.state.days[2] == 100);
-        stop(&s);
+        release(&s);
     }
     start(&s, SETS(FROM, "tables.user.evict.unseen_days=2", "hot_start.rows.max_age=115"));
     assert_int_equal(n_rows(&s), HOT_ROWS - 35 + HOT_ROWS - 35); /* the stricter one counts */
     row(&s, 0, hot_sample_key(34), w);
     assert_true(w[0] == 0.5f);
-    stop(&s);
+    release(&s);
 }
 
 /* Columns that stand for tasks follow their names; those of a new task, or of one that is
@@ -336,18 +336,18 @@ static void columns_of_tasks_follow_names(void **state)
     start(&s, sets);
     row(&s, 0, hot_sample_key(3), w);
     assert_true(w[0] == 0.5f && w[1] == hot_sample_row(3, 1) && w[2] == hot_sample_row(3, 0));
-    stop(&s);
+    release(&s);
     const char *excluded[] = {sets[0], sets[1], sets[2], FROM, "hot_start.exclude=[task/like]", NULL};
     start(&s, excluded);
     row(&s, 0, hot_sample_key(3), w);
     assert_true(w[0] == 0.5f && w[1] == 0.5f && w[2] == hot_sample_row(3, 0));
-    stop(&s);
+    release(&s);
     const char *perturbed[] = {sets[0], sets[1], sets[2], FROM,
                                "hot_start.perturb={\"table/*\": {shrink: 0.5}}", NULL};
     start(&s, perturbed);
     row(&s, 0, hot_sample_key(3), w);
     assert_true(w[0] == 0.5f && w[1] == 0.5f * hot_sample_row(3, 1));
-    stop(&s);
+    release(&s);
     mem_free(path);
     path = plain;
 }
@@ -367,7 +367,7 @@ static void loaded_values_are_perturbed(void **state)
     equal(&now, saved(&s, "tower/click/layer0/w"), 0.25);
     now = view(&s, s.now.params, "tower/like/layer0/w");
     equal(&now, saved(&s, "tower/like/layer0/w"), 1);
-    stop(&s);
+    release(&s);
     const char *noise = "hot_start.perturb={\"*\": {noise: 0.5}}";
     start(&s, SETS(ALL, noise));
     start(&again, SETS(ALL, noise));
@@ -391,8 +391,8 @@ static void loaded_values_are_perturbed(void **state)
     /* 160 normal numbers: 5 standard errors of mean and variance. */
     assert_true(sum / 160 < 5 / 12.6 && sum / 160 > -5 / 12.6);
     assert_true(squares / 160 > 1 - 5 * 0.112 && squares / 160 < 1 + 5 * 0.112);
-    stop(&again);
-    stop(&s);
+    release(&again);
+    release(&s);
 }
 
 static bool same_statistics(const struct started *s, const char *name)
@@ -419,16 +419,16 @@ static void statistics_are_kept_or_fitted(void **state)
     start(&s, SETS(ALL, where));
     assert_true(same_statistics(&s, "fit/feature/age/statistics"));
     assert_false(same_statistics(&s, "fit/task/click"));
-    stop(&s);
+    release(&s);
     start(&s, SETS(ALL, where, "hot_start.statistics=fit"));
     assert_false(same_statistics(&s, "fit/feature/age/statistics"));
-    stop(&s);
+    release(&s);
     start(&s, SETS(FROM, where));
     assert_false(same_statistics(&s, "fit/feature/age/statistics"));
-    stop(&s);
+    release(&s);
     start(&s, SETS(ALL, where, "features.age.transform=[minmax]"));
     assert_false(same_statistics(&s, "fit/feature/age/statistics"));
-    stop(&s);
+    release(&s);
 }
 
 /* Starts from a checkpoint of the sample with other settings. */
@@ -463,7 +463,7 @@ static void weights_follow_their_levels(void **state)
                 float want = from[fit][r] < 0 ? 0 : at(saved(&s, name), (size_t)from[fit][r], j);
                 assert_true(at(&w, r, j) == want && at(&slot, r, j) == 2 * fabsf(want));
             }
-        stop(&s);
+        release(&s);
     }
 }
 
@@ -476,7 +476,7 @@ static void the_bias_follows_the_base_rate(void **state)
     struct named_array b = view(&s, s.now.params, "tower/click/layer1/b");
     assert_true(fabsf(at(&b, 0, 0) - at(saved(&s, "tower/click/layer1/b"), 0, 0) - logf(2)) < 1e-6f);
     assert_true(is_saved(&s, "tower/click/layer1/w") && is_saved(&s, "tower/like/layer1/b"));
-    stop(&s);
+    release(&s);
 }
 
 /* Random weights of an input that is always 0 would never be trained. */
@@ -488,7 +488,7 @@ static void a_constant_input_has_no_weights(void **state)
     struct named_array w = view(&s, s.now.params, "expert/level0/shared/0/layer0/w/age");
     struct named_array other = view(&s, s.now.params, "expert/level0/shared/0/layer0/w/phone");
     for (size_t j = 0; j < w.cols; j++) assert_true(at(&w, 0, j) == 0 && at(&other, 0, j) != 0);
-    stop(&s);
+    release(&s);
 }
 
 /* ---- how it learns afterwards ---- */
@@ -542,11 +542,11 @@ static void frozen_parts_thaw(void **state)
     assert_true(w[0] == FIRST && w[3] == FIRST);
     /* Rows of other users and of all items are born all the same. */
     assert_int_equal(n_rows(&s), TABLES * HOT_ROWS + HOT_FIRST_USER + HOT_DATA_ITEMS);
-    stop(&s);
+    release(&s);
     start(&s, SETS(ALL, freeze));
     learn(&s, 4);
     assert_false(is_saved(&s, "tower/click/layer0/w"));
-    stop(&s);
+    release(&s);
 }
 
 /* A factor scales the change of a step: of tensors and of rows. */
@@ -574,8 +574,8 @@ static void factors_scale_changes(void **state)
     user_row(&half, b);
     assert_true(a[0] != FIRST);
     for (size_t j = 0; j < 4; j++) assert_true(b[j] == FIRST + 0.25f * (a[j] - FIRST));
-    stop(&full);
-    stop(&half);
+    release(&full);
+    release(&half);
 }
 
 static float closed_bias(struct started *s)
@@ -594,17 +594,17 @@ static void closed_columns_open(void **state)
         start(&s, SETS(ALL, "model.experts.own=2", "hot_start.new_task.open=4"));
         learn(&s, steps);
         assert_true(closed_bias(&s) == log_of_share[steps - 1]);
-        stop(&s);
+        release(&s);
     }
     start(&s, SETS(ALL, "model.experts.own=2", "hot_start.new_task.open=4"));
     learn(&s, 5);
     assert_true(closed_bias(&s) != 0 && closed_bias(&s) > -0.1f && closed_bias(&s) < 0.1f);
-    stop(&s);
+    release(&s);
     start(&s, SETS(ALL, "model.experts.own=2", "hot_start.new_task.open=4",
                    "hot_start.new_task.only_new=2"));
     learn(&s, 2);
     assert_true(closed_bias(&s) == -1e30f);
-    stop(&s);
+    release(&s);
 }
 
 /* A start from the middle of an opening goes on with it, whatever `open` says by then; one
@@ -616,29 +616,29 @@ static void an_opening_goes_on(void **state)
     char *const plain = path, *half, *whole;
     start(&s, SETS(ALL, "model.experts.own=2", "hot_start.new_task.open=100"));
     hot_sample_save(&dir, "half-open", &s.side, &half);
-    stop(&s);
+    release(&s);
     path = half;
     start(&s, SETS(ALL, "model.experts.own=2", "hot_start.new_task.open=7"));
     learn(&s, 1);
     assert_true(closed_bias(&s) == -0.673344553f); /* 50 steps are done: log 51 / 100 */
     hot_sample_save(&dir, "open", &s.side, &whole);
-    stop(&s);
+    release(&s);
     /* Steps before the opening began open nothing: 50 - 20 are done. */
     path = plain;
     char *late;
     start(&s, SETS(ALL, "model.experts.own=2", "hot_start.new_task.open=100", "hot_start.new_task.only_new=20"));
     hot_sample_save(&dir, "late", &s.side, &late);
-    stop(&s);
+    release(&s);
     path = late;
     start(&s, SETS(ALL, "model.experts.own=2"));
     learn(&s, 1);
     assert_true(fabsf(closed_bias(&s) - logf(0.31f)) < 1e-6f);
     mem_free(late);
-    stop(&s);
+    release(&s);
     path = whole;
     start(&s, SETS(ALL, "model.experts.own=2"));
     assert_null(s.side.session->rates);
-    stop(&s);
+    release(&s);
     path = plain;
     mem_free(half);
     mem_free(whole);
@@ -658,11 +658,11 @@ static void only_new_parts_learn_at_first(void **state)
     struct named_array now = view(&s, s.now.params, "tower/buy/layer1/b");
     struct named_array fresh = view(&s, s.fresh.params, "tower/buy/layer1/b");
     assert_true(at(&now, 0, 0) != at(&fresh, 0, 0));
-    stop(&s);
+    release(&s);
     start(&s, SETS(ALL, BUY, "hot_start.new_task.only_new=2"));
     learn(&s, 3);
     assert_false(is_saved(&s, "tower/click/layer0/w"));
-    stop(&s);
+    release(&s);
 }
 
 /* The loss of a new task rises from 0 behind that; losses of old ones do not. */
@@ -679,7 +679,7 @@ static void the_loss_of_a_new_task_rises(void **state)
         assert_true(rates_loss(r, 0, step) == 1);
         assert_true(rates_loss(NULL, 2, step) == 1);
     }
-    stop(&s);
+    release(&s);
     /* With sgd a step is linear in the loss. */
     start(&s, SETS(ALL, BUY, sgd, reset, "hot_start.new_task.ramp=4"));
     start(&plain, SETS(ALL, BUY, sgd, reset));
@@ -691,8 +691,8 @@ static void the_loss_of_a_new_task_rises(void **state)
     double change = (double)at(&a, 0, 0) - (double)at(&fresh, 0, 0);
     double whole = (double)at(&b, 0, 0) - (double)at(&fresh, 0, 0);
     assert_true(whole != 0 && change / whole > 0.249 && change / whole < 0.251);
-    stop(&plain);
-    stop(&s);
+    release(&plain);
+    release(&s);
 }
 
 /* What a checkpoint keeps of the rates is all of them. */
@@ -726,7 +726,7 @@ static void rates_come_back_from_a_checkpoint(void **state)
     rates_destroy((struct rates *)r);
     ckpt_close(c);
     mem_free(with_rates);
-    stop(&s);
+    release(&s);
 }
 
 /* A run that everything learns plainly in keeps no rates. */
@@ -736,7 +736,7 @@ static void plain_runs_have_no_rates(void **state)
     struct started s;
     start(&s, SETS(ALL));
     assert_null(s.side.session->rates);
-    stop(&s);
+    release(&s);
 }
 
 static int set_up(void **state)
