@@ -19,7 +19,8 @@
  * confined to one CPU while the constructors of the shared libraries run. */
 
 static cpu_set_t allowed_cpus[8]; /* for 8,192 CPUs */
-static bool confined;
+/* Volatile, or clang runs after_libraries() at compile time, finds this false and drops it. */
+static volatile bool confined;
 
 static void confine(void)
 {
