@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "common/math/target.h"
+#include "data/feature/ranking/ranking.h"
 #include "model/metrics/progressive.h"
 #include "worker/guard/fitness.h"
 #include "worker/guard/profile.h"
@@ -27,6 +28,8 @@ struct guard {
     struct seen *seen;
     struct task_record *records; /* [n_tasks] */
     bool has_served;             /* some model has been fit */
+    struct ranking *ranking;
+    bool *offered; /* [ranking.n_scores] the last fit model had a score of this name */
     struct profile *profile;
     struct sample *sample;
     float *before, *late, *after; /* [SAMPLE_ROWS, n_tasks] logits (fitness.h) */
@@ -57,6 +60,8 @@ static enum status fill(struct guard *g, struct error *err)
         ARENA_ARRAY(&g->arena, g->scores, g->n_tasks);
         ARENA_ARRAY(&g->arena, g->withheld, g->n_tasks);
         ARENA_ARRAY(&g->arena, g->released, g->n_tasks);
+        ARENA_ARRAY(&g->arena, g->offered, g->settings->ranking.scores.n + 1);
+        TRY(ranking_create(g->settings, NULL, 0, &g->ranking, err));
         TRY(profile_create(session->schema, &g->profile, err));
         TRY(sample_create(session->schema, session->fit, &g->sample, err));
     }
@@ -90,6 +95,7 @@ void guard_destroy(struct guard *g)
     progressive_destroy(g->progressive);
     buffer_close(&g->late_rows);
     baseline_close(&g->baseline);
+    ranking_destroy(g->ranking);
     profile_destroy(g->profile);
     sample_destroy(g->sample);
     arena_close(&g->arena);
@@ -103,6 +109,37 @@ static bool enforces_models(const struct guard *g)
     return g->settings->guard.models == GUARD_MODE_ENFORCE;
 }
 
+/* The name of a withheld task that a named score reads, or NULL. */
+static const char *awaited_task(const struct guard *g, size_t score)
+{
+    for (size_t k = 0; k < g->n_tasks; k++)
+        if (g->withheld[k] && ranking_uses_task(g->ranking, score, k))
+            return g->settings->tasks[k].name;
+    return NULL;
+}
+
+static size_t n_offered(const struct guard *g)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < g->ranking->n_scores; i++) n += g->offered[i];
+    return n;
+}
+
+/* Clients rely on the served named scores, and on the first one as the default of ranking. */
+static void keep_scores(struct guard *g)
+{
+    for (size_t i = 0; g->review.fit && i < g->ranking->n_scores; i++) {
+        const char *task = awaited_task(g, i);
+        if (!task || !(i == 0 ? n_offered(g) > 0 : g->offered[i])) continue;
+        g->review.fit = false;
+        snprintf(g->review.why, VERDICT_TEXT,
+                 "clients need the score %s, but its new task %s is not fit yet",
+                 g->settings->ranking.scores.key[i], task);
+    }
+    for (size_t i = 0; g->review.fit && i < g->ranking->n_scores; i++)
+        g->offered[i] = !awaited_task(g, i);
+}
+
 /* Derives the review's decisions from the records. */
 static void conclude(struct guard *g)
 {
@@ -114,6 +151,7 @@ static void conclude(struct guard *g)
         any_served = any_served || !g->withheld[k];
     }
     g->review.fit = !enforces_models(g) || (!held && any_served);
+    keep_scores(g);
 }
 
 void guard_pack(const struct guard *g, struct buffer *out)
@@ -128,6 +166,18 @@ void guard_pack(const struct guard *g, struct buffer *out)
     }
     seen_pack(g->seen, out);
     baseline_pack(&g->baseline, out);
+    for (size_t i = 0; i < g->ranking->n_scores; i++)
+        if (g->offered[i]) pack_string(out, g->settings->ranking.scores.key[i]);
+}
+
+/* The names of the offered scores fill the rest of the state. */
+static void unpack_offered(struct guard *g, struct unpacker *u)
+{
+    while (u->left && !u->bad) {
+        const char *name = unpack_string(u);
+        for (size_t i = 0; !u->bad && i < g->ranking->n_scores; i++)
+            g->offered[i] |= !strcmp(name, g->settings->ranking.scores.key[i]);
+    }
 }
 
 /* Clients rely on a served task's name, so a task whose definition has changed stays served. */
@@ -156,6 +206,7 @@ enum status guard_unpack(struct guard *g, struct text bytes, bool hot, struct er
         unpack_record(g, &u, hot);
     if (known) seen_unpack(g->seen, &u);
     if (known) TRY(baseline_unpack(&g->baseline, &u, err));
+    if (known) unpack_offered(g, &u);
     conclude(g);
     if (known && !u.bad) return ST_OK;
     error_set(err, ST_NOINPUT,

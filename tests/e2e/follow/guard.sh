@@ -99,6 +99,27 @@ same "and the other, which cannot be learnt, is withheld" "0 0 0 1" "$(metric jo
 same "so clients get only the one that is fit" finish \
     "$(sed -n '/^## Outputs/,$p' "served/$(newest_version served)/MODEL_CARD.md" | grep -oE '^\| (finish|noise)' | cut -c3-)"
 
+# ---- named scores that wait for a new task
+cp -r job scored
+cp -r served scored_versions
+# with_scores HOUR WHAT SCORES: a copy of the job learns one more hour.
+with_scores() {
+    cp "$(printf hours/hour-%05d.csv "$1")" "s/log/extra$1.csv"
+    expect_exit 0 "$2" "${catch_up[@]}" --run-dir scored --publish scored_versions "${tasks[@]}" \
+        --set guard.passes=warn --set 'guard.ignore=[click, like, finish]' --set "ranking.scores={$3}"
+}
+version=$(newest_version scored_versions)
+with_scores 34 "a new score reads the withheld task" 'feed: click, ad: like, later: noise'
+check "and does not stop the versions" test "$(newest_version scored_versions)" -gt "$version"
+version=$(newest_version scored_versions)
+with_scores 35 "a served score begins to read it" 'feed: click, ad: like * noise'
+check "a line says what is awaited" grep -q 'is not published: clients need the score ad, but its new task noise' "$err"
+with_scores 36 "a new default score reads it" 'first: noise, feed: click, ad: like'
+same "neither model is published" "$version" "$(newest_version scored_versions)"
+with_scores 37 "the scores do without the task" 'feed: click, ad: like'
+check "and publishing resumes" test "$(newest_version scored_versions)" -gt "$version"
+rm s/log/extra*.csv
+
 # ---- a worse model
 version=$(newest_version served)
 for hour in 31 32 33; do deliver $hour "\$2 = \"u\" \$2"; done
