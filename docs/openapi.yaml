@@ -430,7 +430,7 @@ components:
               item:
                 type: string
                 nullable: true
-                description: The input that bare ids are values of. By default, the only one that the user does not mention.
+                description: The input that bare ids are values of. By default, the only one for which the user has no value.
               top_k: {type: integer, nullable: true, minimum: 0, description: "How many candidates to return. By default, all."}
               by:
                 type: string

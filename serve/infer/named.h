@@ -12,6 +12,9 @@ enum status named_load(struct mtps_model *m, struct error *err) MUST_USE;
 /* Lists the scores that callers see, once the tasks are listed. */
 enum status named_list(struct mtps_model *m, struct error *err) MUST_USE;
 
+/* The name of a withheld task that one of ranking.scores reads, or NULL. */
+const char *named_withheld_task(const struct mtps_model *m, size_t score);
+
 /* The part of a scorer that named scores use. */
 struct named_work {
     struct ranking_work *work;

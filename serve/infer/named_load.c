@@ -82,15 +82,15 @@ enum status named_load(struct mtps_model *m, struct error *err)
     return find_number_columns(m, err);
 }
 
-static bool is_withheld(const struct mtps_model *m, size_t score)
+const char *named_withheld_task(const struct mtps_model *m, size_t score)
 {
     for (size_t k = 0, output = 0; k < m->settings->n_tasks; k++) {
         if (output < m->n_outputs && m->output_task[output] == k)
             output++;
         else if (ranking_uses_task(m->ranking, score, k))
-            return true;
+            return m->settings->tasks[k].name;
     }
-    return false;
+    return NULL;
 }
 
 enum status named_list(struct mtps_model *m, struct error *err)
@@ -101,7 +101,7 @@ enum status named_list(struct mtps_model *m, struct error *err)
     m->params = arena_take(m->arena, cfg->params.n + 1, sizeof *m->params);
     if (!m->named || !m->named_score || !m->params) return loaded_no_memory(err);
     for (size_t i = 0; i < cfg->scores.n; i++) {
-        if (is_withheld(m, i)) continue;
+        if (named_withheld_task(m, i)) continue;
         m->named[m->n_named] =
             (struct mtps_named_score){cfg->scores.key[i], cfg->expr[i].text};
         m->named_score[m->n_named++] = i;

@@ -7,8 +7,7 @@
 #include "common/base/text/raw_text.h"
 #include "serve/http/protocol/params_json.h"
 #include "serve/http/protocol/rows_json.h"
-
-enum { SHOWN = 64 }; /* characters of a name in a message */
+#include "serve/infer/rank/choice.h"
 
 /* ---- members ---- */
 
@@ -100,53 +99,22 @@ static enum ask_status read_top_k(struct ask *a, struct members *m, struct error
     return ASK_OK;
 }
 
-static enum ask_status hint_scores(const struct names *n, struct error *err)
-{
-    char all[256] = "";
-    for (size_t i = 0; i < names_n_outputs(n); i++)
-        list_name(all, sizeof all, names_output(n, i));
-    error_hint(err, ST_DATA, "the model's scores are %s", all);
-    return ASK_BAD;
-}
-
-/* By default, the first named score or the only task. */
 static enum ask_status read_by(struct ask *a, struct members *m, struct error *err)
 {
-    const struct names *n = a->names;
-    char shown[4 * SHOWN + 8];
-    struct text name;
-    if (!m->name[BY]) {
-        a->rank->by = n->n_named ? n->n_tasks : 0;
-        if (n->n_named || n->n_tasks == 1) return ASK_OK;
-        ask_bad(err,
-                "the request needs \"by\", because the model has several tasks and no "
-                "named score");
-        return hint_scores(n, err);
-    }
-    if (!jsonin_string(&m->at[BY], &name))
+    struct text name = {NULL, 0};
+    if (m->name[BY] && !jsonin_string(&m->at[BY], &name))
         return in_member(ask_not_json(&m->at[BY], err), "by", err);
-    a->rank->by = names_find_output(n, name);
-    if (a->rank->by != SIZE_MAX) return ASK_OK;
-    raw_text_print(name, SHOWN, shown, sizeof shown);
-    ask_bad(err, "by: %s: the model has no such score", shown);
-    return hint_scores(n, err);
+    enum status st = choice_of_score(a->names->model, name, &a->rank->by, err);
+    return st == ST_OK ? ASK_OK : ASK_BAD;
 }
 
 /* ---- the user ---- */
-
-/* A missing value that tells an input which the user does not mention from one that is null. */
-static const struct mtps_value unmentioned = {.kind = MTPS_MISSING, .n = SIZE_MAX};
-
-static bool is_unmentioned(const struct mtps_value *v)
-{
-    return v->kind == unmentioned.kind && v->n == unmentioned.n;
-}
 
 static enum ask_status read_user(struct ask *a, struct members *m, struct error *err)
 {
     struct mtps_value *user = pad_take(a->pad, a->names->n_inputs + 1, sizeof *user);
     if (!user) return ask_no_memory(err);
-    for (size_t i = 0; i < a->names->n_inputs; i++) user[i] = unmentioned;
+    for (size_t i = 0; i < a->names->n_inputs; i++) user[i] = (struct mtps_value){0};
     a->rank->request.user = user;
     if (!m->name[USER]) return ASK_OK;
     return in_member(rows_json_row(a, &m->at[USER], user, err), m->name[USER], err);
@@ -180,7 +148,7 @@ static enum ask_status find_item(struct ask *a, struct members *m, size_t *input
     if (m->name[ITEM])
         return in_member(read_item(a, &m->at[ITEM], input, err), "item", err);
     for (size_t i = 0; i < a->names->n_inputs; i++) {
-        if (!is_unmentioned(&a->rank->request.user[i])) continue;
+        if (a->rank->request.user[i].kind != MTPS_MISSING) continue;
         list_name(left, sizeof left, mtps_input(a->names->model, i)->name);
         *input = i;
         n_left++;

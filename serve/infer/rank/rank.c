@@ -1,8 +1,11 @@
 /* The functions of mtps.h that score and rank the candidates of one user. */
 #include <math.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/text/raw_text.h"
+#include "serve/infer/rank/choice.h"
 #include "serve/infer/rank/ranker.h"
 
 /* ---- the best candidates ---- */
@@ -43,6 +46,65 @@ static void select_best(struct column c, size_t n, size_t k, size_t *order)
         sift(c, order, k, 0, order[k]);
         order[k] = last;
     }
+}
+
+/* ---- the score to rank by ---- */
+
+enum { SHOWN = 64 }; /* characters of a name in a message */
+
+static enum status hint_scores(const struct mtps_model *m, struct error *err)
+{
+    char all[256] = "";
+    for (size_t i = 0, n = 0; i < mtps_n_scores(m); i++, n = strlen(all))
+        snprintf(all + n, sizeof all - n, "%s%s", i ? ", " : "", mtps_score_name(m, i));
+    return error_hint(err, ST_USAGE, "its scores are %s", all);
+}
+
+/* The withheld task behind a name that the model does not offer, or NULL. */
+static const char *withheld_task(const struct mtps_model *m, struct text name)
+{
+    const struct settings *s = m->settings;
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (raw_text_equal(name, raw_text_of(s->tasks[k].name))) return s->tasks[k].name;
+    for (size_t i = 0; i < s->ranking.scores.n; i++)
+        if (raw_text_equal(name, raw_text_of(s->ranking.scores.key[i])))
+            return named_withheld_task(m, i);
+    return NULL;
+}
+
+static enum status refuse_score(const struct mtps_model *m, struct text name,
+                                struct error *err)
+{
+    char shown[4 * SHOWN + 8];
+    const char *task = withheld_task(m, name);
+    raw_text_print(name, SHOWN, shown, sizeof shown);
+    if (task)
+        error_set(err, ST_USAGE,
+                  "by: %s: this version withholds the score, because the new task %s is "
+                  "not fit to be served yet",
+                  shown, task);
+    else
+        error_set(err, ST_USAGE, "by: %s: the model has no such score", shown);
+    return hint_scores(m, err);
+}
+
+enum status choice_of_score(const struct mtps_model *m, struct text name, size_t *by,
+                            struct error *err)
+{
+    const struct pairs_cfg *named = &m->settings->ranking.scores;
+    if (!name.s && !named->n && m->n_outputs > 1) {
+        error_set(
+            err, ST_USAGE,
+            "by: is needed, because the model has several tasks and no named score");
+        return hint_scores(m, err);
+    }
+    if (!name.s) name = raw_text_of(named->n ? named->key[0] : m->tasks[0].name);
+    for (size_t i = 0; i < mtps_n_scores(m); i++) {
+        if (!raw_text_equal(name, raw_text_of(mtps_score_name(m, i)))) continue;
+        *by = i;
+        return ST_OK;
+    }
+    return refuse_score(m, name, err);
 }
 
 /* ---- arguments ---- */
@@ -93,6 +155,17 @@ ptrdiff_t mtps_find_score(const struct mtps_model *model, const char *name)
     for (size_t i = 0; name && i < mtps_n_scores(model); i++)
         if (strcmp(mtps_score_name(model, i), name) == 0) return (ptrdiff_t)i;
     return -1;
+}
+
+enum mtps_status mtps_choose_score(const struct mtps_model *model, const char *name,
+                                   size_t *by, struct mtps_error *error)
+{
+    struct error err;
+    const struct text wanted = name ? raw_text_of(name) : (struct text){NULL, 0};
+    enum status st = model && by ? choice_of_score(model, wanted, by, &err)
+                                 : error_set(&err, ST_USAGE, "%s: %s is NULL", __func__,
+                                             model ? "by" : "model");
+    return st == ST_OK ? MTPS_OK : loaded_fail(st, &err, error);
 }
 
 void mtps_scorer_set_cache(struct mtps_scorer *scorer, size_t bytes)

@@ -239,12 +239,30 @@ static enum status add_terms(const struct job *j)
                          s->named.terms + (s->n_rows - 1) * n, j->err);
 }
 
+/* A fault in a pair is the user's if it stays without the candidate's values. */
+static enum status blame_pair(struct job *j, enum status st)
+{
+    struct error again;
+    struct job alone = *j;
+    if (st != ST_DATA) return st;
+    alone.err = &again;
+    for (size_t i = 0; i < j->request->n_inputs; i++)
+        j->r->row[j->request->inputs[i]] = (struct mtps_value){0};
+    chunk_empty(j->s);
+    st = chunk_add_part(j->s, j->r->row, &j->r->roles.parts[ROLE_PAIR], &again);
+    if (st == ST_OK) st = add_terms(&alone);
+    if (st != ST_DATA || strcmp(again.text, j->err->text) != 0) return ST_DATA;
+    j->at = SIZE_MAX;
+    return error_wrap(j->err, ST_DATA, "user");
+}
+
 static enum status add_pairs(struct job *j)
 {
     const struct roles *roles = &j->r->roles;
     for (size_t i = 0; roles->has_pairs && i < j->n; i++) {
-        TRY(add_candidate(j, j->first + i, ROLE_PAIR));
-        TRY(add_terms(j));
+        enum status st = add_candidate(j, j->first + i, ROLE_PAIR);
+        if (st == ST_OK) st = add_terms(j);
+        if (st != ST_OK) return blame_pair(j, st);
     }
     j->at = SIZE_MAX;
     j->s->n_rows = j->n;

@@ -48,7 +48,7 @@ import struct
 import threading
 import types
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 __all__ = ["Error", "Model", "cross_key", "key", "version"]
@@ -197,6 +197,7 @@ def _load():
         ("mtps_param", ctypes.POINTER(_Param), pointer, size),
         ("mtps_combine", ctypes.c_int, pointer, ctypes.POINTER(_Value), floats, size, doubles, floats, error),
         ("mtps_rank", ctypes.c_int, pointer, ctypes.POINTER(_Request), size, size, ctypes.POINTER(size), floats, error),
+        ("mtps_choose_score", ctypes.c_int, pointer, ctypes.c_char_p, ctypes.POINTER(size), error),
         ("mtps_scorer_set_cache", None, pointer, size),
         ("mtps_n_score_columns", size, pointer),
         ("mtps_score_column", ctypes.c_char_p, pointer, size),
@@ -356,30 +357,31 @@ class Model:
     ) -> list[dict[str, Any]]:
         """Returns the best top_k candidates in order, each as {"index": its place, "scores": as of score()}.
 
-        user is a row with what all candidates have in common. candidates are rows, a table or bare ids.
-        Ids are values of the input `item`, by default the only one that the user does not mention.
+        user is a row with what all candidates have in common, or None. candidates are rows, a table,
+        a mapping from inputs to columns, or bare ids.
+        Ids are values of the input `item`, by default the only one for which the user has no value.
         `by` is a named score or a task, by default the first named score or the only task.
         Equal scores keep their order, and NaN comes last. Scores agree with score() within 1e-6."""
         names = [*self.tasks, *self.named_scores]
         if top_k is not None and operator.index(top_k) < 0:
             raise ValueError(f"top_k: expected a whole number that is not negative, not {top_k}")
-        place, numbers = self._score_place(names, by), self._param_values(params)
-        own, _keep_user = self._read_user(user)
-        inputs, values, n, _keep = self._read_candidates(candidates, user, item)
+        place, numbers = self._score_place(by), self._param_values(params)
+        own, _keep_user = self._read_user({} if user is None else user)
+        inputs, values, n, _keep = self._read_candidates(candidates, own, item)
         request = _Request(own, (ctypes.c_size_t * len(inputs))(*inputs), len(inputs), values, n, numbers)
         k, width, scorer = n if top_k is None else min(operator.index(top_k), n), len(names), self._scorer()
         order, scores, error = (ctypes.c_size_t * k)(), (ctypes.c_float * (k * width))(), _Error()
         _check(self._lib.mtps_rank(scorer.pointer, request, place, k, order, scores, ctypes.byref(error)), error)
         return [{"index": order[i], "scores": dict(zip(names, scores[i * width : (i + 1) * width]))} for i in range(k)]
 
-    def _score_place(self, names: list[str], by: Any) -> int:
-        if by is None and (self.named_scores or len(names) == 1):
-            return len(self.tasks) if self.named_scores else 0
-        if by in names:
-            return names.index(by)
-        why = "is needed, because the model has several tasks and no named score"
-        why = why if by is None else f"{by}: the model has no such score"
-        raise Error(_USAGE, f"by: {why}", f"its scores are {', '.join(names)}")
+    def _score_place(self, by: Any) -> int:
+        name = None if by is None else str(by).replace("\0", "\\0").encode("utf-8", "replace")
+        place, error = ctypes.c_size_t(), _Error()
+        with self._lock:
+            if not self._model:
+                raise ValueError("the model is closed")
+            _check(self._lib.mtps_choose_score(self._model, name, ctypes.byref(place), ctypes.byref(error)), error)
+        return place.value
 
     def _read_user(self, user: Any) -> tuple[Any, Any]:
         if not hasattr(user, "items"):
@@ -392,8 +394,10 @@ class Model:
 
     def _read_candidates(self, candidates: Any, user: Any, item: Any) -> tuple[list[int], Any, int, Any]:
         """The inputs that they have, their values of these, their number, and what pointers lead to."""
-        if isinstance(candidates, (Mapping, str, bytes)):
-            raise TypeError(f"candidates: a list of ids or rows, or a table, is expected, not {type(candidates).__name__}")
+        if isinstance(candidates, (str, bytes)) or not (isinstance(candidates, Iterable) or hasattr(candidates, "columns")):
+            raise TypeError(f"candidates: ids, rows, columns or a table are expected, not {type(candidates).__name__}")
+        if isinstance(candidates, Mapping):
+            candidates = _rows_of(candidates)
         if not hasattr(candidates, "columns"):
             candidates = list(_python(candidates))
             if candidates and all(type(c) is int and -(2**63) <= c < 2**63 for c in candidates):
@@ -408,22 +412,15 @@ class Model:
         return inputs, packed, n, keep
 
     def _item_input(self, user: Any, item: Any) -> str:
-        """The name of the input that bare ids are values of."""
+        """The name of the input that bare ids are values of, given the user's values."""
         if item is not None and item not in self._place:
             raise Error(_USAGE, f"item: {item}: the model has no such input", self._nearest(item))
-        mentioned = set(self._names_in(user))
-        left = [name for name in self.inputs if name not in mentioned] if item is None else [item]
+        left = [name for name, value in zip(self.inputs, user) if not value.kind] if item is None else [item]
         if not left:
             raise Error(_USAGE, "candidates: the user has all inputs, so none is left for these ids")
         if len(left) > 1:
             raise Error(_USAGE, "candidates: the input of these ids is not clear", f"set item to one of {', '.join(left)}")
         return str(left[0])
-
-    def _names_in(self, row: Any, outer: str = "") -> Iterator[str]:
-        for name, value in row.items():
-            yield outer + name
-            if outer + name in self._objects and isinstance(members := _python(value), Mapping):
-                yield from self._names_in(members, f"{outer}{name}.")
 
     def _param_values(self, params: Any) -> Any:
         """The values of all parameters as the library takes them; None stands for those of the bundle."""
@@ -535,6 +532,19 @@ class Model:
                 if self._rank_cache is not None:
                     self._lib.mtps_scorer_set_cache(self._scorers.scorer.pointer, self._rank_cache)
             return self._scorers.scorer
+
+
+def _rows_of(columns: Mapping[Any, Any]) -> list[dict[Any, Any]]:
+    """The candidates in a mapping from inputs to columns."""
+    lists = {}
+    for name, column in columns.items():
+        if isinstance(column, (Mapping, str, bytes)) or not isinstance(column, Iterable):
+            raise TypeError(f"candidates: {name}: a column of values is expected, not {type(column).__name__}")
+        lists[name] = list(_python(column))
+    if len({len(values) for values in lists.values()}) > 1:
+        lengths = ", ".join(f"{name} has {len(values)}" for name, values in lists.items())
+        raise Error(_DATA, f"candidates: the columns differ in length: {lengths}")
+    return [dict(zip(lists, row)) for row in zip(*lists.values())]
 
 
 def _values_of(words: Any) -> Any:

@@ -9,7 +9,7 @@ ROWS = [
     {"user": f"u{r % 7 * 33 + 4}", "day": r % 5, "item": f"i{r * 7 % 90}", "tags": [f"t{r % 4}"] * (r % 3), "price": r % 11}
     for r in range(150)
 ]
-USER = {"user": "u4", "day": 1, "tags": ["t1"], "price": None}
+USER = {"user": "u4", "day": 1, "tags": ["t1"], "price": 3}
 IDS = [row["item"] for row in ROWS]
 
 
@@ -53,6 +53,9 @@ def check_forms(model):
     assert indexes(model.rank(USER, IDS)) == want
     assert indexes(model.rank(USER, iter(IDS), top_k=5)) == want[:5]
     assert indexes(model.rank(USER, [{"item": IDS[0]}, *IDS[1:]], top_k=10**30)) == want
+    assert indexes(model.rank(USER | {"item": None}, IDS)) == want
+    assert indexes(model.rank(USER, {"item": IDS})) == want
+    assert model.rank(None, {"item": IDS[1:3], "day": (1, 2)}) == model.rank({}, [{"item": IDS[i], "day": i} for i in (1, 2)])
     assert model.rank(USER, []) == model.rank(USER, IDS, top_k=0) == []
     user = {"user": "u4", "item": "i1"}
     days = model.rank(user, [{"day": d} for d in range(-1, 5)])
@@ -65,6 +68,7 @@ def check_forms(model):
         print("skipped: the cases that need numpy and pandas")
         return
     assert model.rank(user, np.arange(-1, 5), item="day") == days
+    assert indexes(model.rank(USER, {"item": np.array(IDS)})) == want
     assert indexes(model.rank(USER, pd.Series(IDS))) == want
     assert indexes(model.rank(pd.Series(USER), pd.DataFrame({"item": IDS}))) == want
 
@@ -72,6 +76,10 @@ def check_forms(model):
 def check_errors(model):
     error = mtps_infer.Error
     refused(error, "set item to one of", model.rank, {"user": "u4"}, IDS)
+    for null in None, math.nan:
+        refused(error, "set item to one of", model.rank, {"user": "u4", "tags": ["t1"], "price": 3, "item": null}, IDS)
+    refused(error, "item has 2, day has 1", model.rank, None, {"item": IDS[:2], "day": [1]})
+    refused(TypeError, "item: a column of values", model.rank, USER, {"item": "i1"})
     refused(error, "none is left", model.rank, ROWS[0], IDS)
     refused(error, "did you mean item?", model.rank, USER, IDS, item="itm")
     refused(error, "its scores are click, like, feed, boosted", model.rank, USER, IDS, by="fed")

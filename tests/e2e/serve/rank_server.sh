@@ -8,7 +8,7 @@ need python3
 expect_exit 0 "a model" "$MTPS" train -c rank.yaml
 expect_exit 0 "its bundle" "$MTPS" export runs/rank -o bundle --with-joins --version 3
 
-user='{"user": "u4", "day": 1, "tags": ["t1", "t2"], "price": null}'
+user='{"user": "u4", "day": 1, "tags": ["t1", "t2"], "price": 3}'
 ids='["i3", "i10", "i7", "i3", "new", "i44"]'
 rows=$(sed -E 's/"[a-z0-9]+"/{"item": &}/g' <<<"$ids")
 post() { curl -sS -m "$patience" -H 'Content-Type: application/json' -d "{$2}" "${@:3}" "$url/v1/models/m$1"; }
@@ -38,14 +38,15 @@ check_forms() {
     same "a version ranks" "$want" "$(post /versions/3:rank "\"user\": $user, \"candidates\": $rows")"
     same "TensorFlow Serving's names work" "$want" "$(post :rank "\"examples\": $rows, \"context\": $user")"
     same "and columns" "$want" "$(post :rank "\"context\": $user, \"inputs\": {\"item\": $ids}")"
-    same "item names the input of ids" "$want" \
-        "$(post :rank "\"user\": ${user/, \"price\": null/}, \"candidates\": $ids, \"item\": \"item\"")"
+    same "item names the input of ids" "$(post :rank "\"candidates\": $rows")" \
+        "$(post :rank "\"candidates\": $ids, \"item\": \"item\"")"
     same "no candidate gives no ranking" '{"by":"feed","ranking":[]}' "$(post :rank '"candidates": []')"
 }
 
 check_errors() {
     refused 400 'has no .*candidates' "\"user\": $user"
     refused 400 'set .*item.* to one of .*price' '"user": {"user": "u1"}, "candidates": ["i1"]'
+    refused 400 'set .*item.* to one of .*item' '"user": {"user": "u1", "day": 1, "tags": ["t1"], "item": null}, "candidates": ["i1"]'
     refused 400 'item: itm: the model has no such input' '"item": "itm", "candidates": ["i1"]'
     refused 400 'scores are click, like, feed, boosted' '"by": "fed", "candidates": []'
     refused 400 'top_k: expected a whole number' '"top_k": -1, "candidates": []'
@@ -85,7 +86,7 @@ for options in "--rank-cache 0" "--batch-rows 64 --batch-window 100000"; do
     check_forms
     check_errors
     curl -sS -m "$patience" "$url/metrics" >metrics.txt
-    check "the answers are counted" grep -qx 'mtps_answers_total{form="rank",code="200"} 10' metrics.txt
+    check "the answers are counted" grep -qx 'mtps_answers_total{form="rank",code="200"} 11' metrics.txt
     check_together
     kill "$job"
     wait "$job" || true

@@ -139,6 +139,43 @@ static void test_a_withheld_task_withholds_its_scores(void **state)
     close_all();
 }
 
+static void test_a_withheld_default_is_not_replaced(void **state)
+{
+    static const char *const withheld[] = {NULL, "feed", "click"};
+    size_t by = SIZE_MAX;
+    assert_int_equal(open_with(*state, both, "\"withheld\": [\"click\"]"), MTPS_OK);
+    for (size_t i = 0; i < sizeof withheld / sizeof *withheld; i++) {
+        assert_int_equal(mtps_choose_score(f.model, withheld[i], &by, &f.error),
+                         MTPS_USAGE);
+        assert_non_null(strstr(f.error.text, "because the new task click is not fit"));
+    }
+    assert_int_equal(mtps_choose_score(f.model, "paid", &by, NULL), MTPS_OK);
+    assert_int_equal(by, 1);
+    assert_int_equal(mtps_choose_score(NULL, "paid", &by, NULL), MTPS_USAGE);
+    close_all();
+}
+
+static void test_a_bad_column_is_blamed_on_its_giver(void **state)
+{
+    assert_int_equal(open_with(*state, both, NULL), MTPS_OK);
+    score();
+    size_t input = (size_t)mtps_find_input(f.model, "user"), order[2];
+    const struct mtps_value values[] = {mtps_integer(1), mtps_text("high")};
+    const struct mtps_request request = {f.rows, &input, 1, values, 2, NULL};
+    *value(0, "user") = (struct mtps_value){0};
+    *value(0, "bid") = values[1];
+    assert_int_equal(mtps_rank(f.scorer, &request, 0, 2, order, NULL, &f.error),
+                     MTPS_DATA);
+    assert_non_null(strstr(f.error.text, "user: ranking.scores.paid: column bid"));
+    assert_int_equal(f.error.row, SIZE_MAX);
+    input = (size_t)mtps_find_input(f.model, "bid");
+    *value(0, "bid") = (struct mtps_value){0};
+    assert_int_equal(mtps_rank(f.scorer, &request, 0, 2, order, NULL, &f.error),
+                     MTPS_DATA);
+    assert_int_equal(f.error.row, 1);
+    close_all();
+}
+
 static void test_a_wrong_header_is_refused(void **state)
 {
     static const char *const members[] = {"\"score_columns\": bid",
@@ -160,6 +197,8 @@ int main(void)
         cmocka_unit_test(test_faults_are_named),
         cmocka_unit_test(test_a_score_of_tasks_needs_no_rows),
         cmocka_unit_test(test_a_withheld_task_withholds_its_scores),
+        cmocka_unit_test(test_a_withheld_default_is_not_replaced),
+        cmocka_unit_test(test_a_bad_column_is_blamed_on_its_giver),
         cmocka_unit_test(test_a_wrong_header_is_refused)};
     return cmocka_run_group_tests(tests, bundle_sample_setup, bundle_sample_teardown);
 }
