@@ -233,7 +233,8 @@ static enum status calibrate(const struct args *a, struct job *j, const char *pa
 
 int cmd_calibrate(int argc, char **argv)
 {
-    static struct args a = {.scoring = {.servers = SIZE_MAX, .hash_first = true}};
+    static struct args a = {
+        .scoring = {.servers = SIZE_MAX, .hash_first = true, .calibrates = true}};
     struct settings *settings = NULL;
     struct error err = {0};
     struct job job;

@@ -119,7 +119,8 @@ static const struct argp_option options[] = {
                                          "ONNX file if they have at most N rows in total, "
                                          "otherwise in separate files (default: 2000000)", 0},
     {"version", KEY_VERSION, "N", 0, "version number (default: the checkpoint's step, plus the steps of "
-                                     "the runs that it hot-started from; at least 1)", 0},
+                                     "the runs that it hot-started from; at least 1; if DIR has that version with "
+                                     "another calibration, the number after the highest one)", 0},
     {"set", KEY_SET, "KEY=VALUE", 0, "change a named score or a parameter, as in ranking.params.a=4 (repeatable); "
                                      "if DIR has the checkpoint's version already, the export gets the "
                                      "number after the highest one", 0},

@@ -1,7 +1,9 @@
 #include "cli/job/scoring.h"
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "worker/ckpt/saver.h"
 #include "worker/session/session_calibration.h"
@@ -51,8 +53,34 @@ static enum status check_model(const struct settings *then, const struct setting
     return st;
 }
 
-enum status scoring_settings_from(const struct common_args *c, const char *text, const char *what,
-                                  struct lists_source lists, struct settings **out, struct error *err)
+static bool same_calibration(const struct calibration_cfg *a, const struct calibration_cfg *b)
+{
+    if (!a->given || !b->given) return a->given == b->given;
+    bool same = a->min_rows == b->min_rows && a->tasks.n == b->tasks.n &&
+                !strcmp(a->by.text ? a->by.text : "", b->by.text ? b->by.text : "");
+    for (size_t i = 0; same && i < a->tasks.n; i++) same = !strcmp(a->tasks.v[i], b->tasks.v[i]);
+    return same;
+}
+
+/* A model brings its calibration along. A file given with -c may be older than that, so it gets only a warning. */
+static enum status check_calibration_kept(const struct common_args *c, const struct settings *then,
+                                          const struct settings *now, const char *what, struct error *err)
+{
+    if (same_calibration(&then->calibration, &now->calibration)) return ST_OK;
+    for (size_t i = 0; i < c->n_sets; i++) {
+        size_t n = strcspn(c->sets[i], ".=");
+        if (n != strlen("calibration") || strncmp(c->sets[i], "calibration", n) != 0) continue;
+        error_set(err, ST_USAGE, "--set %.100s: this command cannot change the calibration of %s", c->sets[i], what);
+        return error_hint(err, ST_USAGE, "`mtps calibrate RUN -o NEW` fits another one, and `mtps eval --uncalibrated` "
+                                         "measures the scores without it");
+    }
+    if (c->config && then->calibration.given)
+        log_line(LOG_WARN, "ckpt", "%s keeps its own calibration, which differs from that in %s", what, c->config);
+    return ST_OK;
+}
+
+static enum status settings_from(const struct common_args *c, bool calibrates, const char *text, const char *what,
+                                 struct lists_source lists, struct settings **out, struct error *err)
 {
     struct settings *then = NULL, *now = NULL;
     enum status st = settings_parse(text, what, NULL, 0, &then, err);
@@ -60,6 +88,7 @@ enum status scoring_settings_from(const struct common_args *c, const char *text,
         st = c->config ? settings_load(c->config, c->sets, c->n_sets, &now, err)
                        : settings_parse(text, what, c->sets, c->n_sets, &now, err);
     if (st == ST_OK) st = check_model(then, now, what, err);
+    if (st == ST_OK && !calibrates) st = check_calibration_kept(c, then, now, what, err);
     if (st == ST_OK) st = lists_attach(then, lists, now, err);
     settings_destroy(then);
     if (st != ST_OK) {
@@ -72,13 +101,20 @@ enum status scoring_settings_from(const struct common_args *c, const char *text,
     return ST_OK;
 }
 
+enum status scoring_settings_from(const struct common_args *c, const char *text, const char *what,
+                                  struct lists_source lists, struct settings **out, struct error *err)
+{
+    return settings_from(c, false, text, what, lists, out, err);
+}
+
 enum status scoring_settings(const struct scoring_args *a, char **path, struct settings **out,
                              struct error *err)
 {
     struct ckpt *ckpt;
     TRY((a->hash_first ? ckpt_resolve : ckpt_resolve_to_load)(a->ckpt, cli_warn, NULL, path, err));
     TRY(ckpt_open(*path, false, &ckpt, err));
-    enum status st = scoring_settings_from(&a->common, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), out, err);
+    enum status st =
+        settings_from(&a->common, a->calibrates, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), out, err);
     ckpt_close(ckpt);
     return st;
 }

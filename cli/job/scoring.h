@@ -11,6 +11,7 @@ struct scoring_args {
     const char *ckpt; /* checkpoint or run directory */
     bool ckpt_optional;
     bool hash_first;  /* the choice of scoring_settings is final */
+    bool calibrates;  /* the command fits a calibration, so its keys may change */
     size_t servers;   /* SIZE_MAX: as configured */
 };
 

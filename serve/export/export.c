@@ -117,12 +117,36 @@ enum status export_describe(struct export *e, struct error *err)
     return check_shared(e, err);
 }
 
-/* Other named scores or parameters make another version of the same checkpoint. */
+static bool same_array(const struct named_array *a, const struct named_array *b)
+{
+    if (!b || a->type != b->type || a->rows != b->rows || a->cols != b->cols) return false;
+    return !a->rows || !memcmp(a->data, b->data, a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type));
+}
+
+/* Whether the checkpoint has a calibration that the version in this folder is not known to have. */
+static bool is_recalibrated(const struct export *e, const char *folder)
+{
+    char path[PATH_MAX + sizeof BUNDLE_FILE];
+    struct mtps_model *m;
+    struct error ignored;
+    if (!ckpt_find_state(e->ckpt, CALIBRATION_PREFIX "by")) return false;
+    snprintf(path, sizeof path, "%s/%s", folder, BUNDLE_FILE);
+    if (loaded_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, &ignored) != ST_OK) return true;
+    const struct calibration *c = m->calibration;
+    bool same = c != NULL;
+    for (size_t i = 0; same && i < c->n_arrays; i++)
+        same = same_array(&c->arrays[i], ckpt_find_state(e->ckpt, c->arrays[i].name));
+    loaded_release(m);
+    return !same;
+}
+
+/* Other named scores, parameters or calibrations make another version of the same step. */
 static void avoid_taken_version(struct export *e)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/%llu", e->spec->dir, (unsigned long long)e->version);
-    if (file_exists(path)) e->version = bundle_newest_version(e->spec->dir) + 1;
+    if (file_exists(path) && (e->spec->n_sets || is_recalibrated(e, path)))
+        e->version = bundle_newest_version(e->spec->dir) + 1;
 }
 
 static void warn_uncalibrated(const struct export *e)
@@ -147,7 +171,7 @@ static enum status open_export(struct export *e, struct error *err)
     e->steps = all_steps(e->ckpt);
     /* Versions are from 1 on, and a hot start's are above that of the model it started from. */
     e->version = e->spec->version ? e->spec->version : e->steps + !ckpt_meta(e->ckpt)->step;
-    if (e->spec->n_sets && !e->spec->version) avoid_taken_version(e);
+    if (!e->spec->version) avoid_taken_version(e);
     return export_count_rows(e, err);
 }
 

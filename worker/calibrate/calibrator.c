@@ -37,16 +37,30 @@ static enum status add_block(void *arg, UNUSED uint64_t block, const struct batc
     return ST_OK;
 }
 
+static void warn_of_little_evidence(const struct settings *s, const struct evidence *e,
+                                    size_t task, const char *what)
+{
+    double rows = 0;
+    for (size_t i = 0; i < e->n && !e->bins[i].place.in_segment; i++)
+        if (e->bins[i].place.task == task) rows += e->bins[i].rows;
+    if (!maps_can_fit(e, task))
+        log_line(LOG_WARN, "calibration",
+                 "task %s is left as it is, because it has no positive or no negative "
+                 "labels in %s",
+                 s->tasks[task].name, what);
+    else if (rows < (double)s->calibration.min_rows)
+        log_line(LOG_WARN, "calibration",
+                 "task %s has only %.0f labelled rows in %s, fewer than "
+                 "calibration.min_rows (%zu), so its calibration is unreliable",
+                 s->tasks[task].name, rows, what, s->calibration.min_rows);
+}
+
 static enum status fit_maps(const struct schema *schema, const struct evidence *e,
                             const char *what, struct calibration **out, struct error *err)
 {
     const struct settings *s = schema->settings;
     for (size_t k = 0; k < s->n_tasks; k++)
-        if (calibration_covers(s, k) && !maps_can_fit(e, k))
-            log_line(LOG_WARN, "calibration",
-                     "task %s is left as it is, because %s lacks positive or negative "
-                     "labels for it",
-                     s->tasks[k].name, what);
+        if (calibration_covers(s, k)) warn_of_little_evidence(s, e, k, what);
     return maps_fit(schema, e, out, err);
 }
 

@@ -75,6 +75,18 @@ expect_exit 0 "a model without held-out data" "${train[@]}" --run-dir alone --se
 expect_error 64 'no data.valid to calibrate on' "needs files" "$MTPS" calibrate alone -o none
 expect_exit 0 "and is calibrated on them" "$MTPS" calibrate alone valid.csv --by page -o alone2
 same_scores "in the same way" alone2
+for run in raw later; do expect_exit 0 "$run is exported into one folder" "$MTPS" export $run -o versions; done
+check "where the calibrated run is the newest version" cmp <(scored --bundle versions eval.csv) pages.csv
+"$MTPS" export later -o once >/dev/null
+expect_error 73 'already exists' "the same calibration is no new version" "$MTPS" export later -o once
+expect_error 64 'cannot change the calibration' "eval refuses to drop a calibration" "$MTPS" eval later --set calibration=null
+check "and names the option" grep -q -e --uncalibrated "$err"
+for source in --ckpt=later --bundle=once; do
+    expect_error 64 'cannot change the calibration' "predict refuses another ($source)" \
+        "$MTPS" predict $source -i eval.csv --set calibration.by=level
+done
+expect_exit 0 "a configuration without the calibration" "$MTPS" eval later -c model.yaml
+check "gets a warning" grep -q 'keeps its own calibration' "$err"
 expect_error 73 'already contains checkpoints' "an output is not overwritten" "$MTPS" calibrate raw -o later
 expect_error 78 'calibration' "training does not add one to a finished run" "${train[@]}" --run-dir raw "${by_page[@]}"
 check "but names the command" grep -q 'mtps calibrate raw -o NEW' "$err"
@@ -105,6 +117,9 @@ wrong "'level' is for training only" "a feature that requests lack" --set calibr
 wrong "there is no task 'clik'" "an unknown task" --set 'calibration.tasks=[clik]'
 wrong "task 'buy' is not bce" "a regression" --set 'calibration.tasks=[buy]' --set tasks.buy.loss=mse
 wrong "only one of the funnel's steps" "a part of a funnel" --set 'calibration.tasks=[buy]' --set 'model.funnel=[click, buy]'
+head -n 31 valid.csv >few.csv
+expect_exit 0 "a few rows" "$MTPS" calibrate raw few.csv -o few
+check "get a warning" grep -q 'task click has only 30 labelled rows' "$err"
 awk -F, 'NR == 1 || !$7' valid.csv >unsold.csv
 expect_exit 0 "rows without a positive label" "$MTPS" calibrate raw unsold.csv -o unsold
 check "get a warning" grep -q 'task buy is left as it is' "$err"
