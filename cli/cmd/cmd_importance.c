@@ -69,6 +69,13 @@ struct groups {
     size_t n;
 };
 
+static bool is_training_only(const struct settings *s, const char *name)
+{
+    for (size_t i = 0; i < s->n_features; i++)
+        if (s->features[i].training_only && settings_names_fit(&s->features[i].names, name)) return true;
+    return false;
+}
+
 static enum status find_feature(const struct schema *s, const char *name, size_t n,
                                 size_t *out, struct error *err)
 {
@@ -77,9 +84,14 @@ static enum status find_feature(const struct schema *s, const char *name, size_t
         const char *have = s->features[*out].name;
         if (strlen(have) == n && !memcmp(have, name, n)) return ST_OK;
     }
+    char *wanted = mem_strndup(name, n);
+    if (wanted && is_training_only(s->settings, wanted)) {
+        error_set(err, ST_USAGE, "--feature: '%s' is for training only, so no score depends on it", wanted);
+        mem_free(wanted);
+        return error_hint(err, ST_USAGE, "name a feature without training_only");
+    }
     error_set(err, ST_USAGE, "--feature: there is no feature '%.*s'", (int)n, name);
     const char **names = mem_array(s->n_features, sizeof *names);
-    char *wanted = mem_strndup(name, n);
     for (size_t i = 0; names && i < s->n_features; i++) names[i] = s->features[i].name;
     if (names && wanted) nearest = nearest_word(wanted, names, s->n_features);
     mem_free(names);

@@ -63,11 +63,25 @@ static enum status check_attention(const struct settings *s, const struct featur
     return ST_OK;
 }
 
+/* The features of the towers do not include those for training only. */
+static enum status check_known(const struct settings *s, const struct list_cfg *list, const char *key,
+                               const char *const *features, size_t n, struct error *err)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        const struct feature_cfg *f = entry_of(s, list->v[i]);
+        if (!f || !f->training_only || settings_names_fit(&f->except, list->v[i])) continue;
+        config_fail(err, list->at, "%s: '%s' is for training only, so only the bias tower reads it", key,
+                    list->v[i]);
+        return error_hint(err, ST_USAGE, "remove it from this list");
+    }
+    return name_match_all_known(list, key, features, n, err);
+}
+
 enum status settings_sides(const struct settings *s, const char *const *features, size_t n,
                            enum model_side *out, struct error *err)
 {
-    TRY(name_match_all_known(&s->model.user.features, "model.user.features", features, n, err));
-    TRY(name_match_all_known(&s->model.item.features, "model.item.features", features, n, err));
+    TRY(check_known(s, &s->model.user.features, "model.user.features", features, n, err));
+    TRY(check_known(s, &s->model.item.features, "model.item.features", features, n, err));
     struct name_match lists[N_SIDES] = {0};
     enum status st = ST_OK;
     for (size_t side = 0; st == ST_OK && side < N_SIDES; side++)

@@ -234,7 +234,8 @@ static enum status read_pairs(const struct reading *r, const struct node *value,
         if (one->kind != NODE_SCALAR) return wrong(r, one);
         out->key[out->n] = value->keys[i]->text;
         out->value[out->n] = one->text;
-        out->where[out->n++] = value->keys[i]->at;
+        /* --set replaces a value and leaves its key in the file. */
+        out->where[out->n++] = one->at.file == value->keys[i]->at.file ? value->keys[i]->at : one->at;
     }
     return ST_OK;
 }

@@ -306,6 +306,19 @@ static enum status check_param(const struct ranking *r, size_t param, struct err
     return error_hint(err, ST_USAGE, "use it in ranking.scores, or set it to null");
 }
 
+/* A funnel's conditional score, such as like|click, is no name in an expression. */
+static enum status hint_ratio(const struct settings *s, size_t score, enum status st,
+                              struct error *err)
+{
+    for (size_t k = s->n_tasks; st == ST_USAGE && k < s->n_scores; k++) {
+        const char *name = s->scores[k].name, *bar = strchr(name, '|');
+        if (bar && strstr(s->ranking.expr[score].text, name))
+            return error_hint(err, st, "write (%.*s / %s) for the conditional score %s",
+                              (int)(bar - name), name, bar + 1, name);
+    }
+    return st;
+}
+
 static enum status parse_scores(struct compiler *c, const char *const *known,
                                 size_t n_known)
 {
@@ -319,8 +332,9 @@ static enum status parse_scores(struct compiler *c, const char *const *known,
     for (size_t i = 0; i < r->n_params; i++)
         c->names[s->n_tasks + i] = s->ranking.params.key[i];
     for (size_t i = 0; i < r->n_scores; i++) {
-        TRY(expr_parse_number(&s->ranking.expr[i], known, n_known, c->names, n_names(r),
-                              &r->programs[i].expr, c->err));
+        enum status st = expr_parse_number(&s->ranking.expr[i], known, n_known, c->names,
+                                           n_names(r), &r->programs[i].expr, c->err);
+        TRY(hint_ratio(s, i, st, c->err));
         n_code += r->programs[i].expr->n_code;
     }
     ARENA_ARRAY(&r->arena, r->columns, n_code);

@@ -6,6 +6,7 @@ import contextlib
 import html
 import json
 import os
+import re
 import shutil
 import tempfile
 from collections.abc import Mapping, Sequence
@@ -138,7 +139,7 @@ class Run:
         words = ["predict", f"--ckpt={self._path}", *(["--keep", listed(texts(keep))] if keep else [])]
         left_out: list[str] = []
         if data is not None and frames.is_table(data) and not len(data):
-            tasks = list(self.metrics.index)
+            tasks = [*(list(self.metrics.index) or self._keys_under("tasks:")), *self._keys_under("ranking:\n  scores:")]
             return pandas.DataFrame(columns=[*(f"{name}_input" if name in tasks else name for name in texts(keep)), *tasks], dtype=float)
         if data is not None:
             files = [os.path.abspath(path) for path in paths(data, left_out)]
@@ -194,6 +195,13 @@ class Run:
         if not os.path.exists(page) or os.path.getmtime(page) < modified:
             self.page()
         return inline(page)
+
+    def _keys_under(self, section: str) -> list[str]:
+        """The keys below these lines of config.yaml, which mtps prints with one key a line."""
+        indent = "  " * section.count(":")
+        with open(os.path.join(self._path, "config.yaml"), encoding="utf-8") as file:
+            found = re.search(f"^{section}\n((?:{indent}.*\n)*)", file.read(), re.MULTILINE)
+        return re.findall(f'^{indent}"?([^ "].*?)"?:(?: |$)', found[1] if found else "", re.MULTILINE)
 
     def _read(self, name: str) -> dict[str, Any]:
         try:

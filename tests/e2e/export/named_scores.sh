@@ -86,6 +86,8 @@ other=(--set ranking.params.a=2 --set ranking.params.b=1.3)
 "$MTPS" predict -q runs/small eval.csv -o other.csv "${other[@]}" >/dev/null
 expect_exit 0 "--set changes the parameters" compare file other.csv 2 1.3
 expect_error 64 'ranking.params.c: no score uses' "a misspelt one is refused" "$MTPS" predict runs/small --set ranking.params.c=2
+expect_error 64 '[-]-set.*ranking.params.a: expected a finite' "a bad value is blamed on --set" \
+    "$MTPS" predict runs/small --set ranking.params.a=nan
 cut -d , -f 1-8 eval.csv >short.csv
 expect_error 64 '"length" is not in the data' "a file must have the columns" "$MTPS" predict runs/small short.csv
 cut -d , -f 1-5,9 eval.csv | sed '2s/[0-9]*$/long/' >bad.csv
@@ -124,6 +126,8 @@ same "a model whose features are a pattern" "$(scores --ckpt runs/pattern)" "$(s
 "$MTPS" train -c small.yaml --run-dir runs/funnel --set 'model={type: esmm, funnel: [click, like], towers: {layers: [4]}}' \
     --publish funnel >/dev/null 2>&1
 expect_exit 0 "and a funnel" env MTPS_PYTHON=false "$MTPS" verify-export runs/funnel --bundle funnel
+run "$MTPS" predict runs/funnel --set 'ranking.scores.x=2 * like|click'
+check "whose conditional score is written as a ratio" grep -qF 'write (like / click)' "$err"
 "$MTPS" calibrate runs/small eval.csv -o runs/calibrated >/dev/null 2>&1
 "$MTPS" predict -q runs/calibrated eval.csv -o calibrated.csv >/dev/null
 check "a calibration changes them" test "$(cut -d , -f 4 calibrated.csv)" != "$(cut -d , -f 4 want.csv)"

@@ -80,5 +80,8 @@ same "  without changing a score" "$("$MTPS" predict -q --ckpt added -i items.cs
 expect_error 64 'cannot be of kind id' "an id for training only" "${short[@]}" --set features.position.kind=id
 expect_error 64 'nothing is left to score' "no other feature" "${short[@]}" \
     --set 'features=[{name: position, kind: one_hot, training_only: true}]'
+expect_error 64 "'position' is for training only" "its importance" "$MTPS" importance one --feature position
+expect_error 64 "'position' is for training only" "a tower that names it" "${short[@]}" \
+    --set 'model={type: two_tower, user: {features: [position], layers: [4]}, item: {features: [item], layers: [4]}}'
 expect_error 64 'position|scroll' "training files without the position" "${short[@]}" --set data.train=eval.csv
 finish

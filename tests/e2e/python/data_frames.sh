@@ -156,7 +156,9 @@ assert scores.dtypes.eq(float).all() and scores.isna().any(axis=1).sum() == 1
 assert list(run.predict(later[:0]).columns) == list(scores.columns)
 labelled = run.predict(odd, keep="click")
 assert list(labelled.click_input) == list(odd.click.astype(int).astype(str)) and labelled.click.equals(scores.click)
-one_task = mtps.train({"features": [{"name": "price", "kind": "dense"}], "tasks": {"click": {"label": "click"}}, "model": {"type": "lr"}}, rows, run_dir="one-task")
+one_task = mtps.train({"features": [{"name": "price", "kind": "dense"}], "tasks": {"click": {"label": "click"}}, "model": {"type": "lr"},
+                       "ranking": {"scores": {"twice": "2 * click"}}}, rows, run_dir="one-task")
+assert list(one_task.predict(later[:0]).columns) == ["click", "twice"]
 assert list(one_task.predict(odd[:6]).click.isna()) == [False, False, False, True, False, False]
 
 # From a frame to a model.
