@@ -17,11 +17,12 @@ if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
 endif()
 
 # clang also warns of what is meant here: `#pragma GCC target` (see mtps_vector_file), enumerators
-# as plain numbers, doubles as conditions, `|` to call both sides, the spelling of VECTOR_CLONES.
+# as plain numbers, doubles as conditions, `|` to call both sides, fields left at zero, and the
+# spelling of VECTOR_CLONES.
 if(CMAKE_C_COMPILER_ID STREQUAL Clang)
   target_compile_options(mtps_options INTERFACE
     -Wno-unknown-pragmas -Wno-enum-float-conversion -Wno-enum-enum-conversion -Wno-float-conversion
-    -Wno-bitwise-instead-of-logical -Wno-target-clones-mixed-specifiers)
+    -Wno-bitwise-instead-of-logical -Wno-missing-field-initializers -Wno-target-clones-mixed-specifiers)
 endif()
 
 # Hardening, in every binary (docs/reasons.md; lint.hardening checks those that ship). What the

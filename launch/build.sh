@@ -30,7 +30,7 @@ log=$dir/build.log
     cmake -S "$top" -B "$dir" "${options[@]}" &&
         cmake --build "$dir" --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" "$@"
 } >"$log" 2>&1 </dev/null || {
-    grep -E -A 12 'error|warning|FAILED|CMake Error' "$log" | head -n 60 >&2 || tail -n 40 "$log" >&2
+    grep -E -A 12 'error:|warning:|FAILED|CMake Error' "$log" | head -n 60 >&2 || tail -n 40 "$log" >&2
     printf 'error: build: %s: failed\nhint: the whole log is %s\n' "$dir" "$log" >&2
     exit 70
 }
