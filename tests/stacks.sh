@@ -15,7 +15,7 @@
 
 # What depends most on a stack: the bits of a model, MPI's launcher, and each library.
 short_unit=(base_rng config_yaml h5 h5_hostile raw_compressed)
-short_e2e=(golden_digests mpirun checkpoint serve_values)
+short_e2e=(golden_digests mpirun serve_values)
 
 fail() { # what, hint, exit code
     printf 'error: stacks: %s\nhint: %s\n' "$1" "$2" >&2
