@@ -3,6 +3,7 @@
 #
 #   tests/lint.sh              all of them, including uncommitted ones
 #   tests/lint.sh FILE...      only these
+#   tests/lint.sh --deep ...   lets clang-tidy follow ten times as many paths through a function
 #
 # C: clang-tidy (.clang-tidy lists the checks) and clang-format. Shell: shellcheck. Python: ruff,
 # and mypy outside tests/. Older files are not linted, even after a rename. `clang-format -i FILE`
@@ -13,6 +14,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 release=ff38302369d678df2c5bc410a1cd66a8a554d165
 build=${BUILD:-build/tests} # its compile_commands.json says how C files are compiled
 verdict=0
+nodes=20000 # of the static analyzer's graph for one function, which is where the time goes
+if [ "${1:-}" = --deep ]; then nodes=225000 && shift; fi
 
 cannot() { # what, why
     echo "skipped: $1: $2"
@@ -75,13 +78,13 @@ check() {
 tidy() {
     local file stamp
     for file in "$@"; do
-        stamp=$build/lint/${file//\//_}
+        stamp=$build/lint/$nodes-${file//\//_}
         [ "$stamp" -nt "$file" ] && [ "$stamp" -nt .clang-tidy ] && continue
         [[ $file != *.h ]] || grep -q '^    return' "$file" || continue # declarations alone
         printf '%s\0%s\0' "$file" "$stamp"
-    done | xargs -0 -r -n 2 -P "$(nproc)" bash -c '
+    done | NODES=$nodes xargs -0 -r -n 2 -P "$(nproc)" bash -c '
         clang-tidy --quiet -p "$0" --extra-arg=-Wno-unknown-warning-option --extra-arg=-include"$PWD/tests/lint.h" \
-            "$1" 2>"$2.err" && touch "$2" && exit
+            --extra-arg={-Xclang,-analyzer-config,-Xclang,max-nodes="$NODES"} "$1" 2>"$2.err" && touch "$2" && exit
         grep -E "error:|Error" "$2.err"
         exit 1' "$build"
 }

@@ -10,12 +10,15 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib/sets.sh"
 seconds=${1:-3600}
 [[ $seconds =~ ^[0-9]+$ ]] || { printf 'error: thorough: %s: not a number of seconds\nhint: tests/thorough.sh 600\n' "$seconds" >&2; exit 64; }
-provide test
+provide extended
 
 echo "== thorough tests"
 build_tests
 # One at a time: some of them measure speed.
 run_set thorough -L '^thorough$' -j 1
+
+echo "== the linters, with the whole depth of the static analyzer"
+tests/lint.sh --deep
 
 echo "== unit tests and corpora under address and undefined-behaviour sanitizers"
 launch/build.sh build/asan -DCMAKE_BUILD_TYPE=Debug -DMTPS_SANITIZE=address,undefined
