@@ -29,7 +29,8 @@ ASAN_OPTIONS=detect_leaks=0 UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 \
     ctest --test-dir build/asan -R '^unit.serve_load_full$' --output-on-failure --no-tests=error </dev/null
 
 echo "== the threads of a step under ThreadSanitizer"
-launch/build.sh build/tsan -DCMAKE_BUILD_TYPE=Debug -DMTPS_SANITIZE=thread -- test_unit_step_threads
+launch/build.sh build/tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O2 -g" \
+    -DMTPS_SANITIZE=thread -- test_unit_step_threads
 # ThreadSanitizer of gcc 12 cannot start where addresses are as random as newer kernels make them.
 TSAN_OPTIONS=halt_on_error=1 setarch "$(uname -m)" --addr-no-randomize \
     ctest --test-dir build/tsan -R '^unit.step_threads$' --output-on-failure --no-tests=error </dev/null
