@@ -243,15 +243,16 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
     sigset_t blocked;
     sigemptyset(&blocked);
     if (mpirun_stop_signal(m) != SIGTERM) sigaddset(&blocked, SIGTERM);
+    /* SIGUSR1 and SIGUSR2 would kill mpirun before it has installed its handlers, and after
+     * it has removed them. */
     struct child_spec spec = {.argv = line.argv,
                               .program = m->path,
                               .in = {.path = "/dev/null"},
                               .errors = {.fd = job->errors},
                               .own_group = true,
                               .death_signal = SIGKILL,
-                              .mask = &blocked};
-    /* These would kill mpirun and the ranks before they have installed their handlers. */
-    if (job->hosts) memcpy(spec.ignored, (int[]){SIGUSR1, SIGUSR2}, sizeof spec.ignored);
+                              .mask = &blocked,
+                              .ignored = {SIGUSR1, SIGUSR2}};
     enum status st = child_start(&spec, pid, err);
     mem_free(line.argv);
     return st;

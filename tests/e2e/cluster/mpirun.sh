@@ -71,6 +71,11 @@ eventually "SIGUSR1 to a local job writes a checkpoint" test -e runs/signals/che
 kill -USR2 "$job"
 stops runs/signals "SIGUSR2 stops it"
 
+in_background "$MTPS" launch --local 2 sh -c 'touch started && exec sleep 1000'
+until_true test -e started
+kill -TERM "$job"
+ends_with '[1-9][0-9]*' "a stop ends a local command that handles no signals"
+
 start runs/killed --local 2 "$MTPS" train
 kill -KILL "$(rank_pid "$job" 1)"
 ends_with '137|76' "a killed rank ends a local job"
