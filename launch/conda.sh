@@ -65,3 +65,13 @@ conda_use() {
     unset CFLAGS CPPFLAGS LDFLAGS CPATH C_INCLUDE_PATH LIBRARY_PATH LD_LIBRARY_PATH
     unset HDF5_ROOT HDF5_DIR MPI_HOME MPI_ROOT I_MPI_ROOT
 }
+
+# conda_offer DIR: pkg-config also finds the libraries of this environment, after all others. Does
+# nothing if there is no such environment.
+conda_offer() {
+    conda_is_made "$1" || return 0
+    PKG_CONFIG_PATH=${PKG_CONFIG_PATH:+$PKG_CONFIG_PATH:}$(realpath "$1")/lib/pkgconfig
+    export PKG_CONFIG_PATH
+}
+
+conda_is_asked_for() { [ "${MTPS_USE_CONDA:-0}" != 0 ]; }

@@ -112,18 +112,28 @@ lacks() {
 provide_libraries() {
     local options=(-DMTPS_TESTS=OFF) missing packages hint
     [ -z "$group" ] || options=(-DMTPS_TESTS=ON)
-    if [ -z "${MTPS_USE_CONDA:-}" ] && [ ! -f build/env/mtps-packages ]; then
+    if ! conda_is_asked_for && [ ! -f build/env/mtps-packages ]; then
         if may_install && ! debian_has "${debian_build[@]}" && [ -n "$(lacks "${options[@]}" -DMTPS_SERVER=ON)" ]; then
             debian_install "${debian_build[@]}"
         fi
+        conda_offer build/cmocka
         missing=$(lacks "${options[@]}")
         [ -n "$missing" ] || return 0
+        # The tests' own library is no reason to give up the system's compiler and MPI.
+        if [ -n "$group" ] && conda_program >/dev/null && [ -z "$(lacks -DMTPS_TESTS=OFF)" ]; then
+            conda_make build/cmocka cmocka
+            return
+        fi
         printf 'mtps cannot be built with what is installed:\n  %s\n' "${missing//$'\n'/$'\n'  }" >&2
         hint="load modules that provide it, or put micromamba, mamba or conda on the PATH and run this again"
         if is_debian && ! debian_has "${debian_build[@]}"; then
             hint+="; or, as root: apt-get install $(debian_missing "${debian_build[@]}" | xargs)"
         fi
         conda_program >/dev/null || fail "something is missing (see above)" "$hint"
+        if command -v mpicc >/dev/null; then
+            echo "warning: mtps will use the Open MPI of conda-forge, not the MPI of $(command -v mpicc);" \
+                "docs/install.md says how to keep that one" >&2
+        fi
     fi
     mapfile -t packages < <(conda_packages)
     conda_make build/env "${packages[@]}"
@@ -160,7 +170,7 @@ missing_tools() {
 provide_tools() {
     local wanted=("${debian_test[@]}") python=python3 missing
     [ "$group" = test ] || wanted+=("${debian_extended[@]}")
-    if [ -n "${MTPS_USE_CONDA:-}" ] || [ -f build/tools/mtps-packages ]; then
+    if conda_is_asked_for || [ -f build/tools/mtps-packages ]; then
         conda_make build/tools "${conda_test[@]}"
     elif may_install || debian_has "${debian_test[@]}"; then
         if may_install; then debian_install "${wanted[@]}"; fi

@@ -3,9 +3,9 @@
 #
 #   launch/wheel.sh [DIR]       writes it to DIR (default: build/wheel) and prints its path
 #
-# The wheel needs the glibc that it was compiled for, or a newer one. It is compiled with what
-# launch/install.sh provides, or, with MTPS_USE_CONDA=1, for glibc 2.28 in an environment of its
-# own. CMAKE_ARGS is passed to CMake.
+# The wheel needs the glibc that it was compiled for, or a newer one. It is compiled with the
+# system's libraries. If launch/install.sh takes them from conda-forge, or with MTPS_USE_CONDA=1, it
+# is compiled for glibc 2.28 in an environment of its own. CMAKE_ARGS is passed to CMake.
 set -euo pipefail
 export LC_ALL=C
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -33,13 +33,11 @@ quietly() { # WHAT command...: its output is shown when it fails
     exit 70
 }
 
-if [ -n "${MTPS_USE_CONDA:-}" ]; then
+conda_is_asked_for || conda_is_made "$top/build/env" || "$top/launch/install.sh" >&2
+if conda_is_asked_for || conda_is_made "$top/build/env"; then
     mapfile -t packages < <(portable_packages)
     conda_make "$top/build/wheel-env" "${packages[@]}" >&2
     conda_use "$top/build/wheel-env"
-else
-    "$top/launch/install.sh" >&2
-    conda_use "$top/build/env"
 fi
 
 scratch=$(mktemp -d)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds mtps with other compilers and libraries than Debian's, with warnings as errors, and tests it.
 #
-#   tests/stacks.sh [--all] NAME...
+#   tests/stacks.sh [--all] [--hosts] NAME...
 #
 #   mpich      conda-forge: the newest gcc, MPICH, the newest HDF5
 #   openmpi5   conda-forge: the newest clang, Open MPI 5, HDF5 1.14, glibc 2.28
@@ -11,6 +11,7 @@
 # A short set of tests runs; --all builds everything and runs the default set. A stack lies in
 # build/stacks/NAME, and its results in build/stacks/NAME.xml (JUnit). For root, a user without
 # rights builds the stacks from conda-forge, in a copy of the tree that is removed afterwards.
+# With --hosts, root then launches jobs of that build on emulated hosts and under Slurm.
 . "$(dirname "${BASH_SOURCE[0]}")/lib/sets.sh"
 
 # What depends most on a stack: the bits of a model, MPI's launcher, and each library.
@@ -63,6 +64,10 @@ without_root() { # NAME
         env -u TMPDIR -u MAMBA_ROOT_PREFIX -u CONDA_PKGS_DIRS -u XDG_CACHE_HOME -u XDG_CONFIG_HOME -u XDG_DATA_HOME \
         HOME="$home" PATH="$home/bin:$PATH" mtps/tests/stacks.sh "${all[@]}" "$1") || code=$?
     cp "$home/mtps/build/stacks/$1.xml" build/stacks 2>/dev/null || true
+    if ((code == 0 && hosts)); then
+        conda_use "$home/mtps/build/stacks/$1/env"
+        run_tests "$home/mtps/build/stacks/$1/build" "build/stacks/$1-hosts.xml" -R '^e2e[.](launch|slurm)$' || code=$?
+    fi
     return "$code"
 }
 
@@ -92,11 +97,13 @@ run_stack() { # NAME
     esac
 }
 
-all=()
+all=() hosts=0
 if [ "${1:-}" = --all ]; then all=(--all) && shift; fi
+if [ "${1:-}" = --hosts ]; then hosts=1 && shift; fi
+((!hosts)) || [ "$(id -u)" = 0 ] || fail "--hosts makes network namespaces, which needs root" "leave it out" 64
 for name in "${@:-}"; do
     [[ $name =~ ^(mpich|openmpi5|clang|aarch64)$ ]] ||
-        fail "'$name' is no stack" "tests/stacks.sh [--all] mpich openmpi5 clang aarch64" 64
+        fail "'$name' is no stack" "tests/stacks.sh [--all] [--hosts] mpich openmpi5 clang aarch64" 64
 done
 mkdir -p build/stacks
 failed=()

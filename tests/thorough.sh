@@ -35,7 +35,9 @@ launch/build.sh build/tsan -DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_C_FLAGS_RE
 TSAN_OPTIONS=halt_on_error=1 setarch "$(uname -m)" --addr-no-randomize \
     ctest --test-dir build/tsan -R '^unit.step_threads$' --output-on-failure --no-tests=error </dev/null
 
-tests/stacks.sh --all mpich openmpi5 clang aarch64
+hosts=()
+if [ "$(id -u)" = 0 ]; then hosts=(--hosts); fi
+tests/stacks.sh --all "${hosts[@]}" mpich openmpi5 clang aarch64
 
 echo "== the server with slow clients, and with too many"
 launch/build.sh build/release -DCMAKE_BUILD_TYPE=Release

@@ -148,7 +148,7 @@ enum status raw_reader_names(const struct raw_wanted *want, struct raw_names *ou
     struct raw_wanted nothing = {
         .source = want->source, .slot = want->slot, .collect = out};
     struct bad_rows ignored = {.max = INFINITY};
-    struct raw_reader *r;
+    struct raw_reader *r = NULL;
     TRY(raw_reader_open(&nothing, &ignored, &r, err));
     enum status st = r->kind->names(r->rows, out, err);
     raw_reader_close(r);

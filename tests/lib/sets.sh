@@ -9,6 +9,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 # provide GROUP: installs what is missing for a set, and uses the environments that this has made.
 provide() {
     launch/install.sh "$1"
+    conda_offer build/cmocka
     conda_use build/env
 }
 

@@ -267,7 +267,7 @@ enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *tak
 enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
                        scorer_take *take, void *arg, struct error *err)
 {
-    struct scorer *s;
+    struct scorer *s = NULL;
     TRY(scorer_open(spec, what, &s, err));
     struct range own = partition_part(scorer_n_blocks(spec->data), spec->crew->worker,
                                       spec->crew->n_workers);

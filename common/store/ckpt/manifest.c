@@ -400,7 +400,7 @@ static enum status read_tensors(const struct reader *r, const json_t *root)
     if (!m->tensors || !m->slots) return mem_error(r->err, r->path, m->n_tensors);
     for (size_t i = 0; i < m->n_tensors; i++) {
         const json_t *o = json_array_get(list, i);
-        uint64_t rows, cols;
+        uint64_t rows = 0, cols = 0;
         TRY(get_text(r, o, "name", &m->tensors[i].name));
         TRY(get_number(r, o, "rows", &rows));
         TRY(get_number(r, o, "cols", &cols));

@@ -139,7 +139,7 @@ static enum status index_contents(struct watch *w, const struct entry *e,
 
 enum status watch_note(struct watch *w, const struct log_file *f, struct error *err)
 {
-    struct entry *e;
+    struct entry *e = NULL;
     TRY(find_entry(w, f->path, &e, err));
     e->read = *f;
     e->read.path = e->path;
@@ -189,7 +189,7 @@ static bool refresh(struct watch *w, struct entry *e)
 static enum status meet(void *watch, const struct listed_file *f, struct error *err)
 {
     struct watch *w = watch;
-    struct entry *e;
+    struct entry *e = NULL;
     TRY(find_entry(w, f->path, &e, err));
     bool is_new = !e->scan || e->scan + 1 < w->scan, renamed = e->listed.renamed;
     e->scan = w->scan;

@@ -40,7 +40,6 @@ same "it names all that are missing, but not the optional one" "libfyaml libxxha
     "$(grep -oE 'lib(fyaml|xxhash|microhttpd|archive)' "$err" | xargs)"
 check "and refuses a flag that changes results" grep -q 'the flag -ffast-math changes' "$err"
 
-rm bin/cmake
 cat >bin/mamba <<SCRIPT
 #!/bin/sh
 echo "\$*" >>"$work/calls"
@@ -48,6 +47,18 @@ mkdir -p "\$4"
 [ ! -e "$work/offline" ] || { echo 'no network' && exit 1; }
 SCRIPT
 chmod +x bin/mamba
+# This copy of the tree sees the whole PATH, but for a user who is not root. Its tools come from conda.
+cp -r tree modules
+mkdir -p modules/build/tools user && touch modules/build/tools/mtps-packages
+ln -s ../bin/mamba user/micromamba
+printf '#!/bin/sh\necho 1000\n' >user/id && chmod +x user/id
+sed -i 's/[*]libfyaml[*] | [*]libxxhash[*] | [*]libmicrohttpd[*]/*cmocka*/' bin/pkg-config
+expect_exit 0 "a system that lacks only cmocka" env MTPS_USE_CONDA=0 PATH="$work/user:$PATH" \
+    PKG_CONFIG="$work/bin/pkg-config" CC="$compiler" modules/launch/install.sh test
+check "keeps its compiler and its MPI" test ! -e modules/build/env
+check "and gets cmocka alone" grep -q 'build/cmocka .* cmocka$' calls
+
+rm bin/cmake calls
 touch offline
 expect_error 70 'mamba failed' "a conda program that fails" install
 check "has its messages shown" grep -q 'no network' "$err"
