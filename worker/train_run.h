@@ -31,11 +31,11 @@ struct train_run {
     struct metric_result *valid;   /* [n_scores] on data.valid, at valid_step */
     uint64_t valid_step;
     json_t *calibrated; /* the result before and after calibration, or NULL */
-    bool *undefined; /* [n_scores] scratch of early stopping */
+    bool *undefined;    /* [n_scores] scratch of early stopping */
     bool said_undefined;
-    bool looked;                     /* data.valid is due at this step */
-    bool hurries;                    /* a stop was asked for, which no calibration delays */
-    uint32_t asked;                  /* requests by the clock that are not answered yet */
+    bool looked;    /* data.valid is due at this step */
+    bool hurries;   /* a stop was asked for, which no calibration delays */
+    uint32_t asked; /* requests by the clock that are not answered yet */
     struct worker_progress *earlier; /* of the trainers of earlier passes */
     uint64_t skipped_earlier, reported_step;
     const struct named_array *more; /* [n_more] state for the next checkpoint */

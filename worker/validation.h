@@ -26,6 +26,7 @@ enum status validation_calibrate(struct train_run *r, struct calibration **out,
 enum status validation_load_calibration(struct train_run *r, struct error *err) MUST_USE;
 /* Compares the result without and with it (calibrator_compare), after the evaluation on data.eval
  * if there is one, and otherwise on data.valid. */
-enum status validation_compare(struct train_run *r, json_t **out, struct error *err) MUST_USE;
+enum status validation_compare(struct train_run *r, json_t **out,
+                               struct error *err) MUST_USE;
 
 #endif

@@ -330,7 +330,8 @@ static enum status run_local(struct launch *l, char **command, int *code,
 {
     if (!*command) {
         error_set(err, ST_USAGE, "--local: the command is missing");
-        return error_hint(err, ST_USAGE, "usage: mtps launch --local 3 mtps train -c FILE");
+        return error_hint(err, ST_USAGE,
+                          "usage: mtps launch --local 3 mtps train -c FILE");
     }
     attempt_signals();
     return attempt_run_local(&l->mpirun, l->args.local, command, code, err);

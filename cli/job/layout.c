@@ -75,7 +75,8 @@ static size_t withheld_cores(const struct job *j)
     const struct topology *t = &j->topology;
     cpu_set_t workers, all;
     CPU_ZERO(&workers);
-    if (launcher_kind() == LAUNCHER_SRUN || sched_getaffinity(getppid(), sizeof all, &all))
+    if (launcher_kind() == LAUNCHER_SRUN ||
+        sched_getaffinity(getppid(), sizeof all, &all))
         CPU_ZERO(&all);
     if (!add_cores(j, t->worker_rank, t->n_workers, &workers) ||
         !add_cores(j, t->server_rank, t->n_servers, &all))

@@ -2,6 +2,7 @@
  *
  * The job only scores the rows, unless their scores are stored. The leader then searches
  * alone, after the other ranks have left. */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -292,6 +293,7 @@ int cmd_weights(int argc, char **argv)
     if (st == ST_OK) st = scoring_settings(&a.scoring, &w.ckpt, &w.settings, &err);
     if (st == ST_OK) st = goal_open(&a.goal, w.settings, &w.goal, &err);
     st = job_open(&job, w.settings, a.scoring.servers, st, &err);
+    assert(st != ST_OK || (w.ckpt && w.settings)); /* it passes a failure on */
     if (st == ST_OK) st = get_rows(&w, &job, &scored, &err);
     size_t n_threads = st == ST_OK && job.leader ? threads_size(job.threads) : 0;
     int code = job_close(&job, st, &err);

@@ -16,7 +16,7 @@ struct schema_column {
     size_t
         next; /* the next column of this name, which has another `missing`; or SIZE_MAX */
     const struct list_cfg *missing;
-    int owner; /* -1 the main rows, else the join */
+    int owner;         /* -1 the main rows, else the join */
     bool for_training; /* only training needs it, so files of other rows may lack it */
 };
 

@@ -266,7 +266,8 @@ static void sort_group(struct metric_part *group, enum metric_word by)
     for (size_t i = 1; i < group->n; i++) {
         struct metric_row row = rows[i];
         size_t to = i;
-        for (; to > 0 && rows[to - 1].word[by] > row.word[by]; to--) rows[to] = rows[to - 1];
+        for (; to > 0 && rows[to - 1].word[by] > row.word[by]; to--)
+            rows[to] = rows[to - 1];
         rows[to] = row;
     }
 }

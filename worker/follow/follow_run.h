@@ -44,7 +44,7 @@ struct follow_run {
     const struct settings *settings;
     struct gates *gates;
     struct renewal *renewal; /* of the calibration, or NULL */
-    struct train_run run; /* run.state has the step */
+    struct train_run run;    /* run.state has the step */
     /* The checkpoint with the state of the hooks: resumed, or this run's own that the stage
      * hot-starts from. NULL in a new run. */
     struct ckpt *past;

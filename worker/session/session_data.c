@@ -210,10 +210,9 @@ static enum status build_schema(struct session *s, struct error *err)
                                           : USE_EVAL;
     const struct source_cfg *source = source_of(&s->spec, use);
     if (!source->files.n)
-        return error_set(err, ST_USAGE,
-                         "%s is not set: list its files in the configuration",
-                         use_name(s, uses & (SESSION_TRAIN | SESSION_VALID) ? USE_TRAIN
-                                                                            : USE_EVAL));
+        return error_set(
+            err, ST_USAGE, "%s is not set: list its files in the configuration",
+            use_name(s, uses & (SESSION_TRAIN | SESSION_VALID) ? USE_TRAIN : USE_EVAL));
     TRY(session_schema(s->spec.settings, source, use == USE_INPUT, s->team, &s->schema,
                        err));
     return team_agree(s->team, leads(s) ? schema_check_pretrain(s->schema, err) : ST_OK,

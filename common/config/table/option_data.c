@@ -285,8 +285,9 @@ static const struct option negatives_rows[] = {
              "every epoch has the same ones. Validation and evaluation keep all rows."},
     {"sampled", OPTION_SHARE, .def = "1", .min = 1e-6, .max = 1,
      AT(negatives_cfg, sampled), .unhashed = UNHASHED_ALWAYS,
-     .help = "Share of the log's negative rows that the files of data.train hold, if they "
-             "were sampled when they were written. Other files count as complete."},
+     .help =
+         "Share of the log's negative rows that the files of data.train hold, if they "
+         "were sampled when they were written. Other files count as complete."},
     {"tasks", OPTION_STRINGS, .def_text = "all tasks with the loss bce",
      AT(negatives_cfg, tasks), .unhashed = UNHASHED_ALWAYS,
      .help = "A row is negative if none of these tasks has a label above 0 on it."},

@@ -66,8 +66,9 @@ static const struct option_group mlp = {ROWS(mlp_rows)};
 static const struct option bias_tower_rows[] = {
     {"layers", OPTION_SIZES, .def = "[32]", .min = 1, .max = 65536, .unit = "units",
      AT(mlp_cfg, layers), .unhashed = UNHASHED_ALWAYS,
-     .help = "Hidden layer widths, with the activation tanh. [] gives one weight for each "
-             "input, which learns slowly."},
+     .help =
+         "Hidden layer widths, with the activation tanh. [] gives one weight for each "
+         "input, which learns slowly."},
 };
 static const struct option_group bias_tower = {ROWS(bias_tower_rows)};
 

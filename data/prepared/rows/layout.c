@@ -62,8 +62,7 @@ static enum status add_filters(struct choice *c, const struct data_cfg *d,
         if (add_filter(c, &all[i]->where, NULL) == ST_NOMEM)
             return mem_error(err, "kept columns", 0);
     }
-    if (!same_files(source, &d->train) || !d->valid.given ||
-        d->valid.source.files.n)
+    if (!same_files(source, &d->train) || !d->valid.given || d->valid.source.files.n)
         return ST_OK;
     TRY(add_filter(c, &d->valid.where, err));
     return add_filter(c, &d->valid.by, err);

@@ -112,8 +112,8 @@ static enum status count_and_read(const struct team *team, void *arg, struct err
         own[assignment.n_own++] = i;
     struct bad_rows bad = {.max = 1e6};
     struct raw *all = NULL, *reader = NULL;
-    enum status st = raw_open_uncounted(&s->data, s->source, columns, NULL, NULL, 1 + COUNTERS,
-                                        &bad, &all, err);
+    enum status st = raw_open_uncounted(&s->data, s->source, columns, NULL, NULL,
+                                        1 + COUNTERS, &bad, &all, err);
     st = team_agree(team, st, err);
     if (st == ST_OK) st = raw_count(all, s->source, &assignment, t->cut[team->self], err);
     if (st == ST_OK) st = raw_share(all, &bad, &reader, err);
