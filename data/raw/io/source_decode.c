@@ -14,7 +14,8 @@ struct source_decode {
     char block[DECODE_BLOCK];
     size_t n; /* bytes not decoded yet */
     bool at_end;
-    size_t width; /* bytes of a code unit */
+    size_t width;     /* bytes of a code unit */
+    bool needs_order; /* UTF-16 whose first bytes have not come yet */
 };
 
 /* The names for iconv. Some are supersets, because that is what programs really write. */
@@ -31,6 +32,7 @@ enum status source_decode_open(enum encoding from, struct source_decode **out,
     struct source_decode *d = mem_zeroed(1, sizeof *d);
     if (!d) return mem_error(err, "text decoder", sizeof *d);
     d->width = from == ENCODING_UTF16 ? 2 : 1;
+    d->needs_order = from == ENCODING_UTF16;
     d->converter = iconv_open("UTF-8", names[from]);
     if ((intptr_t)d->converter != -1) {
         *out = d;
@@ -63,8 +65,20 @@ void source_decode_add(struct source_decode *d, size_t n, bool at_end)
     d->at_end = at_end;
 }
 
+/* UTF-16 without a byte order mark is little-endian, as Windows writes it. GNU libiconv would
+ * assume the opposite, so it is given a mark. */
+static void choose_order(struct source_decode *d)
+{
+    char mark[] = "\xff\xfe", unused[8], *in = mark, *out = unused;
+    size_t in_left = 2, out_left = sizeof unused;
+    d->needs_order = false;
+    if (memcmp(d->block, mark, 2) != 0 && memcmp(d->block, "\xfe\xff", 2) != 0)
+        iconv(d->converter, &in, &in_left, &out, &out_left);
+}
+
 size_t source_decode_take(struct source_decode *d, char *to, size_t capacity)
 {
+    if (d->needs_order && d->n >= 2) choose_order(d);
     char *in = d->block, *out = to;
     size_t in_left = d->n, out_left = capacity;
     while (in_left && out_left) {
