@@ -40,8 +40,8 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
 /* The signal that mpirun passes on to the ranks as a request to stop, without ending them.
  * Every mpirun passes on SIGUSR1. */
 int mpirun_stop_signal(const struct mpirun *m);
-/* Whether that request is lost if it comes too early, and so must be repeated. The other
- * mpiruns fail if it comes again while the job ends. */
+/* Whether the stop signal must be repeated. Open MPI loses one that comes too early.
+ * MPICH does not, and fails if a second one comes while the job ends. */
 bool mpirun_loses_signals(const struct mpirun *m);
 /* mpirun's exit code, with 128 + signal for a rank that was killed. */
 int mpirun_exit_code(const struct mpirun *m, int code);

@@ -6,8 +6,9 @@
  * times calibration.min_rows rows, or an eighth of the rows learnt if that is less, because
  * a young model changes fast. Of a longer pass, only that many last rows are scored.
  *
- * A pass changes a very young model so much that maps from its earlier scores would do
- * harm. So it is scored only if the model has learnt at least four times as many rows.
+ * Early in a job, one pass changes the model so much that a calibration from the scores
+ * before it would do harm. So a pass is scored only once the model has learnt at least
+ * four times as many rows as the pass has.
  *
  * All of it depends on the passes alone, so a resume, a replay and any layout give the same
  * bits. */
