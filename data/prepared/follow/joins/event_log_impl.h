@@ -1,0 +1,59 @@
+/* What the files of an event log (event_log.h) share:
+ *
+ *   event_log.c        opens it, keeps its table in step with the ledger, and counts
+ *   event_files.c      reads the files that arrive
+ *   event_watermark.c  tells how far the log has come
+ *   event_plan.c       chooses the files that a delivery needs
+ *
+ * Files that are known but not needed yet are *pending*. They are in no journal record, so a job
+ * that resumes reads them again. A broken file is pending too; it has no times and is never taken. */
+#ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_EVENT_LOG_IMPL_H
+#define MTPS_DATA_PREPARED_FOLLOW_JOINS_EVENT_LOG_IMPL_H
+
+#include "common/base/log_clock.h"
+#include "data/prepared/follow/joins/event_log.h"
+
+struct pending_file {
+    struct event_batch batch; /* it has a hash once it is copied and in the table */
+    bool broken;
+    bool unreadable;    /* it is broken by an error of reading, which may pass */
+    bool counted;       /* it has only been renamed since the ledger took it */
+    bool taken;         /* by the plan that is being made */
+    uint64_t n_delayed; /* its events that rows have needed before it came */
+    struct arena arena;
+};
+
+struct event_log {
+    const struct settings *settings;
+    const struct join_cfg *cfg;
+    size_t join;
+    const struct ledger *ledger;
+    struct watch *watch;
+    bool has_polled;
+    struct pending_file *pending; /* in the order in which they were read */
+    size_t n_pending, max_pending;
+    struct log_clock clock; /* of the files, in the order in which they were read */
+    double advanced_at;
+    struct error mismatch; /* of the last file that lacked a configured column */
+    struct events *table;
+    struct event_tally tally;
+    struct arena arena;
+};
+
+/* What the ledger has of this log; an empty state before the first delivery. */
+struct ledger_log event_log_state(const struct event_log *l);
+/* The files of the ledger, which are `read`, and then the pending ones; NULL after the last. */
+const struct event_batch *event_log_file_at(const struct event_log *l,
+                                            const struct event_batches *read, size_t i);
+/* The table knows a batch by the first 64 bits of the hash of its copy. */
+uint64_t event_log_batch_id(const char *hash);
+
+/* Adds the events of a file, or of its copy, to a table, and notes in `p` what they were. */
+enum status event_files_read(const struct event_log *l, struct events *table,
+                             struct events_batch batch, struct pending_file *p,
+                             struct bad_rows *bad, struct error *err) MUST_USE;
+/* Makes a copy of the batch the newest pending file. The other pending files may move. */
+enum status event_files_push(struct event_log *l, const struct event_batch *batch,
+                             struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,285 @@
+/* Plans the change to the ledger that gives a delivery its events: which pending files are copied
+ * and held, which period stays in memory, and which rows get no label. A replay has only this
+ * change, so it must state every such decision. */
+#include "data/prepared/follow/joins/event_log_impl.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/notice.h"
+#include "common/base/os/file.h"
+#include "data/prepared/follow/joins/copies.h"
+
+enum { KEPT_AHEAD_S = 24 * 3600 }; /* events that lie further ahead are not held */
+
+/* The period of the events that a stretch of rows needs, with a second to spare at each end. */
+static struct time_span window_of(const struct event_log *l,
+                                  const struct time_stretch *rows)
+{
+    return (struct time_span){rows->first - l->cfg->events.early - 1,
+                              rows->last + l->cfg->events.wait + 1};
+}
+
+/* Whether the rows need some events of the file. With `by_many`, a few stray rows do not
+ * count. */
+static bool is_needed(const struct event_log *l, const struct event_batch *b,
+                      struct time_stretches rows, bool by_many)
+{
+    for (size_t i = 0; i < rows.n; i++)
+        if (!(by_many && isnan(rows.v[i].reached)) &&
+            stretches_overlap(b->stretches, window_of(l, &rows.v[i])))
+            return true;
+    return false;
+}
+
+static bool is_pending(const struct event_log *l, const struct file_entry *file)
+{
+    for (size_t i = 0; i < l->n_pending; i++)
+        if (ledger_is_same_file(&l->pending[i].batch.file, file)) return true;
+    return false;
+}
+
+/* The watch may not have noticed yet that the folder is away, in which case no file is left. */
+static bool is_deleted(const struct event_log *l, const char *path)
+{
+    const struct event_batches read = event_log_state(l).batches;
+    if (file_exists(path) || watch_backlog(l->watch).away) return false;
+    for (size_t i = read.n + l->n_pending; i-- > 0;)
+        if (file_exists(event_log_file_at(l, &read, i)->file.path)) return true;
+    return false;
+}
+
+/* Makes the files pending again that were dropped, are needed, and are still as they were. */
+static enum status recall_files(struct event_log *l, const struct event_request *r,
+                                struct error *err)
+{
+    const struct event_batches read = event_log_state(l).batches;
+    for (size_t i = 0; i < read.n; i++) {
+        const struct event_batch *b = &read.v[i];
+        const struct log_file f = log_file_of_entry(&b->file);
+        if (b->hash || !is_needed(l, b, r->rows, true)) continue;
+        /* Of a file that release 0.3.0 has dropped, the ledger does not know where it begins. */
+        bool has_known_start = b->stretches.v->first != LEDGER_NEVER;
+        if (!has_known_start || is_pending(l, &b->file)) continue;
+        enum status st = log_file_check(&f, err);
+        if (st == ST_OK) TRY(event_files_push(l, b, err));
+        /* The rows wait for a file whose folder is only away, until the request gives up. */
+        bool is_awaited = !r->gives_up && !file_exists(f.path) && !is_deleted(l, f.path);
+        if (is_awaited) TRY(st);
+    }
+    return ST_OK;
+}
+
+/* Copies a file, and adds its events to the table. */
+static enum status hold_file(struct event_log *l, struct pending_file *p,
+                             struct error *err)
+{
+    assert(l->table && !p->broken);
+    char hash[COPY_HASH_TEXT];
+    struct text_list files = {arena_take(&p->arena, 1, sizeof *files.v), 1};
+    struct bad_rows bad = {.max = INFINITY};
+    TRY(arena_status(&p->arena, "event log", err));
+    files.v[0] = p->batch.file.path;
+    const struct log_file f = log_file_of_entry(&p->batch.file);
+    TRY(log_file_check(&f, err));
+    TRY(copies_make(l->settings->run_dir, files, hash, err));
+    struct events_batch batch = {.id = event_log_batch_id(hash)};
+    const struct copy copy = {arena_strdup(&p->arena, hash), files};
+    copies_list(l->settings->run_dir, (struct copy){hash, files}, &p->arena,
+                &batch.files);
+    TRY(event_files_read(l, l->table, batch, p, &bad, err));
+    p->batch.hash = copy.hash;
+    p->batch.files = files;
+    l->tally.bad += bad.n_bad;
+    if (bad.n_bad)
+        notice(NOTICE_BAD_ROWS, "%s: skipped %" PRIu64 " bad events; the first: %s",
+               files.v[0], bad.n_bad, bad.shown[0]);
+    return ST_OK;
+}
+
+/* A file is given up at once only if it has been deleted from a folder that is there, or if another
+ * has taken its name. A copy that cannot be written is never given up. */
+static enum status hold_or_give_up(struct event_log *l, struct pending_file *p,
+                                   const struct event_request *r, struct error *err)
+{
+    struct error why;
+    enum status st = hold_file(l, p, &why);
+    bool is_gone = is_deleted(l, p->batch.file.path);
+    for (const struct pending_file *q = p + 1; q < l->pending + l->n_pending; q++)
+        is_gone |= !strcmp(q->batch.file.path, p->batch.file.path);
+    bool is_malformed = st == ST_DATA || st == ST_USAGE;
+    bool stays_missing = st == ST_NOINPUT && (r->gives_up || is_gone);
+    if (is_malformed || stays_missing) {
+        notice(NOTICE_FILE_SKIPPED,
+               "%s; the events of %s are lost, so rows of their time get no labels "
+               "from this event log",
+               why.text, p->batch.file.path);
+        return ST_OK;
+    }
+    if (st != ST_OK && err) *err = why;
+    return st;
+}
+
+/* Whether the file has events, and none of their times is believed. */
+static bool is_doubted(const struct event_batch *b)
+{
+    for (size_t i = 0; i < b->stretches.n; i++)
+        if (!isnan(b->stretches.v[i].reached)) return false;
+    return b->stretches.n > 0;
+}
+
+/* Takes the pending files that the rows need, and those that are too old to be held. One whose
+ * times are doubted is taken too, because a later process could no longer tell. */
+static enum status take_files(struct event_log *l, const struct event_request *r,
+                              struct time_span keep, struct error *err)
+{
+    TRY(recall_files(l, r, err));
+    for (struct pending_file *p = l->pending; p < l->pending + l->n_pending; p++) {
+        if (p->broken || p->taken) continue;
+        bool needed = is_needed(l, &p->batch, r->rows, p->batch.last < keep.first);
+        if (needed) TRY(hold_or_give_up(l, p, r, err));
+        bool came_too_late = p->n_delayed && p->batch.last <= event_log_state(l).until;
+        bool is_old = came_too_late || p->batch.last < keep.first;
+        p->taken = needed || is_old || is_doubted(&p->batch);
+    }
+    return ST_OK;
+}
+
+static int compare_spans(const void *a, const void *b)
+{
+    const struct time_span *x = a, *y = b;
+    return (x->first > y->first) - (x->first < y->first);
+}
+
+/* Sorts and unites the spans, and keeps those that overlap the period. */
+static void unite(struct time_spans *s, struct time_span period)
+{
+    size_t n = 0;
+    qsort(s->v, s->n, sizeof *s->v, compare_spans);
+    for (size_t i = 0; i < s->n; i++) {
+        const struct time_span x = {fmax(s->v[i].first, period.first - 1),
+                                    fmin(s->v[i].last, period.last + 1)};
+        if (x.first >= x.last) continue;
+        if (n && x.first < s->v[n - 1].last)
+            s->v[n - 1].last = fmax(s->v[n - 1].last, x.last);
+        else
+            s->v[n++] = x;
+    }
+    s->n = n;
+}
+
+/* Whether the file at this place has events of the period that will not be in memory. A file of the
+ * ledger does not count if a newer state of it is pending. */
+static bool is_missing(const struct event_log *l, size_t i, struct time_span period,
+                       struct time_span keep)
+{
+    const struct event_batches read = event_log_state(l).batches;
+    const struct event_batch *b = event_log_file_at(l, &read, i);
+    bool is_held = b->hash && stretches_overlap(b->stretches, keep);
+    if (is_held || !stretches_overlap(b->stretches, period)) return false;
+    bool is_superseded = i < read.n && is_pending(l, &b->file);
+    return !is_superseded;
+}
+
+/* Rows get no label if they lie in a gap of the log, or if they need a file that is not held. */
+static struct time_spans find_unknown(const struct event_log *l, struct time_span period,
+                                      struct time_span keep, double began,
+                                      struct arena *arena)
+{
+    const struct events_cfg *cfg = &l->cfg->events;
+    const struct event_batches read = event_log_state(l).batches;
+    const struct event_batch *b;
+    struct arena scratch = {0};
+    size_t n = 1;
+    for (size_t i = 0; (b = event_log_file_at(l, &read, i)); i++) n += b->stretches.n;
+    struct time_stretches all = {arena_take(&scratch, n, sizeof *all.v), 0};
+    struct time_spans unknown = {arena_take(arena, 2 * n, sizeof *unknown.v), 0};
+    for (size_t i = 0; all.v && unknown.v && (b = event_log_file_at(l, &read, i)); i++) {
+        bool lacks_events = is_missing(l, i, period, keep);
+        for (size_t k = 0; k < b->stretches.n; k++) {
+            const struct time_stretch s = all.v[all.n++] = b->stretches.v[k];
+            if (lacks_events)
+                unknown.v[unknown.n++] = (struct time_span){s.first - cfg->wait - 1e-3,
+                                                            s.last + cfg->early + 1e-3};
+        }
+    }
+    const struct time_spans gaps = stretches_gaps(all, arena);
+    for (size_t i = 0; unknown.v && i < gaps.n; i++)
+        unknown.v[unknown.n++] = events_rows_in(cfg, gaps.v[i]);
+    /* If the rows began well before the events, the first event is where the log began. */
+    bool has_events = unknown.v && gaps.v && all.n;
+    if (has_events && began < events_rows_in(cfg, gaps.v[0]).last)
+        unknown.v[unknown.n - gaps.n].last = all.v[0].first + cfg->early;
+    if (unknown.v) unite(&unknown, period);
+    arena_close(&scratch);
+    return unknown;
+}
+
+/* Events are counted once, even if their file grows or is renamed. */
+static void count_batch(struct event_log *l, struct pending_file *p)
+{
+    const struct event_batches read = event_log_state(l).batches;
+    const struct event_batch *old = NULL;
+    for (size_t i = 0; i < read.n; i++)
+        if (ledger_is_same_file(&read.v[i].file, &p->batch.file)) old = &read.v[i];
+    /* A renamed file that is held neither then nor now has had its events counted as expired. */
+    bool stays_dropped = old && !old->hash && !p->batch.hash;
+    if (p->counted && stays_dropped) p->batch.n = 0;
+    uint64_t before = old && old->hash ? old->n : 0;
+    l->tally.read += p->batch.n > before ? p->batch.n - before : 0;
+}
+
+/* Removes the files that the plan has taken from the pending ones, and gives them for the
+ * ledger. */
+static struct event_batches hand_over_taken(struct event_log *l, struct arena *arena)
+{
+    struct event_batches taken = {arena_take(arena, l->n_pending + 1, sizeof *taken.v),
+                                  0};
+    size_t n = 0;
+    for (struct pending_file *p = l->pending; p < l->pending + l->n_pending; p++) {
+        if (!p->taken) {
+            l->pending[n++] = *p;
+            continue;
+        }
+        assert(!p->broken);
+        count_batch(l, p);
+        const struct event_batch *kept = codec_keep(&EVENT_BATCH_CODEC, &p->batch, arena);
+        if (kept && taken.v) taken.v[taken.n++] = *kept;
+        arena_close(&p->arena);
+    }
+    l->n_pending = n;
+    return taken;
+}
+
+enum status event_log_plan(struct event_log *l, const struct event_request *r,
+                           struct arena *arena, struct events_change *out,
+                           struct error *err)
+{
+    const struct events_cfg *cfg = &l->cfg->events;
+    struct time_span rows = {NAN, NAN};
+    double most_from = NAN; /* without the few rows that are late */
+    for (const struct time_stretch *s = r->rows.v; s < r->rows.v + r->rows.n; s++) {
+        rows = (struct time_span){fmin(rows.first, s->first), s->last};
+        if (!isnan(s->reached)) most_from = fmin(most_from, s->first);
+    }
+    /* Events are dropped only when both the clock and this delivery have left them behind. So a
+     * delivery with wrong times has no effect on the next. */
+    double late = cfg->early + cfg->wait + cfg->timeout;
+    const struct time_span keep = {
+        fmax(fmin(most_from, r->clock) - late - 1, LEDGER_NEVER),
+        fmin(fmax(rows.last, r->clock) + cfg->wait + KEPT_AHEAD_S, -LEDGER_NEVER)};
+    TRY(take_files(l, r, keep, err));
+    double complete = nextafter(event_log_watermark(l, rows), -INFINITY);
+    *out = (struct events_change){.id = arena_strdup(arena, ledger_id(l->cfg).text),
+                                  .from = fmax(rows.first - late, LEDGER_NEVER),
+                                  .until = fmax(rows.last + cfg->wait, LEDGER_NEVER),
+                                  .keep = keep};
+    out->until = fmin(out->until, complete);
+    out->unknown = find_unknown(l, (struct time_span){out->from, out->until}, keep,
+                                fmin(most_from, r->began), arena);
+    out->batches = hand_over_taken(l, arena);
+    return arena_status(arena, "event log", err);
+}
