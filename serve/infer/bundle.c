@@ -374,17 +374,29 @@ static enum status check_id(struct bundle *b, const char *header, size_t n, stru
     return strcmp(id, b->id) == 0 ? ST_OK : header_fault(b, "id", "does not match the header's contents", err);
 }
 
-/* A later release names under "needs" whatever a reader must know to score the bundle rightly.
- * This one knows no such feature. */
+static bool is_known_need(const char *name)
+{
+    static const char *const known[] = {BUNDLE_NEEDS_COUNTERS};
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+        if (!strcmp(name, known[i])) return true;
+    return false;
+}
+
+/* A bundle names under "needs" whatever a reader must know to score it rightly. */
 static enum status check_needs(const struct bundle *b, struct error *err)
 {
     const struct node *needs = node_get(b->header, "needs");
-    if (!needs || (needs->kind == NODE_LIST && !needs->n)) return ST_OK;
-    if (needs->kind != NODE_LIST || needs->items[0]->kind != NODE_SCALAR)
-        return header_fault(b, "needs", "expected a list of names", err);
-    error_set(err, ST_DATA, "%s: the bundle needs the feature '%.100s', which this version of mtps lacks", b->path,
-              needs->items[0]->text);
-    return error_hint(err, ST_DATA, "upgrade the server or the library to the release that wrote the bundle");
+    if (!needs) return ST_OK;
+    if (needs->kind != NODE_LIST) return header_fault(b, "needs", "expected a list of names", err);
+    for (size_t i = 0; i < needs->n; i++) {
+        const struct node *need = needs->items[i];
+        if (need->kind != NODE_SCALAR) return header_fault(b, "needs", "expected a list of names", err);
+        if (is_known_need(need->text)) continue;
+        error_set(err, ST_DATA, "%s: the bundle needs the feature '%.100s', which this version of mtps lacks", b->path,
+                  need->text);
+        return error_hint(err, ST_DATA, "upgrade the server or the library to the release that wrote the bundle");
+    }
+    return ST_OK;
 }
 
 static enum status parse_header(struct bundle *b, const struct bundle_prefix *p,

@@ -21,6 +21,8 @@
 #include "common/config/tree/node.h"
 
 #define BUNDLE_FILE "model.mtps"
+/* Names under `needs` in the header. */
+#define BUNDLE_NEEDS_COUNTERS "counters"
 
 enum {
     BUNDLE_VERSION = 1,        /* of a bundle that has all its sections itself */

@@ -66,13 +66,17 @@ bool loaded_owner(const struct node *e, size_t n, int *out)
     return true;
 }
 
-/* `columns` of the header: [name, owner] for each, owner -1 or a join. */
-static enum status read_columns(const struct mtps_model *m, struct raw_columns *out,
-                                struct error *err)
+static enum status member_fault(const struct mtps_model *m, const char *member, const char *what, struct error *err)
 {
-    const struct node *list = node_get(m->bundle->header, "columns");
+    return error_set(err, ST_DATA, "%s: header: %s: %s", m->bundle->path, member, what);
+}
+
+enum status loaded_columns(const struct mtps_model *m, const char *member, struct raw_columns *out,
+                           struct error *err)
+{
+    const struct node *list = node_get(m->bundle->header, member);
     if (!list || list->kind != NODE_LIST || list->n > LOADED_MAX_FEATURES)
-        return loaded_fault(m, err, "header: columns: expected a list of at most 65536 entries");
+        return member_fault(m, member, "expected a list of at most 65536 entries", err);
     const char **names = arena_take(m->arena, list->n + 1, sizeof *names);
     int *owner = arena_take(m->arena, list->n + 1, sizeof *owner);
     if (!names || !owner) return loaded_no_memory(err);
@@ -80,11 +84,10 @@ static enum status read_columns(const struct mtps_model *m, struct raw_columns *
         const struct node *e = list->items[i];
         bool pair = e->kind == NODE_LIST && e->n == 2 && e->items[0]->kind == NODE_SCALAR &&
                     e->items[1]->kind == NODE_SCALAR;
-        if (!pair) return loaded_fault(m, err, "header: columns: each entry must be a name and the index of its "
-                                               "source table");
+        if (!pair) return member_fault(m, member, "each entry must be a name and the index of its source table", err);
         names[i] = e->items[0]->text;
         if (!loaded_owner(e->items[1], m->settings->data.n_joins, &owner[i]))
-            return loaded_fault(m, err, "header: columns: the index of a column's source table is out of range");
+            return member_fault(m, member, "the index of a column's source table is out of range", err);
     }
     *out = (struct raw_columns){.names = names, .owner = owner, .n = list->n};
     return ST_OK;
@@ -103,7 +106,7 @@ static enum status make_schema(struct mtps_model *m, struct error *err)
         error_hint(err, st, "the bundle was written by mtps %s; open it with that version or a newer one", by);
     TRY(as_fault(m, st, err));
     struct raw_columns columns;
-    TRY(read_columns(m, &columns, err));
+    TRY(loaded_columns(m, "columns", &columns, err));
     return as_fault(m, schema_build(m->settings, &columns, true, &m->schema, err), err);
 }
 
@@ -317,6 +320,7 @@ static enum status load(struct mtps_model *m, const char *path, const struct loa
     TRY(make_infer(m, err));
     TRY(open_base(m, options, err));
     TRY(loaded_tables_open(m, check, err));
+    TRY(counter_states_load(m, check, err));
     TRY(sort_levels(m, err));
     TRY(load_named(m, options->ranking, err));
     TRY(loaded_list_inputs(m, check, err));

@@ -7,6 +7,7 @@
 
 #include "data/feature/fit_impl.h"
 #include "model/model.h"
+#include "serve/infer/counter_states.h"
 #include "serve/infer/include/mtps.h"
 #include "serve/infer/loaded_inputs.h"
 #include "serve/infer/loaded_outputs.h"
@@ -52,6 +53,7 @@ struct mtps_model {
     /* Its parts, each of which is filled by one step of opening. */
     struct loaded_inputs inputs;
     struct loaded_tables tables;
+    struct loaded_counters counters;
     struct loaded_outputs outputs;
     struct loaded_named named;
     struct loaded_shared shared;

@@ -9,6 +9,9 @@ enum status loaded_no_memory(struct error *err);
 enum status loaded_fault(const struct mtps_model *m, struct error *err, const char *what);
 /* An owner of a column: -1, the main rows, or one of n side tables. */
 bool loaded_owner(const struct node *e, size_t n, int *out);
+/* A member of the header that lists [name, owner] for some columns. The arrays are in the model's arena. */
+enum status loaded_columns(const struct mtps_model *m, const char *member, struct raw_columns *out,
+                           struct error *err) MUST_USE;
 
 /* Fill in m->inputs, m->outputs, m->features. check: look into the side
  * tables, too. */

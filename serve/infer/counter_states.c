@@ -1,0 +1,184 @@
+/* Finds the states of counters in the files of an open model. A file may have been opened without
+ * its checks, so no lookup trusts a directory or an offset. */
+#include "serve/infer/counter_states.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "serve/infer/loaded_impl.h"
+
+enum { BLOCK = 32 }; /* keys whose memory is asked for together */
+
+/* ---- finding ---- */
+
+struct text counter_states_at(const struct counter_states *layer, size_t place)
+{
+    uint64_t begin = layer->offsets[place], end = layer->offsets[place + 1];
+    if (begin >= end || end > layer->n_bytes) return (struct text){0};
+    return (struct text){layer->bytes + begin, (size_t)(end - begin)};
+}
+
+/* Keys that no newer layer has, and the places of their answers. */
+struct open_keys {
+    size_t n;
+    uint64_t keys[BLOCK], mixed[BLOCK];
+    struct text *out[BLOCK];
+};
+
+/* Answers the keys that a layer has, and leaves the others open. Each loop asks for the memory
+ * that the next one reads. */
+static void search_layer(const struct counter_states *layer, struct open_keys *open)
+{
+    const struct lookup_keys *k = &layer->keys;
+    size_t at[BLOCK], left = 0;
+    for (size_t i = 0; i < open->n; i++) {
+        at[i] = lookup_entry(open->mixed[i], k->bits);
+        PREFETCH(k->directory + at[i]);
+    }
+    for (size_t i = 0; i < open->n; i++) {
+        size_t first = k->directory[at[i]];
+        if (first >= k->n) continue;
+        PREFETCH(k->keys + first);
+        PREFETCH(layer->offsets + first);
+    }
+    for (size_t i = 0; i < open->n; i++) {
+        size_t place = lookup_find_in(k, open->keys[i], at[i]);
+        if (place != SIZE_MAX) {
+            *open->out[i] = counter_states_at(layer, place);
+            PREFETCH(open->out[i]->s);
+            continue;
+        }
+        open->keys[left] = open->keys[i];
+        open->mixed[left] = open->mixed[i];
+        open->out[left++] = open->out[i];
+    }
+    open->n = left;
+}
+
+void counter_states_find_all(const struct counter_states *s, const uint64_t *keys,
+                             size_t n, struct text *out)
+{
+    for (size_t first = 0; first < n; first += BLOCK) {
+        struct open_keys open;
+        open.n = n - first < BLOCK ? n - first : BLOCK;
+        for (size_t i = 0; i < open.n; i++) {
+            open.keys[i] = keys[first + i];
+            open.mixed[i] = hash_mix(keys[first + i]);
+            open.out[i] = &out[first + i];
+            out[first + i] = (struct text){0};
+        }
+        for (const struct counter_states *l = s; l && open.n; l = l->base)
+            search_layer(l, &open);
+    }
+}
+
+struct text counter_states_find(const struct counter_states *s, uint64_t key)
+{
+    struct text state;
+    counter_states_find_all(s, &key, 1, &state);
+    return state;
+}
+
+/* ---- one layer ---- */
+
+static enum status check_states(const struct bundle *file, const struct counter_states *l,
+                                struct error *err)
+{
+    const uint64_t *offsets = l->offsets;
+    size_t n = l->keys.n;
+    bool in_order = offsets[0] == 0 && offsets[n] == l->n_bytes;
+    for (size_t i = 0; i < n; i++) in_order &= offsets[i] <= offsets[i + 1];
+    if (in_order) return ST_OK;
+    return error_set(err, ST_DATA, "%s: counter %s: the offsets do not match the states",
+                     file->path, l->cfg->name);
+}
+
+enum status counter_states_open(const struct bundle *file, const struct counter_cfg *cfg,
+                                bool check, struct counter_states *out, struct error *err)
+{
+    char prefix[BUNDLE_MAX_NAME];
+    const struct bundle_section *offsets, *states;
+    struct lookup_keys keys;
+    snprintf(prefix, sizeof prefix, "counter/%s", cfg->name);
+    TRY(lookup_open_keys(file, prefix, "keys", check, &keys, err));
+    TRY(lookup_section(file, prefix, "offsets", SECTION_U64, keys.n + 1, 0, &offsets,
+                       err));
+    TRY(lookup_section(file, prefix, "states", SECTION_U8, SIZE_MAX, 0, &states, err));
+    *out = (struct counter_states){.cfg = cfg,
+                                   .keys = keys,
+                                   .offsets = offsets->data,
+                                   .bytes = states->data,
+                                   .n_bytes = states->rows};
+    return check ? check_states(file, out, err) : ST_OK;
+}
+
+/* ---- a model ---- */
+
+static size_t counter_named(const struct data_cfg *data, const char *name)
+{
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (!strcmp(data->counters[i].name, name)) return i;
+    return SIZE_MAX;
+}
+
+/* The layers below a delta's own. A base without this counter adds none. */
+static const struct counter_states *states_of_base(const struct mtps_model *m,
+                                                   const char *name)
+{
+    if (!m->base || !m->base->counters.n) return NULL;
+    size_t i = counter_named(&m->base->settings->data, name);
+    return i == SIZE_MAX ? NULL : m->base->counters.states[i];
+}
+
+/* A published version has one layer in each part of rows. */
+static enum status open_layers(struct mtps_model *m, size_t counter, bool check,
+                               struct error *err)
+{
+    const struct counter_cfg *cfg = &m->settings->data.counters[counter];
+    const struct version_parts *p = &m->parts;
+    size_t n = p->n_of_rows ? p->n_of_rows : 1;
+    struct counter_states *layers = arena_take(m->arena, n, sizeof *layers);
+    if (!layers) return loaded_no_memory(err);
+    for (size_t i = 0; i < n; i++) {
+        const struct bundle *file = p->n_of_rows ? p->v[i]->bundle : m->bundle;
+        bool is_new = !p->n_of_rows || p->is_new[i];
+        TRY(counter_states_open(file, cfg, check && is_new, &layers[i], err));
+        layers[i].base = i + 1 < n ? &layers[i + 1] : states_of_base(m, cfg->name);
+    }
+    m->counters.states[counter] = layers;
+    m->counters.n++;
+    return ST_OK;
+}
+
+static enum status read_until(struct mtps_model *m, struct error *err)
+{
+    const struct bundle_section *s = bundle_find(m->bundle, COUNTERS_UNTIL_SECTION);
+    bool is_one_number = s && s->type == SECTION_F64 && s->rows == 1 && !s->cols;
+    if (is_one_number) m->counters.until = *(const double *)s->data;
+    if (is_one_number && m->counters.until < INFINITY) return ST_OK;
+    return loaded_fault(m, err,
+                        "section " COUNTERS_UNTIL_SECTION " is missing or is not a time");
+}
+
+enum status counter_states_load(struct mtps_model *m, bool check, struct error *err)
+{
+    const struct data_cfg *data = &m->settings->data;
+    const struct node *names = node_get(m->bundle->header, COUNTERS_MEMBER);
+    m->counters.until = -INFINITY;
+    m->counters.states =
+        arena_take(m->arena, data->n_counters + 1, sizeof *m->counters.states);
+    if (!m->counters.states) return loaded_no_memory(err);
+    if (!names) return ST_OK;
+    const char *expected =
+        "header: " COUNTERS_MEMBER ": expected a list of distinct names of data.counters";
+    if (names->kind != NODE_LIST) return loaded_fault(m, err, expected);
+    for (size_t i = 0; i < names->n; i++) {
+        const struct node *name = names->items[i];
+        size_t c = name->kind == NODE_SCALAR ? counter_named(data, name->text) : SIZE_MAX;
+        if (c == SIZE_MAX || m->counters.states[c]) return loaded_fault(m, err, expected);
+        TRY(open_layers(m, c, check, err));
+    }
+    TRY(loaded_columns(m, COUNTERS_COLUMNS_MEMBER, &m->counters.columns, err));
+    return read_until(m, err);
+}

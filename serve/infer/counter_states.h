@@ -1,0 +1,69 @@
+/* The states of data.counters that a bundle carries, by the key of their group
+ * (docs/internals/bundle-format.md). A state is a run of bytes that only data/feature/counters
+ * interprets. Each file of rows has these sections for a counter:
+ *
+ *   counter/NAME/directory [2^b + 1]  see lookup_keys.h
+ *   counter/NAME/keys      [n]
+ *   counter/NAME/offsets   [n + 1]    the state of key i is states[offsets[i], offsets[i + 1])
+ *   counter/NAME/states    [bytes]
+ *
+ * The parts of a version, and a delta and its bases, are layers. The newest layer that has a key
+ * decides, and an empty state there says that the group has none.
+ *
+ * The states stay in the model's files. Read-only; any thread. */
+#ifndef MTPS_SERVE_INFER_COUNTER_STATES_H
+#define MTPS_SERVE_INFER_COUNTER_STATES_H
+
+#include "common/base/containers/lookup_keys.h"
+#include "common/base/text/text.h"
+#include "data/feature/schema.h"
+#include "serve/infer/bundle.h"
+
+/* Members of the header, and the section that says how much of the log the states hold. */
+#define COUNTERS_MEMBER "counters"
+#define COUNTERS_COLUMNS_MEMBER "counter_columns"
+#define COUNTERS_UNTIL_SECTION "counters/until"
+
+/* One layer of one counter. */
+struct counter_states {
+    const struct counter_cfg *cfg;
+    struct lookup_keys keys;
+    const uint64_t *offsets;
+    const char *bytes;
+    size_t n_bytes;
+    const struct counter_states *base; /* the next older layer, or NULL */
+};
+
+/* The counters of an open model. The arrays are in its arena. */
+struct loaded_counters {
+    size_t n; /* that have states; 0: requests must send the values of all counters */
+    /* [data.n_counters] the newest layer of each, or NULL for one without states. A bundle with
+     * counters has the states of all that scoring reads. */
+    const struct counter_states **states;
+    /* The time of the latest row that the states have taken in, in seconds; -INFINITY if there
+     * was none. A later row is in none of them. */
+    double until;
+    /* The columns that the expressions of these counters read, with their owners. If the bundle
+     * has side tables, it has those of the columns that they own. */
+    struct raw_columns columns;
+};
+
+struct mtps_model;
+/* Fills m->counters, once the model's parts and its base are open. check: look at every key and
+ * every state of the files that no other model has checked. */
+enum status counter_states_load(struct mtps_model *m, bool check,
+                                struct error *err) MUST_USE;
+/* One layer: the sections of a counter in one file. ST_DATA names the section. */
+enum status counter_states_open(const struct bundle *file, const struct counter_cfg *cfg,
+                                bool check, struct counter_states *out,
+                                struct error *err) MUST_USE;
+
+/* The state at a place of one layer. It is inside the sections even if they were not checked. */
+struct text counter_states_at(const struct counter_states *layer, size_t place);
+/* The state of a group; it is empty if the group has none. */
+struct text counter_states_find(const struct counter_states *s, uint64_t key);
+/* The same for keys[n], and faster, because memory is asked for ahead. */
+void counter_states_find_all(const struct counter_states *s, const uint64_t *keys,
+                             size_t n, struct text *out);
+
+#endif
