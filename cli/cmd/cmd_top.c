@@ -29,7 +29,7 @@ static const struct cli_option options[] = {
 static const struct cli_syntax command_line = {
     .options = options,
     .words = WORDS({AS_TEXT(run_dir), .missing = "no run directory is given"}),
-    .common = WITH_LOG,
+    .common = WITH_JSON,
     .usage = "RUN",
     .about = "Show the live status of a training run: state, speed, losses, metrics, "
              "latest checkpoint and restarts. For a job that follows a log, also the "
@@ -152,52 +152,78 @@ static void show_passes(const struct latest_lines *latest, double now)
         show_values(task, values);
 }
 
-static enum status show(const char *dir, struct error *err)
+static enum status read_status(const char *dir, json_t **status, struct error *err)
 {
-    char age[DURATION_SIZE], text[1024];
-    double now = clock_unix_seconds();
     char path[4096];
     json_error_t fault;
     snprintf(path, sizeof path, "%s/status.json", dir);
-    json_t *status = json_load_file(path, 0, &fault);
-    if (!status && access(path, F_OK) == 0) {
+    *status = json_load_file(path, 0, &fault);
+    if (*status) return ST_OK;
+    if (access(path, F_OK) == 0) {
         error_set(err, ST_DATA, "%s:%d: invalid JSON: %s", path, fault.line, fault.text);
         return error_hint(err, ST_DATA,
                           "try again: a running job rewrites this file "
                           "with each status update");
     }
-    if (!status) {
-        error_set(err, ST_NOINPUT, "%s: not a run directory (it has no status.json)",
-                  dir);
-        return error_hint(err, ST_NOINPUT, "name a run directory, such as runs/NAME");
-    }
+    error_set(err, ST_NOINPUT, "%s: not a run directory (it has no status.json)", dir);
+    return error_hint(err, ST_NOINPUT, "name a run directory, such as runs/NAME");
+}
+
+static void show_text(const json_t *status, const struct latest_lines *latest,
+                      uint64_t checkpoint)
+{
+    char age[DURATION_SIZE], text[1024];
+    double now = clock_unix_seconds();
     const char *state = json_string_value(json_object_get(status, "state"));
     const char *message = json_string_value(json_object_get(status, "message"));
     printf("%-11s  %s, %s ago\n", "state", printable(state, text),
            duration_text(now - number(status, "time"), age));
     if (message && *message) printf("%-11s  %s\n", "", printable(message, text));
-    struct latest_lines latest = {0};
-    run_log_read(dir, RUN_LOG_METRICS, TAIL_BYTES, visit_metrics, &latest);
-    run_log_read(dir, RUN_LOG_ATTEMPTS, TAIL_BYTES, visit_attempt, &latest);
-    json_t *attempt = latest.attempt;
     /* An idle job has made steps since its last line of progress. */
-    const json_t *newest = state && !strcmp(state, "idle") ? status : latest.train;
-    if (latest.train) show_progress(latest.train, number(newest, "step"));
-    printf("%-11s  step %llu\n", "checkpoint",
-           (unsigned long long)attempt_checkpoint(dir));
+    const json_t *newest = state && !strcmp(state, "idle") ? status : latest->train;
+    if (latest->train) show_progress(latest->train, number(newest, "step"));
+    printf("%-11s  step %llu\n", "checkpoint", (unsigned long long)checkpoint);
+    const json_t *attempt = latest->attempt;
     const char *why = json_string_value(json_object_get(attempt, "message"));
     if (attempt)
         printf("%-11s  %.0f ended, the last with exit code %.0f%s%s\n", "attempts",
                number(attempt, "attempt"), number(attempt, "code"),
                why && *why ? ": " : "", why ? printable(why, text) : "");
-    if (latest.pass) show_passes(&latest, now);
-    show_metrics(latest.valid, "valid");
-    show_metrics(latest.eval, "eval");
+    if (latest->pass) show_passes(latest, now);
+    show_metrics(latest->valid, "valid");
+    show_metrics(latest->eval, "eval");
+}
+
+/* The lines are printed as the logs have them, and a kind without a line is null. */
+static enum status show_json(json_t *status, const struct latest_lines *latest,
+                             uint64_t checkpoint, struct error *err)
+{
+    json_t *doc =
+        json_pack("{sO sI sO? sO? sO? sO? sO? sO?}", "status", status, "checkpoint_step",
+                  (json_int_t)checkpoint, "train", latest->train, "valid", latest->valid,
+                  "eval", latest->eval, "attempt", latest->attempt, "pass", latest->pass,
+                  "version", json_object_get(latest->version, "version"));
+    return cli_print_json(doc, JSON_REAL_PRECISION(15), err);
+}
+
+static enum status show(const struct args *a, struct error *err)
+{
+    json_t *status;
+    TRY(read_status(a->run_dir, &status, err));
+    struct latest_lines latest = {0};
+    run_log_read(a->run_dir, RUN_LOG_METRICS, TAIL_BYTES, visit_metrics, &latest);
+    run_log_read(a->run_dir, RUN_LOG_ATTEMPTS, TAIL_BYTES, visit_attempt, &latest);
+    uint64_t checkpoint = attempt_checkpoint(a->run_dir);
+    enum status st = ST_OK;
+    if (a->common.json)
+        st = show_json(status, &latest, checkpoint, err);
+    else
+        show_text(status, &latest, checkpoint);
     json_decref(status);
-    json_t *lines[] = {latest.train, latest.valid,  latest.eval,  attempt,
+    json_t *lines[] = {latest.train, latest.valid,  latest.eval,  latest.attempt,
                        latest.pass,  latest.learnt, latest.aside, latest.version};
     for (size_t i = 0; i < sizeof lines / sizeof(json_t *); i++) json_decref(lines[i]);
-    return ST_OK;
+    return st;
 }
 
 int cmd_top(int argc, char **argv)
@@ -205,10 +231,10 @@ int cmd_top(int argc, char **argv)
     struct args a = {0};
     struct error err = {0};
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
-    bool live = !a.once && isatty(STDOUT_FILENO);
+    bool live = !a.once && !a.common.json && isatty(STDOUT_FILENO);
     while (st == ST_OK) {
         if (live) terminal_control(STDOUT_FILENO, "\033[H\033[2J"); /* clear the screen */
-        st = show(a.run_dir, &err);
+        st = show(&a, &err);
         if (!live || st != ST_OK || fflush(stdout)) break;
         sleep(1);
     }

@@ -47,7 +47,7 @@ static const struct cli_syntax command_line = {
     .usage = "list RUN\naccept RUN PASS\nrollback RUN PASS",
     .about = "List, accept or roll back the passes of a job that follows a log. The job "
              "may be running or stopped.\v"
-             "list      show each pass with the guard's verdict and its version\n"
+             "list, ls  show each pass with the guard's verdict and its version\n"
              "accept    train on a pass that was set aside or rolled back\n"
              "rollback  take the job and the served model back to before a pass\n\n"
              "Examples:\n"
@@ -124,8 +124,9 @@ static enum status print_outcome(const struct args *a, struct error *err)
     return ST_OK;
 }
 
-static enum status run(const struct args *a, struct error *err)
+static enum status run(struct args *a, struct error *err)
 {
+    if (a->verb && !strcmp(a->verb, "ls")) a->verb = "list"; /* as in mtps ckpt */
     TRY(check(a, err));
     if (!strcmp(a->verb, "list"))
         return pass_list_print(a->request.run_dir, a->findings, a->common.json, err);

@@ -25,6 +25,9 @@ static enum status check_options(struct cli_parser *p)
     if (a->n_runs > 1 && !a->out)
         return cli_refuse(p,
                           "a report of several runs needs an output file: give -o FILE");
+    if (a->common.json && a->out && output_is_stdout(a->out))
+        return cli_refuse(p, "--json and the page cannot both go to standard output: "
+                             "give -o FILE");
     return ST_OK;
 }
 
@@ -40,7 +43,7 @@ static const struct cli_syntax command_line = {
     .options = options,
     .words =
         WORDS({AS_LIST(runs, n_runs, "runs"), .missing = "no run directory is given"}),
-    .common = WITH_LOG,
+    .common = WITH_JSON,
     .check = check_options,
     .usage = "RUN [RUN...]",
     .about = "Write an HTML report of one run, or of several runs side by side: loss and "
@@ -63,6 +66,13 @@ static enum status measure(const struct args *a, json_t **out, int *code,
     return ST_OK;
 }
 
+static enum status print_result(const struct args *a, struct error *err)
+{
+    if (a->common.json) return cli_print_json(json_pack("{ss}", "page", a->out), 0, err);
+    if (!output_is_stdout(a->out)) printf("page  %s\n", a->out);
+    return ST_OK;
+}
+
 int cmd_report(int argc, char **argv)
 {
     struct args a = {0};
@@ -80,7 +90,7 @@ int cmd_report(int argc, char **argv)
     if (st == ST_OK) st = measure(&a, &by, &code, &err);
     if (st == ST_OK && !code)
         st = run_page_write(a.runs, a.n_runs, by, "mtps " MTPS_VERSION, a.out, &err);
-    if (st == ST_OK && !code && !output_is_stdout(a.out)) printf("page  %s\n", a.out);
+    if (st == ST_OK && !code) st = print_result(&a, &err);
     json_decref(by);
     return code ? code : cli_finish(st, &err);
 }

@@ -82,6 +82,7 @@ same "as a new version" "passes 13 to 18 are rolled back; version $(newest_versi
 expect_error 64 'has no pass 77' "an unknown pass" "$MTPS" passes rollback job 77
 expect_error 64 'expected: mtps passes accept RUN PASS' "no pass" "$MTPS" passes accept job
 expect_error 66 'has no journal' "no followed job" "$MTPS" passes list s
+expect_error 66 'has no journal' "ls is list" "$MTPS" passes ls s
 
 # ---- a lasting change
 # shellcheck disable=SC2016
