@@ -48,7 +48,7 @@ mtps_test_properties(lint.paths LABELS lint docs)
 add_test(NAME lint.headers
          COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -DCC=${CMAKE_C_COMPILER}
                  -DGENERATED=${CMAKE_BINARY_DIR}/generated -P ${CMAKE_SOURCE_DIR}/cmake/CheckHeaders.cmake)
-mtps_test_properties(lint.headers COST 10 LABELS lint)
+mtps_test_properties(lint.headers EXTENDED "it compiles each header alone" COST 30 LABELS lint)
 add_test(NAME lint.new_files COMMAND ${CMAKE_SOURCE_DIR}/tests/lint.sh)
 mtps_test_properties(lint.new_files EXTENDED "clang-tidy takes minutes" TIMEOUT 900 COST 300 LABELS lint)
 set_tests_properties(lint.new_files PROPERTIES ENVIRONMENT BUILD=${CMAKE_BINARY_DIR})
