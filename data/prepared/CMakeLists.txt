@@ -15,7 +15,9 @@ mtps_library(prepared
     follow/joins/join_state.c follow/joins/patience.c follow/joins/waiting.c
     follow/joins/copies.c follow/joins/delivery.c follow/joins/event_log.c
     follow/joins/event_files.c follow/joins/event_plan.c follow/joins/event_watermark.c
-    follow/joins/joiner.c follow/joins/ledger.c follow/joins/scan.c follow/joins/side_watch.c
+    follow/joins/joiner.c follow/joins/joiner_deliveries.c follow/joins/joiner_passes.c
+    follow/joins/joiner_sides.c
+    follow/joins/ledger.c follow/joins/scan.c follow/joins/side_watch.c
     stream/ahead.c stream/deal.c stream/passes.c stream/stream.c stream/windows.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw mtps::store PkgConfig::JANSSON
   PRIVATE mtps::math)

@@ -1,0 +1,283 @@
+/* Begins, loads and ends deliveries. The ledger has at most one open delivery, and a row is
+ * parsed only while that is *loaded*: its events and the values of its counters are in memory. */
+#include <assert.h>
+#include <inttypes.h>
+#include <math.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "common/base/containers/array.h"
+#include "common/base/notice.h"
+#include "data/prepared/follow/joins/joiner_parts.h"
+
+enum { NOTICES_APART_S = 60 };
+
+static enum status plan_events(struct joiner *j, size_t i, struct wait_record rows,
+                               struct error *err)
+{
+    struct event_log *log = j->joins[i].log;
+    struct arena arena = {0};
+    struct join_change change = {.kind = JOIN_EVENTS};
+    enum status st = waiting_for_events(&j->waiting, log, rows, j->record != NULL, &arena,
+                                        &change.events, err);
+    if (st == ST_OK) st = joiner_decide(j, change, &event_log_tally(log)->expired, err);
+    arena_close(&arena);
+    return st;
+}
+
+static enum status read_clock(struct joiner *j, struct error *err)
+{
+    if (j->record || !j->cfg->time.text) return ST_OK;
+    if (!joiner_acquire(j)) return joiner_stopped(err);
+    j->clock = *join_state_clock(j->spec.state);
+    join_state_release(j->spec.state);
+    return ST_OK;
+}
+
+bool joiner_is_old(struct joiner *j, const char *path)
+{
+    return j && j->cfg->time.text && read_clock(j, NULL) == ST_OK &&
+           scan_file_times(j->cfg, path, ROWS_FOR_TIME).last <
+               log_clock_now(&j->clock) - DELIVERIES_APART_S;
+}
+
+/* Reads the times and keys of a delivery's rows into j->delivery, before any of them is
+ * parsed. */
+static enum status scan(struct joiner *j, struct delivery_files files, struct error *err)
+{
+    if (!j->scan && pass_note_is_needed(j->cfg))
+        TRY(moment_scan_open(&j->followed, j->spec.threads, j->spec.cancelled, &j->scan,
+                             err));
+    TRY(delivery_scan(&j->delivery, files, j->cfg->n_counters, j->scan, err));
+    j->is_timed = false;
+    TRY(read_clock(j, err));
+    return delivery_copy(&j->delivery, false, err);
+}
+
+/* Makes the events and the counts those of the scanned delivery. */
+static enum status load(struct joiner *j, struct error *err)
+{
+    for (size_t i = 0; i < j->cfg->n_joins; i++)
+        if (j->joins[i].log)
+            TRY(event_log_load(j->joins[i].log, j->spec.replayed_run, err));
+    j->file = 0;
+    if (j->cfg->n_counters) {
+        if (!joiner_acquire(j)) return joiner_stopped(err);
+        enum status st = counts_begin(join_state_counts(j->spec.state), j->delivery.copy,
+                                      (struct text){j->counted.text, j->counted.n}, err);
+        join_state_release(j->spec.state);
+        TRY(st);
+    }
+    j->is_loaded = true;
+    return ST_OK;
+}
+
+static bool is_recorded(const struct joiner *j, size_t i)
+{
+    return ledger_events(j->ledger, &j->cfg->joins[i]) && !j->joins[i].decides;
+}
+
+/* For a delivery that the ledger has already. */
+static enum status load_delivery(struct joiner *j, struct error *err)
+{
+    assert(!j->is_loaded && ledger_delivery(j->ledger).n > 0);
+    TRY(joiner_update_sides(j, false, err));
+    TRY(scan(j, ledger_delivery(j->ledger), err));
+    for (size_t i = 0; i < j->cfg->n_joins; i++) {
+        if (!j->joins[i].log || is_recorded(j, i)) continue;
+        j->joins[i].decides = j->record != NULL;
+        TRY(plan_events(
+            j, i, (struct wait_record){.first = *ledger_delivery(j->ledger).v}, err));
+    }
+    return load(j, err);
+}
+
+/* The files of a delivery, which borrow their paths. */
+struct file_list {
+    struct delivery_files files;
+    size_t capacity;
+};
+
+static enum status add_file(struct file_list *l, const char *path, uint64_t from,
+                            struct error *err)
+{
+    TRY(ARRAY_NEED(l->files.v, l->capacity, l->files.n + 1, "a delivery", err));
+    l->files.v[l->files.n++] = (struct delivery_file){.path = path, .from = from};
+    return ST_OK;
+}
+
+/* Begins a delivery that the journal does not describe, because its passes were recorded under a
+ * configuration without joins. The delivery has the rest of this record's files, and those of the
+ * following records for as long as each says that there is `more`. */
+static enum status begin_recorded(struct joiner *j, struct file_list *l,
+                                  struct error *err)
+{
+    const struct pass_record *record = j->record;
+    for (size_t next = j->next_record, first = j->entries; record; first = 0) {
+        for (size_t i = first; i < record->files.n; i++) {
+            const struct file_entry *e = &record->files.v[i];
+            if (!l->files.n || strcmp(l->files.v[l->files.n - 1].path, e->path) != 0)
+                TRY(add_file(l, e->path, e->first_row, err));
+        }
+        record =
+            record->more && next < j->spec.n_records ? &j->spec.records[next++] : NULL;
+    }
+    assert(l->files.n > 0);
+    TRY(joiner_decide(j, (struct join_change){JOIN_BEGIN, .begin = {l->files}}, NULL,
+                      err));
+    j->ends_with_record = true;
+    return load_delivery(j, err);
+}
+
+bool joiner_has_waited_for(const struct joiner *j, const struct log_file *f)
+{
+    const struct wait_record *w =
+        j ? waiting_begun_for(&j->waiting, f->path, f->next.row) : NULL;
+    return w && w->file.n && w->file.v->bytes == f->bytes && w->file.v->hash == f->hash;
+}
+
+bool joiner_shorten(const struct joiner *j, struct log_file *f)
+{
+    const struct wait_record *w =
+        j ? waiting_begun_for(&j->waiting, f->path, f->next.row) : NULL;
+    if (!w || !w->file.n || f->text_bytes || w->file.v->bytes >= f->bytes) return false;
+    struct log_file earlier = log_file_of_entry(w->file.v);
+    earlier.path = f->path;
+    earlier.next = f->next;
+    if (log_file_check(&earlier, NULL) != ST_OK) return false;
+    *f = earlier;
+    return true;
+}
+
+static void report_far_rows(struct joiner *j, const char *path)
+{
+    if (!j->delivery.n_far || clock_seconds() < j->said_far + NOTICES_APART_S) return;
+    j->said_far = clock_seconds();
+    notice(NOTICE_WRONG_TIME,
+           "%s: the time (data.time) of %" PRIu64 " rows is far from that of the others, "
+           "and does not move the clock of the log",
+           path, j->delivery.n_far);
+}
+
+/* Begins a delivery of `f` and the files that have come with it. The side tables are chosen
+ * first, since the scan of its rows reads them; then it waits for its events. */
+static enum status begin_new(struct joiner *j, const struct log_file *f,
+                             struct file_list *l, struct error *err)
+{
+    TRY(add_file(l, f->path, f->next.row, err));
+    if (joiner_has_waited_for(j, f)) l->files.v->end = j->waiting.last->wait.first.end;
+    for (size_t i = 0;; i++) {
+        const struct log_file next = watch_peek(j->spec.watch, i);
+        if (!next.path) break;
+        TRY(add_file(l, next.path, next.next.row, err));
+    }
+    TRY(joiner_update_sides(j, true, err));
+    TRY(scan(j, l->files, err));
+    report_far_rows(j, f->path);
+    struct file_entry state = log_file_entry(f, f->next.row);
+    const struct wait_record rows = {.first = l->files.v[0], .file = {&state, 1}};
+    for (size_t i = 0; i < j->cfg->n_joins; i++)
+        if (j->joins[i].log) TRY(plan_events(j, i, rows, err));
+    TRY(joiner_decide(j, (struct join_change){JOIN_BEGIN, .begin = {l->files}}, NULL,
+                      err));
+    return load(j, err);
+}
+
+static enum status begin_delivery(struct joiner *j, const struct log_file *f,
+                                  struct error *err)
+{
+    assert(!ledger_delivery(j->ledger).n);
+    struct file_list l = {0};
+    enum status st = j->record ? begin_recorded(j, &l, err) : begin_new(j, f, &l, err);
+    mem_free(l.files.v);
+    return st;
+}
+
+enum status joiner_note_delivery(struct joiner *j, struct error *err)
+{
+    struct delivery *d = &j->delivery;
+    if (!j->cfg->n_counters) return ST_OK;
+    if (!j->is_loaded) { /* earlier passes have all that will come of it */
+        TRY(joiner_update_sides(j, false, err));
+        TRY(scan(j, ledger_delivery(j->ledger), err));
+        for (size_t i = 0; i < d->n_files; i++) d->taken[i] = true;
+    }
+    TRY(delivery_copy(d, true, err));
+    return counts_end(j->cfg, d->copy, &j->counted, err);
+}
+
+enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *err)
+{
+    if (!j || !j->schema || !ledger_delivery(j->ledger).n) return ST_OK;
+    j->entries = entries;
+    j->ends_with_record = false;
+    TRY(joiner_note_delivery(j, err));
+    struct moment_list rows = {0};
+    if (j->is_loaded) {
+        TRY(delivery_copy(&j->delivery, true, err));
+        rows = j->delivery.copy[j->delivery.n_lists - 1];
+    }
+    struct join_change end = {.kind = JOIN_END};
+    end.end.used.v =
+        arena_take(&j->pass_arena, j->cfg->n_joins + 1, sizeof *end.end.used.v);
+    for (size_t i = 0; end.end.used.v && i < j->cfg->n_joins; i++)
+        if (j->joins[i].log)
+            end.end.used.v[end.end.used.n++] =
+                event_log_take_used(j->joins[i].log, rows, &j->pass_arena);
+    TRY(arena_status(&j->pass_arena, "a journal record", err));
+    return joiner_decide(j, end, NULL, err);
+}
+
+/* ---- files ---- */
+
+/* The index of the file in the ledger's delivery, or SIZE_MAX. */
+static size_t find_file(const struct joiner *j, const char *path)
+{
+    const struct delivery_files files = ledger_delivery(j->ledger);
+    for (size_t k = 0; k < files.n; k++) {
+        size_t i = (j->file + k) % files.n;
+        if (!strcmp(files.v[i].path, path)) return i;
+    }
+    return SIZE_MAX;
+}
+
+enum status joiner_prepare(struct joiner *j, const struct layout *layout,
+                           const struct log_file *f, size_t entries, struct error *err)
+{
+    if (!j) return ST_OK;
+    if (!j->schema) TRY(joiner_bind(j, layout, err));
+    /* Room for joiner_added(), which cannot fail. */
+    TRY(ARRAY_NEED(j->firsts.v, j->firsts.capacity, j->firsts.n + 2, "times of rows",
+                   err));
+    TRY(ARRAY_NEED(j->lasts.v, j->lasts.capacity, j->lasts.n + 2, "times of rows", err));
+    j->entries = entries;
+    size_t n_changes = j->next_change;
+    if (j->record) TRY(joiner_follow_record(j, entries, true, err));
+    size_t file = find_file(j, f->path);
+    if (file == SIZE_MAX) {
+        TRY(joiner_end_delivery(j, entries, err));
+        return begin_delivery(j, f, err);
+    }
+    if (!j->is_loaded) {
+        TRY(load_delivery(j, err));
+        /* Unless the delivery begins here, its earlier files are in earlier passes. */
+        for (size_t i = 0; n_changes == j->next_change && i < file; i++)
+            j->delivery.taken[i] = true;
+    }
+    j->file = file;
+    return ST_OK;
+}
+
+/* The open pass now has rows of the current file. The times of a pass come from those of its
+ * deliveries, so each delivery that has times adds them once. joiner_prepare() has made room. */
+void joiner_added(struct joiner *j)
+{
+    if (!j) return;
+    assert(j->is_loaded && j->file < j->delivery.n_files);
+    j->delivery.taken[j->file] = true;
+    if (j->is_timed || isnan(j->delivery.span.last)) return;
+    assert(j->firsts.n < j->firsts.capacity && j->lasts.n < j->lasts.capacity);
+    j->firsts.v[j->firsts.n++] = j->delivery.span.first;
+    j->lasts.v[j->lasts.n++] = j->delivery.span.last;
+    j->is_timed = true;
+}

@@ -1,0 +1,99 @@
+/* Chooses the version of each side table. A new version is taken only between deliveries, and
+ * becomes a change of the open pass before any row is joined with it. */
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/notice.h"
+#include "data/prepared/follow/joins/copies.h"
+#include "data/prepared/follow/joins/joiner_parts.h"
+
+enum { NAP_US = 200000 };
+
+static const struct side_version *side_of(const struct joiner *j, size_t i)
+{
+    return ledger_side(j->ledger, &j->cfg->joins[i], UINT64_MAX);
+}
+
+void joiner_outdate_sides(struct joiner *j, const struct side_change *change)
+{
+    for (size_t i = 0; i < j->cfg->n_joins; i++) {
+        if (strcmp(change->id, j->joins[i].id.text) != 0) continue;
+        const struct side_version *current = side_of(j, i);
+        bool is_unchanged = current && !strcmp(current->hash, change->version.hash);
+        if (!is_unchanged) j->data_is_current = false;
+    }
+}
+
+/* A recorded pass never waits for long. */
+static void set_idle(const struct joiner *j, size_t i, bool idle)
+{
+    if (!j->record) j->spec.set_awaited(j->spec.arg, idle ? &j->cfg->joins[i] : NULL);
+}
+
+static bool has_copy(const struct joiner *j, size_t i)
+{
+    const struct side_version *version = side_of(j, i);
+    return version && copies_exist(j->spec.settings->run_dir, COPY_OF(version));
+}
+
+/* Takes a new version of side table i, if there is one. A recorded pass keeps the version that
+ * the ledger has. *has_one tells whether the table now has any version. */
+static enum status check_side(struct joiner *j, size_t i, bool *has_one,
+                              struct error *err)
+{
+    const struct side_version *current = side_of(j, i);
+    const char *run_dir = j->spec.settings->run_dir;
+    struct side_version *version;
+    *has_one = true;
+    if (current && j->record)
+        return copies_restore(run_dir, COPY_OF(current), j->spec.replayed_run, err);
+    if (!has_copy(j, i)) {
+        j->data_is_current = false;
+        current = NULL;
+    }
+    TRY(side_watch_check(j->joins[i].side, j->schema, current, &version, err));
+    *has_one = current || version;
+    if (!version) return ST_OK;
+    const struct side_change side = {j->joins[i].id.text, *version};
+    enum status st =
+        joiner_decide(j, (struct join_change){JOIN_SIDE, .side = side}, NULL, err);
+    mem_free(version);
+    return st;
+}
+
+/* No row can be read before a table has its first version. */
+static enum status await_side(struct joiner *j, size_t i, struct error *err)
+{
+    for (bool has_one;; usleep(NAP_US)) {
+        if (*j->spec.cancelled) return joiner_stopped(err);
+        TRY(check_side(j, i, &has_one, err));
+        if (j->record && !has_one && !j->joins[i].side->unsettled)
+            return error_set(err, ST_NOINPUT, "the side table %s cannot be used",
+                             j->cfg->joins[i].source.files.v[0]);
+        bool idle = !has_one && !j->joins[i].side->unsettled;
+        if (idle)
+            notice_begin(NOTICE_JOIN_AWAITED,
+                         "rows wait for a first version of the side table %s",
+                         j->cfg->joins[i].source.files.v[0]);
+        set_idle(j, i, idle);
+        if (has_one) break;
+    }
+    notice_end(NOTICE_JOIN_AWAITED);
+    return ST_OK;
+}
+
+enum status joiner_update_sides(struct joiner *j, bool may_change, struct error *err)
+{
+    const struct settings *s = j->spec.settings;
+    for (size_t i = 0; i < j->cfg->n_joins; i++)
+        if (j->joins[i].side && (may_change || !has_copy(j, i)))
+            TRY(await_side(j, i, err));
+    if (j->data_is_current) return ST_OK;
+    moment_scan_close(j->scan);
+    j->scan = NULL;
+    arena_close(&j->data_arena);
+    TRY(ledger_data(j->ledger, s, UINT64_MAX, false, &j->data_arena, &j->data, err));
+    j->data_is_current = true;
+    j->version++;
+    return ST_OK;
+}
