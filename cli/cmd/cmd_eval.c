@@ -58,6 +58,7 @@ static const struct cli_option options[] = {
      .help = "bundle from 'mtps export' instead of a checkpoint; a PATH argument works without '--bundle'"},
     {"data", 'i', "FILE...", AS_LIST(files, n_files, "files"),
      .help = "files to evaluate on, or - for standard input; file arguments work without '--data'"},
+    {"input", AS_ALIAS, .help = ""},
     {"by", 'b', "EXPR", AS_TEXT(by),
      .help = "also print the metrics for each value of this column or expression"},
     {"on", 'o', "eval|valid|train", AS_CHOICE(split),

@@ -99,7 +99,7 @@ static const struct cli_syntax command_line = {
     .common = WITH_JSON,
     .check = check_options,
     .usage = "PATH",
-    .about = "Export a checkpoint for inference. The default format is a bundle: one file with everything "
+    .about = "Export a checkpoint for inference. The default format is a bundle, which has everything "
              "that 'mtps serve', 'mtps predict --bundle' and the inference library need.\v"
              "Example:\n"
              "  mtps export runs/my -o models/my"};

@@ -100,8 +100,8 @@ static enum status run_job(struct letter *l, struct error *err)
     for (int i = 1; i < ST_COUNT; i++)
         if (status_exit_code((enum status)i) == end.code) st = (enum status)i;
     if (child_check(end, "mtps train", st, err) == ST_OK) return ST_OK;
-    return error_hint(err, st,
-                      "the request is kept, and the job serves it when it starts");
+    return error_hint(
+        err, st, "the request is kept, and the job carries it out at its next start");
 }
 
 /* ---- answers ---- */

@@ -32,8 +32,9 @@ static enum status check_options(struct cli_parser *p)
 }
 
 static const struct cli_option options[] = {
-    {"out", 'o', "FILE", AS_TEXT(out),
+    {"output", 'o', "FILE", AS_TEXT(out),
      .help = "HTML file to write (default: report.html in the run directory)"},
+    {"out", AS_ALIAS},
     {"by", 'b', "EXPR", AS_LIST(by, n_by, "uses of --by"),
      .help = "also evaluate on data.eval and show the metrics for each value of this "
              "column or expression; may be repeated"},

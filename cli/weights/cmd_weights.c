@@ -72,9 +72,10 @@ static const struct cli_option options[] = {
              "(default: 1)"},
     {"trials", 0, "N", AS_WHOLE(goal.trials, LEAST_TRIALS, MOST_TRIALS),
      .help = "number of sets of weights to try (default: 1000)"},
-    {"out", 'o', "DIR", AS_TEXT(out),
+    {"output", 'o', "DIR", AS_TEXT(out),
      .help = "folder for the stored scores and the picture (default: weights in the run "
              "directory)"},
+    {"out", AS_ALIAS},
     {0}};
 
 static const struct cli_syntax command_line = {

@@ -54,8 +54,8 @@ static enum status check_negatives(struct settings *s, struct error *err)
                 "data.negatives: no task has the loss bce, so no row counts as positive");
     return error_hint(
         err, ST_USAGE,
-        "list in data.negatives.tasks the tasks whose labels above 0 make a "
-        "row positive");
+        "set data.negatives.tasks; a row is positive if one of those tasks has a "
+        "label above 0");
 }
 
 /* ---- features for training only ---- */
