@@ -3,6 +3,7 @@
  * again. */
 #include "worker/follow/contest.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -26,7 +27,8 @@ enum status contest_candidate(struct follow_run *f, struct publish_request *out,
     return join_state_tables(f->stage->log.joins, false, &out->side_tables, err);
 }
 
-/* Below RUN_DIR/joins/, the path of a side table's copy tells its contents. */
+/* Identifies the side tables that a version would have; 0 if it has none. Below RUN_DIR/joins/,
+ * the path of a side table's copy tells its contents, so only that part counts. */
 static uint64_t hash_side_tables(const struct settings *s, const struct data_cfg *data)
 {
     uint64_t hash = 0;
@@ -83,7 +85,8 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
         .side_tables = hash_side_tables(f->settings, candidate.side_tables),
         .is_other_job = is_other_job(served, last ? &last->version : NULL),
         .why = "the model has not yet been compared with the served one on new rows"};
-    bool has_new_tables = served->number && last && out->side_tables &&
+    bool serves_recorded = served->number && last;
+    bool has_new_tables = serves_recorded && out->side_tables &&
                           out->side_tables != last->version.side_tables;
     /* A model that has learnt from a wrong table stays suspect after the table's repair. */
     if (compared && !compared->matches) {
@@ -98,7 +101,8 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
 
 /* ---- scoring ---- */
 
-/* Takes the files that begin in this pass, or else the one that it continues. */
+/* Scores the rows of a pass with the model and with the served version. It takes the files that
+ * begin in this pass, or else the one that the pass continues. */
 static enum status score_pass(struct follow_run *f, const struct file_entries *files,
                               struct arena *arena, struct paired_scores *tasks,
                               struct error *err)
@@ -144,6 +148,7 @@ static struct loss_pair losses_of(const struct task_cfg *task,
 {
     const struct task_cfg plain = {.loss = task->loss == LOSS_BCE ? LOSS_BCE : LOSS_MSE};
     struct task_evidence e;
+    assert(scores->n <= SERVED_MOST_ROWS);
     for (size_t i = 0; i < scores->n; i++) {
         const struct paired_row *r = &scores->rows[i];
         rows[i] = (struct scored_row){.target = r->label,
@@ -168,6 +173,7 @@ struct round {
     char why[2 * VERDICT_TEXT];
 };
 
+/* The losses of a task over the comparisons that the model has lost so far; zero without any. */
 static struct loss_pair earlier_losses(const struct round *r, const char *task)
 {
     for (size_t i = 0; r->earlier && i < r->earlier->tasks.n; i++)
@@ -179,7 +185,7 @@ static struct loss_pair earlier_losses(const struct round *r, const char *task)
 /* A new job and a model that has lost must prove themselves, while new side tables have the
  * benefit of the doubt, as have tasks with few labels. Rows that the served version may have
  * learnt flatter it, so they can decide for the model, but are not held against it later. */
-static void judge(const struct settings *s, struct round *r)
+static void judge_round(const struct settings *s, struct round *r)
 {
     bool needs_proof = r->contest.is_other_job || r->earlier, has_evidence = false;
     size_t most_labels = 0;
@@ -197,7 +203,8 @@ static void judge(const struct settings *s, struct round *r)
         r->outcome.tasks.v[r->outcome.tasks.n++] =
             (struct task_losses){name, r->is_fresh ? sums : before};
         has_evidence |= sums.rows > 0;
-        if (matches || !sums.rows || settings_names_fit(&s->guard.ignore, name)) continue;
+        bool counts = sums.rows && !settings_names_fit(&s->guard.ignore, name);
+        if (matches || !counts) continue;
         snprintf(r->why, sizeof r->why, "%s, task %s %s",
                  r->contest.is_other_job ? "in the new model"
                                          : "since a side table changed",
@@ -215,6 +222,7 @@ static enum status compare_on_pass(struct follow_run *f, const struct follow_pas
                                    struct error *err)
 {
     struct error why;
+    assert(r->contest.is_open);
     ARENA_ARRAY(arena, r->scores, f->settings->n_tasks);
     ARENA_ARRAY(arena, r->rows, SERVED_MOST_ROWS);
     ARENA_ARRAY(arena, r->outcome.tasks.v, f->settings->n_tasks);
@@ -222,7 +230,7 @@ static enum status compare_on_pass(struct follow_run *f, const struct follow_pas
     enum status st = score_pass(f, &p->record->pass.files, arena, r->scores, &why);
     if (st == ST_PEER) return error_set(err, st, "%s", why.text);
     if (st == ST_OK) {
-        judge(f->settings, r);
+        judge_round(f->settings, r);
         log_line(LOG_INFO, "publish", "pass %" PRIu64 " against version %" PRIu64 ": %s",
                  p->number, r->contest.served->number,
                  r->outcome.matches ? "the model matches it" : r->why);
@@ -244,7 +252,9 @@ static bool has_record_after(const struct follow_run *f, enum record_kind kind,
     return last && last->n > n;
 }
 
-/* Finds out without waiting for the version that is being written. */
+/* Finds out whether a comparison may be needed, without waiting for the version that is being
+ * written. None is if the last look found none, and the side tables are those of the last
+ * version. */
 static enum status may_be_open(struct follow_run *f, bool *out, struct error *err)
 {
     struct publish_request candidate;
@@ -265,6 +275,8 @@ enum status contest_compare(struct follow_run *f, const struct follow_pass *p,
     if (is_due) TRY(contest_read(f, &r.contest, err));
     if (!r.contest.is_open) return ST_OK;
     bool is_other_job = r.contest.is_other_job;
+    /* A replayed pass is not compared again if the journal has gone on to a comparison, or to a
+ * version that is not contested by another job's. */
     bool is_decided =
         has_record_after(f, RECORD_CONTEST, p->record->n) ||
         (!is_other_job && has_record_after(f, RECORD_VERSION, p->record->n));

@@ -1,5 +1,6 @@
 /* The leader's choice of what comes next. In this order: a stop, a checkpoint that is due,
  * the journal's passes, passes that the guard accepts, requests, new passes. */
+#include <assert.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -13,7 +14,7 @@
 
 /* ---- passes ---- */
 
-/* Takes over the record. */
+/* Makes the order to train on the pass of this record, and takes the record over. */
 static void order_pass(struct follow_run *f, struct journal_record *record,
                        struct order *out)
 {
@@ -66,8 +67,8 @@ enum status order_record(struct follow_run *f, const struct follow_pass *p,
 {
     struct journal_record *record = p->record;
     record->pass.lanes = f->settings->train.lanes;
-    TRY(f->stage->start.builds_model && !f->first_taken ? add_first_pass(f, *record, err)
-                                                        : add_record(f, record, err));
+    bool begins_config = f->stage->start.builds_model && !f->first_taken;
+    TRY(begins_config ? add_first_pass(f, *record, err) : add_record(f, record, err));
     f->stage->at.record = journal_end(f->journal);
     TRY(stage_note_pass(f->stage, record, !p->aside, err));
     log_state_report_time(&f->stage->log, p->number);
@@ -93,6 +94,7 @@ static enum status order_recorded(struct follow_run *f, struct order *out,
                                   struct error *err)
 {
     struct stage *s = f->stage;
+    assert(s->next < s->start.end);
     const struct pass_event *e = &s->history.events[s->next];
     struct intake_item item = {.kind = INTAKE_MISSING};
     if (!e->dropped || e->configures) TRY(next_item(f, &item, err));
@@ -115,6 +117,7 @@ static enum status order_recorded(struct follow_run *f, struct order *out,
 static enum status order_new(struct follow_run *f, struct order *out, struct error *err)
 {
     struct intake_item item;
+    assert(f->stage->next == f->stage->start.end); /* the journal's passes come first */
     if (f->stage->first_item.kind == INTAKE_NOTHING &&
         stage_is_over(f->stage, &f->settings->follow)) {
         out->kind = ORDER_FINISH;
@@ -131,6 +134,7 @@ static enum status order_new(struct follow_run *f, struct order *out, struct err
 
 /* ---- accepts and rollbacks ---- */
 
+/* Orders a pass that was set aside to be learnt after all. */
 static enum status order_accepted(struct follow_run *f, uint64_t pass, bool by_user,
                                   struct order *out, struct error *why)
 {
@@ -163,6 +167,7 @@ static enum status serve_request(struct follow_run *f, const struct request *req
     struct error why = {0};
     struct journal_record record = {.kind = RECORD_ROLLBACK};
     enum status granted;
+    assert(request->kind != REQUEST_NONE && request->kind != REQUEST_SYNC);
     if (request->kind == REQUEST_ACCEPT)
         granted = order_accepted(f, request->pass, true, out, &why);
     else if (request->kind == REQUEST_ROLLBACK)
@@ -183,6 +188,7 @@ static enum status serve_request(struct follow_run *f, const struct request *req
     return add_record(f, &record, err);
 }
 
+/* Answers once the version that is being written is there, or with the reason why it is not. */
 static enum status serve_sync(const struct follow_run *f, const char *name,
                               struct error *err)
 {
@@ -200,7 +206,8 @@ static bool is_checkpoint_due(const struct follow_run *f)
     const struct every_cfg *every = &f->settings->checkpoint.every;
     uint64_t step = r->state.step;
     if (r->saving || r->last_commit == step) return false;
-    if (r->last_commit == UINT64_MAX) return true;
+    bool has_no_checkpoint = r->last_commit == UINT64_MAX;
+    if (has_no_checkpoint) return true;
     if (f->asked & WIRE_CHECKPOINT) return true;
     if (f->passes >= f->settings->follow.checkpoint_passes) return true;
     /* A period of steps usually ends within a pass, and counts at its end. */
@@ -208,8 +215,11 @@ static bool is_checkpoint_due(const struct follow_run *f)
     return every->seconds > 0 && clock_seconds() - r->last_commit_s >= every->seconds;
 }
 
+/* Chooses the order after the journal's end: the passes that the guard has accepted come before
+ * requests, and these before new files. */
 static enum status order_live(struct follow_run *f, struct order *out, struct error *err)
 {
+    assert(f->caught_up);
     uint64_t accepted = next_guard_accept(f);
     if (accepted) {
         order_guard_accept(f, accepted, out);

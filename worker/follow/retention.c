@@ -28,18 +28,20 @@ static enum status find_needed(const struct history *h, uint64_t covered,
     size_t left_out = 0, learnt_since = 0;
     for (size_t i = h->n_events; i-- > 0;) {
         const struct pass_event *e = &h->events[i];
-        bool trains = pass_event_trains(e), undecided = e->aside && learnt_since < 2;
+        bool trains = pass_event_trains(e);
+        bool undecided = e->aside && learnt_since < 2;
         learnt_since += trains && !e->accepted;
         left_out += !trains && e->n <= covered;
-        bool may_be_accepted =
-            !trains && left_out <= (undecided ? RETENTION_UNDECIDED : RETENTION_LEFT_OUT);
+        size_t most_kept = undecided ? RETENTION_UNDECIDED : RETENTION_LEFT_OUT;
+        bool may_be_accepted = !trains && left_out <= most_kept;
         if (e->n <= covered && !may_be_accepted) continue;
         if (key_set_add(needed, e->pass) == SET_NONE) return no_memory(err);
     }
     return ST_OK;
 }
 
-/* Passes after `newest` are being prepared. */
+/* Deletes the files of the passes that are not needed. Passes after `newest` stay, because they
+ * are being prepared. */
 static enum status delete_passes(const char *run_dir, const struct key_set *needed,
                                  uint64_t newest, struct error *err)
 {
@@ -59,8 +61,11 @@ static enum status delete_passes(const char *run_dir, const struct key_set *need
     return st;
 }
 
-static enum status rotate(const struct settings *s, struct journal *journal,
-                          struct file_entries files, uint64_t covered, struct error *err)
+/* Begins a new file of the journal with a snapshot of the files that have been read, so that the
+ * records up to `covered` can go. */
+static enum status rotate_journal(const struct settings *s, struct journal *journal,
+                                  struct file_entries files, uint64_t covered,
+                                  struct error *err)
 {
     TRY(log_files_compact(files.v, &files.n, &s->data.train.files, err));
     return journal_rotate(journal, (struct snapshot_record){.files = files},
@@ -85,7 +90,7 @@ enum status retention_apply(const struct settings *s, struct journal *journal,
     if (st == ST_OK) st = find_needed(&h, covered, &needed, err);
     if (st == ST_OK)
         st = delete_passes(s->run_dir, &needed, journal_last_pass(journal), err);
-    if (st == ST_OK && rotates) st = rotate(s, journal, h.files, covered, err);
+    if (st == ST_OK && rotates) st = rotate_journal(s, journal, h.files, covered, err);
     key_set_close(&needed);
     history_close(&h);
     return st;

@@ -1,6 +1,9 @@
-/* Gathers the facts for start_decide(), does what it says, and starts the intake. */
+/* Plans a stage of a followed job: gathers the facts for start_decide(), does what it says, and
+ * starts the intake. A stage goes through the history's events from start.first to start.end, in
+ * order, and `next` is always the first that it has not reached. */
 #include "worker/follow/stage.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -63,6 +66,8 @@ static enum status parse_config(const char *config, const char *publish,
     return st;
 }
 
+/* The recorded configuration decides all that shapes the model, including the format on the wire.
+ * Where and how the job runs is taken from the one that the user wants now. */
 enum status stage_settings(const char *config, const struct settings *wanted,
                            struct settings **out, struct error *err)
 {
@@ -80,6 +85,7 @@ enum status stage_settings(const char *config, const struct settings *wanted,
     return ST_OK;
 }
 
+/* Whether some table of `a` has another evict.unseen in `b`. */
 static bool evicts_otherwise(const struct settings *a, const struct settings *b)
 {
     for (const struct table_cfg *t = a->tables; t < a->tables + a->n_tables; t++)
@@ -87,7 +93,8 @@ static bool evicts_otherwise(const struct settings *a, const struct settings *b)
     return false;
 }
 
-/* An ordinary run may change these when it resumes, but a replay could not follow. */
+/* Gives the first key that differs among those that change the arithmetic, or NULL. An ordinary
+ * run may change these when it resumes, but a replay could not follow. */
 static const char *changed_numerics(const struct settings *a, const struct settings *b)
 {
     if (a->train.precision != b->train.precision) return "train.precision";
@@ -98,8 +105,8 @@ static const char *changed_numerics(const struct settings *a, const struct setti
 }
 
 /* *out lists the differences other than in the lanes (mem_free); NULL if there are none. */
-static enum status compare(const char *config, const struct settings *now, char **out,
-                           struct error *err)
+static enum status list_differences(const char *config, const struct settings *now,
+                                    char **out, struct error *err)
 {
     struct settings *then;
     size_t n = 0;
@@ -132,10 +139,10 @@ static enum status compare_newest(const struct history *h, const char *checkpoin
 {
     char *config;
     *out = NULL;
-    if (history_config(h)) return compare(history_config(h), now, out, err);
+    if (history_config(h)) return list_differences(history_config(h), now, out, err);
     if (!checkpoint) return ST_OK;
     TRY(checkpoint_config(checkpoint, &config, err));
-    enum status st = compare(config, now, out, err);
+    enum status st = list_differences(config, now, out, err);
     mem_free(config);
     return st;
 }
@@ -152,15 +159,17 @@ struct rewriting {
 /* Adapts a record to a replay with another configuration, and returns whether it is kept. What
  * was decided about the other model is dropped. The first pass gets the new configuration, and
  * each pass gets lanes that divide the new batch size. */
-static bool rewrite(void *rewriting, struct journal_record *record)
+static bool rewrite_record(void *rewriting, struct journal_record *record)
 {
     struct rewriting *w = rewriting;
     struct pass_record *p = &record->pass;
     if (!w->config) return true;
     if (record->kind == RECORD_SNAPSHOT) record->snapshot.last.n = 0;
-    if (record->kind != RECORD_PASS && record->kind != RECORD_ACCEPT)
-        return record->kind != RECORD_REVIEW && record->kind != RECORD_CONTEST &&
-               record->kind != RECORD_VERSION;
+    bool is_about_other_model = record->kind == RECORD_REVIEW ||
+                                record->kind == RECORD_CONTEST ||
+                                record->kind == RECORD_VERSION;
+    bool is_pass = record->kind == RECORD_PASS || record->kind == RECORD_ACCEPT;
+    if (!is_pass) return !is_about_other_model;
     if (!w->request->lanes_auto) p->lanes = w->request->lanes;
     while (p->lanes > 1 && w->request->settings->train.batch_size % p->lanes)
         p->lanes /= 2;
@@ -177,16 +186,19 @@ static enum status is_same_model(const struct follow_request *r, const struct hi
     struct kept_checkpoint *kept;
     size_t n;
     char *differences = NULL;
+    assert(h->n_events > 0);
     TRY(history_checkpoints(r->replay, &kept, &n, err));
     enum status st =
         compare_newest(h, n ? kept[n - 1].path : NULL, r->settings, &differences, err);
-    *same =
-        !differences && (r->lanes_auto || r->lanes == h->events[h->n_events - 1].lanes);
+    bool keeps_lanes = r->lanes_auto || r->lanes == h->events[h->n_events - 1].lanes;
+    *same = !differences && keeps_lanes;
     mem_free(differences);
     mem_free(kept);
     return st;
 }
 
+/* A replay begins with a copy of the other run's journal, which is rewritten if the user asks for
+ * another model. */
 static enum status copy_journal(const struct follow_request *r, struct error *err)
 {
     struct history h;
@@ -203,7 +215,7 @@ static enum status copy_journal(const struct follow_request *r, struct error *er
         log_line(LOG_INFO, "follow",
                  "replaying passes %" PRIu64 " and later of %s with %s", h.events[0].pass,
                  r->replay, same ? "its own configuration" : "another configuration");
-        st = journal_copy(r->replay, r->settings->run_dir, rewrite, &w, err);
+        st = journal_copy(r->replay, r->settings->run_dir, rewrite_record, &w, err);
     }
     mem_free(w.config);
     history_close(&h);
@@ -250,7 +262,8 @@ static enum status find_undone(struct planning *p, bool deletes, struct error *e
     return st;
 }
 
-/* All hashes are checked now: a fallback while loading would come too late for the plan. */
+/* Takes the newest whole checkpoint of the run, if it has one. All hashes are checked now: a
+ * fallback while loading would come too late for the plan. */
 static enum status take_own_checkpoint(struct planning *p, struct error *err)
 {
     struct stage *s = p->stage;
@@ -267,6 +280,8 @@ static enum status take_own_checkpoint(struct planning *p, struct error *err)
     return st;
 }
 
+/* Borrows the oldest checkpoint of the replayed run, from which most passes can be repeated,
+ * unless a rollback has undone it. */
 static enum status take_replayed_checkpoint(struct planning *p, struct error *err)
 {
     struct stage *s = p->stage;
@@ -284,6 +299,8 @@ static enum status take_replayed_checkpoint(struct planning *p, struct error *er
     return s->borrowed && !s->checkpoint ? no_memory(err) : ST_OK;
 }
 
+/* Finds out whether the user's configuration is the run's newest, the one that a rollback has
+ * undone, or another. */
 static enum status compare_config(struct planning *p, struct error *err)
 {
     const struct settings *wanted = p->request->settings;
@@ -292,16 +309,20 @@ static enum status compare_config(struct planning *p, struct error *err)
     mem_free(p->differences);
     TRY(compare_newest(p->facts.history, p->stage->checkpoint, wanted, &p->differences,
                        err));
-    if (p->differences && undone) TRY(compare(undone, wanted, &from_undone, err));
-    p->facts.config = !p->differences          ? CONFIG_SAME
-                      : undone && !from_undone ? CONFIG_UNDONE
-                                               : CONFIG_CHANGED;
+    if (p->differences && undone)
+        TRY(list_differences(undone, wanted, &from_undone, err));
+    bool is_the_undone_one = undone && !from_undone;
+    if (!p->differences)
+        p->facts.config = CONFIG_SAME;
+    else
+        p->facts.config = is_the_undone_one ? CONFIG_UNDONE : CONFIG_CHANGED;
     mem_free(from_undone);
     return ST_OK;
 }
 
-/* Each of the states that change the facts can occur only once. */
-static enum status decide(struct planning *p, struct error *err)
+/* Decides until the state begins a stage or ends the job. Each of the states that change the
+ * facts removes its own cause, so it occurs only once. */
+static enum status decide_start(struct planning *p, struct error *err)
 {
     struct stage *s = p->stage;
     TRY(find_undone(p, false, err));
@@ -312,9 +333,11 @@ static enum status decide(struct planning *p, struct error *err)
         s->start = start_decide(&p->facts);
         if (s->start.state == START_ROLL_BACK) {
             TRY(find_undone(p, true, err));
+            assert(!p->facts.has_undone_checkpoint);
             TRY(take_own_checkpoint(p, err));
         } else if (s->start.state == START_REPLAY) {
             TRY(take_replayed_checkpoint(p, err));
+            assert(!p->facts.can_replay);
         } else {
             return ST_OK;
         }
@@ -322,7 +345,7 @@ static enum status decide(struct planning *p, struct error *err)
 }
 
 /* Gives the error of a state that ends the job. */
-static enum status refuse(const struct planning *p, struct error *err)
+static enum status check_refusal(const struct planning *p, struct error *err)
 {
     const char *run_dir = p->request->settings->run_dir;
     switch (p->stage->start.state) {
@@ -341,6 +364,7 @@ static enum status refuse(const struct planning *p, struct error *err)
             "restore journal/ and checkpoints/ from a backup, or start in a new "
             "run directory with hot_start.from set to this one");
     case START_REFUSE_CHANGE:
+        assert(p->differences);
         error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", run_dir,
                   p->differences);
         return error_hint(err, ST_MISMATCH, "%s",
@@ -378,9 +402,11 @@ static void announce_change(const struct planning *p)
     c->rollback = p->stage->at.rollback;
 }
 
+/* Sets the text of the stage's configuration, which stays NULL if it is the user's. */
 static enum status take_config(struct stage *s, struct error *err)
 {
     if (s->start.config == USE_USER_CONFIG) return ST_OK;
+    assert(s->checkpoint || s->start.config == USE_RECORDED_CONFIG);
     if (s->start.config == USE_CHECKPOINT_CONFIG)
         return checkpoint_config(s->checkpoint, &s->config, err);
     s->config = mem_strdup(s->history.events[s->start.first].record->pass.config);
@@ -411,11 +437,11 @@ enum status stage_plan(const struct follow_request *r, struct stage *out,
             .lanes_auto = r->lanes_auto,
             .n_workers = r->n_workers}};
     snprintf(p.folder, sizeof p.folder, "%s/checkpoints", run_dir);
-    enum status st = decide(&p, err);
+    enum status st = decide_start(&p, err);
     out->at.rollback = rollback;
     out->next = out->start.first;
     out->changes = p.differences && p.facts.hot_start;
-    if (st == ST_OK) st = refuse(&p, err);
+    if (st == ST_OK) st = check_refusal(&p, err);
     if (st == ST_OK) announce_change(&p);
     mem_free(p.differences);
     return st == ST_OK ? take_config(out, err) : st;
@@ -449,6 +475,8 @@ enum status stage_columns(struct text_list texts, struct raw_columns *out,
     return st;
 }
 
+/* Keeps the columns as a list of texts, for the journal's record of a configuration's first
+ * pass. */
 static enum status list_columns(struct stage *s, const struct raw_columns *c,
                                 struct error *err)
 {
@@ -463,7 +491,8 @@ static enum status list_columns(struct stage *s, const struct raw_columns *c,
     return ST_OK;
 }
 
-/* A model that is built with a new pass gets the columns from that. */
+/* A stage takes its columns from the journal if it builds a recorded model again, and from the
+ * checkpoint if it goes on with a model. A new model gets them later, from its first pass. */
 static enum status read_columns(struct stage *s, struct ckpt *past, struct error *err)
 {
     if (s->start.state == START_REBUILD) {
@@ -478,6 +507,8 @@ static enum status read_columns(struct stage *s, struct ckpt *past, struct error
                      ckpt_path(past));
 }
 
+/* Says for each task whether the earlier model lacks it, in which case the first pass must have
+ * its labels. The arena remembers a failure. */
 static const bool *find_new_tasks(struct stage *s, const struct settings *settings,
                                   struct ckpt *past)
 {
@@ -502,14 +533,16 @@ static enum status hand_out_passes(struct stage *s, struct intake_spec *spec,
                                    struct error *err)
 {
     struct pass_record *recorded, *later;
+    assert(s->next <= s->start.end && s->start.end <= s->history.n_events);
     spec->recorded = ARENA_ARRAY(&s->arena, recorded, s->start.end - s->next);
     spec->later = ARENA_ARRAY(&s->arena, later, s->start.end - s->next);
     TRY(arena_status(&s->arena, "planning the passes", err));
     for (size_t i = 0; i < s->start.end; i++) {
         const struct pass_event *e = &s->history.events[i];
         if (i >= s->next) {
-            if (!e->dropped || e->configures)
-                recorded[spec->n_recorded++] = e->record->pass;
+            /* A model is built from its first pass, even if a rollback has dropped that. */
+            bool needs_rows = !e->dropped || e->configures;
+            if (needs_rows) recorded[spec->n_recorded++] = e->record->pass;
             if (!e->accepted) later[spec->n_later++] = e->record->pass;
         } else if (e->n > s->at.record && !e->accepted) {
             TRY(stage_note_pass(s, e->record, false, err));
@@ -526,6 +559,9 @@ enum status stage_start(struct stage *s, const struct follow_request *r,
     if (past) TRY(ckpt_read_state(past, err));
     TRY(read_columns(s, past, err));
     TRY(log_state_open(settings, s->checkpoint ? past : NULL, &s->log, err));
+    /* If the last pass ended within a delivery, the next one is the delivery's next part. */
+    bool is_within_delivery = last && last->pass.more;
+    bool takes_new_files = s->start.then == THEN_FOLLOW;
     struct intake_spec spec = {
         .settings = settings,
         .columns = s->columns.names ? &s->columns : NULL,
@@ -533,9 +569,9 @@ enum status stage_start(struct stage *s, const struct follow_request *r,
         .joins = s->log.joins,
         .replayed_run = r->replay,
         .last_wait = journal_last(journal, RECORD_WAIT),
-        .files = s->start.then == THEN_FOLLOW ? &s->history.files : NULL,
+        .files = takes_new_files ? &s->history.files : NULL,
         .next_pass = journal_last_pass(journal) + 1,
-        .next_part = last && last->pass.more ? last->pass.part + 1 : 0,
+        .next_part = is_within_delivery ? last->pass.part + 1 : 0,
         .change = s->changes ? r->change : NULL,
         .new_tasks = s->start.builds_model ? find_new_tasks(s, settings, past) : NULL};
     TRY(hand_out_passes(s, &spec, err));
@@ -548,6 +584,7 @@ enum status stage_await(struct stage *s, struct journal *journal, double seconds
     struct intake_item *item = &s->first_item;
     *ready = !s->start.builds_model;
     if (*ready) return list_columns(s, &s->columns, err);
+    /* A model that is to be built needs the columns of its first pass, so that is awaited here. */
     TRY(intake_next(s->intake, seconds, item, err));
     if (item->kind == INTAKE_SKIP) {
         TRY(journal_add(journal, item->record, err));

@@ -49,21 +49,24 @@ static size_t new_pass_lanes(const struct start_facts *f)
         while (i > 0 && v[i].dropped && !v[i].configures) i--;
         return v[i].lanes;
     }
-    if (!f->lanes_auto || f->batch_size % last) return f->lanes;
-    return f->n_workers > last && f->lanes > last ? f->lanes : last;
+    bool can_keep_last = f->lanes_auto && f->batch_size % last == 0;
+    bool has_idle_workers = f->n_workers > last && f->lanes > last;
+    return can_keep_last && !has_idle_workers ? last : f->lanes;
 }
 
 /* The stage repeats recorded passes from `leading` on, until one has another configuration or
  * other lanes. It goes straight on to new files if these would get the same of both. */
-static struct start repeat(const struct start_facts *f, struct start s, size_t leading)
+static struct start repeat_recorded(const struct start_facts *f, struct start s,
+                                    size_t leading)
 {
     const struct pass_event *v = f->history->events;
     size_t n = f->history->n_events;
+    assert(s.first <= leading && leading < n);
     s.lanes = v[leading].lanes;
-    for (s.end = leading + 1; s.end < n; s.end++)
-        if (v[s.end].configures ||
-            (pass_event_trains(&v[s.end]) && v[s.end].lanes != s.lanes))
-            break;
+    for (s.end = leading + 1; s.end < n; s.end++) {
+        bool has_other_lanes = pass_event_trains(&v[s.end]) && v[s.end].lanes != s.lanes;
+        if (v[s.end].configures || has_other_lanes) break;
+    }
     bool is_last = s.end == n;
     if (v[leading].configures) {
         s.state = START_REBUILD;
@@ -83,7 +86,7 @@ static struct start repeat(const struct start_facts *f, struct start s, size_t l
 }
 
 /* No recorded pass changes the model any more. A model that is built anew skips the others. */
-static struct start go_on(const struct start_facts *f, struct start s)
+static struct start go_on_to_new_files(const struct start_facts *f, struct start s)
 {
     const struct history *h = f->history;
     s.lanes = new_pass_lanes(f);
@@ -91,6 +94,7 @@ static struct start go_on(const struct start_facts *f, struct start s)
     if (f->checkpoint == CHECKPOINT_NONE) {
         s.state = f->follows ? START_NEW_RUN : START_REFUSE_IDLE;
     } else if (s.postpones) {
+        assert(f->config != CONFIG_SAME);
         s.state = START_POSTPONE;
         s.config = USE_CHECKPOINT_CONFIG;
     } else if (f->config != CONFIG_SAME) {
@@ -120,6 +124,6 @@ struct start start_decide(const struct start_facts *f)
                       .then = f->follows ? THEN_FOLLOW : THEN_FINISH};
     while (s.first < h->n_events && h->events[s.first].n <= f->position) s.first++;
     for (size_t i = s.first; i < h->n_events; i++)
-        if (pass_event_shapes_model(&h->events[i])) return repeat(f, s, i);
-    return go_on(f, s);
+        if (pass_event_shapes_model(&h->events[i])) return repeat_recorded(f, s, i);
+    return go_on_to_new_files(f, s);
 }

@@ -2,6 +2,7 @@
  * keeps the verdict of its record, whatever the guard would say now. */
 #include "worker/follow/verdicts.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "common/base/clock.h"
@@ -18,7 +19,8 @@ struct verdicts {
     struct buffer state;
 };
 
-static enum status restore(const struct follow_run *f, struct error *err)
+/* Gives the guard the state that the checkpoint has of it. Without one it starts afresh. */
+static enum status restore_guard(const struct follow_run *f, struct error *err)
 {
     TRY(ckpt_read_state(f->past, err));
     const struct named_array *state = ckpt_find_state(f->past, STATE_NAME);
@@ -27,8 +29,9 @@ static enum status restore(const struct follow_run *f, struct error *err)
     return guard_unpack(f->verdicts->guard, bytes, f->past != f->spec->start_ckpt, err);
 }
 
-static enum status make(struct follow_run *f, struct scorer_spec scorer,
-                        struct error *err)
+/* Every worker has a guard, but only the leader's has a past and a report. */
+static enum status open_guard(struct follow_run *f, struct scorer_spec scorer,
+                              struct error *err)
 {
     const struct run_spec *run = f->spec;
     scorer.uncalibrated = true;
@@ -38,7 +41,7 @@ static enum status make(struct follow_run *f, struct scorer_spec scorer,
     if (!leads(&f->run)) return ST_OK;
     TRY(pass_report_open(run->report, f->follow->prometheus, f->settings, &g->report,
                          err));
-    if (f->past) TRY(restore(f, err));
+    if (f->past) TRY(restore_guard(f, err));
     const struct journal_record *last = journal_last(f->journal, RECORD_PASS);
     pass_report_resume(g->report, journal_last_pass(f->journal), last ? last->time : 0,
                        guard_latest(g->guard));
@@ -48,7 +51,7 @@ static enum status make(struct follow_run *f, struct scorer_spec scorer,
 enum status verdicts_open(struct follow_run *f, struct scorer_spec scorer,
                           struct error *err)
 {
-    return team_agree(f->spec->session->team, make(f, scorer, err), err);
+    return team_agree(f->spec->session->team, open_guard(f, scorer, err), err);
 }
 
 void verdicts_close(struct verdicts *g)
@@ -73,7 +76,7 @@ enum status verdicts_state(struct verdicts *g, struct named_array *out, struct e
 
 /* ---- passes ---- */
 
-/* The record borrows from the verdict. */
+/* Puts a verdict that names a rule into the pass's record, which borrows from it. */
 static void record_verdict(struct verdict *v, struct pass_record *record)
 {
     if (!v->rule) return;
@@ -94,13 +97,18 @@ static struct pass_origin origin_of(const struct pass_record *r)
                                 .has_more = r->more};
 }
 
+/* The guard decides only on a new pass. Of any other it is told what has been decided. */
+static enum guard_order guard_order_of(const struct follow_pass *p)
+{
+    if (p->accepted) return GUARD_ACCEPTED;
+    if (!p->replayed) return GUARD_DECIDE;
+    return p->aside ? GUARD_WAS_ASIDE : GUARD_WAS_LEARNT;
+}
+
 enum status verdicts_judge(struct follow_run *f, struct follow_pass *p, struct error *err)
 {
     struct verdict *v = &f->verdicts->verdict;
-    enum guard_order order = p->accepted    ? GUARD_ACCEPTED
-                             : !p->replayed ? GUARD_DECIDE
-                             : p->aside     ? GUARD_WAS_ASIDE
-                                            : GUARD_WAS_LEARNT;
+    enum guard_order order = guard_order_of(p);
     struct pass_origin from = {0};
     if (p->record) from = origin_of(&p->record->pass);
     TRY(guard_judge(f->verdicts->guard, p->number, p->data, &from, order, v, err));
@@ -128,18 +136,22 @@ const struct review *verdicts_review(const struct verdicts *g)
     return guard_latest(g->guard);
 }
 
-/* A replayed pass lacks its record if the job was killed before it. After a rollback, the
- * model differs from the one that an earlier record was about. */
+/* Records the review of the model after a pass if it has findings that the journal lacks, or if
+ * it contradicts the journal. The first happens in a replay too, if the job was killed before the
+ * record. The second happens after a rollback, when the model differs from the one that the
+ * record was about. */
 static enum status record_review(struct follow_run *f, const struct follow_pass *p,
                                  struct error *err)
 {
+    assert(leads(&f->run));
     const struct review *r = verdicts_review(f->verdicts);
     struct text_list released = {mem_array(f->settings->n_tasks, sizeof *released.v), 0};
     if (!released.v) return mem_error(err, "a journal record", f->settings->n_tasks);
     for (size_t k = 0; k < f->settings->n_tasks; k++)
         if (r->released[k]) released.v[released.n++] = f->settings->tasks[k].name;
-    bool is_news = p->review ? p->review->review.held == r->fit
-                             : r->why[0] || r->waiting[0] || released.n;
+    bool contradicts_record = p->review && p->review->review.held == r->fit;
+    bool has_findings = r->why[0] || r->waiting[0] || released.n;
+    bool is_news = p->review ? contradicts_record : has_findings;
     const struct journal_record record = {
         .kind = RECORD_REVIEW,
         .review = {p->number, !r->fit, r->why, r->waiting, released}};

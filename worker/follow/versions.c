@@ -3,6 +3,7 @@
  * known. */
 #include "worker/follow/versions.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <math.h>
 #include <string.h>
@@ -14,11 +15,15 @@
 
 static const double LONGEST_RETRY_S = 30;
 
+static enum version_decision decide_on_poor_model(enum guard_mode mode)
+{
+    if (mode == GUARD_MODE_ENFORCE) return VERSION_HELD;
+    return mode == GUARD_MODE_WARN ? VERSION_NEW_BUT_POOR : VERSION_NEW;
+}
+
 enum version_decision version_decide(struct version_facts facts)
 {
-    enum version_decision if_poor = facts.mode == GUARD_MODE_ENFORCE ? VERSION_HELD
-                                    : facts.mode == GUARD_MODE_WARN ? VERSION_NEW_BUT_POOR
-                                                                    : VERSION_NEW;
+    enum version_decision if_poor = decide_on_poor_model(facts.mode);
     /* The journal's decisions hold, but were not made about another job's version. */
     if (facts.is_recorded && !facts.serves_other_job) return VERSION_RECORDED;
     if (facts.is_past) return VERSION_NONE;
@@ -47,22 +52,28 @@ static bool is_undone(const struct follow_run *f)
 }
 
 /* Waits for the version that is being written, and corrects its record if that is wrong. */
-static enum status settle(struct follow_run *f, struct error *err)
+static enum status await_version(struct follow_run *f, struct error *err)
 {
     const struct version_record *last = last_version(f);
+    assert(f->spec->publisher);
     f->versions.has_failed = publisher_wait(f->spec->publisher, NULL) != ST_OK;
-    if (!last || last->number != f->versions.tried || is_undone(f)) return ST_OK;
+    /* The outcome says nothing of a version that this process has not tried to write. */
+    bool is_about_last = last && last->number == f->versions.tried && !is_undone(f);
+    if (!is_about_last) return ST_OK;
     if (last->failed == f->versions.has_failed) return ST_OK;
     struct journal_record corrected = {.kind = RECORD_VERSION, .version = *last};
     corrected.version.failed = f->versions.has_failed;
     return journal_add(f->journal, &corrected, err);
 }
 
+/* Begins to write a version, which must be in the journal already. await_version() learns the
+ * outcome. */
 static enum status write_version(struct follow_run *f, const struct version_record *v,
                                  struct error *err)
 {
     const struct settings *s = f->settings;
     struct publish_request request;
+    assert(v && last_version(f));
     TRY(contest_candidate(f, &request, err));
     bool *withheld = mem_zeroed(s->n_tasks, sizeof *withheld);
     if (!withheld) return mem_error(err, "tasks to publish", s->n_tasks);
@@ -115,8 +126,8 @@ static const char *why_poor(struct version_facts facts, const struct contest *co
            "than a constant";
 }
 
-static void report(const struct follow_run *f, enum version_decision decision,
-                   const struct contest *contest, const char *why)
+static void report_decision(const struct follow_run *f, enum version_decision decision,
+                            const struct contest *contest, const char *why)
 {
     enum notice_kind kind =
         contest->is_other_job ? NOTICE_OTHER_JOB_SERVED : NOTICE_VERSION_HELD;
@@ -138,7 +149,8 @@ static void report(const struct follow_run *f, enum version_decision decision,
                contest->served->number, job, why);
 }
 
-/* For `mtps passes list`, which shows the newest review of each pass. */
+/* Records once that the pass's version is held back, for `mtps passes list`, which shows the
+ * newest review of each pass. */
 static enum status record_held(struct follow_run *f, const char *why, struct error *err)
 {
     const struct journal_record *last = journal_last(f->journal, RECORD_REVIEW);
@@ -158,10 +170,11 @@ static bool has_learnt_dropped_passes(const struct follow_run *f)
     return history_undoes(&f->stage->history, (struct journal_position){n, n});
 }
 
-/* `recorded` is the journal's version of this moment, or NULL. It is void if a rollback has
- * changed the steps since. */
-static enum status offer(struct follow_run *f, const struct version_record *recorded,
-                         bool is_past, struct error *err)
+/* Gathers the facts for version_decide(), and does what it says. `recorded` is the journal's
+ * version of this moment, or NULL. It is void if a rollback has changed the steps since. */
+static enum status offer_version(struct follow_run *f,
+                                 const struct version_record *recorded, bool is_past,
+                                 struct error *err)
 {
     const struct review *review = verdicts_review(f->verdicts);
     struct contest contest;
@@ -177,7 +190,7 @@ static enum status offer(struct follow_run *f, const struct version_record *reco
         .serves_dropped_passes = has_learnt_dropped_passes(f)};
     enum version_decision decision = version_decide(facts);
     const char *why = why_poor(facts, &contest);
-    report(f, decision, &contest, why);
+    report_decision(f, decision, &contest, why);
     if (decision == VERSION_NONE) return ST_OK;
     if (decision == VERSION_HELD) return record_held(f, why, err);
     if (decision == VERSION_RECORDED) return write_version(f, recorded, err);
@@ -197,21 +210,22 @@ enum status versions_after_pass(struct follow_run *f, const struct follow_pass *
 {
     if (!f->spec->publisher) return ST_OK;
     f->versions.pass = p->number;
-    TRY(settle(f, err));
-    TRY(offer(f, p->version ? &p->version->version : NULL, p->replayed, err));
+    TRY(await_version(f, err));
+    TRY(offer_version(f, p->version ? &p->version->version : NULL, p->replayed, err));
     /* While rows wait, the version is written during the next pass. Otherwise the report of
      * this pass can name it. */
     bool has_next = p->replayed || p->backlog.files || p->record->pass.more;
-    return has_next ? ST_OK : settle(f, err);
+    return has_next ? ST_OK : await_version(f, err);
 }
 
 enum status versions_caught_up(struct follow_run *f, struct error *err)
 {
     if (!f->spec->publisher) return ST_OK;
-    TRY(settle(f, err));
+    TRY(await_version(f, err));
+    /* An untrained model is published only to replace a version that a rollback has undone. */
     if (!f->run.state.step && !is_undone(f)) return ST_OK;
-    TRY(offer(f, is_undone(f) ? NULL : last_version(f), false, err));
-    return settle(f, err);
+    TRY(offer_version(f, is_undone(f) ? NULL : last_version(f), false, err));
+    return await_version(f, err);
 }
 
 /* A version that could not be written is tried again, at growing intervals. */
@@ -219,7 +233,7 @@ enum status versions_idle(struct follow_run *f, struct error *err)
 {
     struct versions *v = &f->versions;
     if (!f->spec->publisher || !publisher_tidy(f->spec->publisher)) return ST_OK;
-    TRY(settle(f, err));
+    TRY(await_version(f, err));
     if (!v->has_failed) v->retry_s = 0;
     if (!v->has_failed || clock_seconds() < v->retry_at) return ST_OK;
     TRY(versions_caught_up(f, err));
@@ -232,7 +246,7 @@ enum status versions_idle(struct follow_run *f, struct error *err)
 enum status versions_end(struct follow_run *f, bool finishes, struct error *err)
 {
     if (!f->spec->publisher) return ST_OK;
-    TRY(settle(f, err));
+    TRY(await_version(f, err));
     if (!finishes || !f->versions.has_failed) return ST_OK;
     if (f->caught_up) TRY(versions_caught_up(f, err));
     enum status st = publisher_wait(f->spec->publisher, err);

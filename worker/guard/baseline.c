@@ -171,9 +171,11 @@ static void explain(const struct broken *b, struct verdict *v)
 static uint64_t cleared_periods(const struct baseline *base)
 {
     uint64_t runs = 0, others = 0;
-    for (const struct track *t = base->tracks; t < base->tracks + base->keys.n; t++)
-        if (t->broken & 1 && t->direction && !t->approved)
-            runs |= t->run < PERIOD_BITS ? (UINT64_C(1) << t->run) - 1 : UINT64_MAX;
+    for (const struct track *t = base->tracks; t < base->tracks + base->keys.n; t++) {
+        bool is_broken_now = t->broken & 1;
+        if (!is_broken_now || !t->direction || t->approved) continue;
+        runs |= t->run < PERIOD_BITS ? (UINT64_C(1) << t->run) - 1 : UINT64_MAX;
+    }
     for (const struct track *t = base->tracks; t < base->tracks + base->keys.n; t++)
         if (2 * __builtin_popcountll(t->broken & runs) < __builtin_popcountll(runs))
             others |= t->broken;

@@ -20,7 +20,7 @@ static size_t n_kept(const struct periods *p)
     return p->n < PERIODS_KEPT ? p->n : PERIODS_KEPT;
 }
 
-/* 0 is the open period. */
+/* The period so many before the open one, which is 0. */
 static struct period *period_ago(struct periods *p, size_t ago)
 {
     return &p->v[(p->n - 1 - ago) % PERIODS_KEPT];
@@ -48,8 +48,9 @@ static uint64_t name_writing(const char *path)
     return hash_bytes(path, strlen(path), folder);
 }
 
-/* Files that follow a pause, or each other by minutes, show the pace of the log. Others may be a
- * copy of many hours, so only their names can tell. */
+/* Whether a pass without times of its own belongs to the open period, by when its file was
+ * written. Files that follow a pause, or each other by minutes, show the pace of the log. Others
+ * may be a copy of many hours, so only their names can tell. */
 static bool is_written_with(const struct periods *p, const struct pass_origin *from)
 {
     if (from->written >= p->end || from->written < p->end - 2 * HOUR) return false;
@@ -59,7 +60,7 @@ static bool is_written_with(const struct periods *p, const struct pass_origin *f
 
 /* Late rows belong to the open period. Much earlier times begin a new one, so that a period with
  * a wrong clock does not last for ever. */
-static bool belongs(struct periods *p, const struct pass_origin *from)
+static bool is_in_open_period(struct periods *p, const struct pass_origin *from)
 {
     if (!p->n) return false;
     if (from->continues) return true;
@@ -106,7 +107,8 @@ static double expected_rows(struct periods *p)
 }
 
 /* Checks the open period, once. The limit follows how far the log usually falls short. */
-static void count_rows(struct periods *p, const char *which, struct period_news *news)
+static void check_row_count(struct periods *p, const char *which,
+                            struct period_news *news)
 {
     if (p->counted == p->n || p->n < LEAST_PERIODS) return;
     p->counted = p->n;
@@ -142,9 +144,10 @@ static void find_gap(struct periods *p, struct period_news *news)
     double from = last->latest, to = period_ago(p, 0)->earliest;
     double usual = fmax(last->earliest - period_ago(p, 2)->latest, 0);
     bool is_long = to - from > usual + fmax(last->latest - last->earliest, HOUR) / 2;
-    if (!is_long || last->rows < LEAST_ROWS || find_period(p, from + 1, to) ||
-        is_usual_silence(p, from, to))
-        return;
+    /* A thin log has silences by chance. */
+    if (!is_long || last->rows < LEAST_ROWS) return;
+    bool is_explained = find_period(p, from + 1, to) || is_usual_silence(p, from, to);
+    if (is_explained) return;
     news->rule = "time_gap";
     snprintf(news->why, sizeof news->why,
              "the log has no rows for the %s before it; files may be missing",
@@ -154,9 +157,9 @@ static void find_gap(struct periods *p, struct period_news *news)
 struct period_news periods_add(struct periods *p, const struct pass_origin *from,
                                double rows)
 {
-    struct period_news news = {.begins = !belongs(p, from)};
+    struct period_news news = {.begins = !is_in_open_period(p, from)};
     if (news.begins) {
-        count_rows(p, "the period before it", &news);
+        check_row_count(p, "the period before it", &news);
         p->follows_pause = p->n && from->written - p->written >= 5 * MINUTE;
         p->v[p->n++ % PERIODS_KEPT] = (struct period){from->earliest, from->latest, 0, 0};
         p->end = isnan(from->earliest)
@@ -171,9 +174,9 @@ struct period_news periods_add(struct periods *p, const struct pass_origin *from
     p->written = from->written;
     p->writing = name_writing(from->path);
     /* A period is checked when the next begins, or earlier if it has its usual passes. */
-    if (p->n >= LEAST_PERIODS && !from->has_more &&
-        open->passes >= period_ago(p, 1)->passes &&
-        open->passes >= period_ago(p, 2)->passes)
-        count_rows(p, "its period", &news);
+    if (p->n < LEAST_PERIODS || from->has_more) return news;
+    bool has_usual_passes = open->passes >= period_ago(p, 1)->passes &&
+                            open->passes >= period_ago(p, 2)->passes;
+    if (has_usual_passes) check_row_count(p, "its period", &news);
     return news;
 }

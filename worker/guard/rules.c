@@ -211,8 +211,9 @@ struct finding rule_check(const struct reading *r, const struct series *history,
     if (r->rule == RULE_FLOOD) return check_flood(r, history);
     if (r->rule == RULE_LEAK || r->rule == RULE_TOO_GOOD) return check_leak(r, history);
     /* Real labels may have been replaced by a constant of the usual size. */
-    if (r->rule == RULE_SIZE && r->all_equal && r->point.n >= 30 &&
-        history->points[history->n - 1].variance > 0.1F)
+    bool is_constant = r->all_equal && r->point.n >= 30;
+    bool has_varied = history->points[history->n - 1].variance > 0.1F;
+    if (r->rule == RULE_SIZE && is_constant && has_varied)
         return (struct finding){.direction = -1};
     return check_level(r, history, n_tasks);
 }

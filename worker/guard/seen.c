@@ -139,8 +139,9 @@ enum status seen_compare(struct seen *m, const struct census *c, struct error *e
     for (enum identity by = 0; by < N_IDENTITIES; by++) {
         TRY(list_own_rows(&m->rows[by], c->hashes[by], c->n[by], err));
         find_own_rows(&m->rows[by], c->rate);
-        bool is_unlikely = (m->continues && m->tables.was_repeat) ||
-                           (m->has_times && m->rows[by].chance < 0.01);
+        bool continues_repeat = m->continues && m->tables.was_repeat;
+        bool is_rarely_chance = m->has_times && m->rows[by].chance < 0.01;
+        bool is_unlikely = continues_repeat || is_rarely_chance;
         struct overlap o = weigh_matches(&m->rows[by], c->rate, is_unlikely);
         /* Rows that match in their times, too, are the same examples. Without times, a few
          * matches mean nothing. */

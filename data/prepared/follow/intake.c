@@ -65,10 +65,14 @@ static void wait_for_change(struct intake *in, double seconds)
     pthread_cond_timedwait(&in->changed, &in->lock, &at);
 }
 
+/* Puts an item into the slot, and waits until the caller has taken it or has cancelled the
+ * intake. */
 static enum status hand_over(struct intake *in, enum intake_kind kind,
                              struct journal_record *record, struct error *err)
 {
     pthread_mutex_lock(&in->lock);
+    assert(kind != INTAKE_NOTHING);
+    assert(in->slot.kind == INTAKE_NOTHING || in->cancelled);
     in->slot = (struct intake_item){kind, record};
     if (in->watch) in->backlog = watch_backlog(in->watch);
     pthread_cond_broadcast(&in->changed);
@@ -112,7 +116,8 @@ static enum status hand_over_record(void *intake, const struct journal_record *r
     return hand_over(intake, INTAKE_SKIP, copy, err);
 }
 
-/* Only a file whose contents are at fault is not tried again. */
+/* Leaves a file out, and records that once for each of its states. Only a file whose contents are
+ * at fault is not tried again. */
 static enum status skip_file(struct intake *in, const char *path, enum status st,
                              const struct error *why, struct error *err)
 {
@@ -165,15 +170,19 @@ static void forget_renames(struct intake *in, uint64_t id)
 
 /* ---- a change of the configuration ---- */
 
-/* Each file postpones it only once, in case the old configuration cannot read it either. */
+/* Whether a changed configuration must wait because this file, the first for its model, lacks its
+ * columns. Each file postpones it only once, in case the old configuration cannot read it
+ * either. */
 static bool postpones_change(struct intake *in, struct text path)
 {
     struct postponed_change *c = in->spec.change;
-    size_t known = c->files.n;
-    if (pass_maker_schema(in->maker) ||
-        pass_maker_check_columns(c->settings, path.s, &c->why) != ST_USAGE ||
-        text_set_add(&c->files, path) != known)
-        return false;
+    if (pass_maker_schema(in->maker)) return false;
+    bool lacks_columns =
+        pass_maker_check_columns(c->settings, path.s, &c->why) == ST_USAGE;
+    if (!lacks_columns) return false;
+    size_t n_known = c->files.n;
+    bool is_first_time = text_set_add(&c->files, path) == n_known;
+    if (!is_first_time) return false;
     notice_begin(
         NOTICE_CONFIG_POSTPONED,
         "%s; the old configuration continues until a file has the columns of the new one",
@@ -197,12 +206,15 @@ static bool resumes_change(struct intake *in, struct text path)
     return st == ST_OK;
 }
 
+/* Whether the stage must end before the file that has arrived, because the file postpones a
+ * change of the configuration or lets a postponed one take effect. */
 static bool is_for_other_configuration(struct intake *in)
 {
     struct postponed_change *c = in->spec.change;
     const struct text path = {in->file.path, strlen(in->file.path)};
-    if (!c || !(c->active ? resumes_change(in, path) : postpones_change(in, path)))
-        return false;
+    if (!c) return false;
+    bool switches = c->active ? resumes_change(in, path) : postpones_change(in, path);
+    if (!switches) return false;
     c->active = !c->active;
     if (!c->active) notice_end(NOTICE_CONFIG_POSTPONED);
     return true;
@@ -217,11 +229,16 @@ static bool ends_job(const struct intake *in, enum status st)
     return st == ST_STOPPED || st == ST_NOMEM || st == ST_INTERNAL;
 }
 
+/* Counts a file that does not fit the configuration. A *foreign* one has no feature's column at
+ * all, so its error is reported only if there is no better one. */
 static void note_unfit_file(struct intake *in, const struct error *why)
 {
     bool foreign = pass_maker_met_foreign_file(in->maker);
     if (!foreign || !in->n_unfit) in->why_unfit = *why;
-    ++*(foreign ? &in->n_foreign : &in->n_unfit);
+    if (foreign)
+        in->n_foreign++;
+    else
+        in->n_unfit++;
 }
 
 /* A configuration that fits none of the files is probably wrong, unless these are no logs at
@@ -237,10 +254,13 @@ static enum status check_unfit_files(const struct intake *in, bool idle,
     return ST_USAGE;
 }
 
+/* Adds rows of the current file to the open pass, up to the next multiple of follow.pass_rows.
+ * The file stays current while it has more. If it fails, it is left out. */
 static enum status read_file(struct intake *in, struct error *err)
 {
     struct log_file *f = &in->file;
     struct error why = {0};
+    assert(f->path);
     uint64_t pass_rows = in->spec.settings->follow.pass_rows, first_row = f->next.row;
     uint64_t most = pass_rows - pass_maker_open_pass(in->maker).accepted % pass_rows;
     enum status st = raw_text_is_utf8(raw_text_of(f->path))
@@ -252,13 +272,16 @@ static enum status read_file(struct intake *in, struct error *err)
         return st;
     }
     if (st == ST_USAGE && !pass_maker_can_parse(in->maker)) note_unfit_file(in, &why);
-    if (st == ST_OK) TRY(watch_note(in->watch, f, err));
-    if (st == ST_OK) forget_renames(in, f->id);
-    if (st == ST_OK && f->complete && !first_row && !f->next.row)
-        log_line(LOG_INFO, "follow", "%s has no rows", path);
+    if (st == ST_OK) {
+        TRY(watch_note(in->watch, f, err));
+        forget_renames(in, f->id);
+        bool is_empty = f->complete && !first_row && !f->next.row;
+        if (is_empty) log_line(LOG_INFO, "follow", "%s has no rows", path);
+    }
     if (st != ST_OK || f->complete) f->path = NULL;
     in->continues = f->path || watch_delivery_continues(in->watch);
-    if (!f->path && in->grown.path) { /* the rest is the next delivery */
+    /* If only the beginning of a grown file has been read, its rest is the next delivery. */
+    if (!f->path && in->grown.path) {
         in->grown.next = f->next;
         if (st == ST_OK) *f = in->grown;
         in->grown.path = NULL;
@@ -266,13 +289,15 @@ static enum status read_file(struct intake *in, struct error *err)
     return st == ST_OK ? ST_OK : skip_file(in, path, st, &why, err);
 }
 
-/* Without them the model cannot be made; a full pass leaves it to that to say so. */
-static bool has_labels(struct intake *in)
+/* Whether the open pass has enough labels to end. A model is built from its first pass, so that
+ * one needs labels of every new task. A full pass ends all the same, and building the model then
+ * reports what is missing. */
+static bool has_enough_labels(struct intake *in)
 {
     const struct settings *s = in->spec.settings;
-    if (in->next_pass > in->spec.next_pass || !in->spec.new_tasks ||
-        pass_maker_open_pass(in->maker).selected >= s->follow.pass_rows)
-        return true;
+    bool builds_model = in->spec.new_tasks && in->next_pass == in->spec.next_pass;
+    bool is_full = pass_maker_open_pass(in->maker).selected >= s->follow.pass_rows;
+    if (!builds_model || is_full) return true;
     for (size_t k = 0; k < s->n_tasks; k++) {
         if (!in->spec.new_tasks[k] || pass_maker_has_labels(in->maker, k)) continue;
         notice_begin(NOTICE_CONFIG_POSTPONED,
@@ -290,7 +315,7 @@ static bool is_pass_over(struct intake *in)
     struct open_pass open = pass_maker_open_pass(in->maker);
     /* A pass may end with its delivery, or within it at a multiple of follow.pass_rows. */
     bool may_end_here = !in->continues || open.accepted % cfg->pass_rows == 0;
-    return may_end_here && open.selected >= cfg->min_rows && has_labels(in);
+    return may_end_here && open.selected >= cfg->min_rows && has_enough_labels(in);
 }
 
 /* A pass that cannot be written, as on a full disk, stays open until it can. A job that is meant to
@@ -334,7 +359,7 @@ static enum status keep_backfills_apart(struct intake *in, struct error *err)
     in->is_old = !in->file.next.row && (watch_is_overwritten(in->watch) ||
                                         joiner_is_old(in->joiner, in->file.path));
     bool ends_pass = in->is_old != was_old && pass_maker_open_pass(in->maker).selected;
-    return ends_pass && has_labels(in) ? finish_pass(in, err) : ST_OK;
+    return ends_pass && has_enough_labels(in) ? finish_pass(in, err) : ST_OK;
 }
 
 /* Takes the next arrival from the watch. A file with rows to read becomes in->file; a renamed or
@@ -343,6 +368,7 @@ static enum status keep_backfills_apart(struct intake *in, struct error *err)
 static enum status await_file(struct intake *in, struct error *err)
 {
     struct arrival a;
+    assert(!in->file.path);
     TRY(watch_next(in->watch, &a, err));
     bool sleeps = !a.file.path && !in->continues;
     bool idle = sleeps && !watch_backlog(in->watch).settling;
@@ -367,11 +393,14 @@ static enum status await_file(struct intake *in, struct error *err)
     return begins_delivery ? keep_backfills_apart(in, err) : ST_OK;
 }
 
+/* Turns files into passes until the intake is cancelled, or a file needs the other
+ * configuration. */
 static enum status follow_folder(struct intake *in, struct error *err)
 {
     while (!in->cancelled) {
         bool continued = in->continues;
         if (!in->file.path) TRY(await_file(in, err));
+        /* Without a file there is nothing to do, unless a delivery has just ended. */
         if (!in->file.path && continued == in->continues) continue;
         if (in->file.path && is_for_other_configuration(in))
             return hand_over(in, INTAKE_END, NULL, err);
@@ -382,7 +411,9 @@ static enum status follow_folder(struct intake *in, struct error *err)
     return ST_OK;
 }
 
-static enum status work(struct intake *in, struct error *err)
+/* A recorded pass whose rows are lost ends the job, unless it was set aside and builds no
+ * model. */
+static enum status restore_and_follow(struct intake *in, struct error *err)
 {
     for (size_t i = 0; i < in->spec.n_recorded; i++) {
         const struct pass_record *record = &in->spec.recorded[i];
@@ -399,7 +430,7 @@ static enum status work(struct intake *in, struct error *err)
 static void *run_thread(void *intake)
 {
     struct intake *in = intake;
-    enum status st = work(in, &in->err);
+    enum status st = restore_and_follow(in, &in->err);
     pthread_mutex_lock(&in->lock);
     in->status = st;
     pthread_cond_broadcast(&in->changed);
@@ -442,7 +473,7 @@ static enum status open_maker(struct intake *in, struct error *err)
     return pass_maker_create(&maker, &in->maker, err);
 }
 
-static enum status start(struct intake *in, struct error *err)
+static enum status start_thread(struct intake *in, struct error *err)
 {
     char folder[PATH_MAX];
     const struct intake_spec *spec = &in->spec;
@@ -469,7 +500,7 @@ enum status intake_open(const struct intake_spec *spec, struct intake **out,
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&in->changed, &monotonic);
     pthread_condattr_destroy(&monotonic);
-    enum status st = start(in, err);
+    enum status st = start_thread(in, err);
     if (st == ST_OK)
         *out = in;
     else

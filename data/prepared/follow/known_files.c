@@ -112,7 +112,9 @@ static uint64_t partitions_hash(const char *path)
 static bool is_in_other_partition(const struct log_file *a, const struct log_file *b)
 {
     uint64_t of_a = partitions_hash(a->path), of_b = partitions_hash(b->path);
-    return of_a && of_b && of_a != of_b && a->modified_ns != b->modified_ns;
+    bool partitions_differ = of_a && of_b && of_a != of_b;
+    bool was_moved = a->modified_ns == b->modified_ns;
+    return partitions_differ && !was_moved;
 }
 
 static bool is_further(const struct log_file *a, const struct log_file *b)

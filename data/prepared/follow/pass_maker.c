@@ -2,6 +2,7 @@
  * page of which only some rows belong to it is written anew. */
 #include "data/prepared/follow/pass_maker.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -137,16 +138,19 @@ struct open_pass pass_maker_open_pass(const struct pass_maker *m)
 
 /* ---- opening a file ---- */
 
+static bool reads_column(const struct feature_cfg *f, const char *name)
+{
+    return f->column ? !strcmp(f->column, name) : settings_names_fit(&f->names, name);
+}
+
 /* Whether the file itself has the column of any feature. One that has none is probably no log. */
 static bool has_feature(const struct settings *s, const struct raw_columns *c)
 {
-    for (size_t i = 0; i < c->n; i++)
-        for (const struct feature_cfg *f = s->features; f < s->features + s->n_features;
-             f++)
-            if (c->owner[i] == -1 &&
-                (f->column ? !strcmp(f->column, c->names[i])
-                           : settings_names_fit(&f->names, c->names[i])))
-                return true;
+    for (size_t i = 0; i < c->n; i++) {
+        bool is_joined = c->owner[i] != -1;
+        for (size_t k = 0; !is_joined && k < s->n_features; k++)
+            if (reads_column(&s->features[k], c->names[i])) return true;
+    }
     return false;
 }
 
@@ -205,7 +209,9 @@ static enum status open_parsing(struct pass_maker *m, struct error *err)
     return ST_OK;
 }
 
-/* The joiner may wait for a long time, in which the file can change. */
+/* Waits until the joins are ready for the file, and points the parsers at it. They are opened
+ * anew only if a side table has changed. The joiner may wait for a long time, so the file is
+ * checked again afterwards. */
 static enum status open_parsers(struct pass_maker *m, const struct log_file *f,
                                 struct error *err)
 {
@@ -260,6 +266,7 @@ static enum status add_selected(struct pass_maker *m, const struct page_rows *ro
     /* A row's number follows from its file and its place there, as in a replay. */
     uint64_t first_row = m->hash + file_rows_position(m->rows).row - rows->end;
     TRY(filter_page(&m->filter, rows->page, first_row, &s, err));
+    /* The filter has seen the whole page, of which only some rows belong to this pass. */
     for (; s.n && s.rows[0] < rows->first; s.n--) s.rows++, s.offsets++;
     while (s.n && s.rows[s.n - 1] >= rows->end) s.n--;
     TRY(census_add(&m->census, &s, err));
@@ -271,6 +278,7 @@ static enum status add_selected(struct pass_maker *m, const struct page_rows *ro
     s = (struct page_slice){s.page, kept, n_kept, first_row, kept};
     m->open.accepted += rows->end - rows->first;
     m->open.selected += s.n;
+    assert(m->open.selected <= m->open.accepted);
     if (!s.n) return ST_OK;
     struct text bytes = rows->page->bytes;
     if (s.n < rows->page->n_rows) {
@@ -292,6 +300,7 @@ static enum status read_rows(struct pass_maker *m, struct log_file *f, uint64_t 
     do {
         TRY(file_rows_next(m->rows, most, report, &rows, err));
         if (rows.end > rows.first) TRY(add_selected(m, &rows, err));
+        assert(rows.first <= rows.end && rows.end - rows.first <= most);
         most -= rows.end - rows.first;
     } while (rows.end > rows.first);
     f->next = file_rows_position(m->rows);
@@ -312,6 +321,8 @@ static enum status check_bad_rows(const struct pass_maker *m, struct bad_rows *b
     return ST_OK;
 }
 
+/* Adds the rows that were just read from a file to the open pass's counts and to its list of
+ * files. */
 static enum status add_to_record(struct pass_maker *m, const struct log_file *f,
                                  uint64_t first_row, const struct parse_report *report,
                                  struct error *err)
@@ -331,8 +342,8 @@ static enum status add_to_record(struct pass_maker *m, const struct log_file *f,
 
 /* Adds at most `most` rows of a file, and advances *f. After a failure the open pass has none of
  * them. Only new rows are held to the limit of bad rows, since recorded ones have passed it. */
-static enum status add(struct pass_maker *m, struct log_file *f, uint64_t most,
-                       bool is_new, struct error *err)
+static enum status add_rows(struct pass_maker *m, struct log_file *f, uint64_t most,
+                            bool is_new, struct error *err)
 {
     const struct open_pass before = m->open;
     size_t bytes_before = m->pages.n, counted_before = m->census.n;
@@ -363,7 +374,7 @@ enum status pass_maker_add(struct pass_maker *m, struct log_file *f, uint64_t mo
     TRY(file_size(f->path, &bytes, err));
     bool may_be_longer = m->rows || joiner_has_waited_for(m->spec.joiner, f);
     if (bytes == f->bytes || (may_be_longer && log_file_check(f, NULL) == ST_OK))
-        return add(m, f, most, true, err);
+        return add_rows(m, f, most, true, err);
     return error_set(err, ST_NOINPUT, "%s: the file changed while it was being read",
                      f->path);
 }
@@ -375,6 +386,7 @@ enum status pass_maker_end_delivery(struct pass_maker *m, struct error *err)
 
 bool pass_maker_has_labels(struct pass_maker *m, size_t task)
 {
+    assert(task < m->spec.settings->n_tasks);
     bool binary = m->spec.settings->tasks[task].loss == LOSS_BCE;
     float low = INFINITY, high = -INFINITY;
     for (struct unpacker u = unpacker_of(&m->pages);
@@ -391,7 +403,7 @@ bool pass_maker_has_labels(struct pass_maker *m, size_t task)
 
 /* ---- finishing ---- */
 
-static enum status empty_pass(struct pass_maker *m, struct error *err)
+static enum status clear_pass(struct pass_maker *m, struct error *err)
 {
     m->open = (struct open_pass){0};
     buffer_clear(&m->pages);
@@ -431,15 +443,15 @@ enum status pass_maker_finish(struct pass_maker *m, uint64_t pass,
     TRY(write_pass(m, pass, err));
     TRY(joiner_finish(m->spec.joiner, pass, &made.pass, err));
     TRY(record_clone(&made, record, err));
-    enum status st = empty_pass(m, err);
+    enum status st = clear_pass(m, err);
     if (st != ST_OK) mem_free(*record);
     return st;
 }
 
 /* ---- restoring ---- */
 
-static bool is_usable(const struct pass_maker *m, const char *run_dir, uint64_t pass,
-                      char path[PATH_MAX])
+static bool has_usable_pass_file(const struct pass_maker *m, const char *run_dir,
+                                 uint64_t pass, char path[PATH_MAX])
 {
     pass_file_path(run_dir, pass, path);
     return m->schema && pass_file_is_usable(path, m->schema);
@@ -455,7 +467,8 @@ static enum status copy_file(const char *from, const char *to, struct error *err
     return st;
 }
 
-/* Another configuration may accept more rows of a file, or fewer. */
+/* Reads the rows of a recorded entry again. Another configuration may accept more rows of a file,
+ * or fewer, so a file that was read to its end and has not grown is read to its end again. */
 static enum status add_entry(struct pass_maker *m, const struct file_entry *entry,
                              struct error *err)
 {
@@ -464,7 +477,7 @@ static enum status add_entry(struct pass_maker *m, const struct file_entry *entr
     TRY(file_size(f.path, &bytes, err));
     uint64_t rows = f.complete && bytes == f.bytes ? UINT64_MAX : entry->rows;
     f.next = (struct file_position){.row = entry->first_row};
-    return add(m, &f, rows, false, err);
+    return add_rows(m, &f, rows, false, err);
 }
 
 /* The rows come from the first of these that is usable: this run's pass file, that of the
@@ -476,9 +489,9 @@ enum status pass_maker_restore(struct pass_maker *m, const struct pass_record *r
     uint64_t pass = record->number;
     bool has_note;
     TRY(joiner_replay(m->spec.joiner, record, &has_note, err));
-    if (has_note && is_usable(m, m->spec.settings->run_dir, pass, own))
+    if (has_note && has_usable_pass_file(m, m->spec.settings->run_dir, pass, own))
         return joiner_skip(m->spec.joiner, err);
-    if (has_note && replayed_run && is_usable(m, replayed_run, pass, other)) {
+    if (has_note && replayed_run && has_usable_pass_file(m, replayed_run, pass, other)) {
         TRY(copy_file(other, own, err));
         return joiner_skip(m->spec.joiner, err);
     }
@@ -490,10 +503,10 @@ enum status pass_maker_restore(struct pass_maker *m, const struct pass_record *r
     if (st == ST_OK) {
         TRY(write_pass(m, pass, err));
         TRY(joiner_finish(m->spec.joiner, pass, NULL, err));
-        return empty_pass(m, err);
+        return clear_pass(m, err);
     }
     TRY(joiner_skip(m->spec.joiner, err));
-    TRY(empty_pass(m, err));
+    TRY(clear_pass(m, err));
     if (st == ST_STOPPED) return st;
     error_wrap(err, st, "pass %" PRIu64 " must be read again", pass);
     return st != ST_NOINPUT ? st : error_hint(err, st, "restore that file as it was");

@@ -127,7 +127,8 @@ enum status watch_note(struct watch *w, const struct log_file *f, struct error *
 
 /* ---- entries ---- */
 
-/* What befalls a thousand files at once gets one warning. */
+/* Whether to warn of this file now, which it notes. A file gets one warning in each of its
+ * states, and a scan gives one, so that what befalls a thousand files at once is said once. */
 static bool may_warn(struct watch *w, struct entry *e)
 {
     bool may = !e->warned && w->warned_in_scan != w->scan;
@@ -143,7 +144,8 @@ static struct log_file file_of(const struct entry *e)
                              .modified_ns = e->state.modified_ns};
 }
 
-/* `f` continues `known`. */
+/* Whether `f`, which continues `known`, has no more text than that, though it may be compressed
+ * in another way. */
 static bool is_same_text(const struct log_file *f, const struct log_file *known)
 {
     return f->hash == known->hash || log_file_text_bytes(f) == log_file_text_bytes(known);
@@ -162,8 +164,9 @@ static bool refresh(struct watch *w, struct entry *e)
         e->listed.local ? clock_unix_seconds() - 1e-9 * (double)s->changed_ns : 0;
     if (!e->pending) e->first_seen = w->now;
     bool is_first_sight = !e->state.changed_ns;
-    bool is_as_read = read && read->complete && read->bytes == s->bytes &&
-                      read->modified_ns == s->modified_ns;
+    bool was_read_whole = read && read->complete;
+    bool is_as_read =
+        was_read_whole && read->bytes == s->bytes && read->modified_ns == s->modified_ns;
     e->pending = !(is_first_sight && is_as_read);
     e->state = *s;
     e->changed_at = w->now - fmax(age, 0);
@@ -172,7 +175,9 @@ static bool refresh(struct watch *w, struct entry *e)
     return false;
 }
 
-static enum status meet(void *watch, const struct listed_file *f, struct error *err)
+/* Takes a file of the listing: makes or updates its entry, and marks it as met by this scan. */
+static enum status note_listed(void *watch, const struct listed_file *f,
+                               struct error *err)
 {
     struct watch *w = watch;
     size_t i = text_set_find(&w->paths, raw_text_of(f->path));
@@ -207,6 +212,7 @@ static enum status meet(void *watch, const struct listed_file *f, struct error *
     return ST_OK;
 }
 
+/* Whether some file of the folder begins with the contents of `old`. */
 static bool is_continued(const struct watch *w, const struct log_file *old)
 {
     for (const struct entry *e = w->entries; e < w->entries + w->paths.n; e++) {
@@ -231,7 +237,8 @@ static void check_replaced(struct watch *w)
     }
 }
 
-/* Renaming and compressing keep a file's time. */
+/* Whether a file that has vanished seems to be there under another name. Renaming and compressing
+ * keep a file's time. */
 static bool has_other_name(const struct watch *w, const struct entry *gone)
 {
     for (const struct entry *e = w->entries; e < w->entries + w->paths.n; e++)
@@ -240,26 +247,31 @@ static bool has_other_name(const struct watch *w, const struct entry *gone)
     return false;
 }
 
-/* The set keeps its memory, so adding to it cannot fail. */
+/* Removes the entries that this scan has not met, and warns if rows are lost with them. The set
+ * of paths is built anew; it keeps its memory, so adding to it cannot fail. */
 static void drop_vanished(struct watch *w)
 {
     size_t n = w->paths.n, n_vanished = 0;
     for (struct entry *e = w->entries; e < w->entries + n; e++) {
         if (e->scan == w->scan) continue;
         n_vanished++;
-        bool was_unread =
-            e->pending && e->state.bytes && !e->failed && !e->listed.temporary;
-        if (was_unread && !w->is_unavailable && !has_other_name(w, e) && may_warn(w, e))
+        bool is_readable = e->state.bytes && !e->failed && !e->listed.temporary;
+        bool was_unread = e->pending && is_readable;
+        bool is_lost = was_unread && !w->is_unavailable && !has_other_name(w, e);
+        if (is_lost && may_warn(w, e))
             notice(NOTICE_FILE_SKIPPED, "%s was deleted or renamed before it was read",
                    e->listed.path);
     }
     if (!n_vanished) return;
     text_set_clear(&w->paths);
     for (const struct entry *e = w->entries; e < w->entries + n; e++) {
-        if (e->scan == w->scan)
-            w->entries[text_set_add(&w->paths, raw_text_of(e->listed.path))] = *e;
-        else
+        if (e->scan != w->scan) {
             mem_free((char *)e->listed.path);
+            continue;
+        }
+        size_t place = text_set_add(&w->paths, raw_text_of(e->listed.path));
+        assert(place <= (size_t)(e - w->entries));
+        w->entries[place] = *e;
     }
 }
 
@@ -270,6 +282,8 @@ static bool heeds_done_files(const struct watch *w)
     return w->cfg->complete == COMPLETE_AUTO || w->cfg->complete == COMPLETE_DONE_FILE;
 }
 
+/* Whether a done file is expected for the file and is not there. With `auto`, one is expected in
+ * subfolders once any done file has been seen. A table's log takes its place. */
 static bool lacks_done_file(const struct watch *w, const struct entry *e)
 {
     if (e->listed.done.exists || e->listed.table || !heeds_done_files(w)) return false;
@@ -332,6 +346,7 @@ static bool awaits_done_file(struct watch *w, const struct queued *q, size_t n)
  * but not for a file that never comes to rest. */
 static void time_delivery(struct watch *w, struct queued *q, size_t n)
 {
+    assert(n > 0);
     bool waits = awaits_done_file(w, q, n);
     double last = 0;
     for (size_t i = 0; i < n; i++) {
@@ -343,6 +358,8 @@ static void time_delivery(struct watch *w, struct queued *q, size_t n)
         q[i].at = fmax(q[i].at, fmin(last, q[i].e->first_seen + LATE_S));
 }
 
+/* Divides the queue into deliveries, which are neighbours with the same folder, and times
+ * each. */
 static void find_deliveries(struct watch *w)
 {
     for (size_t i = 0; i < w->n_queued; i++) w->queue[i].place = i;
@@ -381,14 +398,18 @@ static void keep_complete(struct watch *w)
 
 /* ---- the order of a backlog ---- */
 
+/* The place in the queue after the last file of the delivery that has place i. */
 static size_t delivery_end(const struct watch *w, size_t i)
 {
+    assert(i < w->n_queued);
     size_t delivery = w->queue[i].delivery;
     while (i < w->n_queued && w->queue[i].delivery == delivery) i++;
     return i;
 }
 
-static void rank(const struct watch *w, struct entry *e)
+/* Learns what orders a file in a backlog: whether it continues a file that has been read, or else
+ * the time of its first rows. That opens the file, so it is done once for each state. */
+static void rank_entry(const struct watch *w, struct entry *e)
 {
     struct log_file f = file_of(e), known;
     if (e->is_ranked || w->interrupted) return;
@@ -455,7 +476,7 @@ static void order_deliveries(struct watch *w)
         bool continues = false;
         end = delivery_end(w, i);
         for (const struct queued *q = w->queue + i; q < w->queue + end; q++) {
-            rank(w, q->e);
+            rank_entry(w, q->e);
             earliest = fmin(earliest, q->e->time);
             continues |= q->e->continues;
         }
@@ -516,7 +537,7 @@ static enum status postpone_copies(struct watch *w, struct error *err)
 
 /* ---- scanning ---- */
 
-static void unavailable(void *watch, const struct error *why)
+static void note_unavailable(void *watch, const struct error *why)
 {
     struct watch *w = watch;
     w->is_unavailable = true;
@@ -528,8 +549,8 @@ static void unavailable(void *watch, const struct error *why)
  * shorter of two scans counts, so that one hiccup does not cause a long pause. */
 static enum status list_files(struct watch *w, struct error *err)
 {
-    const struct listing l = {true, &w->cfg->done_files, w->changes,
-                              meet, unavailable,         w};
+    const struct listing l = {true,        &w->cfg->done_files, w->changes,
+                              note_listed, note_unavailable,    w};
     w->thorough = w->now >= w->next_thorough_scan;
     storage_changes_await(w->changes, 0);
     for (size_t i = 0; i < w->patterns->n; i++)
@@ -544,6 +565,8 @@ static enum status list_files(struct watch *w, struct error *err)
     return ST_OK;
 }
 
+/* Queues the files that may have rows to give, in the order of their names. Empty files and those
+ * with temporary names are left out. */
 static enum status queue_pending(struct watch *w, struct error *err)
 {
     for (struct entry *e = w->entries; e < w->entries + w->paths.n; e++) {
@@ -562,8 +585,8 @@ static enum status queue_pending(struct watch *w, struct error *err)
     return ST_OK;
 }
 
-/* An empty mount point looks like a folder that its owner has emptied, so this is said once and
- * is no lasting state. */
+/* Warns if the folder has lost all its files. An empty mount point looks like a folder that its
+ * owner has emptied, so this is said once and is no lasting state. */
 static void check_mounted(struct watch *w)
 {
     const char *last = w->known.n ? w->known.v[w->known.n - 1].path : NULL;
@@ -577,9 +600,12 @@ static void check_mounted(struct watch *w)
     w->is_away = w->is_unavailable || is_empty;
 }
 
-static enum status scan(struct watch *w, struct error *err)
+/* Lists the folder, and fills the queue with the complete files in the order of reading. The
+ * queue must be empty, because it points into the entries, which move. */
+static enum status scan_folder(struct watch *w, struct error *err)
 {
     bool was_unavailable = w->is_unavailable, was_late = w->is_late;
+    assert(w->head == 0 && w->n_queued == 0);
     w->scan++;
     w->prompted = w->is_unavailable = w->is_late = false;
     TRY(list_files(w, err));
@@ -613,9 +639,11 @@ static void say_recognised(struct arrival *a, const struct log_file *known)
                  "%s was read under another name, and is not read again", f->path);
 }
 
-/* A file that continues a known one gives the rows that are new, and no others. */
-static enum status give(struct watch *w, struct entry *e, struct arrival *out,
-                        struct error *err)
+/* Fills the arrival of a file. One that continues a known file gives the rows that are new, and
+ * no others. One without new rows is given as renamed if it has a new name, and otherwise not at
+ * all, which leaves the arrival without a path. */
+static enum status fill_arrival(struct watch *w, struct entry *e, struct arrival *out,
+                                struct error *err)
 {
     struct log_file *f = &out->file, known;
     *f = file_of(e);
@@ -644,6 +672,8 @@ static enum status give(struct watch *w, struct entry *e, struct arrival *out,
     return ST_OK;
 }
 
+/* With counters, the files of the delivery at the head of the queue are settled before the first
+ * is given. */
 static enum status begin_delivery(struct watch *w, struct error *err)
 {
     const struct entry *e = w->queue[w->head].e;
@@ -661,19 +691,21 @@ enum status watch_next(struct watch *w, struct arrival *out, struct error *err)
     *out = (struct arrival){0};
     for (bool scanned = false; !out->file.path;) {
         w->now = clock_seconds();
+        assert(w->head <= w->n_queued);
+        /* An empty queue is filled by at most one scan, and only if one is due. */
         if (w->head == w->n_queued) {
             if (scanned) break;
             w->prompted |= w->n_queued > 0;
             w->head = w->n_queued = 0;
             if (!w->prompted && w->now < w->next_scan) break;
-            TRY(scan(w, err));
+            TRY(scan_folder(w, err));
             scanned = true;
             continue;
         }
         bool continued = watch_delivery_continues(w);
         if (!continued) TRY(begin_delivery(w, err));
         struct entry *e = w->queue[w->head++].e;
-        if (refresh(w, e)) TRY(give(w, e, out, err));
+        if (refresh(w, e)) TRY(fill_arrival(w, e, out, err));
         /* The caller must hear that a delivery has ended, even if its last file gives nothing. */
         bool ends_empty = continued && !out->file.path && !watch_delivery_continues(w);
         w->settling |= e->pending || ends_empty;
@@ -682,6 +714,7 @@ enum status watch_next(struct watch *w, struct arrival *out, struct error *err)
     return ST_OK;
 }
 
+/* Whether place i of the queue belongs to the delivery of the file that was given last. */
 static bool is_in_delivery(const struct watch *w, size_t i)
 {
     return w->head && i < w->n_queued &&
@@ -703,6 +736,7 @@ struct log_file watch_peek(const struct watch *w, size_t i)
 
 bool watch_is_overwritten(const struct watch *w)
 {
+    assert(w->head > 0);
     const struct listed_file *f = &w->queue[w->head - 1].e->listed;
     const struct file_entry *first = known_files_first_beside(&w->known, f->path);
     if (f->in_root || !first) return false;
@@ -714,7 +748,9 @@ bool watch_fail(struct watch *w, bool retry)
 {
     assert(w->head > 0);
     struct entry *e = w->queue[w->head - 1].e;
-    e->is_replaced = retry && e->given.hash && !refresh(w, e) && e->pending;
+    /* A file that has changed since it was given has not failed: its new state will be read. */
+    bool may_have_changed = retry && e->given.hash;
+    e->is_replaced = may_have_changed && !refresh(w, e) && e->pending;
     bool is_news = !e->failed && !e->is_replaced;
     e->failed = !e->is_replaced;
     e->ever_failed = true;

@@ -180,7 +180,9 @@ static void say_carried(struct comparing *g, struct hot_note *note,
             k->new_levels);
 }
 
-/* The definition is the same, so the values decide. */
+/* Decides on a feature whose definition is the same, by its values. If their scale has moved, it
+ * restarts when a changed source explains that, or when its kept statistics are outdated and the
+ * user has not declared it to be the same feature. Otherwise its weights are carried over. */
 static enum status compare_values(struct comparing *g, const struct fit_pair *p,
                                   struct hot_feature *f)
 {
@@ -199,8 +201,7 @@ static enum status compare_values(struct comparing *g, const struct fit_pair *p,
         f->other_ids = f->other_input = true;
         say(g, &f->note, "restarted", true,
             "its values have another scale than in the checkpoint; to keep its "
-            "statistics "
-            "and weights, set hot_start.rename={%s: %s}",
+            "statistics and weights, set hot_start.rename={%s: %s}",
             f->note.name, f->note.name);
         return ST_OK;
     }

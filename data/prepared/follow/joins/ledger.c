@@ -1,7 +1,10 @@
-/* All of a ledger lies in one arena. A list that grows is copied there, and the end of each pass
- * moves what is still in use to a new arena. */
+/* Applies the journal's changes of joins, and stores the result. A copy that leaves the ledger is
+ * *retired*, and is kept until no checkpoint's replay can need it. All of a ledger lies in one
+ * arena. A list that grows is copied there, and the end of each pass moves what is still in use
+ * to a new arena. */
 #include "data/prepared/follow/joins/ledger.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -146,7 +149,8 @@ bool ledger_is_same_file(const struct file_entry *a, const struct file_entry *b)
     return a->id && b->id ? a->id == b->id : !strcmp(a->path, b->path);
 }
 
-/* A pass from before the table was configured gets its oldest version. */
+/* The version of a side table that a pass had. A pass from before the table was configured gets
+ * its oldest version. */
 static struct table_entry *find_table(const struct ledger *l, const char *id,
                                       uint64_t pass)
 {
@@ -179,7 +183,8 @@ const struct ledger_log *ledger_events(const struct ledger *l,
 
 /* ---- opening and saving ---- */
 
-/* Of a file that release 0.3.0 has read, only the end is known. */
+/* Gives a batch without stretches one that has no beginning. Of a file that release 0.3.0 has
+ * read, only the end is known. */
 static void complete_batch(struct ledger *l, struct event_batch *b)
 {
     if (b->stretches.n || !(b->last > LEDGER_NEVER) || !MAKE_ROOM(l, b->stretches, 1))
@@ -188,6 +193,8 @@ static void complete_batch(struct ledger *l, struct event_batch *b)
         (struct time_stretch){.first = LEDGER_NEVER, .last = b->last, .reached = b->last};
 }
 
+/* Turns the list of read files that release 0.3.0 stored into batches. Those that it no longer
+ * held are taken to end just before the current period. */
 static void upgrade_log(struct ledger *l, struct stored_log *s)
 {
     struct event_batches *batches = &s->log.batches;
@@ -262,6 +269,7 @@ void ledger_close(struct ledger *l)
 
 /* ---- changes, whose memory is the ledger's ---- */
 
+/* Notes that the pass which is being made is the last that may use this copy. */
 static void retire(struct ledger *l, const char *hash)
 {
     size_t i = 0;
@@ -271,6 +279,8 @@ static void retire(struct ledger *l, const char *hash)
     l->retired.n += i == l->retired.n;
 }
 
+/* A version with the same contents as the newest only updates that. Another is used from the pass
+ * that is being made on. */
 static void change_side(struct ledger *l, const struct side_change *c)
 {
     struct table_entry *newest = find_table(l, c->id, UINT64_MAX);
@@ -285,7 +295,8 @@ static uint64_t unused_events(const struct event_batch *b)
     return b->n > b->used ? b->n - b->used : 0;
 }
 
-/* A file that has grown, or is read again, replaces its earlier batch. */
+/* A file that has grown, or is read again, replaces its earlier batch. The events of a batch that
+ * is not held expire at once. The caller has made room for one more. */
 static void add_batch(struct ledger *l, struct event_batches *all, struct event_batch b,
                       uint64_t *expired)
 {
@@ -326,6 +337,7 @@ static void change_events(struct ledger *l, const struct events_change *c,
     }
 }
 
+/* Adds the events that the rows of a delivery have taken to the counts of the held batches. */
 static void add_uses(struct ledger_log *log, const struct log_use *use)
 {
     for (size_t i = 0; log && i < log->batches.n; i++) {
@@ -380,7 +392,10 @@ enum status ledger_learn(struct ledger *l, uint64_t pass, struct error *err)
     if (pass > l->learnt) l->learnt = pass;
     for (size_t i = l->tables.n; i-- > 0;) {
         struct table_entry *t = &l->tables.v[i];
-        if (t >= find_table(l, t->id, l->learnt)) continue;
+        /* Versions are in order of age, and none before that of the learnt pass is needed. */
+        const struct table_entry *learnt = find_table(l, t->id, l->learnt);
+        assert(learnt);
+        if (t >= learnt) continue;
         retire(l, t->version.hash);
         memmove(t, t + 1, (--l->tables.n - i) * sizeof *t);
     }
@@ -389,6 +404,8 @@ enum status ledger_learn(struct ledger *l, uint64_t pass, struct error *err)
 
 /* ---- copies ---- */
 
+/* Appends the files of a copy to `files`, and makes these the source of the join. A copy that
+ * does not exist changes nothing. */
 static void name_copy(struct join_cfg *join, const char *run_dir, struct copy copy,
                       struct list_cfg *files, struct arena *arena)
 {
@@ -439,8 +456,9 @@ static bool is_configured(const struct data_cfg *data, const char *id)
     return false;
 }
 
-/* The latest deleted file before the current period stays, because it shows that the log did not
- * begin after it. If no file is left at all, the folder may only be away. */
+/* Forgets the files of an event log that have been deleted and are not held. The latest one
+ * before the current period stays, because it shows that the log did not begin after it. If no
+ * file is left at all, the folder may only be away. */
 static void forget_deleted(struct ledger_log *log)
 {
     struct event_batches *all = &log->batches;
