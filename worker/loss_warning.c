@@ -58,6 +58,8 @@ static bool add_part(struct sample *sample, const struct session *s, struct data
     return read;
 }
 
+/* Samples the inputs from several parts of the data, or from its beginning if it is small. False
+ * if that fails. */
 static bool take_sample(struct sample *sample, const struct session *s,
                         struct dataset *data)
 {

@@ -159,9 +159,11 @@ static enum status resume(const struct resume_spec *spec, struct train_state *st
 
 /* ---- hot starts ---- */
 
-/* Reading has failed with st, which stands unless the checkpoint is damaged. */
-static enum status replace_hot(const struct resume_spec *spec, enum status st,
-                               struct error *err)
+/* Reading the source of a hot start has failed with `st`. If that checkpoint is damaged, the hot
+ * start is planned again from another one of its run; otherwise the error stands. A source that
+ * the journal dictates is never replaced. */
+static enum status fall_back_if_damaged(const struct resume_spec *spec, enum status st,
+                                        struct error *err)
 {
     struct hot_start *hot = spec->hot;
     if (spec->from_journal || !hot->path) return st;
@@ -180,7 +182,7 @@ enum status resume_plan_hot(const struct resume_spec *spec, struct error *err)
     TRY(session_rates(spec->session, NULL, hot->plan, err));
     if (spec->crew->worker != 0) return ST_OK;
     enum status st = hot_report_start(hot, spec->session, spec->crew->net, err);
-    return st == ST_OK ? st : replace_hot(spec, st, err);
+    return st == ST_OK ? st : fall_back_if_damaged(spec, st, err);
 }
 
 static enum status load_hot(const struct resume_spec *spec, struct train_state *start,
@@ -188,7 +190,7 @@ static enum status load_hot(const struct resume_spec *spec, struct train_state *
 {
     enum status st = hot_start_load(spec->hot, spec->session, spec->client, start, err);
     if (st == ST_OK) return st;
-    TRY(replace_hot(spec, st, err));
+    TRY(fall_back_if_damaged(spec, st, err));
     return hot_start_load(spec->hot, spec->session, spec->client, start, err);
 }
 

@@ -128,6 +128,8 @@ enum status run_commit(struct train_run *r, bool must, struct error *err)
 
 /* ---- opening and closing ---- */
 
+/* Sets the run to the state that it starts from. A run that resumes counts its checkpoint as the
+ * last one committed; a new run has none. */
 static enum status prepare_run(struct train_run *r, struct error *err)
 {
     const struct session *s = r->spec->session;

@@ -56,7 +56,8 @@ static enum status list_state(struct follow_run *f, struct error *err)
     return ST_OK;
 }
 
-static enum status checkpoint(struct follow_run *f, bool must, struct error *err)
+/* Begins a checkpoint, unless this step has one. With `must`, it also waits for the outcome. */
+static enum status save_checkpoint(struct follow_run *f, bool must, struct error *err)
 {
     struct train_run *r = &f->run;
     f->asked &= ~(uint32_t)WIRE_CHECKPOINT;
@@ -89,14 +90,13 @@ static void log_pass(const struct follow_run *f, const struct follow_pass *p)
 {
     const struct pass_source source = pass_record_source(&p->record->pass);
     char more[64] = "";
+    const char *note = p->accepted ? " (accepted)" : "";
+    if (p->replayed) note = " (replayed)";
     if (source.n_files > 1)
         snprintf(more, sizeof more, " and %zu more", source.n_files - 1);
     log_line(LOG_INFO, "follow",
              "pass %" PRIu64 "%s: %" PRIu64 " rows of %s%s, step %" PRIu64, p->number,
-             p->replayed   ? " (replayed)"
-             : p->accepted ? " (accepted)"
-                           : "",
-             dataset_rows(p->data), source.first, more, f->run.state.step);
+             note, dataset_rows(p->data), source.first, more, f->run.state.step);
 }
 
 static void report_running(struct follow_run *f)
@@ -113,8 +113,9 @@ static void report_idle(struct follow_run *f)
     report_state(f->spec->report, "idle", f->run.state.step, *why ? why : NULL);
 }
 
-/* The other workers wait, so that none pulls a row while it is being deleted. */
-static enum status evict(struct follow_run *f, struct error *err)
+/* Deletes the embedding rows that have expired. The other workers wait, so that none pulls a row
+ * while it is being deleted. */
+static enum status evict_rows(struct follow_run *f, struct error *err)
 {
     const struct train_state *state = &f->run.state;
     enum status st =
@@ -125,11 +126,14 @@ static enum status evict(struct follow_run *f, struct error *err)
     return team_agree(f->spec->session->team, st, err);
 }
 
+/* Shows the guard the scores of the step that has just been computed, with its place in the
+ * pass. */
 static enum status observe_step(void *follow_run, UNUSED struct error *err)
 {
     struct follow_run *f = follow_run;
     uint64_t n_steps = session_epoch_steps(f->spec->session);
     uint64_t steps_left = trainer_end_step(f->run.trainer) - f->run.state.step;
+    assert(steps_left < n_steps);
     verdicts_after_step(f->verdicts, f->run.trainer, n_steps - steps_left - 1, n_steps);
     return ST_OK;
 }
@@ -159,14 +163,15 @@ static enum status train_pass(struct follow_run *f, struct error *err)
 }
 
 /* The model meets the served version first, since the calibration shows it the pass's labels. */
-static enum status learn(struct follow_run *f, const struct follow_pass *p,
-                         struct error *err)
+static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
+                              struct error *err)
 {
+    assert(!p->aside);
     if (f->settings->follow.publish)
         TRY(team_agree(f->spec->session->team, versions_before_pass(f, p, err), err));
     TRY(renewal_before_pass(f->renewal, p->data, f->run.state.position.rows, err));
     TRY(train_pass(f, err));
-    TRY(evict(f, err));
+    TRY(evict_rows(f, err));
     if (leads(&f->run)) log_pass(f, p);
     TRY(verdicts_after_pass(f, p, err));
     return versions_after_pass(f, p, err);
@@ -186,7 +191,7 @@ static enum status take_pass(struct follow_run *f, struct follow_pass *p,
     if (!p->replayed)
         TRY(team_agree(session->team, leads(r) ? order_record(f, p, err) : ST_OK, err));
     f->first_taken = true;
-    if (!p->aside) TRY(learn(f, p, err));
+    if (!p->aside) TRY(learn_pass(f, p, err));
     f->passes++;
     if (leads(r)) verdicts_report_pass(f, p);
     return ST_OK;
@@ -204,11 +209,14 @@ static enum status add_flags(void *run, UNUSED size_t worker, const struct messa
     return ST_OK;
 }
 
-/* Asking the servers also finds one that is lost, and shows them that the job lives. */
-static enum status look_around(struct follow_run *f, bool waited, struct error *err)
+/* Does the leader's chores between two orders: it ends a checkpoint that is written, deletes old
+ * passes, and reports. While the job waits it asks the servers too, which finds one that is lost,
+ * and shows them that the job lives. */
+static enum status do_chores(struct follow_run *f, bool waited, struct error *err)
 {
     struct train_run *r = &f->run;
     struct wire_stats servers = {0};
+    assert(leads(r));
     if (r->saving || (waited && f->spec->crew->net))
         TRY(client_stats(f->spec->client, &servers, err));
     if (r->saving && saver_is_over(r->saving, servers.saving)) TRY(run_settle(r, err));
@@ -226,12 +234,13 @@ static enum status next_order(struct follow_run *f, struct order *o, struct erro
     uint32_t flags = signals_take();
     TRY(crew_gather(crew, &flags, sizeof flags, "requests by signal", add_flags, f, err));
     if (leads(&f->run)) {
-        TRY(look_around(f, o->kind == ORDER_WAIT, err));
+        TRY(do_chores(f, o->kind == ORDER_WAIT, err));
         if (f->caught_up) verdicts_report_version(f);
         TRY(order_next(f, o, err));
     }
     TRY(crew_tell(crew, o, sizeof *o, "the next pass", err));
     if (leads(&f->run)) return ST_OK;
+    /* These point into the leader's memory. */
     o->pass.record = NULL;
     o->pass.review = o->pass.version = NULL;
     return ST_OK;
@@ -247,7 +256,7 @@ static enum status obey_orders(struct follow_run *f, enum order_kind *end,
     while (o.kind < ORDER_ROLL_BACK) {
         TRY(next_order(f, &o, err));
         if (o.kind == ORDER_CAUGHT_UP) TRY(versions_caught_up(f, err));
-        if (o.kind == ORDER_CHECKPOINT) TRY(checkpoint(f, false, err));
+        if (o.kind == ORDER_CHECKPOINT) TRY(save_checkpoint(f, false, err));
         if (o.kind != ORDER_PASS) continue;
         enum status st = take_pass(f, &o.pass, err);
         mem_free(o.pass.record);
@@ -256,12 +265,13 @@ static enum status obey_orders(struct follow_run *f, enum order_kind *end,
     *end = o.kind;
     if (f->run.reported_step < f->run.state.step) TRY(progress_report(&f->run, err));
     if (o.kind == ORDER_ROLL_BACK) return run_settle(&f->run, err);
-    TRY(checkpoint(f, true, err));
+    TRY(save_checkpoint(f, true, err));
     apply_retention(f);
     return ST_OK;
 }
 
-static enum status finish(struct follow_run *f, json_t **result, struct error *err)
+static enum status report_finished(struct follow_run *f, json_t **result,
+                                   struct error *err)
 {
     const struct train_run *r = &f->run;
     uint64_t rows = r->state.position.rows, fresh = rows - f->spec->start.position.rows;
@@ -316,7 +326,8 @@ enum status follow_stage(const struct follow_spec *spec, bool *again, json_t **r
     }
     verdicts_close(f.verdicts);
     renewal_close(f.renewal);
-    if (st == ST_OK && end == ORDER_FINISH && leads(&f.run)) st = finish(&f, result, err);
+    if (st == ST_OK && end == ORDER_FINISH && leads(&f.run))
+        st = report_finished(&f, result, err);
     run_close(&f.run, st);
     *again = end == ORDER_ROLL_BACK || end == ORDER_NEXT_STAGE;
     if (st != ST_OK || end != ORDER_STOP) return st;

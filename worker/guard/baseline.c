@@ -2,6 +2,7 @@
  * broken it. The values of a run stay apart from the usual ones until the change is accepted. */
 #include "worker/guard/baseline.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "common/base/containers/array.h"
@@ -52,14 +53,17 @@ static struct point point_now(const struct baseline *base, const struct reading 
     return p;
 }
 
-/* Also gives the reading's track, which is valid until the next call. */
-static enum status check(struct baseline *base, const struct readings *r, size_t i,
-                         struct track **track, struct finding *out, struct error *err)
+/* Checks reading i against the usual values of its track. It also gives the track, which is made
+ * if it is new, and is valid until the next call. */
+static enum status check_reading(struct baseline *base, const struct readings *r,
+                                 size_t i, struct track **track, struct finding *out,
+                                 struct error *err)
 {
     struct reading dated = r->v[i];
     dated.point = point_now(base, &dated);
     TRY(add_track(base, rule_key(dated.rule, dated.subject), err));
     *track = find_track(base, dated.rule, dated.subject);
+    assert(*track);
     *out = rule_check(&dated, &(*track)->usual, r->n_tasks);
     return ST_OK;
 }
@@ -78,8 +82,9 @@ void baseline_forget(struct baseline *base, enum rule rule, uint64_t subject)
 
 /* ---- judging ---- */
 
-/* A pass that keeps a rule ends its run, unless the rule is that for new ids: those of a new
- * partition become known only by being learnt, while the other partitions go on. */
+/* Extends, begins or ends the track's run. A pass that keeps a rule ends its run, unless the rule
+ * is that for new ids: those of a new partition become known only by being learnt, while the
+ * other partitions go on. */
 static void note_finding(struct track *t, enum rule rule, struct finding f,
                          struct point p)
 {
@@ -109,7 +114,9 @@ static bool is_cause_repaired(const struct repairs *repairs, enum rule rule,
     return false;
 }
 
-/* A fault that has become a little milder, or that noise hides in one pass, is not over. */
+/* Gives the finding that counts for a reading which keeps its rule while a run is open. A fault
+ * that has become a little milder, or that noise hides in one pass, is not over, so the run goes
+ * on unless its cause is repaired or the reading is back at the usual values. */
 static struct finding continue_run(const struct track *t, const struct reading *r,
                                    struct finding f, struct repairs *repairs)
 {
@@ -143,6 +150,8 @@ struct broken {
     struct finding finding;
 };
 
+/* Counts a finding. The one that is explained is that of the earliest rule, since causes come
+ * before their effects among the rules. */
 static void add_broken(struct broken *b, const struct reading *r, struct finding f)
 {
     if (b->n++ && b->first->rule <= r->rule) return;
@@ -156,7 +165,7 @@ static bool is_effect_of(const struct broken *cause, const struct reading *r)
     return r->rule == RULE_SIGNAL && cause->n && cause->first->rule == RULE_KNOWN;
 }
 
-static void explain(const struct broken *b, struct verdict *v)
+static void explain_findings(const struct broken *b, struct verdict *v)
 {
     v->rule = rule_name(b->first->rule);
     rule_explain(b->first, b->finding, v->why, sizeof v->why);
@@ -182,7 +191,8 @@ static uint64_t cleared_periods(const struct baseline *base)
     return runs & ~others;
 }
 
-/* Of several passes with the same rows, only the last is learnt. */
+/* Lists the passes that were set aside only for the change that is now accepted, so that they are
+ * learnt after all. Of several passes with the same rows, only the last is learnt. */
 static void list_cleared(const struct baseline *base, uint64_t checksum,
                          struct verdict *v)
 {
@@ -193,23 +203,29 @@ static void list_cleared(const struct baseline *base, uint64_t checksum,
         bool is_last = p->checksum != checksum;
         for (const struct aside_pass *q = p + 1; q < end; q++)
             is_last = is_last && q->checksum != p->checksum;
-        if (is_last && ago < PERIOD_BITS && periods >> ago & 1)
-            v->cleared[v->n_cleared++] = p->pass;
+        bool is_in_cleared_period = ago < PERIOD_BITS && periods >> ago & 1;
+        if (is_last && is_in_cleared_period) v->cleared[v->n_cleared++] = p->pass;
     }
 }
 
+/* Remembers a pass that is set aside, in place of the oldest if the list is full. */
 static void add_aside_pass(struct baseline *base, struct aside_pass pass)
 {
+    assert(base->n_aside <= BASELINE_ASIDE);
     if (base->n_aside == BASELINE_ASIDE)
         memmove(base->aside, base->aside + 1, --base->n_aside * sizeof pass);
     base->aside[base->n_aside++] = pass;
 }
 
+/* Takes the readings of a pass that is learnt as usual values. A rule that it still breaks has
+ * changed for good, so the points of the run replace the usual ones. The passes that were set
+ * aside are forgotten once no run could clear them. */
 static void add_sound_pass(struct baseline *base, const struct readings *r, bool changed)
 {
     bool has_run = false;
     for (const struct reading *own = r->v; own < r->v + r->n; own++) {
         struct track *t = find_track(base, own->rule, own->subject);
+        assert(t); /* check_reading() has made it */
         if (!t->direction)
             series_add(&t->usual, point_now(base, own));
         else if (own->rule == RULE_KNOWN || own->rule == RULE_SIGNAL)
@@ -230,7 +246,7 @@ enum status baseline_judge(struct baseline *base, uint64_t pass, const struct re
         const struct reading *own = &r->v[i];
         struct track *t;
         struct finding f;
-        TRY(check(base, r, i, &t, &f, err));
+        TRY(check_reading(base, r, i, &t, &f, err));
         f = continue_run(t, own, f, &repairs);
         excuse_repair(base, own, t);
         note_finding(t, own->rule, f, point_now(base, own));
@@ -238,9 +254,13 @@ enum status baseline_judge(struct baseline *base, uint64_t pass, const struct re
         bool lasts = is_lasting(t, own, patience) || is_effect_of(&lasting, own);
         if (f.direction) add_broken(lasts ? &lasting : &fresh, own, f);
     }
+    /* One fresh finding sets the pass aside. If all findings have lasted, the data has changed, and
+ * the pass is learnt. A suspicion is only reported. */
     *out = (struct verdict){.aside = fresh.n > 0, .changed = lasting.n && !fresh.n};
-    const struct broken *worst = fresh.n ? &fresh : lasting.n ? &lasting : &suspect;
-    if (worst->n) explain(worst, out);
+    const struct broken *worst = &suspect;
+    if (lasting.n) worst = &lasting;
+    if (fresh.n) worst = &fresh;
+    if (worst->n) explain_findings(worst, out);
     if (out->changed) list_cleared(base, r->checksum, out);
     if (out->aside)
         add_aside_pass(base, (struct aside_pass){pass, base->turn, r->checksum});
@@ -255,7 +275,7 @@ enum status baseline_approve(struct baseline *base, const struct readings *r,
     for (size_t i = 0; i < r->n; i++) {
         struct track *t;
         struct finding f;
-        TRY(check(base, r, i, &t, &f, err));
+        TRY(check_reading(base, r, i, &t, &f, err));
         if (f.direction) t->approved = f.direction;
     }
     return ST_OK;

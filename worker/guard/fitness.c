@@ -50,6 +50,8 @@ static void add_losses(struct loss_pair *p, const struct task_cfg *task,
     p->noise += rate * (1 - rate) * gap * gap;
 }
 
+/* The most by which one row may count as worse. The losses of real labels have no natural unit,
+ * so their mean before the pass is taken as one. */
 static double most_harm(const struct task_cfg *task, const struct scored_row *rows,
                         size_t n)
 {
@@ -73,6 +75,8 @@ static double constant_logit(enum loss_kind kind, const struct scored_row *rows,
     return target_logit(kind, mean);
 }
 
+/* Adds a row of a binary task to the sums that show whether the scores are biased, and how far
+ * the pass has moved them. */
 static void add_calibration(struct task_evidence *e, const struct scored_row *r)
 {
     double weight = (double)r->weight, after = fmath_sigmoid((double)r->after);
@@ -129,6 +133,8 @@ static double deviation(const struct loss_pair *p)
     return sqrt(fmax(p->squares - difference * difference / p->rows, p->noise));
 }
 
+/* A model is worse only if enough rows show a loss that exceeds both the tolerance and the
+ * noise. */
 static bool is_worse(const struct loss_pair *p, double tolerance)
 {
     return p->rows >= LEAST_ROWS && p->own > p->other * (1 + tolerance) &&
@@ -140,13 +146,17 @@ static double bias(double scores, double labels)
     return fmax(scores / labels, labels / scores);
 }
 
+/* Scores are biased only if their sum differs from that of the labels both beyond noise and by a
+ * large factor. */
 static bool is_biased(const struct task_evidence *e)
 {
     return fabs(e->after - e->labels) > CLEARLY_WORSE * sqrt(e->variance) &&
            bias(e->after, e->labels) > MOST_BIAS;
 }
 
-static void remember(struct loss_pair *p, const struct loss_pair *more, double rows)
+/* Adds newer losses, and scales the older ones down so that the sums cover about `rows` rows.
+ * Losses that cannot be compared are ignored. */
+static void add_recent(struct loss_pair *p, const struct loss_pair *more, double rows)
 {
     if (!(more->other > 0) || !isfinite(more->own)) return;
     double keep = p->rows ? fmin(fmax(rows - more->rows, 0) / p->rows, 1) : 0;
@@ -165,11 +175,13 @@ static bool unfit_by_bias(const struct task_evidence *e, char *why, size_t size)
     return false;
 }
 
+/* A new task is served once its recent scores are unbiased and clearly better than a constant. It
+ * learns quickly, so its earlier passes fade. */
 static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e,
                             char *why, size_t size)
 {
     const struct loss_pair *s = &r->skill;
-    remember(&r->skill, &e->skill, fmin(RECENT_ROWS, e->skill.rows + 0.8 * s->rows));
+    add_recent(&r->skill, &e->skill, fmin(RECENT_ROWS, e->skill.rows + 0.8 * s->rows));
     if (is_biased(e)) return unfit_by_bias(e, why, size);
     if (s->rows >= LEAST_ROWS && s->other - s->own > CLEARLY_BETTER * deviation(s))
         return true;
@@ -177,6 +189,8 @@ static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e
     return false;
 }
 
+/* A pass has done harm if the loss is worse than before it, on rows not yet learnt or on all, or
+ * if it has moved biased scores further from the labels. */
 static bool pass_did_no_harm(const struct task_evidence *e, double tolerance, char *why,
                              size_t size)
 {
@@ -187,8 +201,8 @@ static bool pass_did_no_harm(const struct task_evidence *e, double tolerance, ch
                  p->own / p->weight, p->other / p->weight);
         return false;
     }
-    if (is_biased(e) && fabs(e->after - e->labels) > fabs(e->before - e->labels))
-        return unfit_by_bias(e, why, size);
+    bool has_moved_away = fabs(e->after - e->labels) > fabs(e->before - e->labels);
+    if (is_biased(e) && has_moved_away) return unfit_by_bias(e, why, size);
     return true;
 }
 
@@ -232,6 +246,22 @@ void task_record_forget(struct task_record *r)
     *r = (struct task_record){.state = r->state == TASK_NEW ? TASK_NEW : TASK_TRUSTED};
 }
 
+/* Only a fit model adds to what is usual, since it is the one that is served. A new task has added
+ * its skill already, and stays new until it is fit. */
+static void update_record(struct task_record *r, const struct task_evidence *e, bool fit)
+{
+    bool is_new = r->state == TASK_NEW;
+    if (!fit) {
+        if (!is_new) r->state = TASK_HELD;
+        r->held++;
+        return;
+    }
+    if (!is_new) add_recent(&r->skill, &e->skill, RECENT_ROWS);
+    r->movement = fmax(movement_of(e), 0.8 * r->movement);
+    r->state = TASK_TRUSTED;
+    r->held = 0;
+}
+
 bool task_is_fit(struct task_record *r, const struct task_evidence *e, double tolerance,
                  char *why, size_t size)
 {
@@ -249,10 +279,7 @@ bool task_is_fit(struct task_record *r, const struct task_evidence *e, double to
     else
         fit = pass_did_no_harm(e, tolerance, why, size) &&
               (r->state == TASK_TRUSTED || matches_served(r, e, tolerance, why, size));
-    if (fit && r->state != TASK_NEW) remember(&r->skill, &e->skill, RECENT_ROWS);
-    if (fit) r->movement = fmax(movement_of(e), 0.8 * r->movement);
-    if (fit || r->state != TASK_NEW) r->state = fit ? TASK_TRUSTED : TASK_HELD;
-    r->held = fit ? 0 : r->held + 1;
+    update_record(r, e, fit);
     return fit;
 }
 
@@ -267,7 +294,7 @@ bool task_matches(struct loss_pair *recent, const struct loss_pair *more,
                   bool needs_proof, double tolerance, char *why, size_t size)
 {
     if (more->rows > 0 && is_worse(recent, tolerance)) *recent = (struct loss_pair){0};
-    remember(recent, more, RECENT_ROWS);
+    add_recent(recent, more, RECENT_ROWS);
     snprintf(why, size,
              "has a loss of %.4g on %.0f rows, against %.4g for the served one",
              recent->own / recent->weight, recent->rows, recent->other / recent->weight);

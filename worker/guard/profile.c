@@ -2,6 +2,7 @@
  * rules. It judges nothing itself. */
 #include "worker/guard/profile.h"
 
+#include <assert.h>
 #include <math.h>
 
 #include "common/math/fmath.h"
@@ -13,6 +14,8 @@
 #define NO_VALUE UINT64_MAX
 
 enum { LEAST_ROWS = 20 }; /* for a correlation */
+/* The most readings of the whole pass, of one feature, and of one task. */
+enum { PASS_READINGS = 2, FEATURE_READINGS = 4, TASK_READINGS = 6 };
 
 /* Sums over numbers x with weights w. */
 struct tally {
@@ -82,7 +85,9 @@ static uint64_t hash_text(const char *text, uint64_t seed)
     return text ? hash_bytes(text, strlen(text), seed) : seed;
 }
 
-/* Crosses only repeat their parts, and counters grow by design. */
+/* Gives a feature its *subject*, a hash of its definition, so that a changed one gets a new
+ * history. Crosses only repeat their parts, and counters grow by design, so neither is
+ * checked. */
 static void describe_feature(struct profile *p, size_t feature)
 {
     const struct schema_feature *f = &p->schema->features[feature];
@@ -97,7 +102,8 @@ static void describe_feature(struct profile *p, size_t feature)
     if (own->checked) ARENA_WITH(mem_array, &p->arena, own->values, SAMPLE_ROWS);
 }
 
-/* The labels of a task without weight reach the model only through a funnel. */
+/* Gives a task its subject likewise. The labels of a task without weight reach the model only
+ * through a funnel, so without one they are not checked. */
 static void describe_task(struct profile *p, size_t task)
 {
     const struct task_cfg *t = &p->settings->tasks[task];
@@ -111,6 +117,12 @@ static void describe_task(struct profile *p, size_t task)
     ARENA_WITH(mem_array, &p->arena, own->rows, SAMPLE_ROWS);
 }
 
+static size_t most_readings(const struct schema *s)
+{
+    return PASS_READINGS + FEATURE_READINGS * s->n_features +
+           TASK_READINGS * s->settings->n_tasks;
+}
+
 enum status profile_create(const struct schema *s, struct profile **out,
                            struct error *err)
 {
@@ -121,8 +133,7 @@ enum status profile_create(const struct schema *s, struct profile **out,
     p->readings.n_tasks = s->settings->n_tasks;
     ARENA_ARRAY(&p->arena, p->features, s->n_features);
     ARENA_ARRAY(&p->arena, p->tasks, s->settings->n_tasks);
-    ARENA_ARRAY(&p->arena, p->readings.v,
-                2 + 4 * s->n_features + 6 * s->settings->n_tasks);
+    ARENA_ARRAY(&p->arena, p->readings.v, most_readings(s));
     for (size_t f = 0; p->features && f < s->n_features; f++) describe_feature(p, f);
     for (size_t k = 0; p->tasks && k < s->settings->n_tasks; k++) describe_task(p, k);
     enum status st = arena_status(&p->arena, WHAT, err);
@@ -163,6 +174,8 @@ static void tally_size(struct tally *t, float x, double w)
     if (x != 0 && isfinite(x)) tally_add(t, fmath_log2(fabs((double)x)), w);
 }
 
+/* The number of the log's rows that a row stands for: 1 for a positive, which the sampling of
+ * negatives always keeps, and more for a negative. */
 static float factor_of(const struct profile *p, const struct page *page, uint32_t row)
 {
     const struct negatives_cfg *c = &p->settings->data.negatives;
@@ -196,7 +209,8 @@ static void count_labels(struct profile *p, const struct page_slice *s, size_t t
     }
 }
 
-/* A vector is represented by its first number. */
+/* The value of a feature in a row, or NO_VALUE. A vector is represented by its first number, and
+ * a list by one item that the row's number chooses. */
 static uint64_t value_of(const struct page *page, size_t feature, uint32_t row)
 {
     const struct feature_plan *plan = &page->layout->schema->plan->features[feature];
@@ -213,6 +227,8 @@ static uint64_t value_of(const struct page *page, size_t feature, uint32_t row)
     return n ? column_key(c, starts[row] + hash_mix(row) % n) : NO_VALUE;
 }
 
+/* Counts the labels of all rows of a slice, and keeps the features of those that are in the
+ * sample. */
 static enum status take_rows(void *arg, const struct page_slice *s, struct error *err)
 {
     struct profile *p = arg;
@@ -223,6 +239,7 @@ static enum status take_rows(void *arg, const struct page_slice *s, struct error
         factors[i] = factor_of(p, s->page, s->rows[i]);
         p->rows += (double)factors[i];
         if (!sample_has(p->shift, s->first_row + s->offsets[i])) continue;
+        assert(p->n + chosen.n < SAMPLE_ROWS);
         p->factors[p->n + chosen.n] = factors[i];
         rows[chosen.n] = s->rows[i];
         offsets[chosen.n++] = s->offsets[i];
@@ -263,6 +280,7 @@ static void add_reading(struct profile *p, struct reading r, enum rule rule, dou
     r.point.value = (float)value;
     r.point.n = (float)n;
     r.point.rows = (float)p->rows;
+    assert(p->readings.n < most_readings(p->schema));
     p->readings.v[p->readings.n++] = r;
 }
 
@@ -326,16 +344,15 @@ static bool has_odd_labels(const struct profile *p, size_t task, uint32_t code)
         const struct task_row *r = &t->rows[i];
         bool has_code = p->codes[i] == code;
         if (has_code) tally_add(&own, (double)r->high, (double)r->weight);
-        if (has_code == by_model)
-            tally_add(&usual,
-                      by_model ? fmath_sigmoid((double)r->logit) : (double)r->high,
-                      (double)r->weight);
+        if (by_model && has_code)
+            tally_add(&usual, fmath_sigmoid((double)r->logit), (double)r->weight);
+        if (!by_model && !has_code) tally_add(&usual, (double)r->high, (double)r->weight);
     }
     if (own.w == 0 || !(usual.wx > 0 && usual.wx < usual.w)) return false;
     double seen = own.wx / own.w, expected = usual.wx / usual.w;
     double up = seen * (1 - expected), down = expected * (1 - seen);
-    return (up > 6 * down || down > 6 * up) &&
-           effective_rows(own) * share_divergence(seen, expected) >= 6;
+    bool is_far = up > 6 * down || down > 6 * up; /* up / down is the ratio of the odds */
+    return is_far && effective_rows(own) * share_divergence(seen, expected) >= 6;
 }
 
 /* The share of the variance of a task's labels that the bins explain. It compares each row with
@@ -346,6 +363,7 @@ static double explained_by_bins(struct profile *p, const struct task_profile *t)
     memset(p->bins, 0, p->distinct.n * sizeof *p->bins);
     for (size_t i = 0; i < p->n; i++) {
         if (t->rows[i].weight == 0) continue;
+        assert(p->codes[i] < p->distinct.n);
         struct bin *b = &p->bins[p->codes[i]];
         double deviation = (double)t->rows[i].high - mean;
         b->n++;
@@ -356,13 +374,17 @@ static double explained_by_bins(struct profile *p, const struct task_profile *t)
         all += b->squares;
         if (b->n < 2) continue;
         paired += b->squares;
+        /* This sums each row's deviation times the mean deviation of the bin's other rows. */
         explained += (b->sum * b->sum - b->squares) / (b->n - 1);
     }
+    /* A row that is alone in its bin shows nothing, and is left out of the variance. At least half
+ * of the variance counts, so that a few pairs cannot make a large share. */
     return all > 0 ? explained / fmax(paired, all / 2) : 0;
 }
 
 /* ---- features ---- */
 
+/* Numbers the distinct values of the sample from 0, and gives each row the code of its value. */
 static enum status find_codes(struct profile *p, const uint64_t *values,
                               struct error *err)
 {
@@ -385,6 +407,7 @@ static uint32_t weigh_values(struct profile *p)
     return top;
 }
 
+/* Takes the reading of how many of a feature's distinct ids earlier passes have had. */
 static void read_known(struct profile *p, struct reading r, const struct seen *seen)
 {
     struct tally known = {0};
@@ -422,8 +445,10 @@ static void read_values(struct profile *p, const struct feature_profile *f,
     add_reading(p, r, RULE_FLOOD, flood.wx / flood.w, effective_rows(flood));
 }
 
-/* Numbers go into bins by their leading bits, 16 for each factor of 2. Ids with few rows each,
- * such as users, are left out: one session may hold all the positives of a rare label. */
+/* Keeps for each task the feature that explains most of its labels by itself, and counts the
+ * features that were tried. Numbers go into bins by their leading bits, 16 for each factor of 2.
+ * Ids with few rows each, such as users, are left out: one session may hold all the positives of
+ * a rare label. */
 static enum status look_for_leak(struct profile *p, const struct feature_profile *f,
                                  const char *name, struct error *err)
 {
@@ -482,6 +507,8 @@ static bool is_decisive(const struct negatives_cfg *c, size_t task)
     return false;
 }
 
+/* Takes the readings of a task's labels: how many rows have one, how many are positive, and their
+ * size. The rate comes with the one that a trusted model predicts. */
 static void read_labels(struct profile *p, size_t task, struct reading r)
 {
     const struct task_profile *t = &p->tasks[task];

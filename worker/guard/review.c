@@ -75,6 +75,8 @@ void guard_step(struct guard *g, const struct batch *b, const float *logits,
     }
 }
 
+/* Stores one worker's late logits at their places in the sample. Worker 0 comes first, and marks
+ * all rows as having none. */
 static enum status take_late_rows(void *arg, size_t from, struct text bytes,
                                   struct error *err)
 {

@@ -71,6 +71,8 @@ static void set_tasks(const struct pass_report *r, const struct review *review)
     }
 }
 
+/* Updates a gauge of passes in a row. A pass that is reported again does not add to it, but shows
+ * that it is at least 1. */
 static void count_in_a_row(const struct pass_report *r, enum prometheus_family family,
                            bool continues)
 {
@@ -79,7 +81,9 @@ static void count_in_a_row(const struct pass_report *r, enum prometheus_family f
     prometheus_set(r->prometheus, family, "", continues ? after : 0);
 }
 
-static void count(const struct pass_report *r, const struct pass_summary *pass)
+/* Updates the metrics. Those of the model follow every learnt pass, those of progress only a pass
+ * that is news, and the counters and the lag only one that is not replayed. */
+static void update_metrics(const struct pass_report *r, const struct pass_summary *pass)
 {
     struct prometheus *p = r->prometheus;
     bool aside = pass->verdict->aside;
@@ -240,6 +244,7 @@ void pass_report_resume(struct pass_report *r, uint64_t pass, double time,
     struct prometheus *p = r->prometheus;
     set_withheld(r, review);
     count_in_a_row(r, PROM_HELD_IN_A_ROW, !review->fit);
+    /* The metrics that an earlier start has left tell which passes it reported, so they stay. */
     if (prometheus_get(p, PROM_PASS) > 0) return;
     prometheus_set(p, PROM_PASS, "", (double)pass);
     prometheus_set(p, PROM_PASS_TIME, "", time);
@@ -255,7 +260,7 @@ void pass_report_add(struct pass_report *r, const struct pass_summary *p)
         log_metrics(r, p);
         log_review(r, p);
     }
-    count(r, p);
+    update_metrics(r, p);
     prometheus_write(r->prometheus);
     write_line(r, p);
     report_trim(r->report, r->settings->follow.journal_bytes);

@@ -154,6 +154,8 @@ static bool has_more_lanes(const struct wait_times *w)
     return lanes * lanes * all > n * working(&w->workers[w->diagnosis.index]);
 }
 
+/* What the user can do about the diagnosed cause. A wait for servers or the network gets the
+ * advice to use staleness first, and other advice only once that is in use. */
 static const char *advice(const struct wait_times *w)
 {
     const struct settings *s = w->settings;

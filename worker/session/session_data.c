@@ -32,6 +32,8 @@ static bool is_preparing_training_files(const struct session *s)
     return s->spec.uses & SESSION_TRAIN && !has_own_files;
 }
 
+/* Says once that data.one_pass would save preparing much data for a single epoch. The size of all
+ * data is estimated from the leader's share. */
 static void advise_one_pass(void *arg, uint64_t own_bytes)
 {
     struct session *s = arg;
@@ -188,6 +190,7 @@ enum status session_schema(const struct settings *settings,
 {
     struct raw_columns columns = {0};
     struct buffer packed = {0};
+    bool is_evaluation = !labels_optional && source != &settings->data.train;
     bool leader = !team_self(team);
     enum status st =
         leader ? pack_columns(settings, source, &columns, &packed, err) : ST_OK;
@@ -196,9 +199,9 @@ enum status session_schema(const struct settings *settings,
     if (st == ST_OK) {
         if (!leader) st = raw_columns_unpack(packed.text, packed.n, &columns, err);
         if (st == ST_OK)
-            st = labels_optional || source == &settings->data.train
-                     ? schema_build(settings, &columns, labels_optional, out, err)
-                     : schema_build_evaluation(settings, &columns, out, err);
+            st = is_evaluation
+                     ? schema_build_evaluation(settings, &columns, out, err)
+                     : schema_build(settings, &columns, labels_optional, out, err);
         st = team_agree(team, st, err);
     }
     raw_columns_close(&columns);
@@ -231,6 +234,8 @@ static enum status build_schema(struct session *s, struct error *err)
 
 /* ---- all of them ---- */
 
+/* The leader gathers the statistics of each join that gives lists of items, unless the model
+ * brings that table itself. */
 static enum status count_lists(struct session *s, struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;

@@ -178,6 +178,8 @@ enum status reply_queue_restore(struct reply_queue *q, uint64_t step,
     return ST_OK;
 }
 
+/* Copies the keys and embedding rows that were pulled for a step to place i of the state. A
+ * worker without lanes has no keys. */
 static enum status copy_rows(const struct reply_queue *q, struct stale_state *state,
                              size_t i, uint64_t step, const struct wire_keys *keys,
                              struct error *err)

@@ -1,4 +1,5 @@
-/* Checkpoints hold hashes and checksums, so the way in which they are computed must not change. */
+/* Hashes the rows of a pass, so that the guard can tell rows that come again. Checkpoints hold
+ * hashes and checksums, so the way in which they are computed must not change. */
 #include "data/prepared/follow/census.h"
 
 #include <math.h>
@@ -90,6 +91,9 @@ static enum status hash_time(struct census_taker *t, const struct page *page, si
     return ST_OK;
 }
 
+/* Chooses the features that identify a row: the first that come from the row itself, since joined
+ * ones may differ when it comes again. The first id columns among them are a second identity,
+ * which is left out if it would equal the first. */
 static void choose_features(struct census_taker *t, const struct schema *s)
 {
     for (size_t f = 0; f < s->n_features && t->n_features < HASHED_FEATURES; f++) {
@@ -146,6 +150,7 @@ void census_close(struct census_taker *t)
 
 /* ---- storing ---- */
 
+/* The share of the hashes that is stored, so that a pass has about CENSUS_HASHES at most. */
 static float rate_of(uint64_t rows)
 {
     return rows > CENSUS_HASHES ? (float)(CENSUS_HASHES / (double)rows) : 1;
@@ -159,7 +164,8 @@ void census_pack(const struct census_taker *t, struct buffer *out)
     pack_u64(out, t->n);
     pack_u64(out, checksum);
     for (enum identity by = 0; by < N_IDENTITIES; by++) {
-        size_t end = by == BY_FEATURES || t->n_ids ? t->n : 0, n = 0;
+        bool has_identity = by == BY_FEATURES || t->n_ids;
+        size_t end = has_identity ? t->n : 0, n = 0;
         for (size_t i = 0; i < end; i++) n += census_samples(rate, t->rows[i].by[by]);
         pack_u64(out, n);
         for (size_t i = 0; i < end; i++)

@@ -3,6 +3,8 @@
  * all empty slots. */
 #include "data/prepared/follow/file_rows.h"
 
+#include <assert.h>
+
 #include "common/base/parallel.h"
 #include "data/raw/io/source_guard.h"
 
@@ -38,6 +40,8 @@ static void empty_slot(struct slot *s)
     *s = (struct slot){.pages = s->pages, .report = s->report};
 }
 
+/* Divides the file into ranges. If it has grown beyond spec.bytes, the ranges end there; a file
+ * that cannot be cut, such as a compressed one, then counts as changed. */
 static enum status list_ranges(struct file_rows *r, struct error *err)
 {
     struct raw_ranges *all = &r->ranges;
@@ -58,7 +62,9 @@ static enum status list_ranges(struct file_rows *r, struct error *err)
     return ST_OK;
 }
 
-static enum status fill(struct file_rows *r, struct error *err)
+/* Begins at the range that the position names, or at the first if there is no such range. The
+ * rows before the position are parsed and dropped. */
+static enum status open_at_position(struct file_rows *r, struct error *err)
 {
     const struct file_position *from = &r->spec.from;
     TRY(list_ranges(r, err));
@@ -82,7 +88,7 @@ enum status file_rows_open(const struct file_rows_spec *spec, struct file_rows *
     struct file_rows *r = mem_zeroed(1, sizeof *r);
     if (!r) return mem_error(err, "rows of a file", sizeof *r);
     r->spec = *spec;
-    enum status st = fill(r, err);
+    enum status st = open_at_position(r, err);
     if (st == ST_OK)
         *out = r;
     else
@@ -106,6 +112,7 @@ void file_rows_close(struct file_rows *r)
 
 /* ---- parsing ---- */
 
+/* Appends the next page of a slot's range to the slot, followed by its report. */
 static enum status parse_page(struct slot *s, struct error *err)
 {
     const struct page *page;
@@ -126,6 +133,7 @@ static enum status fill_slot(void *arg, UNUSED size_t thread, size_t i, struct e
 {
     struct file_rows *r = arg;
     size_t range = r->current + i;
+    assert(i < r->n_slots && range < r->ranges.n);
     struct slot *s = &r->slots[range % r->n_slots];
     if (s->complete || s->unread.left) return ST_OK;
     if (!s->parser)
@@ -150,12 +158,15 @@ static void join_ranges(struct file_rows *r)
     for (size_t i = 0; i < r->n_slots; i++) empty_slot(&r->slots[i]);
     while (r->ranges.n > r->current + 1) range->bytes += r->ranges.v[--r->ranges.n].bytes;
     range->end = r->end;
+    /* The range is parsed again from its start, and the rows that were given are dropped. */
     if (r->skip_to < r->at.row) r->skip_to = r->at.row;
     r->at.row = r->at.range_first_row;
 }
 
+/* Goes on to the next range, once all pages of the current one have been given. */
 static enum status end_range(struct file_rows *r, struct slot *s, struct error *err)
 {
+    assert(s->complete && !s->unread.left);
     if (s->gave_up)
         return error_set(err, ST_DATA, "%s: has more bad rows than data.bad_rows allows",
                          r->ranges.files[0]);
@@ -209,6 +220,7 @@ enum status file_rows_next(struct file_rows *r, uint64_t most,
             TRY(parallel_for(r->spec.threads, left < r->n_slots ? left : r->n_slots,
                              fill_slot, r, err));
     }
+    assert(r->taken < r->page.n_rows);
     size_t n = r->page.n_rows - r->taken < most ? r->page.n_rows - r->taken : most;
     *out = (struct page_rows){&r->page, r->taken, r->taken + n};
     r->taken += n;

@@ -1,6 +1,9 @@
-/* Keys only propose candidates. Reading the file decides. */
+/* Remembers the states in which files were read, and finds them again by path, id, folder or
+ * first bytes. Each key has a list of entries, newest first. Keys only propose candidates;
+ * reading the file decides whether it continues one. */
 #include "data/prepared/follow/known_files.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "common/base/clock.h"
@@ -39,6 +42,7 @@ void known_files_close(struct known_files *k)
 /* Puts the last entry at the front of a key's list. */
 static bool link_last(struct known_files *k, enum found_by kind, uint64_t value)
 {
+    assert(k->n > 0);
     size_t n_keys = k->keys.n;
     if (!ARRAY_RESERVE(k->first, k->max_keys, n_keys + 1) ||
         !ARRAY_RESERVE(k->links, k->max_links, k->n_links + 1))
@@ -85,6 +89,7 @@ enum status known_files_add(struct known_files *k, const struct log_file *f,
     bool ok = e.path && ARRAY_RESERVE(k->v, k->capacity, k->n + 1);
     if (ok) k->v[k->n++] = e;
     ok = ok && link_last(k, BY_PATH, path) && link_last(k, BY_ID, f->id);
+    /* Only the first file of a folder is linked to it. */
     if (!known_files_first_beside(k, f->path))
         ok = ok && link_last(k, BY_FOLDER, folder_hash(f->path));
     if (f->head)
@@ -123,6 +128,8 @@ static bool is_further(const struct log_file *a, const struct log_file *b)
     return log_file_text_bytes(a) > log_file_text_bytes(b);
 }
 
+/* Replaces *best by the entry of this key that `f` continues and that was read furthest, if that
+ * is further. */
 static enum status try_key(const struct known_files *k, enum found_by kind,
                            uint64_t value, const struct log_file *f,
                            struct log_file *best, struct error *err)
@@ -144,14 +151,18 @@ enum status known_files_match(const struct known_files *k, struct log_file *f,
     size_t n;
     *out = (struct log_file){0};
     TRY(log_file_heads(f->path, heads, &n, err));
+    assert(n > 0);
+    /* The file may have been shorter when it was read, so its shorter heads are tried too. */
     f->head = heads[n - 1];
     while (n--) TRY(try_key(k, BY_HEAD, heads[n], f, out, err));
-    /* Rotation appends to a name, and compression keeps the time. */
+    /* Entries without a head are found by a prefix of the path or by the time, because rotation
+ * appends to a name, and compression keeps the time. */
     for (n = 1; f->path[n - 1]; n++)
         if (strchr(".-_", f->path[n]))
             TRY(try_key(k, BY_OLD_PATH, hash_id(f->path, n), f, out, err));
     TRY(try_key(k, BY_OLD_TIME, (uint64_t)f->modified_ns, f, out, err));
     if (!out->path) return ST_OK;
+    /* If the known file has since grown in another way, `f` is a branch of it, and gets no id from it. */
     const struct log_file last = log_file_of_entry(newest(k, BY_ID, out->id));
     if (log_file_text_bytes(&last) > log_file_text_bytes(out)) out->id = 0;
     return ST_OK;
@@ -187,9 +198,13 @@ enum status log_files_compact(struct file_entry *v, size_t *n,
     for (size_t i = *n; i-- > 0;) {
         const struct log_file f = log_file_of_entry(&v[i]);
         uint64_t path = path_hash(f.path);
-        if (was_seen(&seen, hash_pair(path, f.id), &failed)) continue;
+        /* The walk goes from new to old, so whatever was seen before is newer than this entry. */
+        bool has_newer_state = was_seen(&seen, hash_pair(path, f.id), &failed);
+        if (has_newer_state) continue;
         bool is_replaced = was_seen(&seen, path, &failed);
-        if ((is_replaced || is_gone(&f, patterns)) && ++n_gone > GONE_KEPT) continue;
+        bool has_left = is_replaced || is_gone(&f, patterns);
+        if (has_left && ++n_gone > GONE_KEPT) continue;
+        assert(first_kept > i);
         v[--first_kept] = v[i];
     }
     *n -= first_kept;
@@ -201,6 +216,7 @@ enum status log_files_compact(struct file_entry *v, size_t *n,
 enum status known_files_trim(struct known_files *k, const struct list_cfg *patterns,
                              struct error *err)
 {
+    /* Compacting looks for every file, so it waits until the entries have doubled. */
     if (k->n < 2 * k->n_compacted + GONE_KEPT) return ST_OK;
     struct known_files old = *k;
     enum status st = log_files_compact(old.v, &old.n, patterns, err);

@@ -225,6 +225,9 @@ static struct column *add_field(struct store_writer *w, const struct column *c, 
     return &w->fields[w->n_fields++].column;
 }
 
+/* Lists the columns that give one key for each row: the ids that are no lists, and the group. The
+ * values of a bucketized number become the keys of their buckets, and a missing one has a key of
+ * its own. */
 static void list_key_fields(struct store_writer *w, const struct page *p)
 {
     const struct record *r = w->store->record;

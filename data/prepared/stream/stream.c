@@ -1,6 +1,8 @@
 /* Chooses where the rows come from, and says how many steps of them are in memory. */
 #include "data/prepared/stream/stream.h"
 
+#include <assert.h>
+
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/stream/ahead.h"
 #include "data/prepared/stream/passes.h"
@@ -22,8 +24,10 @@ uint64_t stream_steps_per_epoch(uint64_t rows, size_t batch_size, size_t n_lanes
     return (longest + lane_rows - 1) / lane_rows;
 }
 
-static enum status fill(struct stream *s, const struct dataset *d, const struct fit *fit,
-                        struct error *err)
+/* Shuffled rows come from windows. Rows in their order, and those of data.one_pass, come from
+ * passes. */
+static enum status open_source(struct stream *s, const struct dataset *d,
+                               const struct fit *fit, struct error *err)
 {
     size_t lane_rows = s->spec.batch_size / s->spec.n_lanes;
     size_t window_steps = d->spec.schema->settings->data.shuffle_window / lane_rows;
@@ -48,7 +52,7 @@ enum status stream_open(struct dataset *train, const struct fit *fit,
     s->spec.start_step -= s->first_step;
     s->spec.end_step -= s->first_step;
     if (s->first_step) s->spec.seed = hash_pair(spec->seed, s->first_step);
-    enum status st = fill(s, train, fit, err);
+    enum status st = open_source(s, train, fit, err);
     if (st == ST_OK)
         *out = s;
     else
@@ -85,12 +89,15 @@ static enum status rows_of(void *arg, size_t lane, struct batch_rows *rows,
 enum status stream_next(struct stream *s, size_t lane, const struct batch **out,
                         struct error *err)
 {
+    assert(lane >= s->spec.lane_first && lane < s->spec.lane_end);
     if (!ahead_has(s->ahead, s->step)) {
+        /* Later steps are built with this one as far as their rows are in memory and the run
+ * lasts. This step is built in any case. */
         uint64_t end =
             s->windows ? windows_end(s->windows, s->step) : passes_end(s->passes);
         if (end > s->spec.end_step) end = s->spec.end_step;
-        TRY(ahead_build(s->ahead, s->step, end > s->step ? end : s->step + 1, rows_of, s,
-                        err));
+        if (end <= s->step) end = s->step + 1;
+        TRY(ahead_build(s->ahead, s->step, end, rows_of, s, err));
     }
     *out = ahead_batch(s->ahead, s->step, lane - s->spec.lane_first);
     return ST_OK;

@@ -296,6 +296,9 @@ static bool has_moved(enum loss_kind loss, double from, double to)
     return to > MOVED_LABELS * from || from > MOVED_LABELS * to;
 }
 
+/* Compares the mean targets of a task that keeps its output. If a setting has changed which rows
+ * are its examples, the output bias is shifted to the new mean. A mean that has moved for no such
+ * reason is only warned of. */
 static void compare_base(struct comparing *g, size_t k, size_t old, struct hot_task *t)
 {
     const struct settings *then = g->c->old_settings;
@@ -329,6 +332,9 @@ static enum status no_labels(struct comparing *g, size_t k, const char *key)
     return error_hint(g->err, ST_MISMATCH, "check the task's `label` and `present`");
 }
 
+/* Decides on a task that the checkpoint has too, under its own name or a declared one. Its output
+ * restarts if the loss or the label's definition has changed, which needs labels in the new data.
+ * A declared name says that the label still means the same. */
 static enum status compare_task(struct comparing *g, size_t k)
 {
     struct hot_changes *c = g->c;
@@ -399,7 +405,7 @@ static bool index_features(const struct schema *s, struct text_set *names)
     return true;
 }
 
-static enum status compare(struct comparing *g)
+static enum status compare_all(struct comparing *g)
 {
     struct hot_changes *c = g->c;
     ARENA_ARRAY(&c->arena, c->features, c->now->n_features);
@@ -436,7 +442,7 @@ enum status hot_changes_make(const struct schema *now, struct fit *fit, struct c
     enum status st = read_old(&g, ckpt);
     if (st != ST_OK && st != ST_NOMEM)
         st = error_wrap(err, ST_MISMATCH, "hot_start.from");
-    if (st == ST_OK) st = compare(&g);
+    if (st == ST_OK) st = compare_all(&g);
     text_set_close(&g.old_names);
     fit_destroy(g.old_fit);
     if (st == ST_OK)
