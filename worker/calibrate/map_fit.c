@@ -1,4 +1,6 @@
-/* The unknowns x describe the difference d from the prior map: x[j] is its slope between
+/* Fits a calibration map to points by Newton's method, with a prior map that it stays close to.
+ *
+ * The unknowns x describe the difference d from the prior map: x[j] is its slope between
  * knots j and j + 1, and x[LEVEL] its value at the centre. So d(z) = x . basis(z), and a
  * map rises if each slope is above a bound of its own. */
 #include "worker/calibrate/map_fit.h"
@@ -36,6 +38,7 @@ static double value_at(const struct problem *p, const double *x, double z, doubl
     return value;
 }
 
+/* The points' log loss, plus the prior's penalties on the level, the slopes and their bends. */
 static double objective(const struct problem *p, const double *x)
 {
     double basis[N], sum = p->prior->level * x[LEVEL] * x[LEVEL] / 2;
@@ -73,6 +76,7 @@ static void add_prior(const struct map_prior *prior, const double *x,
     }
 }
 
+/* Adds the derivatives of the points' log loss. */
 static void add_points(const struct problem *p, const double *x, struct derivatives *d)
 {
     double basis[N];
@@ -142,6 +146,8 @@ static double improve(const struct problem *p, double *x, double *loss)
 
 /* ---- the whole ---- */
 
+/* The centre is the points' mean logit. The bounds keep each slope of the map at MAP_LEAST_SLOPE
+ * or more, or at the prior's if that is less. */
 static struct problem problem_of(const struct map_point *points, size_t n,
                                  const struct map_prior *prior)
 {

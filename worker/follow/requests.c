@@ -1,4 +1,5 @@
-/* A request is checked before the journal gets it, since the journal must stay playable. */
+/* Reads and answers the requests in a run directory, and turns them into records. A request is
+ * checked before the journal gets it, since the journal must stay playable. */
 #include "worker/follow/requests.h"
 
 #include <inttypes.h>
@@ -35,6 +36,8 @@ static void request_path(const char *run_dir, const char *name, const char *suff
     snprintf(out, PATH_MAX, "%s/" REQUEST_FOLDER "/%s%s", run_dir, name, suffix);
 }
 
+/* A file that cannot be read or parsed gives an invalid request, which is answered like any
+ * other. */
 static struct request read_request(const char *run_dir, struct text name)
 {
     char path[PATH_MAX], *text = NULL;
@@ -92,16 +95,19 @@ static enum status unknown_pass(uint64_t pass, struct error *err)
     return error_set(err, ST_USAGE, "the journal has no pass %" PRIu64, pass);
 }
 
-/* Side tables, events and counters have moved on, so such a pass cannot be made again. */
+/* Checks that the prepared rows of a pass with joins, counters or data.time are still there. Side
+ * tables, events and counters have moved on, so such a pass cannot be made again. */
 static enum status check_kept(const struct schema *schema, uint64_t pass,
                               struct error *err)
 {
     const struct settings *s = schema->settings;
     char path[PATH_MAX];
     pass_file_path(s->run_dir, pass, path);
-    if (pass_file_is_usable(path, schema) &&
-        (!pass_note_is_needed(&s->data) || pass_note_find(s, pass, NULL, NULL)))
-        return ST_OK;
+    if (pass_file_is_usable(path, schema)) {
+        bool lacks_note =
+            pass_note_is_needed(&s->data) && !pass_note_find(s, pass, NULL, NULL);
+        if (!lacks_note) return ST_OK;
+    }
     error_set(
         err, ST_NOINPUT,
         "pass %" PRIu64 " cannot be accepted: its prepared rows are gone or do not "
@@ -114,8 +120,8 @@ static enum status check_kept(const struct schema *schema, uint64_t pass,
 
 /* Makes sure that the prepared rows of a pass are there, by reading its files again if need
  * be. */
-static enum status restore(const struct schema *schema, const struct pass_record *record,
-                           struct error *err)
+static enum status restore_pass(const struct schema *schema,
+                                const struct pass_record *record, struct error *err)
 {
     static const _Atomic bool never;
     const struct raw_columns columns = schema_columns(schema);
@@ -143,7 +149,7 @@ static enum status make_accept(const struct schema *schema, const struct pass_ev
     struct journal_record accept = {.kind = RECORD_ACCEPT, .pass = e->record->pass};
     accept.pass.aside = accept.pass.config = NULL;
     accept.pass.accepts.n = accept.pass.columns.n = 0;
-    TRY(restore(schema, &e->record->pass, err));
+    TRY(restore_pass(schema, &e->record->pass, err));
     return record_clone(&accept, out, err);
 }
 

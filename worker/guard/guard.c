@@ -2,6 +2,7 @@
  * soundness. review.c judges the model. Only the leader decides. */
 #include "worker/guard/guard_impl.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -13,7 +14,7 @@ enum { STATE_VERSION = 2 };
 _Static_assert((int)SAMPLE_BATCH == (int)SCORE_BLOCK,
                "the scorer takes the sample's batches");
 
-static enum status fill(struct guard *g, struct error *err)
+static enum status create_parts(struct guard *g, struct error *err)
 {
     const struct session *session = g->spec.session;
     size_t n_logits = SAMPLE_ROWS * g->n_tasks;
@@ -50,7 +51,7 @@ enum status guard_create(const struct scorer_spec *spec, struct guard **out,
     g->spec = *spec;
     g->settings = spec->session->spec.settings;
     g->n_tasks = g->settings->n_tasks;
-    enum status st = fill(g, err);
+    enum status st = create_parts(g, err);
     if (st == ST_OK)
         *out = g;
     else
@@ -102,7 +103,9 @@ static void unpack_offered(struct guard *g, struct unpacker *u)
     }
 }
 
-/* Clients rely on a served task's name, so a task whose definition has changed stays served. */
+/* Gives a stored record to the task of the same name. Clients rely on a served task's name, so a
+ * task whose definition has changed stays served, with an empty record. After a hot start, a
+ * trusted task is doubted. */
 static void unpack_record(struct guard *g, struct unpacker *u, bool hot)
 {
     const char *name = unpack_string(u);
@@ -119,7 +122,9 @@ static void unpack_record(struct guard *g, struct unpacker *u, bool hot)
     }
 }
 
-/* Other features may repeat more often, and they or another model may explain the labels better. */
+/* Restores what is known of earlier passes. A hot start forgets the history of repeats and of
+ * leaks: other features may repeat more often, and they or another model may explain the labels
+ * better. */
 static enum status unpack_passes(struct guard *g, uint64_t version, struct unpacker *u,
                                  bool hot, struct error *err)
 {
@@ -164,12 +169,15 @@ enum status guard_score_sample(struct guard *g, float *logits, struct error *err
 /* Fills g->rows with the sample's rows that count for the task, and returns their number. */
 size_t guard_collect_rows(struct guard *g, size_t task)
 {
-    size_t n_batches, n = 0, at = task;
+    size_t n_batches, n = 0, first_row = 0;
     const struct batch *const *batches = sample_batches(g->sample, &n_batches);
+    assert(task < g->n_tasks);
     for (size_t j = 0; j < n_batches; j++) {
         const struct batch *b = batches[j];
-        for (size_t i = task; i < b->n_rows * g->n_tasks;
-             i += g->n_tasks, at += g->n_tasks) {
+        assert(first_row + b->n_rows <= SAMPLE_ROWS);
+        for (size_t row = 0; row < b->n_rows; row++) {
+            /* The labels are stored by batch, and the logits for the whole sample. */
+            size_t i = row * g->n_tasks + task, at = first_row * g->n_tasks + i;
             if (isnan(b->labels[i]) || b->weights[i] == 0) continue;
             double target =
                 target_of_label(g->settings->tasks[task].loss, (double)b->labels[i],
@@ -177,6 +185,7 @@ size_t guard_collect_rows(struct guard *g, size_t task)
             g->rows[n++] = (struct scored_row){(float)target, b->weights[i],
                                                g->before[at], g->late[at], g->after[at]};
         }
+        first_row += b->n_rows;
     }
     return n;
 }
@@ -201,8 +210,9 @@ static void explain_repeat(struct overlap o, struct verdict *v)
                  percent, o.first, o.last);
 }
 
-/* Rows that come again are no observation of the log, so they can confirm no change. Missing
- * rows do not spoil those that have arrived, which are learnt. */
+/* A certain repeat is the verdict at once: rows that come again are no observation of the log, so
+ * they can confirm no change. Otherwise the baseline judges. A minor repeat or missing rows are
+ * only reported, since they do not spoil the other rows. */
 static enum status find_verdict(struct guard *g, uint64_t pass,
                                 const struct census *census,
                                 const struct pass_origin *from, enum guard_order order,
@@ -239,10 +249,14 @@ static void forget_losses(struct guard *g)
         if (g->records[k].state != TASK_NEW) g->records[k].skill = (struct loss_pair){0};
 }
 
-static enum status judge(struct guard *g, uint64_t pass, const struct pass_origin *from,
-                         enum guard_order order, struct verdict *v, struct error *err)
+/* The leader measures the pass and finds its verdict, which sets it aside only if the guard
+ * enforces and has to decide. Only a pass that is learnt is remembered as seen. */
+static enum status judge_pass(struct guard *g, uint64_t pass,
+                              const struct pass_origin *from, enum guard_order order,
+                              struct verdict *v, struct error *err)
 {
     struct census census;
+    assert(is_leader(g));
     TRY(pass_file_census(g->spec.data, &g->census, &census, err));
     TRY(profile_measure(g->profile, g->spec.data, g->sample, err));
     TRY(guard_score_sample(g, g->before, err));
@@ -267,8 +281,8 @@ enum status guard_judge(struct guard *g, uint64_t pass, struct dataset *data,
     g->spec.data = data;
     g->shift = sample_shift(dataset_rows(data));
     buffer_clear(&g->late_rows);
-    TRY(team_agree(&team, is_leader(g) ? judge(g, pass, from, order, out, err) : ST_OK,
-                   err));
+    TRY(team_agree(
+        &team, is_leader(g) ? judge_pass(g, pass, from, order, out, err) : ST_OK, err));
     return crew_tell(g->spec.crew, &out->aside, sizeof out->aside, "the guard's verdict",
                      err);
 }

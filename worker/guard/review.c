@@ -1,4 +1,5 @@
 /* Is the model fit to be served? Collects the evidence that fitness.h weighs. */
+#include <assert.h>
 #include <math.h>
 #include <stdio.h>
 
@@ -66,7 +67,8 @@ void guard_step(struct guard *g, const struct batch *b, const float *logits,
 {
     progressive_add(g->progressive, b->n_rows, logits, b->labels, b->weights,
                     b->durations);
-    /* Dropout makes training's scores worse than those of the same model in serving. */
+    /* The *late* scores are those that the second half of a pass gives its rows before learning
+ * them. With dropout there are none, since it makes them worse than they are in serving. */
     if (2 * step < n_steps || model_has_dropout(g->spec.session->model)) return;
     for (size_t i = 0; i < b->n_rows; i++) {
         if (!sample_has(g->shift, b->row[i])) continue;
@@ -93,6 +95,8 @@ static enum status take_late_rows(void *arg, size_t from, struct text bytes,
     return ST_OK;
 }
 
+/* Judges one task after the pass, updates its record, and keeps the first reason against a served
+ * task and against a new one. */
 static void review_task(struct guard *g, size_t k)
 {
     const struct task_cfg *task = &g->settings->tasks[k];
@@ -119,8 +123,11 @@ static void review_task(struct guard *g, size_t k)
     if (!fit && !*first) snprintf(first, VERDICT_TEXT, "task %s %s", task->name, why);
 }
 
-static enum status review(struct guard *g, struct error *err)
+/* The leader scores the sample again and judges each task. The first model without a finding
+ * counts as served from then on. */
+static enum status review_model(struct guard *g, struct error *err)
 {
+    assert(is_leader(g));
     TRY(guard_score_sample(g, g->after, err));
     g->review.why[0] = g->review.waiting[0] = '\0';
     for (size_t k = 0; k < g->n_tasks; k++) review_task(g, k);
@@ -134,7 +141,7 @@ enum status guard_review(struct guard *g, struct error *err)
     const struct team team = crew_team(g->spec.crew);
     TRY(progressive_take(g->progressive, &team, g->metrics, err));
     TRY(team_gather(&team, &g->late_rows, take_late_rows, g, err));
-    return team_agree(&team, is_leader(g) ? review(g, err) : ST_OK, err);
+    return team_agree(&team, is_leader(g) ? review_model(g, err) : ST_OK, err);
 }
 
 const struct review *guard_latest(const struct guard *g)

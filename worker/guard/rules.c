@@ -53,12 +53,14 @@ bool rule_may_last(const struct reading *r)
 
 /* ---- large changes ---- */
 
+/* The sign of the change if its size reaches the limit; else 0. */
 static int beyond(double change, double limit)
 {
     return (change >= limit) - (change <= -limit);
 }
 
-/* A rate near 1 cannot double, but the share of the negatives can halve. */
+/* The direction of a large change of a rate, or 0. A rate near 1 cannot double, but the share of
+ * the negatives can halve. */
 static int rate_change(double value, double usual)
 {
     if (value > 1.35 * usual || 1 - usual > 2 * (1 - value)) return 1;
@@ -189,6 +191,7 @@ static struct finding check_leak(const struct reading *r, const struct series *h
     struct series_range range = series_range(history, 0, older);
     struct finding f = {.usual = range.mean};
     if (r->rule == RULE_TOO_GOOD) {
+        /* The model must have had a level, which its later points have hardly improved on. */
         if (older < 8) return f;
         double early = series_range(history, older / 2, 3 * older / 4).mean;
         double late = series_range(history, 3 * older / 4, older).mean;
@@ -197,6 +200,7 @@ static struct finding check_leak(const struct reading *r, const struct series *h
     double rise = (double)r->point.value - range.high;
     double rows = 0;
     for (size_t i = first_alike; i < older; i++) rows += (double)history->points[i].n;
+    /* A rise within four standard errors may be noise. */
     if (rise < 4 * sqrt(1 / (double)r->point.n + 1 / rows)) return f;
     f.direction = rise > 0.4 * (1 - range.high);
     f.is_suspect = !f.direction && rise > 0.25 * (1 - range.high);

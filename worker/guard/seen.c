@@ -41,6 +41,8 @@ void seen_close(struct seen *m)
 
 /* ---- comparing ---- */
 
+/* Lists the distinct hashes of the pass, and measures the share of them that it has more than
+ * once. */
 static enum status list_own_rows(struct seen_rows *s, const uint64_t *hashes, size_t n,
                                  struct error *err)
 {
@@ -57,6 +59,7 @@ static enum status list_own_rows(struct seen_rows *s, const uint64_t *hashes, si
     return ST_OK;
 }
 
+/* Gives each distinct row of the pass its match among the remembered ones. */
 static void find_own_rows(struct seen_rows *s, float rate)
 {
     for (const struct seen_row *r = s->v; r < s->v + s->n; r++) {
@@ -73,13 +76,16 @@ static double add_chance(double chance, double copied)
     return 1 - (1 - chance) * (1 - copied) * (1 - copied);
 }
 
-/* A change in the mix of traffic may triple the chance. The higher that is, the more nearly
- * complete a repeat must be. */
+/* Whether this share of known rows, among so many that were compared, is a repeat. A change in
+ * the mix of traffic may triple the chance. The higher that is, the more nearly complete a repeat
+ * must be. */
 static bool exceeds_chance(const struct seen_rows *s, double share, double compared)
 {
     double fresh = 1 - fmax(s->chance, add_chance(0, s->copied));
     fresh = fresh * fresh * fresh - 0.02 - 2 / (double)s->own.n;
-    return fresh > 0 && 1 - share <= (1 - LEAST_SHARE) * fresh * fresh &&
+    if (!(fresh > 0)) return false;
+    bool is_nearly_complete = 1 - share <= (1 - LEAST_SHARE) * fresh * fresh;
+    return is_nearly_complete &&
            compared * share_divergence(share, 1 - fresh) >= LEAST_EVIDENCE;
 }
 
@@ -90,8 +96,9 @@ static double most_by_chance(const struct seen_rows *s)
     return 2 * add_chance(s->chance, s->copied) + 0.02;
 }
 
-/* A match whose pass is sampled more thinly than this one stands for several. With
- * `is_unlikely`, chance is ruled out otherwise, so a pass of a few rows counts if all are known. */
+/* Estimates the share of the pass that is known. A match whose pass is sampled more thinly than
+ * this one stands for several. With `is_unlikely`, chance is ruled out otherwise, so a pass of a
+ * few rows counts if all are known. */
 static struct overlap weigh_matches(struct seen_rows *s, float rate, bool is_unlikely)
 {
     struct overlap o = {.first = UINT64_MAX};
@@ -164,8 +171,8 @@ enum status seen_compare(struct seen *m, const struct census *c, struct error *e
 
 /* ---- remembering ---- */
 
-/* Lowers the rates for so many more rows. */
-static void thin(struct seen_rows *s, double more)
+/* Lowers the rates for so many more rows, and drops the hashes that are no longer sampled. */
+static void thin_hashes(struct seen_rows *s, double more)
 {
     size_t kept = 0;
     double lasting = LASTING_HASHES / s->learnt;
@@ -184,7 +191,7 @@ static enum status add_hashes(struct seen_rows *s, uint64_t pass, const uint64_t
     if (!n) return ST_OK;
     double rows = (double)n / (double)rate;
     s->learnt += rows;
-    thin(s, rows);
+    thin_hashes(s, rows);
     TRY(ARRAY_NEED(s->v, s->capacity, s->n + n, WHAT, err));
     for (size_t i = 0; i < n; i++)
         s->v[s->n++] = (struct seen_row){hashes[i], rate, (uint32_t)pass};

@@ -1,5 +1,6 @@
-/* Forecasts the next value of a measurement, and says how likely a value is by chance. A series
- * is plain data, which checkpoints store as it is. */
+/* Forecasts the next value of a measurement, and says how likely a value is by chance. The
+ * forecast is the weighted mean of a grid of Kalman filters, each of which assumes other sizes of
+ * the noise (series.h). A series is plain data, which checkpoints store as it is. */
 #include "worker/guard/series.h"
 
 #include <assert.h>
@@ -37,6 +38,7 @@ static const double MOST_NOISE = 9, HYSTERESIS = 3;
 
 void series_add(struct series *s, struct point p)
 {
+    assert(s->n <= SERIES_POINTS);
     if (s->n == SERIES_POINTS) memmove(s->points, s->points + 1, --s->n * sizeof p);
     s->points[s->n++] = p;
 }
@@ -60,6 +62,8 @@ struct units {
     double least;    /* the smallest share that the observations can tell from 0 */
 };
 
+/* Measures the units from all points. A share gets half a positive and half a negative, so that
+ * its variance is never 0. */
 static struct units units_of(const struct series *s, enum series_kind kind)
 {
     double n = 0, sum = 0, variances = 0;
@@ -87,6 +91,8 @@ static double noise_of(const struct filter *f, struct point p)
     return f->scatter + f->sampling / (double)p.n;
 }
 
+/* Runs a Kalman filter over the series. Its weight gains the log likelihood of each point, given
+ * those before it. */
 static void run_filter(struct filter *f, const struct series *s)
 {
     f->level = f->earlier = (double)s->points[0].value;
@@ -101,8 +107,10 @@ static void run_filter(struct filter *f, const struct series *s)
     }
 }
 
+/* The filter at this place of the grid, with its prior as its weight. */
 static struct filter make_filter(size_t index, struct units u)
 {
+    assert(index < N_FILTERS);
     struct choice scatter = scatters[index % N_SCATTERS],
                   drift = drifts[index / N_SCATTERS % N_DRIFTS],
                   clustering = clusterings[index / N_SCATTERS / N_DRIFTS];
@@ -156,6 +164,7 @@ struct forecast series_forecast(const struct series *s, enum series_kind kind,
         run_filter(&filters[i], s);
         best = fmax(best, filters[i].log_weight);
     }
+    /* The weights are taken relative to the best, so that they cannot all underflow. */
     struct forecast sum = {0};
     for (const struct filter *f = filters; f < filters + N_FILTERS; f++) {
         double weight = fmath_exp(f->log_weight - best);

@@ -1,5 +1,8 @@
-/* Finds rows by binary searches over segments, pages and blocks. */
+/* Finds rows by binary searches over segments, pages and blocks. A cursor keeps one segment open
+ * and one page loaded. If loading another fails, it keeps none. */
 #include "data/prepared/read/cursor.h"
+
+#include <assert.h>
 
 #include "data/prepared/cache/cache_file.h"
 
@@ -60,6 +63,7 @@ static enum status open_segment(struct cursor *c, size_t segment, struct error *
 
 static enum status load_page(struct cursor *c, size_t index, struct error *err)
 {
+    assert(c->segment != SIZE_MAX);
     const struct data_segment *s = &c->d->segments[c->segment];
     if (c->index == index) return ST_OK;
     c->index = SIZE_MAX;
@@ -96,9 +100,11 @@ enum status cursor_seek_skipped(struct cursor *c, uint64_t i, struct error *err)
         c, last_at_most(&r->index->first_skipped, sizeof *r->index, r->n_pages, i), err);
 }
 
+/* Finds the rows of the loaded page that the filter selects, once for each page. */
 static enum status select_rows(struct cursor *c, struct error *err)
 {
     struct page_slice s;
+    assert(c->index != SIZE_MAX);
     if (c->selected.page) return ST_OK;
     TRY(filter_page(&c->filter, &c->page, c->first_row, &s, err));
     c->selected = s;
@@ -165,6 +171,7 @@ static enum status walk_rows(struct cursor *c, uint64_t row, uint64_t skip, uint
         TRY(cursor_seek(c, row, err));
         TRY(select_rows(c, err));
         struct page_slice s = c->selected;
+        /* The slice is cut to the rows from `row` on, less those to skip, and to at most n. */
         size_t first = 0;
         while (first < s.n && c->first_row + s.rows[first] < row) first++;
         size_t skipped = skip < s.n - first ? skip : s.n - first;

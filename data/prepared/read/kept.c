@@ -1,8 +1,13 @@
-/* The texts of kept columns, by row number. */
+/* Gives the texts of kept columns by row number, both of accepted rows and of the bad ones that
+ * were *skipped*, and the values of expressions over these columns. */
 #include "data/prepared/read/cursor.h"
+
+#include <assert.h>
 
 static const char missing[] = "";
 
+/* A missing value gives the text `missing`, which callers can tell from an empty one by its
+ * address. */
 static struct text text_at(const struct cursor *c, size_t kept, size_t cell)
 {
     const struct column *column = &c->page.columns[c->page.layout->texts + kept];
@@ -37,6 +42,7 @@ enum status dataset_kept_values(struct dataset *d, const char *const *columns, s
 
 size_t dataset_skipped(const struct dataset *d)
 {
+    /* The entry after the last segment has the totals. */
     return d->segments[d->n_segments].first_skipped;
 }
 
@@ -54,6 +60,7 @@ enum status dataset_skipped_at(struct dataset *d, size_t i, uint64_t *out,
 struct text dataset_skipped_text(const struct dataset *d, size_t i, const char *column)
 {
     const struct cursor *c = d->skipped;
+    assert(c); /* dataset_skipped_at() has found the row */
     size_t kept = layout_kept(&d->inputs.layout, column);
     if (kept == SIZE_MAX) return (struct text){"", 0};
     /* In a page, the texts of the skipped rows follow those of the accepted ones. */
