@@ -58,8 +58,8 @@ static void add_named(struct batch_job *job)
 
 void batcher_score_alone(struct batch_job *job)
 {
-    if (job->rank) {
-        job->status = served_rank(job->served, job->rank, job->scores, &job->error);
+    if (job->alone) {
+        job->status = served_answer(job->served, job->alone, &job->error);
         return;
     }
     job->status = served_score(job->served, job->rows, job->n_rows, job->scores, &job->error);
@@ -97,13 +97,13 @@ static void run(struct job_table *t, struct batch_job *jobs)
 /* ---- the queue ---- */
 
 /* Where the batch that begins with the first job ends: at another version's job, at one that
- * ranks, or when it is full. */
+ * is scored alone, or when it is full. */
 static struct batch_job **batch_end(struct batcher *b, bool *full)
 {
     struct batch_job **end = &b->first->next;
     size_t rows = b->first->n_rows;
-    bool alone = b->first->rank != NULL;
-    while (!alone && *end && !(*end)->rank && (*end)->served == b->first->served &&
+    bool alone = b->first->alone != NULL;
+    while (!alone && *end && !(*end)->alone && (*end)->served == b->first->served &&
            rows + (*end)->n_rows <= b->spec.max_rows) {
         rows += (*end)->n_rows;
         end = &(*end)->next;

@@ -14,7 +14,7 @@ struct batch_job {
     size_t n_rows;
     const double *params; /* of named scores, which each job gets by itself; or NULL */
     float *scores;        /* [n_rows, n_outputs] */
-    const struct ask_rank *rank; /* or NULL; such a job is a batch of its own, and has no `rows` */
+    struct ask *alone;    /* a request that is not plain (ask.h), and so a batch of its own; or NULL */
     void (*done)(struct batch_job *job); /* in a thread of the batcher, once */
     /* the outcome */
     enum mtps_status status;

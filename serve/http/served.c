@@ -10,6 +10,7 @@
 
 #include "common/base/os/input.h"
 #include "common/base/mem.h"
+#include "serve/http/protocol/features_json.h"
 #include "serve/http/protocol/rank_json.h"
 #include "serve/http/protocol/rows_json.h"
 #include "serve/infer/named.h"
@@ -78,7 +79,7 @@ static enum status score_warm(struct served *v, const struct mtps_value *rows, s
 static enum status warm_row(struct warm_up *w, char *line, size_t n, struct error *err)
 {
     static const struct ask_limits limits = {1, SERVED_MAX_WARM_UP};
-    struct ask ask = {.names = &w->v->names, .limits = &limits, .pad = &w->pad};
+    struct ask ask = {.names = &w->v->names, .limits = &limits, .pad = &w->pad, .is_wide = true};
     struct jsonin r;
     pad_reset(&w->pad);
     enum ask_status st = ask_make_rows(&ask, 1, err);
@@ -86,7 +87,11 @@ static enum status warm_row(struct warm_up *w, char *line, size_t n, struct erro
     if (st == ASK_OK) st = rows_json_row(&ask, &r, ask.values, err);
     if (st == ASK_OK && !jsonin_end(&r)) st = ask_not_json(&r, err);
     if (st != ASK_OK) return st == ASK_NO_MEMORY ? ST_NOMEM : ST_DATA;
-    return score_warm(w->v, ask.values, 1, ask.scores, err);
+    struct mtps_scorer *scorer = w->v->idle[w->v->n_idle - 1];
+    mtps_scorer_set_wide_rows(scorer, true);
+    enum status scored = score_warm(w->v, ask.values, 1, ask.scores, err);
+    mtps_scorer_set_wide_rows(scorer, false);
+    return scored;
 }
 
 static enum status warm_lines(struct warm_up *w, const char *path, struct error *err)
@@ -217,22 +222,42 @@ enum mtps_status served_score(struct served *v, const struct mtps_value *rows, s
     return code;
 }
 
+static enum mtps_status add_named(const struct served *v, struct mtps_scorer *scorer, const struct mtps_value *rows,
+                                  size_t n_rows, const double *params, float *scores, struct mtps_error *error)
+{
+    size_t tasks = v->names.n_tasks, width = names_n_outputs(&v->names);
+    for (size_t i = n_rows; i-- > 1;) memmove(scores + i * width, scores + i * tasks, tasks * sizeof *scores);
+    return named_complete(scorer, rows, n_rows, params, scores, error);
+}
+
 enum mtps_status served_add_named(struct served *v, const struct mtps_value *rows, size_t n_rows,
                                   const double *params, float *scores, struct mtps_error *error)
 {
-    size_t tasks = v->names.n_tasks, width = names_n_outputs(&v->names);
     if (!v->names.n_named) return MTPS_OK;
-    for (size_t i = n_rows; i-- > 1;) memmove(scores + i * width, scores + i * tasks, tasks * sizeof *scores);
     struct mtps_scorer *scorer = take_scorer(v);
-    enum mtps_status code = named_complete(scorer, rows, n_rows, params, scores, error);
+    enum mtps_status code = add_named(v, scorer, rows, n_rows, params, scores, error);
     return_scorer(v, scorer);
     return code;
 }
 
-enum mtps_status served_rank(struct served *v, const struct ask_rank *rank, float *scores, struct mtps_error *error)
+static enum mtps_status score_ask(const struct served *v, struct mtps_scorer *scorer, const struct ask *a,
+                                  struct mtps_error *error)
+{
+    const struct ask_rank *rank = a->rank;
+    if (rank) return mtps_rank(scorer, &rank->request, rank->by, rank->top_k, rank->order, a->scores, error);
+    enum mtps_status code = mtps_score(scorer, a->values, a->n_rows, a->scores, error);
+    if (code != MTPS_OK || !v->names.n_named) return code;
+    return add_named(v, scorer, a->values, a->n_rows, a->params, a->scores, error);
+}
+
+/* An idle scorer keeps nothing of a request. */
+enum mtps_status served_answer(struct served *v, struct ask *a, struct mtps_error *error)
 {
     struct mtps_scorer *scorer = take_scorer(v);
-    enum mtps_status code = mtps_rank(scorer, &rank->request, rank->by, rank->top_k, rank->order, scores, error);
+    mtps_scorer_set_wide_rows(scorer, a->is_wide);
+    enum mtps_status code = score_ask(v, scorer, a, error);
+    if (code == MTPS_OK && a->with_features) code = features_json_make(a, scorer, error);
+    mtps_scorer_set_wide_rows(scorer, false);
     return_scorer(v, scorer);
     return code;
 }

@@ -169,7 +169,7 @@ static bool prepare(struct service *s, struct call *call)
                                    .rows = call->ask.values,
                                    .n_rows = call->ask.n_rows,
                                    .params = call->ask.params,
-                                   .rank = call->ask.rank,
+                                   .alone = ask_is_plain(&call->ask) ? NULL : &call->ask,
                                    .scores = call->ask.scores,
                                    .done = wake};
     return true;

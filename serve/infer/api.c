@@ -7,6 +7,7 @@
 #include "build_id.h"
 #include "common/base/hash.h"
 #include "serve/infer/scorer.h"
+#include "serve/infer/shown.h"
 
 /* An argument that cannot be. */
 static enum mtps_status misuse(const char *what, struct mtps_error *error)
@@ -62,6 +63,28 @@ ptrdiff_t mtps_find_input(const struct mtps_model *model, const char *name)
     for (size_t i = 0; model && name && i < model->inputs.n; i++)
         if (!strcmp(model->inputs.v[i].name, name)) return (ptrdiff_t)i;
     return -1;
+}
+
+size_t mtps_n_optional_inputs(const struct mtps_model *model)
+{
+    return model ? model->inputs.n_wide - model->inputs.n : 0;
+}
+
+const struct mtps_input *mtps_optional_input(const struct mtps_model *model, size_t i)
+{
+    return i < mtps_n_optional_inputs(model) ? &model->inputs.v[model->inputs.n + i] : NULL;
+}
+
+ptrdiff_t mtps_find_optional_input(const struct mtps_model *model, const char *name)
+{
+    for (size_t i = 0; name && i < mtps_n_optional_inputs(model); i++)
+        if (!strcmp(mtps_optional_input(model, i)->name, name)) return (ptrdiff_t)(model->inputs.n + i);
+    return -1;
+}
+
+void mtps_scorer_set_wide_rows(struct mtps_scorer *scorer, int wide)
+{
+    if (scorer) scorer->parser.width = wide ? scorer->model->inputs.n_wide : scorer->model->inputs.n;
 }
 
 size_t mtps_n_tasks(const struct mtps_model *model)
@@ -147,7 +170,7 @@ static enum status fill(struct mtps_scorer *s, const struct rows *r, size_t firs
 {
     if (!r->values) return chunk_fill_keys(&s->chunk, r->columns, r->durations, first, n, err);
     for (size_t row = first; row < first + n; row++)
-        TRY(row_parser_add(&s->parser, r->values + row * s->model->inputs.n, NULL, &s->chunk, err));
+        TRY(row_parser_add(&s->parser, r->values + row * s->parser.width, NULL, &s->chunk, err));
     return ST_OK;
 }
 
@@ -189,7 +212,7 @@ enum mtps_status mtps_score(struct mtps_scorer *scorer, const struct mtps_value 
 {
     static const struct mtps_value none;
     if (!scorer) return misuse("mtps_score: scorer is NULL", error);
-    if (!rows && n_rows && scorer->model->inputs.n) return misuse("mtps_score: rows is NULL", error);
+    if (!rows && n_rows && scorer->parser.width) return misuse("mtps_score: rows is NULL", error);
     if (!scores && n_rows) return misuse("mtps_score: scores is NULL", error);
     return score(scorer, &(struct rows){.values = rows ? rows : &none}, n_rows, scores, error);
 }
@@ -211,7 +234,7 @@ enum mtps_status mtps_make_keys(struct mtps_scorer *scorer, const struct mtps_va
     struct error err;
     size_t row;
     if (!scorer) return misuse("mtps_make_keys: scorer is NULL", error);
-    if (!rows && n_rows && scorer->model->inputs.n) return misuse("mtps_make_keys: rows is NULL", error);
+    if (!rows && n_rows && scorer->parser.width) return misuse("mtps_make_keys: rows is NULL", error);
     if (!columns) return misuse("mtps_make_keys: columns is NULL", error);
     locale_t before = uselocale(scorer->model->plain);
     enum status st = capture_rows(&scorer->capture, &scorer->parser, rows ? rows : &none, n_rows, columns, durations, &row, &err);
@@ -221,4 +244,18 @@ enum mtps_status mtps_make_keys(struct mtps_scorer *scorer, const struct mtps_va
     enum mtps_status code = loaded_fail(st, &err, error);
     if (error) error->row = row;
     return code;
+}
+
+enum mtps_status mtps_show_features(struct mtps_scorer *scorer, const struct mtps_value *row,
+                                    struct mtps_shown *shown, struct mtps_error *error)
+{
+    static const struct mtps_value none;
+    struct error err;
+    if (!scorer) return misuse("mtps_show_features: scorer is NULL", error);
+    if (!row && scorer->parser.width) return misuse("mtps_show_features: row is NULL", error);
+    if (!shown) return misuse("mtps_show_features: shown is NULL", error);
+    locale_t before = uselocale(scorer->model->plain);
+    enum status st = shown_features(&scorer->parser, row ? row : &none, &scorer->shown, shown, &err);
+    uselocale(before);
+    return st == ST_OK ? MTPS_OK : loaded_fail(st, &err, error);
 }

@@ -87,7 +87,7 @@ enum status capture_rows(struct capture *capture, struct row_parser *parser,
     if (!begin_capture(capture, m, n_rows)) return mem_error(err, "keys", n_rows);
     for (; c.row < n_rows; c.row++) {
         *row = c.row;
-        TRY(row_parser_show(parser, rows + c.row * m->inputs.n, append_feature, &c,
+        TRY(row_parser_show(parser, rows + c.row * parser->width, append_feature, &c,
                             capture->durations, err));
         if (durations)
             loaded_pick_outputs(m, capture->durations, 1,

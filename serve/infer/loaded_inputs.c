@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/sets.h"
+#include "common/base/text/raw_text.h"
 #include "data/feature/feature_uses.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_index.h"
@@ -49,14 +51,15 @@ static void use_column(struct mtps_model *m, size_t column, bool number)
     l->missing = c->missing ? c->missing : &source->missing;
     l->trim = source->trim;
     l->list = source->format == SOURCE_SLOT;
+    l->form.name = c->name;
+    l->form.is_number |= number;
     if (m->inputs.joins && c->owner >= 0) {
         l->join = &m->inputs.joins[c->owner];
         l->join->used = true;
         l->side = c->name;
         return;
     }
-    l->input = input_of_column(m, c->name);
-    if (number) m->inputs.v[l->input].is_number = 1;
+    l->input = l->sent = input_of_column(m, c->name);
 }
 
 static void use_expr(struct mtps_model *m, const struct schema_expr *e)
@@ -74,7 +77,7 @@ static void use_duration(struct mtps_model *m, const struct schema_expr *e)
 }
 
 /* Notes what a feature needs of its columns, and from that whether the input takes lists and
- * weights. A side table's column is no input. */
+ * weights. */
 static void use_feature(struct mtps_model *m, size_t i)
 {
     const struct schema_feature *f = &m->schema->features[i];
@@ -83,13 +86,12 @@ static void use_feature(struct mtps_model *m, size_t i)
     if (p->from != FROM_COLUMN) return;
     use_column(m, p->column, p->store == STORE_NUMBER);
     struct loaded_column *l = &m->inputs.columns[p->column];
-    if (l->join) return;
     bool vector = p->store == STORE_NUMBER && p->width > 1, many = f->multi || vector;
     if (!l->list && f->multi) l->joint = f->cfg->split;
     if (!l->list && vector && !l->joint) l->joint = ",";
     if (f->weighted) l->pair = f->cfg->weight_split;
-    if (many && (l->list || l->joint)) m->inputs.v[l->input].is_list = 1;
-    if (f->weighted) m->inputs.v[l->input].is_weighted = 1;
+    if (many && (l->list || l->joint)) l->form.is_list = 1;
+    if (f->weighted) l->form.is_weighted = 1;
 }
 
 /* A column that only n_items() or item() reads as a list takes lists too. */
@@ -98,10 +100,10 @@ static enum status use_list_functions(struct mtps_model *m, const struct schema_
     for (size_t i = 0; i < e->n; i++) {
         struct loaded_column *l = &m->inputs.columns[e->inputs[i]];
         struct text split = expr_column_split(e->expr, i);
-        if (!split.s || l->join || l->list || l->joint) continue;
+        if (!split.s || l->list || l->joint) continue;
         l->joint = arena_strndup(m->arena, split.s, split.n);
         if (!l->joint) return loaded_no_memory(err);
-        m->inputs.v[l->input].is_list = 1;
+        l->form.is_list = 1;
     }
     return ST_OK;
 }
@@ -112,8 +114,7 @@ static void share_joints(struct mtps_model *m)
     const struct schema_plan *p = m->schema->plan;
     for (size_t c = 0; c < p->n_columns; c++)
         for (size_t d = first_column(m, p->columns[c].name); d != SIZE_MAX; d = p->columns[d].next)
-            if (!m->inputs.columns[d].joint && m->inputs.columns[d].input != SIZE_MAX &&
-                m->inputs.columns[d].input == m->inputs.columns[c].input) {
+            if (!m->inputs.columns[d].joint && m->inputs.columns[d].form.name) {
                 m->inputs.columns[d].joint = m->inputs.columns[c].joint;
                 m->inputs.columns[d].pair = m->inputs.columns[c].pair;
             }
@@ -178,10 +179,10 @@ static void find_key(struct mtps_model *m, struct loaded_join *join)
 {
     const char *key = m->settings->data.joins[join->index].key.text;
     const struct source_cfg *source = source_of(m, join->owner);
-    join->key = (struct loaded_column){.input = SIZE_MAX, .values = source->values,
+    join->key = (struct loaded_column){.input = SIZE_MAX, .form.name = key, .values = source->values,
                                        .missing = &source->missing, .trim = source->trim};
     if (join->owner < 0) {
-        join->key.input = input_of(m, key);
+        join->key.input = join->key.sent = input_of(m, key);
         return;
     }
     join->key.join = &m->inputs.joins[join->owner];
@@ -236,6 +237,42 @@ static enum status find_sides(struct mtps_model *m, bool check, struct error *er
     return ST_OK;
 }
 
+/* ---- optional inputs ---- */
+
+/* Gives a column the place of its name in a wide row, which is a new one for the first column
+ * of that name. The input there takes what any of its columns takes. */
+static enum status place_column(struct mtps_model *m, struct text_set *names, struct loaded_column *c,
+                                struct error *err)
+{
+    if (!c->form.name) return ST_OK;
+    uint32_t place = text_set_add(names, raw_text_of(c->form.name));
+    if (place == SET_NONE) return loaded_no_memory(err);
+    struct mtps_input *in = &m->inputs.v[c->sent = place];
+    *in = (struct mtps_input){c->form.name, in->is_list | c->form.is_list, in->is_number | c->form.is_number,
+                              in->is_weighted | c->form.is_weighted};
+    return ST_OK;
+}
+
+static enum status place_columns(struct mtps_model *m, struct text_set *names, struct error *err)
+{
+    struct loaded_inputs *in = &m->inputs;
+    for (size_t i = 0; i < in->n; i++)
+        if (text_set_add(names, raw_text_of(in->v[i].name)) == SET_NONE) return loaded_no_memory(err);
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++) TRY(place_column(m, names, &in->columns[c], err));
+    for (size_t j = 0; in->joins && j < m->settings->data.n_joins; j++)
+        TRY(place_column(m, names, &in->joins[j].key, err));
+    in->n_wide = names->n;
+    return ST_OK;
+}
+
+static enum status add_optional_inputs(struct mtps_model *m, struct error *err)
+{
+    struct text_set names = {0};
+    enum status st = place_columns(m, &names, err);
+    text_set_close(&names);
+    return st;
+}
+
 /* ---- what is shown ---- */
 
 enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *err)
@@ -245,7 +282,7 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
     m->inputs.columns = arena_take(m->arena, p->n_columns + 1, sizeof *m->inputs.columns);
     m->inputs.v = arena_take(m->arena, p->n_columns + m->settings->data.n_joins + 1, sizeof *m->inputs.v);
     if (!m->inputs.columns || !m->inputs.v) return loaded_no_memory(err);
-    for (size_t c = 0; c < p->n_columns; c++) m->inputs.columns[c].input = SIZE_MAX;
+    for (size_t c = 0; c < p->n_columns; c++) m->inputs.columns[c].input = m->inputs.columns[c].sent = SIZE_MAX;
     for (size_t i = 0; i < m->schema->n_features; i++) use_feature(m, i);
     for (size_t k = 0; k < m->settings->n_tasks; k++) {
         if (m->settings->tasks[k].loss != LOSS_COMPLETION) continue;
@@ -260,7 +297,8 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
     for (size_t i = 0; i < m->schema->n_features; i++)
         if (p->features[i].from == FROM_EXPR) TRY(use_list_functions(m, &p->features[i].expr, err));
     for (size_t t = 0; t < m->named.ranking->n_terms; t++) TRY(use_list_functions(m, &m->named.term_exprs[t], err));
-    return find_sides(m, check, err);
+    TRY(find_sides(m, check, err));
+    return add_optional_inputs(m, err);
 }
 
 static bool has_name(const struct node *list, const char *name)

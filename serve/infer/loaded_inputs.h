@@ -1,6 +1,9 @@
 /* What a request gives to an open model, and how the columns that its features read are filled: by
  * an input of the request, or by a side table of the bundle. A side table's key is an input or a
- * column of an earlier side table. The arrays are in the model's arena. */
+ * column of an earlier side table. The arrays are in the model's arena.
+ *
+ * A column that the bundle fills is an *optional input*: a request may send a value for it, which
+ * then wins. Optional inputs have the places after the inputs, and only *wide* rows hold them. */
 #ifndef MTPS_SERVE_INFER_LOADED_INPUTS_H
 #define MTPS_SERVE_INFER_LOADED_INPUTS_H
 
@@ -10,7 +13,9 @@
 
 /* A raw column as the schema reads it, and the input or side table that fills it. */
 struct loaded_column {
-    size_t input;             /* SIZE_MAX: none */
+    size_t input;             /* SIZE_MAX: none, because the bundle fills it */
+    size_t sent;              /* its input or optional input; SIZE_MAX: it is not read */
+    struct mtps_input form;   /* the values that its readers take */
     struct loaded_join *join; /* NULL: none */
     const char *side;         /* the side table's column ... */
     size_t cell;              /* ... and its place in a row */
@@ -36,8 +41,8 @@ struct loaded_join {
 };
 
 struct loaded_inputs {
-    struct mtps_input *v; /* [n] in the order of a request's values */
-    size_t n;
+    struct mtps_input *v; /* [n_wide] in the order of a request's values */
+    size_t n, n_wide;     /* without and with the optional ones */
     struct loaded_column *columns; /* [columns of the schema] */
     struct loaded_join *joins; /* [data.n_joins]; NULL: requests carry their columns */
 };

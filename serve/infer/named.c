@@ -107,9 +107,9 @@ struct batch_of_rows {
 
 static enum status read_row(struct batch_of_rows *b)
 {
-    const struct mtps_model *m = b->scorer->model;
-    return row_parser_read(&b->scorer->parser, b->values + b->row * m->inputs.n,
-                           m->named.is_column, &b->err);
+    struct row_parser *parser = &b->scorer->parser;
+    return row_parser_read(parser, b->values + b->row * parser->width,
+                           parser->model->named.is_column, &b->err);
 }
 
 static enum mtps_status finish(struct batch_of_rows *b, enum status st,

@@ -119,14 +119,14 @@ static void put_escaped(struct row_parser *s, struct text t)
 static enum status put_pair(struct row_parser *s, const struct mtps_value *v,
                             const struct loaded_column *c, bool quotes, struct error *err)
 {
-    if (!c->pair) return misfit(s, c->input, "got a list, but this input takes a single value", err);
+    if (!c->pair) return misfit(s, c->sent, "got a list, but this input takes a single value", err);
     if (v->n != 2)
         return error_set(err, ST_DATA, "%s: expected an id and its weight, but got a list of %zu values",
-                         s->model->inputs.v[c->input].name, v->n);
+                         s->model->inputs.v[c->sent].name, v->n);
     for (size_t i = 0; i < 2; i++) {
         struct text t;
         if (i) put_bytes(s, c->pair, strlen(c->pair));
-        TRY(scalar(s, &v->u.list[i], c->input, &t, err));
+        TRY(scalar(s, &v->u.list[i], c->sent, &t, err));
         if (i && v->u.list[i].kind == MTPS_REAL) use_comma(s, c->values, t);
         if (v->u.list[i].kind != MTPS_TEXT) continue; /* a number is there already */
         if (quotes)
@@ -154,7 +154,7 @@ static enum status join(struct row_parser *s, const struct mtps_value *v,
         if (item->kind == MTPS_LIST)
             TRY(put_pair(s, item, c, quotes, err));
         else
-            TRY(scalar(s, item, c->input, &t, err));
+            TRY(scalar(s, item, c->sent, &t, err));
         if (item->kind == MTPS_TEXT && quotes) put_escaped(s, t);
         if (item->kind == MTPS_TEXT && !quotes) put_bytes(s, t.s, t.n);
         if (quoted) put_bytes(s, "\"", 1);
@@ -212,12 +212,19 @@ static enum status fill_field(struct row_parser *s, size_t column, const struct 
             TRY(put_pair(s, one, c, false, err));
             t = (struct text){s->digits + start, s->n_digits - start};
         } else {
-            TRY(scalar(s, one, c->input, &t, err));
+            TRY(scalar(s, one, c->sent, &t, err));
         }
         if (one->kind == MTPS_REAL) use_comma(s, c->values, t);
         put_text(s, column, composed(s, c->values, t));
     }
     return ST_OK;
+}
+
+/* The value that a row has for a column, or NULL. */
+static const struct mtps_value *sent_value(const struct row_parser *s, const struct mtps_value *values,
+                                           const struct loaded_column *c)
+{
+    return c->sent < s->width && values[c->sent].kind != MTPS_MISSING ? &values[c->sent] : NULL;
 }
 
 /* ---- side tables ---- */
@@ -252,14 +259,16 @@ static enum status find_sides(struct row_parser *s, const struct mtps_value *val
     const struct mtps_model *m = s->model;
     for (size_t j = 0; m->inputs.joins && j < m->settings->data.n_joins; j++) {
         const struct loaded_join *join = &m->inputs.joins[j];
-        struct text t;
+        struct text t = {NULL, 0};
         if (s->side[j] == SIZE_MAX) continue;
         s->side[j] = SIZE_MAX;
-        if (join->key.join)
+        const struct mtps_value *sent = sent_value(s, values, &join->key);
+        if (sent) {
+            TRY(scalar(s, sent, join->key.sent, &t, err));
+            t = composed(s, join->key.values, t);
+        } else if (join->key.join) {
             t = side_text(s, &join->key);
-        else
-            TRY(scalar(s, &values[join->key.input], join->key.input, &t, err));
-        if (!join->key.join) t = composed(s, join->key.values, t);
+        }
         if (!is_missing(&join->key, &t)) s->side[j] = side_table_find(&join->table, join->key.values, t);
     }
     return ST_OK;
@@ -273,28 +282,40 @@ static enum status fill_side(struct row_parser *s, size_t column, struct error *
     return ST_OK;
 }
 
+/* Most bytes that the texts of a row's values take. */
+static size_t row_bytes(const struct row_parser *s, const struct mtps_value *values, const bool *columns)
+{
+    const struct loaded_inputs *in = &s->model->inputs;
+    const struct mtps_value *v;
+    size_t bytes = NUMBER_TEXT;
+    for (size_t c = 0; c < s->model->schema->plan->n_columns; c++)
+        if (is_chosen(columns, c) && (v = sent_value(s, values, &in->columns[c])))
+            bytes += value_bytes(v, between(&in->columns[c]));
+    for (size_t j = 0; in->joins && j < s->model->settings->data.n_joins; j++)
+        if (in->joins[j].used && (v = sent_value(s, values, &in->joins[j].key))) bytes += value_bytes(v, 0);
+    return bytes;
+}
+
 enum status row_parser_read(struct row_parser *s, const struct mtps_value *values,
                               const bool *columns, struct error *err)
 {
     const struct mtps_model *m = s->model;
-    size_t n = m->schema->plan->n_columns, bytes = NUMBER_TEXT;
+    size_t n = m->schema->plan->n_columns;
     TRY(row_bytes_to_texts(s, &values, err));
-    for (size_t c = 0; c < n; c++)
-        if (is_chosen(columns, c) && m->inputs.columns[c].input != SIZE_MAX)
-            bytes += value_bytes(&values[m->inputs.columns[c].input], between(&m->inputs.columns[c]));
-    for (size_t j = 0; m->inputs.joins && j < m->settings->data.n_joins; j++)
-        if (m->inputs.joins[j].used && !m->inputs.joins[j].key.join) bytes += value_bytes(&values[m->inputs.joins[j].key.input], 0);
     /* At once: texts that stand there already must not move. */
+    size_t bytes = row_bytes(s, values, columns);
     if (!ARRAY_RESERVE(s->digits, s->max_digits, bytes)) return mem_error(err, "values", bytes);
     s->n_digits = 0;
     choose_sides(s, columns);
     TRY(find_sides(s, values, err));
     for (size_t c = 0; c < n; c++) {
-        s->fields[c].n = 0;
+        s->fields[c] = (struct raw_field){0};
         if (!is_chosen(columns, c)) continue;
-        if (m->inputs.columns[c].join) TRY(fill_side(s, c, err));
-        if (m->inputs.columns[c].input != SIZE_MAX)
-            TRY(fill_field(s, c, &values[m->inputs.columns[c].input], err));
+        const struct mtps_value *sent = sent_value(s, values, &m->inputs.columns[c]);
+        if (sent)
+            TRY(fill_field(s, c, sent, err));
+        else if (m->inputs.columns[c].join)
+            TRY(fill_side(s, c, err));
     }
     return ST_OK;
 }
@@ -420,6 +441,7 @@ enum status row_parser_open(struct row_parser *s, const struct mtps_model *m, st
 {
     size_t n_columns = m->schema->plan->n_columns;
     s->model = m;
+    s->width = m->inputs.n;
     ARENA_ARRAY(&s->arena, s->fields, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->side, m->settings->data.n_joins + 1);
     ARENA_ARRAY(&s->arena, s->texts, n_columns + 1);

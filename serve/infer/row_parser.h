@@ -18,6 +18,7 @@ struct row_vector {
 
 struct row_parser {
     const struct mtps_model *model;
+    size_t width;             /* values of a row: inputs.n, or inputs.n_wide */
     struct raw_field *fields; /* [n_columns] */
     size_t *side;             /* [data.n_joins] row of each side table; SIZE_MAX: none */
     struct feature_scratch

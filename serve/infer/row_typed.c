@@ -77,7 +77,7 @@ copy_as_texts(struct row_parser *s, const struct mtps_value *from, size_t n, siz
 enum status row_bytes_to_texts(struct row_parser *s, const struct mtps_value **row,
                                struct error *err)
 {
-    size_t n = s->model->inputs.n;
+    size_t n = s->width;
     if (!has_bytes(*row, n, 0)) return ST_OK;
     arena_close(&s->row_arena);
     *row = copy_as_texts(s, *row, n, 0);

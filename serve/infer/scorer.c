@@ -39,6 +39,7 @@ enum mtps_status mtps_scorer_create(struct mtps_model *model, struct mtps_scorer
 void mtps_scorer_destroy(struct mtps_scorer *s)
 {
     if (!s) return;
+    arena_close(&s->shown);
     capture_close(&s->capture);
     rank_work_close(&s->rank);
     shared_work_close(&s->shared);

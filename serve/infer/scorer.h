@@ -26,6 +26,7 @@ struct mtps_scorer {
     struct shared_work shared;
     struct rank_work rank;
     struct capture capture;
+    struct arena shown; /* what mtps_show_features() gave last */
     struct arena arena;
 };
 

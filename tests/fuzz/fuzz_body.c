@@ -51,9 +51,9 @@ static void take(const struct ask_body *body, uint8_t form)
     if (st != ASK_OK) {
         FUZZ_CHECK(err.text[0] && !strchr(err.text, '\n'));
     } else {
-        enum mtps_status scored = ask.rank ? served_rank(v, ask.rank, ask.scores, NULL)
-                                           : served_score(v, ask.values, ask.n_rows, ask.scores, NULL);
-        FUZZ_CHECK(scored == MTPS_OK || scored == MTPS_DATA);
+        enum mtps_status scored = served_answer(v, &ask, NULL);
+        bool is_over_budget = scored == MTPS_NOMEM && ask.with_features;
+        FUZZ_CHECK(scored == MTPS_OK || scored == MTPS_DATA || is_over_budget);
         if (scored == MTPS_OK) check_answer(&ask, tensors);
     }
     pad_close(&pad);

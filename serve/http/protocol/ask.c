@@ -53,12 +53,34 @@ enum ask_status ask_make_rows(struct ask *a, size_t n_rows, struct error *err)
 {
     if (n_rows > a->limits->rows) return ask_too_many(err, "rows", a->limits->rows);
     a->n_rows = n_rows;
-    size_t n = n_rows * a->names->n_inputs;
+    size_t n = n_rows * ask_width(a);
     a->values = pad_take(a->pad, n + 1, sizeof *a->values);
     a->scores = pad_take(a->pad, n_rows * names_n_outputs(a->names) + 1, sizeof *a->scores);
     if (!a->values || !a->scores) return ask_no_memory(err);
     memset(a->values, 0, n * sizeof *a->values);
     return ASK_OK;
+}
+
+enum ask_status ask_make_place(struct ask *a, size_t input, struct error *err)
+{
+    size_t narrow = ask_width(a), wide = a->names->n_wide;
+    const struct mtps_value *before = a->values;
+    if (input < narrow) return ASK_OK;
+    a->is_wide = true;
+    if (!before) return ASK_OK;
+    a->values = pad_take(a->pad, a->n_rows * wide + 1, sizeof *a->values);
+    if (!a->values) return ask_no_memory(err);
+    memset(a->values, 0, a->n_rows * wide * sizeof *a->values);
+    for (size_t row = 0; row < a->n_rows; row++)
+        memcpy(ask_value(a, row, 0), before + row * narrow, narrow * sizeof *before);
+    return ASK_OK;
+}
+
+struct mtps_value *ask_extra_row(struct ask *a)
+{
+    struct mtps_value *row = pad_take(a->pad, a->names->n_wide + 1, sizeof *row);
+    if (row) memset(row, 0, a->names->n_wide * sizeof *row);
+    return row;
 }
 
 enum ask_status ask_count(struct ask *a, size_t n, struct error *err)

@@ -21,12 +21,15 @@ struct ask {
     const struct ask_limits *limits;
     struct pad *pad;
     size_t n_rows, n_values;
-    struct mtps_value *values; /* [n_rows, n_inputs] */
+    bool is_wide;              /* it has an optional input */
+    struct mtps_value *values; /* [n_rows, ask_width()] */
     float *scores;             /* [n_rows, names_n_outputs()] */
     double *params;            /* [n_params] of named scores; NULL: those of the bundle */
     bool *param_given;         /* [n_params] */
     struct ask_rank *rank;     /* of a request to rank (rank_json.h), or NULL */
     /* of the answer */
+    bool with_features;
+    struct text *features; /* JSON for each row, or each ranked candidate (features_json.h) */
     bool has_id;
     struct text id;      /* KServe: comes back */
     size_t *outputs;     /* [n_outputs] in the order asked for */
@@ -67,9 +70,25 @@ enum ask_status ask_make_rows(struct ask *a, size_t n_rows, struct error *err) M
 /* Counts n values more. */
 enum ask_status ask_count(struct ask *a, size_t n, struct error *err) MUST_USE;
 
+/* Makes the rows wide if this input is an optional one. They move then. */
+enum ask_status ask_make_place(struct ask *a, size_t input, struct error *err) MUST_USE;
+/* A wide row of missing values beside the rows; NULL without memory. */
+struct mtps_value *ask_extra_row(struct ask *a);
+
+static inline size_t ask_width(const struct ask *a)
+{
+    return a->is_wide ? a->names->n_wide : a->names->n_inputs;
+}
+
 static inline struct mtps_value *ask_value(const struct ask *a, size_t row, size_t input)
 {
-    return &a->values[row * a->names->n_inputs + input];
+    return &a->values[row * ask_width(a) + input];
+}
+
+/* Can its rows be scored in one call with those of other requests? */
+static inline bool ask_is_plain(const struct ask *a)
+{
+    return !a->rank && !a->is_wide && !a->with_features;
 }
 
 /* A number; one that is not finite is missing. */

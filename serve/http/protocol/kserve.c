@@ -19,7 +19,7 @@ struct reading {
     struct ask *a;
     struct tensor *tensors;
     size_t n, max;
-    struct column *columns; /* [n_inputs] */
+    struct column *columns; /* [n_wide] */
     bool binary_outputs;    /* unless an output says otherwise */
     bool has_inputs, has_outputs;
 };
@@ -123,6 +123,8 @@ static enum ask_status read_parameters(struct reading *in, struct jsonin *r, str
     while (jsonin_key(r, &key))
         if (params_json_owns(in->a, key))
             ASK_TRY(params_json_read_member(in->a, key, r, err));
+        else if (is_key(key, "with_features"))
+            flag_member(r, key, "with_features", &in->a->with_features);
         else
             flag_member(r, key, "binary_data_output", &in->binary_outputs);
     return ASK_OK;
@@ -210,6 +212,7 @@ static enum ask_status place_tensors(struct reading *in, struct error *err)
             names_unknown_input(names, t->name, err);
             return ASK_BAD;
         }
+        ASK_TRY(ask_make_place(in->a, input, err));
         struct tensor **to = lengths ? &in->columns[input].lengths : &in->columns[input].values;
         if (*to) return tensor_bad(t, err, "is given twice");
         *to = t;
@@ -229,7 +232,7 @@ static enum ask_status check_column(const struct reading *in, size_t input, stru
         if (!tensor_is_whole(c->lengths)) return tensor_bad(c->lengths, err, "list lengths must have an integer datatype");
         if (c->lengths->shape[1] != 1 || t->shape[1] != 1)
             return tensor_bad(c->lengths, err, "list lengths and their values must both be one-dimensional");
-    } else if (t->shape[1] != 1 && !mtps_input(in->a->names->model, input)->is_list) {
+    } else if (t->shape[1] != 1 && !in->a->names->forms[input].is_list) {
         return tensor_bad(t, err, "has %zu values per row, but this input takes a single value", t->shape[1]);
     }
     return ASK_OK;
@@ -238,7 +241,7 @@ static enum ask_status check_column(const struct reading *in, size_t input, stru
 static enum ask_status count_rows(struct reading *in, struct error *err)
 {
     size_t rows = SIZE_MAX;
-    for (size_t i = 0; i < in->a->names->n_inputs; i++) {
+    for (size_t i = 0; i < ask_width(in->a); i++) {
         ASK_TRY(check_column(in, i, err));
         const struct column *c = &in->columns[i];
         if (!c->values) continue;
@@ -263,7 +266,7 @@ static bool is_padding(const struct mtps_value *v)
 /* A missing element of a vector keeps its position. */
 static bool is_vector(const struct reading *in, size_t input)
 {
-    return mtps_input(in->a->names->model, input)->is_number;
+    return in->a->names->forms[input].is_number;
 }
 
 /* shape [n], or [n, 1] of a single value: an element a row. */
@@ -295,7 +298,7 @@ static enum ask_status fill_padded(struct reading *in, size_t input, struct tens
 static enum ask_status fill_row(struct reading *in, size_t input, struct tensor *t, size_t row, size_t length,
                                 struct mtps_value **list, struct error *err)
 {
-    bool is_list = mtps_input(in->a->names->model, input)->is_list;
+    bool is_list = in->a->names->forms[input].is_list;
     if (length > t->count - t->done) return tensor_bad(t, err,
             "the list lengths add up to more than the tensor's %zu elements", t->count);
     if (!is_list && length > 1) return tensor_bad(t, err, "has %zu values, but this input takes a single value", length);
@@ -338,13 +341,13 @@ static enum ask_status fill_ragged(struct reading *in, size_t input, struct tens
 
 static enum ask_status fill(struct reading *in, struct error *err)
 {
-    for (size_t i = 0; i < in->a->names->n_inputs; i++) {
+    for (size_t i = 0; i < ask_width(in->a); i++) {
         struct tensor *t = in->columns[i].values;
         if (!t) continue;
         ASK_TRY(tensor_begin(t, in->a->pad, err));
         if (in->columns[i].lengths)
             ASK_TRY(fill_ragged(in, i, t, in->columns[i].lengths, err));
-        else if (t->rank == 2 && mtps_input(in->a->names->model, i)->is_list)
+        else if (t->rank == 2 && in->a->names->forms[i].is_list)
             ASK_TRY(fill_padded(in, i, t, err));
         else
             ASK_TRY(fill_single(in, i, t, err));
@@ -357,14 +360,14 @@ static enum ask_status fill(struct reading *in, struct error *err)
 
 enum ask_status kserve_read(struct ask *a, const struct ask_body *body, struct error *err)
 {
-    struct reading in = {.a = a, .max = 2 * a->names->n_inputs + 2 * a->names->ignored.n};
+    struct reading in = {.a = a, .max = 2 * a->names->n_wide + 2 * a->names->ignored.n};
     struct jsonin r;
     in.tensors = pad_take(a->pad, in.max + 1, sizeof *in.tensors);
-    in.columns = pad_take(a->pad, a->names->n_inputs + 1, sizeof *in.columns);
+    in.columns = pad_take(a->pad, a->names->n_wide + 1, sizeof *in.columns);
     a->outputs = pad_take(a->pad, names_n_outputs(a->names) + 1, sizeof *a->outputs);
     a->binary = pad_take(a->pad, names_n_outputs(a->names) + 1, sizeof *a->binary);
     if (!in.tensors || !in.columns || !a->outputs || !a->binary) return ask_no_memory(err);
-    memset(in.columns, 0, (a->names->n_inputs + 1) * sizeof *in.columns);
+    memset(in.columns, 0, (a->names->n_wide + 1) * sizeof *in.columns);
     /* The JSON ends with 0 while it is checked, though tensors may begin there. */
     char behind = body->bytes[body->json];
     body->bytes[body->json] = 0;
@@ -402,6 +405,22 @@ static void write_tensor(const struct ask *a, size_t i, struct jsonout *out)
     jsonout_finish(out, '}');
 }
 
+static void write_features(const struct ask *a, struct jsonout *out)
+{
+    jsonout_begin(out, '{');
+    jsonout_text_of(out, "name", "mtps.features");
+    jsonout_text_of(out, "datatype", "BYTES");
+    jsonout_key(out, "shape");
+    jsonout_begin(out, '[');
+    jsonout_whole(out, a->n_rows);
+    jsonout_finish(out, ']');
+    jsonout_key(out, "data");
+    jsonout_begin(out, '[');
+    for (size_t row = 0; row < a->n_rows; row++) jsonout_string(out, a->features[row]);
+    jsonout_finish(out, ']');
+    jsonout_finish(out, '}');
+}
+
 size_t kserve_write(const struct ask *a, const char *model, uint64_t version, struct jsonout *out)
 {
     char number[24];
@@ -416,6 +435,7 @@ size_t kserve_write(const struct ask *a, const char *model, uint64_t version, st
     jsonout_key(out, "outputs");
     jsonout_begin(out, '[');
     for (size_t i = 0; i < a->n_outputs; i++) write_tensor(a, i, out);
+    if (a->with_features) write_features(a, out);
     jsonout_finish(out, ']');
     jsonout_finish(out, '}');
     size_t json = out->n, width = names_n_outputs(a->names);

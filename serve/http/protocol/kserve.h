@@ -14,7 +14,10 @@
  * integer -1, an empty text, NaN and null are padding. Integers, FP16, BF16, FP32, FP64, BOOL
  * (1 or 0) and BYTES are taken; null, NaN and infinities are missing. An input that is not
  * named is missing on all rows; a member that is null, as one that is not there. A vector of
- * numbers has no padding. An unknown member is an error, except among "parameters". */
+ * numbers has no padding. An unknown member is an error, except among "parameters".
+ *
+ * The parameter "with_features" adds the output "mtps.features", of BYTES and never binary, with a
+ * JSON text for each row (features_json.h). */
 #ifndef MTPS_SERVE_HTTP_PROTOCOL_KSERVE_H
 #define MTPS_SERVE_HTTP_PROTOCOL_KSERVE_H
 

@@ -55,11 +55,13 @@ enum status names_open(struct names *n, const struct mtps_model *model, struct e
 {
     *n = (struct names){.model = model, .n_inputs = mtps_n_inputs(model), .n_tasks = mtps_n_tasks(model)};
     n->n_named = mtps_n_named_scores(model);
+    n->n_wide = model->inputs.n_wide;
+    n->forms = model->inputs.v;
     const struct data_cfg *data = &model->settings->data;
     enum status st = ST_OK;
-    for (size_t i = 0; st == ST_OK && i < n->n_inputs; i++)
-        st = add_input(n, &n->inputs, mtps_input(model, i)->name, err);
-    assert(st != ST_OK || n->inputs.n == n->n_inputs); /* names are distinct, so indices agree */
+    for (size_t i = 0; st == ST_OK && i < n->n_wide; i++)
+        st = add_input(n, &n->inputs, n->forms[i].name, err);
+    assert(st != ST_OK || n->inputs.n == n->n_wide); /* names are distinct, so indices agree */
     for (size_t i = 0; st == ST_OK && i < data->n_counters; i++) st = add_times(n, &data->counters[i].time, err);
     const struct node *retired = node_get(model->bundle->header, "retired");
     for (size_t i = 0; st == ST_OK && retired && retired->kind == NODE_LIST && i < retired->n; i++)
@@ -77,7 +79,7 @@ void names_close(struct names *n)
 
 size_t names_input(const struct names *n, struct text name, size_t after)
 {
-    if (after + 1 < n->n_inputs && raw_text_equal(name, text_set_get(&n->inputs, after + 1))) return after + 1;
+    if (after + 1 < n->n_wide && raw_text_equal(name, text_set_get(&n->inputs, after + 1))) return after + 1;
     uint32_t input = text_set_find(&n->inputs, name);
     return input != SET_NONE ? input : SIZE_MAX;
 }
@@ -100,8 +102,8 @@ enum status names_unknown_input(const struct names *n, struct text name, struct 
     char shown[4 * SHOWN + 8];
     const char *best = NULL;
     raw_text_print(name, SHOWN, shown, sizeof shown);
-    for (size_t i = 0, least = SIZE_MAX; i < n->n_inputs && i < SEARCHED; i++) {
-        const char *known = mtps_input(n->model, i)->name;
+    for (size_t i = 0, least = SIZE_MAX; i < n->n_wide && i < SEARCHED; i++) {
+        const char *known = n->forms[i].name;
         size_t far = nearest_word(shown, &known, 1) ? nearest_distance(shown, known) : SIZE_MAX;
         if (far >= least) continue;
         least = far;

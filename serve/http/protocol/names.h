@@ -14,7 +14,9 @@
 struct names {
     const struct mtps_model *model;
     size_t n_inputs, n_tasks, n_named;
-    struct text_set inputs; /* numbered like the model's inputs */
+    size_t n_wide;                  /* the inputs and the optional inputs */
+    const struct mtps_input *forms; /* [n_wide] */
+    struct text_set inputs;         /* numbered like these */
     struct text_set outer;  /* "a" and "a.b" for an input "a.b.c" */
     struct text_set ignored;
 };

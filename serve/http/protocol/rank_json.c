@@ -13,7 +13,7 @@
 
 /* ---- members ---- */
 
-enum member { USER, CANDIDATES, ITEM, TOP_K, BY, PARAMS, SIGNATURE, N_MEMBERS };
+enum member { USER, CANDIDATES, ITEM, TOP_K, BY, PARAMS, FEATURES, SIGNATURE, N_MEMBERS };
 
 static const struct {
     const char *name;
@@ -28,6 +28,7 @@ static const struct {
                  {"top_k", TOP_K},
                  {"by", BY},
                  {"params", PARAMS},
+                 {"with_features", FEATURES},
                  {"signature_name", SIGNATURE}};
 
 /* Members are read in our order, not in the request's, because bare ids depend on the user. */
@@ -50,7 +51,7 @@ static enum ask_status note_member(struct members *m, struct text key,
         return ASK_OK;
     }
     return ask_unknown_member(key, "a request to rank",
-                              "user, candidates, item, top_k, by and params", err);
+                              "user, candidates, item, top_k, by, params and with_features", err);
 }
 
 static enum ask_status find_members(const struct ask_body *body, struct members *m,
@@ -114,9 +115,8 @@ static enum ask_status read_by(struct ask *a, struct members *m, struct error *e
 
 static enum ask_status read_user(struct ask *a, struct members *m, struct error *err)
 {
-    struct mtps_value *user = pad_take(a->pad, a->names->n_inputs + 1, sizeof *user);
+    struct mtps_value *user = ask_extra_row(a);
     if (!user) return ask_no_memory(err);
-    for (size_t i = 0; i < a->names->n_inputs; i++) user[i] = (struct mtps_value){0};
     a->rank->request.user = user;
     if (!m->name[USER]) return ASK_OK;
     return in_member(rows_json_row(a, &m->at[USER], user, err), m->name[USER], err);
@@ -138,7 +138,7 @@ static enum ask_status read_item(struct ask *a, struct jsonin *r, size_t *input,
     struct text name;
     if (!jsonin_string(r, &name)) return ask_not_json(r, err);
     *input = names_input(a->names, name, SIZE_MAX);
-    if (*input != SIZE_MAX) return ASK_OK;
+    if (*input != SIZE_MAX) return ask_make_place(a, *input, err);
     names_unknown_input(a->names, name, err);
     return ASK_BAD;
 }
@@ -178,9 +178,9 @@ static bool any_row_has(const struct ask *a, size_t input)
 /* Leaves in a->values only the inputs that some candidate has. */
 static enum ask_status pack_candidates(struct ask *a, struct error *err)
 {
-    size_t n = 0, *inputs = pad_take(a->pad, a->names->n_inputs + 1, sizeof *inputs);
+    size_t n = 0, *inputs = pad_take(a->pad, ask_width(a) + 1, sizeof *inputs);
     if (!inputs) return ask_no_memory(err);
-    for (size_t i = 0; i < a->names->n_inputs; i++)
+    for (size_t i = 0; i < ask_width(a); i++)
         if (any_row_has(a, i)) inputs[n++] = i;
     for (size_t row = 0; row < a->n_rows; row++)
         for (size_t i = 0; i < n; i++)
@@ -194,7 +194,7 @@ static enum ask_status pack_candidates(struct ask *a, struct error *err)
 static enum ask_status count_lists(struct ask *a, struct error *err)
 {
     const struct mtps_value *user = a->rank->request.user;
-    for (size_t i = 0; i < a->names->n_inputs; i++)
+    for (size_t i = 0; i < ask_width(a); i++)
         for (size_t row = 1; user[i].kind == MTPS_LIST && row < a->n_rows; row++)
             ASK_TRY(ask_count(a, user[i].n, err));
     return ASK_OK;
@@ -223,6 +223,8 @@ enum ask_status rank_json_read(struct ask *a, const struct ask_body *body,
     ASK_TRY(read_top_k(a, &m, err));
     ASK_TRY(read_by(a, &m, err));
     if (m.name[PARAMS]) ASK_TRY(params_json_read(a, &m.at[PARAMS], err));
+    if (m.name[FEATURES] && !jsonin_bool(&m.at[FEATURES], &a->with_features))
+        return in_member(ask_not_json(&m.at[FEATURES], err), m.name[FEATURES], err);
     ASK_TRY(read_user(a, &m, err));
     ASK_TRY(read_candidates(a, &m, err));
     a->rank->top_k = smaller(a->rank->top_k, a->n_rows);
@@ -247,6 +249,10 @@ void rank_json_write(const struct ask *a, struct jsonout *out)
             jsonout_float(out, a->scores[i * width + k]);
         }
         jsonout_finish(out, '}');
+        if (a->with_features) {
+            jsonout_key(out, "features");
+            jsonout_word(out, a->features[i].s);
+        }
         jsonout_finish(out, '}');
     }
     jsonout_finish(out, ']');

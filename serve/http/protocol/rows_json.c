@@ -9,7 +9,7 @@
 static enum ask_status at_input(const struct ask *a, size_t input, const struct jsonin *r, struct error *err)
 {
     jsonin_error(r, err);
-    error_wrap(err, ST_DATA, "%s", mtps_input(a->names->model, input)->name);
+    error_wrap(err, ST_DATA, "%s", a->names->forms[input].name);
     return ASK_BAD;
 }
 
@@ -81,8 +81,8 @@ static enum ask_status read_list(struct ask *a, size_t input, struct jsonin *r, 
     ASK_TRY(ask_count(a, n, err));
     struct mtps_value *list = pad_take(a->pad, n, sizeof *list);
     if (!list) return ask_no_memory(err);
-    bool weighted = mtps_input(a->names->model, input)->is_weighted;
-    bool vector = mtps_input(a->names->model, input)->is_number; /* positions count */
+    bool weighted = a->names->forms[input].is_weighted;
+    bool vector = a->names->forms[input].is_number; /* positions count */
     jsonin_array(r);
     while (jsonin_item(r)) {
         if (weighted && jsonin_peek(r) == JSONIN_ARRAY)
@@ -100,10 +100,10 @@ static enum ask_status read_value(struct ask *a, size_t input, struct jsonin *r,
                                   struct error *err)
 {
     if (jsonin_peek(r) == JSONIN_ARRAY) {
-        if (mtps_input(a->names->model, input)->is_list) return read_list(a, input, r, out, err);
+        if (a->names->forms[input].is_list) return read_list(a, input, r, out, err);
         jsonin_fault(r, "got a list, but this input takes a single value");
     }
-    if (jsonin_peek(r) == JSONIN_OBJECT && mtps_input(a->names->model, input)->is_weighted && !ask_is_coded(r))
+    if (jsonin_peek(r) == JSONIN_OBJECT && a->names->forms[input].is_weighted && !ask_is_coded(r))
         return read_weights(a, input, r, out, err);
     ASK_TRY(ask_count(a, 1, err));
     return ask_scalar(r, out) ? ASK_OK : at_input(a, input, r, err);
@@ -112,7 +112,8 @@ static enum ask_status read_value(struct ask *a, size_t input, struct jsonin *r,
 /* ---- rows ---- */
 
 struct row {
-    struct mtps_value *values;
+    struct mtps_value *extra; /* NULL: it is one of the request's rows */
+    size_t index;             /* among these */
     uint64_t *seen; /* an input that is given twice would silently take the later value */
     size_t last;    /* the input before this one */
 };
@@ -140,10 +141,11 @@ static enum ask_status read_members(struct ask *a, struct jsonin *r, struct row 
         size_t input = names_input(a->names, name, row->last);
         if (input != SIZE_MAX) {
             if (row->seen[input / 64] >> input % 64 & 1)
-                return ask_bad(err, "%s: is given twice", mtps_input(a->names->model, input)->name);
+                return ask_bad(err, "%s: is given twice", a->names->forms[input].name);
             row->seen[input / 64] |= UINT64_C(1) << input % 64;
             row->last = input;
-            ASK_TRY(read_value(a, input, r, &row->values[input], err));
+            ASK_TRY(ask_make_place(a, input, err));
+            ASK_TRY(read_value(a, input, r, row->extra ? &row->extra[input] : ask_value(a, row->index, input), err));
         } else if (names_is_ignored(a->names, name)) {
             jsonin_skip(r);
         } else if (names_is_object(a->names, name) && jsonin_peek(r) == JSONIN_OBJECT) {
@@ -156,20 +158,25 @@ static enum ask_status read_members(struct ask *a, struct jsonin *r, struct row 
     return r->why ? ask_not_json(r, err) : ASK_OK;
 }
 
-enum ask_status rows_json_row(struct ask *a, struct jsonin *r, struct mtps_value *values, struct error *err)
+static enum ask_status read_row(struct ask *a, struct jsonin *r, struct mtps_value *extra, size_t index,
+                                struct error *err)
 {
-    size_t words = a->names->n_inputs / 64 + 1;
-    struct row row = {values, pad_take(a->pad, words, sizeof *row.seen), SIZE_MAX};
+    size_t words = a->names->n_wide / 64 + 1;
+    struct row row = {extra, index, pad_take(a->pad, words, sizeof *row.seen), SIZE_MAX};
     if (!row.seen) return ask_no_memory(err);
     memset(row.seen, 0, words * sizeof *row.seen);
     return read_members(a, r, &row, (struct text){NULL, 0}, err);
 }
 
-static enum ask_status read_instance(struct ask *a, struct jsonin *r, size_t bare, struct mtps_value *values,
-                                     struct error *err)
+enum ask_status rows_json_row(struct ask *a, struct jsonin *r, struct mtps_value *values, struct error *err)
+{
+    return read_row(a, r, values, 0, err);
+}
+
+static enum ask_status read_instance(struct ask *a, struct jsonin *r, size_t bare, size_t row, struct error *err)
 {
     bool is_bare = bare != SIZE_MAX && (jsonin_peek(r) != JSONIN_OBJECT || ask_is_coded(r));
-    return is_bare ? read_value(a, bare, r, &values[bare], err) : rows_json_row(a, r, values, err);
+    return is_bare ? read_value(a, bare, r, ask_value(a, row, bare), err) : read_row(a, r, NULL, row, err);
 }
 
 static enum ask_status read_instances(struct ask *a, struct jsonin *r, size_t bare, struct error *err)
@@ -179,7 +186,7 @@ static enum ask_status read_instances(struct ask *a, struct jsonin *r, size_t ba
     ASK_TRY(ask_make_rows(a, n, err));
     jsonin_array(r);
     for (size_t row = 0; jsonin_item(r); row++)
-        ASK_TRY(ask_at_row(read_instance(a, r, bare, ask_value(a, row, 0), err), row, err));
+        ASK_TRY(ask_at_row(read_instance(a, r, bare, row, err), row, err));
     return r->why ? ask_not_json(r, err) : ASK_OK;
 }
 
@@ -189,10 +196,11 @@ static enum ask_status read_column(struct ask *a, size_t input, struct jsonin *r
 {
     size_t n;
     bool whole = count_items(r, &n);
+    ASK_TRY(ask_make_place(a, input, err));
     if (first) ASK_TRY(ask_make_rows(a, n, err));
     if (n > a->n_rows || (whole && n != a->n_rows))
         return ask_bad(err, "%s: has %zu rows, but the previous inputs have %zu",
-                            mtps_input(a->names->model, input)->name, n, a->n_rows);
+                            a->names->forms[input].name, n, a->n_rows);
     jsonin_array(r);
     for (size_t row = 0; jsonin_item(r); row++)
         ASK_TRY(ask_at_row(read_value(a, input, r, ask_value(a, row, input), err), row, err));
@@ -204,9 +212,9 @@ static enum ask_status read_columns(struct ask *a, struct jsonin *r, struct erro
     size_t input = SIZE_MAX, n = 0;
     struct text key;
     if (a->names->n_inputs == 1 && jsonin_peek(r) == JSONIN_ARRAY) return read_column(a, 0, r, true, err);
-    bool *seen = pad_take(a->pad, a->names->n_inputs + 1, sizeof *seen);
+    bool *seen = pad_take(a->pad, a->names->n_wide + 1, sizeof *seen);
     if (!seen) return ask_no_memory(err);
-    memset(seen, 0, a->names->n_inputs + 1);
+    memset(seen, 0, a->names->n_wide + 1);
     jsonin_object(r);
     while (jsonin_key(r, &key)) {
         input = names_input(a->names, key, input);
@@ -218,7 +226,7 @@ static enum ask_status read_columns(struct ask *a, struct jsonin *r, struct erro
             names_unknown_input(a->names, key, err);
             return ASK_BAD;
         }
-        if (seen[input]) return ask_bad(err, "%s: is given twice", mtps_input(a->names->model, input)->name);
+        if (seen[input]) return ask_bad(err, "%s: is given twice", a->names->forms[input].name);
         seen[input] = true;
         ASK_TRY(read_column(a, input, r, !n, err));
         n++;
@@ -242,12 +250,12 @@ static size_t count_values(const struct mtps_value *v)
 /* Gives every row the values of "context". A list is shared, but counts toward the limit on each row. */
 static enum ask_status apply_context(struct ask *a, const struct mtps_value *context, struct error *err)
 {
-    for (size_t input = 0; input < a->names->n_inputs; input++)
+    for (size_t input = 0; input < ask_width(a); input++)
         for (size_t row = 0; context[input].kind != MTPS_MISSING && row < a->n_rows; row++) {
             struct mtps_value *own = ask_value(a, row, input);
             if (own->kind != MTPS_MISSING)
                 return ask_bad(err, "row %zu: %s: is also given in \"context\"", row,
-                               mtps_input(a->names->model, input)->name);
+                               a->names->forms[input].name);
             if (row) ASK_TRY(ask_count(a, count_values(&context[input]), err));
             *own = context[input];
         }
@@ -257,9 +265,8 @@ static enum ask_status apply_context(struct ask *a, const struct mtps_value *con
 static enum ask_status read_context(struct ask *a, struct jsonin *r, struct mtps_value **out, struct error *err)
 {
     if (*out) return ask_bad(err, "\"context\" is given twice");
-    *out = pad_take(a->pad, a->names->n_inputs + 1, sizeof **out);
+    *out = ask_extra_row(a);
     if (!*out) return ask_no_memory(err);
-    memset(*out, 0, a->names->n_inputs * sizeof **out);
     enum ask_status st = rows_json_row(a, r, *out, err);
     if (st == ASK_BAD) error_wrap(err, ST_DATA, "context");
     return st;
@@ -287,16 +294,28 @@ enum ask_status rows_json_read(struct ask *a, const struct ask_body *body, struc
             ASK_TRY(read_context(a, &r, &context, err));
         } else if (is_key(key, "params")) {
             ASK_TRY(params_json_read(a, &r, err));
+        } else if (is_key(key, "with_features")) {
+            jsonin_bool(&r, &a->with_features);
         } else if (is_key(key, "signature_name")) { /* a bundle has one signature */
             jsonin_skip(&r);
         } else {
-            return ask_unknown_member(key, "a request", "instances, inputs, context, params and signature_name", err);
+            return ask_unknown_member(key, "a request", "instances, inputs, context, params, with_features and "
+                                                        "signature_name", err);
         }
     }
     jsonin_end(&r);
     if (r.why) return ask_not_json(&r, err);
     if (!found) return ask_bad(err, "the request has neither \"instances\" nor \"inputs\"");
     return context ? apply_context(a, context, err) : ASK_OK;
+}
+
+static void write_features(const struct ask *a, struct jsonout *out)
+{
+    if (!a->with_features) return;
+    jsonout_key(out, "features");
+    jsonout_begin(out, '[');
+    for (size_t i = 0; i < a->n_rows; i++) jsonout_word(out, a->features[i].s);
+    jsonout_finish(out, ']');
 }
 
 static void write_plain(const struct ask *a, struct jsonout *out)
@@ -306,6 +325,7 @@ static void write_plain(const struct ask *a, struct jsonout *out)
     jsonout_begin(out, '[');
     for (size_t i = 0; i < a->n_rows; i++) jsonout_float(out, a->scores[i]);
     jsonout_finish(out, ']');
+    write_features(a, out);
     jsonout_finish(out, '}');
 }
 
@@ -334,5 +354,6 @@ void rows_json_write(const struct ask *a, struct jsonout *out)
         jsonout_finish(out, '}');
     }
     jsonout_finish(out, a->columns ? '}' : ']');
+    write_features(a, out);
     jsonout_finish(out, '}');
 }

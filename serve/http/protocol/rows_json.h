@@ -8,6 +8,7 @@
  *
  * "context": {"user": 7} beside either form gives its values to every row.
  * "params": {"a": 4} changes parameters of the named scores, which follow the tasks.
+ * "with_features": true adds "features" to the answer, one object a row (features_json.h).
  * An input that is absent or null is missing. An unknown input or member is an error.
  * {"b64": TEXT} is a text in base64. The values of a single input may stand without its name,
  * {"instances": [7, 8]} or {"inputs": [7, 8]}; so do the scores of a single task when
@@ -20,7 +21,7 @@
 enum ask_status rows_json_read(struct ask *a, const struct ask_body *body, struct error *err) MUST_USE;
 void rows_json_write(const struct ask *a, struct jsonout *out);
 
-/* One row, an object, as it stands in "instances"; fills values[n_inputs]. */
+/* One row, an object, as it stands in "instances"; fills a row of ask_extra_row(). */
 enum ask_status rows_json_row(struct ask *a, struct jsonin *r, struct mtps_value *values, struct error *err) MUST_USE;
 /* An array of rows, or an object of columns; fills a->values. In the array, a value that is no
  * object is that of the input `bare`, unless this is SIZE_MAX. */

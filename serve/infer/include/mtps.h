@@ -157,6 +157,22 @@ MTPS_API void mtps_scorer_destroy(struct mtps_scorer *scorer); /* NULL is fine *
 MTPS_API enum mtps_status mtps_score(struct mtps_scorer *scorer, const struct mtps_value *rows,
                                      size_t n_rows, float *scores, struct mtps_error *error);
 
+/* ---- values that the bundle would provide ----
+ *
+ * The columns of the bundle's side tables are *optional inputs*. A value that a row has for one
+ * is used in place of the bundle's, so a request can describe an item that the side table lacks.
+ * If the column is the key of another side table, that table is looked up with it.
+ *
+ * Only *wide* rows hold them: the inputs, and then the optional inputs. */
+MTPS_API size_t mtps_n_optional_inputs(const struct mtps_model *model);
+/* NULL unless i < mtps_n_optional_inputs. Its place in a wide row is mtps_n_inputs + i. */
+MTPS_API const struct mtps_input *mtps_optional_input(const struct mtps_model *model, size_t i);
+/* Place of an optional input in a wide row; -1 when there is none. */
+MTPS_API ptrdiff_t mtps_find_optional_input(const struct mtps_model *model, const char *name);
+/* Says whether the rows of the scorer's later calls are wide; at first they are not. This holds
+ * for all functions that take rows, and for `user` and `inputs` of a request to rank. */
+MTPS_API void mtps_scorer_set_wide_rows(struct mtps_scorer *scorer, int wide);
+
 /* ---- named scores ---- */
 
 /* A named score combines the tasks into one number to rank by: it is an expression over
@@ -214,7 +230,8 @@ MTPS_API enum mtps_status mtps_make_score_columns(struct mtps_scorer *scorer,
  * The user's features are computed once for a request. Those that an item's id alone decides,
  * such as the columns of its side table, are computed once for the scorer, which keeps them in
  * a cache. Scores agree with those of mtps_score within 1e-6. Their bits depend on which inputs
- * the candidates have, but neither on the other candidates nor on the cache. */
+ * the candidates have, but neither on the other candidates nor on the cache. An item that brings
+ * an optional input of its own passes by the cache. */
 
 /* The scores of a candidate: the tasks, then the named scores. */
 MTPS_API size_t mtps_n_scores(const struct mtps_model *model);
@@ -318,6 +335,24 @@ MTPS_API enum mtps_status mtps_score_keys(struct mtps_scorer *scorer,
 MTPS_API enum mtps_status mtps_make_keys(struct mtps_scorer *scorer, const struct mtps_value *rows,
                                          size_t n_rows, struct mtps_column *columns,
                                          float *durations, struct mtps_error *error);
+
+/* ---- the values that a row's features have ---- */
+
+struct mtps_shown {
+    /* After side tables, counters and expressions, and before defaults and transforms. An id or
+     * a level is a TEXT, of which at most 64 bytes are shown if an expression makes it. A number
+     * is a REAL. A list, a vector and the two parts of a cross are a LIST. */
+    struct mtps_value value;
+    const float *weights; /* [value.n] of a weighted list; otherwise NULL */
+    /* [value.n] of a list of ids: 1 for each that has no embedding row; otherwise NULL */
+    const unsigned char *unknown_items;
+    int is_missing; /* it has no value, its list is empty, or a part of its cross is missing */
+    int is_unknown; /* it has an id without an embedding row, or a level that training has not kept */
+};
+/* Fills shown[n_features] with what mtps_score makes of one row. What they point to is the
+ * scorer's until its next call of this function. Faults as of mtps_score. */
+MTPS_API enum mtps_status mtps_show_features(struct mtps_scorer *scorer, const struct mtps_value *row,
+                                             struct mtps_shown *shown, struct mtps_error *error);
 
 #ifdef __cplusplus
 }

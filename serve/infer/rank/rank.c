@@ -113,10 +113,10 @@ static enum status check_request(const struct mtps_scorer *s,
     if (!q->candidates && q->n_inputs && q->n_candidates)
         return error_set(err, ST_USAGE, "request.candidates is NULL");
     for (size_t i = 0; i < q->n_inputs; i++)
-        if (q->inputs[i] >= s->model->inputs.n)
+        if (q->inputs[i] >= s->parser.width)
             return error_set(err, ST_USAGE,
                              "request.inputs[%zu] is %td, but the model has %zu inputs",
-                             i, (ptrdiff_t)q->inputs[i], s->model->inputs.n);
+                             i, (ptrdiff_t)q->inputs[i], s->parser.width);
     return named_check_params(s->model, q->params, err);
 }
 

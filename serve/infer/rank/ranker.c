@@ -9,6 +9,11 @@
 #include "serve/infer/rank/roles.h"
 #include "serve/infer/scorer.h"
 
+struct fresh_item {
+    size_t candidate;
+    bool is_usual; /* its id alone has decided its partial, so the cache may keep it */
+};
+
 struct ranker {
     struct arena arena;
     struct roles roles; /* of the last request; without a split if there are none */
@@ -16,16 +21,15 @@ struct ranker {
      * roles as long as the item's input is the same. */
     struct item_cache cache;
     size_t cached_input, cache_bytes;
-    bool *varies;             /* [n_inputs] of this request */
-    struct mtps_value *row;   /* [n_inputs] what is parsed next */
+    bool *varies;             /* [n_wide] of this request */
+    struct mtps_value *row;   /* [n_wide] what is parsed next */
     struct chunk_list *lists; /* [n_lists] by the place of the id feature */
     size_t n_lists;
     float *user,
         *fresh; /* the user's partial, and those of a chunk's items that were not cached */
     size_t max_user, max_fresh;
     struct infer_partials partials[CHUNK_ROWS];
-    size_t
-        missed[CHUNK_ROWS]; /* [n_missed] the candidates whose partials are in `fresh` */
+    struct fresh_item missed[CHUNK_ROWS]; /* [n_missed] whose partials are in `fresh` */
     size_t n_missed;
 };
 
@@ -69,8 +73,8 @@ static enum status create(const struct mtps_model *m, struct ranker **out,
     if (!r) return mem_error(err, "ranking", sizeof *r);
     r->cached_input = SIZE_MAX;
     r->n_lists = m->schema->n_ids;
-    ARENA_ARRAY(&r->arena, r->varies, m->inputs.n);
-    ARENA_ARRAY(&r->arena, r->row, m->inputs.n);
+    ARENA_ARRAY(&r->arena, r->varies, m->inputs.n_wide);
+    ARENA_ARRAY(&r->arena, r->row, m->inputs.n_wide);
     ARENA_ARRAY(&r->arena, r->lists, r->n_lists);
     enum status st = arena_status(&r->arena, "ranking", err);
     if (st == ST_OK)
@@ -86,7 +90,7 @@ static enum status mark_inputs(const struct job *j)
 {
     const struct mtps_model *m = j->s->model;
     const struct mtps_request *q = j->request;
-    memset(j->r->varies, 0, m->inputs.n * sizeof *j->r->varies);
+    memset(j->r->varies, 0, m->inputs.n_wide * sizeof *j->r->varies);
     for (size_t i = 0; i < q->n_inputs; i++) {
         size_t input = q->inputs[i];
         const char *name = m->inputs.v[input].name;
@@ -105,7 +109,7 @@ static enum status mark_inputs(const struct job *j)
 static enum status find_roles(const struct job *j)
 {
     struct ranker *r = j->r;
-    size_t bytes = j->s->model->inputs.n * sizeof *r->varies;
+    size_t bytes = j->s->model->inputs.n_wide * sizeof *r->varies;
     TRY(mark_inputs(j));
     if (r->roles.split && memcmp(r->roles.varies, r->varies, bytes) == 0) return ST_OK;
     roles_close(&r->roles);
@@ -148,11 +152,11 @@ static enum status add_row(const struct job *j, enum infer_role role)
                           &j->s->chunk, j->err);
 }
 
-/* Leaves in r->row only the user's values that pairs read. */
+/* Leaves in r->row only the user's values that items or pairs read. */
 static enum status compute_user(const struct job *j)
 {
     struct ranker *r = j->r;
-    size_t n_inputs = j->s->model->inputs.n;
+    size_t n_inputs = j->s->parser.width;
     size_t width = infer_split_width(r->roles.split, ROLE_USER);
     TRY(ARRAY_NEED(r->user, r->max_user, width + 1, "ranking", j->err));
     for (size_t i = 0; i < n_inputs; i++)
@@ -163,7 +167,8 @@ static enum status compute_user(const struct job *j)
         TRY(chunk_copy_list(&j->s->chunk, r->roles.lists[i], &r->lists[r->roles.lists[i]],
                             j->err));
     for (size_t i = 0; i < n_inputs; i++)
-        if (!r->roles.pair_inputs[i]) r->row[i] = (struct mtps_value){0};
+        if (!r->roles.reads[ROLE_ITEM][i] && !r->roles.reads[ROLE_PAIR][i])
+            r->row[i] = (struct mtps_value){0};
     return compute_partials(j, ROLE_USER, r->user);
 }
 
@@ -174,38 +179,30 @@ static const struct mtps_value *item_id(const struct job *j, size_t candidate)
     return &j->request->candidates[candidate * j->request->n_inputs + j->item_column];
 }
 
-static enum status add_candidate(struct job *j, size_t candidate, enum infer_role role)
+static void put_candidate(const struct job *j, size_t candidate)
 {
     const struct mtps_request *q = j->request;
     for (size_t i = 0; i < q->n_inputs; i++)
         j->r->row[q->inputs[i]] = q->candidates[candidate * q->n_inputs + i];
+}
+
+static enum status add_candidate(struct job *j, size_t candidate, enum infer_role role)
+{
+    put_candidate(j, candidate);
     j->at = candidate;
     return add_row(j, role);
 }
 
-static enum status find_items(struct job *j)
+/* Does the request leave this candidate's item as the bundle describes it? */
+static bool is_usual_item(const struct job *j, size_t candidate)
 {
-    struct ranker *r = j->r;
-    size_t width = infer_split_width(r->roles.split, ROLE_ITEM);
-    const float *cached[CHUNK_ROWS];
-    item_cache_find(&r->cache, item_id(j, j->first), j->request->n_inputs, j->n, cached);
-    for (size_t i = 0; i < j->n; i++) {
-        r->partials[i].item = cached[i] ? cached[i] : r->fresh + r->n_missed * width;
-        if (cached[i]) continue;
-        TRY(add_candidate(j, j->first + i, ROLE_ITEM));
-        r->missed[r->n_missed++] = j->first + i;
-    }
-    j->at = SIZE_MAX;
-    return r->n_missed > 0 ? compute_partials(j, ROLE_ITEM, r->fresh) : ST_OK;
-}
-
-/* Comes after the chunk's logits, because it may evict partials that they read. */
-static void cache_partials(const struct job *j)
-{
-    struct ranker *r = j->r;
-    for (size_t i = 0; i < r->n_missed; i++)
-        item_cache_add(&r->cache, item_id(j, r->missed[i]),
-                       r->fresh + i * r->cache.width);
+    const struct roles *roles = &j->r->roles;
+    size_t width = j->s->parser.width;
+    if (!roles->n_overrides || roles->overrides[0] >= width) return true;
+    put_candidate(j, candidate);
+    for (size_t i = 0; i < roles->n_overrides && roles->overrides[i] < width; i++)
+        if (j->r->row[roles->overrides[i]].kind != MTPS_MISSING) return false;
+    return true;
 }
 
 /* The terms of named scores on the row that was added last. */
@@ -218,10 +215,10 @@ static enum status add_terms(const struct job *j)
                          s->named.terms + (s->chunk.n_rows - 1) * n, j->err);
 }
 
-/* A pair has values of the user and of a candidate. A missing value is never a fault, so if the pair
- * also fails without the candidate's values, one of the user's is wrong. That fault is reported
- * then, because no other candidate would succeed. */
-static enum status blame_pair(struct job *j, enum status st)
+/* Items and pairs have values of the user and of a candidate. A missing value is never a fault, so
+ * if the row also fails without the candidate's values, one of the user's is wrong. That fault is
+ * reported then, because no other candidate would succeed. */
+static enum status blame(struct job *j, enum infer_role role, enum status st)
 {
     if (st != ST_DATA) return st;
     struct error of_user;
@@ -230,12 +227,40 @@ static enum status blame_pair(struct job *j, enum status st)
     for (size_t i = 0; i < j->request->n_inputs; i++)
         j->r->row[j->request->inputs[i]] = (struct mtps_value){0};
     chunk_empty(&j->s->chunk);
-    st = add_row(&alone, ROLE_PAIR);
-    if (st == ST_OK) st = add_terms(&alone);
+    st = add_row(&alone, role);
+    if (st == ST_OK && role == ROLE_PAIR) st = add_terms(&alone);
     if (st != ST_DATA) return ST_DATA;
     j->at = SIZE_MAX;
     *j->err = of_user;
     return error_wrap(j->err, ST_DATA, "user");
+}
+
+static enum status find_items(struct job *j)
+{
+    struct ranker *r = j->r;
+    size_t width = infer_split_width(r->roles.split, ROLE_ITEM);
+    const float *cached[CHUNK_ROWS];
+    item_cache_find(&r->cache, item_id(j, j->first), j->request->n_inputs, j->n, cached);
+    for (size_t i = 0; i < j->n; i++) {
+        bool is_usual = is_usual_item(j, j->first + i);
+        r->partials[i].item = cached[i];
+        if (cached[i] && is_usual) continue;
+        TRY(blame(j, ROLE_ITEM, add_candidate(j, j->first + i, ROLE_ITEM)));
+        r->partials[i].item = r->fresh + r->n_missed * width;
+        r->missed[r->n_missed++] = (struct fresh_item){j->first + i, is_usual};
+    }
+    j->at = SIZE_MAX;
+    return r->n_missed > 0 ? compute_partials(j, ROLE_ITEM, r->fresh) : ST_OK;
+}
+
+/* Comes after the chunk's logits, because it may evict partials that they read. */
+static void cache_partials(const struct job *j)
+{
+    struct ranker *r = j->r;
+    for (size_t i = 0; i < r->n_missed; i++)
+        if (r->missed[i].is_usual)
+            item_cache_add(&r->cache, item_id(j, r->missed[i].candidate),
+                           r->fresh + i * r->cache.width);
 }
 
 static enum status add_pairs(struct job *j)
@@ -244,7 +269,7 @@ static enum status add_pairs(struct job *j)
     for (size_t i = 0; roles->has_pairs && i < j->n; i++) {
         enum status st = add_candidate(j, j->first + i, ROLE_PAIR);
         if (st == ST_OK) st = add_terms(j);
-        if (st != ST_OK) return blame_pair(j, st);
+        if (st != ST_OK) return blame(j, ROLE_PAIR, st);
     }
     j->at = SIZE_MAX;
     if (!roles->has_pairs) chunk_fill_blank(&j->s->chunk, j->n);

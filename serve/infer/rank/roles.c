@@ -27,14 +27,6 @@ static void visit_feature(const struct mtps_model *m, size_t feature, column_vis
         visit_feature(m, p->cross[i], visit, arg);
 }
 
-/* The input that gives a column its value, itself or as the key of side tables. */
-static size_t input_of(const struct mtps_model *m, size_t column)
-{
-    const struct loaded_column *c = &m->inputs.columns[column];
-    while (c->join) c = &c->join->key;
-    return c->input;
-}
-
 static bool is_attended(const struct schema_feature *f)
 {
     return f->kind == FEATURE_ID && f->pool == POOL_ATTENTION;
@@ -43,18 +35,27 @@ static bool is_attended(const struct schema_feature *f)
 /* The inputs that something reads. */
 struct sources {
     const bool *varies;
+    bool *reads; /* [n_wide] receives them, with the optional ones; or NULL */
     bool any_varies;
-    size_t first; /* SIZE_MAX: none */
+    size_t first; /* of those that are not optional; SIZE_MAX: none */
     bool several;
 };
 
-static void add_source(const struct mtps_model *m, size_t column, void *arg)
+static void add_input(struct sources *s, size_t input, bool is_optional)
 {
-    struct sources *s = arg;
-    size_t input = input_of(m, column);
+    if (s->reads) s->reads[input] = true;
+    s->any_varies |= s->varies[input];
+    if (is_optional) return;
     if (s->first == SIZE_MAX) s->first = input;
     s->several |= input != s->first;
-    s->any_varies |= s->varies[input];
+}
+
+/* A column of a side table leads to the input that is the key of its chain of tables. */
+static void add_source(const struct mtps_model *m, size_t column, void *sources)
+{
+    const struct loaded_column *c = &m->inputs.columns[column];
+    for (; c->join; c = &c->join->key) add_input(sources, c->sent, true);
+    add_input(sources, c->sent, false);
 }
 
 static struct sources sources_of_keys(const struct mtps_model *m, const bool *varies,
@@ -84,7 +85,7 @@ static size_t find_item_input(const struct mtps_model *m, const bool *varies,
     size_t best = SIZE_MAX;
     for (size_t i = 0; i < m->schema->n_features; i++) {
         struct sources s = sources_of(m, varies, i);
-        if (!s.any_varies || s.several) continue;
+        if (s.first == SIZE_MAX || s.several || !varies[s.first]) continue;
         if (m->inputs.v[s.first].is_list || m->inputs.v[s.first].is_number) continue;
         width[s.first] += m->schema->features[i].width;
         if (best == SIZE_MAX || width[s.first] > width[best]) best = s.first;
@@ -143,13 +144,25 @@ static void choose_last_steps(const struct mtps_model *m, struct choice *c)
         visit_expr(m, &m->named.term_exprs[t], choose_column, c);
 }
 
-static void find_pair_inputs(struct roles *r, const struct mtps_model *m)
+static void find_inputs(struct roles *r, const struct mtps_model *m, enum infer_role role)
 {
-    const struct row_part *pairs = &r->parts[ROLE_PAIR];
-    r->has_pairs = m->has_durations || m->named.ranking->n_terms > 0;
+    struct sources s = {.varies = r->varies, .reads = r->reads[role], .first = SIZE_MAX};
     for (size_t c = 0; c < m->schema->plan->n_columns; c++)
-        if (pairs->columns[c]) r->has_pairs = r->pair_inputs[input_of(m, c)] = true;
-    for (size_t i = 0; i < m->schema->n_features; i++) r->has_pairs |= pairs->features[i];
+        if (r->parts[role].columns[c]) add_source(m, c, &s);
+}
+
+static bool has_pairs(const struct roles *r, const struct mtps_model *m)
+{
+    bool any = m->has_durations || m->named.ranking->n_terms > 0;
+    for (size_t i = 0; i < m->schema->n_features; i++)
+        any |= r->parts[ROLE_PAIR].features[i];
+    return any;
+}
+
+static void find_overrides(struct roles *r, const struct mtps_model *m)
+{
+    for (size_t i = m->inputs.n; i < m->inputs.n_wide; i++)
+        if (r->reads[ROLE_ITEM][i]) r->overrides[r->n_overrides++] = i;
 }
 
 static enum status make_parts(struct roles *r, const struct mtps_model *m,
@@ -159,6 +172,7 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
     for (size_t role = 0; role < N_ROLES; role++) {
         ARENA_ARRAY(&r->arena, choices[role].columns, m->schema->plan->n_columns);
         ARENA_ARRAY(&r->arena, choices[role].features, m->schema->n_features);
+        ARENA_ARRAY(&r->arena, r->reads[role], m->inputs.n_wide);
         r->parts[role] = (struct row_part){.columns = choices[role].columns,
                                            .features = choices[role].features,
                                            .features_only = role != ROLE_PAIR};
@@ -167,7 +181,9 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
     for (size_t i = 0; i < m->schema->n_features; i++)
         choose_feature(r, m, i, of_feature[i], choices);
     choose_last_steps(m, &choices[ROLE_PAIR]);
-    find_pair_inputs(r, m);
+    for (enum infer_role role = 0; role < N_ROLES; role++) find_inputs(r, m, role);
+    find_overrides(r, m);
+    r->has_pairs = has_pairs(r, m);
     return ST_OK;
 }
 
@@ -211,13 +227,13 @@ enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *
     enum infer_role *of_feature;
     size_t *width;
     *r = (struct roles){0};
-    ARENA_ARRAY(&r->arena, r->varies, m->inputs.n);
-    ARENA_ARRAY(&r->arena, r->pair_inputs, m->inputs.n);
+    ARENA_ARRAY(&r->arena, r->varies, m->inputs.n_wide);
+    ARENA_ARRAY(&r->arena, r->overrides, m->inputs.n_wide);
     ARENA_ARRAY(&r->arena, r->lists, m->schema->n_ids);
     ARENA_ARRAY(&r->arena, of_feature, m->schema->n_features);
     ARENA_ARRAY(&r->arena, width, m->inputs.n);
     TRY(arena_status(&r->arena, "the plan for ranking", err));
-    memcpy(r->varies, varies, m->inputs.n * sizeof *varies);
+    memcpy(r->varies, varies, m->inputs.n_wide * sizeof *varies);
     r->item_input = find_item_input(m, varies, width);
     for (size_t i = 0; i < m->schema->n_features; i++) of_feature[i] = role_of(r, m, i);
     TRY(make_parts(r, m, of_feature, err));

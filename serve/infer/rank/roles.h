@@ -5,7 +5,9 @@
  *   item   It reads one of them, the item's id, and no other input. Side tables count as their key.
  *   pair   All others: crosses of user and item, attention, further inputs of the candidates.
  *
- * The item's id is the input that alone decides the most columns of x. */
+ * The item's id is the input that alone decides the most columns of x. Optional inputs do not
+ * change what the item's features are, so that one new item among the candidates leaves the cache
+ * to the others. */
 #ifndef MTPS_SERVE_INFER_RANK_ROLES_H
 #define MTPS_SERVE_INFER_RANK_ROLES_H
 
@@ -14,13 +16,16 @@
 
 struct roles {
     struct arena arena;
-    bool *varies;      /* [n_inputs] each candidate has its own value */
+    bool *varies;      /* [n_wide] each candidate has its own value */
     size_t item_input; /* SIZE_MAX: no feature has the item's role */
     struct infer_split *split;
     /* What is parsed for each role. That of pairs includes what follows the logits. */
     struct row_part parts[N_ROLES];
-    bool *pair_inputs; /* [n_inputs] those that the pairs' part reads */
-    bool has_pairs;    /* that part is not empty */
+    bool *reads[N_ROLES]; /* [n_wide] the inputs that each part reads */
+    bool has_pairs;       /* the pairs' part is not empty */
+    /* The inputs beside its id that the item's part reads. A partial that is made with a value of
+     * one of them is not the item's usual one. */
+    size_t *overrides, n_overrides;
     /* The user's lists that attention pools against each candidate, as places among the id
      * features. They are parsed with the user's part. */
     size_t *lists, n_lists;

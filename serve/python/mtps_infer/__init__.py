@@ -148,6 +148,16 @@ class _Column(ctypes.Structure):
     ]
 
 
+class _Shown(ctypes.Structure):
+    _fields_ = [
+        ("value", _Value),
+        ("weights", ctypes.POINTER(ctypes.c_float)),
+        ("unknown_items", ctypes.POINTER(ctypes.c_ubyte)),
+        ("is_missing", ctypes.c_int),
+        ("is_unknown", ctypes.c_int),
+    ]
+
+
 _TEXT, _INTEGER, _REAL, _LIST, _BYTES = 1, 2, 3, 4, 5
 _USAGE, _DATA, _SKIP_BIG_CHECKS, _BF16, _MMAP = 64, 65, 1, 2, 4
 _NO_ROW = ctypes.c_size_t(-1).value
@@ -180,6 +190,10 @@ def _load():
         ("mtps_describe", None, pointer, ctypes.POINTER(_Info)),
         ("mtps_n_inputs", size, pointer),
         ("mtps_input", ctypes.POINTER(_Input), pointer, size),
+        ("mtps_n_optional_inputs", size, pointer),
+        ("mtps_optional_input", ctypes.POINTER(_Input), pointer, size),
+        ("mtps_scorer_set_wide_rows", None, pointer, ctypes.c_int),
+        ("mtps_show_features", ctypes.c_int, pointer, ctypes.POINTER(_Value), ctypes.POINTER(_Shown), error),
         ("mtps_n_tasks", size, pointer),
         ("mtps_task", ctypes.POINTER(_Task), pointer, size),
         ("mtps_scorer_create", ctypes.c_int, pointer, ctypes.POINTER(pointer), error),
@@ -240,10 +254,10 @@ def cross_key(first: int, second: int) -> int:
     return ctypes.c_int64(_library().mtps_cross_key(first % 2**64, second % 2**64)).value
 
 
-def _check(status, error):
+def _check(status, error, place=""):
     if status:
         row = error.row if status == _DATA and error.row != _NO_ROW else None
-        raise Error(status, error.text.decode("utf-8", "replace"), error.hint.decode("utf-8", "replace"), row)
+        raise Error(status, place + error.text.decode("utf-8", "replace"), error.hint.decode("utf-8", "replace"), row)
 
 
 class _Scorer:
@@ -258,8 +272,25 @@ class _Scorer:
             self.lib.mtps_scorer_destroy(self.pointer)
 
 
+class _Layout:
+    """The names of the values that a row has, in the library's order."""
+
+    def __init__(self, entries: list[_Input]) -> None:
+        self.names = [_text(e.name) for e in entries]
+        self.place = {name: i for i, name in enumerate(self.names)}
+        self.weighted = {_text(e.name) for e in entries if e.is_weighted}
+        self.objects = {name[:i] for name in self.names for i, c in enumerate(name) if c == "."}  # "a" of "a.b"
+
+    def nearest(self, name: object) -> str:
+        near = difflib.get_close_matches(name, self.names, 1) if isinstance(name, str) else []
+        return f"did you mean {near[0]}?" if near else ""
+
+
 class Model:
     """An open bundle: a file, the folder of a version, or a folder of versions.
+
+    `inputs` are the columns that a row should have. `optional_inputs` are those that the bundle
+    provides; a value that a row has for one is used in place of the bundle's.
 
     `named_scores` maps the name of each named score to its expression, and `params` has the
     bundle's values of their parameters.
@@ -292,11 +323,12 @@ class Model:
         entries = [lib.mtps_input(self._model, i).contents for i in n]
         self.inputs = [_text(e.name) for e in entries]
         self.lists = [_text(e.name) for e in entries if e.is_list]
-        self._weighted = {_text(e.name) for e in entries if e.is_weighted}
+        optional = [lib.mtps_optional_input(self._model, i).contents for i in range(lib.mtps_n_optional_inputs(self._model))]
+        self.optional_inputs = [_text(e.name) for e in optional]
+        self._wide, own = _Layout(entries + optional), _Layout(optional)
+        self._optional_names = {*own.names, *own.objects}
         tasks = (lib.mtps_task(self._model, i).contents for i in range(lib.mtps_n_tasks(self._model)))
         self.tasks = [_text(t.name) for t in tasks]
-        self._place = {name: i for i, name in enumerate(self.inputs)}
-        self._objects = {name[:i] for name in self.inputs for i, c in enumerate(name) if c == "."}  # "a" of "a.b"
         features = (lib.mtps_feature(self._model, i).contents for i in range(lib.mtps_n_features(self._model)))
         self._features = [(_text(f.name), f.width, f.is_weighted) for f in features]
         self._describe()
@@ -341,8 +373,8 @@ class Model:
         params maps some parameters of the named scores to other values. A missing named score is NaN.
         Raises Error if a value is not valid for its input, and TypeError if a row is not a mapping."""
         numbers = self._param_values(params)
-        values, n_rows, _keep = self._read(rows)
-        scorer = self._scorer()  # kept until the end: close() may come in another thread
+        values, n_rows, wide, _keep = self._read(rows)
+        scorer = self._scorer(wide)  # kept until the end: close() may come in another thread
         n = len(self.tasks)
         scores, error = (ctypes.c_float * max(n_rows * n, 1))(), _Error()
         _check(self._lib.mtps_score(scorer.pointer, values, n_rows, scores, ctypes.byref(error)), error)
@@ -369,10 +401,27 @@ class Model:
         own, _keep_user = self._read_user({} if user is None else user)
         inputs, values, n, _keep = self._read_candidates(candidates, own, item)
         request = _Request(own, (ctypes.c_size_t * len(inputs))(*inputs), len(inputs), values, n, numbers)
-        k, width, scorer = n if top_k is None else min(operator.index(top_k), n), len(names), self._scorer()
+        wide = any(i >= len(self.inputs) for i in inputs) or any(v.kind for v in own[len(self.inputs) :])
+        k, width, scorer = n if top_k is None else min(operator.index(top_k), n), len(names), self._scorer(wide)
         order, scores, error = (ctypes.c_size_t * k)(), (ctypes.c_float * (k * width))(), _Error()
         _check(self._lib.mtps_rank(scorer.pointer, request, place, k, order, scores, ctypes.byref(error)), error)
         return [{"index": order[i], "scores": dict(zip(names, scores[i * width : (i + 1) * width]))} for i in range(k)]
+
+    def features(self, rows: Any) -> list[dict[str, dict[str, Any]]]:
+        """The values that score() makes of these rows, after side tables, counters and expressions.
+
+        Each row gets a dict from the names of features to {"value": ..., "missing": bool, "unknown": bool}.
+        A value is unknown if it has an id without an embedding row, or a level that training has not kept.
+        A list of ids also has "unknown_items", and a weighted one "weights"."""
+        values, n_rows, wide, _keep = self._read(rows)
+        scorer, width = self._scorer(wide), self._width(wide)
+        shown, error, result = (_Shown * max(len(self._features), 1))(), _Error(), []
+        for r in range(n_rows):
+            status = self._lib.mtps_show_features(scorer.pointer, values[r * width], shown, ctypes.byref(error))
+            error.row = r
+            _check(status, error, f"row {r}: ")
+            result.append({feature[0]: _shown_feature(one) for feature, one in zip(self._features, shown)})
+        return result
 
     def _score_place(self, by: Any) -> int:
         name = None if by is None else str(by).replace("\0", "\\0").encode("utf-8", "replace")
@@ -387,7 +436,7 @@ class Model:
         if not hasattr(user, "items"):
             raise TypeError(f"user: a mapping from inputs to values is expected, not {type(user).__name__}")
         try:
-            values, _, keep = self._read([user])
+            values, _, _, keep = self._read([user], wide=True)
         except Error as e:
             raise Error(e.status, f"user: {e.text.removeprefix('row 0: ')}", e.hint) from None
         return values, keep
@@ -403,18 +452,18 @@ class Model:
             if candidates and all(type(c) is int and -(2**63) <= c < 2**63 for c in candidates):
                 words = array.array("q", [_INTEGER, 0, 0]) * len(candidates)  # spares ctypes a call for each id
                 words[2::_WORDS] = array.array("q", candidates)
-                return [self._place[self._item_input(user, item)]], _values_of(words), len(candidates), None
+                return [self._wide.place[self._item_input(user, item)]], _values_of(words), len(candidates), None
             if not all(hasattr(c, "items") for c in candidates):
                 name = self._item_input(user, item)
                 candidates = [c if hasattr(c, "items") else {name: c} for c in candidates]
-        values, n, keep = self._read(candidates)
-        inputs, packed = _given_inputs(values, n, len(self.inputs))
+        values, n, wide, keep = self._read(candidates)
+        inputs, packed = _given_inputs(values, n, self._width(wide))
         return inputs, packed, n, keep
 
     def _item_input(self, user: Any, item: Any) -> str:
         """The name of the input that bare ids are values of, given the user's values."""
-        if item is not None and item not in self._place:
-            raise Error(_USAGE, f"item: {item}: the model has no such input", self._nearest(item))
+        if item is not None and item not in self._wide.place:
+            raise Error(_USAGE, f"item: {item}: the model has no such input", self._wide.nearest(item))
         left = [name for name, value in zip(self.inputs, user) if not value.kind] if item is None else [item]
         if not left:
             raise Error(_USAGE, "candidates: the user has all inputs, so none is left for these ids")
@@ -453,8 +502,8 @@ class Model:
         The columns that named scores read are columns/NAME, float64 [rows]."""
         import numpy as np
 
-        values, n_rows, _keep = self._read(rows)
-        scorer = self._scorer()
+        values, n_rows, wide, _keep = self._read(rows)
+        scorer = self._scorer(wide)
         columns, error = (_Column * max(len(self._features), 1))(), _Error()
         durations = np.zeros((n_rows, len(self.tasks)), np.float32)
         to = durations.ctypes.data_as(ctypes.POINTER(ctypes.c_float))
@@ -481,49 +530,24 @@ class Model:
                 inputs[f"{name}.weights"] = copy(column.numbers, n_keys)
         return inputs
 
-    def _read(self, rows):
-        """Values of all rows and inputs, the number of rows, and what pointers lead to."""
+    def _width(self, wide: bool) -> int:
+        return len(self._wide.names if wide else self.inputs)
+
+    def _read(self, rows, wide=False):
+        """Values of all rows and inputs, the number of rows, whether they are wide, and what pointers lead to."""
         if isinstance(rows, (Mapping, str, bytes)):
             raise TypeError(f"score() takes a list of rows, not {type(rows).__name__}: score([row])")
         table = _columns(rows)
         for name, _ in table or ():
-            if name not in self._place and name not in self._objects:
+            if name not in self._wide.place and name not in self._wide.objects:
                 raise Error(_DATA, f"{name}: the model has no such input", "pass only the input columns: table[model.inputs]")
-        rows = [] if table else list(rows)
-        n_rows, n, keep = len(table[0][1]) if table else len(rows), len(self.inputs), []
-        values = (_Value * max(n_rows * n, 1))()
+        rows = [] if table else _mappings(rows, "row")
+        if self._optional_names and not wide:
+            wide = any(not self._optional_names.isdisjoint(row.keys()) for row in ([dict(table)] if table else rows))
+        values, n_rows, keep = _read_rows(self._wide, self._width(wide), table, rows)
+        return values, n_rows, wide, keep
 
-        def fill(row, name, value):
-            place = self._place.get(name) if isinstance(name, str) else None
-            if place is None and isinstance(name, str) and name in self._objects:
-                members = _python(value)
-                if isinstance(members, Mapping):
-                    for inner, member in members.items():
-                        fill(row, f"{name}.{inner}", member)
-                if isinstance(members, Mapping) or _is_missing(members):
-                    return
-            if place is None:
-                raise Error(_DATA, f"row {row}: {name}: the model has no such input", self._nearest(name), row=row)
-            try:
-                _fill(values[row * n + place], value, keep, 2 if name in self._weighted else 1)
-            except ValueError as why:
-                raise Error(_DATA, f"row {row}: {name}: {why}", row=row) from None
-
-        for name, column in table or ():
-            for row, value in enumerate(column):
-                fill(row, name, value)
-        for r, row in enumerate(rows):
-            if not isinstance(row, Mapping) and not hasattr(row, "items"):  # a Series of pandas has them, too
-                raise TypeError(f"row {r}: a mapping from inputs to values is expected, not {type(row).__name__}")
-            for name, value in row.items():
-                fill(r, name, value)
-        return values, n_rows, keep
-
-    def _nearest(self, name):
-        near = difflib.get_close_matches(name, self.inputs, 1) if isinstance(name, str) else []
-        return f"did you mean {near[0]}?" if near else ""
-
-    def _scorer(self):
+    def _scorer(self, wide):
         with self._lock:
             if not self._model:
                 raise ValueError("the model is closed")
@@ -531,7 +555,66 @@ class Model:
                 self._scorers.scorer = _Scorer(self._lib, self._model)
                 if self._rank_cache is not None:
                     self._lib.mtps_scorer_set_cache(self._scorers.scorer.pointer, self._rank_cache)
-            return self._scorers.scorer
+            scorer = self._scorers.scorer
+        self._lib.mtps_scorer_set_wide_rows(scorer.pointer, wide)
+        return scorer
+
+
+def _mappings(rows: Any, what: str) -> list[Any]:
+    listed = list(rows)
+    for r, row in enumerate(listed):
+        if not isinstance(row, Mapping) and not hasattr(row, "items"):  # a Series of pandas has them, too
+            raise TypeError(f"{what} {r}: a mapping from inputs to values is expected, not {type(row).__name__}")
+    return listed
+
+
+def _read_rows(layout: _Layout, width: int, table: Any, rows: list[Any]) -> tuple[Any, int, list[Any]]:
+    """The values of a table's columns or else of rows, the number of rows, and what pointers lead to."""
+    n_rows = len(table[0][1]) if table else len(rows)
+    values = (_Value * max(n_rows * width, 1))()
+    keep: list[Any] = []
+
+    def fill(row: int, name: Any, value: Any) -> None:
+        place = layout.place.get(name) if isinstance(name, str) else None
+        if place is None and isinstance(name, str) and name in layout.objects:
+            members = _python(value)
+            if isinstance(members, Mapping):
+                for inner, member in members.items():
+                    fill(row, f"{name}.{inner}", member)
+            if isinstance(members, Mapping) or _is_missing(members):
+                return
+        if place is None:
+            raise Error(_DATA, f"row {row}: {name}: the model has no such input", layout.nearest(name), row=row)
+        try:
+            _fill(values[row * width + place], value, keep, 2 if name in layout.weighted else 1)
+        except ValueError as why:
+            raise Error(_DATA, f"row {row}: {name}: {why}", row=row) from None
+
+    for name, column in table or ():
+        for row, value in enumerate(column):
+            fill(row, name, value)
+    for r, mapping in enumerate(rows):
+        for name, value in mapping.items():
+            fill(r, name, value)
+    return values, n_rows, keep
+
+
+def _shown_value(value: _Value) -> Any:
+    if value.kind == _TEXT:  # it may contain NUL, where u.text would end
+        return _text(ctypes.string_at(value.u.list, value.n))
+    if value.kind == _LIST:
+        return [_shown_value(item) for item in value.u.list[: value.n]]
+    return _shortest_float(value.u.real, "f") if value.kind == _REAL else None
+
+
+def _shown_feature(shown: _Shown) -> dict[str, Any]:
+    value = _shown_value(shown.value)
+    feature = {"value": value, "missing": bool(shown.is_missing), "unknown": bool(shown.is_unknown)}
+    if shown.unknown_items:
+        feature["unknown_items"] = [item for i, item in enumerate(value) if shown.unknown_items[i]]
+    if shown.weights:
+        feature["weights"] = [_shortest_float(weight, "f") for weight in shown.weights[: len(value)]]
+    return feature
 
 
 def _rows_of(columns: Mapping[Any, Any]) -> list[dict[Any, Any]]:

@@ -1,0 +1,164 @@
+/* Shows the features of a row. Texts, keys and numbers come from the functions that scoring uses,
+ * so what is shown is what is scored. */
+#include "serve/infer/shown.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "model/assemble/tables.h"
+
+struct showing {
+    const struct mtps_model *model;
+    struct row_parser *parser; /* has read the row */
+    struct arena *arena;
+    struct error *err;
+};
+
+static enum status no_memory(const struct showing *s)
+{
+    return arena_status(s->arena, "the values of features", s->err);
+}
+
+/* A feature that only a cross reads has no table, and so no unknown id. */
+static bool is_unknown_id(const struct mtps_model *m, size_t feature, uint64_t key)
+{
+    const struct model_tables *kinds = m->kinds;
+    size_t table = m->schema->features[feature].table, place;
+    if (!kinds->deep[feature] && !kinds->wide[feature]) return false;
+    table = kinds->deep[feature] ? kinds->deep_table[table] : kinds->wide_table[table];
+    lookup_places(&(struct lookup_request){&m->tables.v[table], &key, 1, &place}, 1);
+    return place == SIZE_MAX;
+}
+
+/* Sets the value to the list of the feature's texts, and copies their weights. */
+static enum status show_texts(const struct showing *s, size_t feature,
+                              struct mtps_shown *out)
+{
+    char room[FEATURE_TEXT];
+    const struct text *texts;
+    const float *weights;
+    size_t n;
+    TRY(feature_texts(s->model->schema, feature, s->parser->fields, s->parser->scratch,
+                      room, &texts, &weights, &n, s->err));
+    struct mtps_value *items = arena_take(s->arena, n + 1, sizeof *items);
+    float *own_weights = arena_take(s->arena, n + 1, sizeof *own_weights);
+    if (!items || !own_weights) return no_memory(s);
+    for (size_t i = 0; i < n; i++) {
+        const char *text = arena_strndup(s->arena, texts[i].s, texts[i].n);
+        if (!text) return no_memory(s);
+        items[i] = (struct mtps_value){MTPS_TEXT, texts[i].n, .u.text = text};
+        if (weights) own_weights[i] = weights[i];
+    }
+    *out = (struct mtps_shown){.value = mtps_list(items, n), .is_missing = n == 0};
+    if (s->model->schema->features[feature].weighted) out->weights = own_weights;
+    return ST_OK;
+}
+
+/* The value of a single id or a level: a text, or the list of the two parts of a cross. */
+static enum status show_single(const struct showing *s, size_t feature,
+                               struct mtps_shown *out)
+{
+    const struct feature_plan *p = &s->model->schema->plan->features[feature];
+    if (p->from != FROM_CROSS) {
+        TRY(show_texts(s, feature, out));
+        out->value = out->is_missing ? mtps_text(NULL) : out->value.u.list[0];
+        return ST_OK;
+    }
+    struct mtps_value *parts = arena_take(s->arena, 2, sizeof *parts);
+    if (!parts) return no_memory(s);
+    *out = (struct mtps_shown){.value = mtps_list(parts, 2)};
+    for (size_t i = 0; i < 2; i++) {
+        struct mtps_shown part = {0};
+        TRY(show_single(s, p->cross[i], &part));
+        parts[i] = part.value;
+        out->is_missing |= part.is_missing;
+    }
+    return ST_OK;
+}
+
+static enum status show_id(const struct showing *s, size_t feature,
+                           struct mtps_shown *out)
+{
+    uint64_t key;
+    TRY(show_single(s, feature, out));
+    TRY(feature_id(s->model->schema, feature, s->parser->fields, s->parser->scratch, &key,
+                   s->err));
+    out->is_unknown = !out->is_missing && is_unknown_id(s->model, feature, key);
+    return ST_OK;
+}
+
+static enum status show_level(const struct showing *s, size_t feature,
+                              struct mtps_shown *out)
+{
+    const struct schema *schema = s->model->schema;
+    uint64_t key;
+    bool present;
+    TRY(show_single(s, feature, out));
+    TRY(feature_level(schema, feature, s->parser->fields, s->parser->scratch, &key,
+                      &present, s->err));
+    out->is_unknown = present && chunk_level(s->model, schema->features[feature].place,
+                                             key) == ONE_HOT_NONE;
+    return ST_OK;
+}
+
+static enum status show_list(const struct showing *s, size_t feature,
+                             struct mtps_shown *out)
+{
+    struct feature_keys *keys = &s->parser->list;
+    TRY(show_texts(s, feature, out));
+    TRY(feature_ids(s->model->schema, feature, s->parser->fields, s->parser->scratch,
+                    keys, s->err));
+    unsigned char *unknown = arena_take(s->arena, keys->n + 1, sizeof *unknown);
+    if (!unknown) return no_memory(s);
+    for (size_t i = 0; i < keys->n; i++) {
+        unknown[i] = is_unknown_id(s->model, feature, keys->v[i]);
+        out->is_unknown |= unknown[i];
+    }
+    out->unknown_items = unknown;
+    return ST_OK;
+}
+
+static enum status show_numbers(const struct showing *s, size_t feature,
+                                struct mtps_shown *out)
+{
+    size_t width = s->model->features[feature].width;
+    const float *numbers = s->parser->numbers;
+    TRY(feature_numbers(s->model->schema, feature, s->parser->fields, s->parser->scratch,
+                        s->parser->numbers, s->err));
+    struct mtps_value *items = arena_take(s->arena, width, sizeof *items);
+    if (!items) return no_memory(s);
+    *out = (struct mtps_shown){.is_missing = true};
+    for (size_t i = 0; i < width; i++) {
+        if (isnan(numbers[i])) continue;
+        items[i] = mtps_real((double)numbers[i]);
+        out->is_missing = false;
+    }
+    out->value = width > 1 && !out->is_missing ? mtps_list(items, width) : items[0];
+    return ST_OK;
+}
+
+static enum status show(const struct showing *s, size_t feature, struct mtps_shown *out)
+{
+    switch (s->model->schema->plan->features[feature].store) {
+    case STORE_SINGLE:
+        return show_id(s, feature, out);
+    case STORE_MULTI:
+        return show_list(s, feature, out);
+    case STORE_ONE_HOT:
+        return show_level(s, feature, out);
+    case STORE_NUMBER:
+        return show_numbers(s, feature, out);
+    }
+    return ST_OK;
+}
+
+enum status shown_features(struct row_parser *parser, const struct mtps_value *row,
+                           struct arena *arena, struct mtps_shown *shown,
+                           struct error *err)
+{
+    const struct showing s = {parser->model, parser, arena, err};
+    arena_close(arena);
+    TRY(row_parser_read(parser, row, NULL, err));
+    for (size_t i = 0; i < s.model->schema->n_features; i++) TRY(show(&s, i, &shown[i]));
+    return ST_OK;
+}
