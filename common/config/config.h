@@ -142,6 +142,8 @@ enum status element_own(struct arena *a, const struct option_group *keys,
 enum status check_settings(struct settings *s, struct error *err) MUST_USE;
 /* check_values.c, called by it: every source and expression reads as data.values says. */
 void check_values(struct settings *s);
+/* check_counters.c, called by it: also fills the time, kind and `settles` of each counter. */
+enum status check_counters(struct settings *s, struct error *err) MUST_USE;
 /* check_wide.c, called by it: the names of model.wide. */
 enum status check_wide(struct settings *s, struct error *err) MUST_USE;
 /* check_unused.c, called by it: warns about keys that have no effect. */

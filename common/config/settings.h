@@ -166,21 +166,41 @@ struct events_cfg {
 struct join_cfg {
     struct source_cfg source;
     struct text_cfg key; /* column present in the main rows and in the side table */
+    struct text_cfg as_of; /* the time from which a row of the side table holds */
     struct events_cfg events;
     const char *kept;    /* [n_kept] the table that a model brings, which is read in place */
     size_t n_kept;       /* of the files (data/raw/join/stored_stats.h); NULL: none */
 };
 
-/* A column made of the rows before a row (data/raw/join/raw_counters.h). */
+/* A column made of the rows before a row (data/feature/counters/state.h). Durations are in
+ * seconds, and 0 where they are not given. */
 enum counter_gives { COUNTER_ROWS, COUNTER_SECONDS };
+enum counter_kind { COUNTER_COUNT, COUNTER_SUM, COUNTER_MEAN, COUNTER_LIST };
 struct counter_cfg {
     const char *name;
     struct list_cfg of;   /* expressions: rows with the same values count */
-    struct text_cfg time; /* when a row happened */
-    double gap;           /* seconds without a row after which counting starts anew; 0 = never */
+    struct text_cfg time; /* when a row happened; data.time if it is not given */
+    double gap;           /* without an event, after which a group starts anew */
     enum counter_gives gives;
+    struct text_cfg where, sum, mean, value;
+    size_t last;          /* length of a list */
+    double smooth, prior; /* of a mean */
+    bool prior_from_log;
+    double window, half_life, delay;
+    /* Filled in: */
+    enum counter_kind kind;
+    double settles; /* so long after a row, all its outcomes are known */
     struct origin at;
 };
+
+/* Whether a counter only counts rows, with no key but name, of, time, gap and gives. */
+static inline bool counter_is_plain(const struct counter_cfg *c)
+{
+    return c->kind == COUNTER_COUNT && !c->where.text && c->window == 0 &&
+           c->half_life == 0 && c->delay == 0;
+}
+
+enum eval_counters { EVAL_COUNTERS_SEPARATE, EVAL_COUNTERS_CONTINUED };
 
 /* Validation rows leave training: a source of its own, or a part of training. */
 struct valid_cfg {
@@ -212,6 +232,8 @@ struct data_cfg {
     size_t n_joins;
     struct counter_cfg *counters;
     size_t n_counters;
+    enum eval_counters eval_counters;
+    struct text_cfg user; /* column of the user whose events a request may bring */
     struct slot_cfg slot;
     struct negatives_cfg negatives;
     struct values_cfg values; /* of all sources, requests and expressions */
@@ -473,7 +495,7 @@ enum publish_rows { PUBLISH_F32, PUBLISH_F16, PUBLISH_INT8 };
 struct publish_cfg {
     size_t keep; /* versions */
     enum publish_rows rows;
-    bool with_joins;
+    bool with_joins, with_counters;
     struct list_cfg shared; /* names and patterns of features */
     size_t min_count;
     size_t max_age; /* steps; 0: any age */

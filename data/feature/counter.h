@@ -5,7 +5,7 @@
 #ifndef MTPS_DATA_FEATURE_COUNTER_H
 #define MTPS_DATA_FEATURE_COUNTER_H
 
-#include "data/feature/expr/expr.h"
+#include "data/feature/counters/key.h"
 
 /* Plain data. With n = 0 the group has had no row. */
 struct counter_entry {
@@ -14,17 +14,6 @@ struct counter_entry {
     double last;  /* time of the latest row, in seconds */
     double value; /* that the rows of that moment got */
 };
-
-/* The key of a group begins as the hash of the counter's name. counter_key_add() then takes
- * the value of each `of` expression, none of which may be missing. A key is never 0. */
-uint64_t counter_key_begin(const char *name);
-uint64_t counter_key_add(uint64_t key, const struct values_cfg *values,
-                         const struct value *v);
-
-/* Converts the value of a time expression to seconds, or to NaN if it is missing. ST_DATA
- * says why it is not a time. */
-enum status counter_time(const struct values_cfg *values, const struct value *v,
-                         double *out, struct error *err) MUST_USE;
 
 /* The counter's value for a row at this time; NaN is missing. Rows of the same moment do not
  * see each other. A row that is older than the group's latest one sees all rows so far. */

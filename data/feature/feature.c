@@ -337,7 +337,7 @@ static enum status list_pieces(const struct schema *s, size_t feature,
         for (size_t i = 0; ok && f->typed && i < f->typed->n; i++)
             ok = add_piece(x, n, f->typed->items[i]);
         if (cuts && !f->typed) ok = cut_items(x, f->v, f->n, c, n);
-        for (size_t i = 0; ok && !cuts && i < f->n; i++)
+        for (size_t i = 0; ok && !cuts && !f->typed && i < f->n; i++)
             ok = split ? cut(x, f->v[i], split, n) : add_piece(x, n, f->v[i]);
     } else {
         struct text t;

@@ -49,7 +49,13 @@ static bool same_counter(const struct counter_cfg *a, const struct counter_cfg *
 {
     return same_list(&a->of, &b->of, same_expression) &&
            same_expression(a->time.text, b->time.text) && a->gap == b->gap &&
-           a->gives == b->gives;
+           a->gives == b->gives && same_expression(a->where.text, b->where.text) &&
+           same_expression(a->sum.text, b->sum.text) &&
+           same_expression(a->mean.text, b->mean.text) &&
+           same_expression(a->value.text, b->value.text) && a->last == b->last &&
+           a->smooth == b->smooth && a->prior == b->prior &&
+           a->prior_from_log == b->prior_from_log && a->window == b->window &&
+           a->half_life == b->half_life && a->delay == b->delay;
 }
 
 /* The list behind an indicator or a rate of `in`, or NULL. */

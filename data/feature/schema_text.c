@@ -1,8 +1,10 @@
+#include <inttypes.h>
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
 #include "common/math/target.h"
+#include "data/feature/counters/key.h"
 #include "data/feature/schema_plan.h"
 
 /* Texts carry their length, so that no text can look like two. */
@@ -104,6 +106,9 @@ static void put_counters(struct buffer *w, const struct data_cfg *data)
         put_text(w, "name", c->name);
         put_list(w, "of", &c->of);
         put_text(w, "time", c->time.text);
+        if (!counter_is_plain(c))
+            buffer_printf(w, " definition=%" PRIx64 " settles=%.17g", counter_definition(c),
+                          c->settles);
         buffer_printf(w, "\n");
     }
 }

@@ -49,16 +49,6 @@ static enum status check_valid(struct settings *s, struct error *err)
     return check_layout(&v->source, "data.valid", err);
 }
 
-static enum status check_counters(const struct data_cfg *d, struct error *err)
-{
-    for (size_t i = 0; i < d->n_counters; i++)
-        for (size_t k = 0; k < i; k++)
-            if (!strcmp(d->counters[i].name, d->counters[k].name))
-                return config_fail(err, d->counters[i].at, "data.counters: \"%s\" is given twice",
-                                   d->counters[i].name);
-    return ST_OK;
-}
-
 static enum status check_events(const struct data_cfg *d, struct join_cfg *join, struct error *err)
 {
     if (!join->events.given) return ST_OK;
@@ -81,7 +71,7 @@ static enum status check_data(struct settings *s, struct error *err)
         TRY(check_layout(&d->joins[i].source, "data.joins", err));
         TRY(check_events(d, &d->joins[i], err));
     }
-    TRY(check_counters(d, err));
+    TRY(check_counters(s, err));
     return check_valid(s, err);
 }
 

@@ -8,6 +8,12 @@ static void link_task(struct task_cfg *t, const struct values_cfg *values)
         values;
 }
 
+static void link_counter(struct counter_cfg *c, const struct values_cfg *values)
+{
+    c->time.values = c->where.values = values;
+    c->sum.values = c->mean.values = c->value.values = values;
+}
+
 static void link_source(struct source_cfg *source, const struct settings *s)
 {
     source->values = source->where.values = &s->data.values;
@@ -25,11 +31,13 @@ void check_values(struct settings *s)
     link_source(&d->valid.source, s);
     d->valid.where.values = d->valid.by.values = d->group.values = d->time.values =
         values;
+    d->user.values = values;
     for (size_t i = 0; i < d->n_joins; i++) {
         link_source(&d->joins[i].source, s);
+        d->joins[i].as_of.values = values;
         d->joins[i].key.values = d->joins[i].events.time.values = values;
     }
-    for (size_t i = 0; i < d->n_counters; i++) d->counters[i].time.values = values;
+    for (size_t i = 0; i < d->n_counters; i++) link_counter(&d->counters[i], values);
     for (size_t i = 0; i < s->n_features; i++) s->features[i].expr.values = values;
     for (size_t i = 0; i < s->n_tasks; i++) link_task(&s->tasks[i], values);
 }

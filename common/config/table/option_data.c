@@ -12,6 +12,7 @@ static const char *const decimals[] = {"open", "point", "comma", NULL};
 static const char *const date_orders[] = {"open", "day_first", "month_first", NULL};
 static const char *const quote_styles[] = {"double", "none", NULL};
 static const char *const counter_outputs[] = {"rows", "seconds", NULL};
+static const char *const eval_countings[] = {"separate", "continued", NULL};
 static const char *const slot_orders[] = {"name_first", "value_first", NULL};
 
 static const struct option reading_rows[] = {
@@ -209,6 +210,11 @@ static const struct option join_rows[] = {
     {"where", OPTION_TEXT, .def_text = "every row", AT(join_cfg, source.where),
      .help = "Filter: only the side table's rows for which this expression is true are "
              "kept."},
+    {"as_of", OPTION_TEXT, .def_text = "the table has one row for each key",
+     AT(join_cfg, as_of), .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
+     .help = "The time from which a row of the side table holds: a column of that table, or "
+             "an expression. A key may then have several rows, and is joined as of "
+             "data.time (docs/joins.md)."},
     {"items", OPTION_GROUP, .group = &tally, AT(join_cfg, source.items),
      FLAG(join_cfg, source.items.given), .def_text = "rows are used unchanged",
      .unhashed = "not given",
@@ -230,6 +236,8 @@ static const struct option_group join = {ROWS(join_rows),
                                          .at = offsetof(struct join_cfg, source.at) + 1,
                                          .max_elements = 256};
 
+#define SINCE_0_4 .unhashed = UNHASHED_ALWAYS, .since = "0.4.0"
+
 static const struct option counter_rows[] = {
     {"name", OPTION_STRING, AT(counter_cfg, name),
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
@@ -241,7 +249,7 @@ static const struct option counter_rows[] = {
      .help = "Columns or expressions to group by. For example, [user_id, date] counts a "
              "user's "
              "earlier rows on the same day."},
-    {"time", OPTION_TEXT, AT(counter_cfg, time), .flags = OPTION_REQUIRED,
+    {"time", OPTION_TEXT, AT(counter_cfg, time), .def_text = "as data.time",
      .help = "Timestamp of a row: a column or an expression (docs/values.md). Only rows "
              "with an "
              "earlier timestamp are counted."},
@@ -255,6 +263,40 @@ static const struct option counter_rows[] = {
      .help = "Value of the counter. rows: the number of earlier rows in the group. "
              "seconds: the time "
              "since the group's previous row, or missing if there is none."},
+    {"where", OPTION_TEXT, .def_text = "every row", AT(counter_cfg, where), SINCE_0_4,
+     .help = "Only the earlier rows for which this expression is true count. It may read "
+             "labels and late events, such as `is_like`."},
+    {"sum", OPTION_TEXT, .def_text = "rows are counted", AT(counter_cfg, sum), SINCE_0_4,
+     .help = "Gives the sum of this expression over the earlier rows."},
+    {"mean", OPTION_TEXT, .def_text = "rows are counted", AT(counter_cfg, mean), SINCE_0_4,
+     .help = "Gives the smoothed mean of this expression over the earlier rows. The mean "
+             "of a label that is 0 or 1 is a rate."},
+    {"smooth", OPTION_REAL, .def = "10", .max = 1e12, .unit = "rows", AT(counter_cfg, smooth),
+     SINCE_0_4,
+     .help = "A `mean` is (sum + smooth * prior) / (rows + smooth), so that a group with "
+             "few rows stays close to `prior`. 0: no smoothing."},
+    {"prior", OPTION_REAL, .def = "auto", .word = "auto", .min = -1e30, .max = 1e30,
+     AT(counter_cfg, prior), FLAG(counter_cfg, prior_from_log), SINCE_0_4,
+     .help = "The `mean` of a group without rows. auto: the mean of the first 1,000 rows "
+             "that count, of all groups, as far as they are known at the row's time."},
+    {"last", OPTION_COUNT, .def = "0", .max = 10000, .unit = "values", AT(counter_cfg, last),
+     SINCE_0_4,
+     .help = "Gives a list: the `value` of this many latest rows, the oldest first. 0: the "
+             "counter is a number."},
+    {"value", OPTION_TEXT, .def_text = "none; required with `last`", AT(counter_cfg, value),
+     SINCE_0_4, .help = "The column or expression whose ids `last` lists."},
+    {"window", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
+     AT(counter_cfg, window), SINCE_0_4,
+     .help = "A count, sum or mean covers only this period before the row, such as 7 d. Its "
+             "start is rounded down to a multiple of 1/24 of it. 0: all earlier rows."},
+    {"half_life", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
+     AT(counter_cfg, half_life), SINCE_0_4,
+     .help = "In a count, sum or mean, the weight of a row halves in this time, such as "
+             "1 d. 0: all rows weigh the same."},
+    {"delay", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
+     AT(counter_cfg, delay), SINCE_0_4,
+     .help = "A row counts only this long after its time. Set it to the time that an "
+             "outcome needs to happen and to reach the server."},
 };
 static const struct option_group counter = {ROWS(counter_rows), ELEMENT(counter_cfg),
                                             .max_elements = 256};
@@ -327,9 +369,17 @@ static const struct option data_rows[] = {
              "need the same `key` and `items.of`."},
     {"counters", OPTION_LIST, .group = &counter, AT(data_cfg, counters),
      N_AT(data_cfg, n_counters), .def_text = "none",
-     .help = "Computed columns that count a group's earlier rows, or the time since its "
-             "previous row "
-             "(docs/joins.md)."},
+     .help = "Columns that are computed from the earlier rows of a group: counts, sums, "
+             "rates and lists of the latest values (docs/counters.md)."},
+    {"eval_counters", OPTION_ENUM, .def = "separate", .names = eval_countings,
+     AT(data_cfg, eval_counters), .flags = OPTION_RESUMABLE, SINCE_0_4,
+     .help = "separate: the counters of files that are evaluated or scored see only those "
+             "files. continued: they also see the earlier rows of the training and "
+             "validation files."},
+    {"user", OPTION_TEXT, .def_text = "data.group", AT(data_cfg, user),
+     .shapes = SHAPES_METRICS, .flags = OPTION_RESUMABLE, SINCE_0_4,
+     .help = "The column that identifies the user. The events of a request move only the "
+             "counters whose `of` reads it."},
     {"values", OPTION_ENUM, .def = "as_written", .def_v2 = "normalized",
      .names = readings, AT(data_cfg, values.reading),
      .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "as_written",

@@ -183,6 +183,10 @@ static const struct option publish_rows[] = {
      .unhashed = UNHASHED_ALWAYS,
      .help = "Includes the side tables that features read, so that requests need only their "
              "keys. false: requests must send those columns."},
+    {"with_counters", OPTION_BOOL, .def = "false", AT(publish_cfg, with_counters), OPERATIONAL,
+     .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
+     .help = "Includes the states of data.counters, so that requests need only ids, context "
+             "and time. Such versions hold users' histories (docs/publishing.md)."},
     {"shared", OPTION_STRINGS, .def = "[]", AT(publish_cfg, shared), OPERATIONAL,
      .unhashed = UNHASHED_ALWAYS,
      .help = "Features that have the same value in all rows of a ranking request, as "

@@ -1,0 +1,81 @@
+/* The rules between the keys of data.counters. Those that need the columns of the data are in
+ * data/feature/counters/reader.c. */
+#include <math.h>
+#include <string.h>
+
+#include "common/config/config.h"
+
+/* Shorter periods could not be told apart in a time that is stored in seconds since 1970. */
+static const double SHORTEST_PERIOD = 1e-3;
+
+static enum status refuse(const struct counter_cfg *c, const char *why, const char *hint,
+                          struct error *err)
+{
+    config_fail(err, c->at, "data.counters, %s: %s", c->name, why);
+    return error_hint(err, ST_USAGE, "%s", hint);
+}
+
+static enum status choose_kind(struct counter_cfg *c, struct error *err)
+{
+    int n_kinds = (c->sum.text != NULL) + (c->mean.text != NULL) + (c->last > 0) +
+                  (c->gives == COUNTER_SECONDS);
+    if (n_kinds > 1)
+        return refuse(c, "expected only one of 'sum', 'mean', 'last' and 'gives: seconds'",
+                      "write one counter for each of them", err);
+    if ((c->last > 0) != (c->value.text != NULL))
+        return refuse(c, "a list needs both 'last' and 'value'",
+                      "for example last: 50, value: video_id", err);
+    c->kind = c->sum.text    ? COUNTER_SUM
+              : c->mean.text ? COUNTER_MEAN
+              : c->last      ? COUNTER_LIST
+                             : COUNTER_COUNT;
+    if (c->kind != COUNTER_MEAN && !c->prior_from_log)
+        return refuse(c, "'prior' can only be used with 'mean'", "remove 'prior'", err);
+    return ST_OK;
+}
+
+static enum status check_periods(const struct counter_cfg *c, struct error *err)
+{
+    double period = fmax(c->window, c->half_life);
+    if ((c->gap > 0) + (c->window > 0) + (c->half_life > 0) > 1)
+        return refuse(c, "expected only one of 'gap', 'window' and 'half_life'",
+                      "write one counter for each of them", err);
+    if (period > 0 && (c->kind == COUNTER_LIST || c->gives == COUNTER_SECONDS))
+        return refuse(c, "'window' and 'half_life' apply only to counts, sums and means",
+                      "use 'gap' to start anew after a pause", err);
+    if (period > 0 && period < SHORTEST_PERIOD)
+        return refuse(c, "'window' and 'half_life' must be at least 1 ms",
+                      "for example window: 7 d", err);
+    return ST_OK;
+}
+
+/* The longest time after a row in which an event log can still change what the row says. */
+static double longest_wait(const struct data_cfg *d)
+{
+    double wait = 0;
+    for (const struct join_cfg *j = d->joins; j < d->joins + d->n_joins; j++)
+        if (j->events.given) wait = fmax(wait, j->events.wait + j->events.early);
+    return wait;
+}
+
+static enum status check_counter(const struct data_cfg *d, struct counter_cfg *c,
+                                 struct error *err)
+{
+    for (const struct counter_cfg *other = d->counters; other < c; other++)
+        if (!strcmp(c->name, other->name))
+            return config_fail(err, c->at, "data.counters: \"%s\" is given twice", c->name);
+    if (!c->time.text) c->time = d->time;
+    if (!c->time.text)
+        return refuse(c, "the time of a row is not known",
+                      "set data.time, or the counter's 'time', to the column that has it", err);
+    c->settles = c->delay + longest_wait(d);
+    TRY(choose_kind(c, err));
+    return check_periods(c, err);
+}
+
+enum status check_counters(struct settings *s, struct error *err)
+{
+    for (size_t i = 0; i < s->data.n_counters; i++)
+        TRY(check_counter(&s->data, &s->data.counters[i], err));
+    return ST_OK;
+}

@@ -1,0 +1,82 @@
+/* Reads what counters need of a row: the group and the time that it asks about, and its event.
+ *
+ *   counter_reading_begin(reading, fields, NULL);
+ *   TRY(counter_read_query(reading, i, &row, err));
+ *   TRY(counter_read_event(reading, i, &row, err));
+ *
+ * An expression that several counters have is evaluated once for a row, and only when one of them
+ * is asked for. Threads may share a reader; each has its own reading. */
+#ifndef MTPS_DATA_FEATURE_COUNTERS_READER_H
+#define MTPS_DATA_FEATURE_COUNTERS_READER_H
+
+#include "data/feature/counters/state.h"
+#include "data/feature/feature_uses.h"
+
+struct counter_reader_spec {
+    const struct data_cfg *data;
+    const size_t *which; /* [n] indices into data->counters; NULL: the first n */
+    size_t n;
+    /* The columns of the rows. Without `owner`, none counts as a column of an event log. */
+    const struct raw_columns *known;
+    /* Rows may lack the columns that only events read. Such a counter then has no events. */
+    bool events_optional;
+};
+
+struct counter_reader;
+/* Parses the expressions; ST_USAGE names the counter. `data` is borrowed. */
+enum status counter_reader_create(const struct counter_reader_spec *spec,
+                                  struct counter_reader **out, struct error *err) MUST_USE;
+void counter_reader_destroy(struct counter_reader *r);
+
+/* The columns that the counters read, each once. */
+const char *const *counter_reader_columns(const struct counter_reader *r, size_t *n);
+
+/* Counter i is the i-th of the spec. These tell whether it reads one of the reader's columns: in
+ * `of`, in `time`, or for its event. */
+enum counter_role { COUNTER_READS_OF = 1, COUNTER_READS_TIME = 2, COUNTER_READS_EVENT = 4 };
+unsigned counter_reader_roles(const struct counter_reader *r, size_t i, size_t column);
+/* Whether its event reads a column of the event log data->joins[join]. */
+bool counter_reader_reads_log(const struct counter_reader *r, size_t i, size_t join);
+
+struct counter_reading;
+enum status counter_reading_create(const struct counter_reader *r, struct counter_reading **out,
+                                   struct error *err) MUST_USE;
+void counter_reading_destroy(struct counter_reading *x);
+
+/* Begins a row. The fields are those of the reader's columns, as texts. happened[data->n_joins] has
+ * for each event log the time of the row's event, INFINITY if the row has none, or NaN if that is
+ * not known. With NULL, all that the row says is known at its time. Both are borrowed. */
+void counter_reading_begin(struct counter_reading *x, const struct raw_field *fields,
+                           const double *happened);
+
+/* What it points to is valid until the next row begins. */
+struct counter_row {
+    uint64_t key;          /* 0: the row lacks its time or a value of `of`, and has no value */
+    const uint64_t *parts; /* [of.n] of the key */
+    struct counter_event event; /* `time` is the row's; `known` is NaN if it gives no event */
+};
+/* These return ST_DATA for a bad row. The first reads the key and the time, and leaves no event.
+ * The second adds the event to such a row. */
+enum status counter_read_query(struct counter_reading *x, size_t i, struct counter_row *out,
+                               struct error *err) MUST_USE;
+enum status counter_read_event(struct counter_reading *x, size_t i, struct counter_row *row,
+                               struct error *err) MUST_USE;
+
+/* ---- a value as a column ---- */
+
+/* The memory of a field. A zeroed struct is ready. */
+struct counter_cell {
+    struct raw_typed typed;
+    struct text text, *items;
+    size_t max_items;
+    char digits[48];
+};
+void counter_cell_close(struct counter_cell *cell);
+
+/* Makes the field that features read. A number is typed if its column's use allows that, and else
+ * a text. A list has one text for each id, which is never split again, and points into the value. */
+enum status counter_cell_set(struct counter_cell *cell, const struct counter_value *value,
+                             enum column_use use, struct raw_field *out,
+                             struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,128 @@
+/* The arithmetic of data.counters. Finished logs, followed logs and requests all use it.
+ *
+ * A *group* is the rows that have the same values of `of`. A row that passes the counter's
+ * `where` gives its group an *event*: a number or an id, and the time at which it became known,
+ * which is never before the row's own time. A row sees the events that were known strictly before
+ * its time, so it cannot see its own.
+ *
+ * A group's *state* is all that later rows need of its events. It has a *folded* part of bounded
+ * size, and the *pending* events, which a later row may still have to leave out. Events are
+ * folded in the order of (known, number, id), and a value folds the pending ones on a copy. So if
+ * events are added in the order of their rows' times, the values have the same bits however the
+ * events were divided among deliveries, versions and requests.
+ *
+ * Anything that comes out of that order is still taken: an old event is folded when it comes, and
+ * an old row sees all that is folded.
+ *
+ * A state is bytes without pointers (layout.h). Its address and size are multiples of 8. The empty
+ * text is the state of a group without events. No function here keeps or changes a state that it
+ * is given, so threads may share states. */
+#ifndef MTPS_DATA_FEATURE_COUNTERS_STATE_H
+#define MTPS_DATA_FEATURE_COUNTERS_STATE_H
+
+#include "common/base/containers/buffer.h"
+#include "common/base/text/text.h"
+#include "common/config/settings.h"
+
+/* Times are in seconds. */
+struct counter_event {
+    double time;    /* of its row */
+    double known;   /* at least `time` */
+    double number;  /* finite, and not -0; 1 for a count or a list */
+    struct text id; /* of a list, and not empty; borrowed */
+};
+
+/* The order of folding, as for qsort(). The functions below take events in this order. */
+int counter_events_compare(const void *a, const void *b);
+
+/* ---- values ---- */
+
+struct counter_value {
+    double number;     /* NaN: missing, or a list */
+    struct text items; /* of a list, the oldest first; read them with counter_items_next() */
+    size_t n_items;
+};
+
+/* Takes the first id off the items, which are not empty. */
+struct text counter_items_next(struct text *items);
+
+enum { COUNTER_WINDOW_STEPS = 24 };
+
+/* The events that became known in one step of a window. */
+struct counter_bucket {
+    double step; /* floor(known / (window / COUNTER_WINDOW_STEPS)) */
+    double n, sum;
+};
+
+/* Goes through one group in the order of time. A zeroed struct is ready, and keeps its memory from
+ * group to group. Only lists allocate. The members are private. */
+struct counter_walk {
+    const struct counter_cfg *cfg;
+    double last, n, sum; /* as in struct counter_head */
+    struct counter_bucket buckets[COUNTER_WINDOW_STEPS + 1];
+    size_t n_folded;   /* buckets, or items */
+    struct buffer ids; /* the items are those from first_id on */
+    size_t first_id;
+    /* The events that are not folded yet: those of the state, and the others. */
+    const struct counter_pending *pending, *pending_end;
+    struct text pending_ids;
+    const struct counter_event *events, *events_end;
+};
+void counter_walk_close(struct counter_walk *w);
+
+/* Begins a group that has a state and n further events. All is borrowed until the next group. */
+void counter_walk_begin(struct counter_walk *w, const struct counter_cfg *cfg,
+                        struct text state, const struct counter_event *events, size_t n);
+/* Gives the value for a row at this time, which is not earlier than that of the previous call.
+ * `prior` is counter_prior() at that time (prior.h); only a mean reads it. The items are valid
+ * until the next call. Only a list can fail, for lack of memory. */
+enum status counter_walk_value(struct counter_walk *w, double time, double prior,
+                               struct counter_value *out, struct error *err) MUST_USE;
+
+/* ---- making states ---- */
+
+struct counter_addition {
+    const struct counter_event *events; /* [n], at least one */
+    size_t n;
+    /* [cfg->of.n] of the group's key (key.h). It may be NULL if the state has them already. */
+    const uint64_t *parts;
+    /* Events that are known after this time stay pending, so that a wrong time in the future
+     * freezes nothing. INFINITY if all times are believed. */
+    double horizon;
+};
+/* Appends the state that follows from `state` and further events to `out`, which must not hold
+ * `state`. Events are folded up to the horizon or the group's latest row, whichever is earlier.
+ * `w` is only used for its memory. */
+enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *cfg,
+                              struct text state, const struct counter_addition *add,
+                              struct buffer *out, struct error *err) MUST_USE;
+
+/* A group as the checkpoints of release 0.3.0 store it. */
+struct counter_released {
+    uint64_t n;
+    double last, value;
+};
+/* Appends its state. The counter is plain. The parts of the key are not known, so such a group
+ * with several `of` has no part until it gets a row. */
+void counter_state_of_released(const struct counter_cfg *cfg, struct counter_released group,
+                               struct buffer *out);
+/* Adds `seconds` to all times of a state, in place. A window moves by whole steps. */
+void counter_state_move(const struct counter_cfg *cfg, void *state, double seconds);
+
+/* ---- looking at states ---- */
+
+/* Whether untrusted bytes are safe for all functions here and in prior.h. */
+bool counter_state_is_valid(const struct counter_cfg *cfg, uint64_t key, struct text state);
+
+/* The time of the latest row that gave an event, and the time at which the latest folded event
+ * became known. They are -INFINITY if there is none. */
+double counter_state_latest(struct text state);
+double counter_state_folded(struct text state);
+/* Rows after this time get the values of an empty state, so the group may then be forgotten.
+ * It is INFINITY without a gap, window or half-life, and for the state of a prior. */
+double counter_state_expiry(const struct counter_cfg *cfg, struct text state);
+/* Whether expression k of the group's `of` has the value with this counter_part(). */
+bool counter_state_has_part(const struct counter_cfg *cfg, uint64_t key, struct text state,
+                            size_t k, uint64_t part);
+
+#endif
