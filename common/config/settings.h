@@ -174,7 +174,7 @@ struct join_cfg {
 
 /* A column made of the rows before a row (data/feature/counters/state.h). Durations are in
  * seconds, and 0 where they are not given. */
-enum counter_gives { COUNTER_ROWS, COUNTER_SECONDS };
+enum counter_gives { COUNTER_ROWS, COUNTER_SECONDS, COUNTER_SESSION };
 enum counter_kind { COUNTER_COUNT, COUNTER_SUM, COUNTER_MEAN, COUNTER_LIST };
 struct counter_cfg {
     const char *name;
@@ -193,11 +193,11 @@ struct counter_cfg {
     struct origin at;
 };
 
-/* Whether a counter only counts rows, with no key but name, of, time, gap and gives. */
+/* Whether a counter gives rows or seconds, with no other key but name, of, time and gap. */
 static inline bool counter_is_plain(const struct counter_cfg *c)
 {
-    return c->kind == COUNTER_COUNT && !c->where.text && c->window == 0 &&
-           c->half_life == 0 && c->delay == 0;
+    return c->kind == COUNTER_COUNT && c->gives != COUNTER_SESSION && !c->where.text &&
+           c->window == 0 && c->half_life == 0 && c->delay == 0;
 }
 
 enum eval_counters { EVAL_COUNTERS_SEPARATE, EVAL_COUNTERS_CONTINUED };

@@ -18,9 +18,9 @@ static enum status refuse(const struct counter_cfg *c, const char *why, const ch
 static enum status choose_kind(struct counter_cfg *c, struct error *err)
 {
     int n_kinds = (c->sum.text != NULL) + (c->mean.text != NULL) + (c->last > 0) +
-                  (c->gives == COUNTER_SECONDS);
+                  (c->gives != COUNTER_ROWS);
     if (n_kinds > 1)
-        return refuse(c, "expected only one of 'sum', 'mean', 'last' and 'gives: seconds'",
+        return refuse(c, "expected only one of 'sum', 'mean', 'last' and 'gives'",
                       "write one counter for each of them", err);
     if ((c->last > 0) != (c->value.text != NULL))
         return refuse(c, "a list needs both 'last' and 'value'",
@@ -40,9 +40,12 @@ static enum status check_periods(const struct counter_cfg *c, struct error *err)
     if ((c->gap > 0) + (c->window > 0) + (c->half_life > 0) > 1)
         return refuse(c, "expected only one of 'gap', 'window' and 'half_life'",
                       "write one counter for each of them", err);
-    if (period > 0 && (c->kind == COUNTER_LIST || c->gives == COUNTER_SECONDS))
+    if (period > 0 && (c->kind == COUNTER_LIST || c->gives != COUNTER_ROWS))
         return refuse(c, "'window' and 'half_life' apply only to counts, sums and means",
                       "use 'gap' to start anew after a pause", err);
+    if (c->gives == COUNTER_SESSION && c->gap == 0)
+        return refuse(c, "'gives: session' needs the pause that ends a session",
+                      "for example gap: 30 min", err);
     if (period > 0 && period < SHORTEST_PERIOD)
         return refuse(c, "'window' and 'half_life' must be at least 1 ms",
                       "for example window: 7 d", err);

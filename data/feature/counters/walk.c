@@ -127,16 +127,18 @@ static void fold_with_half_life(struct counter_walk *w, const struct counter_eve
     w->sum = w->sum * kept + weight * e->number + 0.0; /* never -0, as in an empty state */
 }
 
-/* ---- counts and seconds ---- */
+/* ---- counts, seconds and sessions ---- */
 
 static bool starts_anew(const struct counter_walk *w, double time)
 {
     return isinf(w->last) || (w->cfg->gap > 0 && time - w->last > w->cfg->gap);
 }
 
-static double count_or_seconds(const struct counter_walk *w, double time)
+static double count_at(const struct counter_walk *w, double time)
 {
     bool gives_rows = w->cfg->gives == COUNTER_ROWS;
+    if (w->cfg->gives == COUNTER_SESSION)
+        return starts_anew(w, time) ? round(time * 1e3) : w->sum;
     if (starts_anew(w, time)) return gives_rows ? 0 : (double)NAN;
     if (time == w->last) return w->sum;
     if (gives_rows) return w->n;
@@ -145,7 +147,7 @@ static double count_or_seconds(const struct counter_walk *w, double time)
 
 static void fold_count(struct counter_walk *w, double known)
 {
-    if (known > w->last) w->sum = count_or_seconds(w, known);
+    if (known > w->last) w->sum = count_at(w, known);
     w->n = starts_anew(w, known) ? 1 : w->n + 1;
 }
 
@@ -253,7 +255,7 @@ static struct counter_bucket totals_at(const struct counter_walk *w, double time
 static double number_at(const struct counter_walk *w, double time, double prior)
 {
     const struct counter_cfg *cfg = w->cfg;
-    if (counter_remembers_value(cfg)) return count_or_seconds(w, time);
+    if (counter_remembers_value(cfg)) return count_at(w, time);
     const struct counter_bucket total = totals_at(w, time);
     if (cfg->kind != COUNTER_MEAN) return cfg->kind == COUNTER_SUM ? total.sum : total.n;
     if (cfg->smooth > 0 && !isnan(prior))
