@@ -121,7 +121,10 @@ json_t *calibrator_comparison(const struct calibration *c, const char *what,
 {
     const struct settings *s = c->schema->settings;
     json_t *tasks = json_object();
-    for (size_t k = 0; k < (measured ? s->n_scores : s->n_tasks); k++) {
+    /* An evaluation has measured all scores. Other results cover only the tasks' own, which come
+ * first. */
+    size_t n_results = measured ? s->n_scores : s->n_tasks;
+    for (size_t k = 0; k < n_results; k++) {
         if (!c->maps[s->scores[k].task] || !after[k].rows) continue;
         json_object_set_new(tasks, s->scores[k].name,
                             json_pack("{s:o, s:o}", "before",

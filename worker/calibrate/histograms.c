@@ -111,6 +111,7 @@ static int by_place(const void *first, const void *second)
     return a->task != b->task ? compare(a->task, b->task) : compare(a->bin, b->bin);
 }
 
+/* Whether a bin from a checkpoint has a place that exists, and sums that rows can have. */
 static bool is_valid(const struct evidence_bin *b, size_t n_tasks)
 {
     const struct bin_place *p = &b->place;

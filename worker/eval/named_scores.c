@@ -7,6 +7,7 @@
 
 enum { ROWS_AT_ONCE = 256 };
 
+/* Adds the columns that named scores read to those that are kept. False when memory is short. */
 static bool append_columns(const struct ranking *r, struct arena *arena,
                            struct keep_request *keep)
 {

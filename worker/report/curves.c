@@ -64,11 +64,15 @@ static double pass_of(const json_t *line)
     return json_number_value(json_object_get(line, "pass"));
 }
 
-/* A pass that is set aside has the step of the pass before it. */
+/* Whether the line of a pass shows that the job went back to before an earlier line, by a restart
+ * or a rollback. A learnt pass raises the step, so it undoes all lines with its step or a later
+ * one. A pass that is set aside has the step of the pass before it, so at that step it undoes
+ * only passes that were set aside too and are not older. */
 static bool undoes(const json_t *line, const json_t *earlier)
 {
     if (step_of(earlier) != step_of(line)) return step_of(earlier) > step_of(line);
-    return !is_aside(line) || (is_aside(earlier) && pass_of(earlier) >= pass_of(line));
+    if (!is_aside(line)) return true;
+    return is_aside(earlier) && pass_of(earlier) >= pass_of(line);
 }
 
 static void add_pass(void *lines, const struct run_log_line *line)

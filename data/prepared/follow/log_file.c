@@ -36,6 +36,7 @@ static void fail(struct reader *r, enum status st, const char *why)
 /* Reads up to n bytes into r->block; fewer only at the end. */
 static size_t read_block(struct reader *r, size_t n)
 {
+    assert(n <= sizeof r->block);
     size_t total = 0;
     for (size_t got = 1; got && total < n && r->status == ST_OK;
          total += got, r->at += got) {
@@ -54,6 +55,7 @@ static size_t read_block(struct reader *r, size_t n)
     return total;
 }
 
+/* With `as_text`, a compressed file is read decompressed. */
 static void open_reader(struct reader *r, const char *path, bool as_text,
                         struct error *err)
 {
@@ -93,7 +95,7 @@ static uint64_t hash_samples(struct reader *r, uint64_t bytes)
     for (uint64_t i = 0; i < N_SAMPLES && i * SAMPLE_BYTES < bytes; i++) {
         uint64_t at =
             whole ? i * SAMPLE_BYTES : (bytes - SAMPLE_BYTES) * i / (N_SAMPLES - 1);
-        if (r->archive) hash_until(r, at);
+        if (r->archive) hash_until(r, at); /* it cannot seek, so it reads up to there */
         r->at = at;
         size_t n = read_block(r, bytes - at < SAMPLE_BYTES ? bytes - at : SAMPLE_BYTES);
         hash = hash_bytes(r->block, n, hash);
@@ -129,6 +131,9 @@ enum status log_file_check(const struct log_file *f, struct error *err)
                      f->path);
 }
 
+/* The stored bytes are compared first, which is cheap and recognises a file that has grown or
+ * moved. If they differ, one of the two may be compressed, so the texts are compared: whole if
+ * the known file was compressed, and by its samples if only `f` is. */
 enum status log_file_continues(const struct log_file *f, const struct log_file *known,
                                bool *out, struct error *err)
 {

@@ -1,4 +1,5 @@
 /* Applies changes of meaning (hot_changes.h) to the tables and tensors of a plan. */
+#include <assert.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,6 +8,7 @@
 #include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 
+/* Makes a target that would be loaded start from initial values instead. */
 static void restart(struct planning *pl, struct hot_target *t, const char *reason)
 {
     t->action = HOT_INITIALISED;
@@ -19,6 +21,7 @@ static void restart(struct planning *pl, struct hot_target *t, const char *reaso
 /* The plan tells of a change only if it touches something that would be loaded. */
 static void note_feature(struct planning *pl, const struct hot_feature *f)
 {
+    assert((size_t)(f - pl->changes->features) < pl->changes->now->n_features);
     pl->noted[f - pl->changes->features] = true;
 }
 
@@ -53,6 +56,9 @@ static bool has_ids_of(const struct hot_changes *c, size_t feature, const char *
     return !known; /* imported */
 }
 
+/* Whether the rows of the table's source in the checkpoint still mean something for a feature
+ * that reads the table now. `declared` says that the user has named that source in
+ * hot_start.rename. */
 static bool rows_apply(const struct planning *pl, const struct hot_target *t,
                        size_t feature, bool declared)
 {
@@ -129,15 +135,20 @@ static void change_features(struct planning *pl, struct hot_target *t)
         if (f->other_input) {
             restart(pl, t, "its feature has changed");
         } else if (f->inputs) {
-            bool column = i == 1 || !strncmp(p[0].at - 3, "/u/", 3) ||
-                          !strncmp(p[0].at - 3, "/b/", 3);
-            *(column ? &t->outputs : &t->inputs) = f->inputs;
+            const char *kind = p[0].at - 3;
+            bool is_column =
+                i == 1 || !strncmp(kind, "/u/", 3) || !strncmp(kind, "/b/", 3);
+            if (is_column)
+                t->outputs = f->inputs;
+            else
+                t->inputs = f->inputs;
         }
     }
 }
 
 /* ---- tensors of tasks ---- */
 
+/* Whether the tensor's name begins with this unit, after the prefix of an ensemble's member. */
 static bool is_of(const char *name, const char *unit)
 {
     name += hot_member(name).n;
@@ -176,7 +187,9 @@ static void change_task(struct planning *pl, struct hot_target *t,
     const struct hot_task *k = &pl->changes->tasks[t->task];
     if (!k->note.reason) return;
     bool output = is_output(pl, t->name);
-    if (!output && !(k->other_units && is_tower(t->name))) return;
+    /* A change of units touches the whole tower, and any other change only its output. */
+    bool is_touched = output || (k->other_units && is_tower(t->name));
+    if (!is_touched) return;
     note_task(pl, t->task);
     if (k->other_output) {
         restart(pl, t, "its task has changed");
