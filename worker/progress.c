@@ -129,6 +129,8 @@ enum status progress_report(struct train_run *r, struct error *err)
     return st;
 }
 
+/* A trainer's counts end with it, as after each pass of a followed job. They are kept, so that
+ * later reports can add those of the next trainer. */
 enum status progress_keep(struct train_run *r, struct error *err)
 {
     struct worker_progress *own = mem_zeroed(1, progress_bytes(r));

@@ -195,6 +195,8 @@ static enum status read_calibration(const struct train_run *r, struct error *err
     return st;
 }
 
+/* The leader reads the calibration of the run's resulting checkpoint, if there is one yet, and
+ * shares it with all workers. */
 enum status validation_load_calibration(struct train_run *r, struct error *err)
 {
     struct session *s = r->spec->session;

@@ -61,7 +61,7 @@ void histograms_add(struct histograms *t, const struct labelled_logit *row)
     if (isnan(row->label) || !isfinite(row->logit)) return;
     double z = fmax(fmin((double)row->logit, CALIBRATION_REACH), -CALIBRATION_REACH);
     double units = fmin((double)row->weight, LARGEST_WEIGHT) / WEIGHT_UNIT;
-    if (!(units >= 1)) return; /* the weight is too small to count, or NaN */
+    if (!(units >= 1)) return; /* the weight is too small to count */
     uint32_t bin = (uint32_t)((z + CALIBRATION_REACH) * HISTOGRAM_BINS_PER_UNIT);
     struct exact_bin one = {.weight = (int64_t)units,
                             .positive = (int64_t)(units * (double)row->label),

@@ -315,7 +315,9 @@ enum status session_open_data(struct session *s, struct error *err)
 
 /* ---- names of the data ---- */
 
-/* The released digest where there is one that is cheap enough, else the current kind. */
+/* Gives a digest under which the same files keep the name that releases up to 0.2.0 gave them.
+ * That kind reads all files, so data.one_pass gets the current kind, and so do Parquet files,
+ * which have no other. Without data it is empty. */
 static enum status lasting_digest(const struct session *s, const struct dataset *d,
                                   bool side_filters, char out[DATASET_DIGEST],
                                   struct error *err)
@@ -348,11 +350,13 @@ enum status session_data_name(const struct session *s, char out[SESSION_DATA_NAM
 static enum status released_digest(const struct session *s, struct ckpt *ckpt,
                                    char out[SESSION_DIGEST], struct error *err)
 {
+    /* An empty digest is one that cannot be computed, so "-" stands for no validation files. */
     char train[DATASET_DIGEST], valid[DATASET_DIGEST] = "-";
     TRY(dataset_released_digest(s->train, false, train, err));
     if (has_valid_files(s)) TRY(dataset_released_digest(s->valid, false, valid, err));
     join_digests(s, train, valid, out);
     if (*train && *valid) return ST_OK;
+    /* From here on, a return before the last leaves a digest that differs from the checkpoint's. */
     const char *then = ckpt_meta(ckpt)->data_digest;
     TRY(ckpt_read_state(ckpt, err));
     const struct named_array *rows = ckpt_find_state(ckpt, "data_rows");

@@ -158,15 +158,18 @@ static bool add_block(struct store *s, size_t least)
     return true;
 }
 
-/* NULL when memory is short. */
+/* Takes n words from the first block, from the current one on, that has room for them, or else
+ * from a new block. NULL when memory is short. */
 static uint32_t *take_words(struct store *s, size_t n)
 {
     uint32_t *words = NULL;
     pthread_mutex_lock(&s->lock);
-    for (; s->block < s->n_blocks && s->used_words + n > s->blocks[s->block].n;
-         s->block++)
+    while (s->block < s->n_blocks && s->used_words + n > s->blocks[s->block].n) {
+        s->block++;
         s->used_words = 0;
+    }
     if (s->block < s->n_blocks || add_block(s, n)) {
+        assert(s->used_words + n <= s->blocks[s->block].n);
         words = s->blocks[s->block].words + s->used_words;
         s->used_words += n;
     }
@@ -364,7 +367,8 @@ static void set_factor(const struct record *r, uint32_t *record)
     memcpy(record + r->factor, &factor, sizeof factor);
 }
 
-/* As funnel_label() does, for each step. */
+/* In a funnel, the label of a step says that this step and all before it were reached, so it
+ * becomes the product of their labels, as in funnel_label(). */
 static void multiply_labels(const struct record *r, uint32_t *record)
 {
     const struct sizes_cfg *steps = &r->schema->settings->model.steps;

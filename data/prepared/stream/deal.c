@@ -38,7 +38,8 @@ struct dealer {
     struct arena arena;
 };
 
-static enum status fill(struct dealer *d, const struct layout *layout, struct error *err)
+static enum status assign_lanes(struct dealer *d, const struct layout *layout,
+                                struct error *err)
 {
     const struct stream_spec *spec = d->spec;
     size_t n = team_size(d->team);
@@ -68,7 +69,7 @@ enum status dealer_create(const struct dataset *data, const struct stream_spec *
     d->shuffle = data->spec.schema->settings->data.shuffle;
     d->lane_rows = spec->batch_size / spec->n_lanes;
     d->n_threads = parallel_threads(data->spec.threads, SIZE_MAX);
-    enum status st = fill(d, &data->inputs.layout, err);
+    enum status st = assign_lanes(d, &data->inputs.layout, err);
     if (st == ST_OK)
         *out = d;
     else
@@ -108,6 +109,7 @@ static size_t lane_at(const struct dealer *d, uint64_t n_rows, uint64_t position
         *end = (position / d->lane_rows + 1) * d->lane_rows;
         return position / d->lane_rows % n_lanes;
     }
+    /* This inverts partition_part(). */
     size_t lane = (size_t)((((__uint128_t)position + 1) * n_lanes - 1) / n_rows);
     assert(lane < n_lanes);
     *end = partition_part(n_rows, lane, n_lanes).end;
@@ -152,6 +154,7 @@ static void deal_slice(struct dealer *d, uint64_t n_rows, uint64_t position,
     }
 }
 
+/* Whether all n rows from this position on belong to this worker's lanes. */
 static bool stays_here(const struct dealer *d, uint64_t n_rows, uint64_t position,
                        size_t n)
 {
@@ -168,6 +171,8 @@ static enum status keep_slice(struct dealer *d, struct dealt_slice s, struct err
     return ST_OK;
 }
 
+/* Keeps the slices of a part that are wholly this worker's, and divides the others among the
+ * messages. */
 static enum status deal_part(struct dealer *d, uint64_t n_rows,
                              const struct pass_part *part, struct error *err)
 {
@@ -269,6 +274,7 @@ static size_t order_lane(const struct dealer *d, const struct pass *pass, size_t
     const struct stream_spec *spec = d->spec;
     uint32_t *order = hand->order + hand->first[own];
     size_t n = 0, stride = (spec->lane_end - spec->lane_first) * d->lane_rows;
+    /* Unshuffled, the store has the batches of this worker's lanes in turn. */
     if (!d->shuffle) {
         for (size_t batch = own * d->lane_rows; batch < hand->store->n; batch += stride)
             for (size_t i = batch; i < batch + d->lane_rows && i < hand->store->n; i++)

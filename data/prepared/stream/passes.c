@@ -44,13 +44,13 @@ static void *run_stage(void *arg)
 }
 
 /* Without a thread the work is done at once. */
-static void start(struct stage *s)
+static void start_stage(struct stage *s)
 {
     if (background_start(&s->thread, "passes", "a thread", run_stage, s, NULL) != ST_OK)
         run_stage(s);
 }
 
-static enum status finish(struct stage *s, struct error *err)
+static enum status await_stage(struct stage *s, struct error *err)
 {
     background_join(&s->thread);
     if (s->status != ST_OK && err) *err = s->err;
@@ -69,8 +69,8 @@ static enum status take_pass(struct passes *p, struct error *err)
 
 /* ---- opening ---- */
 
-static enum status fill(struct passes *p, const struct dataset *d,
-                        const struct record *record, struct error *err)
+static enum status start_reading(struct passes *p, const struct dataset *d,
+                                 const struct record *record, struct error *err)
 {
     const struct stream_spec *spec = p->spec;
     const struct feed_spec feed = {d, spec->seed, spec->n_lanes, spec->batch_size};
@@ -83,7 +83,7 @@ static enum status fill(struct passes *p, const struct dataset *d,
     TRY(spec->position ? feed_one_pass(&feed, spec->position, &p->feed, err)
                        : feed_in_order(&feed, spec->start_step, &p->feed, err));
     p->is_reading = true;
-    start(&p->read);
+    start_stage(&p->read);
     return ST_OK;
 }
 
@@ -97,7 +97,7 @@ enum status passes_open(const struct dataset *d, const struct record *record,
     p->team = d->spec.team;
     p->read = (struct stage){.passes = p, .work = read_pass};
     p->take = (struct stage){.passes = p, .work = take_pass};
-    enum status st = fill(p, d, record, err);
+    enum status st = start_reading(p, d, record, err);
     if (st == ST_OK)
         *out = p;
     else
@@ -134,23 +134,26 @@ static const struct pass *current(const struct passes *p)
     return p->n_recent ? &p->recent[p->n_recent - 1] : NULL;
 }
 
+/* Sends the rows of the pass that has been read to their workers. Storing them, and reading the
+ * pass after it, go on in the background. */
 static enum status deal_next(struct passes *p, struct error *err)
 {
     assert(p->is_reading && !p->has_next);
-    TRY(team_agree(p->team, finish(&p->read, err), err));
+    TRY(team_agree(p->team, await_stage(&p->read, err), err));
     TRY(p->feed->finish(p->feed, &p->next, err));
     TRY(dealer_deal(p->dealer, &p->next, err));
     p->has_next = true;
-    start(&p->take);
+    start_stage(&p->take);
     p->is_reading = !p->next.is_last && end_step(&p->next) < p->spec->end_step;
-    if (p->is_reading) start(&p->read);
+    if (p->is_reading) start_stage(&p->read);
     return ST_OK;
 }
 
+/* Makes the dealt pass the current one, once its rows are stored. */
 static enum status begin_next(struct passes *p, uint64_t step, struct error *err)
 {
     assert(p->has_next);
-    TRY(team_agree(p->team, finish(&p->take, err), err));
+    TRY(team_agree(p->team, await_stage(&p->take, err), err));
     const struct hand done = p->hands[0];
     p->hands[0] = p->hands[1];
     p->hands[1] = done;
@@ -203,6 +206,7 @@ enum status passes_reach(struct passes *p, uint64_t step, bool *ended, struct er
 void passes_rows(const struct passes *p, size_t lane, struct batch_rows *rows)
 {
     const struct hand *h = &p->hands[0];
+    assert(lane < p->spec->lane_end - p->spec->lane_first);
     size_t lane_rows = p->spec->batch_size / p->spec->n_lanes;
     uint64_t n = h->first[lane + 1] - h->first[lane];
     uint64_t at = (rows->step - current(p)->start.first_step) * lane_rows;

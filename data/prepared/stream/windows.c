@@ -58,7 +58,8 @@ static uint64_t window_of_step(const struct windows *s, uint64_t step)
     return step / s->steps_per_epoch * s->windows_per_epoch + position / s->window_rows;
 }
 
-/* A window has the lane's rows from *from on. */
+/* The number of the lane's rows in a window, which has them from *from on. A shorter lane may
+ * have none in the last window of an epoch. */
 static size_t rows_in_window(const struct windows *s, const struct lane *l,
                              uint64_t window, uint64_t *from)
 {
@@ -68,6 +69,8 @@ static size_t rows_in_window(const struct windows *s, const struct lane *l,
 
 /* ---- reading ---- */
 
+/* Loads the rows of a lane's window, and shuffles them. The order depends only on the seed, the
+ * epoch, the lane and the window, so every layout of workers gets the same. */
 static enum status read_window(struct windows *s, size_t lane, uint64_t window,
                                struct error *err)
 {
@@ -96,7 +99,8 @@ static size_t lane_to_read(const struct windows *s)
     size_t best = SIZE_MAX;
     for (size_t i = 0; i < s->n_lanes; i++) {
         const struct lane *l = &s->lanes[i];
-        if (l->loading > s->last_window || l->loading > l->current + 1) continue;
+        bool has_space = l->loading <= l->current + 1; /* of its two windows */
+        if (l->loading > s->last_window || !has_space) continue;
         if (best == SIZE_MAX || l->loading < s->lanes[best].loading) best = i;
     }
     return best;
@@ -143,7 +147,8 @@ static enum status make_lane(struct windows *s, const struct record *record, siz
     return arena_status(&s->arena, "window", err);
 }
 
-static enum status fill(struct windows *s, const struct record *record, struct error *err)
+static enum status start_reading(struct windows *s, const struct record *record,
+                                 struct error *err)
 {
     const struct stream_spec *spec = s->spec;
     uint64_t n = dataset_rows(s->d), longest = (n + spec->n_lanes - 1) / spec->n_lanes;
@@ -185,7 +190,7 @@ enum status windows_open(const struct dataset *d, const struct record *record,
     s->epoch = UINT64_MAX;
     pthread_mutex_init(&s->lock, NULL);
     pthread_cond_init(&s->changed, NULL);
-    enum status st = fill(s, record, err);
+    enum status st = start_reading(s, record, err);
     if (st == ST_OK)
         *out = s;
     else
@@ -253,8 +258,11 @@ enum status windows_rows(struct windows *s, size_t lane, struct batch_rows *rows
 
 uint64_t windows_end(const struct windows *s, uint64_t step)
 {
-    uint64_t in_epoch = step % s->steps_per_epoch, steps = s->window_rows / s->lane_rows;
-    return step + smaller(steps - in_epoch % steps, s->steps_per_epoch - in_epoch);
+    /* The rows in memory end with the step's window, and the last window ends with the epoch. */
+    uint64_t in_epoch = step % s->steps_per_epoch;
+    uint64_t window_steps = s->window_rows / s->lane_rows;
+    uint64_t left_in_window = window_steps - in_epoch % window_steps;
+    return step + smaller(left_in_window, s->steps_per_epoch - in_epoch);
 }
 
 double windows_wait_s(const struct windows *s)
