@@ -66,7 +66,8 @@ static enum status add_event(struct history *h, const struct journal_record *rec
                              .lanes = p->lanes,
                              .accepted = record->kind == RECORD_ACCEPT,
                              .aside = p->aside != NULL,
-                             .configures = p->config != NULL};
+                             .configures = p->config != NULL,
+                             .first_version = h->n_versions};
     return ST_OK;
 }
 
@@ -101,14 +102,25 @@ static enum status add_files(struct history *h, struct file_entries files,
 }
 
 /* A review or a version belongs to the newest event of its pass, if the journal still has one. */
-static enum status add_outcome(struct history *h, const struct journal_record *record,
-                               uint64_t pass, struct error *err)
+static enum status add_review(struct history *h, const struct journal_record *record,
+                              struct error *err)
 {
-    struct pass_event *e = pass ? history_find(h, pass) : NULL;
+    struct pass_event *e = history_find(h, record->review.pass);
     if (!e) return ST_OK;
+    e->review = codec_keep(&RECORD_CODEC, record, &h->records);
+    return e->review ? ST_OK : no_memory(err);
+}
+
+static enum status add_version(struct history *h, const struct journal_record *record,
+                               struct error *err)
+{
     const struct journal_record *kept = codec_keep(&RECORD_CODEC, record, &h->records);
-    *(record->kind == RECORD_REVIEW ? &e->review : &e->version) = kept;
-    return kept ? ST_OK : no_memory(err);
+    if (!kept || !ARRAY_RESERVE(h->versions, h->max_versions, h->n_versions + 1))
+        return no_memory(err);
+    h->versions[h->n_versions++] = kept;
+    struct pass_event *e = history_find(h, record->version.pass);
+    if (e) e->version = kept;
+    return ST_OK;
 }
 
 static enum status add_record(void *history, const struct journal_record *record,
@@ -126,9 +138,9 @@ static enum status add_record(void *history, const struct journal_record *record
         if (record->skip.copy_of) TRY(add_copy(h, record, err));
         return add_files(h, record->skip.files, err);
     case RECORD_REVIEW:
-        return add_outcome(h, record, record->review.pass, err);
+        return add_review(h, record, err);
     case RECORD_VERSION:
-        return add_outcome(h, record, record->version.pass, err);
+        return add_version(h, record, err);
     case RECORD_ROLLBACK:
         return history_roll_back(h, record->n, &record->rollback, err);
     case RECORD_SNAPSHOT:
@@ -153,6 +165,7 @@ void history_close(struct history *h)
     mem_free(h->events);
     mem_free(h->rollbacks);
     mem_free(h->copies);
+    mem_free(h->versions);
     mem_free(h->files.v);
     *h = (struct history){0};
 }

@@ -18,6 +18,7 @@ struct pass_event {
     bool configures; /* it is the first pass of a configuration that is not undone */
     /* The newest records about it, or NULL. */
     const struct journal_record *review, *version;
+    size_t first_version; /* the index in `versions` of the first that came after it */
 };
 
 static inline bool pass_event_trains(const struct pass_event *e)
@@ -40,6 +41,8 @@ struct history {
     size_t n_rollbacks, max_rollbacks;
     const struct journal_record **copies; /* the `skip` records with a copy_of */
     size_t n_copies, max_copies;
+    const struct journal_record **versions; /* all `version` records */
+    size_t n_versions, max_versions;
     uint64_t first_record; /* above 1 if the journal has been trimmed */
     /* What has been read of which files, in order: a later entry supersedes an earlier one. */
     struct file_entries files;

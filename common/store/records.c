@@ -145,6 +145,11 @@ static const struct codec REVIEW_CODEC = CODEC(struct review_record,
     FIELD(struct review_record, waiting, REQUIRED),
     FIELD_LIST(struct review_record, released, TEXT_CODEC, REQUIRED));
 
+const struct codec EARLY_TABLE_CODEC = CODEC(struct early_table,
+    FIELD(struct early_table, id, REQUIRED),
+    FIELD_OBJECT(struct early_table, version, SIDE_VERSION_CODEC, REQUIRED),
+    FIELD(struct early_table, replaces, REQUIRED));
+
 static const struct codec VERSION_CODEC = CODEC(struct version_record,
     FIELD(struct version_record, pass, REQUIRED),
     FIELD_NAMED("version", struct version_record, number, REQUIRED),
@@ -153,6 +158,7 @@ static const struct codec VERSION_CODEC = CODEC(struct version_record,
     FIELD(struct version_record, job, OPTIONAL),
     FIELD(struct version_record, replaces, OPTIONAL),
     FIELD_HASH(struct version_record, side_tables, OPTIONAL),
+    FIELD_LIST(struct version_record, early, EARLY_TABLE_CODEC, OPTIONAL),
     FIELD(struct version_record, failed, OPTIONAL));
 
 static const struct codec LOSS_PAIR_CODEC = CODEC(struct loss_pair,

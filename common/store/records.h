@@ -186,6 +186,17 @@ struct review_record {
     struct text_list released; /* tasks that are served from now on */
 };
 
+/* A side table that a version has before any learnt pass (worker/follow/early_tables.h). */
+struct early_table {
+    const char *id;
+    struct side_version version;
+    uint64_t replaces; /* the `state` of the version that the newest learnt pass had */
+};
+struct early_tables {
+    struct early_table *v;
+    size_t n;
+};
+
 /* A version has its number. It is written afterwards. */
 struct version_record {
     uint64_t pass; /* that led to it; 0: none */
@@ -194,6 +205,7 @@ struct version_record {
     const char *job;      /* its id, which the versions name; NULL in older journals */
     const char *replaces; /* the id of the version that was being served, or NULL */
     uint64_t side_tables; /* a hash of them */
+    struct early_tables early;
     bool failed; /* to be written; the record is repeated whenever this changes */
 };
 
@@ -276,7 +288,7 @@ struct newest_record {
 
 extern const struct codec RECORD_CODEC, PASS_RECORD_CODEC, FILE_ENTRY_CODEC,
     JOIN_CHANGE_CODEC, SIDE_VERSION_CODEC, EVENT_BATCH_CODEC, DELIVERY_FILE_CODEC,
-    TIME_SPAN_CODEC, EVENT_TALLY_CODEC;
+    TIME_SPAN_CODEC, EVENT_TALLY_CODEC, EARLY_TABLE_CODEC;
 
 const char *record_kind_name(enum record_kind kind);
 /* A deep copy in one block (mem_free). */

@@ -219,6 +219,20 @@ def side_rewritten(w, rng):
         w.side.rewrite()
 
 
+@fault(has_side, weight=2, claims="side")
+def side_rewritten_between_rows(w, rng):
+    for tick in sorted(rng.sample(range(2, w.setup.n_ticks - CALM), 2)):
+        yield tick
+        w.job.look()
+        passes = w.job.passes()
+        w.tell("the side table is rewritten, and the job looks before more rows arrive")
+        w.side.rewrite()
+        w.clock.advance(60)
+        w.job.look()
+        if passes and passes[-1]["outcome"] == "learnt" and passes[-1].get("version"):
+            w.quiet_tables.append((w.side.edition, len(w.job.looks) - 1))
+
+
 @fault(has_side, weight=3, claims="side run")
 def side_broken(w, rng):
     first, end = span(w, rng, longest=3, earliest=4)

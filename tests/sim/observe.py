@@ -3,8 +3,10 @@
 import collections
 import ctypes
 import functools
+import json
 import math
 import os
+import struct
 from typing import NamedTuple
 
 from setup import COUNTER_UNIT, ROW_UNIT
@@ -49,6 +51,7 @@ def user_counts(job):
 class Version(NamedTuple):
     inputs: frozenset  # a server refuses a request with any other
     loss: float  # of the task click, expected on healthy traffic
+    editions: tuple  # of each row of its side table
 
 
 class _Value(ctypes.Structure):
@@ -79,6 +82,32 @@ def _request(inputs):
     return values
 
 
+def _bundle(path):
+    """The header and the sections of a file, as docs/internals/bundle-format.md lays them out."""
+    with open(path, "rb") as file:
+        data = file.read()
+    at = 64 + struct.unpack_from("<Q", data, 16)[0]
+    header, sections = json.loads(data[64:at]), {}
+    for name, kind, rows, cols, _ in header["sections"]:
+        at += -at % 64
+        size = rows * max(cols, 1) * int(kind[1:]) // 8
+        sections[name] = data[at : at + size]
+        at += size
+    return header, sections
+
+
+def _editions(job, number):
+    served = os.path.join(job.root, "served")
+    header, _ = _bundle(os.path.join(served, str(number), "model.mtps"))
+    if not job.world.side or not header.get("side_parts"):
+        return ()
+    _, sections = _bundle(os.path.join(served, "parts", header["side_parts"][0] + ".mtps"))
+    columns = header["joins"][0][1]
+    offsets = memoryview(sections["join/0/offsets"]).cast("Q")
+    cells = range(columns.index("edition"), len(offsets) - 1, len(columns))
+    return tuple(int(sections["join/0/bytes"][offsets[i] : offsets[i + 1]]) for i in cells)
+
+
 def version(job, number):
     """Scores a version with the serving library. None if it cannot be loaded or does not answer."""
     lib, model, scorer = _library(job.program.library), ctypes.c_void_p(), ctypes.c_void_p()
@@ -96,4 +125,4 @@ def version(job, number):
         return None
     pairs = zip((click_rate(probe["item"]) for probe in _PROBES), scores[::n_tasks], strict=True)
     loss = -sum(p * math.log(score) + (1 - p) * math.log(1 - score) for p, score in pairs) / len(_PROBES)
-    return Version(frozenset(inputs), loss)
+    return Version(frozenset(inputs), loss, _editions(job, number))

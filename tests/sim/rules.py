@@ -19,6 +19,7 @@ import plain
 from evidence import UNLEARNT, about_pass, about_paths, assign
 from faults import LASTING_CHANGE
 from setup import CALM, MAX_COUNTER, WAIT
+from traffic import N_ITEMS
 
 # A model that has learnt nothing has a loss of 0.67, and the best has 0.44. One pass of the log shows
 # a difference of this size at about three standard deviations.
@@ -74,9 +75,11 @@ class _Judge:
         self.counters_are_true()
         self.eviction_follows_the_log()
         self.versions_are_no_worse()
+        self.served_tables_are_whole()
         self.metrics_show_the_version()
         self.job_survives()
         self.job_keeps_up()
+        self.tables_need_no_pass()
         self.job_ends_up_to_date()
         healthy = [p for p in self.e.passes if self.is_healthy(p)]
         return Verdict(self.breaches, len(healthy), len(self.false_alarms))
@@ -321,6 +324,12 @@ class _Judge:
                     self.breach(3, "request refused", f"version {number} lacks the input {name}, without a warning")
             before = version
 
+    def served_tables_are_whole(self):
+        for number, version in self.e.versions.items():
+            editions = version.editions if version else ()
+            if editions and (len(editions) != N_ITEMS or set(editions) - self.w.side.whole):
+                self.breach(3, "broken table served", f"version {number} has a side table that was not whole")
+
     def check_rollback(self, number, restored):
         new, old = self.e.versions[number], self.e.versions.get(restored)
         if old and new.loss > old.loss + CLEARLY_WORSE:
@@ -373,6 +382,16 @@ class _Judge:
         looks = self.e.looks
         is_long = j >= i and looks[j].time >= looks[i].time + seconds
         return is_long and not any(look.obstacles - {"stopped"} for look in looks[i : j + 1])
+
+    def tables_need_no_pass(self):
+        for edition, i in self.w.quiet_tables:
+            before, look = self.e.looks[i - 1], self.e.looks[i]
+            has_learnt = look.metrics.get("pass") != before.metrics.get("pass")
+            if has_learnt or before.obstacles or look.obstacles or not self.e.versions.get(look.version):
+                continue
+            is_served = edition in self.e.versions[look.version].editions
+            if not is_served and not self.e.was_reported("side table", ("version_held",), i, i + 1):
+                self.breach(4, "table not published", f"in tick {look.tick}, a new side table waits for a pass")
 
     def job_ends_up_to_date(self):
         s, passes = self.setup, self.e.passes

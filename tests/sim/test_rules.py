@@ -112,6 +112,10 @@ class Rules(unittest.TestCase):
         self.change_row(edition=None)
         self.assertEqual(self.kinds(), {"broken side table"})
 
+    def test_a_served_table_that_is_cut_off_is_found(self):
+        self.change_version(editions=self.e.versions[9].editions[1:])
+        self.assertEqual(self.kinds(), {"broken table served"})
+
     def test_an_emptied_table_is_found(self):
         self.e.user_counts.clear()
         self.assertEqual(self.kinds(), {"evicted too soon"})

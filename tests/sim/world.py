@@ -49,6 +49,7 @@ class World:
         self.alarms = []  # (what, chunks): bad data that the guard must find
         self.rollbacks = []  # (the version of the last pass that stays, the version that the rollback made)
         self.accepted = set()  # passes that an operator has accepted
+        self.quiet_tables = []  # (edition, look): a side table that a job without rows must publish in that look
         self.restarts = 0  # with another configuration
         self.complaints = []  # (rule, kind, text): what an operator saw go wrong
 

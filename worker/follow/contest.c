@@ -18,27 +18,39 @@
 
 /* ---- what is served ---- */
 
-enum status contest_candidate(struct follow_run *f, struct publish_request *out,
-                              struct error *err)
+struct publish_request contest_candidate(const struct follow_run *f,
+                                         const struct version_tables *tables)
 {
-    *out = (struct publish_request){.session = f->spec->session,
+    return (struct publish_request){.session = f->spec->session,
                                     .client = f->spec->client,
-                                    .step = f->run.state.step};
-    return join_state_tables(f->stage->log.joins, false, &out->side_tables, err);
+                                    .step = f->run.state.step,
+                                    .side_tables = &tables->data};
 }
 
-/* Identifies the side tables that a version would have; 0 if it has none. Below RUN_DIR/joins/,
- * the path of a side table's copy tells its contents, so only that part counts. */
-static uint64_t hash_side_tables(const struct settings *s, const struct data_cfg *data)
+/* Below a folder `joins`, the path of a side table's copy tells its contents. */
+uint64_t contest_hash_tables(const struct follow_run *f,
+                             const struct version_tables *tables)
 {
+    const struct data_cfg *data = &tables->data;
     uint64_t hash = 0;
-    for (size_t j = 0; s->publish.with_joins && j < data->n_joins; j++) {
+    for (size_t j = 0; f->settings->publish.with_joins && j < data->n_joins; j++) {
         if (data->joins[j].events.given) continue;
         const char *name = data->joins[j].source.files.v[0];
         for (const char *next; (next = strstr(name, "/joins/"));) name = next + 1;
         hash = hash_bytes(name, strlen(name), hash);
     }
     return hash;
+}
+
+static enum status hash_current_tables(struct follow_run *f, uint64_t *out,
+                                       struct error *err)
+{
+    struct arena arena = {0};
+    struct version_tables tables;
+    enum status st = early_tables_current(f, &arena, &tables, err);
+    if (st == ST_OK) *out = contest_hash_tables(f, &tables);
+    arena_close(&arena);
+    return st;
 }
 
 /* A job owns the versions that its journal has recorded. A later one with its id comes from a
@@ -75,14 +87,14 @@ static const struct contest_record *last_comparison(const struct follow_run *f,
 
 enum status contest_read(struct follow_run *f, struct contest *out, struct error *err)
 {
-    struct publish_request candidate;
-    TRY(contest_candidate(f, &candidate, err));
+    uint64_t side_tables;
+    TRY(hash_current_tables(f, &side_tables, err));
     const struct journal_record *last = journal_last(f->journal, RECORD_VERSION);
     const struct served_version *served = publisher_served(f->spec->publisher);
     const struct contest_record *compared = last_comparison(f, served);
     *out = (struct contest){
         .served = served,
-        .side_tables = hash_side_tables(f->settings, candidate.side_tables),
+        .side_tables = side_tables,
         .is_other_job = is_other_job(served, last ? &last->version : NULL),
         .why = "the model has not yet been compared with the served one on new rows"};
     bool serves_recorded = served->number && last;
@@ -103,13 +115,12 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
 
 /* Scores the rows of a pass with the model and with the served version. It takes the files that
  * begin in this pass, or else the one that the pass continues. */
-static enum status score_pass(struct follow_run *f, const struct file_entries *files,
-                              struct arena *arena, struct paired_scores *tasks,
-                              struct error *err)
+static enum status score_pass(struct follow_run *f, const struct version_tables *tables,
+                              const struct file_entries *files, struct arena *arena,
+                              struct paired_scores *tasks, struct error *err)
 {
-    struct publish_request candidate;
+    const struct publish_request candidate = contest_candidate(f, tables);
     const struct data_cfg *joined;
-    TRY(contest_candidate(f, &candidate, err));
     TRY(join_state_tables(f->stage->log.joins, true, &joined, err));
     struct settings settings = *f->settings;
     struct source_cfg source = settings.data.train;
@@ -215,6 +226,15 @@ static void judge_round(const struct settings *s, struct round *r)
     r->outcome.matches = !*r->why;
 }
 
+static enum status allocate_round(const struct follow_run *f, struct round *r,
+                                  struct arena *arena, struct error *err)
+{
+    ARENA_ARRAY(arena, r->scores, f->settings->n_tasks);
+    ARENA_ARRAY(arena, r->rows, SERVED_MOST_ROWS);
+    ARENA_ARRAY(arena, r->outcome.tasks.v, f->settings->n_tasks);
+    return arena_status(arena, "rows to compare", err);
+}
+
 /* Scores both models on the pass, and records the outcome. If they cannot be compared, a new job
  * and a model that has lost before go on waiting, and any other model passes. */
 static enum status compare_on_pass(struct follow_run *f, const struct follow_pass *p,
@@ -222,12 +242,12 @@ static enum status compare_on_pass(struct follow_run *f, const struct follow_pas
                                    struct error *err)
 {
     struct error why;
+    struct version_tables tables;
     assert(r->contest.is_open);
-    ARENA_ARRAY(arena, r->scores, f->settings->n_tasks);
-    ARENA_ARRAY(arena, r->rows, SERVED_MOST_ROWS);
-    ARENA_ARRAY(arena, r->outcome.tasks.v, f->settings->n_tasks);
-    TRY(arena_status(arena, "rows to compare", err));
-    enum status st = score_pass(f, &p->record->pass.files, arena, r->scores, &why);
+    TRY(allocate_round(f, r, arena, err));
+    TRY(early_tables_current(f, arena, &tables, err));
+    enum status st =
+        score_pass(f, &tables, &p->record->pass.files, arena, r->scores, &why);
     if (st == ST_PEER) return error_set(err, st, "%s", why.text);
     if (st == ST_OK) {
         judge_round(f->settings, r);
@@ -257,12 +277,10 @@ static bool has_record_after(const struct follow_run *f, enum record_kind kind,
  * version. */
 static enum status may_be_open(struct follow_run *f, bool *out, struct error *err)
 {
-    struct publish_request candidate;
+    uint64_t side_tables;
     const struct journal_record *last = journal_last(f->journal, RECORD_VERSION);
-    TRY(contest_candidate(f, &candidate, err));
-    *out =
-        !f->versions.is_uncontested || !last ||
-        last->version.side_tables != hash_side_tables(f->settings, candidate.side_tables);
+    TRY(hash_current_tables(f, &side_tables, err));
+    *out = !f->versions.is_uncontested || !last || last->version.side_tables != side_tables;
     return ST_OK;
 }
 
@@ -276,7 +294,7 @@ enum status contest_compare(struct follow_run *f, const struct follow_pass *p,
     if (!r.contest.is_open) return ST_OK;
     bool is_other_job = r.contest.is_other_job;
     /* A replayed pass is not compared again if the journal has gone on to a comparison, or to a
- * version that is not contested by another job's. */
+     * version that is not contested by another job's. */
     bool is_decided =
         has_record_after(f, RECORD_CONTEST, p->record->n) ||
         (!is_other_job && has_record_after(f, RECORD_VERSION, p->record->n));
@@ -298,4 +316,50 @@ enum status contest_compare(struct follow_run *f, const struct follow_pass *p,
     enum status st = compare_on_pass(f, p, &r, &arena, err);
     arena_close(&arena);
     return st;
+}
+
+/* ---- side tables without a pass ---- */
+
+/* An older pass that was accepted later says less about today's tables. */
+static const struct pass_event *newest_learnt(const struct history *h)
+{
+    const struct pass_event *newest = NULL;
+    for (const struct pass_event *e = h->events; e < h->events + h->n_events; e++)
+        if (pass_event_trains(e) && (!newest || e->pass > newest->pass)) newest = e;
+    return newest;
+}
+
+static enum status judge_on_learnt(struct follow_run *f, const struct version_tables *tables,
+                                   const struct history *h, struct round *r,
+                                   struct arena *arena, struct error *err)
+{
+    const struct pass_event *e = newest_learnt(h);
+    size_t n_labels = 0;
+    if (!e) return error_set(err, ST_NOINPUT, "the journal has no learnt pass");
+    TRY(allocate_round(f, r, arena, err));
+    TRY(score_pass(f, tables, &e->record->pass.files, arena, r->scores, err));
+    for (size_t k = 0; k < f->settings->n_tasks; k++) n_labels += r->scores[k].n;
+    if (!n_labels)
+        return error_set(err, ST_DATA, "the files of pass %" PRIu64 " give no labels", e->pass);
+    judge_round(f->settings, r);
+    return ST_OK;
+}
+
+enum status contest_try_tables(struct follow_run *f, const struct version_tables *tables,
+                               bool *matches, struct error *why, struct error *err)
+{
+    struct history h;
+    struct arena arena = {0};
+    struct round r = {0};
+    enum status st = history_read(f->settings->run_dir, &h, why);
+    if (st == ST_OK) st = judge_on_learnt(f, tables, &h, &r, &arena, why);
+    arena_close(&arena);
+    history_close(&h);
+    if (st == ST_PEER) return error_set(err, st, "%s", why->text);
+    *matches = st == ST_OK && r.outcome.matches;
+    if (st == ST_OK)
+        error_set(why, ST_OK, "%s", r.why);
+    else
+        error_wrap(why, st, "a side table has changed, but cannot be tried on the last rows");
+    return ST_OK;
 }

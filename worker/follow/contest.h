@@ -7,11 +7,14 @@
 #ifndef MTPS_WORKER_FOLLOW_CONTEST_H
 #define MTPS_WORKER_FOLLOW_CONTEST_H
 
-#include "worker/follow/follow_run.h"
+#include "worker/follow/early_tables.h"
 
-/* The model as it is now, with the side tables of the newest learnt pass. */
-enum status contest_candidate(struct follow_run *f, struct publish_request *out,
-                              struct error *err) MUST_USE;
+/* The model as it is now, with these side tables, which it borrows. */
+struct publish_request contest_candidate(const struct follow_run *f,
+                                         const struct version_tables *tables);
+/* The `side_tables` of the records of a version that has them. */
+uint64_t contest_hash_tables(const struct follow_run *f,
+                             const struct version_tables *tables);
 
 /* Valid until the next record or version. */
 struct contest {
@@ -28,5 +31,11 @@ enum status contest_read(struct follow_run *f, struct contest *out,
 /* Scores the rows of the pass that is learnt next, if the contest is open. */
 enum status contest_compare(struct follow_run *f, const struct follow_pass *p,
                             struct error *err) MUST_USE;
+
+/* Whether the served model is about as good with other side tables, on the rows of the pass
+ * that it has learnt last. If not, or if that cannot be found out, `why` says so. Nothing is
+ * recorded: the next pass that has these tables is compared anew. */
+enum status contest_try_tables(struct follow_run *f, const struct version_tables *tables,
+                               bool *matches, struct error *why, struct error *err) MUST_USE;
 
 #endif

@@ -324,6 +324,7 @@ enum status follow_stage(const struct follow_spec *spec, bool *again, json_t **r
         st = versions_end(&f, end == ORDER_FINISH, err);
         verdicts_report_version(&f);
     }
+    versions_close(&f);
     verdicts_close(f.verdicts);
     renewal_close(f.renewal);
     if (st == ST_OK && end == ORDER_FINISH && leads(&f.run))

@@ -5,7 +5,7 @@
 #include "worker/follow/follow.h"
 #include "worker/train_run.h"
 
-/* The pass at work. All workers have the same, but for the last four members. */
+/* The pass at work. All workers have the same, but for the last five members. */
 struct follow_pass {
     uint64_t number;
     double time;            /* of its record, in Unix seconds */
@@ -19,6 +19,7 @@ struct follow_pass {
     struct journal_record *record; /* at the leader (mem_free) */
     /* There, if it is replayed: the newest records about it, or NULL. */
     const struct journal_record *review, *version;
+    size_t first_version; /* as in its pass_event */
 };
 
 /* What the leader tells the workers to do next. */
@@ -62,6 +63,8 @@ struct follow_run {
         bool has_failed;          /* the newest version could not be written */
         double retry_at, retry_s; /* by clock_seconds(), and the pause before that */
         bool is_uncontested;      /* as of the last contest_read() */
+        struct table_watch *watch; /* of early_tables.c, or NULL */
+        double look_at;            /* at the side tables, by clock_seconds() */
     } versions;
     bool caught_up, is_idle, has_new_files, retention_due;
     size_t n_accepts_tried;     /* of the earlier passes that the newest one accepts */

@@ -110,6 +110,7 @@ static enum status order_recorded(struct follow_run *f, struct order *out,
     out->pass.replayed = true;
     out->pass.review = e->review;
     out->pass.version = e->version;
+    out->pass.first_version = e->first_version;
     return ST_OK;
 }
 

@@ -68,29 +68,59 @@ static enum status await_version(struct follow_run *f, struct error *err)
 
 /* Begins to write a version, which must be in the journal already. await_version() learns the
  * outcome. */
-static enum status write_version(struct follow_run *f, const struct version_record *v,
-                                 struct error *err)
+static enum status publish(struct follow_run *f, const struct version_record *v,
+                           struct arena *arena, struct error *err)
 {
     const struct settings *s = f->settings;
-    struct publish_request request;
-    assert(v && last_version(f));
-    TRY(contest_candidate(f, &request, err));
-    bool *withheld = mem_zeroed(s->n_tasks, sizeof *withheld);
-    if (!withheld) return mem_error(err, "tasks to publish", s->n_tasks);
+    struct version_tables tables;
+    bool *withheld;
+    ARENA_ARRAY(arena, withheld, s->n_tasks);
+    TRY(arena_status(arena, "tasks to publish", err));
+    TRY(early_tables_apply(f, v->early, arena, &tables, err));
+    struct publish_request request = contest_candidate(f, &tables);
     for (size_t k = 0; k < s->n_tasks; k++)
         for (size_t i = 0; i < v->withheld.n; i++)
             withheld[k] |= !strcmp(v->withheld.v[i], s->tasks[k].name);
     request.version = f->versions.tried = v->number;
     request.job = last_version(f)->job;
     request.withheld = withheld;
-    enum status st = publisher_publish(f->spec->publisher, &request, err);
-    mem_free(withheld);
+    return publisher_publish(f->spec->publisher, &request, err);
+}
+
+/* A number never gets other side tables than its record names. If these are lost, it is left
+ * out. */
+static enum status write_version(struct follow_run *f, const struct version_record *v,
+                                 struct error *err)
+{
+    struct error why;
+    struct arena arena = {0};
+    bool is_in_folder = v->early.n && v->number <= publisher_served(f->spec->publisher)->number;
+    if (!is_in_folder && early_tables_restore(f, v->early, &why) != ST_OK) {
+        notice(NOTICE_PUBLISH_FAILED, "version %" PRIu64 " is left out: %s", v->number, why.text);
+        return ST_OK;
+    }
+    enum status st = publish(f, v, &arena, err);
+    arena_close(&arena);
     return st;
+}
+
+/* A replayed pass may have several versions, which differ in their side tables. This writes
+ * all but the newest. */
+static enum status write_earlier_versions(struct follow_run *f, const struct follow_pass *p,
+                                          struct error *err)
+{
+    const struct history *h = &f->stage->history;
+    for (size_t i = p->first_version; i < h->n_versions && h->versions[i] != p->version; i++) {
+        const struct version_record *v = &h->versions[i]->version;
+        if (v->pass == p->number && v->step == f->run.state.step) TRY(write_version(f, v, err));
+    }
+    return ST_OK;
 }
 
 /* Records a new version and begins to write it. Its number exceeds those of the folder and of the
  * journal. If all tasks are withheld, there is nothing to publish. */
 static enum status add_version(struct follow_run *f, const struct contest *contest,
+                               uint64_t pass, const struct version_tables *tables,
                                struct error *err)
 {
     const struct settings *s = f->settings;
@@ -98,12 +128,13 @@ static enum status add_version(struct follow_run *f, const struct contest *conte
     const bool *withheld = verdicts_review(f->verdicts)->withheld;
     struct journal_record record = {
         .kind = RECORD_VERSION,
-        .version = {.pass = f->versions.pass,
+        .version = {.pass = pass,
                     .number = publisher_next_version(f->spec->publisher),
                     .step = f->run.state.step,
                     .job = last && last->job ? last->job : f->spec->run_uuid,
                     .replaces = contest->served->id,
-                    .side_tables = contest->side_tables}};
+                    .side_tables = contest_hash_tables(f, tables),
+                    .early = tables->early}};
     struct version_record *v = &record.version;
     if (last && v->number <= last->number) v->number = last->number + 1;
     v->withheld.v = mem_array(s->n_tasks, sizeof *v->withheld.v);
@@ -114,6 +145,17 @@ static enum status add_version(struct follow_run *f, const struct contest *conte
     enum status st = has_tasks ? journal_add(f->journal, &record, err) : ST_OK;
     mem_free(v->withheld.v);
     return st == ST_OK && has_tasks ? write_version(f, last_version(f), err) : st;
+}
+
+static enum status add_current_version(struct follow_run *f, const struct contest *contest,
+                                       struct error *err)
+{
+    struct arena arena = {0};
+    struct version_tables tables;
+    enum status st = early_tables_current(f, &arena, &tables, err);
+    if (st == ST_OK) st = add_version(f, contest, f->versions.pass, &tables, err);
+    arena_close(&arena);
+    return st;
 }
 
 /* ---- the check ---- */
@@ -171,10 +213,11 @@ static bool has_learnt_dropped_passes(const struct follow_run *f)
 }
 
 /* Gathers the facts for version_decide(), and does what it says. `recorded` is the journal's
- * version of this moment, or NULL. It is void if a rollback has changed the steps since. */
+ * version of this moment, or NULL. It is void if a rollback has changed the steps since.
+ * `replayed` is the pass that has led here if it is a replayed one, and otherwise NULL. */
 static enum status offer_version(struct follow_run *f,
-                                 const struct version_record *recorded, bool is_past,
-                                 struct error *err)
+                                 const struct version_record *recorded,
+                                 const struct follow_pass *replayed, struct error *err)
 {
     const struct review *review = verdicts_review(f->verdicts);
     struct contest contest;
@@ -182,7 +225,7 @@ static enum status offer_version(struct follow_run *f,
     const struct version_facts facts = {
         .mode = f->settings->guard.models,
         .is_recorded = recorded && recorded->step == f->run.state.step,
-        .is_past = is_past,
+        .is_past = replayed != NULL,
         .is_fit = review->fit,
         .is_sound = review->sound,
         .loses = contest.is_open,
@@ -193,8 +236,72 @@ static enum status offer_version(struct follow_run *f,
     report_decision(f, decision, &contest, why);
     if (decision == VERSION_NONE) return ST_OK;
     if (decision == VERSION_HELD) return record_held(f, why, err);
-    if (decision == VERSION_RECORDED) return write_version(f, recorded, err);
-    return add_version(f, &contest, err);
+    if (decision != VERSION_RECORDED) return add_current_version(f, &contest, err);
+    if (replayed) TRY(write_earlier_versions(f, replayed, err));
+    return write_version(f, recorded, err);
+}
+
+/* ---- side tables without a pass ---- */
+
+/* Only the model of the last version is published again. One that has learnt more since was
+ * held back, and a change of a table is no reason to release it. */
+static bool is_model_published(const struct follow_run *f)
+{
+    const struct version_record *last = last_version(f);
+    return last && !last->failed && last->step == f->run.state.step && !is_undone(f);
+}
+
+/* A job that has rows to work on takes up its side tables with them. */
+static bool may_take_tables(const struct follow_run *f)
+{
+    bool follows = f->caught_up && f->stage->start.then == THEN_FOLLOW &&
+                   !f->follow->request->requests_only;
+    bool has_tables = f->settings->publish.with_joins && f->settings->data.n_joins;
+    return follows && has_tables && intake_idle_s(f->stage->intake) >= 0 &&
+           is_model_published(f);
+}
+
+static enum status offer_tables(struct follow_run *f, const struct version_tables *tables,
+                                struct error *err)
+{
+    enum guard_mode mode = f->settings->guard.models;
+    struct contest contest;
+    struct error why;
+    bool matches = true;
+    TRY(contest_read(f, &contest, err));
+    if (contest.is_open || contest.is_other_job) return ST_OK;
+    uint64_t served = contest.served->number;
+    if (mode != GUARD_MODE_OFF) TRY(contest_try_tables(f, tables, &matches, &why, err));
+    if (!matches && mode == GUARD_MODE_ENFORCE) {
+        notice(NOTICE_VERSION_HELD,
+               "version %" PRIu64 " keeps its side tables until the next pass: %s", served,
+               why.text);
+        return ST_OK;
+    }
+    if (!matches)
+        notice(NOTICE_VERSION_HELD, "version %" PRIu64 " of this job is replaced, although %s",
+               served, why.text);
+    TRY(contest_read(f, &contest, err));
+    TRY(add_version(f, &contest, last_version(f)->pass, tables, err));
+    return await_version(f, err);
+}
+
+static enum status take_tables(struct follow_run *f, bool waits, struct error *err)
+{
+    struct arena arena = {0};
+    struct version_tables tables;
+    bool changed = false;
+    if (!may_take_tables(f)) return ST_OK;
+    enum status st = early_tables_current(f, &arena, &tables, err);
+    if (st == ST_OK) st = early_tables_look(f, waits, &arena, &tables, &changed, err);
+    if (st == ST_OK && changed) st = offer_tables(f, &tables, err);
+    arena_close(&arena);
+    if (st == ST_OK && changed) {
+        early_tables_prune(f);
+        verdicts_report_version(f);
+    }
+    f->versions.look_at = clock_seconds() + f->settings->follow.poll_s;
+    return st;
 }
 
 /* ---- occasions ---- */
@@ -211,7 +318,7 @@ enum status versions_after_pass(struct follow_run *f, const struct follow_pass *
     if (!f->spec->publisher) return ST_OK;
     f->versions.pass = p->number;
     TRY(await_version(f, err));
-    TRY(offer_version(f, p->version ? &p->version->version : NULL, p->replayed, err));
+    TRY(offer_version(f, p->version ? &p->version->version : NULL, p->replayed ? p : NULL, err));
     /* While rows wait, the version is written during the next pass. Otherwise the report of
      * this pass can name it. */
     bool has_next = p->replayed || p->backlog.files || p->record->pass.more;
@@ -224,7 +331,7 @@ enum status versions_caught_up(struct follow_run *f, struct error *err)
     TRY(await_version(f, err));
     /* An untrained model is published only to replace a version that a rollback has undone. */
     if (!f->run.state.step && !is_undone(f)) return ST_OK;
-    TRY(offer_version(f, is_undone(f) ? NULL : last_version(f), false, err));
+    TRY(offer_version(f, is_undone(f) ? NULL : last_version(f), NULL, err));
     return await_version(f, err);
 }
 
@@ -234,6 +341,7 @@ enum status versions_idle(struct follow_run *f, struct error *err)
     struct versions *v = &f->versions;
     if (!f->spec->publisher || !publisher_tidy(f->spec->publisher)) return ST_OK;
     TRY(await_version(f, err));
+    if (clock_seconds() >= v->look_at) TRY(take_tables(f, false, err));
     if (!v->has_failed) v->retry_s = 0;
     if (!v->has_failed || clock_seconds() < v->retry_at) return ST_OK;
     TRY(versions_caught_up(f, err));
@@ -247,10 +355,16 @@ enum status versions_end(struct follow_run *f, bool finishes, struct error *err)
 {
     if (!f->spec->publisher) return ST_OK;
     TRY(await_version(f, err));
+    if (finishes) TRY(take_tables(f, true, err));
     if (!finishes || !f->versions.has_failed) return ST_OK;
     if (f->caught_up) TRY(versions_caught_up(f, err));
     enum status st = publisher_wait(f->spec->publisher, err);
     if (st == ST_OK) return ST_OK;
     error_wrap(err, st, "--publish");
     return error_hint(err, st, "the training is saved, and the next start tries again");
+}
+
+void versions_close(struct follow_run *f)
+{
+    early_tables_close(f);
 }

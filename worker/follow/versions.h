@@ -40,10 +40,12 @@ enum status versions_after_pass(struct follow_run *f, const struct follow_pass *
                                 struct error *err) MUST_USE;
 /* At the journal's end: offers the model if the folder lacks it, as after a rollback. */
 enum status versions_caught_up(struct follow_run *f, struct error *err) MUST_USE;
-/* Between passes: from time to time, tries again to write a version that has failed. */
+/* Between passes: from time to time, tries again to write a version that has failed, and
+ * publishes the served model with side tables that have changed (early_tables.h). */
 enum status versions_idle(struct follow_run *f, struct error *err) MUST_USE;
 /* Waits for the last version of a stage. If the job `finishes` with it, a version that still
- * cannot be written is an error. */
+ * cannot be written is an error, and the side tables get a last look. */
 enum status versions_end(struct follow_run *f, bool finishes, struct error *err) MUST_USE;
+void versions_close(struct follow_run *f);
 
 #endif

@@ -22,6 +22,7 @@ struct join_state {
     struct data_cfg data[2]; /* for join_state_tables(), without events and with them */
     struct arena arenas[2];
     _Atomic uint64_t covered, learnt;
+    _Atomic uint64_t *refusals; /* [n_joins] */
 
     pthread_mutex_t lock; /* guards the rest */
     pthread_cond_t changed;
@@ -146,6 +147,8 @@ enum status join_state_open(const struct settings *settings, struct text saved,
     s->clock = *clock;
     pthread_mutex_init(&s->lock, NULL);
     pthread_cond_init(&s->changed, NULL);
+    s->refusals = mem_zeroed(settings->data.n_joins + 1, sizeof *s->refusals);
+    if (!s->refusals) return mem_error(err, "the state of the joins", sizeof *s);
     TRY(counts_create(&settings->data, &s->counts, err));
     return saved.n ? load(s, saved, err) : ledger_open(saved, &s->ledger, err);
 }
@@ -154,6 +157,7 @@ void join_state_close(struct join_state *s)
 {
     if (!s) return;
     ledger_close(s->ledger);
+    mem_free(s->refusals);
     counts_destroy(s->counts);
     buffer_close(&s->deferred);
     arena_close(&s->arenas[0]);
@@ -269,6 +273,11 @@ enum status join_state_tables(struct join_state *s, bool events,
 }
 
 /* ---- for the joiner ---- */
+
+_Atomic uint64_t *join_state_refusal(const struct join_state *s, size_t join)
+{
+    return &s->refusals[join];
+}
 
 const struct ledger *join_state_ledger(const struct join_state *s)
 {

@@ -47,7 +47,9 @@ enum status join_state_tables(struct join_state *s, bool events,
 
 /* ---- for the joiner ---- */
 
-/* Only before the joiner's thread starts. */
+/* The `reported` of side_watch.h for one join. Any thread may use it. */
+_Atomic uint64_t *join_state_refusal(const struct join_state *s, size_t join);
+/* For the main thread; the joiner copies it before its own thread starts. */
 const struct ledger *join_state_ledger(const struct join_state *s);
 uint64_t join_state_covered(const struct join_state *s);
 /* The newest pass that is trained on. */

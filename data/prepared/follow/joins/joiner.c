@@ -30,7 +30,10 @@ static enum status open_join(struct joiner *j, size_t i, struct error *err)
     if (!strcmp(cfg->source.files.v[0], SOURCE_STREAM)) return ST_OK;
     ARENA_ARRAY(&j->arena, join->side, 1);
     if (!join->side) return joiner_no_memory(err);
-    *join->side = (struct side_watch){.settings = j->spec.settings, .join = i};
+    *join->side = (struct side_watch){.settings = j->spec.settings,
+                                      .join = i,
+                                      .folder = j->spec.settings->run_dir,
+                                      .reported = join_state_refusal(j->spec.state, i)};
     return ST_OK;
 }
 

@@ -217,10 +217,10 @@ static enum status read_copy(const struct side_watch *w, const struct schema *sc
     t.cfg.kept = NULL;
     t.cfg.source.as_listed = true;
     t.cfg.source.files.n = 0;
-    copies_list(w->settings->run_dir, copy, &t.arena, &t.cfg.source.files);
+    copies_list(w->folder, copy, &t.arena, &t.cfg.source.files);
     enum status st = arena_status(&t.arena, "side table", err);
     if (st == ST_OK) st = try_table(&t, &w->settings->data, rows, err);
-    if (st != ST_OK) copies_name_originals(w->settings->run_dir, copy, err);
+    if (st != ST_OK) copies_name_originals(w->folder, copy, err);
     raw_join_destroy(t.table);
     feature_scratch_destroy(t.scratch);
     mem_free(t.keys.v);
@@ -262,7 +262,7 @@ static enum status check_whole(const struct side_files *f,
 
 /* The files are copied first and the copy is checked, so they cannot change after the check.
  * Contents that the current version has already need no check. */
-static enum status make_version(const struct side_watch *w, const struct schema *schema,
+static enum status make_version(struct side_watch *w, const struct schema *schema,
                                 const struct side_files *f,
                                 const struct side_version *current,
                                 struct side_version **version, struct error *err)
@@ -270,7 +270,8 @@ static enum status make_version(const struct side_watch *w, const struct schema 
     char hash[COPY_HASH_TEXT];
     const struct copy copy = {hash, {f->v, f->n}};
     uint64_t rows = current ? current->rows : 0;
-    TRY(copies_make(w->settings->run_dir, copy.files, hash, err));
+    w->n_copies++;
+    TRY(copies_make(w->folder, copy.files, hash, err));
     if (!current || strcmp(hash, current->hash) != 0) {
         TRY(read_copy(w, schema, copy, &rows, err));
         TRY(check_whole(f, current, rows, err));
@@ -293,7 +294,7 @@ static uint64_t verdict_state(const struct side_files *f)
 
 static void end_refusal(struct side_watch *w)
 {
-    if (w->refused) notice_end(NOTICE_SIDE_TABLE_REFUSED);
+    if (atomic_exchange(w->reported, 0)) notice_end(NOTICE_SIDE_TABLE_REFUSED);
     w->refused = 0;
 }
 
@@ -302,7 +303,7 @@ static void refuse(struct side_watch *w, uint64_t state, const char *why,
                    bool has_version)
 {
     bool has_begun = notice_count(NOTICE_SIDE_TABLE_REFUSED).since > 0;
-    if (state != w->refused)
+    if (atomic_exchange(w->reported, state) != state)
         (has_begun ? notice : notice_begin)(
             NOTICE_SIDE_TABLE_REFUSED, "side table %s is not used: %s; %s",
             join_of(w)->source.files.v[0], why,
@@ -316,7 +317,7 @@ static enum status check(struct side_watch *w, const struct schema *schema,
 {
     bool settled;
     TRY(list_files(w, f, err));
-    if (current && f->state == current->state) {
+    if (current && (f->state == current->state || f->state == w->seen)) {
         end_refusal(w);
         return ST_OK;
     }

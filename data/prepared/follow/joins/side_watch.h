@@ -3,13 +3,20 @@
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_SIDE_WATCH_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_SIDE_WATCH_H
 
+#include <stdatomic.h>
+
 #include "common/store/records.h"
 #include "data/feature/schema.h"
 
-/* The last three fields are zero at first. */
+/* The last four fields are zero at first. */
 struct side_watch {
     const struct settings *settings;
     size_t join;
+    const char *folder; /* in which it makes its copies (copies.h) */
+    /* The refusal that has been reported. All watches of one table share it. */
+    _Atomic uint64_t *reported;
+    uint64_t seen;     /* a state of the files that is passed over like the current one */
+    uint64_t n_copies; /* that it has begun */
     uint64_t refused; /* the state of the files when they were last refused */
     bool retries;     /* that was for a failed read or write, which may pass by itself */
     bool unsettled;   /* they were still being written at the last check */
