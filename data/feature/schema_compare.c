@@ -95,6 +95,7 @@ static const char *other_column(const struct schema *a, size_t i, const struct s
     if (x->owner < 0 || y->owner < 0) return NULL;
     const struct join_cfg *ja = &da->joins[x->owner], *jb = &db->joins[y->owner];
     bool same = same_text(ja->key.text, jb->key.text) &&
+                same_text(ja->as_of.text, jb->as_of.text) &&
                 !other_items(&ja->source.items, &jb->source.items, x->name);
     return same ? NULL : "data.joins";
 }

@@ -124,6 +124,10 @@ const char *schema_describe(const struct schema *s)
         put_text(&w, "key", data->joins[j].key.text);
         put_source(&w, &data->joins[j].source);
         if (data->joins[j].source.items.given) put_tally(&w, &data->joins[j].source);
+        if (data->joins[j].as_of.text) {
+            put_text(&w, "as_of", data->joins[j].as_of.text);
+            put_text(&w, "row_time", data->time.text);
+        }
         if (data->joins[j].events.given) put_events(&w, data, &data->joins[j].events);
         buffer_printf(&w, "\n");
     }

@@ -23,7 +23,7 @@ mtps_library(raw
     join/counter_warnings.c join/counts.c join/events.c join/join_warnings.c join/list_stats.c join/moments.c
     join/raw_counters.c join/raw_join.c join/record_exchange.c join/records.c join/stored_stats.c
     listing/listing.c listing/names.c listing/storage.c listing/table_log.c listing/tables.c
-    join/stretches.c
+    join/row_time.c join/side_index.c join/stretches.c
     parquet/arrow_batch.c parquet/arrow_rows.c parquet/arrow_text.c parquet/parquet_decoder.c
     parquet/parquet_file.c parquet/raw_parquet.c
   PUBLIC mtps::base mtps::config mtps::feature

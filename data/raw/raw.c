@@ -15,6 +15,7 @@
 #include "data/raw/join/events.h"
 #include "data/raw/join/raw_counters.h"
 #include "data/raw/join/raw_join.h"
+#include "data/raw/join/row_time.h"
 #include "data/raw/raw_range.h"
 #include "data/raw/raw_reader.h"
 
@@ -55,6 +56,7 @@ struct raw {
     const struct list_cfg **missing;
     size_t n_main;
     struct joined *joins; /* [data->n_joins] */
+    struct row_time time; /* for dated side tables */
     struct counted counted;
     struct name_index known, wanted; /* columns by name, while plan() runs */
     struct owned_column *columns;
@@ -82,6 +84,7 @@ void raw_close(struct raw *r)
 {
     if (!r) return;
     raw_reader_close(r->main);
+    row_time_close(&r->time);
     for (size_t j = 0; !r->shared && r->joins && j < r->data->n_joins; j++) {
         raw_join_destroy(r->joins[j].table);
         if (!r->followed) events_destroy(r->joins[j].events);
@@ -94,10 +97,10 @@ void raw_close(struct raw *r)
     mem_free(r);
 }
 
-/* Every owner may be wanted for each column and each join's key. */
+/* Every owner may be wanted for each column, each join's key and each column of the time. */
 static enum status allocate(struct raw *r, struct error *err)
 {
-    size_t n_joins = r->data->n_joins, most = r->n + n_joins;
+    size_t n_joins = r->data->n_joins, most = r->n + n_joins + r->time.n;
     ARENA_ARRAY(&r->arena, r->names, most);
     ARENA_ARRAY(&r->arena, r->missing, most);
     ARENA_ARRAY(&r->arena, r->joins, n_joins);
@@ -206,6 +209,20 @@ static enum status plan_key(struct raw *r, const struct raw_columns *known, bool
     return ST_OK;
 }
 
+/* Only a dated side table that is read makes the columns of data.time needed. */
+static enum status plan_time(struct raw *r, const struct raw_columns *known, bool sparse,
+                             struct error *err)
+{
+    for (size_t j = 0; j < r->data->n_joins; j++)
+        r->time.is_needed |= r->joins[j].n && r->data->joins[j].as_of.text;
+    for (size_t i = 0; r->time.is_needed && i < r->time.n; i++) {
+        const char *name = expr_column(r->time.expr, i);
+        if (owner_of(r, known, sparse, name) != -1) return row_time_lacks(r->data, name, err);
+        r->time.places[i] = want(r, -1, name, NULL, true);
+    }
+    return ST_OK;
+}
+
 static enum status add_counter(struct raw *r, const struct raw_columns *known, const char *name,
                                struct error *err)
 {
@@ -267,6 +284,7 @@ static enum status plan(struct raw *r, const struct raw_columns *known, bool spa
     TRY(name_index_add_all(&r->known, known->names, known->n, err));
     TRY(name_index_add_all(&r->wanted, names, r->n_asked, err));
     TRY(plan_moments(r, known, names, ways, err));
+    TRY(row_time_open(&r->time, r->data, known, err));
     TRY(allocate(r, err));
     for (size_t j = 0; j < r->data->n_joins; j++) {
         r->joins[j].way = ways[j] - 1;
@@ -286,7 +304,7 @@ static enum status plan(struct raw *r, const struct raw_columns *known, bool spa
     /* From the last join on: a key may make an earlier join needed. */
     for (size_t j = r->data->n_joins; j-- > 0;)
         if (r->joins[j].n && !is_event_log(r, (int)j)) TRY(plan_key(r, known, sparse, j, err));
-    return ST_OK;
+    return plan_time(r, known, sparse, err);
 }
 
 /* An event log that is not followed is finished. */
@@ -434,6 +452,7 @@ enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct erro
     }
     for (size_t j = 0; j < r->data->n_joins; j++)
         if (r->joins[j].table && r->joins[j].key_owner < 0) main[r->joins[j].key] = COLUMN_TEXT;
+    for (size_t i = 0; r->time.is_needed && i < r->time.n; i++) main[r->time.places[i]] = COLUMN_TEXT;
     r->uses = main;
     return raw_reader_set_uses(r->main, main, r->n_main, err);
 }
@@ -446,6 +465,7 @@ void raw_allow_plain(struct raw *r)
 
 static enum status copy_plan(struct raw *to, const struct raw *from, struct error *err)
 {
+    TRY(row_time_share(&to->time, &from->time, err));
     TRY(allocate(to, err));
     memcpy(to->columns, from->columns, from->n * sizeof *from->columns);
     to->direct = from->direct;
@@ -517,18 +537,21 @@ static void side_cells(const struct joined *join, uint32_t side)
         for (size_t i = 0; i < join->n; i++) join->fields[i].n = 0;
 }
 
-/* Find the side rows of the main row just read and their cells. */
-static void join_row(struct raw *r, const struct raw_field *main)
+/* Find the side rows of the main row just read and their cells. ST_DATA means a bad row. */
+static enum status join_row(struct raw *r, const struct raw_field *main, struct error *err)
 {
+    double time = NAN;
+    if (r->time.is_needed) TRY(row_time_read(&r->time, main, &time, err));
     for (size_t j = 0; j < r->data->n_joins; j++) {
         struct joined *join = &r->joins[j];
         if (!join->table) continue;
         const struct raw_field *key = join->key_owner < 0
                                           ? &main[join->key]
                                           : &r->joins[join->key_owner].fields[join->key];
-        r->side[j] = key->n ? raw_join_find(join->table, key->v[0]) : RAW_NO_MATCH;
+        r->side[j] = key->n ? raw_join_find(join->table, key->v[0], time) : RAW_NO_MATCH;
         side_cells(join, r->side[j]);
     }
+    return ST_OK;
 }
 
 /* The next main row whose counters can be read. */
@@ -582,8 +605,8 @@ static enum status next_joined(struct raw *r, bool *got, struct error *err)
     for (struct error why;;) {
         TRY(next_main(r, got, err));
         if (!*got) return ST_OK;
-        if (r->data->n_joins) join_row(r, raw_reader_fields(r->main));
-        enum status st = r->moments.n ? join_moments(r, raw_reader_fields(r->main), &why) : ST_OK;
+        enum status st = r->data->n_joins ? join_row(r, raw_reader_fields(r->main), &why) : ST_OK;
+        if (st == ST_OK && r->moments.n) st = join_moments(r, raw_reader_fields(r->main), &why);
         if (st != ST_DATA) return st == ST_OK ? st : error_set(err, st, "%s", why.text);
         bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, why.text,
                            (struct text){0});

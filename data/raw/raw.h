@@ -98,6 +98,10 @@ enum status raw_common_files(const struct source_cfg *a, const struct source_cfg
 enum status raw_columns_read(const struct data_cfg *data, const struct source_cfg *source,
                              struct raw_columns *out, struct error *err) MUST_USE;
 void raw_columns_close(struct raw_columns *c);
+/* Adds the columns that a source has in the names of its folders, such as date=20260105. */
+struct raw_names;
+enum status raw_columns_add_paths(const struct source_cfg *source, struct raw_names *all,
+                                  struct error *err) MUST_USE;
 /* As bytes for a checkpoint (mem_free), and back: ST_DATA when they are not such. */
 enum status raw_columns_pack(const struct raw_columns *c, char **bytes, size_t *n,
                              struct error *err) MUST_USE;

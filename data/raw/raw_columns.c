@@ -161,8 +161,8 @@ static enum status add_join(const struct data_cfg *data, size_t j, struct raw_na
 }
 
 /* Columns in the names of folders come last: whoever else has one of the name goes first. */
-static enum status add_paths(const struct source_cfg *source, struct raw_names *all,
-                             struct error *err)
+enum status raw_columns_add_paths(const struct source_cfg *source, struct raw_names *all,
+                                  struct error *err)
 {
     const char **files;
     size_t n;
@@ -218,7 +218,7 @@ enum status raw_columns_read(const struct data_cfg *data, const struct source_cf
     if (st == ST_OK) st = add_counters(data, &all, &n_owned[0], err);
     for (size_t j = 0; st == ST_OK && j < data->n_joins; j++)
         st = add_join(data, j, &all, &n_owned[j + 1], err);
-    if (st == ST_OK) st = add_paths(source, &all, err);
+    if (st == ST_OK) st = raw_columns_add_paths(source, &all, err);
     if (st == ST_OK) st = pack_described(source, &all, n_owned, data->n_joins + 1, n_read, out, err);
     raw_names_close(&all);
     mem_free(n_owned);

@@ -64,7 +64,7 @@ static enum status plan_side(struct bundle_plan *p, const struct side_contents *
         TRY(bundle_plan_put(p, name, SECTION_U8, s->lists_bytes, 0, s->lists, err));
     if (!t) return ST_OK;
     size_t n_bytes = 0;
-    for (size_t row = 0; row < t->keys.n; row++) n_bytes += cells_of(t, row).n;
+    for (size_t row = 0; row < t->n_rows; row++) n_bytes += cells_of(t, row).n;
     const struct {
         const char *name;
         enum section_type type;
@@ -73,12 +73,16 @@ static enum status plan_side(struct bundle_plan *p, const struct side_contents *
     } arrays[] = {
         {"directory", SECTION_U32, lookup_directory_size(t->keys.n), t->keys.directory},
         {"hashes", SECTION_U64, t->keys.n, t->keys.keys},
-        {"offsets", SECTION_U64, t->keys.n * t->n_cells + 1, NULL},
+        {"offsets", SECTION_U64, t->n_rows * t->n_cells + 1, NULL},
         {"bytes", SECTION_U8, n_bytes, NULL}};
     for (size_t i = 0; i < sizeof arrays / sizeof *arrays; i++)
         TRY(bundle_plan_put(p, side_section(s, arrays[i].name, name), arrays[i].type,
                             arrays[i].n, 0, arrays[i].data, err));
-    return ST_OK;
+    if (!side_table_is_dated(t)) return ST_OK;
+    TRY(bundle_plan_put(p, side_section(s, "first", name), SECTION_U32, t->keys.n + 1, 0,
+                        t->first, err));
+    return bundle_plan_put(p, side_section(s, "times", name), SECTION_F64, t->n_rows, 0,
+                           t->times, err);
 }
 
 static enum status plan_all(struct bundle_plan *p, const struct contents *c,
@@ -104,7 +108,7 @@ static enum status stream_side(const struct side_contents *s, struct bundle_writ
     side_section(s, "bytes", bytes_name);
     uint64_t offsets[OFFSETS_AT_ONCE] = {0}, end = 0;
     size_t n = 1; /* the first cell begins at 0 */
-    for (size_t place = 0; place < t->keys.n; place++) {
+    for (size_t place = 0; place < t->n_rows; place++) {
         size_t row = side_table_row(t, place);
         struct text cells = cells_of(t, row);
         if (cells.n) TRY(bundle_writer_add(w, bytes_name, cells.s, cells.n, err));

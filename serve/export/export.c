@@ -225,6 +225,16 @@ void export_put_member(struct buffer *b, const char *key, const char *text)
     buffer_puts(b, ", ");
 }
 
+/* What a reader must know beyond release 0.3.0 to score the bundle rightly. */
+static void put_needs(const struct export *e, struct buffer *b)
+{
+    const char *needs[] = {export_has_dated_join(e) ? BUNDLE_NEEDS_DATED_TABLES : NULL};
+    size_t n = 0;
+    for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)
+        if (needs[i]) buffer_printf(b, "%s\"%s\"", n++ ? ", " : "\"needs\": [", needs[i]);
+    if (n) buffer_puts(b, "],\n");
+}
+
 /* Features of --shared, in order. */
 static void put_shared(const struct export *e, struct buffer *b)
 {
@@ -264,6 +274,7 @@ enum status export_head(const struct export *e, bool projected, const char *own,
         buffer_printf(&b, "\"base_version\": %llu, ", (unsigned long long)e->base->info.version);
     }
     buffer_puts(&b, own);
+    put_needs(e, &b);
     put_shared(e, &b);
     export_put_joins(e, &b);
     export_put_member(&b, "settings", settings);

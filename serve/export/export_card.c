@@ -60,6 +60,23 @@ static void put_input(struct buffer *b, const struct export *e, const struct mtp
                   is_key(e, in->name) ? " (key of a side table)" : "");
 }
 
+/* A caller who joins a dated table must know the rule, and one who does not must send a time. */
+static void put_dated_joins(struct buffer *b, const struct export *e)
+{
+    const struct data_cfg *d = &e->settings->data;
+    for (size_t j = 0; j < d->n_joins; j++) {
+        if (!d->joins[j].as_of.text || (e->spec->with_joins && !export_has_join(e, j))) continue;
+        buffer_puts(b, "\nThe side table joined on ");
+        export_put_code(b, d->joins[j].key.text);
+        buffer_puts(b, " is dated. Its columns come from the key's latest row whose ");
+        export_put_code(b, d->joins[j].as_of.text);
+        buffer_puts(b, " is strictly before ");
+        export_put_code(b, d->time.text);
+        buffer_puts(b, e->spec->with_joins ? ". A request without a time gets the latest row.\n"
+                                           : ". The caller must choose that row.\n");
+    }
+}
+
 static void put_inputs(struct buffer *b, const struct export *e, const struct mtps_model *m)
 {
     buffer_puts(b, "\n## Inputs\n\n");
@@ -70,6 +87,7 @@ static void put_inputs(struct buffer *b, const struct export *e, const struct mt
     for (size_t i = 0; i < mtps_n_inputs(m); i++) put_input(b, e, mtps_input(m, i));
     if (e->spec->with_joins) buffer_puts(b, "\nThe bundle contains the side tables, so a request does not need to provide their "
                                  "columns.\n");
+    put_dated_joins(b, e);
     buffer_puts(b, "\n| feature | kind | computed from |\n| --- | --- | --- |\n");
     for (size_t i = 0; i < e->schema->n_features; i++) {
         buffer_puts(b, "| ");

@@ -59,6 +59,7 @@ void export_close_joins(struct export *e);
 enum status export_read_join(struct export *e, const struct data_cfg *data, size_t join, const struct join_cfg *cfg,
                              uint64_t *used, struct error *err) MUST_USE;
 void export_drop_join(struct export *e, size_t join);
+bool export_has_dated_join(const struct export *e); /* inside the bundle */
 void export_put_joins(const struct export *e, struct buffer *b); /* members of the header */
 int export_owner(const struct export *e, const char *column);    /* its side table, or -1 */
 bool export_has_join(const struct export *e, size_t join);       /* it is inside */

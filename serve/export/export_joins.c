@@ -132,7 +132,6 @@ static bool base_has_lists(const struct export *e, const struct side_contents *s
 
 static bool is_same_row(const struct side_table *a, const struct side_table *b, size_t place)
 {
-    if (a->keys.keys[place] != b->keys.keys[place]) return false;
     for (size_t c = 0; c < a->n_cells; c++) {
         struct text in_a = side_table_cell(a, side_table_row(a, place), c);
         struct text in_b = side_table_cell(b, side_table_row(b, place), c);
@@ -141,13 +140,22 @@ static bool is_same_row(const struct side_table *a, const struct side_table *b, 
     return true;
 }
 
+static bool has_same_index(const struct side_table *a, const struct side_table *b)
+{
+    size_t n_keys = a->keys.n;
+    if (n_keys != b->keys.n || a->n_rows != b->n_rows || !a->first != !b->first) return false;
+    if (memcmp(a->keys.keys, b->keys.keys, n_keys * sizeof *a->keys.keys) != 0) return false;
+    return !a->first || (!memcmp(a->first, b->first, n_keys * sizeof *a->first) &&
+                         !memcmp(a->times, b->times, a->n_rows * sizeof *a->times));
+}
+
 static bool base_has_table(const struct export *e, const struct side_contents *side)
 {
     bool base_has_join = e->base->inputs.joins && side->join < e->base->settings->data.n_joins;
     if (!side->table || !base_has_join || !e->base->inputs.joins[side->join].used) return false;
     const struct side_table *a = side->table, *b = &e->base->inputs.joins[side->join].table;
-    if (a->keys.n != b->keys.n || a->n_cells != b->n_cells) return false;
-    for (size_t place = 0; place < a->keys.n; place++)
+    if (a->n_cells != b->n_cells || !has_same_index(a, b)) return false;
+    for (size_t place = 0; place < a->n_rows; place++)
         if (!is_same_row(a, b, place)) return false;
     return true;
 }
@@ -204,6 +212,13 @@ void export_put_joins(const struct export *e, struct buffer *b)
         buffer_puts(b, "]]");
     }
     buffer_puts(b, "],\n");
+}
+
+bool export_has_dated_join(const struct export *e)
+{
+    for (size_t j = 0; j < e->settings->data.n_joins; j++)
+        if (export_has_join(e, j) && e->settings->data.joins[j].as_of.text) return true;
+    return false;
 }
 
 bool export_has_join(const struct export *e, size_t join)

@@ -63,6 +63,10 @@ static void put_data(struct buffer *b, const struct export *e)
         put_source(b, &d->joins[j].source);
         buffer_puts(b, ", joined on ");
         export_put_code(b, d->joins[j].key.text);
+        if (d->joins[j].as_of.text) {
+            buffer_puts(b, " as of ");
+            export_put_code(b, d->joins[j].as_of.text);
+        }
         buffer_puts(b, " |\n");
     }
     if (d->valid.given) {

@@ -1,7 +1,7 @@
 # What the inference library is made of, for the command line and for tests.
 mtps_library(infer_core
   SOURCES
-    api.c bundle.c capture.c chunk.c chunk_keys.c counter_states.c embeddings.c loaded.c loaded_tables.c
+    api.c bundle.c capture.c chunk.c chunk_keys.c counter_states.c embeddings.c loaded.c loaded_sides.c loaded_tables.c
     loaded_inputs.c lookup.c named.c named_load.c row_parser.c row_typed.c scorer.c version_parts.c
     shown.c
     rank/item_cache.c rank/rank.c rank/ranker.c rank/roles.c rank/shared.c

@@ -23,6 +23,7 @@
 #define BUNDLE_FILE "model.mtps"
 /* Names under `needs` in the header. */
 #define BUNDLE_NEEDS_COUNTERS "counters"
+#define BUNDLE_NEEDS_DATED_TABLES "dated_side_tables"
 
 enum {
     BUNDLE_VERSION = 1,        /* of a bundle that has all its sections itself */

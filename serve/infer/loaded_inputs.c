@@ -9,6 +9,7 @@
 #include "data/feature/feature_uses.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_index.h"
+#include "serve/infer/loaded_sides.h"
 
 /* ---- columns ---- */
 
@@ -199,38 +200,13 @@ static enum status find_cell(const struct mtps_model *m, struct loaded_column *c
                      c->join->index, c->side);
 }
 
-static enum status open_cells(const struct mtps_model *m, struct loaded_join *join, bool check,
-                              struct error *err)
-{
-    char prefix[64], hashes[80];
-    bool is_new;
-    const struct bundle_section *offsets, *bytes;
-    snprintf(prefix, sizeof prefix, "join/%zu", join->index);
-    snprintf(hashes, sizeof hashes, "%s/hashes", prefix);
-    const struct bundle *file = loaded_side_file(m, hashes, &is_new);
-    check = check && is_new;
-    TRY(lookup_open_keys(file, prefix, "hashes", check, &join->table.keys, err));
-    size_t cells = join->table.keys.n * join->table.n_cells; /* below 2^32 times 2^14 */
-    TRY(lookup_section(file, prefix, "offsets", SECTION_U64, cells + 1, 0, &offsets, err));
-    TRY(lookup_section(file, prefix, "bytes", SECTION_U8, SIZE_MAX, 0, &bytes, err));
-    const uint64_t *begins = offsets->data;
-    join->table.stride = join->table.n_cells;
-    join->table.offsets = begins;
-    join->table.bytes = bytes->data;
-    join->table.n_bytes = bytes->rows;
-    for (size_t i = 0; check && i <= cells; i++)
-        if (begins[i] > join->table.n_bytes || (i && begins[i] < begins[i - 1]))
-            return error_set(err, ST_DATA, "%s: %s: the offsets are out of order at cell %zu", file->path, prefix, i);
-    return ST_OK;
-}
-
 /* Last tables first: their keys may stand in earlier ones. */
 static enum status find_sides(struct mtps_model *m, bool check, struct error *err)
 {
     for (size_t j = m->inputs.joins ? m->settings->data.n_joins : 0; j-- > 0;) {
         if (!m->inputs.joins[j].used) continue;
         find_key(m, &m->inputs.joins[j]);
-        TRY(open_cells(m, &m->inputs.joins[j], check, err));
+        TRY(loaded_side_open(m, j, check, &m->inputs.joins[j].table, err));
         TRY(find_cell(m, &m->inputs.joins[j].key, err));
     }
     for (size_t c = 0; c < m->schema->plan->n_columns; c++) TRY(find_cell(m, &m->inputs.columns[c], err));

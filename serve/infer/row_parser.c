@@ -269,7 +269,7 @@ static enum status find_sides(struct row_parser *s, const struct mtps_value *val
         } else if (join->key.join) {
             t = side_text(s, &join->key);
         }
-        if (!is_missing(&join->key, &t)) s->side[j] = side_table_find(&join->table, join->key.values, t);
+        if (!is_missing(&join->key, &t)) s->side[j] = side_table_find(&join->table, join->key.values, t, INFINITY).row;
     }
     return ST_OK;
 }

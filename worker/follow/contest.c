@@ -280,7 +280,8 @@ static enum status may_be_open(struct follow_run *f, bool *out, struct error *er
     uint64_t side_tables;
     const struct journal_record *last = journal_last(f->journal, RECORD_VERSION);
     TRY(hash_current_tables(f, &side_tables, err));
-    *out = !f->versions.is_uncontested || !last || last->version.side_tables != side_tables;
+    *out =
+        !f->versions.is_uncontested || !last || last->version.side_tables != side_tables;
     return ST_OK;
 }
 
@@ -329,7 +330,8 @@ static const struct pass_event *newest_learnt(const struct history *h)
     return newest;
 }
 
-static enum status judge_on_learnt(struct follow_run *f, const struct version_tables *tables,
+static enum status judge_on_learnt(struct follow_run *f,
+                                   const struct version_tables *tables,
                                    const struct history *h, struct round *r,
                                    struct arena *arena, struct error *err)
 {
@@ -340,7 +342,8 @@ static enum status judge_on_learnt(struct follow_run *f, const struct version_ta
     TRY(score_pass(f, tables, &e->record->pass.files, arena, r->scores, err));
     for (size_t k = 0; k < f->settings->n_tasks; k++) n_labels += r->scores[k].n;
     if (!n_labels)
-        return error_set(err, ST_DATA, "the files of pass %" PRIu64 " give no labels", e->pass);
+        return error_set(err, ST_DATA, "the files of pass %" PRIu64 " give no labels",
+                         e->pass);
     judge_round(f->settings, r);
     return ST_OK;
 }
@@ -360,6 +363,7 @@ enum status contest_try_tables(struct follow_run *f, const struct version_tables
     if (st == ST_OK)
         error_set(why, ST_OK, "%s", r.why);
     else
-        error_wrap(why, st, "a side table has changed, but cannot be tried on the last rows");
+        error_wrap(why, st,
+                   "a side table has changed, but cannot be tried on the last rows");
     return ST_OK;
 }

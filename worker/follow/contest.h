@@ -36,6 +36,7 @@ enum status contest_compare(struct follow_run *f, const struct follow_pass *p,
  * that it has learnt last. If not, or if that cannot be found out, `why` says so. Nothing is
  * recorded: the next pass that has these tables is compared anew. */
 enum status contest_try_tables(struct follow_run *f, const struct version_tables *tables,
-                               bool *matches, struct error *why, struct error *err) MUST_USE;
+                               bool *matches, struct error *why,
+                               struct error *err) MUST_USE;
 
 #endif

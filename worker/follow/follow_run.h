@@ -58,11 +58,11 @@ struct follow_run {
     struct journal *journal;
     struct stage *stage;
     struct versions {
-        uint64_t pass;            /* the stage's newest that was trained on, or 0 */
-        uint64_t tried;           /* the version that it has last asked for, or 0 */
-        bool has_failed;          /* the newest version could not be written */
-        double retry_at, retry_s; /* by clock_seconds(), and the pause before that */
-        bool is_uncontested;      /* as of the last contest_read() */
+        uint64_t pass;             /* the stage's newest that was trained on, or 0 */
+        uint64_t tried;            /* the version that it has last asked for, or 0 */
+        bool has_failed;           /* the newest version could not be written */
+        double retry_at, retry_s;  /* by clock_seconds(), and the pause before that */
+        bool is_uncontested;       /* as of the last contest_read() */
         struct table_watch *watch; /* of early_tables.c, or NULL */
         double look_at;            /* at the side tables, by clock_seconds() */
     } versions;

@@ -94,9 +94,11 @@ static enum status write_version(struct follow_run *f, const struct version_reco
 {
     struct error why;
     struct arena arena = {0};
-    bool is_in_folder = v->early.n && v->number <= publisher_served(f->spec->publisher)->number;
+    bool is_in_folder =
+        v->early.n && v->number <= publisher_served(f->spec->publisher)->number;
     if (!is_in_folder && early_tables_restore(f, v->early, &why) != ST_OK) {
-        notice(NOTICE_PUBLISH_FAILED, "version %" PRIu64 " is left out: %s", v->number, why.text);
+        notice(NOTICE_PUBLISH_FAILED, "version %" PRIu64 " is left out: %s", v->number,
+               why.text);
         return ST_OK;
     }
     enum status st = publish(f, v, &arena, err);
@@ -106,13 +108,15 @@ static enum status write_version(struct follow_run *f, const struct version_reco
 
 /* A replayed pass may have several versions, which differ in their side tables. This writes
  * all but the newest. */
-static enum status write_earlier_versions(struct follow_run *f, const struct follow_pass *p,
-                                          struct error *err)
+static enum status write_earlier_versions(struct follow_run *f,
+                                          const struct follow_pass *p, struct error *err)
 {
     const struct history *h = &f->stage->history;
-    for (size_t i = p->first_version; i < h->n_versions && h->versions[i] != p->version; i++) {
+    for (size_t i = p->first_version; i < h->n_versions && h->versions[i] != p->version;
+         i++) {
         const struct version_record *v = &h->versions[i]->version;
-        if (v->pass == p->number && v->step == f->run.state.step) TRY(write_version(f, v, err));
+        if (v->pass == p->number && v->step == f->run.state.step)
+            TRY(write_version(f, v, err));
     }
     return ST_OK;
 }
@@ -147,8 +151,8 @@ static enum status add_version(struct follow_run *f, const struct contest *conte
     return st == ST_OK && has_tasks ? write_version(f, last_version(f), err) : st;
 }
 
-static enum status add_current_version(struct follow_run *f, const struct contest *contest,
-                                       struct error *err)
+static enum status add_current_version(struct follow_run *f,
+                                       const struct contest *contest, struct error *err)
 {
     struct arena arena = {0};
     struct version_tables tables;
@@ -274,13 +278,14 @@ static enum status offer_tables(struct follow_run *f, const struct version_table
     if (mode != GUARD_MODE_OFF) TRY(contest_try_tables(f, tables, &matches, &why, err));
     if (!matches && mode == GUARD_MODE_ENFORCE) {
         notice(NOTICE_VERSION_HELD,
-               "version %" PRIu64 " keeps its side tables until the next pass: %s", served,
-               why.text);
+               "version %" PRIu64 " keeps its side tables until the next pass: %s",
+               served, why.text);
         return ST_OK;
     }
     if (!matches)
-        notice(NOTICE_VERSION_HELD, "version %" PRIu64 " of this job is replaced, although %s",
-               served, why.text);
+        notice(NOTICE_VERSION_HELD,
+               "version %" PRIu64 " of this job is replaced, although %s", served,
+               why.text);
     TRY(contest_read(f, &contest, err));
     TRY(add_version(f, &contest, last_version(f)->pass, tables, err));
     return await_version(f, err);
@@ -318,7 +323,8 @@ enum status versions_after_pass(struct follow_run *f, const struct follow_pass *
     if (!f->spec->publisher) return ST_OK;
     f->versions.pass = p->number;
     TRY(await_version(f, err));
-    TRY(offer_version(f, p->version ? &p->version->version : NULL, p->replayed ? p : NULL, err));
+    TRY(offer_version(f, p->version ? &p->version->version : NULL, p->replayed ? p : NULL,
+                      err));
     /* While rows wait, the version is written during the next pass. Otherwise the report of
      * this pass can name it. */
     bool has_next = p->replayed || p->backlog.files || p->record->pass.more;

@@ -62,6 +62,17 @@ static enum status check_events(const struct data_cfg *d, struct join_cfg *join,
     return ST_OK;
 }
 
+static enum status check_as_of(const struct data_cfg *d, const struct join_cfg *join, struct error *err)
+{
+    if (!join->as_of.text) return ST_OK;
+    if (join->events.given || join->source.items.given)
+        return config_fail(err, join->as_of.at, "data.joins: 'as_of' cannot be used with '%s'",
+                           join->events.given ? "events" : "items");
+    if (d->time.text) return ST_OK;
+    config_fail(err, join->as_of.at, "data.joins: a side table with as_of needs data.time");
+    return error_hint(err, ST_USAGE, "set data.time to the column with the time of a row");
+}
+
 static enum status check_data(struct settings *s, struct error *err)
 {
     struct data_cfg *d = &s->data;
@@ -69,6 +80,7 @@ static enum status check_data(struct settings *s, struct error *err)
     TRY(check_layout(&d->eval, "data.eval", err));
     for (size_t i = 0; i < d->n_joins; i++) {
         TRY(check_layout(&d->joins[i].source, "data.joins", err));
+        TRY(check_as_of(d, &d->joins[i], err));
         TRY(check_events(d, &d->joins[i], err));
     }
     TRY(check_counters(s, err));

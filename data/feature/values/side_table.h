@@ -2,14 +2,19 @@
  * table's files, and scoring finds one in a bundle. It never changes, so any thread may
  * read it.
  *
- *   keys     the hashes of the rows' keys
+ *   keys     the hashes of the distinct keys
+ *   first    [keys + 1] of a dated table: the place of each key's first row
+ *   times    [rows] of a dated table: the time at each place, rising within a key
  *   offsets  [rows * stride + 1] where each cell begins in `bytes`, row after row
  *   bytes    the texts of the cells
  *
- * A bundle has its rows in the order of `keys`. raw_join leaves them in the order of the
- * files, because moving them would take a second copy of the text. */
+ * The *places* number the rows in the order of `keys`, and then of time. A bundle has its
+ * rows in that order. raw_join leaves them in the order of the files, because moving them
+ * would take a second copy of the text. */
 #ifndef MTPS_DATA_FEATURE_VALUES_SIDE_TABLE_H
 #define MTPS_DATA_FEATURE_VALUES_SIDE_TABLE_H
+
+#include <math.h>
 
 #include "common/base/containers/lookup_keys.h"
 #include "common/base/hash.h"
@@ -17,7 +22,10 @@
 
 struct side_table {
     struct lookup_keys keys;
-    const uint32_t *rows; /* [keys.n] the row of each key; NULL: key i has row i */
+    const uint32_t *first; /* NULL: the table is not dated, and key i has place i */
+    const double *times;   /* in Unix seconds */
+    size_t n_rows;
+    const uint32_t *rows; /* [n_rows] the row at each place; NULL: place i has row i */
     size_t n_cells;       /* of a row */
     size_t stride;        /* n_cells, and any that the owner keeps behind them */
     bool is_narrow;       /* the offsets are uint32_t instead of uint64_t */
@@ -32,19 +40,56 @@ static inline uint64_t side_table_hash(struct text key)
     return hash_id(key.s, key.n);
 }
 
-/* The row of the key at this place of `keys`. */
 static inline size_t side_table_row(const struct side_table *t, size_t place)
 {
     return t->rows ? t->rows[place] : place;
 }
 
-/* The row whose key matches this text; SIZE_MAX: none. */
-static inline size_t side_table_find(const struct side_table *t,
-                                     const struct values_cfg *values, struct text text)
+static inline bool side_table_is_dated(const struct side_table *t)
+{
+    return t->first != NULL;
+}
+
+/* What a lookup has found. It finds the same at every time with after < time <= until. */
+struct side_match {
+    size_t row; /* SIZE_MAX: none */
+    double after, until;
+};
+
+/* Finds a key's latest row before this time. A row of the very same time does not count,
+ * since it may hold an outcome of that moment. The search stays inside the table whatever
+ * `first` says, because a file may be opened without checks. */
+static inline struct side_match side_table_before(const struct side_table *t, size_t key,
+                                                  double time)
+{
+    struct side_match match = {SIZE_MAX, -INFINITY, INFINITY};
+    size_t low = t->first[key], high = t->first[key + 1];
+    if (high > t->n_rows) return match;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (t->times[middle] < time) {
+            match.after = t->times[middle];
+            low = middle + 1;
+        } else {
+            match.until = t->times[middle];
+            high = middle;
+        }
+    }
+    if (low > t->first[key]) match.row = side_table_row(t, low - 1);
+    return match;
+}
+
+/* Finds the row whose key matches this text. Only a dated table reads `time`: INFINITY
+ * finds the key's latest row, and NaN finds none. */
+static inline struct side_match side_table_find(const struct side_table *t,
+                                                const struct values_cfg *values,
+                                                struct text text, double time)
 {
     char buf[VALUES_ID];
-    size_t place = lookup_find(&t->keys, side_table_hash(side_key(values, text, buf)));
-    return place == SIZE_MAX ? SIZE_MAX : side_table_row(t, place);
+    size_t key = lookup_find(&t->keys, side_table_hash(side_key(values, text, buf)));
+    if (key != SIZE_MAX && side_table_is_dated(t)) return side_table_before(t, key, time);
+    size_t row = key == SIZE_MAX ? SIZE_MAX : side_table_row(t, key);
+    return (struct side_match){row, -INFINITY, INFINITY};
 }
 
 static inline uint64_t side_table_offset(const struct side_table *t, size_t i)

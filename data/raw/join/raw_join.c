@@ -6,8 +6,10 @@
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "data/feature/counters/key.h"
 #include "data/feature/expr/expr.h"
 #include "common/base/text/raw_text.h"
+#include "data/raw/join/side_index.h"
 #include "data/raw/join/stored_stats.h"
 #include "data/raw/raw_reader.h"
 #include "data/raw/join/list_stats.h"
@@ -25,7 +27,7 @@ struct raw_join {
     size_t rows;
     void *offsets; /* the table's */
     char *bytes;
-    struct arena index; /* owns the table's `keys` and `rows` */
+    struct arena index; /* owns what side_index_make() gives the table */
     uint64_t *missing;  /* a bit for each cell, row after row */
     struct origin_of_row *origin;
     struct raw_names files;
@@ -58,9 +60,9 @@ struct text raw_join_key(const struct raw_join *j, uint32_t row)
     return side_table_cell(&j->table, row, j->table.n_cells);
 }
 
-uint32_t raw_join_find(const struct raw_join *j, struct text key)
+uint32_t raw_join_find(const struct raw_join *j, struct text key, double time)
 {
-    size_t row = side_table_find(&j->table, j->values, key);
+    size_t row = side_table_find(&j->table, j->values, key, time).row;
     return row == SIZE_MAX ? RAW_NO_MATCH : (uint32_t)row;
 }
 
@@ -94,14 +96,20 @@ const char *raw_join_place(const struct raw_join *j, uint32_t row, uint64_t *lin
 
 /* ---- reading ---- */
 
-/* A place in the open addressing over the keys that have been read. It exists only so that
+/* What no two rows may share. The time is 0 in a table that is not dated. */
+struct identity {
+    struct text key;
+    double time;
+};
+
+/* A place in the open addressing over the rows that have been read. It exists only so that
  * a duplicate is met at its line, before the table has its index. */
 struct seen_key {
     uint32_t row; /* + 1; 0 = free */
-    uint32_t tag; /* high half of the key's hash */
+    uint32_t tag; /* high half of its hash */
 };
 
-/* What is read: the key, the wanted columns, then the inputs of `where`. */
+/* What is read: the key, the wanted columns, then the inputs of `where` and of `as_of`. */
 struct loader {
     struct arena arena; /* owns the arrays */
     struct raw_join *join;
@@ -113,11 +121,14 @@ struct loader {
     const struct list_cfg **missing;
     size_t n;
     struct expr *where; /* NULL: all rows */
+    struct expr *as_of; /* NULL: the table is not dated */
     struct expr_scratch *scratch;
     struct text *inputs;
     bool first_only; /* read no further than the first row */
     size_t capacity, capacity_bytes; /* rows and text that the table has room for */
     struct seen_key *seen;           /* [2 * capacity] */
+    bool is_dated;
+    double *times; /* [capacity] of the rows, if the table is dated */
 };
 
 static const char *file_of(const struct loader *l)
@@ -158,23 +169,35 @@ static enum status resize(void **block, size_t n, size_t size, struct error *err
     return ST_OK;
 }
 
-/* The row that has been read with this key, or RAW_NO_MATCH. */
-static uint32_t find_seen(const struct loader *l, struct text key)
+static struct identity identity_of(const struct loader *l, uint32_t row)
+{
+    return (struct identity){raw_join_key(l->join, row), l->is_dated ? l->times[row] : 0};
+}
+
+static uint64_t hash_identity(const struct loader *l, struct identity id)
+{
+    uint64_t hash = side_table_hash(id.key);
+    return l->is_dated ? hash_bytes(&id.time, sizeof id.time, hash) : hash;
+}
+
+/* The row that has been read with this identity, or RAW_NO_MATCH. */
+static uint32_t find_seen(const struct loader *l, struct identity id)
 {
     if (!l->seen) return RAW_NO_MATCH;
-    uint64_t hash = side_table_hash(key);
+    uint64_t hash = hash_identity(l, id);
     size_t mask = 2 * l->capacity - 1;
     for (size_t i = (size_t)hash & mask; l->seen[i].row; i = (i + 1) & mask) {
         if (l->seen[i].tag != (uint32_t)(hash >> 32)) continue;
         uint32_t row = l->seen[i].row - 1;
-        if (raw_text_equal(raw_join_key(l->join, row), key)) return row;
+        const struct identity there = identity_of(l, row);
+        if (there.time == id.time && raw_text_equal(there.key, id.key)) return row;
     }
     return RAW_NO_MATCH;
 }
 
 static void note_key(struct loader *l, uint32_t row)
 {
-    uint64_t hash = side_table_hash(raw_join_key(l->join, row));
+    uint64_t hash = hash_identity(l, identity_of(l, row));
     size_t mask = 2 * l->capacity - 1, i = (size_t)hash & mask;
     while (l->seen[i].row) i = (i + 1) & mask;
     l->seen[i] = (struct seen_key){row + 1, (uint32_t)(hash >> 32)};
@@ -212,13 +235,14 @@ static enum status widen_offsets(struct loader *l, struct error *err)
 }
 
 /* data.join_memory counts a word of missing bits and narrow offsets for every row, even in
- * the rare table that has more than 64 columns or 4 GiB of text. The index is not counted,
- * because it takes the place of `seen`, which is larger. */
+ * the rare table that has more than 64 columns or 4 GiB of text. Only the index of a dated
+ * table is counted. Any other takes the place of `seen`, which is larger. */
 static enum status count_rows(struct loader *l, size_t rows, struct error *err)
 {
     const struct raw_join *j = l->join;
     const uint64_t of_row[] = {sizeof *j->missing, j->table.stride * sizeof(uint32_t),
-                               sizeof *j->origin, 2 * sizeof *l->seen};
+                               sizeof *j->origin, 2 * sizeof *l->seen,
+                               l->is_dated ? sizeof *l->times + SIDE_INDEX_DATED_BYTES : 0};
     for (size_t i = 0; i < sizeof of_row / sizeof *of_row; i++)
         TRY(count_growth(l, l->capacity * of_row[i], rows * of_row[i], err));
     return ST_OK;
@@ -238,6 +262,7 @@ static enum status grow_rows(struct loader *l, struct error *err)
     TRY(resize_offsets(j, n, j->table.is_narrow, err));
     TRY(resize((void **)&j->origin, n, sizeof *j->origin, err));
     TRY(resize((void **)&l->seen, 2 * n, sizeof *l->seen, err));
+    if (l->is_dated) TRY(resize((void **)&l->times, n, sizeof *l->times, err));
     l->capacity = n;
     set_offset(j, 0, 0);
     memset(l->seen, 0, 2 * n * sizeof *l->seen);
@@ -268,16 +293,22 @@ static enum status twice(struct loader *l, struct text key, uint32_t row,
     char shown[160];
     raw_text_print(key, 40, shown, sizeof shown);
     error_set(err, ST_DATA,
-              "%s:%llu: key %s '%s' appears twice in the side table: first at %s:%llu",
+              "%s:%llu: key %s '%s' appears twice%s in the side table: first at %s:%llu",
               file_of(l), (unsigned long long)line_of(l),
-              l->spec->cfg->key.text, shown, file, (unsigned long long)line);
+              l->spec->cfg->key.text, shown, l->is_dated ? " with the same time" : "", file,
+              (unsigned long long)line);
+    if (l->is_dated)
+        return error_hint(err, ST_DATA,
+                          "a side table with as_of must have one row per key and time: "
+                          "remove the duplicates");
     if (l->spec->cfg->source.format == SOURCE_ALICCP)
         return error_hint(
             err, ST_DATA,
             "the two rows have different features: add a prefix to the keys in one "
             "common_features file and in its sample_skeleton file");
     return error_hint(err, ST_DATA,
-                      "a side table must have one row per key: remove the duplicates");
+                      "a side table must have one row per key: remove the duplicates or, if "
+                      "its rows are of different times, name their column in as_of");
 }
 
 /* Ali-CCP keeps the common features of training and test rows in two files, and some in both. */
@@ -302,13 +333,13 @@ static void append_cell(struct raw_join *j, size_t cell, struct text t)
 }
 
 /* fields[0] is the key, the rest are the wanted columns. */
-static enum status add_row(struct loader *l, const struct raw_field *fields,
+static enum status add_row(struct loader *l, const struct raw_field *fields, double time,
                            struct error *err)
 {
     struct raw_join *j = l->join;
     char buf[VALUES_ID];
     struct text key = side_key(j->values, fields[0].v[0], buf);
-    uint32_t there = find_seen(l, key);
+    uint32_t there = find_seen(l, (struct identity){key, time});
     if (there != RAW_NO_MATCH)
         return is_repeat(l, fields, there) ? ST_OK : twice(l, key, there, err);
     if (j->rows == l->capacity) TRY(grow_rows(l, err));
@@ -326,8 +357,39 @@ static enum status add_row(struct loader *l, const struct raw_field *fields,
     uint64_t line = line_of(l);
     j->origin[j->rows] = (struct origin_of_row){
         (uint32_t)file, line < UINT32_MAX ? (uint32_t)line : UINT32_MAX};
+    if (l->is_dated) l->times[j->rows] = time;
     note_key(l, (uint32_t)j->rows++);
     return ST_OK;
+}
+
+static enum status reject_row(struct loader *l, const char *why, struct error *err)
+{
+    bad_rows_add(l->bad, file_of(l), raw_reader_line(l->reader), 0, why, (struct text){"", 0});
+    return bad_rows_check(l->bad, false, err);
+}
+
+/* The inputs of the expression begin at this field. */
+static enum status evaluate(struct loader *l, const struct expr *e, const struct raw_field *fields,
+                            struct value *out, struct error *err)
+{
+    for (size_t i = 0; i < expr_n_columns(e); i++)
+        l->inputs[i] = fields[i].n ? fields[i].v[0] : (struct text){NULL, 0};
+    return expr_eval(e, l->inputs, l->scratch, out, err);
+}
+
+/* A row without a time is a bad one, since nothing says from when on it was known. */
+static enum status add_dated_row(struct loader *l, const struct raw_field *fields,
+                                 struct error *err)
+{
+    struct value v;
+    struct error why;
+    double time;
+    enum status st = evaluate(l, l->as_of, fields + l->n - expr_n_columns(l->as_of), &v, &why);
+    if (st == ST_OK) st = counter_time(l->join->values, &v, &time, &why);
+    if (st == ST_OK && isnan(time)) st = error_set(&why, ST_DATA, "the row has no time");
+    if (st == ST_OK) return add_row(l, fields, time, err);
+    error_wrap(&why, st, "as_of");
+    return st == ST_DATA ? reject_row(l, why.text, err) : error_set(err, st, "%s", why.text);
 }
 
 /* Does `where` hold? A row on which it cannot be worked out is a bad one. */
@@ -336,19 +398,14 @@ static enum status is_wanted(struct loader *l, const struct raw_field *fields,
 {
     *wanted = true;
     if (!l->where) return ST_OK;
-    size_t first = 1 + l->spec->n;
-    for (size_t i = first; i < l->n; i++)
-        l->inputs[i - first] = fields[i].n ? fields[i].v[0] : (struct text){NULL, 0};
     struct value v;
     struct error why;
-    enum status st = expr_eval(l->where, l->inputs, l->scratch, &v, &why);
+    enum status st = evaluate(l, l->where, fields + 1 + l->spec->n, &v, &why);
     if (st == ST_OK) st = values_condition(l->join->values, &v, wanted, &why);
     *wanted &= st == ST_OK;
     if (st == ST_OK) return ST_OK;
     if (st != ST_DATA) return error_set(err, st, "%s", why.text);
-    bad_rows_add(l->bad, file_of(l), raw_reader_line(l->reader), 0,
-                 why.text, (struct text){"", 0});
-    return bad_rows_check(l->bad, false, err);
+    return reject_row(l, why.text, err);
 }
 
 static enum status load(struct loader *l, struct error *err)
@@ -361,36 +418,37 @@ static enum status load(struct loader *l, struct error *err)
         TRY(is_wanted(l, fields, &wanted, err));
         /* A row without a key can never be asked for. */
         if (!wanted || !fields[0].n) continue;
-        TRY(l->tally ? list_stats_add(l->tally, fields, err) : add_row(l, fields, err));
-        if (l->first_only) break;
+        TRY(l->tally      ? list_stats_add(l->tally, fields, err)
+            : l->is_dated ? add_dated_row(l, fields, err)
+                          : add_row(l, fields, 0, err));
+        if (l->first_only && (l->tally || l->join->rows)) break;
     }
     for (size_t i = 0; l->tally && i < list_stats_rows(l->tally); i++)
-        TRY(add_row(l, list_stats_row(l->tally, i), err));
+        TRY(add_row(l, list_stats_row(l->tally, i), 0, err));
     return ST_OK;
 }
 
-static enum status parse_where(struct loader *l, struct error *err)
+/* *out stays NULL if the text is not given. */
+static enum status parse_expression(struct loader *l, const struct text_cfg *text, struct expr **out,
+                                    struct error *err)
 {
-    const struct source_cfg *source = &l->spec->cfg->source;
-    if (!source->where.text) return ST_OK;
-    struct raw_wanted want = {.source = source};
+    if (!text->text) return ST_OK;
+    struct raw_wanted want = {.source = &l->spec->cfg->source};
     struct raw_names known = {0};
     enum status st = raw_reader_names(&want, &known, err);
-    if (st == ST_OK)
-        st = expr_parse(&source->where, known.v ? known.v : (const char *[]){NULL},
-                        known.n, &l->where, err);
+    if (st == ST_OK) st = raw_columns_add_paths(want.source, &known, err);
+    if (st == ST_OK) st = expr_parse(text, known.v ? known.v : (const char *[]){NULL}, known.n, out, err);
     raw_names_close(&known);
-    TRY(st);
-    TRY(expr_scratch_create(&l->scratch, err));
-    ARENA_ARRAY(&l->arena, l->inputs, expr_n_columns(l->where));
-    return arena_status(&l->arena, "side table", err);
+    return st == ST_OK && !l->scratch ? expr_scratch_create(&l->scratch, err) : st;
 }
 
 static enum status list_columns(struct loader *l, struct error *err)
 {
     static const struct list_cfg nothing; /* statistics are the same whoever reads them */
     const struct raw_join_spec *spec = l->spec;
-    size_t n_where = l->where ? expr_n_columns(l->where) : 0, n = 1 + spec->n + n_where;
+    size_t n_where = l->where ? expr_n_columns(l->where) : 0;
+    size_t n_as_of = l->as_of ? expr_n_columns(l->as_of) : 0, n = 1 + spec->n + n_where + n_as_of;
+    ARENA_ARRAY(&l->arena, l->inputs, n);
     ARENA_ARRAY(&l->arena, l->names, n);
     ARENA_ARRAY(&l->arena, l->missing, n);
     TRY(arena_status(&l->arena, "side table", err));
@@ -405,12 +463,14 @@ static enum status list_columns(struct loader *l, struct error *err)
     }
     for (size_t i = 0; i < n_where; i++)
         l->names[1 + spec->n + i] = expr_column(l->where, i);
+    for (size_t i = 0; i < n_as_of; i++) l->names[n - n_as_of + i] = expr_column(l->as_of, i);
     return ST_OK;
 }
 
 static enum status read_table(struct loader *l, struct error *err)
 {
-    TRY(parse_where(l, err));
+    TRY(parse_expression(l, &l->spec->cfg->source.where, &l->where, err));
+    TRY(parse_expression(l, &l->spec->cfg->as_of, &l->as_of, err));
     TRY(list_columns(l, err));
     struct raw_wanted want = {.source = &l->spec->cfg->source,
                               .names = l->names,
@@ -436,7 +496,7 @@ static enum status read_kept(struct loader *l, struct error *err)
     }
     for (size_t r = 0; r < kept.n_rows; r++) {
         stored_stats_row(&kept, l->names, n, l->inputs);
-        TRY(add_row(l, fields, err));
+        TRY(add_row(l, fields, 0, err));
         if (l->first_only) break;
     }
     return ST_OK;
@@ -447,60 +507,10 @@ static void close_loader(struct loader *l)
     raw_reader_close(l->reader);
     list_stats_destroy(l->tally);
     expr_destroy(l->where);
+    expr_destroy(l->as_of);
     expr_scratch_destroy(l->scratch);
     mem_free(l->seen);
     arena_close(&l->arena);
-}
-
-/* ---- the index ---- */
-
-/* By insertion, since only the few keys of one entry of the directory are out of order. */
-static void sort_keys(uint64_t *hashes, uint32_t *rows, size_t n)
-{
-    for (size_t i = 1; i < n; i++) {
-        uint64_t hash = hashes[i];
-        uint32_t row = rows[i];
-        size_t to = i;
-        for (; to > 0 && hash_mix(hashes[to - 1]) > hash_mix(hash); to--) {
-            hashes[to] = hashes[to - 1];
-            rows[to] = rows[to - 1];
-        }
-        hashes[to] = hash;
-        rows[to] = row;
-    }
-}
-
-/* A counting sort: each entry of the directory first tells where its keys end, and moves
- * back to their beginning as they are placed. */
-static enum status make_index(struct raw_join *j, const char *key_name, struct error *err)
-{
-    size_t n = j->rows, entries = lookup_directory_size(n);
-    unsigned bits = lookup_bits(n);
-    uint32_t *directory, *rows;
-    uint64_t *hashes;
-    ARENA_ARRAY(&j->index, directory, entries);
-    ARENA_ARRAY(&j->index, hashes, n + 1);
-    ARENA_ARRAY(&j->index, rows, n + 1);
-    TRY(arena_status(&j->index, "side table", err));
-    for (uint32_t row = 0; row < n; row++)
-        directory[lookup_entry(hash_mix(side_table_hash(raw_join_key(j, row))), bits)]++;
-    for (size_t i = 1; i < entries; i++) directory[i] += directory[i - 1];
-    for (uint32_t row = 0; row < n; row++) {
-        uint64_t hash = side_table_hash(raw_join_key(j, row));
-        uint32_t place = --directory[lookup_entry(hash_mix(hash), bits)];
-        hashes[place] = hash;
-        rows[place] = row;
-    }
-    sort_keys(hashes, rows, n);
-    for (size_t i = 1; i < n; i++)
-        if (hashes[i] == hashes[i - 1])
-            return error_set(
-                err, ST_DATA,
-                "side table joined on %s: two different keys have the same hash, %016llx",
-                key_name, (unsigned long long)hashes[i]);
-    j->table.keys = (struct lookup_keys){n, bits, directory, hashes};
-    j->table.rows = rows;
-    return ST_OK;
 }
 
 static enum status create(const struct raw_join_spec *spec, struct bad_rows *bad, bool first_only,
@@ -512,9 +522,12 @@ static enum status create(const struct raw_join_spec *spec, struct bad_rows *bad
         (struct side_table){.n_cells = spec->n, .stride = spec->n + 1, .is_narrow = true};
     j->values = spec->cfg->source.values;
     struct loader l = {.join = j, .spec = spec, .bad = bad, .first_only = first_only};
+    l.is_dated = spec->cfg->as_of.text != NULL;
     enum status st = spec->cfg->kept ? read_kept(&l, err) : read_table(&l, err);
     close_loader(&l);
-    if (st == ST_OK) st = make_index(j, spec->cfg->key.text, err);
+    const struct side_rows rows = {j->rows, l.times, l.is_dated, spec->cfg->key.text};
+    if (st == ST_OK) st = side_index_make(&j->table, &rows, &j->index, err);
+    mem_free(l.times);
     if (st != ST_OK) {
         raw_join_destroy(j);
         return st;

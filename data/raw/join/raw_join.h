@@ -19,7 +19,8 @@ struct raw_join_spec {
     uint64_t *used; /* ... and what they take so far */
 };
 
-/* Read the whole table. ST_DATA: two keys or their hashes are equal; ST_NOMEM: over the limit. */
+/* Read the whole table. ST_DATA: two rows have the same key (and time, with `as_of`), or two
+ * keys the same hash; ST_NOMEM: over the limit. */
 enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *bad,
                             struct raw_join **out, struct error *err) MUST_USE;
 void raw_join_destroy(struct raw_join *j);
@@ -31,8 +32,8 @@ const struct side_table *raw_join_table(const struct raw_join *j);
 /* Text of a row's key. */
 struct text raw_join_key(const struct raw_join *j, uint32_t row);
 size_t raw_join_rows(const struct raw_join *j);
-/* The row whose key matches this text by side_key(); or RAW_NO_MATCH. */
-uint32_t raw_join_find(const struct raw_join *j, struct text key);
+/* The row that side_table_find() gives, or RAW_NO_MATCH. */
+uint32_t raw_join_find(const struct raw_join *j, struct text key, double time);
 /* Cells of a row: texts[n] and whether each is there. */
 void raw_join_get(const struct raw_join *j, uint32_t row, struct text *texts,
                   struct raw_field *fields);

@@ -5,12 +5,12 @@
 
 put() { cat >next.tmp && mv next.tmp "$1"; }
 # Videos whose number is a multiple of 3 are liked by 55% of the viewers, and the others by 15%.
-deliver() { # PERIOD [1: the labels are upside down]
-    awk -v x="$((48271 * $1 + 11))" -v p="$1" -v flip="${2:-0}" '
+deliver() { # PERIOD
+    awk -v x="$((48271 * $1 + 11))" -v p="$1" '
         function draw() { x = x * 16807 % 2147483647; return x / 2147483647 }
         BEGIN { print "video,t,like"
             for (i = 0; i < 1500; i++) { v = int(draw() * 90)
-                print v "," 1700000000 + p * 1500 + i "," ((draw() < (v % 3 ? 0.15 : 0.55)) != flip) } }' | put "log/$1.csv"
+                print v "," 1700000000 + p * 1500 + i "," (draw() < (v % 3 ? 0.15 : 0.55)) } }' | put "log/$1.csv"
 }
 # No row of the log has a video from 90 on. These are good ones, so a version scores them well only if
 # its table has them.
@@ -19,7 +19,7 @@ table() { # VIDEOS [-1: the table calls the good videos bad]
         for (v = 0; v < n; v++) print v "," (v % 3 && v < 90 ? -s : s) }' | put videos.csv
 }
 newest() { find "${1:-out}" -maxdepth 1 -name '[0-9]*' -printf '%f\n' | sort -n | tail -n 1; }
-scores() { "$MTPS" predict -q --bundle "$1" -i asked.csv -o - | tail -n +2; }
+scores() { "$MTPS" predict -q --bundle "$1" -i asked.csv -o - 2>/dev/null | tail -n +2 | cut -d, -f1; }
 # The number of videos in a version's table: 90, and those after them that score like video 0.
 videos() { scores "$1" | awk 'NR == 1 { good = $1 } NR > 1 { n += $1 == good } END { print 90 + n }'; }
 serves() { [ "$(newest) $(videos out)" = "$1 $2" ]; } # VERSION VIDEOS
@@ -104,7 +104,7 @@ check "and is published" serves 11 153
 # ---- old copies
 for n in $(seq 154 162); do
     table "$n"
-    cron -q
+    cron -q >/dev/null
 done
 check "nine more tables are published" serves 20 162
 same "the job keeps the copies of the last eight" 8 "$(find job/early/joins -name videos.csv | wc -l)"
@@ -113,11 +113,28 @@ check "says which versions it leaves out" grep -q 'version 4 is left out' "$err"
 check "and writes the last" cmp <(scores out/20) <(scores late.out/20)
 
 # ---- a model that is held back
-for p in 6 7; do deliver "$p" 1; done
-expect_exit 0 "the job learns labels that are upside down" cron
-held=$(newest)
-check "and holds the model back" grep -q '^7 .*not published' <("$MTPS" passes list job | sed 's/^ *//')
+table 162 -1
+deliver 6
+expect_exit 0 "a pass is learnt with a table of wrong values" cron
+check "its model is held back" grep -q 'goes on serving version 20' "$err"
 table 163
-expect_exit 0 "a start finds a new table" cron
-check "it does not publish that model" serves "$held" 162
+expect_exit 0 "a start finds a sound table" cron
+check "it does not publish that model" serves 20 162
+
+# ---- rows that wait for events
+rm -r job out log && mkdir log shares
+sed -i 's/^data: .*/data: {train: log, time: t, joins: [{files: videos.csv, key: video}, {files: shares, key: video, events: {wait: 10 s, flag: shared}}]}/
+    s/^tasks: .*/tasks: {like: {label: like}, share: {label: shared}}/' job.yaml
+shares() { seq 0 5 1499 | awk -v p="$1" 'BEGIN { print "video,t" } { print $1 % 90 "," 1700000000 + p * 1500 + $1 }' | put "shares/$1.csv"; }
+table 90
+for p in 1 2 3 4; do shares "$p" && deliver "$p"; done
+in_background "$MTPS" train -c job.yaml --follow --run-dir job --publish out
+eventually "the fourth delivery waits" grep -q '"kind":"wait".*log/4.csv' -r job/journal
+eventually "after three versions" serves 3 90
+table 95
+eventually "a table is published meanwhile" serves 4 95
+shares 5
+eventually "the version of that delivery keeps it" serves 5 95
+kill "$job"
+wait "$job" || true
 finish

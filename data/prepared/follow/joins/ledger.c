@@ -135,6 +135,7 @@ struct join_id ledger_id(const struct join_cfg *join)
     for (size_t i = 0; i < files->n; i++) source_hash_text(&h, files->v[i]);
     source_hash_text(&h, join->key.text);
     source_hash_text(&h, join->source.where.text ? join->source.where.text : "");
+    if (join->as_of.text) source_hash_text(&h, join->as_of.text);
     if (e->given) {
         source_hash_add(&h, (const double[]){e->wait, e->early}, 2 * sizeof(double));
         source_hash_text(&h, e->time.text);

@@ -17,9 +17,9 @@ struct side_watch {
     _Atomic uint64_t *reported;
     uint64_t seen;     /* a state of the files that is passed over like the current one */
     uint64_t n_copies; /* that it has begun */
-    uint64_t refused; /* the state of the files when they were last refused */
-    bool retries;     /* that was for a failed read or write, which may pass by itself */
-    bool unsettled;   /* they were still being written at the last check */
+    uint64_t refused;  /* the state of the files when they were last refused */
+    bool retries;      /* that was for a failed read or write, which may pass by itself */
+    bool unsettled;    /* they were still being written at the last check */
 };
 
 /* Gives a new version (mem_free) to replace `current`, or NULL. Both may be NULL. If the files

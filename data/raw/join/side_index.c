@@ -1,0 +1,166 @@
+/* A table with one row for each key is ordered by counting, in linear time. A key of a
+ * dated table may have any number of rows, so these are sorted by comparing. */
+#include "data/raw/join/side_index.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+static struct text key_of(const struct side_table *t, size_t row)
+{
+    return side_table_cell(t, row, t->n_cells);
+}
+
+static uint64_t hash_of(const struct side_table *t, size_t row)
+{
+    return side_table_hash(key_of(t, row));
+}
+
+static enum status same_hash(const struct side_rows *rows, uint64_t hash,
+                             struct error *err)
+{
+    return error_set(
+        err, ST_DATA,
+        "side table joined on %s: two different keys have the same hash, %016llx",
+        rows->key_name, (unsigned long long)hash);
+}
+
+/* ---- one row for each key ---- */
+
+/* By insertion, since only the few keys of one entry of the directory are out of order.
+ */
+static void sort_keys(uint64_t *hashes, uint32_t *rows, size_t n)
+{
+    for (size_t i = 1; i < n; i++) {
+        uint64_t hash = hashes[i];
+        uint32_t row = rows[i];
+        size_t to = i;
+        for (; to > 0 && hash_mix(hashes[to - 1]) > hash_mix(hash); to--) {
+            hashes[to] = hashes[to - 1];
+            rows[to] = rows[to - 1];
+        }
+        hashes[to] = hash;
+        rows[to] = row;
+    }
+}
+
+/* A counting sort: each entry of the directory first tells where its keys end, and moves
+ * back to their beginning as they are placed. */
+static enum status index_undated(struct side_table *t, const struct side_rows *read,
+                                 struct arena *arena, struct error *err)
+{
+    size_t n = read->n, entries = lookup_directory_size(n);
+    unsigned bits = lookup_bits(n);
+    uint32_t *directory, *rows;
+    uint64_t *hashes;
+    ARENA_ARRAY(arena, directory, entries);
+    ARENA_ARRAY(arena, hashes, n + 1);
+    ARENA_ARRAY(arena, rows, n + 1);
+    TRY(arena_status(arena, "side table", err));
+    for (uint32_t row = 0; row < n; row++)
+        directory[lookup_entry(hash_mix(hash_of(t, row)), bits)]++;
+    for (size_t i = 1; i < entries; i++) directory[i] += directory[i - 1];
+    for (uint32_t row = 0; row < n; row++) {
+        uint64_t hash = hash_of(t, row);
+        uint32_t place = --directory[lookup_entry(hash_mix(hash), bits)];
+        hashes[place] = hash;
+        rows[place] = row;
+    }
+    sort_keys(hashes, rows, n);
+    for (size_t i = 1; i < n; i++)
+        if (hashes[i] == hashes[i - 1]) return same_hash(read, hashes[i], err);
+    t->keys = (struct lookup_keys){n, bits, directory, hashes};
+    t->rows = rows;
+    return ST_OK;
+}
+
+/* ---- dated rows ---- */
+
+struct dated_row {
+    uint64_t mixed; /* hash_mix() of its key's hash */
+    double time;
+    uint32_t row;
+};
+
+static int by_key_and_time(const void *left, const void *right)
+{
+    const struct dated_row *a = left, *b = right;
+    if (a->mixed != b->mixed) return a->mixed < b->mixed ? -1 : 1;
+    return (a->time > b->time) - (a->time < b->time);
+}
+
+static bool begins_key(const struct dated_row *sorted, size_t place)
+{
+    return !place || sorted[place].mixed != sorted[place - 1].mixed;
+}
+
+static enum status count_keys(const struct side_table *t, const struct side_rows *read,
+                              const struct dated_row *sorted, size_t *n_keys,
+                              struct error *err)
+{
+    *n_keys = 0;
+    for (size_t place = 0; place < read->n; place++) {
+        size_t row = sorted[place].row;
+        if (begins_key(sorted, place))
+            ++*n_keys;
+        else if (!raw_text_equal(key_of(t, row), key_of(t, sorted[place - 1].row)))
+            return same_hash(read, hash_of(t, row), err);
+    }
+    return ST_OK;
+}
+
+static enum status index_sorted(struct side_table *t, const struct side_rows *read,
+                                const struct dated_row *sorted, struct arena *arena,
+                                struct error *err)
+{
+    size_t n_keys, key = 0;
+    TRY(count_keys(t, read, sorted, &n_keys, err));
+    size_t entries = lookup_directory_size(n_keys);
+    unsigned bits = lookup_bits(n_keys);
+    uint32_t *directory, *first, *rows;
+    uint64_t *hashes;
+    double *times;
+    ARENA_ARRAY(arena, directory, entries);
+    ARENA_ARRAY(arena, hashes, n_keys + 1);
+    ARENA_ARRAY(arena, first, n_keys + 1);
+    ARENA_ARRAY(arena, rows, read->n + 1);
+    ARENA_ARRAY(arena, times, read->n + 1);
+    TRY(arena_status(arena, "side table", err));
+    for (uint32_t place = 0; place < read->n; place++) {
+        rows[place] = sorted[place].row;
+        times[place] = sorted[place].time;
+        if (!begins_key(sorted, place)) continue;
+        directory[lookup_entry(sorted[place].mixed, bits) + 1]++;
+        hashes[key] = hash_of(t, rows[place]);
+        first[key++] = place;
+    }
+    assert(key == n_keys);
+    first[n_keys] = (uint32_t)read->n;
+    for (size_t i = 1; i < entries; i++) directory[i] += directory[i - 1];
+    t->keys = (struct lookup_keys){n_keys, bits, directory, hashes};
+    t->rows = rows;
+    t->first = first;
+    t->times = times;
+    return ST_OK;
+}
+
+static enum status index_dated(struct side_table *t, const struct side_rows *read,
+                               struct arena *arena, struct error *err)
+{
+    struct dated_row *sorted = mem_array(read->n + 1, sizeof *sorted);
+    if (!sorted) return mem_error(err, "side table", read->n * sizeof *sorted);
+    for (uint32_t row = 0; row < read->n; row++)
+        sorted[row] =
+            (struct dated_row){hash_mix(hash_of(t, row)), read->times[row], row};
+    qsort(sorted, read->n, sizeof *sorted, by_key_and_time);
+    enum status st = index_sorted(t, read, sorted, arena, err);
+    mem_free(sorted);
+    return st;
+}
+
+enum status side_index_make(struct side_table *t, const struct side_rows *rows,
+                            struct arena *arena, struct error *err)
+{
+    t->n_rows = rows->n;
+    return rows->is_dated ? index_dated(t, rows, arena, err)
+                          : index_undated(t, rows, arena, err);
+}
