@@ -71,6 +71,7 @@ struct raw {
     struct bad_rows *bad;
     struct raw_field *fields; /* [n] */
     uint32_t *side;           /* [n_joins] */
+    double *happened;         /* [n_joins] */
     struct raw_row row;
     uint64_t join_bytes;
     enum column_use *uses; /* [n_main], or NULL */
@@ -107,6 +108,7 @@ static enum status allocate(struct raw *r, struct error *err)
     ARENA_ARRAY(&r->arena, r->columns, r->n);
     ARENA_ARRAY(&r->arena, r->fields, r->n);
     ARENA_ARRAY(&r->arena, r->side, n_joins);
+    ARENA_ARRAY(&r->arena, r->happened, n_joins);
     ARENA_ARRAY(&r->arena, r->now, r->moments.n);
     ARENA_ARRAY(&r->arena, r->counted.which, r->data->n_counters);
     ARENA_ARRAY(&r->arena, r->counted.row.digits, r->data->n_counters);
@@ -564,6 +566,7 @@ static enum status next_main(struct raw *r, bool *got, struct error *err)
         r->row = *raw_reader_row(r->main);
         if (!r->direct) r->row.fields = r->fields;
         r->row.side = r->side;
+        r->row.happened = r->happened;
         if (c->table) TRY(raw_counters_get(c->table, &c->place, &r->row, &c->row, err));
         if (!c->row.fault) return ST_OK;
         bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, c->row.fault,
@@ -594,7 +597,8 @@ static enum status join_moments(struct raw *r, const struct raw_field *main, str
     for (size_t j = 0; j < r->data->n_joins; j++) {
         struct joined *join = &r->joins[j];
         if (join->events)
-            r->side[j] = sides[events_find(join->events, r->now[join->way], join->texts, join->fields)];
+            r->side[j] = sides[events_find(join->events, r->now[join->way], join->texts,
+                                           join->fields, &r->happened[j])];
     }
     return ST_OK;
 }

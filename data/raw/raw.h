@@ -70,6 +70,7 @@ struct raw_row {
      * plain_row_set_field() (data/raw/format/plain_row.h). */
     const struct plain_row *plain;
     const uint32_t *side; /* [n_joins] row of the side table, RAW_NO_MATCH on a miss */
+    const double *happened; /* [n_joins] of an event log that is read: as events_find() gives it */
     const char *file;
     const struct raw_range *range; /* that is being read (raw_range.h) */
     uint64_t line;   /* of the row's first line, counted from ... */

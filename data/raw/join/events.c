@@ -244,7 +244,7 @@ bool events_cover(const struct events *e, double time)
 }
 
 enum event_match events_find(struct events *e, struct moment row, struct text *texts,
-                             struct raw_field *fields)
+                             struct raw_field *fields, double *happened)
 {
     double from = row.time - e->cfg->events.early, to = row.time + e->cfg->events.wait;
     bool complete = row.key && is_complete(e, row.time);
@@ -253,6 +253,7 @@ enum event_match events_find(struct events *e, struct moment row, struct text *t
     enum event_match match = !known ? EVENT_UNKNOWN : found ? EVENT_FOUND : EVENT_NONE;
     if (isnan(row.time) || (!row.key && events_cover(e, row.time))) e->n_unmatchable++;
     if (!known && complete) e->n_uncovered++;
+    if (happened) *happened = found ? found->at.time : (double)(known ? INFINITY : NAN);
     get_cells(e, found, match, texts, fields);
     return match;
 }

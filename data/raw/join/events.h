@@ -64,9 +64,10 @@ enum event_match {
     EVENT_NONE,
     EVENT_UNKNOWN /* the row lacks its key or time, or the log does not cover its window */
 };
-/* Gives a row's cells: texts[n], and fields[n] that point to them. */
+/* Gives a row's cells: texts[n], and fields[n] that point to them. *happened, unless that is NULL,
+ * is the time of its event: INFINITY with EVENT_NONE, and NaN with EVENT_UNKNOWN. */
 enum event_match events_find(struct events *e, struct moment row, struct text *texts,
-                             struct raw_field *fields);
+                             struct raw_field *fields, double *happened);
 
 /* Events that a row has found for the first time: as its earliest one, or as a further one. */
 struct events_used {

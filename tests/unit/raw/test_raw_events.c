@@ -88,7 +88,7 @@ static const char *find(struct events *e, const char *key, double time)
     struct text text;
     struct raw_field field;
     enum event_match match = events_find(
-        e, (struct moment){counter_key_add(1, NULL, &v), time}, &text, &field);
+        e, (struct moment){counter_key_add(1, NULL, &v), time}, &text, &field, NULL);
     if (match != EVENT_FOUND) return match == EVENT_NONE ? "none" : "unknown";
     snprintf(out, sizeof out, "%.*s", (int)text.n, text.s);
     return out;
