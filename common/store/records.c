@@ -27,7 +27,8 @@ const struct codec SIDE_VERSION_CODEC = CODEC(struct side_version,
     FIELD(struct side_version, state, REQUIRED),
     FIELD(struct side_version, rows, REQUIRED),
     FIELD(struct side_version, open_line, REQUIRED),
-    FIELD(struct side_version, folder_done, REQUIRED));
+    FIELD(struct side_version, folder_done, REQUIRED),
+    FIELD(struct side_version, latest, OPTIONAL));
 
 const struct codec TIME_SPAN_CODEC = CODEC(struct time_span,
     FIELD(struct time_span, first, REQUIRED),

@@ -38,6 +38,7 @@ struct side_version {
     uint64_t state; /* of the originals' names, sizes and times */
     uint64_t rows;
     bool open_line, folder_done;
+    double latest; /* the time of its newest row; 0 if it is not dated */
 };
 
 /* A file of an event log, which is copied likewise. */

@@ -31,7 +31,9 @@ def log(first, end):
 
 
 ASKED = log(600, 640)  # the rows to score; some of their ids are new
-ITEMS = [{"item": f"i{i}", "shop": f"s{i % 4}", "bid": str(i / 4)} for i in range(16)]
+# With as_of, the last items become known among the rows to score.
+ITEMS = [{"item": f"i{i}", "shop": f"s{i % 4}", "bid": str(i / 4), "since": str(1650000000 + 220 * i)}
+         for i in range(16)]
 USERS = [{"user": f"u{u}", "watched": " ".join(f"i{(u + 3 * k) % 17}" for k in range(6)),
           "favourites": f"i{u % 17} i{(u + 6) % 17}"} for u in range(23)]
 # The last event is later than every row, so that no row has to wait for its label.

@@ -103,6 +103,7 @@ VALUES = {
     "*.items.name": ["item"],
     "*.items.split": [" "],
     "*.items.in": [{"loved": "favourites"}],
+    "data.joins.as_of": ["since"],
     "data.joins.where": ['item != "i7"'],
     "data.joins.events.time": ["ts"],
     "data.joins.events.early": [2],
@@ -428,7 +429,10 @@ def repair_needs(c, _):
             drop(c, "calibration")
     if "group" not in data:
         drop(c, "metrics")
-    if any("events" in join for join in data.get("joins", [])):
+    for join in data.get("joins", []):
+        if join["files"] != ["items.txt"]:
+            drop(join, "as_of")
+    if any("events" in join or "as_of" in join for join in data.get("joins", [])):
         data["time"] = "ts"
 
 

@@ -123,6 +123,11 @@ expect_exit 0 "a job begins with the first rows of a table" "$MTPS" train -c job
 cp videos.all videos.csv && mv later/* log
 expect_exit 0 "and goes on with all" "$MTPS" train -c job.yaml --run-dir grows "${follow[@]}"
 check "it has the values of pandas" cmp traces <(learnt grows)
+awk -F, -v t="$(cut -d, -f2 videos.all | sort -n | tail -n 1)" '$2 != t' videos.all >videos.csv
+printf 'row,video,t,click\n3000,1,1700004000,1\n' >log/3.csv
+expect_exit 0 "the table loses the few rows of its latest time" "$MTPS" train -c job.yaml --run-dir grows "${follow[@]}"
+check "and is refused" grep -q 'videos.csv is not used: it has lost its newest rows' "$err"
+cp videos.all videos.csv && rm log/3.csv
 
 # ---- faults
 refuses() { # CODE SENTENCE MESSAGE OPTION...

@@ -83,6 +83,15 @@ static void look_inside(struct side_files *f)
     }
 }
 
+/* The files' own times say nothing if they lie ahead of this host's clock. The files are at least
+ * as old as the watch's first sight of them. */
+static double age_of(struct side_watch *w, const struct side_files *f)
+{
+    if (f->state != w->awaited) w->awaited_since = clock_seconds();
+    w->awaited = f->state;
+    return fmax(f->age, clock_seconds() - w->awaited_since);
+}
+
 /* Sets *settled if the files, as they are listed afterwards, are no longer being written. */
 static enum status await_files(struct side_watch *w, struct side_files *f, bool *settled,
                                struct error *err)
@@ -91,7 +100,7 @@ static enum status await_files(struct side_watch *w, struct side_files *f, bool 
     uint64_t state = f->state;
     double left = f->marked_done || cfg->complete == COMPLETE_RENAME
                       ? 0
-                      : cfg->settle_s - fmax(f->age, 0);
+                      : cfg->settle_s - age_of(w, f);
     look_inside(f);
     *settled = !f->written;
     if (!*settled || left <= 0) return ST_OK;
@@ -187,16 +196,26 @@ enum status side_watch_check_rows(const struct data_cfg *data, struct bad_rows *
     return bad_rows_check(bad, true, err);
 }
 
-static enum status try_table(struct trial *t, const struct data_cfg *data, uint64_t *rows,
-                             struct error *err)
+static double latest_time(const struct side_table *table)
+{
+    double latest = 0;
+    for (size_t i = 0; side_table_is_dated(table) && i < table->n_rows; i++)
+        latest = fmax(latest, table->times[i]);
+    return latest;
+}
+
+/* Sets the `rows` and `latest` of the version. */
+static enum status try_table(struct trial *t, const struct data_cfg *data,
+                             struct side_version *v, struct error *err)
 {
     uint64_t used = 0;
     if (t->schema) TRY(list_columns(t, err));
     const struct raw_join_spec spec = {&t->cfg, t->names,          t->missing,
                                        t->n,    data->join_memory, &used};
     TRY(raw_join_create(&spec, &t->bad, &t->table, err));
-    uint64_t n_good = *rows = raw_join_rows(t->table);
-    for (uint32_t row = 0; t->n && row < *rows; row++) {
+    uint64_t n_good = v->rows = raw_join_rows(t->table);
+    v->latest = latest_time(raw_join_table(t->table));
+    for (uint32_t row = 0; t->n && row < v->rows; row++) {
         struct error why;
         uint64_t line;
         enum status st = try_row(t, row, &why);
@@ -210,8 +229,9 @@ static enum status try_table(struct trial *t, const struct data_cfg *data, uint6
 }
 
 static enum status read_copy(const struct side_watch *w, const struct schema *schema,
-                             struct copy copy, uint64_t *rows, struct error *err)
+                             struct side_version *v, struct error *err)
 {
+    const struct copy copy = COPY_OF(v);
     struct trial t = {
         .schema = schema, .cfg = *join_of(w), .join = (int)w->join, .bad.max = INFINITY};
     t.cfg.kept = NULL;
@@ -219,7 +239,7 @@ static enum status read_copy(const struct side_watch *w, const struct schema *sc
     t.cfg.source.files.n = 0;
     copies_list(w->folder, copy, &t.arena, &t.cfg.source.files);
     enum status st = arena_status(&t.arena, "side table", err);
-    if (st == ST_OK) st = try_table(&t, &w->settings->data, rows, err);
+    if (st == ST_OK) st = try_table(&t, &w->settings->data, v, err);
     if (st != ST_OK) copies_name_originals(w->folder, copy, err);
     raw_join_destroy(t.table);
     feature_scratch_destroy(t.scratch);
@@ -233,10 +253,10 @@ static enum status read_copy(const struct side_watch *w, const struct schema *sc
 /* Refuses a new version of a side table that looks half written beside the current one. The first
  * version is believed, and so is one that its own done file vouches for. */
 static enum status check_whole(const struct side_files *f,
-                               const struct side_version *current, uint64_t rows,
-                               struct error *err)
+                               const struct side_version *current,
+                               const struct side_version *next, struct error *err)
 {
-    uint64_t before = current ? current->rows : 0;
+    uint64_t before = current ? current->rows : 0, rows = next->rows;
     if (!current || f->marked_done) return ST_OK;
     if (!f->folder_done && current->folder_done)
         return error_set(err, ST_DATA, "its folder has no new done file yet");
@@ -251,6 +271,12 @@ static enum status check_whole(const struct side_files *f,
                          "it has %" PRIu64 " rows instead of %" PRIu64 " and may be cut "
                          "off; if it is whole, create %s.done",
                          rows, before, f->v[0]);
+    /* The newest rows of a long history are far fewer than a tenth, and usually come last. */
+    if (next->latest < current->latest)
+        return error_set(err, ST_DATA,
+                         "it has lost its newest rows and may be cut off; if it is "
+                         "whole, create %s.done",
+                         f->v[0]);
     if (f->open_line && !current->open_line)
         return error_set(
             err, ST_DATA,
@@ -268,20 +294,23 @@ static enum status make_version(struct side_watch *w, const struct schema *schem
                                 struct side_version **version, struct error *err)
 {
     char hash[COPY_HASH_TEXT];
-    const struct copy copy = {hash, {f->v, f->n}};
-    uint64_t rows = current ? current->rows : 0;
+    struct side_version made = {.hash = hash,
+                                .files = {f->v, f->n},
+                                .state = f->state,
+                                .rows = current ? current->rows : 0,
+                                .latest = current ? current->latest : 0,
+                                .open_line = f->open_line,
+                                .folder_done = f->folder_done};
     w->n_copies++;
-    TRY(copies_make(w->folder, copy.files, hash, err));
+    TRY(copies_make(w->folder, made.files, hash, err));
     if (!current || strcmp(hash, current->hash) != 0) {
-        TRY(read_copy(w, schema, copy, &rows, err));
-        TRY(check_whole(f, current, rows, err));
+        TRY(read_copy(w, schema, &made, err));
+        TRY(check_whole(f, current, &made, err));
         if (current)
             log_line(LOG_INFO, "follow",
                      "side table %s has changed, and has %" PRIu64 " rows",
-                     join_of(w)->source.files.v[0], rows);
+                     join_of(w)->source.files.v[0], made.rows);
     }
-    const struct side_version made = {hash, copy.files,   f->state,
-                                      rows, f->open_line, f->folder_done};
     *version = codec_clone(&SIDE_VERSION_CODEC, &made);
     return *version ? ST_OK : mem_error(err, "a journal record", sizeof made);
 }

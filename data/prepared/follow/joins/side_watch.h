@@ -8,7 +8,7 @@
 #include "common/store/records.h"
 #include "data/feature/schema.h"
 
-/* The last four fields are zero at first. */
+/* The fields from `n_copies` on are zero at first. */
 struct side_watch {
     const struct settings *settings;
     size_t join;
@@ -20,6 +20,9 @@ struct side_watch {
     uint64_t refused;  /* the state of the files when they were last refused */
     bool retries;      /* that was for a failed read or write, which may pass by itself */
     bool unsettled;    /* they were still being written at the last check */
+    /* The state of the files when it last waited, and since when it has known that state. */
+    uint64_t awaited;
+    double awaited_since; /* by clock_seconds() */
 };
 
 /* Gives a new version (mem_free) to replace `current`, or NULL. Both may be NULL. If the files
