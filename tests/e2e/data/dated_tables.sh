@@ -6,7 +6,7 @@ python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh te
 # Times are few, so that many rows have the very time of a table's row. `authors` is keyed by a
 # column of `videos`. The id `trace` holds a row's number and the serial numbers of both matches.
 cat >make.py <<'PY'
-import os, sys
+import importlib.util, os, sys
 import numpy as np, pandas as pd
 
 rng, T0 = np.random.default_rng(int(sys.argv[1])), 1700000000
@@ -39,6 +39,9 @@ for i in range(3):
 log.to_csv("all.csv", index=False)
 videos.to_csv("videos.csv", index=False)
 authors.assign(at=pd.to_datetime(authors["at"], unit="s").dt.strftime("%Y-%m-%dT%H:%M:%SZ")).to_json("authors.jsonl", orient="records", lines=True)
+if importlib.util.find_spec("pyarrow"):
+    videos.assign(at=pd.to_datetime(videos["at"], unit="s", utc=True)).to_parquet("videos.parquet")
+    log.assign(t=pd.to_datetime(log["t"].astype("float64"), unit="s", utc=True)).to_parquet("log.parquet")
 for at, part in videos.groupby("at"):
     os.makedirs(f"by_time/at={at * 1000}", exist_ok=True)
     part.drop(columns="at").to_csv(f"by_time/at={at * 1000}/part.csv", index=False)
@@ -87,7 +90,10 @@ done
 trained=$run
 joins_alike "one pass" traces --set data.one_pass=true
 joins_alike "a followed log" traces "${follow[@]}" --publish served
+followed=$run
 joins_alike "times in the names of folders" traces --set data.joins.0.files=by_time
+[ ! -f log.parquet ] ||
+    joins_alike "timestamps of Parquet" traces --set data.joins.0.files=videos.parquet --set data.train=log.parquet
 joins_alike "times that are expressions" traces --set 'data.time=t * 1000' --set 'data.joins.0.as_of=at * 1000'
 counted=(--set 'data.counters=[{name: n, of: author, time: t}]' --set 'data.train={files: log, where: "t > 0 and author >= 0"}'
     --set 'features.0.expr=row * 1000000 + n')
@@ -103,9 +109,32 @@ check "the card of the second states the rule" grep -q 'is strictly before `t`. 
 paste -d, <(cut -d, -f3 all.csv) prejoined.csv >sent.csv
 scores bare sent.csv >expected
 check "the scores differ between rows" test "$(sort -u expected | wc -l)" -gt 100
+timed() { paste -d, <(cut -d, -f3 all.csv) - | grep -v '^,'; }
+check "the checkpoint scores the rows that have a time likewise" \
+    cmp <(timed <expected) <("$MTPS" predict -q "$trained" -i all.csv -o - | timed)
 check "the bundle joins as pandas does" cmp expected <(scores whole all.csv)
-expect_exit 0 "an export of the followed job" "$MTPS" export run5 -o followed
+expect_exit 0 "an export of the followed job" "$MTPS" export "$followed" -o followed
 check "its published version does so, too" cmp <(scores followed sent.csv) <(scores served all.csv)
+
+# Times go back and forth, so that cached items must be told apart by the rows that they were made of.
+cat >rank.py <<'PY'
+import random
+from mtps_infer import Model
+
+model, rng, videos = Model("whole"), random.Random(1), [{"video": v} for v in range(64)]
+seen = set()
+for _ in range(60):
+    user = {"row": 1} if rng.random() < 0.2 else {"row": 1, "t": 1700000000 + 30 * rng.randrange(-2, 102)}
+    alone = [s["click"] for s in model.score([user | video for video in videos])]
+    assert all(abs(r["scores"]["click"] - alone[r["index"]]) < 1e-6 for r in model.rank(user, videos)), user
+    seen.add(tuple(alone))
+assert len(seen) > 20
+PY
+lib=${BUILD:?the build folder}/serve/libmtps_infer.so
+if ! nm -D "$lib" | grep -E '__(asan|tsan)_init' >/dev/null; then # Python lacks a sanitizer's runtime
+    check "ranking gives the scores of single rows" \
+        env MTPS_INFER_LIBRARY="$lib" PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1 "$python" rank.py
+fi
 
 cp videos.csv videos.before
 awk -F, -v OFS=, 'NR > 1 { $2 += 7 } 1' videos.before >videos.csv
