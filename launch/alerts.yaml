@@ -1,5 +1,5 @@
-# Alerts on the file RUN/metrics.prom of a job that follows a log. Add this file to `rule_files`
-# in prometheus.yml. The limits suit a log that delivers at least once an hour.
+# Alerts on the file RUN/metrics.prom of a job that follows a log, and on /metrics of `mtps serve`.
+# Add this file to `rule_files` in prometheus.yml. The limits suit a log that delivers at least once an hour.
 # The manual's page on the guard says what to do about each `kind`.
 groups:
   - name: mtps
@@ -63,3 +63,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The job in {{ $labels.run_dir }} reports {{ $labels.kind }}; its log has the warning."
+
+      # The server's log names the same findings, and the manual's page on skew explains them.
+      - alert: MtpsRequestsDifferFromTraining
+        expr: mtps_skewed > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests for {{ $labels.model }} differ from training in {{ $labels.feature }}{{ $labels.task }}: {{ $labels.measure }}."

@@ -304,9 +304,11 @@ static enum status look_at_end(struct train_run *r, struct error *err)
 }
 
 /* Only the result is published: an unfinished model must not replace the served one. */
-static enum status publish_result(const struct train_run *r, uint64_t step, struct error *err)
+static enum status publish_result(struct train_run *r, uint64_t step, struct error *err)
 {
-    const struct publish_request request = {.session = r->spec->session, .client = r->spec->client, .step = step};
+    const struct publish_request request = {.session = r->spec->session, .client = r->spec->client, .step = step,
+                                            .skew = &r->skew};
+    TRY(run_measure_skew(r, r->spec->session->calibration, err));
     TRY(publisher_publish(r->spec->publisher, &request, err));
     enum status st = publisher_wait(r->spec->publisher, err);
     return st == ST_OK ? st : error_wrap(err, st, "--publish");

@@ -12,6 +12,7 @@
 #include "model/assemble/calibration.h"
 #include "worker/report/wait_times.h"
 #include "worker/session/kernels.h"
+#include "worker/skew_meter.h"
 #include "worker/state/epochs.h"
 #include "worker/validation.h"
 
@@ -82,8 +83,23 @@ enum status run_settle(struct train_run *r, struct error *err)
     return ST_OK;
 }
 
+enum status run_measure_skew(struct train_run *r, struct calibration *maps,
+                             struct error *err)
+{
+    struct session calibrated = *r->spec->session;
+    calibrated.calibration = maps;
+    const struct scorer_spec scorer = {.session = &calibrated,
+                                       .client = r->spec->client,
+                                       .crew = r->spec->crew,
+                                       .threads = r->spec->threads};
+    TRY(skew_measure_run(&r->skew, &scorer, err));
+    r->more = r->skew.arrays;
+    r->n_more = SKEW_ARRAYS;
+    return ST_OK;
+}
+
 /* All workers contribute what only they hold; then the leader begins to write. */
-static enum status commit(struct train_run *r, const struct calibration *maps, bool must,
+static enum status commit(struct train_run *r, struct calibration *maps, bool must,
                           struct error *err)
 {
     r->last_commit = r->state.step;
@@ -91,6 +107,8 @@ static enum status commit(struct train_run *r, const struct calibration *maps, b
     struct stale_state *stale_state = NULL;
     if (r->trainer) TRY(trainer_snapshot(r->trainer, r->spec->crew, &stale_state, err));
     enum status st = dwa_collect(r->dwa, err);
+    if (st == ST_OK && leads(r) && !session_follows(r->spec->session))
+        st = run_measure_skew(r, maps, err);
     if (st != ST_OK || !leads(r)) {
         stale_state_destroy(stale_state);
         return st;
@@ -175,6 +193,7 @@ enum status run_open(struct train_run *r, struct error *err)
     const struct run_spec *spec = r->spec;
     struct ckpt *ckpt = spec->start_ckpt;
     TRY(prepare_run(r, err));
+    if (leads(r)) TRY(skew_open(spec->session->schema, &r->skew, err));
     if (ckpt && leads(r))
         kernels_compare_resumed(&r->settings->train, ckpt_meta(ckpt)->kernels);
     if (ckpt && ckpt_meta(ckpt)->lanes != r->settings->train.lanes) ckpt = NULL;
@@ -187,6 +206,7 @@ void run_close(struct train_run *r, enum status st)
     trainer_destroy(r->trainer);
     wait_times_destroy(r->waits);
     dwa_destroy(r->dwa);
+    skew_close(&r->skew);
     mem_free(r->path);
     mem_free(r->results);
     mem_free(r->valid);

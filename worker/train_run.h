@@ -3,6 +3,7 @@
 #ifndef MTPS_WORKER_TRAIN_RUN_H
 #define MTPS_WORKER_TRAIN_RUN_H
 
+#include "data/feature/skew.h"
 #include "worker/run.h"
 #include "worker/step/trainer.h"
 
@@ -42,6 +43,7 @@ struct train_run {
     uint64_t skipped_earlier, reported_step;
     const struct named_array *more; /* [n_more] state for the next checkpoint */
     size_t n_more;
+    struct skew_profile skew; /* at the leader: worker/skew_meter.h */
 };
 
 static inline bool leads(const struct train_run *r)
@@ -63,6 +65,10 @@ void run_close(struct train_run *r, enum status st);
 /* Begins a checkpoint of this step, after the one before. Unless it is a `must`, a failure is a
  * warning at first. */
 enum status run_commit(struct train_run *r, bool must, struct error *err) MUST_USE;
+/* At the leader of a run whose data has an end: measures r->skew of the model as it is, with this
+ * calibration or NULL. */
+enum status run_measure_skew(struct train_run *r, struct calibration *maps,
+                             struct error *err) MUST_USE;
 /* Waits for the checkpoint on its way; not collective. */
 enum status run_settle(struct train_run *r, struct error *err) MUST_USE;
 

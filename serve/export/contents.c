@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "data/feature/skew.h"
 #include "data/prepared/fit/lists.h"
 #include "model/assemble/calibration.h"
 
@@ -15,10 +16,11 @@ static bool begins_with(const char *name, const char *prefix)
 }
 
 /* Statistics of lists go with the side tables instead, as they may be counted anew. */
-static bool scoring_needs(const char *state)
+static bool serving_needs(const char *state)
 {
     if (begins_with(state, LISTS_PREFIX)) return false;
-    return begins_with(state, "fit/") || begins_with(state, CALIBRATION_PREFIX);
+    return begins_with(state, "fit/") || begins_with(state, CALIBRATION_PREFIX) ||
+           begins_with(state, SKEW_PREFIX);
 }
 
 static enum status plan_array(struct bundle_plan *p, const char *prefix,
@@ -90,7 +92,7 @@ static enum status plan_all(struct bundle_plan *p, const struct contents *c,
 {
     const struct dense_arrays *d = &c->dense;
     for (size_t i = 0; i < d->n_state; i++)
-        if (scoring_needs(d->state[i].name))
+        if (serving_needs(d->state[i].name))
             TRY(plan_array(p, "state", &d->state[i], err));
     for (size_t i = 0; i < d->n_tensors; i++)
         TRY(plan_array(p, "tensor", &d->tensors[i], err));

@@ -7,7 +7,7 @@
 #include "data/feature/values/side_table.h"
 #include "serve/export/table_write.h"
 
-/* Arrays of the state that scoring does not need are left out. */
+/* Arrays of the state that serving does not need are left out. */
 struct dense_arrays {
     const struct named_array *state, *tensors;
     size_t n_state, n_tensors;

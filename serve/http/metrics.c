@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "serve/http/skew_metrics.h"
+
 static const char *const limits[METRICS_LIMITS] = {"header", "body", "idle", "write"};
 
 static uint64_t get(_Atomic uint64_t *counter)
@@ -128,6 +130,7 @@ void metrics_write(struct metrics *m, struct models *models, struct batcher *bat
     put_forms(m, out);
     put_models(models, out);
     put_versions(models, out);
+    skew_metrics_write(models, out);
     if (batcher) put_batches(batcher, out);
     head(out, "mtps_connections_cut_total", "counter", "Connections closed because of a timeout.");
     for (size_t i = 0; i < METRICS_LIMITS; i++)

@@ -54,6 +54,7 @@ static void close_item(struct models_item *item)
 {
     for (size_t i = 0; i < item->n_versions; i++) served_release(item->versions[i]);
     pthread_mutex_destroy(&item->lock);
+    skew_watch_destroy(item->watch);
     mem_free(item->broken);
     mem_free((char *)atomic_load(&item->name));
     mem_free((char *)item->path);
@@ -248,16 +249,23 @@ static enum status set_name(const struct models *m, struct models_item *item, co
     return ST_OK;
 }
 
+static void say_skew(void *models, const char *model, const char *text)
+{
+    say(models, true, "%s: %s", model, text);
+}
+
 /* Opened, counted and said; a model without a name gets that of the bundle. */
 static enum status open_version(struct models *m, struct models_item *item, uint64_t version, struct served **out,
                                 struct error *err)
 {
     TRY(load(m, item, version, out, err));
     enum status st = item->name ? ST_OK : set_name(m, item, (*out)->info.name, err);
+    if (st == ST_OK && !item->watch) st = skew_watch_create(item->name, say_skew, m, &item->watch, err);
     if (st != ST_OK) {
         served_release(*out);
         return st;
     }
+    (*out)->watch = item->watch;
     /* Once a model: its clients may send what a file held in another form. */
     bool as_written = (*out)->model->settings->data.values.reading == READ_AS_WRITTEN;
     if (!atomic_fetch_add(&item->opened, 1) && as_written)

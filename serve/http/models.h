@@ -34,6 +34,7 @@ struct models_item {
     _Atomic uint64_t rows, requests;  /* scored */
     _Atomic uint64_t opened, refused; /* versions */
     /* inside */
+    struct skew_watch *watch; /* NULL until a version is open */
     pthread_mutex_t lock;
     struct served *versions[MODELS_MAX_VERSIONS]; /* newest first; each held */
     size_t n_versions;

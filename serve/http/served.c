@@ -8,12 +8,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
 #include "common/base/os/input.h"
 #include "common/base/mem.h"
 #include "serve/http/protocol/features_json.h"
 #include "serve/http/protocol/rank_json.h"
 #include "serve/http/protocol/rows_json.h"
 #include "serve/infer/named.h"
+#include "serve/infer/scorer.h"
 
 enum { BATCH = 128 }; /* rows of the largest piece that the library scores at once */
 
@@ -151,6 +153,7 @@ static enum status fill(struct served *v, const char *path, uint64_t version, co
     mtps_describe(v->model, &v->info);
     v->version = version ? version : v->info.version;
     TRY(names_open(&v->names, v->model, err));
+    TRY(skew_sampler_open(&v->sampler, v->model, err));
     enum status st = make_scorers(v, spec, err);
     return st == ST_OK ? ST_OK : error_wrap(err, st, "%s", path);
 }
@@ -159,6 +162,7 @@ static void destroy(struct served *v)
 {
     while (v->n_idle) mtps_scorer_destroy(v->idle[--v->n_idle]);
     mem_free(v->idle);
+    skew_sampler_close(&v->sampler);
     names_close(&v->names);
     mtps_close(v->model);
     pthread_cond_destroy(&v->back);
@@ -213,11 +217,32 @@ static void return_scorer(struct served *v, struct mtps_scorer *scorer)
     pthread_mutex_unlock(&v->lock);
 }
 
+/* mtps_score and mtps_rank, whose requests the model's watch gets to see. */
+static enum mtps_status score_watched(struct served *v, struct mtps_scorer *scorer, const struct mtps_value *rows,
+                                      size_t n_rows, float *scores, struct mtps_error *error)
+{
+    enum mtps_status code = mtps_score(scorer, rows, n_rows, scores, error);
+    const struct scored_request r = {scorer, rows, NULL, n_rows, scores, v->names.n_tasks};
+    if (code == MTPS_OK) skew_watch_request(v->watch, &v->sampler, &r, clock_nanoseconds());
+    return code;
+}
+
+static enum mtps_status rank_watched(struct served *v, struct mtps_scorer *scorer, const struct ask_rank *rank,
+                                     float *scores, struct mtps_error *error)
+{
+    const struct mtps_request *q = &rank->request;
+    enum mtps_status code = mtps_rank(scorer, q, rank->by, rank->top_k, rank->order, scores, error);
+    const struct scored_request r = {scorer, NULL, q, q->n_candidates, scorer->rank.unranked,
+                                     names_n_outputs(&v->names)};
+    if (code == MTPS_OK) skew_watch_request(v->watch, &v->sampler, &r, clock_nanoseconds());
+    return code;
+}
+
 enum mtps_status served_score(struct served *v, const struct mtps_value *rows, size_t n_rows, float *scores,
                               struct mtps_error *error)
 {
     struct mtps_scorer *scorer = take_scorer(v);
-    enum mtps_status code = mtps_score(scorer, rows, n_rows, scores, error);
+    enum mtps_status code = score_watched(v, scorer, rows, n_rows, scores, error);
     return_scorer(v, scorer);
     return code;
 }
@@ -240,12 +265,11 @@ enum mtps_status served_add_named(struct served *v, const struct mtps_value *row
     return code;
 }
 
-static enum mtps_status score_ask(const struct served *v, struct mtps_scorer *scorer, const struct ask *a,
+static enum mtps_status score_ask(struct served *v, struct mtps_scorer *scorer, const struct ask *a,
                                   struct mtps_error *error)
 {
-    const struct ask_rank *rank = a->rank;
-    if (rank) return mtps_rank(scorer, &rank->request, rank->by, rank->top_k, rank->order, a->scores, error);
-    enum mtps_status code = mtps_score(scorer, a->values, a->n_rows, a->scores, error);
+    if (a->rank) return rank_watched(v, scorer, a->rank, a->scores, error);
+    enum mtps_status code = score_watched(v, scorer, a->values, a->n_rows, a->scores, error);
     if (code != MTPS_OK || !v->names.n_named) return code;
     return add_named(v, scorer, a->values, a->n_rows, a->params, a->scores, error);
 }

@@ -10,6 +10,7 @@
 
 #include "serve/http/counts.h"
 #include "serve/http/protocol/names.h"
+#include "serve/http/skew_watch.h"
 
 struct served_spec {
     size_t n_scorers;    /* that score at the same time */
@@ -38,6 +39,8 @@ struct served {
     struct served_stamp file; /* when it was opened; for models.c */
     struct counts answers;    /* to requests for its scores */
     _Atomic uint64_t rows;    /* scored */
+    struct skew_sampler sampler;
+    struct skew_watch *watch; /* of its model, which models.c sets; or NULL */
     pthread_mutex_t lock;
     pthread_cond_t back;
     struct mtps_scorer **idle; /* [n_scorers] */

@@ -11,11 +11,6 @@
 
 enum { MIN_IDS = 20 }; /* fewer ids are too small a sample */
 
-/* The id occurrences of a feature, without missing values. */
-struct unseen_count {
-    uint64_t total, known;
-};
-
 struct unseen {
     const struct session *session;
     uint64_t rows;
@@ -93,6 +88,11 @@ void unseen_add(struct unseen *u, const struct batch *b, const float *const *row
     const struct schema *schema = u->session->schema;
     for (size_t i = 0; i < schema->n_features; i++)
         if (schema->features[i].kind == FEATURE_ID) add_feature(u, i, b, rows);
+}
+
+struct unseen_count unseen_of(const struct unseen *u, size_t feature)
+{
+    return u->counts[feature];
 }
 
 /* The setting that may have left a trained id without a row, or NULL. */

@@ -19,6 +19,13 @@ void unseen_destroy(struct unseen *u);
  * pulled embedding rows. */
 void unseen_add(struct unseen *u, const struct batch *b, const float *const *rows);
 
+/* The id occurrences of a feature so far, without missing values. A feature has none if its
+ * trained embeddings cannot be told from new ones. */
+struct unseen_count {
+    uint64_t total, known;
+};
+struct unseen_count unseen_of(const struct unseen *u, size_t feature);
+
 /* Logs a warning for each feature with fewer than 1 % known ids. `what` names the data,
  * such as "data.eval". */
 void unseen_warn(const struct unseen *u, const char *what);

@@ -23,6 +23,7 @@ struct publish_request contest_candidate(const struct follow_run *f,
 {
     return (struct publish_request){.session = f->spec->session,
                                     .client = f->spec->client,
+                                    .skew = &f->run.skew,
                                     .step = f->run.state.step,
                                     .side_tables = &tables->data};
 }

@@ -18,6 +18,7 @@
 #include "worker/loop.h"
 #include "worker/progress.h"
 #include "worker/session/signals.h"
+#include "worker/skew_meter.h"
 
 /* ---- checkpoints ---- */
 
@@ -47,6 +48,7 @@ static enum status list_state(struct follow_run *f, struct error *err)
     journal_position_text(f->stage->at, session->data_digest,
                           sizeof session->data_digest);
     renewal_list_state(f->renewal, f->arrays, &n);
+    for (size_t i = 0; i < SKEW_ARRAYS; i++) f->arrays[n++] = f->run.skew.arrays[i];
     TRY(verdicts_state(f->verdicts, &f->arrays[n++], err));
     TRY(log_state_list(&f->stage->log, session, f->arrays, &n, err));
     assert(n <= FOLLOW_MOST_ARRAYS);
@@ -162,6 +164,24 @@ static enum status train_pass(struct follow_run *f, struct error *err)
     return loop_close(r, err);
 }
 
+static struct scorer_spec scorer_of(const struct follow_run *f, struct dataset *data)
+{
+    return (struct scorer_spec){.session = f->spec->session,
+                                .data = data,
+                                .client = f->spec->client,
+                                .crew = f->spec->crew,
+                                .threads = f->spec->threads};
+}
+
+static enum status measure_skew(struct follow_run *f, const struct follow_pass *p,
+                                bool is_learnt, struct error *err)
+{
+    const struct scorer_spec scorer = scorer_of(f, p->data);
+    enum status st =
+        leads(&f->run) ? skew_measure_pass(&f->run.skew, &scorer, is_learnt, err) : ST_OK;
+    return team_agree(f->spec->session->team, st, err);
+}
+
 /* The model meets the served version first, since the calibration shows it the pass's labels. */
 static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
                               struct error *err)
@@ -170,7 +190,11 @@ static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
     if (f->settings->follow.publish)
         TRY(team_agree(f->spec->session->team, versions_before_pass(f, p, err), err));
     TRY(renewal_before_pass(f->renewal, p->data, f->run.state.position.rows, err));
+    /* A model that has learnt nothing says nothing about a pass. */
+    bool is_blank = f->run.state.past.steps + f->run.state.step == 0;
+    if (!is_blank) TRY(measure_skew(f, p, false, err));
     TRY(train_pass(f, err));
+    if (is_blank) TRY(measure_skew(f, p, true, err));
     TRY(evict_rows(f, err));
     if (leads(&f->run)) log_pass(f, p);
     TRY(verdicts_after_pass(f, p, err));
@@ -290,10 +314,7 @@ static enum status report_finished(struct follow_run *f, json_t **result,
 static enum status open_parts(struct follow_run *f, struct error *err)
 {
     const struct run_spec *run = f->spec;
-    const struct scorer_spec scorer = {.session = run->session,
-                                       .client = run->client,
-                                       .crew = run->crew,
-                                       .threads = run->threads};
+    const struct scorer_spec scorer = scorer_of(f, NULL);
     TRY(run_open(&f->run, err));
     /* The checkpoint of a replayed run is none of this run's, and nothing may build on it. */
     if (leads(&f->run) && f->stage->borrowed) {
@@ -303,6 +324,8 @@ static enum status open_parts(struct follow_run *f, struct error *err)
     TRY(verdicts_open(f, scorer, err));
     enum status st =
         renewal_open(run->session, &scorer, run->start_ckpt, &f->renewal, err);
+    if (st == ST_OK && leads(&f->run) && f->past)
+        st = skew_restore(&f->run.skew, f->past, err);
     return team_agree(run->session->team, st, err);
 }
 

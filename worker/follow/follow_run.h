@@ -38,7 +38,7 @@ struct order {
     struct follow_pass pass;
 };
 
-enum { FOLLOW_MOST_ARRAYS = 8 };
+enum { FOLLOW_MOST_ARRAYS = 12 };
 
 struct follow_run {
     const struct follow_spec *follow;

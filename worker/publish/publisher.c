@@ -172,16 +172,19 @@ static void *copy_bytes(struct arena *a, const void *data, size_t bytes)
     return copy;
 }
 
-static enum status copy_statistics(struct publication *v, const struct session *s,
+static enum status copy_statistics(struct publication *v, const struct publish_request *r,
                                    struct error *err)
 {
+    const struct session *s = r->session;
     size_t n_fit;
     const struct named_array *fit = fit_arrays(s->fit, &n_fit);
-    size_t n = n_fit + (s->calibration ? s->calibration->n_arrays : 0);
+    size_t n_scoring = n_fit + (s->calibration ? s->calibration->n_arrays : 0);
+    size_t n = n_scoring + (r->skew ? SKEW_ARRAYS : 0);
     struct named_array *copies = arena_take(&v->arena, n + 1, sizeof *copies);
     for (size_t i = 0; copies && i < n; i++) {
-        const struct named_array *a =
-            i < n_fit ? &fit[i] : &s->calibration->arrays[i - n_fit];
+        const struct named_array *a = i < n_fit       ? &fit[i]
+                                      : i < n_scoring ? &s->calibration->arrays[i - n_fit]
+                                                      : &r->skew->arrays[i - n_scoring];
         copies[i] = *a;
         size_t stride = a->stride ? a->stride : a->cols ? a->cols : 1;
         copies[i].name = arena_strdup(&v->arena, a->name);
@@ -289,7 +292,7 @@ static enum status begin_publication(struct publisher *p, const struct publish_r
                                             .arg = &v->queue};
     snprintf(v->contents.job, sizeof v->contents.job, "%s", r->job ? r->job : "");
     TRY(version_writer_prepare(p->writer, &sides, &v->contents.has_all, err));
-    TRY(copy_statistics(v, s, err));
+    TRY(copy_statistics(v, r, err));
     TRY(copy_dense(v, r, err));
     enum status st = copy_tables(p, r, err);
     if (st == ST_OK) return ST_OK;

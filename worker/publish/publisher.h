@@ -11,6 +11,7 @@
 #ifndef MTPS_WORKER_PUBLISH_PUBLISHER_H
 #define MTPS_WORKER_PUBLISH_PUBLISHER_H
 
+#include "data/feature/skew.h"
 #include "serve/publish/served.h"
 #include "worker/client/client.h"
 #include "worker/session/session.h"
@@ -42,6 +43,7 @@ struct publish_request {
     /* 0: the next. One that is not above the folder's newest is skipped. */
     uint64_t version;
     uint64_t step;
+    const struct skew_profile *skew; /* or NULL */
     const char *job; /* the id of a followed job, or NULL */
     /* [n_tasks] tasks that clients do not get, never all; or NULL. */
     const bool *withheld;

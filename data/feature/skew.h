@@ -1,0 +1,91 @@
+/* What training and serving both measure of their rows, so that the two can be compared
+ * (docs/skew.md). Both sides count with these functions, and therefore mean the same.
+ *
+ * A *subject* is a feature or a task. A profile has a weighted mean for each measure of each
+ * subject. Training stores its profile in checkpoints and bundles, and scoring never reads it. */
+#ifndef MTPS_DATA_FEATURE_SKEW_H
+#define MTPS_DATA_FEATURE_SKEW_H
+
+#include <math.h>
+
+#include "common/base/mem.h"
+#include "data/feature/fit.h"
+
+#define SKEW_PREFIX "skew/" /* of the names of the stored arrays */
+
+/* The order is part of the stored form. */
+enum skew_measure {
+    /* The share of rows in which a feature is what it would be without any of its columns: a
+     * missing value, an empty list, or what its expression makes of missing values. */
+    SKEW_MISSING,
+    SKEW_UNKNOWN,   /* the share of the other ids that have no embedding row or level */
+    SKEW_ZERO,      /* the share of the other numbers that are 0 */
+    SKEW_MAGNITUDE, /* log2 |x| of the numbers that are not */
+    SKEW_SCORE,     /* of a task */
+    SKEW_MEASURES
+};
+
+/* Sums of numbers x with weights w. Nothing was measured if w is 0. */
+struct skew_sums {
+    double w, wx, wxx;
+};
+
+static inline void skew_sums_add(struct skew_sums *s, double x, double w)
+{
+    s->w += w;
+    s->wx += w * x;
+    s->wxx += w * x * x;
+}
+
+/* Multiplies the weights in s by `keep`, and adds `more`. */
+static inline void skew_sums_merge(struct skew_sums *s, double keep,
+                                   struct skew_sums more)
+{
+    *s = (struct skew_sums){keep * s->w + more.w, keep * s->wx + more.wx,
+                            keep * s->wxx + more.wxx};
+}
+
+/* Both are NaN if nothing was measured. */
+static inline double skew_mean(struct skew_sums s)
+{
+    return s.w > 0 ? s.wx / s.w : (double)NAN;
+}
+double skew_deviation(struct skew_sums s);
+
+enum { SKEW_ARRAYS = 2 };
+
+struct skew_profile {
+    const struct schema *schema;
+    size_t n;           /* subjects: the schema's features, and then its tasks */
+    uint64_t *subjects; /* [n] hashes of their names */
+    struct skew_sums (*sums)[SKEW_MEASURES]; /* [n] */
+    struct skew_blank *blanks;               /* [n_features] */
+    struct named_array arrays[SKEW_ARRAYS];  /* views of `subjects` and `sums` */
+    struct arena arena;
+};
+
+/* Makes a profile in which nothing is measured. The schema is borrowed. Close the profile also
+ * after a failure. */
+enum status skew_open(const struct schema *s, struct skew_profile *out,
+                      struct error *err) MUST_USE;
+void skew_close(struct skew_profile *p);
+void skew_clear(struct skew_profile *p);
+
+static inline size_t skew_task(const struct skew_profile *p, size_t task)
+{
+    return p->schema->n_features + task;
+}
+
+/* Counts the n keys that a row has of an id or one-hot feature, and returns false if the feature
+ * is missing. The caller counts which keys are unknown. */
+bool skew_add_keys(struct skew_profile *p, size_t feature, const uint64_t *keys, size_t n,
+                   double weight);
+/* Counts a number before its transforms; NaN is missing. A vector counts by its first number. */
+void skew_add_number(struct skew_profile *p, size_t feature, float x, double weight);
+
+/* Takes the sums of the subjects that the stored arrays have too. *found is false if there are
+ * no such arrays, as up to release 0.3.0, or if they have another shape. */
+enum status skew_read(struct skew_profile *p, const struct fit_source *from, bool *found,
+                      struct error *err) MUST_USE;
+
+#endif

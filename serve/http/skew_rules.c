@@ -1,0 +1,86 @@
+/* Each rule asks for a difference that matters, and for enough requests to rule out chance. */
+#include "serve/http/skew_rules.h"
+
+enum {
+    LEAST_ROWS = 200,
+    LEAST_REQUESTS = 16,
+    /* Scores, and shares that training has not recorded, need more. */
+    MANY_REQUESTS = 50
+};
+
+#define MISSING_MARGIN 0.25 /* by which a share may exceed that of training */
+#define OTHER_MARGIN 0.5
+#define ALMOST_ALL 0.995
+#define SURPRISE 8.0 /* chance must be below e^-8 */
+#define MAGNITUDE_FACTOR 8.0
+#define SCORE_FACTOR 4.0
+
+/* ---- shares ---- */
+
+/* Among n observations, a share so far above the expected one has a chance of at most
+ * exp(-n * divergence), by Chernoff's bound. */
+static bool is_surely_above(double share, double expected, double n)
+{
+    if (!(share > expected)) return false;
+    double divergence = share * log(share / expected);
+    if (share < 1) divergence += (1 - share) * log((1 - share) / (1 - expected));
+    return n * divergence >= SURPRISE;
+}
+
+/* A share that was high in training cannot rise by the margin, but it can still reach all rows.
+ * A lower share than in training is never a fault. */
+static bool share_has_risen(const struct skew_evidence *e, double margin)
+{
+    double served = skew_mean(e->served), training = skew_mean(e->training);
+    bool is_all = served >= ALMOST_ALL;
+    if (isnan(training)) return is_all && e->requests >= MANY_REQUESTS;
+    if (is_surely_above(served, training + margin, e->requests)) return true;
+    return is_all && is_surely_above(served, fmax(training, margin), e->requests);
+}
+
+/* ---- numbers ---- */
+
+/* Another unit moves all logarithms alike. A few users or items may be far from the mean too, so
+ * the limit is 3 deviations for the fewest requests, and falls towards 2. */
+static bool magnitude_has_moved(const struct skew_evidence *e)
+{
+    double distance = fabs(skew_mean(e->served) - skew_mean(e->training));
+    double deviations = 2 + sqrt(LEAST_REQUESTS / e->requests);
+    return distance > log2(MAGNITUDE_FACTOR) &&
+           distance > deviations * skew_deviation(e->training);
+}
+
+static bool is_within_factor(double ratio)
+{
+    return ratio >= 1 / SCORE_FACTOR && ratio <= SCORE_FACTOR;
+}
+
+/* Probabilities are compared by their odds. Other scores may have a mean near 0, where a ratio
+ * alone says nothing. */
+static bool score_has_moved(const struct skew_evidence *e)
+{
+    double served = skew_mean(e->served), training = skew_mean(e->training);
+    if (e->requests < MANY_REQUESTS || isnan(training) || served == training)
+        return false;
+    if (e->is_probability)
+        return !is_within_factor(served * (1 - training) / (training * (1 - served)));
+    return !is_within_factor(served / training) &&
+           fabs(served - training) > skew_deviation(e->training) / 2;
+}
+
+bool skew_is_found(enum skew_measure measure, const struct skew_evidence *e)
+{
+    if (e->rows < LEAST_ROWS || e->requests < LEAST_REQUESTS) return false;
+    switch (measure) {
+    case SKEW_MISSING:
+        return share_has_risen(e, MISSING_MARGIN);
+    case SKEW_UNKNOWN:
+        return share_has_risen(e, OTHER_MARGIN);
+    case SKEW_ZERO:
+        return e->training.w > 0 && share_has_risen(e, OTHER_MARGIN);
+    case SKEW_MAGNITUDE:
+        return magnitude_has_moved(e);
+    default:
+        return score_has_moved(e);
+    }
+}

@@ -1,0 +1,21 @@
+/* When do requests differ from training? The rules are meant to find mistakes of a client, and to
+ * stay quiet on the usual differences: new users and items, candidates that are worse than shown
+ * items, and the chance in a few requests. docs/skew.md states them. */
+#ifndef MTPS_SERVE_HTTP_SKEW_RULES_H
+#define MTPS_SERVE_HTTP_SKEW_RULES_H
+
+#include "data/feature/skew.h"
+
+/* One measure of one subject. */
+struct skew_evidence {
+    struct skew_sums training, served;
+    /* The rows of a request share a user, so each request counts as one observation. This is the
+     * number of equally large requests that would be as precise as those in `served`. */
+    double requests;
+    uint64_t rows;       /* that were sampled */
+    bool is_probability; /* of a score */
+};
+
+bool skew_is_found(enum skew_measure measure, const struct skew_evidence *e);
+
+#endif

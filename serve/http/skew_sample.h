@@ -1,0 +1,42 @@
+/* Measures a sample of the rows of one request, in the way in which training has measured its
+ * own (data/feature/skew.h). The rows are parsed a second time, so scoring itself counts nothing,
+ * and it does not matter which of their items were cached. */
+#ifndef MTPS_SERVE_HTTP_SKEW_SAMPLE_H
+#define MTPS_SERVE_HTTP_SKEW_SAMPLE_H
+
+#include "data/feature/skew.h"
+#include "serve/infer/include/mtps.h"
+
+/* A request that `scorer` has just scored. */
+struct scored_request {
+    struct mtps_scorer *scorer;
+    const struct mtps_value *rows;   /* as for mtps_score, or else ... */
+    const struct mtps_request *rank; /* ... as for mtps_rank */
+    size_t n_rows;
+    const float *scores; /* of all rows; those of the tasks come first in each */
+    size_t scores_per_row;
+};
+
+/* It belongs to one version of a model. `training` never changes; one thread at a time may use
+ * the rest. */
+struct skew_sampler {
+    const struct mtps_model *model;
+    struct skew_profile training;
+    struct skew_profile request; /* the last one, with the weight of all its rows */
+    size_t n_rows, n_values;     /* that were read of it */
+    struct mtps_value *row;
+    float *durations;
+    double weight; /* of the row that is being read */
+    struct arena arena;
+};
+
+/* *s is zeroed before, and borrows the model. Close it also after a failure. */
+enum status skew_sampler_open(struct skew_sampler *s, const struct mtps_model *model,
+                              struct error *err) MUST_USE;
+void skew_sampler_close(struct skew_sampler *s);
+
+/* Fills s->request from rows that `seed` chooses. False if memory is short. */
+bool skew_sampler_read(struct skew_sampler *s, const struct scored_request *r,
+                       uint64_t seed) MUST_USE;
+
+#endif

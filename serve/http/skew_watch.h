@@ -1,0 +1,38 @@
+/* Compares the recent requests for one model with its training, for /metrics and the log.
+ *
+ * A watch outlives the model's versions. So its evidence goes on when a version is published every
+ * second, and each finding is logged once while the server runs. It reads a limited number of
+ * values in a second, and no request waits for it. Any thread. */
+#ifndef MTPS_SERVE_HTTP_SKEW_WATCH_H
+#define MTPS_SERVE_HTTP_SKEW_WATCH_H
+
+#include "common/base/containers/buffer.h"
+#include "serve/http/skew_sample.h"
+
+/* Gets a warning for the log. It is called with the watch locked. */
+typedef void skew_warn(void *arg, const char *model, const char *text);
+
+struct skew_watch;
+/* The model's name is borrowed. */
+enum status skew_watch_create(const char *model, skew_warn *warn, void *arg,
+                              struct skew_watch **out, struct error *err) MUST_USE;
+void skew_watch_destroy(struct skew_watch *w);
+
+/* May sample the request with the sampler of the version that has scored it. `now` is that of
+ * clock_nanoseconds(). A NULL watch does nothing. */
+void skew_watch_request(struct skew_watch *w, struct skew_sampler *version,
+                        const struct scored_request *r, int64_t now);
+
+/* One measure of one subject. A mean is NaN if it is not known. */
+struct skew_reading {
+    double served, training;
+    bool is_skewed;
+};
+struct skew_reading skew_watch_read(struct skew_watch *w,
+                                    const struct skew_sampler *version, size_t subject,
+                                    enum skew_measure measure);
+
+/* Appends the columns that a feature is made of, separated by commas. */
+void skew_put_inputs(const struct schema *s, size_t feature, struct buffer *out);
+
+#endif
