@@ -7,7 +7,9 @@
 
 static struct text key_of(const struct side_table *t, size_t row)
 {
-    return side_table_cell(t, row, t->n_cells);
+    const struct text key = side_table_cell(t, row, t->n_cells);
+    assert(key.s);
+    return key;
 }
 
 static uint64_t hash_of(const struct side_table *t, size_t row)

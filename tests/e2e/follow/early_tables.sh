@@ -18,7 +18,7 @@ table() { # VIDEOS [-1: the table calls the good videos bad]
     awk -v n="$1" -v s="${2:-1}" 'BEGIN { print "video,merit"
         for (v = 0; v < n; v++) print v "," (v % 3 && v < 90 ? -s : s) }' | put videos.csv
 }
-newest() { find "${1:-out}" -maxdepth 1 -name '[0-9]*' -printf '%f\n' | sort -n | tail -n 1; }
+newest() { find out -maxdepth 1 -name '[0-9]*' -printf '%f\n' | sort -n | tail -n 1; }
 scores() { "$MTPS" predict -q --bundle "$1" -i asked.csv -o - 2>/dev/null | tail -n +2 | cut -d, -f1; }
 # The number of videos in a version's table: 90, and those after them that score like video 0.
 videos() { scores "$1" | awk 'NR == 1 { good = $1 } NR > 1 { n += $1 == good } END { print 90 + n }'; }
