@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "data/feature/values/side_table.h"
 #include "common/base/mem.h"
 #include "tests/unit/raw/raw_sample.h"
 
@@ -159,6 +160,29 @@ static void test_unknown_key(void **state)
 }
 
 /* Slot text is no side table. */
+/* A cache keeps what it made of a row for the span of its match. */
+static void test_dated_lookup(UNUSED void **state)
+{
+    uint32_t first[] = {0, 1, 4};
+    const double times[] = {25, 10, 20, 30};
+    const struct side_table t = {.first = first, .times = times, .n_rows = 4};
+    const struct {
+        double time;
+        struct side_match match;
+    } cases[] = {{5, {SIZE_MAX, -INFINITY, 10}}, {10, {SIZE_MAX, -INFINITY, 10}}, {10.5, {1, 10, 20}},
+                 {20, {1, 10, 20}},              {30, {2, 20, 30}},               {INFINITY, {3, 30, INFINITY}}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct side_match got = side_table_before(&t, 1, cases[i].time);
+        assert_int_equal(got.row, cases[i].match.row);
+        assert_true(got.after == cases[i].match.after && got.until == cases[i].match.until);
+    }
+    assert_int_equal(side_table_before(&t, 1, NAN).row, SIZE_MAX);
+    /* A bundle that is opened without checks may have anything there. */
+    first[1] = 5;
+    assert_int_equal(side_table_before(&t, 0, INFINITY).row, SIZE_MAX);
+    assert_int_equal(side_table_before(&t, 1, INFINITY).row, SIZE_MAX);
+}
+
 static void test_slot_side_table(void **state)
 {
     struct raw_sample *s = *state;
@@ -304,6 +328,7 @@ int main(void)
         TEST(test_bad_side_rows),
         TEST(test_side_table_settings),
         TEST(test_unknown_key),
+        TEST(test_dated_lookup),
         TEST(test_slot_side_table),
         TEST(test_side_rows),
         TEST(test_large_table),
