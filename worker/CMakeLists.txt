@@ -8,7 +8,7 @@ mtps_library(worker
     eval/evaluator.c eval/importance.c eval/scorer.c eval/slices.c
     eval/named_scores.c eval/unseen_ids.c
     guard/baseline.c guard/fitness.c guard/guard.c guard/profile.c guard/rules.c guard/sample.c guard/seen.c
-    guard/periods.c guard/review.c guard/series.c
+    guard/pass_groups.c guard/periods.c guard/review.c guard/series.c
     follow/log_state.c
     follow/follow.c follow/orders.c follow/requests.c
     follow/retention.c follow/stage.c follow/start.c follow/verdicts.c follow/versions.c follow/contest.c

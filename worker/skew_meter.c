@@ -31,8 +31,8 @@ struct meter {
     double weights[SAMPLE_ROWS]; /* the rows that each stands for */
     /* Rows i * span / wanted of the current place are taken. */
     uint64_t span, wanted, seen, taken;
-    float *logits, *scores, *labels; /* of the sample, of one row, of one row */
-    float *score_logits;
+    float *logits; /* of the sample */
+    float *labels; /* of one row */
     struct arena arena;
 };
 
@@ -121,16 +121,14 @@ static enum status read_sample(struct meter *m, size_t n, struct error *err)
 
 static void count_scores(struct meter *m, const struct batch *b, size_t first)
 {
-    for (size_t row = 0; row < b->n_rows; row++) {
-        const float *z = m->logits + (first + row) * b->n_tasks;
-        scorer_scores(m->scorer.session, b, row, z, m->scores, m->score_logits);
-        for (size_t i = 0; i < m->profile.schema->settings->n_scores; i++) {
-            const struct score_cfg *c = &m->profile.schema->settings->scores[i];
-            if (c->given != SCORE_OF_TASK || !isfinite(m->scores[i])) continue;
-            skew_sums_add(&m->profile.sums[skew_task(&m->profile, c->task)][SKEW_SCORE],
-                          (double)m->scores[i], m->weights[first + row]);
+    for (size_t row = 0; row < b->n_rows; row++)
+        for (size_t k = 0; k < b->n_tasks; k++) {
+            float z = m->logits[(first + row) * b->n_tasks + k];
+            float score = scorer_value(m->scorer.session, b, row, k, z);
+            if (!isfinite(score)) continue;
+            skew_sums_add(&m->profile.sums[skew_task(&m->profile, k)][SKEW_SCORE],
+                          (double)score, m->weights[first + row]);
         }
-    }
 }
 
 /* The ids that occur only once in a batch. Their share estimates how many ids of further rows
@@ -187,8 +185,6 @@ static enum status meter_create(const struct scorer_spec *scorer, struct dataset
     m->scorer.data = data;
     ARENA_ARRAY(&m->arena, m->logits, most * s->n_tasks);
     ARENA_ARRAY(&m->arena, m->labels, s->n_tasks);
-    ARENA_ARRAY(&m->arena, m->scores, s->n_scores);
-    ARENA_ARRAY(&m->arena, m->score_logits, s->n_scores);
     TRY(arena_status(&m->arena, WHAT, err));
     TRY(skew_open(schema, &m->profile, err));
     TRY(sample_create(schema, scorer->session->fit, &m->sample, err));

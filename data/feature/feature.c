@@ -134,6 +134,18 @@ static struct text result_id(const struct values_cfg *values, struct text t, cha
     return t.n ? values_id_by(values, t, buf) : (struct text){NULL, 0};
 }
 
+/* The value of an expression as an id; s == NULL: missing. buf: ID_TEXT bytes. */
+static enum status expression_id(const struct schema *s, const struct schema_expr *e,
+                                 const struct raw_field *fields, struct feature_scratch *x,
+                                 char *buf, struct text *out, struct error *err)
+{
+    struct value v;
+    TRY(evaluate(s, e, fields, x, &v, err));
+    *out = v.kind == VALUE_MISSING ? (struct text){NULL, 0} : value_id_text(&v, buf);
+    if (v.kind == VALUE_STRING) *out = result_id(values_of(s), *out, buf);
+    return ST_OK;
+}
+
 /* Text of a single-valued feature; s == NULL: missing. buf: ID_TEXT bytes. */
 static enum status feature_text(const struct schema *s, size_t feature,
                                 const struct raw_field *fields, struct feature_scratch *x,
@@ -148,11 +160,7 @@ static enum status feature_text(const struct schema *s, size_t feature,
         *out = id;
         return ST_OK;
     }
-    struct value v;
-    TRY(evaluate(s, &p->expr, fields, x, &v, err));
-    *out = v.kind == VALUE_MISSING ? (struct text){NULL, 0} : value_id_text(&v, buf);
-    if (v.kind == VALUE_STRING) *out = result_id(values_of(s), *out, buf);
-    return ST_OK;
+    return expression_id(s, &p->expr, fields, x, buf, out, err);
 }
 
 static size_t column_at_fault(const struct feature_plan *p)
@@ -244,12 +252,20 @@ enum status feature_level(const struct schema *s, size_t feature,
     return ST_OK;
 }
 
-uint64_t feature_group(const struct schema *s, const struct raw_field *field)
+enum status feature_group(const struct schema *s, const struct raw_field *fields,
+                          struct feature_scratch *x, uint64_t *key, struct error *err)
 {
-    char buf[VALUES_ID];
-    if (!field->n) return feature_missing_key();
-    struct text t = values_id_by(values_of(s), field->v[0], buf);
-    return hash_id(t.s, t.n);
+    const struct schema_expr *e = &s->plan->group;
+    char buf[ID_TEXT];
+    struct text t;
+    if (expr_is_column(e->expr)) {
+        t = first_text(&fields[e->inputs[0]]);
+        if (t.s) t = values_id_by(values_of(s), t, buf);
+    } else {
+        TRY(expression_id(s, e, fields, x, buf, &t, err));
+    }
+    *key = t.s ? hash_id(t.s, t.n) : feature_missing_key();
+    return ST_OK;
 }
 
 /* ---- lists of ids ---- */

@@ -69,8 +69,10 @@ enum status feature_level(const struct schema *s, size_t feature,
 enum status feature_numbers(const struct schema *s, size_t feature,
                             const struct raw_field *fields, struct feature_scratch *x,
                             float *out, struct error *err) MUST_USE;
-/* Key of a row's data.group. */
-uint64_t feature_group(const struct schema *s, const struct raw_field *field);
+/* Key of a row's data.group, which the schema has. */
+enum status feature_group(const struct schema *s, const struct raw_field *fields,
+                          struct feature_scratch *x, uint64_t *key,
+                          struct error *err) MUST_USE;
 /* The texts of an id or one_hot feature, as they are hashed, to be shown: *n of
  * them (0 = missing), valid until the next call. A cross gives both its parts. *weights: of
  * the items, NULL where they have none. buf: FEATURE_TEXT bytes. */

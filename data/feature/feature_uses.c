@@ -65,6 +65,7 @@ void feature_uses(const struct schema *s, enum column_use *uses)
         add_expression(&t->duration, COLUMN_FLOAT, uses);
         add_expression(&t->present, COLUMN_TEXT, uses);
     }
+    for (size_t i = 0; i < plan->group.n; i++) uses[plan->group.inputs[i]] = COLUMN_TEXT;
     for (size_t i = 0; i < plan->n_columns; i++)
-        if ((int)uses[i] == NO_USER || i == plan->group) uses[i] = COLUMN_TEXT;
+        if ((int)uses[i] == NO_USER) uses[i] = COLUMN_TEXT;
 }

@@ -590,14 +590,13 @@ static enum status place_features(struct schema *s, struct error *err)
 static enum status find_group(struct schema *s, struct error *err)
 {
     const struct text_cfg *group = &s->settings->data.group;
-    s->plan->group = SIZE_MAX;
     if (!group->text) return ST_OK;
-    if (known_index(s->plan, group->text) == SIZE_MAX) {
-        if (s->plan->labels_optional) return ST_OK;
-        return unknown_column(s, &group->at, "data.group", "", group->text, err);
-    }
-    s->plan->group = schema_column_add(s, group->text, NULL, err);
-    return s->plan->group == SIZE_MAX ? ST_NOMEM : ST_OK;
+    bool is_name = !strpbrk(group->text, "(`+*/%<>=");
+    bool is_unknown = is_name && known_index(s->plan, group->text) == SIZE_MAX;
+    if (s->plan->labels_optional)
+        return is_unknown ? ST_OK : parse_if_there(s, group, &s->plan->group, err);
+    if (is_unknown) return unknown_column(s, &group->at, "data.group", "", group->text, err);
+    return parse(s, group, NULL, &s->plan->group, err);
 }
 
 static enum status check_no_events(const struct schema *s, size_t f, struct error *err)

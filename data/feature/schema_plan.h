@@ -58,7 +58,7 @@ struct schema_plan {
     size_t *multi;    /* [M] */
     size_t *one_hot;  /* [O] */
     size_t *ids;      /* [n_ids] features in config order */
-    size_t group;     /* column, SIZE_MAX = none */
+    struct schema_expr group; /* data.group, if the rows have its columns */
     bool row_weights; /* some task has row_weight */
     bool durations;   /* some task has duration */
     bool labels_optional;

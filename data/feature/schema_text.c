@@ -139,8 +139,7 @@ const char *schema_describe(const struct schema *s)
     buffer_printf(&w, "slot order=%d", (int)data->slot.order);
     put_text(&w, "separator", data->slot.separator);
     put_list(&w, "fixed", &data->slot.fixed);
-    if (s->plan->group != SIZE_MAX)
-        put_text(&w, "group", s->plan->columns[s->plan->group].name);
+    if (s->plan->group.expr) put_text(&w, "group", data->group.text);
     buffer_printf(&w, "\ndictionary_limit=%zu labels_optional=%d\n",
                   data->dictionary_limit, s->plan->labels_optional);
     const char *text = w.failed ? NULL : arena_strdup(s->arena, w.text);

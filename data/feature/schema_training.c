@@ -32,5 +32,5 @@ void schema_mark_training_columns(struct schema *s)
         mark_inputs(p, &t->present, false);
         mark_inputs(p, &t->duration, false);
     }
-    if (p->group != SIZE_MAX) p->columns[p->group].for_training = false;
+    mark_inputs(p, &p->group, false);
 }

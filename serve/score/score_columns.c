@@ -203,7 +203,7 @@ void score_columns_warn(const struct score_columns *c, const struct score_rows_s
         if (t->label.expr && s->tasks[k].present.text && !t->present.expr)
             append(out, sizeof out, "`present` of ", s->tasks[k].name);
     }
-    if (s->data.group.text && schema->plan->group == SIZE_MAX) append(out, sizeof out, "data.group, ", s->data.group.text);
+    if (s->data.group.text && !schema->plan->group.expr) append(out, sizeof out, "data.group, ", s->data.group.text);
     if (!*out) return;
     snprintf(text, sizeof text, "%s was not found, and no other file has the columns for: %s; the metrics are "
                                 "computed without them", c->absent, out);

@@ -260,6 +260,7 @@ static enum status fill_row(struct scoring *s, const struct raw_row *row, struct
     return ST_OK;
 }
 
+/* The labels, and the group in which they are measured. */
 static enum status read_labels(struct scoring *s, const struct raw_row *row, size_t *column,
                                struct error *err)
 {
@@ -271,7 +272,10 @@ static enum status read_labels(struct scoring *s, const struct raw_row *row, siz
         *column = s->scratch->bad_column;
         if (st != ST_OK) return st;
     }
-    return ST_OK;
+    if (!s->schema->plan->group.expr) return ST_OK;
+    enum status st = feature_group(s->schema, row->fields, s->scratch, &s->group[s->block.n], err);
+    *column = s->scratch->bad_column;
+    return st;
 }
 
 static enum status keep_text(struct scoring *s, struct text from, struct text *to, struct error *err)
@@ -303,10 +307,6 @@ static enum status keep_value(struct scoring *s, struct mtps_value *v, struct er
 /* What others will see of the row, once it is accepted. */
 static enum status keep_row(struct scoring *s, const struct raw_row *row, struct error *err)
 {
-    size_t group = s->schema->plan->group;
-    if (group != SIZE_MAX) {
-        s->group[s->block.n] = feature_group(s->schema, &row->fields[group]);
-    }
     for (size_t i = 0; i < s->spec->n_keep; i++)
         TRY(keep_text(s, first_text(&row->fields[s->keep[i]]), &s->kept[s->block.n * s->spec->n_keep + i], err));
     for (size_t i = 0; s->values && i < s->model->inputs.n; i++) {
@@ -378,7 +378,7 @@ static enum status give_block(struct scoring *s, struct error *err)
     s->block.vectors = s->vectors;
     s->block.labels = s->labels;
     s->block.weights = s->weights;
-    s->block.group = s->schema->plan->group == SIZE_MAX ? NULL : s->group;
+    s->block.group = s->schema->plan->group.expr ? s->group : NULL;
     s->block.kept = s->kept;
     s->block.values = s->values;
     TRY(s->spec->take(s->spec->arg, &s->block, err));

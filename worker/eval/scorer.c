@@ -45,8 +45,7 @@ size_t scorer_width(const struct scorer_spec *spec)
     return model_n_tasks(m) * (spec->vectors ? model_vector_width(m) : 1);
 }
 
-static float task_value(const struct session *s, const struct batch *b, size_t row, size_t task,
-                        float z)
+float scorer_value(const struct session *s, const struct batch *b, size_t row, size_t task, float z)
 {
     float value = model_link(s->model, task, z);
     if (s->spec.settings->tasks[task].loss != LOSS_COMPLETION) return value;
@@ -62,7 +61,7 @@ void scorer_scores(const struct session *s, const struct batch *b, size_t row, c
         logits[i] = z[c->task];
         if (c->given != SCORE_OF_TASK)
             logits[i] = (float)funnel_conditional((double)z[c->given], (double)z[c->task]);
-        values[i] = task_value(s, b, row, c->task, logits[i]);
+        values[i] = scorer_value(s, b, row, c->task, logits[i]);
     }
 }
 

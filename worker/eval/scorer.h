@@ -36,6 +36,8 @@ static inline const float *scorer_member(const struct batch *b, const float *log
     return logits + (member + 1) * SCORE_BLOCK * b->n_tasks;
 }
 
+/* What users see of a task's output z on a row of the batch. */
+float scorer_value(const struct session *s, const struct batch *b, size_t row, size_t task, float z);
 /* The scores (settings.scores) of row `row` of the batch from the outputs z[n_tasks]:
  * what users see and its logit, [n_scores]. */
 void scorer_scores(const struct session *s, const struct batch *b, size_t row, const float *z,

@@ -63,6 +63,7 @@ void guard_destroy(struct guard *g)
 {
     if (!g) return;
     progressive_destroy(g->progressive);
+    pass_groups_close(&g->groups);
     buffer_close(&g->late_rows);
     buffer_close(&g->census);
     baseline_close(&g->baseline);

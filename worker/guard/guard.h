@@ -1,7 +1,7 @@
 /* The guard of a job that follows a log (docs/guard.md). For each pass, in this order:
  *
  *   guard_judge     is the pass sound?               seen.h, periods.h, profile.h, baseline.h
- *   guard_step      takes training's scores          model/metrics/progressive.h
+ *   guard_step      takes training's scores          model/metrics/progressive.h, pass_groups.h
  *   guard_review    is the model fit to be served?   fitness.h
  *
  * The leader holds the state and decides. Verdicts depend only on the passes and the model, so

@@ -5,6 +5,7 @@
 #include "data/feature/ranking/ranking.h"
 #include "model/metrics/progressive.h"
 #include "worker/guard/guard.h"
+#include "worker/guard/pass_groups.h"
 #include "worker/guard/profile.h"
 
 struct guard {
@@ -13,6 +14,7 @@ struct guard {
     size_t n_tasks;
     unsigned shift; /* of the pass's sample */
     struct progressive *progressive;
+    struct pass_groups groups;
     struct metric_result *metrics;
     struct buffer
         late_rows; /* this worker's: an index in the sample, then n_tasks logits */

@@ -67,6 +67,7 @@ void guard_step(struct guard *g, const struct batch *b, const float *logits,
 {
     progressive_add(g->progressive, b->n_rows, logits, b->labels, b->weights,
                     b->durations);
+    pass_groups_add(&g->groups, g->spec.session, b, logits);
     /* The *late* scores are those that the second half of a pass gives its rows before learning
  * them. With dropout there are none, since it makes them worse than they are in serving. */
     if (2 * step < n_steps || model_has_dropout(g->spec.session->model)) return;
@@ -140,6 +141,7 @@ enum status guard_review(struct guard *g, struct error *err)
 {
     const struct team team = crew_team(g->spec.crew);
     TRY(progressive_take(g->progressive, &team, g->metrics, err));
+    TRY(pass_groups_take(&g->groups, g->spec.session, g->metrics, err));
     TRY(team_gather(&team, &g->late_rows, take_late_rows, g, err));
     return team_agree(&team, is_leader(g) ? review_model(g, err) : ST_OK, err);
 }

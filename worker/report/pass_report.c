@@ -63,6 +63,7 @@ static void set_tasks(const struct pass_report *r, const struct review *review)
         const struct metric_result *m = &review->metrics[k];
         const char *task = r->settings->tasks[k].name;
         prometheus_set(p, PROM_AUC, task, m->auc);
+        prometheus_set(p, PROM_GAUC, task, m->gauc);
         prometheus_set(p, PROM_LOGLOSS, task, m->logloss);
         prometheus_set(p, PROM_PCOC, task, m->pcoc);
         prometheus_set(p, PROM_MAE, task, m->mae);
@@ -230,6 +231,7 @@ static void log_metrics(struct pass_report *r, const struct pass_summary *p)
         if (isfinite(m->logloss)) buffer_printf(b, " logloss %.4f", m->logloss);
         if (isfinite(m->rmse)) buffer_printf(b, " rmse %.4g", m->rmse);
         if (isfinite(m->pcoc)) buffer_printf(b, " pcoc %.2f", m->pcoc);
+        if (isfinite(m->gauc)) buffer_printf(b, " gauc %.4f", m->gauc);
     }
     if (!p->replayed) buffer_printf(b, "  lag %s", duration_text(lag_of(p), lag));
     if (p->version && !p->replayed) buffer_printf(b, "  version %" PRIu64, p->version);

@@ -36,6 +36,7 @@ static const struct {
     [PROM_HELD_IN_A_ROW] = {"held_in_a_row", NULL,
                             "Passes learnt since the model was last fit."},
     [PROM_AUC] = {"auc", "task", HELD_OUT},
+    [PROM_GAUC] = {"gauc", "task", HELD_OUT},
     [PROM_LOGLOSS] = {"logloss", "task", HELD_OUT},
     [PROM_PCOC] = {"pcoc", "task", HELD_OUT},
     [PROM_MAE] = {"mae", "task", HELD_OUT},

@@ -26,6 +26,7 @@ enum prometheus_family {
     PROM_HELD_IN_A_ROW,
     /* These have a series for each task. */
     PROM_AUC,
+    PROM_GAUC,
     PROM_LOGLOSS,
     PROM_PCOC,
     PROM_MAE,

@@ -111,8 +111,9 @@ static json_t *schema_value(const struct option *o)
         return any_of(typed("string"), list_of(typed("string"), true));
     case OPTION_STRING:
     case OPTION_NAME:
-    case OPTION_TEXT:
         return schema_text();
+    case OPTION_TEXT:
+        return o->flags & OPTION_COLUMNS ? any_of(schema_text(), list_of(schema_text(), true)) : schema_text();
     case OPTION_STRINGS:
         return any_of(schema_text(), list_of(schema_text(), not_empty));
     case OPTION_SIZES:

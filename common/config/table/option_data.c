@@ -422,9 +422,10 @@ static const struct option data_rows[] = {
              "feature "
              "uses are ignored."},
     {"group", OPTION_TEXT, .def_text = "no per-user metrics", AT(data_cfg, group),
-     .help = "Column that groups the rows for GAUC and other per-group metrics, usually "
-             "the user "
-             "id."},
+     .flags = OPTION_COLUMNS,
+     .help = "Groups the rows for GAUC and other per-group metrics: a column such as the "
+             "user or the request, a list of columns, or an expression "
+             "(docs/metrics.md)."},
     {"time", OPTION_TEXT, .def_text = "none", AT(data_cfg, time),
      .unhashed = UNHASHED_ALWAYS,
      .help = "Timestamp of a row: a column or an expression (docs/values.md). Event logs "

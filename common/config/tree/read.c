@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/config/check/command.h"
+#include "common/base/containers/buffer.h"
 #include "common/base/text/nearest.h"
 #include "common/base/text/number.h"
 
@@ -250,9 +251,38 @@ static enum status read_name(const struct reading *r, const struct node *value,
     return read_strings(r, value, out);
 }
 
+static void put_column(struct buffer *b, const char *name)
+{
+    buffer_puts(b, "`");
+    for (const char *c = name; *c; c++) buffer_add(b, *c == '`' ? "``" : c, *c == '`' ? 2 : 1);
+    buffer_puts(b, "`");
+}
+
+/* The list [a, b] is the expression concat(a, '\t', b), so that the settings have one form. */
+static enum status read_columns(const struct reading *r, const struct node *list,
+                                struct text_cfg *out)
+{
+    for (size_t i = 0; i < list->n; i++)
+        if (list->items[i]->kind != NODE_SCALAR)
+            return config_fail(r->err, list->items[i]->at, "%s: expected the name of a column", r->path);
+    *out = (struct text_cfg){.text = list->items[0]->text, .at = list->at};
+    if (list->n == 1) return ST_OK;
+    struct buffer b = {0};
+    for (size_t i = 0; i < list->n; i++) {
+        buffer_puts(&b, i ? ", '\\t', " : "concat(");
+        put_column(&b, list->items[i]->text);
+    }
+    buffer_puts(&b, ")");
+    out->text = b.failed ? NULL : arena_strdup(r->arena, b.text);
+    buffer_close(&b);
+    return out->text ? ST_OK : mem_error(r->err, r->path, list->n);
+}
+
 static enum status read_text(const struct reading *r, const struct node *value,
                              struct text_cfg *out)
 {
+    if (r->o->flags & OPTION_COLUMNS && value->kind == NODE_LIST && value->n > 0)
+        return read_columns(r, value, out);
     if (value->kind != NODE_SCALAR) {
         wrong(r, value);
         return error_hint(r->err, ST_USAGE, "quote an expression that contains ': ', brackets "

@@ -137,7 +137,7 @@ static bool buffer_fill(struct batch_buffer *b, size_t rows)
     ARENA_ARRAY(&b->arena, b->weights, rows * tasks);
     if (s->plan->durations) ARENA_ARRAY(&b->arena, b->durations, rows * tasks);
     ARENA_ARRAY(&b->arena, b->row, rows);
-    if (s->plan->group != SIZE_MAX) ARENA_ARRAY(&b->arena, b->group, rows);
+    if (s->plan->group.expr) ARENA_ARRAY(&b->arena, b->group, rows);
     if (b->arena.failed_bytes) return false;
     for (size_t i = 0; i < rows * tasks; i++) b->weights[i] = 1;
     for (size_t m = 0; m < s->plan->n_multi; m++)

@@ -71,7 +71,7 @@ enum status record_open(const struct schema *s, const struct fit *fit,
     r->weights = r->labels + n_tasks;
     r->durations = r->weights + (s->plan->row_weights ? n_tasks : 0);
     r->group = r->durations + (s->plan->durations ? n_tasks : 0);
-    r->row = r->group + (s->plan->group != SIZE_MAX ? KEY_WORDS : 0);
+    r->row = r->group + (s->plan->group.expr ? KEY_WORDS : 0);
     r->factor = r->row + KEY_WORDS;
     r->bounds = r->factor + (negative_weight != 1);
     r->lists = r->bounds + (n_lists ? n_lists + 1 : 0);

@@ -179,7 +179,7 @@ enum status layout_open(const struct schema *s, struct unpacker *kept, struct la
     }
     out->levels = plan->n_single;
     out->group = out->levels + plan->n_one_hot;
-    out->numbers = out->group + (plan->group != SIZE_MAX);
+    out->numbers = out->group + (plan->group.expr != NULL);
     out->labels = out->numbers + plan->n_number;
     out->weights = out->labels + n_tasks;
     out->durations = out->weights + (plan->row_weights ? n_tasks : 0);

@@ -425,9 +425,9 @@ static enum status set_row(struct parser *p, const struct raw_row *row, struct e
     TRY(check_kept(p, row->fields, err));
     for (size_t j = 0; j < s->settings->data.n_joins; j++)
         if (all->sides[j].n) TRY(set_side(p, j, row, err));
-    if (s->plan->group != SIZE_MAX)
-        page_next_keys(&p->writer)[all->layout->group] =
-            feature_group(s, &row->fields[s->plan->group]);
+    if (s->plan->group.expr)
+        TRY(feature_group(s, row->fields, p->scratch,
+                          &page_next_keys(&p->writer)[all->layout->group], err));
     return set_tasks(p, row->fields, err);
 }
 

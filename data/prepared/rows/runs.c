@@ -43,7 +43,7 @@ static void mark_tasks(const struct schema *s, bool *is_read)
         mark_inputs(&t->weight, is_read);
         mark_inputs(&t->duration, is_read);
     }
-    if (s->plan->group != SIZE_MAX) is_read[s->plan->group] = true;
+    mark_inputs(&s->plan->group, is_read);
 }
 
 enum status runs_find(const struct schema *s, size_t n_columns, const size_t *kept,

@@ -111,7 +111,7 @@ VALUES = {
     "data.counters.gap": [60],
     "data.slot.separator": [";"],
     "data.slot.fixed": [["id", "click"]],
-    "data.group": ["user"],
+    "data.group": ["user", "concat(user, '/', 1)"],
     "data.time": ["ts"],
     "data.negatives.keep": [0.5],
     "data.negatives.sampled": [0.25],
