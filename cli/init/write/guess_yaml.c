@@ -142,6 +142,33 @@ static void write_bad_rows(const struct guess *g, struct buffer *b)
     buffer_printf(b, "  bad_rows: {max: %g%%}\n", ceil(1000 * limit) / 10);
 }
 
+/* The first id column whose name has this hint, or NULL. */
+static const struct guess_column *find_id(const struct guess *g, unsigned hint)
+{
+    for (size_t i = 0; i < g->n_columns; i++)
+        if (g->columns[i].kind == GUESS_ID && guess_hints(g->columns[i].name) & hint) return &g->columns[i];
+    return NULL;
+}
+
+/* Counters change how a model is served, so the draft only suggests them. */
+static void suggest_counters(const struct guess *g, struct buffer *b)
+{
+    const struct guess_column *user = find_id(g, HINT_USER), *item = find_id(g, HINT_ITEM);
+    const struct guess_column *time = g->when ? guess_find(g, g->when) : NULL;
+    if (!user || !item || !time || time->time == TIME_OTHER) return;
+    if (!g->n_tasks || g->tasks[0].loss != LOSS_BCE) return;
+    text_comment(b, 2,
+                 "An item's rate and a user's latest items often help (docs/counters.md). To try them, "
+                 "uncomment these lines and add the features {name: item_rate, kind: dense, default: mean} "
+                 "and {name: latest_items, pool: mean}. Set `delay` to the time that a label needs to arrive.");
+    text_entry(b, "  # time: ", time->name, "\n  # counters:\n");
+    text_entry(b, "  #   - {name: item_rate, of: ", item->name, "");
+    text_entry(b, ", mean: ", g->tasks[0].label, ", delay: 5 min}\n");
+    text_entry(b, "  #   - {name: latest_items, of: ", user->name, "");
+    text_entry(b, ", last: 20, value: ", item->name, "");
+    text_entry(b, ", where: ", g->tasks[0].label, ", delay: 5 min}\n");
+}
+
 static void write_data(const struct guess *g, struct buffer *b)
 {
     buffer_puts(b, "data:\n");
@@ -166,6 +193,7 @@ static void write_data(const struct guess *g, struct buffer *b)
             "GAUC groups the rows by this column and averages the AUC of the groups.");
         text_entry(b, "  group: ", g->group, "\n");
     }
+    suggest_counters(g, b);
     write_bad_rows(g, b);
     buffer_puts(b, "\n");
 }
