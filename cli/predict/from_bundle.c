@@ -191,6 +191,7 @@ static enum status score_all(struct predicting *p, struct error *err)
                                          .source = spec->source,
                                          .what = spec->what,
                                          .labels_optional = spec->labels_optional,
+                                         .as_requests = spec->as_requests,
                                          .keep = file->keep,
                                          .n_keep = file->n_keep,
                                          .keep_option = "--keep",

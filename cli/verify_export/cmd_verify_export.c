@@ -185,10 +185,10 @@ static void compare(struct verifying *v, const struct scored_block *b, size_t ro
 static enum status score_again(struct verifying *v, const struct scored_block *b, struct error *err)
 {
     struct mtps_error api;
-    size_t n_inputs = mtps_n_inputs(v->model);
+    mtps_scorer_set_wide_rows(v->scorer, b->n_values > mtps_n_inputs(v->model));
     for (size_t first = 0, n = 1; first < b->n; first += n, n++) {
         if (n > b->n - first) n = b->n - first;
-        enum mtps_status st = mtps_score(v->scorer, b->values + first * n_inputs, n, v->again + first * v->n_tasks, &api);
+        enum mtps_status st = mtps_score(v->scorer, b->values + first * b->n_values, n, v->again + first * v->n_tasks, &api);
         if (st != MTPS_OK) return error_set(err, ST_INTERNAL, "mtps_score: %s", api.text);
     }
     return ST_OK;
@@ -202,7 +202,7 @@ static enum status take_block(void *arg, const struct scored_block *b, struct er
         TRY(next_line(v, v->want, err));
         compare(v, b, i);
         if (v->onnx)
-            TRY(verify_onnx_add(v->onnx, v->scorer, b->values + i * mtps_n_inputs(v->model), v->want, err));
+            TRY(verify_onnx_add(v->onnx, v->scorer, b->values + i * b->n_values, v->want, err));
         /* The block's own scores went through in other batches. */
         if (memcmp(b->scores + i * v->n_tasks, v->again + i * v->n_tasks, v->n_tasks * sizeof(float)) != 0)
             return error_set(err, ST_INTERNAL,

@@ -235,6 +235,19 @@ static void put_needs(const struct export *e, struct buffer *b)
     if (n) buffer_puts(b, "],\n");
 }
 
+/* Events and times are read by the names of the training rows' columns. */
+static void put_log_columns(const struct export *e, struct buffer *b)
+{
+    if (!e->settings->data.n_counters && !export_has_dated_join(e)) return;
+    buffer_puts(b, "\"" HISTORY_COLUMNS_MEMBER "\": [");
+    for (size_t i = 0; i < e->columns.n && i < LOADED_MAX_FEATURES; i++) {
+        buffer_puts(b, i ? ", [" : "[");
+        flow_put_string(b, e->columns.names[i]);
+        buffer_printf(b, ", %d]", e->columns.owner[i] < 0 ? -1 : e->columns.owner[i]);
+    }
+    buffer_puts(b, "],\n");
+}
+
 /* Features of --shared, in order. */
 static void put_shared(const struct export *e, struct buffer *b)
 {
@@ -276,6 +289,7 @@ enum status export_head(const struct export *e, bool projected, const char *own,
     buffer_puts(&b, own);
     put_needs(e, &b);
     put_shared(e, &b);
+    put_log_columns(e, &b);
     export_put_joins(e, &b);
     export_put_member(&b, "settings", settings);
     buffer_puts(&b, "\n");

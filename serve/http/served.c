@@ -279,9 +279,11 @@ enum mtps_status served_answer(struct served *v, struct ask *a, struct mtps_erro
 {
     struct mtps_scorer *scorer = take_scorer(v);
     mtps_scorer_set_wide_rows(scorer, a->is_wide);
-    enum mtps_status code = score_ask(v, scorer, a, error);
+    enum mtps_status code = mtps_scorer_set_events(scorer, a->events, a->n_events, error);
+    if (code == MTPS_OK) code = score_ask(v, scorer, a, error);
     if (code == MTPS_OK && a->with_features) code = features_json_make(a, scorer, error);
     mtps_scorer_set_wide_rows(scorer, false);
+    mtps_scorer_set_events(scorer, NULL, 0, NULL);
     return_scorer(v, scorer);
     return code;
 }

@@ -87,6 +87,11 @@ void mtps_scorer_set_wide_rows(struct mtps_scorer *scorer, int wide)
     if (scorer) scorer->parser.width = wide ? scorer->model->inputs.n_wide : scorer->model->inputs.n;
 }
 
+int mtps_is_time_input(const struct mtps_model *model, size_t i)
+{
+    return model && i >= model->inputs.first_time && i < model->inputs.n;
+}
+
 size_t mtps_n_tasks(const struct mtps_model *model)
 {
     return model ? model->outputs.n : 0;
@@ -154,6 +159,50 @@ struct mtps_value mtps_real(double real)
 struct mtps_value mtps_list(const struct mtps_value *values, size_t n)
 {
     return (struct mtps_value){.kind = MTPS_LIST, .n = n, .u.list = values};
+}
+
+/* ---- events ---- */
+
+size_t mtps_n_event_inputs(const struct mtps_model *model)
+{
+    return model ? model->history.events.n : 0;
+}
+
+const struct mtps_input *mtps_event_input(const struct mtps_model *model, size_t i)
+{
+    return i < mtps_n_event_inputs(model) ? &model->history.events.inputs[i] : NULL;
+}
+
+ptrdiff_t mtps_find_event_input(const struct mtps_model *model, const char *name)
+{
+    for (size_t i = 0; name && i < mtps_n_event_inputs(model); i++)
+        if (!strcmp(mtps_event_input(model, i)->name, name)) return (ptrdiff_t)i;
+    return -1;
+}
+
+const char *mtps_log_column(const struct mtps_model *model, size_t i)
+{
+    return model && i < model->history.log_columns.n ? model->history.log_columns.names[i] : NULL;
+}
+
+enum mtps_status mtps_scorer_set_events(struct mtps_scorer *scorer, const struct mtps_value *events, size_t n_events,
+                                        struct mtps_error *error)
+{
+    struct error err;
+    size_t at = SIZE_MAX;
+    if (!scorer) return misuse("mtps_scorer_set_events: scorer is NULL", error);
+    row_history_clear_events(&scorer->parser.history);
+    if (!n_events) return MTPS_OK;
+    if (!events) return misuse("mtps_scorer_set_events: events is NULL", error);
+    enum status st = loaded_history_check_events(scorer->model, &err);
+    locale_t before = uselocale(scorer->model->plain);
+    if (st == ST_OK) st = row_parser_set_events(&scorer->parser, events, n_events, &at, &err);
+    uselocale(before);
+    if (st == ST_OK) return MTPS_OK;
+    if (at != SIZE_MAX) error_wrap(&err, st, "event %zu", at);
+    enum mtps_status code = loaded_fail(st, &err, error);
+    if (error) error->row = at;
+    return code;
 }
 
 /* ---- scoring ---- */

@@ -322,6 +322,7 @@ static enum status load(struct mtps_model *m, const char *path, const struct loa
     TRY(loaded_tables_open(m, check, err));
     TRY(counter_states_load(m, check, err));
     TRY(sort_levels(m, err));
+    TRY(loaded_open_sources(m, err));
     TRY(load_named(m, options->ranking, err));
     TRY(loaded_list_inputs(m, check, err));
     TRY(loaded_list_tasks(m, options->all_tasks, err));
@@ -332,6 +333,7 @@ static enum status load(struct mtps_model *m, const char *path, const struct loa
 
 static void destroy(struct mtps_model *m)
 {
+    loaded_history_close(&m->history);
     ranking_destroy(m->named.ranking);
     infer_split_destroy(m->shared.split);
     infer_destroy(m->infer);

@@ -9,6 +9,7 @@
 #include "model/model.h"
 #include "serve/infer/counter_states.h"
 #include "serve/infer/include/mtps.h"
+#include "serve/infer/loaded_history.h"
 #include "serve/infer/loaded_inputs.h"
 #include "serve/infer/loaded_outputs.h"
 #include "serve/infer/loaded_tables.h"
@@ -54,6 +55,7 @@ struct mtps_model {
     struct loaded_inputs inputs;
     struct loaded_tables tables;
     struct loaded_counters counters;
+    struct loaded_history history;
     struct loaded_outputs outputs;
     struct loaded_named named;
     struct loaded_shared shared;

@@ -13,6 +13,8 @@ bool loaded_owner(const struct node *e, size_t n, int *out);
 enum status loaded_columns(const struct mtps_model *m, const char *member, struct raw_columns *out,
                            struct error *err) MUST_USE;
 
+/* Reads which side tables and counters the bundle has. It may add columns to m->schema. */
+enum status loaded_open_sources(struct mtps_model *m, struct error *err) MUST_USE;
 /* Fill in m->inputs, m->outputs, m->features. check: look into the side
  * tables, too. */
 enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *err) MUST_USE;

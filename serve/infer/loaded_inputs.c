@@ -42,7 +42,8 @@ static const struct source_cfg *source_of(const struct mtps_model *m, int owner)
     return &d->train;
 }
 
-static void use_column(struct mtps_model *m, size_t column, bool number)
+/* Notes how a column is read, and whether the bundle fills it. It gets no input here. */
+static struct loaded_column *describe_column(struct mtps_model *m, size_t column)
 {
     const struct schema_column *c = &m->schema->plan->columns[column];
     const struct source_cfg *source = source_of(m, c->owner);
@@ -53,14 +54,22 @@ static void use_column(struct mtps_model *m, size_t column, bool number)
     l->trim = source->trim;
     l->list = source->format == SOURCE_SLOT;
     l->form.name = c->name;
-    l->form.is_number |= number;
     if (m->inputs.joins && c->owner >= 0) {
         l->join = &m->inputs.joins[c->owner];
         l->join->used = true;
         l->side = c->name;
-        return;
     }
-    l->input = l->sent = input_of_column(m, c->name);
+    return l;
+}
+
+static void use_column(struct mtps_model *m, size_t column, bool number)
+{
+    struct loaded_column *l = describe_column(m, column);
+    l->form.is_number |= number;
+    if (l->join || l->counter) return;
+    l->counter = loaded_history_counter(&m->history, l->form.name);
+    for (size_t k = 0; l->counter && k < l->counter->n_of; k++) use_column(m, l->counter->of[k], false);
+    if (!l->counter) l->input = l->sent = input_of_column(m, l->form.name);
 }
 
 static void use_expr(struct mtps_model *m, const struct schema_expr *e)
@@ -121,12 +130,25 @@ static void share_joints(struct mtps_model *m)
             }
 }
 
-static enum status find_vectors(struct mtps_model *m, struct error *err)
+/* A counter has one field for all its columns, so that is typed only if all of them allow it. */
+static void find_counter_uses(struct mtps_model *m, const enum column_use *uses)
+{
+    for (struct loaded_counter *c = m->history.counters; c < m->history.counters + m->history.n_counters; c++) {
+        size_t first = first_column(m, c->cfg->name);
+        for (size_t k = first; k != SIZE_MAX; k = m->schema->plan->columns[k].next) {
+            enum column_use use = m->named.is_column[k] ? COLUMN_TEXT : uses[k];
+            c->use = k == first ? use : feature_uses_merge(c->use, use);
+        }
+    }
+}
+
+static enum status find_typed(struct mtps_model *m, struct error *err)
 {
     size_t n = m->schema->plan->n_columns;
     enum column_use *uses = arena_take(m->arena, n + 1, sizeof *uses);
     if (!uses) return loaded_no_memory(err);
     feature_uses(m->schema, uses);
+    if (m->history.n_counters) find_counter_uses(m, uses);
     for (size_t c = 0; c < n; c++)
         m->inputs.columns[c].vector = uses[c] == COLUMN_VECTOR && !m->inputs.columns[c].list && !m->named.is_column[c];
     return ST_OK;
@@ -213,6 +235,29 @@ static enum status find_sides(struct mtps_model *m, bool check, struct error *er
     return ST_OK;
 }
 
+/* ---- clocks and events ---- */
+
+static void describe_history(struct mtps_model *m)
+{
+    const struct loaded_history *h = &m->history;
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++)
+        if (h->events.columns[c]) describe_column(m, c);
+    for (size_t i = 0; i < h->n_clocks; i++)
+        for (size_t k = 0; k < h->clocks[i].time.n; k++) describe_column(m, h->clocks[i].time.inputs[k]);
+}
+
+/* The columns of the clocks are the last inputs, unless something else reads them too. */
+static void add_time_inputs(struct mtps_model *m)
+{
+    const struct loaded_history *h = &m->history;
+    m->inputs.first_time = m->inputs.n;
+    for (size_t i = 0; i < h->n_clocks; i++)
+        for (size_t k = 0; k < h->clocks[i].time.n; k++) {
+            struct loaded_column *l = &m->inputs.columns[h->clocks[i].time.inputs[k]];
+            if (!l->join && !l->counter) l->input = input_of(m, l->form.name);
+        }
+}
+
 /* ---- optional inputs ---- */
 
 /* Gives a column the place of its name in a wide row, which is a new one for the first column
@@ -232,12 +277,16 @@ static enum status place_column(struct mtps_model *m, struct text_set *names, st
 static enum status place_columns(struct mtps_model *m, struct text_set *names, struct error *err)
 {
     struct loaded_inputs *in = &m->inputs;
+    size_t n_columns = m->schema->plan->n_columns;
     for (size_t i = 0; i < in->n; i++)
         if (text_set_add(names, raw_text_of(in->v[i].name)) == SET_NONE) return loaded_no_memory(err);
-    for (size_t c = 0; c < m->schema->plan->n_columns; c++) TRY(place_column(m, names, &in->columns[c], err));
+    for (size_t c = 0; c < n_columns; c++)
+        if (in->columns[c].join || in->columns[c].counter) TRY(place_column(m, names, &in->columns[c], err));
     for (size_t j = 0; in->joins && j < m->settings->data.n_joins; j++)
         TRY(place_column(m, names, &in->joins[j].key, err));
     in->n_wide = names->n;
+    for (size_t c = 0; c < n_columns; c++) TRY(place_column(m, names, &in->columns[c], err));
+    in->n_places = names->n;
     return ST_OK;
 }
 
@@ -251,10 +300,16 @@ static enum status add_optional_inputs(struct mtps_model *m, struct error *err)
 
 /* ---- what is shown ---- */
 
+enum status loaded_open_sources(struct mtps_model *m, struct error *err)
+{
+    TRY(open_joins(m, err));
+    enum status st = loaded_history_open(m, err);
+    return st == ST_USAGE ? error_wrap(err, ST_DATA, "%s", m->bundle->path) : st;
+}
+
 enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *err)
 {
     const struct schema_plan *p = m->schema->plan;
-    TRY(open_joins(m, err));
     m->inputs.columns = arena_take(m->arena, p->n_columns + 1, sizeof *m->inputs.columns);
     m->inputs.v = arena_take(m->arena, p->n_columns + m->settings->data.n_joins + 1, sizeof *m->inputs.v);
     if (!m->inputs.columns || !m->inputs.v) return loaded_no_memory(err);
@@ -269,12 +324,18 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
     }
     for (size_t t = 0; t < m->named.ranking->n_terms; t++) use_expr(m, &m->named.term_exprs[t]);
     share_joints(m);
-    TRY(find_vectors(m, err));
+    TRY(find_typed(m, err));
     for (size_t i = 0; i < m->schema->n_features; i++)
         if (p->features[i].from == FROM_EXPR) TRY(use_list_functions(m, &p->features[i].expr, err));
     for (size_t t = 0; t < m->named.ranking->n_terms; t++) TRY(use_list_functions(m, &m->named.term_exprs[t], err));
+    TRY(loaded_history_choose_columns(m, err));
+    describe_history(m);
     TRY(find_sides(m, check, err));
-    return add_optional_inputs(m, err);
+    add_time_inputs(m);
+    TRY(add_optional_inputs(m, err));
+    loaded_choose_groups(m, m->named.is_column);
+    loaded_choose_clocks(m, m->named.is_column);
+    return loaded_history_list_events(m, err);
 }
 
 static bool has_name(const struct node *list, const char *name)
@@ -327,4 +388,27 @@ enum status loaded_list_features(struct mtps_model *m, struct error *err)
                                                .is_weighted = f->weighted};
     }
     return ST_OK;
+}
+
+/* ---- choices of columns ---- */
+
+void loaded_choose_groups(const struct mtps_model *m, bool *columns)
+{
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++) {
+        const struct loaded_counter *counter = m->inputs.columns[c].counter;
+        for (size_t k = 0; columns[c] && counter && k < counter->n_of; k++) columns[counter->of[k]] = true;
+    }
+}
+
+void loaded_choose_clocks(const struct mtps_model *m, bool *columns)
+{
+    for (size_t i = 0; i < m->history.n_clocks; i++)
+        for (size_t k = 0; k < m->history.clocks[i].time.n; k++) columns[m->history.clocks[i].time.inputs[k]] = true;
+}
+
+void loaded_find_places(const struct mtps_model *m, const bool *columns, bool *is_read)
+{
+    for (size_t i = 0; i < m->schema->plan->n_columns; i++)
+        for (const struct loaded_column *c = &m->inputs.columns[i]; columns[i] && c; c = c->join ? &c->join->key : NULL)
+            is_read[c->sent] = true;
 }

@@ -1,9 +1,11 @@
 /* What a request gives to an open model, and how the columns that its features read are filled: by
- * an input of the request, or by a side table of the bundle. A side table's key is an input or a
- * column of an earlier side table. The arrays are in the model's arena.
+ * an input of the request, by a side table of the bundle, or by a counter whose states it has
+ * (loaded_history.h). A side table's key is an input or a column of an earlier side table. The
+ * arrays are in the model's arena.
  *
  * A column that the bundle fills is an *optional input*: a request may send a value for it, which
- * then wins. Optional inputs have the places after the inputs, and only *wide* rows hold them. */
+ * then wins. Optional inputs have the places after the inputs, and only *wide* rows hold them.
+ * After those come the places of the columns that only events have. */
 #ifndef MTPS_SERVE_INFER_LOADED_INPUTS_H
 #define MTPS_SERVE_INFER_LOADED_INPUTS_H
 
@@ -14,8 +16,9 @@
 /* A raw column as the schema reads it, and the input or side table that fills it. */
 struct loaded_column {
     size_t input;             /* SIZE_MAX: none, because the bundle fills it */
-    size_t sent;              /* its input or optional input; SIZE_MAX: it is not read */
+    size_t sent;              /* its place in a row; SIZE_MAX: it is not read */
     struct mtps_input form;   /* the values that its readers take */
+    const struct loaded_counter *counter; /* NULL: none */
     struct loaded_join *join; /* NULL: none */
     const char *side;         /* the side table's column ... */
     size_t cell;              /* ... and its place in a row */
@@ -41,10 +44,20 @@ struct loaded_join {
 };
 
 struct loaded_inputs {
-    struct mtps_input *v; /* [n_wide] in the order of a request's values */
+    struct mtps_input *v; /* [n_places] in the order of a request's values */
     size_t n, n_wide;     /* without and with the optional ones */
+    size_t n_places;
+    size_t first_time; /* the inputs from here on are only read for the row's time */
     struct loaded_column *columns; /* [columns of the schema] */
     struct loaded_join *joins; /* [data.n_joins]; NULL: requests carry their columns */
 };
+
+/* These add to a choice among the schema's columns: those that the chosen counters read in `of`,
+ * and those of the clocks. */
+struct mtps_model;
+void loaded_choose_groups(const struct mtps_model *m, bool *columns);
+void loaded_choose_clocks(const struct mtps_model *m, bool *columns);
+/* Sets is_read[place] for the chosen columns, and for the keys that lead to them. */
+void loaded_find_places(const struct mtps_model *m, const bool *columns, bool *is_read);
 
 #endif

@@ -23,7 +23,7 @@ struct loaded_named {
     struct mtps_param *params; /* [ranking.n_params] */
     /* What they read of a row. */
     size_t *columns;        /* [ranking.n_columns] their places among the schema's */
-    bool *is_column;        /* [columns of the schema] */
+    bool *is_column;        /* [columns of the schema] with those that lead to them */
     size_t *number_columns; /* those of ranking.columns that are read as numbers */
     size_t n_number_columns;
     struct schema_expr *term_exprs; /* [ranking.n_terms] */

@@ -1,6 +1,5 @@
-/* From a request's raw values to keys and numbers: texts first, as a file would hold
- * them, then what training makes of texts (data/feature/feature.h). */
-#include <assert.h>
+/* From a request's raw values to the texts that a file would hold, and to the columns that the
+ * bundle adds to them. */
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -10,7 +9,6 @@
 #include "common/base/hash.h"
 #include "common/base/text/number.h"
 #include "data/feature/feature.h"
-#include "data/feature/item_weights.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 #include "serve/infer/row_parser.h"
@@ -240,14 +238,16 @@ static bool is_chosen(const bool *chosen, size_t i)
     return !chosen || chosen[i];
 }
 
-/* Leaves SIZE_MAX in s->side for the side tables that these columns do not need. */
-static void choose_sides(struct row_parser *s, const bool *columns)
+/* Leaves SIZE_MAX in s->side for the side tables that the unsent columns do not need. */
+static void choose_sides(struct row_parser *s, size_t n_unsent)
 {
     const struct mtps_model *m = s->model;
     size_t n = m->inputs.joins ? m->settings->data.n_joins : 0;
-    for (size_t j = 0; j < n; j++) s->side[j] = !columns && m->inputs.joins[j].used ? 0 : SIZE_MAX;
-    for (size_t c = 0; n && columns && c < m->schema->plan->n_columns; c++)
-        if (columns[c] && m->inputs.columns[c].join) s->side[m->inputs.columns[c].join->index] = 0;
+    for (size_t j = 0; j < n; j++) s->side[j] = SIZE_MAX;
+    for (size_t i = 0; i < n_unsent; i++) {
+        const struct loaded_join *join = m->inputs.columns[s->unsent[i]].join;
+        if (join) s->side[join->index] = 0;
+    }
     for (size_t j = n; j-- > 0;)
         if (s->side[j] != SIZE_MAX && m->inputs.joins[j].key.join) s->side[m->inputs.joins[j].key.join->index] = 0;
 }
@@ -257,6 +257,7 @@ static enum status find_sides(struct row_parser *s, const struct mtps_value *val
                               struct error *err)
 {
     const struct mtps_model *m = s->model;
+    double time = m->history.has_dated_table ? s->history.times[0] : (double)INFINITY;
     for (size_t j = 0; m->inputs.joins && j < m->settings->data.n_joins; j++) {
         const struct loaded_join *join = &m->inputs.joins[j];
         struct text t = {NULL, 0};
@@ -269,7 +270,10 @@ static enum status find_sides(struct row_parser *s, const struct mtps_value *val
         } else if (join->key.join) {
             t = side_text(s, &join->key);
         }
-        if (!is_missing(&join->key, &t)) s->side[j] = side_table_find(&join->table, join->key.values, t, INFINITY).row;
+        if (is_missing(&join->key, &t)) continue;
+        const struct side_match match = side_table_find(&join->table, join->key.values, t, time);
+        row_history_narrow(&s->history, (struct time_span){match.after, match.until});
+        s->side[j] = match.row;
     }
     return ST_OK;
 }
@@ -281,6 +285,8 @@ static enum status fill_side(struct row_parser *s, size_t column, struct error *
     put_text(s, column, side_text(s, &s->model->inputs.columns[column]));
     return ST_OK;
 }
+
+/* ---- a row ---- */
 
 /* Most bytes that the texts of a row's values take. */
 static size_t row_bytes(const struct row_parser *s, const struct mtps_value *values, const bool *columns)
@@ -296,143 +302,98 @@ static size_t row_bytes(const struct row_parser *s, const struct mtps_value *val
     return bytes;
 }
 
+/* Fills the chosen columns for which the row has values. Leaves in s->unsent[*n] the others that
+ * the bundle can fill. An empty text says that a counter is missing, whatever its state. */
+static enum status fill_sent(struct row_parser *s, const struct mtps_value *values, const bool *columns, size_t *n,
+                             struct error *err)
+{
+    for (size_t i = 0; i < s->model->schema->plan->n_columns; i++) {
+        const struct loaded_column *c = &s->model->inputs.columns[i];
+        s->fields[i] = (struct raw_field){0};
+        if (!is_chosen(columns, i)) continue;
+        const struct mtps_value *sent = sent_value(s, values, c);
+        if (sent && c->counter && sent->kind == MTPS_TEXT && !sent->n) continue;
+        if (sent)
+            TRY(fill_field(s, i, sent, err));
+        else if (c->join || c->counter)
+            s->unsent[(*n)++] = i;
+    }
+    return ST_OK;
+}
+
+static enum status read_clocks(struct row_parser *s, size_t first, size_t end, struct error *err)
+{
+    for (size_t i = first; i < end; i++) TRY(row_history_read_clock(&s->history, i, s->fields, err));
+    return ST_OK;
+}
+
+static enum status fill_counters(struct row_parser *s, size_t n_unsent, struct error *err)
+{
+    bool has_begun = false;
+    for (size_t i = 0; i < n_unsent; i++) {
+        const struct loaded_counter *counter = s->model->inputs.columns[s->unsent[i]].counter;
+        if (!counter) continue;
+        if (!has_begun) row_history_begin_counters(&s->history, s->fields);
+        has_begun = true;
+        TRY(row_history_count(&s->history, counter, &s->fields[s->unsent[i]], err));
+    }
+    return ST_OK;
+}
+
+/* Each step may read what the earlier ones have filled: the row's own values, the time for dated
+ * side tables, the side tables, the other clocks, and the counters. */
+enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *values, const struct row_part *part,
+                                 struct error *err)
+{
+    const struct loaded_history *history = &s->model->history;
+    size_t n_clocks = part->keeps_times ? 0 : history->n_clocks, n_unsent = 0;
+    size_t n_early_clocks = n_clocks && history->has_dated_table;
+    TRY(row_bytes_to_texts(s, &values, err));
+    /* At once: texts that stand there already must not move. */
+    size_t bytes = row_bytes(s, values, part->columns);
+    if (!ARRAY_RESERVE(s->digits, s->max_digits, bytes)) return mem_error(err, "values", bytes);
+    s->n_digits = 0;
+    s->history.span = (struct time_span){-(double)INFINITY, INFINITY};
+    TRY(fill_sent(s, values, part->columns, &n_unsent, err));
+    TRY(read_clocks(s, 0, n_early_clocks, err));
+    choose_sides(s, n_unsent);
+    TRY(find_sides(s, values, err));
+    for (size_t i = 0; i < n_unsent; i++)
+        if (s->model->inputs.columns[s->unsent[i]].join) TRY(fill_side(s, s->unsent[i], err));
+    TRY(read_clocks(s, n_early_clocks, n_clocks, err));
+    return fill_counters(s, n_unsent, err);
+}
+
 enum status row_parser_read(struct row_parser *s, const struct mtps_value *values,
                               const bool *columns, struct error *err)
 {
-    const struct mtps_model *m = s->model;
-    size_t n = m->schema->plan->n_columns;
-    TRY(row_bytes_to_texts(s, &values, err));
-    /* At once: texts that stand there already must not move. */
-    size_t bytes = row_bytes(s, values, columns);
-    if (!ARRAY_RESERVE(s->digits, s->max_digits, bytes)) return mem_error(err, "values", bytes);
-    s->n_digits = 0;
-    choose_sides(s, columns);
-    TRY(find_sides(s, values, err));
-    for (size_t c = 0; c < n; c++) {
-        s->fields[c] = (struct raw_field){0};
-        if (!is_chosen(columns, c)) continue;
-        const struct mtps_value *sent = sent_value(s, values, &m->inputs.columns[c]);
-        if (sent)
-            TRY(fill_field(s, c, sent, err));
-        else if (m->inputs.columns[c].join)
-            TRY(fill_side(s, c, err));
-    }
-    return ST_OK;
+    return row_parser_read_part(s, values, &(struct row_part){.columns = columns}, err);
 }
 
-/* ---- features ---- */
+/* ---- events ---- */
 
-static enum status add_ids(struct row_parser *s, size_t feature, struct chunk *to, struct error *err)
+static enum status add_events(struct row_parser *s, const struct mtps_value *events, size_t n, size_t *at,
+                              struct error *err)
 {
-    const struct schema *schema = s->model->schema;
-    const struct schema_feature *f = &schema->features[feature];
-    struct chunk_ids *ids = &to->ids[f->place];
-    size_t n = 1;
-    if (f->multi) {
-        TRY(feature_ids(schema, feature, s->fields, s->scratch, &s->list, err));
-        n = s->list.n;
+    const struct loaded_events *e = &s->model->history.events;
+    for (*at = 0; *at < n; ++*at) {
+        for (size_t i = 0; i < e->n; i++) s->event[e->places[i]] = events[*at * e->n + i];
+        TRY(row_parser_read(s, s->event, e->columns, err));
+        TRY(row_history_add_event(&s->history, s->fields, err));
     }
-    uint64_t *keys = chunk_ids_room(ids, n);
-    if (!keys) return mem_error(err, "keys", n * sizeof *keys);
-    if (!f->multi) TRY(feature_id(schema, feature, s->fields, s->scratch, keys, err));
-    if (f->multi && n) memcpy(keys, s->list.v, n * sizeof *keys);
-    if (f->weighted && n) {
-        memcpy(ids->factor + ids->n, s->list.weights, n * sizeof *ids->factor);
-        item_weights_pool(f->pool, n, ids->factor + ids->n);
-    }
-    ids->n += n;
-    return ST_OK;
+    *at = SIZE_MAX;
+    return row_history_settle_events(&s->history, err);
 }
 
-static enum status add_feature(struct row_parser *s, size_t feature, struct chunk *to, struct error *err)
+enum status row_parser_set_events(struct row_parser *s, const struct mtps_value *events, size_t n, size_t *at,
+                                  struct error *err)
 {
-    const struct schema *schema = s->model->schema;
-    const struct schema_feature *f = &schema->features[feature];
-    switch (schema->plan->features[feature].store) {
-    case STORE_SINGLE:
-    case STORE_MULTI:
-        return add_ids(s, feature, to, err);
-    case STORE_ONE_HOT: {
-        uint64_t key;
-        bool present;
-        TRY(feature_level(schema, feature, s->fields, s->scratch, &key, &present, err));
-        to->one_hot[f->place][to->n_rows] = present ? chunk_level(s->model, f->place, key) : ONE_HOT_NONE;
-        return ST_OK;
-    }
-    case STORE_NUMBER:
-        TRY(feature_numbers(schema, feature, s->fields, s->scratch, s->numbers, err));
-        if (f->kind == FEATURE_ID && !chunk_ids_room(&to->ids[f->place], 1))
-            return mem_error(err, "keys", sizeof(uint64_t));
-        chunk_put_numbers(to, feature, to->n_rows, s->numbers);
-        return ST_OK;
-    }
-    return ST_OK;
-}
-
-static enum status add_row(struct row_parser *s, const struct mtps_value *values,
-                           const struct row_part *part, struct chunk *to, struct error *err)
-{
-    const struct mtps_model *m = s->model;
-    size_t tasks = m->settings->n_tasks;
-    TRY(row_parser_read(s, values, part->columns, err));
-    for (size_t i = 0; i < m->schema->n_features; i++)
-        if (is_chosen(part->features, i)) TRY(add_feature(s, i, to, err));
-    if (part->features_only) return ST_OK;
-    for (size_t k = 0; m->has_durations && k < tasks; k++)
-        if (m->settings->tasks[k].loss == LOSS_COMPLETION)
-            TRY(feature_duration(m->schema, k, s->fields, s->scratch, &to->durations[to->n_rows * tasks + k], err));
-    return ST_OK;
-}
-
-enum status row_parser_add(struct row_parser *s, const struct mtps_value *values,
-                           const struct row_part *part, struct chunk *to, struct error *err)
-{
-    static const struct row_part whole = {0};
-    assert(to->model == s->model);
-    chunk_begin_row(to);
-    return chunk_end_row(to, add_row(s, values, part ? part : &whole, to, err));
-}
-
-/* ---- showing ---- */
-
-static enum status see_feature(struct row_parser *s, size_t i, row_see *see, void *arg, struct error *err)
-{
-    const struct schema *schema = s->model->schema;
-    uint64_t key;
-    bool present;
-    switch (schema->plan->features[i].store) {
-    case STORE_SINGLE:
-        TRY(feature_id(schema, i, s->fields, s->scratch, &key, err));
-        see(arg, i, &key, 1, NULL);
-        break;
-    case STORE_MULTI:
-        TRY(feature_ids(schema, i, s->fields, s->scratch, &s->list, err));
-        see(arg, i, s->list.v, s->list.n, s->list.weights);
-        break;
-    case STORE_ONE_HOT:
-        TRY(feature_level(schema, i, s->fields, s->scratch, &key, &present, err));
-        see(arg, i, &key, present, NULL);
-        break;
-    case STORE_NUMBER:
-        TRY(feature_numbers(schema, i, s->fields, s->scratch, s->numbers, err));
-        see(arg, i, NULL, 0, s->numbers);
-        break;
-    }
-    return ST_OK;
-}
-
-enum status row_parser_show(struct row_parser *s, const struct mtps_value *values, row_see *see,
-                             void *arg, float *durations, struct error *err)
-{
-    const struct mtps_model *m = s->model;
-    TRY(row_parser_read(s, values, NULL, err));
-    for (size_t i = 0; i < m->schema->n_features; i++) TRY(see_feature(s, i, see, arg, err));
-    for (size_t k = 0; k < m->settings->n_tasks; k++) {
-        durations[k] = 0;
-        if (m->settings->tasks[k].loss == LOSS_COMPLETION)
-            TRY(feature_duration(m->schema, k, s->fields, s->scratch, &durations[k], err));
-    }
-    return ST_OK;
+    size_t width = s->width;
+    s->width = s->model->inputs.n_places;
+    enum status st = add_events(s, events, n, at, err);
+    s->width = width;
+    if (st != ST_OK) row_history_clear_events(&s->history);
+    return st;
 }
 
 /* ---- the parser ---- */
@@ -448,7 +409,10 @@ enum status row_parser_open(struct row_parser *s, const struct mtps_model *m, st
     ARENA_ARRAY(&s->arena, s->max_texts, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->vectors, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->numbers, loaded_widest_feature(m));
+    ARENA_ARRAY(&s->arena, s->unsent, n_columns + 1);
+    ARENA_ARRAY(&s->arena, s->event, m->inputs.n_places + 1);
     TRY(arena_status(&s->arena, "scorer", err));
+    TRY(row_history_open(&s->history, m, err));
     return feature_scratch_create(m->schema, &s->scratch, err);
 }
 
@@ -456,6 +420,7 @@ void row_parser_close(struct row_parser *s)
 {
     for (size_t c = 0; s->texts && c < s->model->schema->plan->n_columns; c++) mem_free(s->texts[c]);
     for (size_t c = 0; s->vectors && c < s->model->schema->plan->n_columns; c++) mem_free(s->vectors[c].numbers);
+    row_history_close(&s->history);
     feature_scratch_destroy(s->scratch);
     mem_free(s->digits);
     mem_free(s->list.v);

@@ -1,5 +1,5 @@
 /* Reads the raw values of a request, one row at a time: first into texts as a file would hold
- * them, with the cells of side tables, then into the features of a chunk.
+ * them, with the cells of side tables and the values of counters, then into the features of a chunk.
  *
  * `fields` and `side` describe the last row, and are valid until the next one is read. One parser
  * may fill any number of chunks of its model. */
@@ -8,6 +8,7 @@
 
 #include "data/feature/feature_uses.h"
 #include "serve/infer/chunk.h"
+#include "serve/infer/row_history.h"
 
 /* The numbers of a column that holds vectors, on the current row. */
 struct row_vector {
@@ -23,6 +24,8 @@ struct row_parser {
     size_t *side;             /* [data.n_joins] row of each side table; SIZE_MAX: none */
     struct feature_scratch
         *scratch; /* names the column at fault, and collects warnings */
+    struct row_history history;
+    size_t *unsent; /* [n_columns] room for the columns that the bundle must fill */
     /* What the fields point to. */
     struct text **texts; /* [n_columns] texts of each field */
     size_t *max_texts;
@@ -30,6 +33,7 @@ struct row_parser {
     struct arena row_arena;     /* the copy of a row that has bytes */
     char *digits;               /* texts of numbers, and joined lists */
     size_t n_digits, max_digits;
+    struct mtps_value *event;   /* [inputs.n_places] the current event as a row */
     /* The current feature. */
     struct feature_keys list;
     float *numbers;
@@ -41,8 +45,9 @@ enum status row_parser_open(struct row_parser *s, const struct mtps_model *m,
                             struct error *err) MUST_USE;
 void row_parser_close(struct row_parser *s);
 
-/* Fills s->fields from a row of raw values and from side tables. Columns that are not chosen
- * in columns[n_columns] are missing; NULL chooses all. */
+/* Fills s->fields from a row of raw values and from the bundle. Columns that are not chosen
+ * in columns[n_columns] are missing; NULL chooses all. A choice includes the columns of the clocks,
+ * and those that its counters read (loaded_inputs.h). */
 enum status row_parser_read(struct row_parser *s, const struct mtps_value *values,
                             const bool *columns, struct error *err) MUST_USE;
 
@@ -51,12 +56,21 @@ struct row_part {
     const bool *columns;  /* [n_columns] all that the chosen work reads */
     const bool *features; /* [n_features] the others get no keys */
     bool features_only;   /* skips what is read after the logits, such as durations */
+    bool keeps_times;     /* the row has the times of the one before, and needs no clock */
 };
+/* row_parser_read() for the columns of a part. */
+enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *values,
+                                 const struct row_part *part, struct error *err) MUST_USE;
 /* Reads a row, or a part of it unless that is NULL, and adds it to the chunk. ST_DATA says what
  * does not fit. */
 enum status row_parser_add(struct row_parser *s, const struct mtps_value *values,
                            const struct row_part *part, struct chunk *to,
                            struct error *err) MUST_USE;
+
+/* Gives a parser without events these, events[n][history.events.n], which later rows see. After a
+ * failure it has none, and *at is the one at fault. */
+enum status row_parser_set_events(struct row_parser *s, const struct mtps_value *events,
+                                  size_t n, size_t *at, struct error *err) MUST_USE;
 
 /* What a feature is made of on a row: keys of ids and levels (n 0: none), with numbers[n] when
  * they have weights; or, of MTPS_FEATURE_NUMBERS, numbers[width] before transforms (NaN =

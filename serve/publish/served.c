@@ -55,6 +55,13 @@ static bool is_in_side_table(const struct mtps_model *m, const char *name)
     return false;
 }
 
+/* The place of an input or an optional input; -1 if there is none. */
+static ptrdiff_t find_place(const struct mtps_model *m, const char *name)
+{
+    ptrdiff_t place = mtps_find_input(m, name);
+    return place >= 0 ? place : mtps_find_optional_input(m, name);
+}
+
 /* Returns whether the candidate has a new input. */
 static bool check_inputs(const struct mtps_model *served, const struct mtps_model *next)
 {
@@ -65,6 +72,8 @@ static bool check_inputs(const struct mtps_model *served, const struct mtps_mode
         has_new |= i < 0;
         if (i < 0 && is_in_side_table(served, in->name))
             warn("input", in->name, "must be sent, since no side table provides it");
+        if (i < 0 && loaded_history_counter(&served->history, in->name))
+            warn("input", in->name, "must be sent, since its counter has no states");
         if (i >= 0 && served->inputs.v[i].is_list && !in->is_list)
             warn("input", in->name, "takes no list any more");
         if (i >= 0 && served->inputs.v[i].is_weighted && !in->is_weighted)
@@ -72,6 +81,8 @@ static bool check_inputs(const struct mtps_model *served, const struct mtps_mode
         if (i >= 0 && !served->inputs.v[i].is_number && in->is_number)
             warn("input", in->name, "must be a number");
     }
+    if (mtps_n_event_inputs(served) && !mtps_n_event_inputs(next))
+        warn("member", "events", "is gone, and requests that have it will be refused");
     if (served->inputs.n == 1 && next->inputs.n > 1)
         warn("input", served->inputs.v[0].name, "must be named, since there are others");
     return has_new;
@@ -97,7 +108,7 @@ static void retire_inputs(const struct mtps_model *served, const struct mtps_mod
     }
     for (size_t i = 0; i < served->inputs.n; i++) {
         const char *name = served->inputs.v[i].name;
-        if (mtps_find_input(next, name) >= 0) continue;
+        if (find_place(next, name) >= 0) continue;
         warn("input", name,
              has_new ? "is gone, and requests that have it will be refused"
                      : "is gone; mtps serve will ignore it, but the libraries refuse it");
@@ -152,8 +163,8 @@ struct comparing {
     struct mtps_model *candidate, *served;
     struct mtps_scorer *scorer; /* of the served model, like the next four */
     const char **names;         /* [n_inputs] the columns that are kept for it */
-    ptrdiff_t *shared;          /* [n_inputs] their places in the candidate, or -1 */
-    struct mtps_value *request; /* [n_inputs] */
+    ptrdiff_t *shared;          /* [n_wide] their places in the candidate, or -1 */
+    struct mtps_value *request; /* [n_wide] */
     float *scores;              /* [n_outputs] */
     size_t *output;             /* [n_tasks of the candidate] the same task's, if any */
     struct arena arena;
@@ -169,8 +180,13 @@ static bool ask_served(struct comparing *c, const struct scored_block *b, size_t
         if (c->shared[i] < 0) continue;
         /* Slot data has lists, of which a kept column holds only the first value. */
         const struct mtps_value *own =
-            &b->values[row * c->candidate->inputs.n + (size_t)c->shared[i]];
+            &b->values[row * b->n_values + (size_t)c->shared[i]];
         if (own->kind == MTPS_LIST) c->request[i] = *own;
+    }
+    for (size_t i = c->served->inputs.n; i < c->served->inputs.n_wide; i++) {
+        if (c->shared[i] < 0) continue;
+        c->request[i] = b->values[row * b->n_values + (size_t)c->shared[i]];
+        if (c->request[i].kind == MTPS_MISSING) c->request[i] = mtps_text("");
     }
     return mtps_score(c->scorer, c->request, 1, c->scores, NULL) == MTPS_OK;
 }
@@ -194,19 +210,33 @@ static enum status pair_block(void *comparing, const struct scored_block *b,
     return ST_OK;
 }
 
+/* The place of a column among the values of a scored block; -1 if they lack it. */
+static ptrdiff_t find_value(const struct mtps_model *m, const char *name)
+{
+    return loaded_history_counter(&m->history, name) ? find_place(m, name)
+                                                     : mtps_find_input(m, name);
+}
+
 static enum status match_names(struct comparing *c, struct error *err)
 {
     const struct mtps_model *served = c->served, *own = c->candidate;
     ARENA_ARRAY(&c->arena, c->names, served->inputs.n + 1);
-    ARENA_ARRAY(&c->arena, c->shared, served->inputs.n + 1);
-    ARENA_ARRAY(&c->arena, c->request, served->inputs.n + 1);
+    ARENA_ARRAY(&c->arena, c->shared, served->inputs.n_wide + 1);
+    ARENA_ARRAY(&c->arena, c->request, served->inputs.n_wide + 1);
     ARENA_ARRAY(&c->arena, c->scores, served->outputs.n);
     ARENA_ARRAY(&c->arena, c->output, own->outputs.n);
     TRY(arena_status(&c->arena, "the served version", err));
     for (size_t i = 0; i < served->inputs.n; i++) {
         c->names[i] = served->inputs.v[i].name;
-        c->shared[i] = mtps_find_input(own, c->names[i]);
+        c->shared[i] = find_value(own, c->names[i]);
     }
+    /* The served counters would lack the rows since that version, so both models get the same. */
+    for (size_t i = served->inputs.n; i < served->inputs.n_wide; i++) {
+        const char *name = served->inputs.v[i].name;
+        bool is_counter = loaded_history_counter(&served->history, name) != NULL;
+        c->shared[i] = is_counter ? find_value(own, name) : -1;
+    }
+    mtps_scorer_set_wide_rows(c->scorer, true);
     for (size_t k = 0; k < own->outputs.n; k++) {
         size_t i = c->output[k] =
             (size_t)mtps_find_score(served, own->outputs.tasks[k].name);

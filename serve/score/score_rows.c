@@ -41,14 +41,15 @@ struct scoring {
     const char **names;
     const struct list_cfg **missing;
     size_t n_names;
-    size_t *keep, *inputs; /* places among them */
+    size_t *keep, *inputs; /* places among them; SIZE_MAX for an optional input that is not read */
+    size_t n_values;       /* of a row of the model */
     struct raw *raw;
     struct threads *threads;
     struct share shares[MOST_SHARES];
     size_t n_shares, filling; /* the shares before `filling` wait to be scored */
     /* The first share's scorer parses the rows of all, so that its warnings are of all rows. */
     struct mtps_scorer *reader;
-    struct mtps_value *row; /* [n_inputs] */
+    struct mtps_value *row; /* [n_values] */
     struct mtps_value *items; /* of lists of the row */
     size_t max_items;
     /* the block */
@@ -113,10 +114,26 @@ static enum status check_keep(const struct scoring *s, struct error *err)
     return ST_OK;
 }
 
+static bool is_counted(const struct scoring *s, const char *name)
+{
+    size_t i = name_index_find(&s->files.index, name);
+    return i == SIZE_MAX || s->files.columns.owner[i] == COLUMN_OF_COUNTER;
+}
+
+/* Side tables are always the model's own. A column of the files wins over a counter's state. */
+static bool is_sent(const struct scoring *s, size_t place)
+{
+    const char *name = s->model->inputs.v[place].name;
+    if (place < s->model->inputs.n) return true;
+    if (!loaded_history_counter(&s->model->history, name)) return false;
+    return !s->spec->as_requests || !is_counted(s, name);
+}
+
 static enum status list_columns(struct scoring *s, struct error *err)
 {
     const struct schema_plan *p = s->schema->plan;
-    size_t most = p->n_columns + s->where.n + s->spec->n_keep + s->model->inputs.n + 1;
+    s->n_values = s->model->history.n_counters ? s->model->inputs.n_wide : s->model->inputs.n;
+    size_t most = p->n_columns + s->where.n + s->spec->n_keep + s->n_values + 1;
     size_t *where;
     s->where.inputs = ARENA_ARRAY(&s->arena, where, most);
     ARENA_ARRAY(&s->arena, s->names, most);
@@ -134,8 +151,8 @@ static enum status list_columns(struct scoring *s, struct error *err)
         where[i] = need_column(s, expr_column(s->where.expr, i), NULL);
     for (size_t i = 0; i < s->spec->n_keep; i++)
         s->keep[i] = need_column(s, s->spec->keep[i], NULL);
-    for (size_t i = 0; i < s->model->inputs.n; i++)
-        s->inputs[i] = need_column(s, s->model->inputs.v[i].name, &nothing);
+    for (size_t i = 0; i < s->n_values; i++)
+        s->inputs[i] = is_sent(s, i) ? need_column(s, s->model->inputs.v[i].name, &nothing) : SIZE_MAX;
     return ST_OK;
 }
 
@@ -151,10 +168,10 @@ static enum status make_block(struct scoring *s, struct error *err)
     ARENA_WITH(mem_array, &s->arena, s->group, n);
     ARENA_ARRAY(&s->arena, s->n_matched, s->files.data.n_joins);
     ARENA_WITH(mem_array, &s->arena, s->kept, n * (s->spec->n_keep + 1));
-    ARENA_ARRAY(&s->arena, s->row, s->model->inputs.n + 1);
+    ARENA_ARRAY(&s->arena, s->row, s->n_values + 1);
     s->width = s->spec->vectors ? tasks * model_vector_width(s->model->model) : 0;
     ARENA_WITH(mem_array, &s->arena, s->vectors, n * s->width + 1);
-    if (s->spec->values) ARENA_ARRAY(&s->arena, s->values, n * (s->model->inputs.n + 1));
+    if (s->spec->values) ARENA_ARRAY(&s->arena, s->values, n * (s->n_values + 1));
     score_warnings_init(&s->warnings, s->model, &s->arena);
     return arena_status(&s->arena, "scores", err);
 }
@@ -183,6 +200,7 @@ static enum status open_shares(struct scoring *s, struct error *err)
             return error_set(err, ST_NOMEM, "%s", api.text);
     }
     s->reader = s->shares[0].scorer;
+    mtps_scorer_set_wide_rows(s->reader, s->n_values > s->model->inputs.n);
     return threads_create(s->n_shares, &s->threads, err);
 }
 
@@ -197,7 +215,8 @@ static enum status open_rows(struct scoring *s, struct bad_rows *ledger, struct 
     enum status st = raw_open(&s->files.data, &s->files.source, s->names, s->missing,
                               s->n_names, ledger, &s->raw, err);
     TRY(score_columns_fault(&s->files, st, err));
-    counter_warn_restart(s->model->schema, &s->files.source, &s->files.columns);
+    if (!s->spec->as_requests || !s->model->history.n_counters)
+        counter_warn_restart(s->model->schema, &s->files.source, &s->files.columns);
     return ST_OK;
 }
 
@@ -240,17 +259,19 @@ static struct mtps_value value_of(struct text t)
     return (struct mtps_value){.kind = MTPS_TEXT, .n = t.n, .u.text = t.s};
 }
 
+/* A counter that the files leave missing is sent as an empty text, so that no state fills it. */
 static enum status fill_row(struct scoring *s, const struct raw_row *row, struct error *err)
 {
     size_t n = 0;
-    for (size_t i = 0; i < s->model->inputs.n; i++) n += row->fields[s->inputs[i]].n;
+    for (size_t i = 0; i < s->n_values; i++) n += s->inputs[i] == SIZE_MAX ? 0 : row->fields[s->inputs[i]].n;
     TRY(ARRAY_NEED(s->items, s->max_items, n, "values", err));
     struct mtps_value *next = s->items;
-    for (size_t i = 0; i < s->model->inputs.n; i++) {
+    for (size_t i = 0; i < s->n_values; i++) {
+        if (s->inputs[i] == SIZE_MAX) continue;
         const struct raw_field *f = &row->fields[s->inputs[i]];
-        bool list = s->spec->settings->data.train.format == SOURCE_SLOT && s->model->inputs.v[i].is_list;
-        if (!list) {
-            s->row[i] = f->n ? value_of(f->v[0]) : (struct mtps_value){.kind = MTPS_MISSING};
+        bool has_items = s->spec->settings->data.train.format == SOURCE_SLOT || f->typed;
+        if (!has_items || !s->model->inputs.v[i].is_list) {
+            s->row[i] = f->n ? value_of(f->v[0]) : mtps_text(i < s->model->inputs.n ? NULL : "");
             continue;
         }
         for (size_t j = 0; j < f->n; j++) next[j] = value_of(f->v[j]);
@@ -309,8 +330,8 @@ static enum status keep_row(struct scoring *s, const struct raw_row *row, struct
 {
     for (size_t i = 0; i < s->spec->n_keep; i++)
         TRY(keep_text(s, first_text(&row->fields[s->keep[i]]), &s->kept[s->block.n * s->spec->n_keep + i], err));
-    for (size_t i = 0; s->values && i < s->model->inputs.n; i++) {
-        struct mtps_value *v = &s->values[s->block.n * s->model->inputs.n + i];
+    for (size_t i = 0; s->values && i < s->n_values; i++) {
+        struct mtps_value *v = &s->values[s->block.n * s->n_values + i];
         *v = s->row[i];
         TRY(keep_value(s, v, err));
     }
@@ -381,6 +402,7 @@ static enum status give_block(struct scoring *s, struct error *err)
     s->block.group = s->schema->plan->group.expr ? s->group : NULL;
     s->block.kept = s->kept;
     s->block.values = s->values;
+    s->block.n_values = s->n_values;
     TRY(s->spec->take(s->spec->arg, &s->block, err));
     s->rows += s->block.n;
     s->block.index++;
@@ -485,6 +507,7 @@ static void warn_inputs(const struct scoring *s)
         if (raw_reads_side(s->raw, j)) join_warn_unmatched(&data->joins[j], s->n_matched[j], s->n_read, what);
     const char *bad_text = s->n_named ? ranking_warning(s->reader->named.work) : NULL;
     if (bad_text) s->spec->warn(NULL, bad_text);
+    score_warnings_log_early(s->reader, what);
     if (s->spec->vectors) return; /* the other tower's columns may be empty */
     for (size_t j = 0; j < s->model->settings->data.n_joins; j++)
         if (j >= data->n_joins || !raw_reads_side(s->raw, j)) score_warnings_log_join(&s->warnings, j, what);

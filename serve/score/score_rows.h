@@ -21,7 +21,8 @@ struct scored_block {
     const float *weights;         /* [n, n_tasks] row_weight, 1 without one */
     const uint64_t *group;        /* [n] hashes; NULL without data.group */
     const struct text *kept;      /* [n, n_keep] s NULL: missing */
-    const struct mtps_value *values; /* [n, n_inputs] of the model, when asked for */
+    const struct mtps_value *values; /* [n, n_values] rows of the model, when asked for */
+    size_t n_values;                 /* they are wide if the model has states of counters */
 };
 
 struct score_rows_spec {
@@ -31,6 +32,9 @@ struct score_rows_spec {
     size_t n_threads;   /* that run the model, at most; 0 is 1. Scores do not depend on it. */
     uint64_t first_row; /* so many readable rows are passed over, counted before `where` */
     bool labels_optional;
+    /* Each row is a request, which gets its counters from the states of the model, if that has
+     * any. Otherwise counters are computed from the files, as in training, and are sent. */
+    bool as_requests;
     const char *const *keep; /* columns whose text is kept */
     size_t n_keep;
     const char *keep_option; /* who asks for them: "--keep" */

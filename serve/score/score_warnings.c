@@ -93,3 +93,13 @@ void score_warnings_log_join(const struct score_warnings *w, size_t join,
         what, (unsigned long long)w->matched[join], (unsigned long long)w->rows,
         w->model->settings->data.joins[join].key.text);
 }
+
+void score_warnings_log_early(const struct mtps_scorer *scorer, const char *what)
+{
+    if (!scorer->parser.history.has_early_row) return;
+    log_line(LOG_WARN, "data",
+             "%s: some rows are no later than the bundle's counters, so their values may "
+             "include later rows and their own outcomes; score such rows with the "
+             "checkpoint, or with a bundle without counters",
+             what);
+}

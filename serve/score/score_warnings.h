@@ -27,5 +27,7 @@ void score_warnings_log(const struct score_warnings *w, const char *what);
 /* The same for one of the model's side tables, if the bundle contains it. */
 void score_warnings_log_join(const struct score_warnings *w, size_t join,
                              const char *what);
+/* Warns if the scorer has given counters to rows that their states may hold. */
+void score_warnings_log_early(const struct mtps_scorer *scorer, const char *what);
 
 #endif

@@ -50,6 +50,13 @@ double counter_prior(const struct counter_cfg *cfg, struct text state, double ti
     return (double)(__int128)sum_of(m) / UNITS / (double)m->n;
 }
 
+double counter_prior_settled(const struct counter_cfg *cfg, struct text state)
+{
+    size_t n = 0;
+    const struct counter_moment *m = counter_learns_prior(cfg) ? moments_of(state, &n) : NULL;
+    return n ? m[n - 1].time + cfg->settles : -(double)INFINITY;
+}
+
 bool counter_prior_is_valid(struct text state)
 {
     size_t n;

@@ -25,6 +25,8 @@ uint64_t counter_prior_key(const struct counter_cfg *cfg);
 /* The prior for a row at this time, or NaN if none is known yet. `state` is that of
  * counter_prior_key(), and is not read unless the counter learns its prior. */
 double counter_prior(const struct counter_cfg *cfg, struct text state, double time);
+/* The time after which counter_prior() no longer changes with this state. */
+double counter_prior_settled(const struct counter_cfg *cfg, struct text state);
 
 /* Gathers the first events of a log. A zeroed struct has none. Like a buffer, it remembers that an
  * allocation has failed. The members are private. */

@@ -377,20 +377,32 @@ static inline enum status evaluate(struct counter_reading *x, const struct read_
 
 /* ---- reading rows ---- */
 
-enum status counter_read_query(struct counter_reading *x, size_t i, struct counter_row *out,
-                               struct error *err)
+enum status counter_read_key(struct counter_reading *x, size_t i, uint64_t *out,
+                             struct error *err)
 {
     const struct read_counter *c = &x->reader->counters[i];
     uint64_t key = c->seed, *parts = x->parts + c->first_part;
-    *out = (struct counter_row){.parts = parts, .event = {.time = NAN, .known = NAN}};
-    TRY(evaluate(x, c, c->time, err));
+    *out = 0;
     for (size_t k = 0; k < c->cfg->of.n; k++) {
         TRY(evaluate(x, c, c->of[k], err));
         if (!x->results[c->of[k]].is_present) return ST_OK;
         parts[k] = x->results[c->of[k]].part;
         key = counter_key_add_part(key, parts[k]);
     }
-    if (!x->results[c->time].is_present) return ST_OK;
+    *out = key;
+    return ST_OK;
+}
+
+enum status counter_read_query(struct counter_reading *x, size_t i, struct counter_row *out,
+                               struct error *err)
+{
+    const struct read_counter *c = &x->reader->counters[i];
+    uint64_t key;
+    *out = (struct counter_row){.parts = x->parts + c->first_part,
+                                .event = {.time = NAN, .known = NAN}};
+    TRY(evaluate(x, c, c->time, err));
+    TRY(counter_read_key(x, i, &key, err));
+    if (!key || !x->results[c->time].is_present) return ST_OK;
     out->key = key;
     out->event.time = x->results[c->time].number;
     return ST_OK;

@@ -61,6 +61,9 @@ enum status counter_read_query(struct counter_reading *x, size_t i, struct count
                                struct error *err) MUST_USE;
 enum status counter_read_event(struct counter_reading *x, size_t i, struct counter_row *row,
                                struct error *err) MUST_USE;
+/* Reads the key alone, which a row has even without its time. It is 0 without a value of `of`. */
+enum status counter_read_key(struct counter_reading *x, size_t i, uint64_t *key,
+                             struct error *err) MUST_USE;
 
 /* ---- a value as a column ---- */
 

@@ -6,6 +6,7 @@
 
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
+#include "serve/infer/loaded_history.h"
 
 enum ask_status ask_bad(struct error *err, const char *fmt, ...)
 {
@@ -81,6 +82,21 @@ struct mtps_value *ask_extra_row(struct ask *a)
     struct mtps_value *row = pad_take(a->pad, a->names->n_wide + 1, sizeof *row);
     if (row) memset(row, 0, a->names->n_wide * sizeof *row);
     return row;
+}
+
+enum ask_status ask_begin_events(const struct ask *a, struct ask *events, struct error *err)
+{
+    *events = (struct ask){.names = a->names->events, .limits = a->limits, .pad = a->pad, .n_values = a->n_values};
+    return loaded_history_check_events(a->names->model, err) == ST_OK ? ASK_OK : ASK_BAD;
+}
+
+enum ask_status ask_end_events(struct ask *a, const struct ask *events, enum ask_status st, struct error *err)
+{
+    a->events = events->values;
+    a->n_events = events->n_rows;
+    a->n_values = events->n_values;
+    if (st == ASK_BAD || st == ASK_TOO_LARGE) error_wrap(err, ST_DATA, "events");
+    return st;
 }
 
 enum ask_status ask_count(struct ask *a, size_t n, struct error *err)

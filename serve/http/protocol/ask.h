@@ -27,6 +27,8 @@ struct ask {
     double *params;            /* [n_params] of named scores; NULL: those of the bundle */
     bool *param_given;         /* [n_params] */
     struct ask_rank *rank;     /* of a request to rank (rank_json.h), or NULL */
+    struct mtps_value *events; /* [n_events, mtps_n_event_inputs] */
+    size_t n_events;
     /* of the answer */
     bool with_features;
     struct text *features; /* JSON for each row, or each ranked candidate (features_json.h) */
@@ -75,6 +77,13 @@ enum ask_status ask_make_place(struct ask *a, size_t input, struct error *err) M
 /* A wide row of missing values beside the rows; NULL without memory. */
 struct mtps_value *ask_extra_row(struct ask *a);
 
+/* Events are read like rows, into a request of their own that counts toward a's limits. The first
+ * function makes it, or says why the model takes no events. The second gives its rows to a, and
+ * returns st. */
+enum ask_status ask_begin_events(const struct ask *a, struct ask *events, struct error *err) MUST_USE;
+enum ask_status ask_end_events(struct ask *a, const struct ask *events, enum ask_status st,
+                               struct error *err) MUST_USE;
+
 static inline size_t ask_width(const struct ask *a)
 {
     return a->is_wide ? a->names->n_wide : a->names->n_inputs;
@@ -88,7 +97,7 @@ static inline struct mtps_value *ask_value(const struct ask *a, size_t row, size
 /* Can its rows be scored in one call with those of other requests? */
 static inline bool ask_is_plain(const struct ask *a)
 {
-    return !a->rank && !a->is_wide && !a->with_features;
+    return !a->rank && !a->is_wide && !a->n_events && !a->with_features;
 }
 
 /* A number; one that is not finite is missing. */

@@ -32,14 +32,12 @@ static void put_tensor(struct jsonout *out, const char *name, const char *type, 
     jsonout_finish(out, '}');
 }
 
-static void put_inputs(const struct served *v, struct jsonout *out)
+static void put_inputs(struct jsonout *out, const char *key, const struct mtps_input *inputs, size_t n)
 {
-    jsonout_key(out, "inputs");
+    jsonout_key(out, key);
     jsonout_begin(out, '[');
-    for (size_t i = 0; i < v->names.n_inputs; i++) {
-        const struct mtps_input *in = mtps_input(v->model, i);
+    for (const struct mtps_input *in = inputs; in < inputs + n; in++)
         put_tensor(out, in->name, in->is_number ? "FP64" : "BYTES", in->is_list ? 2 : 1);
-    }
     jsonout_finish(out, ']');
 }
 
@@ -49,6 +47,15 @@ static void put_outputs(const struct served *v, struct jsonout *out)
     jsonout_begin(out, '[');
     for (size_t k = 0; k < names_n_outputs(&v->names); k++) put_tensor(out, names_output(&v->names, k), "FP32", 1);
     jsonout_finish(out, ']');
+}
+
+/* The protocol's "inputs" are those that a request should have. These are the further ones. */
+static void put_further_inputs(const struct served *v, struct jsonout *out)
+{
+    const struct names *names = &v->names, *events = names->events;
+    if (names->n_wide > names->n_inputs)
+        put_inputs(out, "optional_inputs", names->forms + names->n_inputs, names->n_wide - names->n_inputs);
+    if (events) put_inputs(out, "event_inputs", events->forms, events->n_inputs);
 }
 
 static void release_all(struct served **v, size_t n)
@@ -67,8 +74,9 @@ void describe_model(struct models_item *item, const struct served *v, struct jso
     for (size_t i = 0; i < n; i++) number_as_text(out, all[i]->version);
     jsonout_finish(out, ']');
     jsonout_text_of(out, "platform", "mtps_bundle");
-    put_inputs(v, out);
+    put_inputs(out, "inputs", v->names.forms, v->names.n_inputs);
     put_outputs(v, out);
+    put_further_inputs(v, out);
     jsonout_key(out, "parameters");
     jsonout_begin(out, '{');
     version_of(out, "version", v->version);

@@ -8,7 +8,7 @@
 #include "serve/http/protocol/params_json.h"
 #include "serve/http/protocol/tensor.h"
 
-static const char lengths_end[] = ".lengths";
+static const char lengths_end[] = ".lengths", events_begin[] = "events.";
 
 /* The tensors of an input. */
 struct column {
@@ -20,6 +20,7 @@ struct reading {
     struct tensor *tensors;
     size_t n, max;
     struct column *columns; /* [n_wide] */
+    struct reading *events; /* of the tensors that are columns of events */
     bool binary_outputs;    /* unless an output says otherwise */
     bool has_inputs, has_outputs;
 };
@@ -197,26 +198,68 @@ static struct text without_lengths(struct text name)
     return (struct text){name.s, name.n - n};
 }
 
-static enum ask_status place_tensors(struct reading *in, struct error *err)
+static bool is_input(const struct names *names, struct text name)
+{
+    return names_input(names, name, SIZE_MAX) != SIZE_MAX || names_input(names, without_lengths(name), SIZE_MAX) != SIZE_MAX;
+}
+
+/* Returns what follows "events." in the name of a tensor that is no input. Its s is NULL otherwise. */
+static struct text event_column(const struct names *names, struct text name)
+{
+    size_t n = sizeof events_begin - 1;
+    bool is_event = name.n > n && !memcmp(name.s, events_begin, n) && !is_input(names, name) &&
+                    !names_is_ignored(names, name);
+    return is_event ? (struct text){name.s + n, name.n - n} : (struct text){NULL, 0};
+}
+
+/* *last: the input of the tensor before this one. */
+static enum ask_status place_tensor(struct reading *in, struct tensor *t, struct text name, size_t *last,
+                                    struct error *err)
 {
     const struct names *names = in->a->names;
+    size_t input = names_input(names, name, *last);
+    bool lengths = input == SIZE_MAX;
+    if (lengths) input = names_input(names, without_lengths(name), *last - 1);
+    bool is_ignored = names_is_ignored(names, name) || names_is_ignored(names, without_lengths(name));
+    if (input == SIZE_MAX && is_ignored) return ASK_OK;
+    if (input == SIZE_MAX) {
+        names_unknown_input(names, name, err);
+        return ASK_BAD;
+    }
+    ASK_TRY(ask_make_place(in->a, input, err));
+    struct tensor **to = lengths ? &in->columns[input].lengths : &in->columns[input].values;
+    if (*to) return tensor_bad(t, err, "is given twice");
+    *to = t;
+    *last = input;
+    return ASK_OK;
+}
+
+static enum ask_status make_columns(struct reading *in, struct error *err)
+{
+    size_t n = in->a->names->n_wide + 1;
+    in->columns = pad_take(in->a->pad, n, sizeof *in->columns);
+    if (!in->columns) return ask_no_memory(err);
+    memset(in->columns, 0, n * sizeof *in->columns);
+    return ASK_OK;
+}
+
+static enum ask_status place_event_tensor(struct reading *in, struct tensor *t, struct text name, struct error *err)
+{
     size_t last = SIZE_MAX;
-    for (size_t i = 0; i < in->n; i++) {
-        struct tensor *t = &in->tensors[i];
-        size_t input = names_input(names, t->name, last);
-        bool lengths = input == SIZE_MAX;
-        if (lengths) input = names_input(names, without_lengths(t->name), last - 1);
-        bool is_ignored = names_is_ignored(names, t->name) || names_is_ignored(names, without_lengths(t->name));
-        if (input == SIZE_MAX && is_ignored) continue;
-        if (input == SIZE_MAX) {
-            names_unknown_input(names, t->name, err);
-            return ASK_BAD;
-        }
-        ASK_TRY(ask_make_place(in->a, input, err));
-        struct tensor **to = lengths ? &in->columns[input].lengths : &in->columns[input].values;
-        if (*to) return tensor_bad(t, err, "is given twice");
-        *to = t;
-        last = input;
+    if (!in->events->columns) {
+        ASK_TRY(ask_begin_events(in->a, in->events->a, err));
+        ASK_TRY(make_columns(in->events, err));
+    }
+    return ask_end_events(in->a, in->events->a, place_tensor(in->events, t, name, &last, err), err);
+}
+
+static enum ask_status place_tensors(struct reading *in, struct error *err)
+{
+    size_t last = SIZE_MAX;
+    ASK_TRY(make_columns(in, err));
+    for (struct tensor *t = in->tensors; t < in->tensors + in->n; t++) {
+        struct text of_event = event_column(in->a->names, t->name);
+        ASK_TRY(of_event.s ? place_event_tensor(in, t, of_event, err) : place_tensor(in, t, t->name, &last, err));
     }
     return ASK_OK;
 }
@@ -356,18 +399,32 @@ static enum ask_status fill(struct reading *in, struct error *err)
     return ASK_OK;
 }
 
+static enum ask_status read_events(struct reading *in, struct error *err)
+{
+    if (!in->events->columns) return ASK_OK;
+    in->events->a->n_values = in->a->n_values;
+    enum ask_status st = count_rows(in->events, err);
+    if (st == ASK_OK) st = fill(in->events, err);
+    return ask_end_events(in->a, in->events->a, st, err);
+}
+
 /* ---- the whole ---- */
+
+/* Each name may come with its values and with its lengths. */
+static size_t most_tensors(const struct names *names)
+{
+    return names ? 2 * (names->n_wide + names->ignored.n) + most_tensors(names->events) : 0;
+}
 
 enum ask_status kserve_read(struct ask *a, const struct ask_body *body, struct error *err)
 {
-    struct reading in = {.a = a, .max = 2 * a->names->n_wide + 2 * a->names->ignored.n};
+    struct ask events_ask;
+    struct reading events = {.a = &events_ask}, in = {.a = a, .max = most_tensors(a->names), .events = &events};
     struct jsonin r;
     in.tensors = pad_take(a->pad, in.max + 1, sizeof *in.tensors);
-    in.columns = pad_take(a->pad, a->names->n_wide + 1, sizeof *in.columns);
     a->outputs = pad_take(a->pad, names_n_outputs(a->names) + 1, sizeof *a->outputs);
     a->binary = pad_take(a->pad, names_n_outputs(a->names) + 1, sizeof *a->binary);
-    if (!in.tensors || !in.columns || !a->outputs || !a->binary) return ask_no_memory(err);
-    memset(in.columns, 0, (a->names->n_wide + 1) * sizeof *in.columns);
+    if (!in.tensors || !a->outputs || !a->binary) return ask_no_memory(err);
     /* The JSON ends with 0 while it is checked, though tensors may begin there. */
     char behind = body->bytes[body->json];
     body->bytes[body->json] = 0;
@@ -378,7 +435,8 @@ enum ask_status kserve_read(struct ask *a, const struct ask_body *body, struct e
     ASK_TRY(count_rows(&in, err));
     body->bytes[body->json] = behind;
     ASK_TRY(place_bytes(&in, body, err));
-    return fill(&in, err);
+    ASK_TRY(fill(&in, err));
+    return read_events(&in, err);
 }
 
 static void write_tensor(const struct ask *a, size_t i, struct jsonout *out)

@@ -16,8 +16,9 @@
  * named is missing on all rows; a member that is null, as one that is not there. A vector of
  * numbers has no padding. An unknown member is an error, except among "parameters".
  *
- * The parameter "with_features" adds the output "mtps.features", of BYTES and never binary, with a
- * JSON text for each row (features_json.h). */
+ * The tensors "events.NAME" are the columns of the user's latest events, with a first dimension of
+ * their own. The parameter "with_features" adds the output "mtps.features", of BYTES and never
+ * binary, with a JSON text for each row (features_json.h). */
 #ifndef MTPS_SERVE_HTTP_PROTOCOL_KSERVE_H
 #define MTPS_SERVE_HTTP_PROTOCOL_KSERVE_H
 

@@ -51,6 +51,19 @@ static enum status add_times(struct names *n, const struct text_cfg *time, struc
     return st;
 }
 
+static enum status open_events(struct names *n, struct error *err)
+{
+    const struct loaded_events *events = &n->model->history.events;
+    struct names *e = n->events = mem_alloc(sizeof *e);
+    if (!e) return mem_error(err, "input names", sizeof *e);
+    *e = (struct names){.model = n->model, .n_inputs = events->n, .n_wide = events->n, .forms = events->inputs,
+                        .is_of_events = true};
+    for (size_t i = 0; i < events->n; i++) TRY(add_input(e, &e->inputs, e->forms[i].name, err));
+    for (size_t i = 0; mtps_log_column(n->model, i); i++)
+        TRY(add_input(e, &e->ignored, mtps_log_column(n->model, i), err));
+    return ST_OK;
+}
+
 enum status names_open(struct names *n, const struct mtps_model *model, struct error *err)
 {
     *n = (struct names){.model = model, .n_inputs = mtps_n_inputs(model), .n_tasks = mtps_n_tasks(model)};
@@ -66,12 +79,16 @@ enum status names_open(struct names *n, const struct mtps_model *model, struct e
     const struct node *retired = node_get(model->bundle->header, "retired");
     for (size_t i = 0; st == ST_OK && retired && retired->kind == NODE_LIST && i < retired->n; i++)
         if (retired->items[i]->kind == NODE_SCALAR) st = add_input(n, &n->ignored, retired->items[i]->text, err);
+    if (st == ST_OK && mtps_n_event_inputs(model)) st = open_events(n, err);
     if (st != ST_OK) names_close(n);
     return st;
 }
 
 void names_close(struct names *n)
 {
+    if (n->events) names_close(n->events);
+    mem_free(n->events);
+    n->events = NULL;
     text_set_close(&n->inputs);
     text_set_close(&n->outer);
     text_set_close(&n->ignored);
@@ -109,7 +126,8 @@ enum status names_unknown_input(const struct names *n, struct text name, struct 
         least = far;
         best = known;
     }
-    error_set(err, ST_DATA, "%s: the model has no such input", shown);
+    error_set(err, ST_DATA, "%s: %s", shown,
+              n->is_of_events ? "the log has no such column" : "the model has no such input");
     if (best) error_hint(err, ST_DATA, "did you mean %s?", best);
     return ST_DATA;
 }

@@ -19,6 +19,10 @@ struct names {
     struct text_set inputs;         /* numbered like these */
     struct text_set outer;  /* "a" and "a.b" for an input "a.b.c" */
     struct text_set ignored;
+    /* The inputs of the model's events, in the same form; NULL if it takes none. The other columns
+     * of the log are ignored there. */
+    struct names *events;
+    bool is_of_events;
 };
 
 enum status names_open(struct names *n, const struct mtps_model *model, struct error *err) MUST_USE;

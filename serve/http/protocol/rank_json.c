@@ -13,7 +13,7 @@
 
 /* ---- members ---- */
 
-enum member { USER, CANDIDATES, ITEM, TOP_K, BY, PARAMS, FEATURES, SIGNATURE, N_MEMBERS };
+enum member { USER, CANDIDATES, EVENTS, ITEM, TOP_K, BY, PARAMS, FEATURES, SIGNATURE, N_MEMBERS };
 
 static const struct {
     const char *name;
@@ -24,6 +24,7 @@ static const struct {
                  {"examples", CANDIDATES},
                  {"instances", CANDIDATES},
                  {"inputs", CANDIDATES},
+                 {"events", EVENTS},
                  {"item", ITEM},
                  {"top_k", TOP_K},
                  {"by", BY},
@@ -51,7 +52,7 @@ static enum ask_status note_member(struct members *m, struct text key,
         return ASK_OK;
     }
     return ask_unknown_member(key, "a request to rank",
-                              "user, candidates, item, top_k, by, params and with_features", err);
+                              "user, candidates, events, item, top_k, by, params and with_features", err);
 }
 
 static enum ask_status find_members(const struct ask_body *body, struct members *m,
@@ -153,6 +154,7 @@ static enum ask_status find_item(struct ask *a, struct members *m, size_t *input
         return in_member(read_item(a, &m->at[ITEM], input, err), "item", err);
     for (size_t i = 0; i < a->names->n_inputs; i++) {
         if (a->rank->request.user[i].kind != MTPS_MISSING) continue;
+        if (mtps_is_time_input(a->names->model, i)) continue;
         list_name(left, sizeof left, mtps_input(a->names->model, i)->name);
         *input = i;
         n_left++;
@@ -226,6 +228,7 @@ enum ask_status rank_json_read(struct ask *a, const struct ask_body *body,
     if (m.name[FEATURES] && !jsonin_bool(&m.at[FEATURES], &a->with_features))
         return in_member(ask_not_json(&m.at[FEATURES], err), m.name[FEATURES], err);
     ASK_TRY(read_user(a, &m, err));
+    if (m.name[EVENTS]) ASK_TRY(rows_json_events(a, &m.at[EVENTS], err));
     ASK_TRY(read_candidates(a, &m, err));
     a->rank->top_k = smaller(a->rank->top_k, a->n_rows);
     a->rank->order = pad_take(a->pad, a->rank->top_k + 1, sizeof *a->rank->order);

@@ -242,6 +242,20 @@ enum ask_status rows_json_rows(struct ask *a, struct jsonin *r, size_t bare, str
     return jsonin_peek(r) == JSONIN_OBJECT ? read_columns(a, r, err) : read_instances(a, r, bare, err);
 }
 
+/* Any model takes an empty array, so that a client need not leave the member out. */
+enum ask_status rows_json_events(struct ask *a, struct jsonin *r, struct error *err)
+{
+    struct ask events;
+    size_t n;
+    if (a->events) return ask_bad(err, "\"events\" is given twice");
+    if (jsonin_peek(r) == JSONIN_ARRAY && count_items(r, &n) && !n) {
+        jsonin_skip(r);
+        return ASK_OK;
+    }
+    ASK_TRY(ask_begin_events(a, &events, err));
+    return ask_end_events(a, &events, rows_json_rows(&events, r, SIZE_MAX, err), err);
+}
+
 static size_t count_values(const struct mtps_value *v)
 {
     return v->kind == MTPS_LIST ? v->n : 1;
@@ -292,6 +306,8 @@ enum ask_status rows_json_read(struct ask *a, const struct ask_body *body, struc
             ASK_TRY(a->columns ? read_columns(a, &r, err) : read_instances(a, &r, bare, err));
         } else if (is_key(key, "context")) {
             ASK_TRY(read_context(a, &r, &context, err));
+        } else if (is_key(key, "events")) {
+            ASK_TRY(rows_json_events(a, &r, err));
         } else if (is_key(key, "params")) {
             ASK_TRY(params_json_read(a, &r, err));
         } else if (is_key(key, "with_features")) {
@@ -299,7 +315,7 @@ enum ask_status rows_json_read(struct ask *a, const struct ask_body *body, struc
         } else if (is_key(key, "signature_name")) { /* a bundle has one signature */
             jsonin_skip(&r);
         } else {
-            return ask_unknown_member(key, "a request", "instances, inputs, context, params, with_features and "
+            return ask_unknown_member(key, "a request", "instances, inputs, context, events, params, with_features and "
                                                         "signature_name", err);
         }
     }

@@ -8,6 +8,7 @@
  *
  * "context": {"user": 7} beside either form gives its values to every row.
  * "params": {"a": 4} changes parameters of the named scores, which follow the tasks.
+ * "events" are the user's latest rows of the log, in either form.
  * "with_features": true adds "features" to the answer, one object a row (features_json.h).
  * An input that is absent or null is missing. An unknown input or member is an error.
  * {"b64": TEXT} is a text in base64. The values of a single input may stand without its name,
@@ -26,5 +27,7 @@ enum ask_status rows_json_row(struct ask *a, struct jsonin *r, struct mtps_value
 /* An array of rows, or an object of columns; fills a->values. In the array, a value that is no
  * object is that of the input `bare`, unless this is SIZE_MAX. */
 enum ask_status rows_json_rows(struct ask *a, struct jsonin *r, size_t bare, struct error *err) MUST_USE;
+/* The same for the value of "events"; fills a->events. */
+enum ask_status rows_json_events(struct ask *a, struct jsonin *r, struct error *err) MUST_USE;
 
 #endif

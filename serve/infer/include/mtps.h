@@ -2,7 +2,7 @@
  * wrote. The results are those of `mtps predict`, bit for bit, for bundles with f32 rows
  * (within 1e-6 where rows were projected for speed):
  * ids are hashed and numbers transformed by the code that training used, and a row's
- * scores depend on nothing but the model and the row.
+ * scores depend on nothing but the model, the row and the events that are sent with it.
  *
  *   struct mtps_error error;
  *   struct mtps_model *model;
@@ -159,9 +159,10 @@ MTPS_API enum mtps_status mtps_score(struct mtps_scorer *scorer, const struct mt
 
 /* ---- values that the bundle would provide ----
  *
- * The columns of the bundle's side tables are *optional inputs*. A value that a row has for one
- * is used in place of the bundle's, so a request can describe an item that the side table lacks.
- * If the column is the key of another side table, that table is looked up with it.
+ * The columns of the bundle's side tables, and the counters whose states it has, are *optional
+ * inputs*. A value that a row has for one is used in place of the bundle's, so a request can
+ * describe an item that the side table lacks. If the column is the key of another side table, that
+ * table is looked up with it. An empty text makes a counter missing.
  *
  * Only *wide* rows hold them: the inputs, and then the optional inputs. */
 MTPS_API size_t mtps_n_optional_inputs(const struct mtps_model *model);
@@ -172,6 +173,35 @@ MTPS_API ptrdiff_t mtps_find_optional_input(const struct mtps_model *model, cons
 /* Says whether the rows of the scorer's later calls are wide; at first they are not. This holds
  * for all functions that take rows, and for `user` and `inputs` of a request to rank. */
 MTPS_API void mtps_scorer_set_wide_rows(struct mtps_scorer *scorer, int wide);
+
+/* ---- time and events ----
+ *
+ * Counters and dated side tables give their values as of a row's time, which is among the inputs.
+ * A row without it comes just after the latest row that the bundle or the events have, and gets
+ * the latest rows of dated tables.
+ *
+ * *Events* are the user's latest rows of the log, with their outcomes. They move the counters whose
+ * `of` reads the user, as if the bundle had taken them in. Those that it has taken in already are
+ * not counted again. Events have inputs of their own, and need their time and their user. */
+
+/* Whether the input is read for nothing but the row's time. */
+MTPS_API int mtps_is_time_input(const struct mtps_model *model, size_t i);
+/* 0 if the model takes no events. */
+MTPS_API size_t mtps_n_event_inputs(const struct mtps_model *model);
+/* NULL unless i < mtps_n_event_inputs. */
+MTPS_API const struct mtps_input *mtps_event_input(const struct mtps_model *model, size_t i);
+/* Place of an input in an event; -1 when there is none. */
+MTPS_API ptrdiff_t mtps_find_event_input(const struct mtps_model *model, const char *name);
+/* The names of all columns that the rows of training had, and NULL after the last. They tell a
+ * column that events do not need from a misspelt one. A bundle without counters may list none. */
+MTPS_API const char *mtps_log_column(const struct mtps_model *model, size_t i);
+/* Replaces the scorer's events with events[n_events][n_event_inputs], in any order. They are
+ * copied, and hold for all functions that take rows until the next call of this one; n_events 0
+ * removes them. After a failure the scorer has none, and after MTPS_DATA error->row is the event at
+ * fault. MTPS_USAGE if the model takes no events. */
+MTPS_API enum mtps_status mtps_scorer_set_events(struct mtps_scorer *scorer,
+                                                 const struct mtps_value *events, size_t n_events,
+                                                 struct mtps_error *error);
 
 /* ---- named scores ---- */
 
@@ -231,7 +261,8 @@ MTPS_API enum mtps_status mtps_make_score_columns(struct mtps_scorer *scorer,
  * such as the columns of its side table, are computed once for the scorer, which keeps them in
  * a cache. Scores agree with those of mtps_score within 1e-6. Their bits depend on which inputs
  * the candidates have, but neither on the other candidates nor on the cache. An item that brings
- * an optional input of its own passes by the cache. */
+ * an optional input of its own passes by the cache. A cached item is only used at times at which
+ * its dated side tables and its counters give what they gave then. */
 
 /* The scores of a candidate: the tasks, then the named scores. */
 MTPS_API size_t mtps_n_scores(const struct mtps_model *model);
@@ -272,7 +303,7 @@ MTPS_API enum mtps_status mtps_score_candidates(struct mtps_scorer *scorer,
                                                 struct mtps_error *error);
 
 /* Limits the scorer's cache of items from its next request on; 0 switches it off. An item takes
- * 4 bytes for each output of the model's first layer, and about 130 more. */
+ * 4 bytes for each output of the model's first layer, and about 140 more. */
 enum { MTPS_DEFAULT_CACHE = 32 << 20 };
 MTPS_API void mtps_scorer_set_cache(struct mtps_scorer *scorer, size_t bytes);
 

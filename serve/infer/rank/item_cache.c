@@ -17,6 +17,7 @@ struct cached_item {
     uint32_t bucket;            /* of that chain */
     uint8_t kind, n;
     bool found; /* since the hand last passed */
+    struct time_span span;
     char id[ITEM_CACHE_ID_BYTES];
 };
 
@@ -78,7 +79,7 @@ static size_t search(struct item_cache *c, size_t bucket, enum mtps_kind kind,
 
 /* Three passes, so that the ids wait for memory at the same time. */
 void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t stride,
-                     size_t n, const float **partials)
+                     size_t n, double time, const float **partials)
 {
     struct text bytes[ITEM_CACHE_BATCH];
     size_t bucket[ITEM_CACHE_BATCH];
@@ -95,7 +96,8 @@ void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t 
         size_t place = bucket[i] != SIZE_MAX
                            ? search(c, bucket[i], ids[i * stride].kind, bytes[i])
                            : SIZE_MAX;
-        partials[i] = place != SIZE_MAX ? c->partials + place * c->width : NULL;
+        bool holds = place != SIZE_MAX && time_span_has(c->items[place].span, time);
+        partials[i] = holds ? c->partials + place * c->width : NULL;
     }
 }
 
@@ -112,19 +114,26 @@ static size_t evict(struct item_cache *c)
     return place;
 }
 
-void item_cache_add(struct item_cache *c, const struct mtps_value *id,
-                    const float *partial)
+static size_t insert(struct item_cache *c, size_t bucket, enum mtps_kind kind,
+                     struct text id)
 {
-    struct text t;
-    if (c->capacity == 0 || !bytes_of(id, &t)) return;
-    size_t bucket = bucket_of(c, t);
-    if (search(c, bucket, id->kind, t) != SIZE_MAX) return;
     size_t place = c->n < c->capacity ? c->n++ : evict(c);
     c->items[place] = (struct cached_item){.next = c->buckets[bucket],
                                            .bucket = (uint32_t)bucket,
-                                           .kind = (uint8_t)id->kind,
-                                           .n = (uint8_t)t.n};
-    memcpy(c->items[place].id, t.s, t.n);
-    memcpy(c->partials + place * c->width, partial, c->width * sizeof *partial);
+                                           .kind = (uint8_t)kind,
+                                           .n = (uint8_t)id.n};
+    memcpy(c->items[place].id, id.s, id.n);
     c->buckets[bucket] = (uint32_t)place + 1;
+    return place;
+}
+
+void item_cache_add(struct item_cache *c, const struct mtps_value *id,
+                    struct time_span span, const float *partial)
+{
+    struct text t;
+    if (c->capacity == 0 || !bytes_of(id, &t)) return;
+    size_t bucket = bucket_of(c, t), place = search(c, bucket, id->kind, t);
+    if (place == SIZE_MAX) place = insert(c, bucket, id->kind, t);
+    c->items[place].span = span;
+    memcpy(c->partials + place * c->width, partial, c->width * sizeof *partial);
 }

@@ -1,13 +1,14 @@
 /* The partials (infer_split.h) of recently ranked items, by the raw value of their id. It
- * belongs to one scorer. When it is full, an item that was not found lately makes room (CLOCK). */
+ * belongs to one scorer. When it is full, an item that was not found lately makes room (CLOCK).
+ * An item has one partial, with the span of times at which that holds. */
 #ifndef MTPS_SERVE_INFER_RANK_ITEM_CACHE_H
 #define MTPS_SERVE_INFER_RANK_ITEM_CACHE_H
 
 #include <stdbool.h>
 
-#include "serve/infer/include/mtps.h"
+#include "serve/infer/row_history.h"
 
-enum { ITEM_CACHE_ID_BYTES = 112 }; /* longer ids are not kept */
+enum { ITEM_CACHE_ID_BYTES = 96 }; /* longer ids are not kept */
 enum { ITEM_CACHE_BATCH = 128 };
 
 /* A zeroed struct keeps nothing. */
@@ -25,12 +26,13 @@ struct item_cache {
 void item_cache_open(struct item_cache *c, size_t width, size_t bytes);
 void item_cache_close(struct item_cache *c);
 
-/* Fills partials[n] for ids[0], ids[stride] and so on, with NULL for the items that are not there.
- * They are valid until the next item is added. n is at most ITEM_CACHE_BATCH. */
+/* Fills partials[n] for ids[0], ids[stride] and so on, with NULL for the items that are not there
+ * or whose partial does not hold at this time. They are valid until the next item is added.
+ * n is at most ITEM_CACHE_BATCH. */
 void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t stride,
-                     size_t n, const float **partials);
-/* Does nothing if the item is there already. */
+                     size_t n, double time, const float **partials);
+/* Replaces the partial of an item that is there already. */
 void item_cache_add(struct item_cache *c, const struct mtps_value *id,
-                    const float *partial);
+                    struct time_span span, const float *partial);
 
 #endif

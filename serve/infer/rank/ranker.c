@@ -12,6 +12,7 @@
 struct fresh_item {
     size_t candidate;
     bool is_usual; /* its id alone has decided its partial, so the cache may keep it */
+    struct time_span span;
 };
 
 struct ranker {
@@ -40,6 +41,7 @@ struct job {
     const struct mtps_request *request;
     const struct ranker_keys *keys;
     size_t item_column; /* of the candidates */
+    double time;        /* of the user's row, by the first clock */
     size_t first, n;    /* the candidates of the current chunk */
     size_t at;          /* the candidate that is being parsed, or SIZE_MAX */
     struct error *err;
@@ -153,7 +155,7 @@ static enum status add_row(const struct job *j, enum infer_role role)
 }
 
 /* Leaves in r->row only the user's values that items or pairs read. */
-static enum status compute_user(const struct job *j)
+static enum status compute_user(struct job *j)
 {
     struct ranker *r = j->r;
     size_t n_inputs = j->s->parser.width;
@@ -163,6 +165,7 @@ static enum status compute_user(const struct job *j)
         r->row[i] = j->request->user ? j->request->user[i] : (struct mtps_value){0};
     enum status st = add_row(j, ROLE_USER);
     if (st != ST_OK) return error_wrap(j->err, st, "user");
+    j->time = j->s->model->history.n_clocks ? j->s->parser.history.times[0] : (double)INFINITY;
     for (size_t i = 0; i < r->roles.n_lists; i++)
         TRY(chunk_copy_list(&j->s->chunk, r->roles.lists[i], &r->lists[r->roles.lists[i]],
                             j->err));
@@ -198,6 +201,7 @@ static bool is_usual_item(const struct job *j, size_t candidate)
 {
     const struct roles *roles = &j->r->roles;
     size_t width = j->s->parser.width;
+    if (!roles->is_cacheable) return false;
     if (!roles->n_overrides || roles->overrides[0] >= width) return true;
     put_candidate(j, candidate);
     for (size_t i = 0; i < roles->n_overrides && roles->overrides[i] < width; i++)
@@ -240,14 +244,16 @@ static enum status find_items(struct job *j)
     struct ranker *r = j->r;
     size_t width = infer_split_width(r->roles.split, ROLE_ITEM);
     const float *cached[CHUNK_ROWS];
-    item_cache_find(&r->cache, item_id(j, j->first), j->request->n_inputs, j->n, cached);
+    item_cache_find(&r->cache, item_id(j, j->first), j->request->n_inputs, j->n, j->time,
+                    cached);
     for (size_t i = 0; i < j->n; i++) {
         bool is_usual = is_usual_item(j, j->first + i);
         r->partials[i].item = cached[i];
         if (cached[i] && is_usual) continue;
         TRY(blame(j, ROLE_ITEM, add_candidate(j, j->first + i, ROLE_ITEM)));
         r->partials[i].item = r->fresh + r->n_missed * width;
-        r->missed[r->n_missed++] = (struct fresh_item){j->first + i, is_usual};
+        r->missed[r->n_missed++] = 
+            (struct fresh_item){j->first + i, is_usual, j->s->parser.history.span};
     }
     j->at = SIZE_MAX;
     return r->n_missed > 0 ? compute_partials(j, ROLE_ITEM, r->fresh) : ST_OK;
@@ -259,7 +265,7 @@ static void cache_partials(const struct job *j)
     struct ranker *r = j->r;
     for (size_t i = 0; i < r->n_missed; i++)
         if (r->missed[i].is_usual)
-            item_cache_add(&r->cache, item_id(j, r->missed[i].candidate),
+            item_cache_add(&r->cache, item_id(j, r->missed[i].candidate), r->missed[i].span,
                            r->fresh + i * r->cache.width);
 }
 

@@ -34,61 +34,83 @@ static bool is_attended(const struct schema_feature *f)
 
 /* The inputs that something reads. */
 struct sources {
-    const bool *varies;
-    bool *reads; /* [n_wide] receives them, with the optional ones; or NULL */
+    const struct roles *roles;
     bool any_varies;
     size_t first; /* of those that are not optional; SIZE_MAX: none */
     bool several;
+    bool reads_time;
+    bool is_unsteady; /* some counter is not steady */
 };
 
 static void add_input(struct sources *s, size_t input, bool is_optional)
 {
-    if (s->reads) s->reads[input] = true;
-    s->any_varies |= s->varies[input];
+    s->any_varies |= s->roles->varies[input];
     if (is_optional) return;
     if (s->first == SIZE_MAX) s->first = input;
     s->several |= input != s->first;
 }
 
-/* A column of a side table leads to the input that is the key of its chain of tables. */
-static void add_source(const struct mtps_model *m, size_t column, void *sources)
+static void add_time(struct sources *s)
 {
-    const struct loaded_column *c = &m->inputs.columns[column];
-    for (; c->join; c = &c->join->key) add_input(sources, c->sent, true);
-    add_input(sources, c->sent, false);
+    s->reads_time = true;
+    s->any_varies |= s->roles->time_varies;
 }
 
-static struct sources sources_of_keys(const struct mtps_model *m, const bool *varies,
+/* A counter leads to the columns of its `of`, and a column of a side table to the input that is
+ * the key of its chain of tables. */
+static void add_source(const struct mtps_model *m, size_t column, void *sources)
+{
+    struct sources *s = sources;
+    const struct loaded_column *c = &m->inputs.columns[column];
+    for (; c->join; c = &c->join->key) {
+        add_input(s, c->sent, true);
+        if (side_table_is_dated(&c->join->table)) add_time(s);
+    }
+    add_input(s, c->sent, c->counter != NULL);
+    if (!c->counter) return;
+    add_time(s);
+    s->is_unsteady |= !c->counter->is_steady;
+    for (size_t k = 0; k < c->counter->n_of; k++) add_source(m, c->counter->of[k], s);
+}
+
+static struct sources sources_of_keys(const struct roles *r, const struct mtps_model *m,
                                       size_t feature)
 {
-    struct sources s = {.varies = varies, .first = SIZE_MAX};
+    struct sources s = {.roles = r, .first = SIZE_MAX};
     visit_feature(m, feature, add_source, &s);
     return s;
 }
 
 /* A list under attention depends on its target, too. */
-static struct sources sources_of(const struct mtps_model *m, const bool *varies,
+static struct sources sources_of(const struct roles *r, const struct mtps_model *m,
                                  size_t feature)
 {
     const struct schema_feature *f = &m->schema->features[feature];
-    struct sources s = sources_of_keys(m, varies, feature);
+    struct sources s = sources_of_keys(r, m, feature);
     if (is_attended(f)) visit_feature(m, f->target, add_source, &s);
     return s;
+}
+
+/* The input whose value alone decides something, or SIZE_MAX. */
+static size_t deciding_input(const struct sources *s)
+{
+    return s->several || s->is_unsteady ? SIZE_MAX : s->first;
 }
 
 /* ---- roles ---- */
 
 /* `width` is zeroed scratch for each input. */
-static size_t find_item_input(const struct mtps_model *m, const bool *varies,
+static size_t find_item_input(const struct roles *r, const struct mtps_model *m,
                               size_t *width)
 {
     size_t best = SIZE_MAX;
     for (size_t i = 0; i < m->schema->n_features; i++) {
-        struct sources s = sources_of(m, varies, i);
-        if (s.first == SIZE_MAX || s.several || !varies[s.first]) continue;
-        if (m->inputs.v[s.first].is_list || m->inputs.v[s.first].is_number) continue;
-        width[s.first] += m->schema->features[i].width;
-        if (best == SIZE_MAX || width[s.first] > width[best]) best = s.first;
+        const struct sources s = sources_of(r, m, i);
+        size_t input = deciding_input(&s);
+        if (input == SIZE_MAX || !r->varies[input]) continue;
+        if (m->inputs.v[input].is_list || m->inputs.v[input].is_number) continue;
+        width[input] += m->schema->features[i].width;
+        if (best == SIZE_MAX || width[input] > width[best]) best = input;
     }
     return best;
 }
@@ -96,9 +118,22 @@ static size_t find_item_input(const struct mtps_model *m, const bool *varies,
 static enum infer_role role_of(const struct roles *r, const struct mtps_model *m,
                                size_t feature)
 {
-    struct sources s = sources_of(m, r->varies, feature);
+    const struct sources s = sources_of(r, m, feature);
     if (!s.any_varies) return ROLE_USER;
-    return !s.several && s.first == r->item_input ? ROLE_ITEM : ROLE_PAIR;
+    bool is_item = r->item_input != SIZE_MAX && deciding_input(&s) == r->item_input;
+    return is_item ? ROLE_ITEM : ROLE_PAIR;
+}
+
+static enum status find_time(struct roles *r, const struct mtps_model *m, struct error *err)
+{
+    bool *columns, *is_read;
+    ARENA_ARRAY(&r->arena, columns, m->schema->plan->n_columns);
+    ARENA_ARRAY(&r->arena, is_read, m->inputs.n_wide);
+    TRY(arena_status(&r->arena, "the plan for ranking", err));
+    loaded_choose_clocks(m, columns);
+    loaded_find_places(m, columns, is_read);
+    for (size_t i = 0; i < m->inputs.n_wide; i++) r->time_varies |= is_read[i] && r->varies[i];
+    return ST_OK;
 }
 
 /* ---- what is parsed for each role ---- */
@@ -125,7 +160,7 @@ static void choose_feature(struct roles *r, const struct mtps_model *m, size_t f
 {
     const struct schema_feature *f = &m->schema->features[feature];
     if (is_attended(f)) choose_keys(m, f->target, &choices[role]);
-    if (role == ROLE_PAIR && !sources_of_keys(m, r->varies, feature).any_varies) {
+    if (role == ROLE_PAIR && !sources_of_keys(r, m, feature).any_varies) {
         r->lists[r->n_lists++] = f->place;
         role = ROLE_USER;
     }
@@ -144,11 +179,22 @@ static void choose_last_steps(const struct mtps_model *m, struct choice *c)
         visit_expr(m, &m->named.term_exprs[t], choose_column, c);
 }
 
-static void find_inputs(struct roles *r, const struct mtps_model *m, enum infer_role role)
+/* A time that all candidates have is read once, with the user's part. */
+static void complete_part(struct roles *r, const struct mtps_model *m, enum infer_role role,
+                          bool *columns)
 {
-    struct sources s = {.varies = r->varies, .reads = r->reads[role], .first = SIZE_MAX};
+    r->parts[role].keeps_times = role != ROLE_USER && !r->time_varies;
+    if (!r->parts[role].keeps_times) loaded_choose_clocks(m, columns);
+    loaded_choose_groups(m, columns);
+    loaded_find_places(m, columns, r->reads[role]);
+}
+
+static bool item_reads_time(const struct roles *r, const struct mtps_model *m)
+{
+    struct sources s = {.roles = r, .first = SIZE_MAX};
     for (size_t c = 0; c < m->schema->plan->n_columns; c++)
-        if (r->parts[role].columns[c]) add_source(m, c, &s);
+        if (r->parts[ROLE_ITEM].columns[c]) add_source(m, c, &s);
+    return s.reads_time;
 }
 
 static bool has_pairs(const struct roles *r, const struct mtps_model *m)
@@ -181,7 +227,9 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
     for (size_t i = 0; i < m->schema->n_features; i++)
         choose_feature(r, m, i, of_feature[i], choices);
     choose_last_steps(m, &choices[ROLE_PAIR]);
-    for (enum infer_role role = 0; role < N_ROLES; role++) find_inputs(r, m, role);
+    r->is_cacheable = !r->time_varies || !item_reads_time(r, m);
+    for (enum infer_role role = 0; role < N_ROLES; role++)
+        complete_part(r, m, role, choices[role].columns);
     find_overrides(r, m);
     r->has_pairs = has_pairs(r, m);
     return ST_OK;
@@ -234,7 +282,8 @@ enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *
     ARENA_ARRAY(&r->arena, width, m->inputs.n);
     TRY(arena_status(&r->arena, "the plan for ranking", err));
     memcpy(r->varies, varies, m->inputs.n_wide * sizeof *varies);
-    r->item_input = find_item_input(m, varies, width);
+    TRY(find_time(r, m, err));
+    r->item_input = find_item_input(r, m, width);
     for (size_t i = 0; i < m->schema->n_features; i++) of_feature[i] = role_of(r, m, i);
     TRY(make_parts(r, m, of_feature, err));
     return roles_split(m, of_feature, false, &r->split, err);

@@ -2,8 +2,13 @@
  * gives for each candidate.
  *
  *   user   The feature reads none of these inputs.
- *   item   It reads one of them, the item's id, and no other input. Side tables count as their key.
- *   pair   All others: crosses of user and item, attention, further inputs of the candidates.
+ *   item   It reads one of them, the item's id, and no other input. Side tables count as their key,
+ *          and steady counters (loaded_history.h) as their `of`.
+ *   pair   All others: crosses of user and item, attention, further inputs of the candidates, and
+ *          the item's counters that change with time or with a request's events.
+ *
+ * The time of counters and dated side tables is no input in this sense, since the cache knows at
+ * which times an item's partial holds.
  *
  * The item's id is the input that alone decides the most columns of x. Optional inputs do not
  * change what the item's features are, so that one new item among the candidates leaves the cache
@@ -18,6 +23,8 @@ struct roles {
     struct arena arena;
     bool *varies;      /* [n_wide] each candidate has its own value */
     size_t item_input; /* SIZE_MAX: no feature has the item's role */
+    bool time_varies;  /* each candidate has its own time */
+    bool is_cacheable; /* unless that time decides the item's partial */
     struct infer_split *split;
     /* What is parsed for each role. That of pairs includes what follows the logits. */
     struct row_part parts[N_ROLES];

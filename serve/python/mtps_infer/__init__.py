@@ -41,6 +41,7 @@ import ctypes
 import datetime
 import decimal
 import difflib
+import itertools
 import math
 import operator
 import os
@@ -193,6 +194,11 @@ def _load():
         ("mtps_n_optional_inputs", size, pointer),
         ("mtps_optional_input", ctypes.POINTER(_Input), pointer, size),
         ("mtps_scorer_set_wide_rows", None, pointer, ctypes.c_int),
+        ("mtps_is_time_input", ctypes.c_int, pointer, size),
+        ("mtps_n_event_inputs", size, pointer),
+        ("mtps_event_input", ctypes.POINTER(_Input), pointer, size),
+        ("mtps_log_column", ctypes.c_char_p, pointer, size),
+        ("mtps_scorer_set_events", ctypes.c_int, pointer, ctypes.POINTER(_Value), size, error),
         ("mtps_show_features", ctypes.c_int, pointer, ctypes.POINTER(_Value), ctypes.POINTER(_Shown), error),
         ("mtps_n_tasks", size, pointer),
         ("mtps_task", ctypes.POINTER(_Task), pointer, size),
@@ -273,13 +279,16 @@ class _Scorer:
 
 
 class _Layout:
-    """The names of the values that a row has, in the library's order."""
+    """The names of the values that a row has, in the library's order, and others that it may have."""
 
-    def __init__(self, entries: list[_Input]) -> None:
+    def __init__(self, entries: list[_Input], ignored: Iterable[str] = (), of_events: bool = False) -> None:
+        self.ignored = set(ignored)
+        self.row, self.unknown = ("event", "the log has no such column") if of_events else ("row", "the model has no such input")
         self.names = [_text(e.name) for e in entries]
         self.place = {name: i for i, name in enumerate(self.names)}
         self.weighted = {_text(e.name) for e in entries if e.is_weighted}
-        self.objects = {name[:i] for name in self.names for i, c in enumerate(name) if c == "."}  # "a" of "a.b"
+        dotted = (*self.names, *self.ignored)
+        self.objects = {name[:i] for name in dotted for i, c in enumerate(name) if c == "."}  # "a" of "a.b"
 
     def nearest(self, name: object) -> str:
         near = difflib.get_close_matches(name, self.names, 1) if isinstance(name, str) else []
@@ -291,6 +300,9 @@ class Model:
 
     `inputs` are the columns that a row should have. `optional_inputs` are those that the bundle
     provides; a value that a row has for one is used in place of the bundle's.
+
+    A bundle with counters takes `events`: the user's latest rows of the log, as rows or a table. They
+    move that user's counters for one call. `event_inputs` are the columns that are read of them.
 
     `named_scores` maps the name of each named score to its expression, and `params` has the
     bundle's values of their parameters.
@@ -333,6 +345,7 @@ class Model:
         self._features = [(_text(f.name), f.width, f.is_weighted) for f in features]
         self._describe()
         self._describe_named_scores()
+        self._describe_events()
 
     def _describe_named_scores(self) -> None:
         lib, model = self._lib, self._model
@@ -342,6 +355,14 @@ class Model:
         self._params = {_text(p.name): p.value for p in params}
         self.params = types.MappingProxyType(self._params)
         self._score_columns = [_text(lib.mtps_score_column(model, i)) for i in range(lib.mtps_n_score_columns(model))]
+
+    def _describe_events(self) -> None:
+        lib, model = self._lib, self._model
+        entries = [lib.mtps_event_input(model, i).contents for i in range(lib.mtps_n_event_inputs(model))]
+        columns = itertools.takewhile(lambda name: name is not None, (lib.mtps_log_column(model, i) for i in itertools.count()))
+        self._events = _Layout(entries, map(_text, columns), of_events=True)
+        self.event_inputs = list(self._events.names)
+        self._times = {name for i, name in enumerate(self.inputs) if lib.mtps_is_time_input(model, i)}
 
     def _describe(self):
         info = _Info()
@@ -367,14 +388,14 @@ class Model:
         if getattr(self, "_model", None):
             self.close()
 
-    def score(self, rows, params=None):
+    def score(self, rows, params=None, events=None):
         """Scores an iterable of rows or a table, and returns a dict with the tasks and named scores for each row.
 
         params maps some parameters of the named scores to other values. A missing named score is NaN.
         Raises Error if a value is not valid for its input, and TypeError if a row is not a mapping."""
         numbers = self._param_values(params)
         values, n_rows, wide, _keep = self._read(rows)
-        scorer = self._scorer(wide)  # kept until the end: close() may come in another thread
+        scorer = self._scorer(wide, events)  # kept until the end: close() may come in another thread
         n = len(self.tasks)
         scores, error = (ctypes.c_float * max(n_rows * n, 1))(), _Error()
         _check(self._lib.mtps_score(scorer.pointer, values, n_rows, scores, ctypes.byref(error)), error)
@@ -385,13 +406,15 @@ class Model:
         return [dict(zip(names, scores[r * n : (r + 1) * n] + named[r * m : (r + 1) * m])) for r in range(n_rows)]
 
     def rank(
-        self, user: Any, candidates: Any, top_k: Any = None, by: Any = None, params: Any = None, item: Any = None
+        self, user: Any, candidates: Any, top_k: Any = None, by: Any = None, params: Any = None, item: Any = None,
+        events: Any = None,
     ) -> list[dict[str, Any]]:
         """Returns the best top_k candidates in order, each as {"index": its place, "scores": as of score()}.
 
         user is a row with what all candidates have in common, or None. candidates are rows, a table,
         a mapping from inputs to columns, or bare ids.
-        Ids are values of the input `item`, by default the only one for which the user has no value.
+        Ids are values of the input `item`, by default the only one for which the user has no value,
+        apart from the time.
         `by` is a named score or a task, by default the first named score or the only task.
         Equal scores keep their order, and NaN comes last. Scores agree with score() within 1e-6."""
         names = [*self.tasks, *self.named_scores]
@@ -402,19 +425,19 @@ class Model:
         inputs, values, n, _keep = self._read_candidates(candidates, own, item)
         request = _Request(own, (ctypes.c_size_t * len(inputs))(*inputs), len(inputs), values, n, numbers)
         wide = any(i >= len(self.inputs) for i in inputs) or any(v.kind for v in own[len(self.inputs) :])
-        k, width, scorer = n if top_k is None else min(operator.index(top_k), n), len(names), self._scorer(wide)
+        k, width, scorer = n if top_k is None else min(operator.index(top_k), n), len(names), self._scorer(wide, events)
         order, scores, error = (ctypes.c_size_t * k)(), (ctypes.c_float * (k * width))(), _Error()
         _check(self._lib.mtps_rank(scorer.pointer, request, place, k, order, scores, ctypes.byref(error)), error)
         return [{"index": order[i], "scores": dict(zip(names, scores[i * width : (i + 1) * width]))} for i in range(k)]
 
-    def features(self, rows: Any) -> list[dict[str, dict[str, Any]]]:
+    def features(self, rows: Any, events: Any = None) -> list[dict[str, dict[str, Any]]]:
         """The values that score() makes of these rows, after side tables, counters and expressions.
 
         Each row gets a dict from the names of features to {"value": ..., "missing": bool, "unknown": bool}.
         A value is unknown if it has an id without an embedding row, or a level that training has not kept.
         A list of ids also has "unknown_items", and a weighted one "weights"."""
         values, n_rows, wide, _keep = self._read(rows)
-        scorer, width = self._scorer(wide), self._width(wide)
+        scorer, width = self._scorer(wide, events), self._width(wide)
         shown, error, result = (_Shown * max(len(self._features), 1))(), _Error(), []
         for r in range(n_rows):
             status = self._lib.mtps_show_features(scorer.pointer, values[r * width], shown, ctypes.byref(error))
@@ -464,7 +487,8 @@ class Model:
         """The name of the input that bare ids are values of, given the user's values."""
         if item is not None and item not in self._wide.place:
             raise Error(_USAGE, f"item: {item}: the model has no such input", self._wide.nearest(item))
-        left = [name for name, value in zip(self.inputs, user) if not value.kind] if item is None else [item]
+        absent = [name for name, value in zip(self.inputs, user) if not value.kind and name not in self._times]
+        left = absent if item is None else [item]
         if not left:
             raise Error(_USAGE, "candidates: the user has all inputs, so none is left for these ids")
         if len(left) > 1:
@@ -490,7 +514,7 @@ class Model:
                 raise Error(_USAGE, f"params: {name}: expected a finite number, not {value!r}")
         return (ctypes.c_double * max(len(numbers), 1))(*numbers.values())
 
-    def onnx_inputs(self, rows):
+    def onnx_inputs(self, rows, events=None):
         """The inputs of the exported ONNX graph for these rows, as a dict of numpy arrays.
 
             inputs = model.onnx_inputs(rows)
@@ -503,7 +527,7 @@ class Model:
         import numpy as np
 
         values, n_rows, wide, _keep = self._read(rows)
-        scorer = self._scorer(wide)
+        scorer = self._scorer(wide, events)
         columns, error = (_Column * max(len(self._features), 1))(), _Error()
         durations = np.zeros((n_rows, len(self.tasks)), np.float32)
         to = durations.ctypes.data_as(ctypes.POINTER(ctypes.c_float))
@@ -547,7 +571,18 @@ class Model:
         values, n_rows, keep = _read_rows(self._wide, self._width(wide), table, rows)
         return values, n_rows, wide, keep
 
-    def _scorer(self, wide):
+    def _read_events(self, events: Any) -> tuple[Any, int, Any]:
+        if isinstance(events, (Mapping, str, bytes)):
+            raise TypeError(f"events: a list of rows or a table is expected, not {type(events).__name__}")
+        table = _columns(events)
+        rows = [] if table else _mappings(events, "event")
+        if not self.event_inputs:  # the library says why it takes none
+            return (_Value * 1)(), len(table[0][1]) if table else len(rows), None
+        return _read_rows(self._events, len(self.event_inputs), table, rows)
+
+    def _scorer(self, wide, events):
+        """This thread's scorer, which has nothing left of its last call."""
+        values, n_events, _keep = (None, 0, None) if events is None else self._read_events(events)
         with self._lock:
             if not self._model:
                 raise ValueError("the model is closed")
@@ -557,6 +592,9 @@ class Model:
                     self._lib.mtps_scorer_set_cache(self._scorers.scorer.pointer, self._rank_cache)
             scorer = self._scorers.scorer
         self._lib.mtps_scorer_set_wide_rows(scorer.pointer, wide)
+        if n_events or self.event_inputs:
+            error = _Error()
+            _check(self._lib.mtps_scorer_set_events(scorer.pointer, values, n_events, ctypes.byref(error)), error)
         return scorer
 
 
@@ -583,12 +621,14 @@ def _read_rows(layout: _Layout, width: int, table: Any, rows: list[Any]) -> tupl
                     fill(row, f"{name}.{inner}", member)
             if isinstance(members, Mapping) or _is_missing(members):
                 return
+        if place is None and name in layout.ignored:
+            return
         if place is None:
-            raise Error(_DATA, f"row {row}: {name}: the model has no such input", layout.nearest(name), row=row)
+            raise Error(_DATA, f"{layout.row} {row}: {name}: {layout.unknown}", layout.nearest(name), row=row)
         try:
             _fill(values[row * width + place], value, keep, 2 if name in layout.weighted else 1)
         except ValueError as why:
-            raise Error(_DATA, f"row {row}: {name}: {why}", row=row) from None
+            raise Error(_DATA, f"{layout.row} {row}: {name}: {why}", row=row) from None
 
     for name, column in table or ():
         for row, value in enumerate(column):

@@ -1,0 +1,56 @@
+/* Matches events against those that a state has of its last moment. These are pending, except in
+ * a count, which has folded them and knows their number. */
+#include "data/feature/counters/held.h"
+
+#include "data/feature/counters/layout.h"
+
+/* The events of a state that have not been matched or passed. */
+struct unmatched {
+    double n_folded; /* of the last moment */
+    struct counter_walk *walk;
+    struct counter_event next; /* of the pending ones */
+    bool has_next;
+};
+
+/* Seconds and sessions are the same however many rows a moment has, so they need no number. */
+static double n_folded_last(const struct counter_cfg *cfg, struct text state)
+{
+    const struct counter_head *head = counter_layout_of(cfg, state).head;
+    bool counts_rows = counter_remembers_value(cfg) && cfg->gives == COUNTER_ROWS;
+    return counts_rows && head->last == head->latest + cfg->delay ? head->n - head->sum : 0;
+}
+
+static void advance(struct unmatched *u)
+{
+    u->has_next = counter_walk_next(u->walk, INFINITY, &u->next);
+}
+
+/* Uses up an event of the state that equals this one, if there is any. */
+static bool match(struct unmatched *u, const struct counter_event *event)
+{
+    if (u->n_folded >= 1) {
+        u->n_folded -= 1;
+        return true;
+    }
+    while (u->has_next && counter_events_compare(&u->next, event) < 0) advance(u);
+    bool is_equal = u->has_next && counter_events_compare(&u->next, event) == 0;
+    if (is_equal) advance(u);
+    return is_equal;
+}
+
+size_t counter_drop_held(struct counter_walk *w, const struct counter_cfg *cfg,
+                         struct text state, bool reads_event_log,
+                         struct counter_event *events, size_t n)
+{
+    struct unmatched u = {.n_folded = n_folded_last(cfg, state), .walk = w};
+    counter_walk_begin(w, cfg, state, NULL, 0);
+    advance(&u);
+    double latest = counter_state_latest(state);
+    size_t kept = 0;
+    for (size_t i = 0; i < n; i++) {
+        bool is_held = events[i].time < latest;
+        if (events[i].time == latest) is_held = reads_event_log || match(&u, &events[i]);
+        if (!is_held) events[kept++] = events[i];
+    }
+    return kept;
+}

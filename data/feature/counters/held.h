@@ -1,0 +1,17 @@
+/* Tells which of a group's latest events its state has taken in already, so that a request may
+ * send more events than the bundle lacks.
+ *
+ * A state holds the events of all rows before its latest one. The rows of that last moment may
+ * have been divided between two deliveries, so their events are matched one by one. */
+#ifndef MTPS_DATA_FEATURE_COUNTERS_HELD_H
+#define MTPS_DATA_FEATURE_COUNTERS_HELD_H
+
+#include "data/feature/counters/state.h"
+
+/* Removes the held ones from events[n], which stay in the order of folding, and returns how many
+ * are left. If the counter reads an event log, its state does not tell the row of an event, and
+ * all rows of the last moment count as held. `w` is only used for its memory. */
+size_t counter_drop_held(struct counter_walk *w, const struct counter_cfg *cfg,
+                         struct text state, bool reads_event_log, struct counter_event *events, size_t n);
+
+#endif

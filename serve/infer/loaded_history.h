@@ -1,0 +1,82 @@
+/* The columns of an open model that depend on a row's time: counters whose states the bundle
+ * has, and dated side tables. This header says what they read of a row, and what the events of a
+ * request hold. The arrays are in the model's arena. */
+#ifndef MTPS_SERVE_INFER_LOADED_HISTORY_H
+#define MTPS_SERVE_INFER_LOADED_HISTORY_H
+
+#include "data/feature/counters/reader.h"
+#include "data/feature/schema_plan.h"
+#include "serve/infer/counter_states.h"
+#include "serve/infer/include/mtps.h"
+
+/* The member of the header that names all columns of the training rows. */
+#define HISTORY_COLUMNS_MEMBER "log_columns"
+
+/* An expression that gives the time of a row. Most models have one at most. */
+struct loaded_clock {
+    const struct text_cfg *text;
+    struct schema_expr time;
+};
+
+struct loaded_counter {
+    const struct counter_cfg *cfg;
+    const struct counter_states *states;
+    size_t clock;
+    size_t *of, n_of;    /* the columns that `of` reads */
+    enum column_use use; /* of its own columns */
+    bool takes_events;   /* of a request */
+    bool reads_event_log;
+    /* Nothing in a request changes its value, as long as the first clock is later than the
+     * group's latest row. */
+    bool is_steady;
+};
+
+/* An event log whose columns counters read. */
+struct loaded_event_log {
+    size_t join;
+    size_t *columns, n_columns; /* of the log, apart from the next two */
+    size_t flag, time;          /* columns; SIZE_MAX if the log has no flag */
+};
+
+/* The events of a request are rows with inputs of their own. */
+struct loaded_events {
+    struct mtps_input *inputs; /* [n] */
+    size_t *places;            /* [n] of each in a row of inputs.n_places values */
+    size_t n;
+    bool *columns; /* [columns of the schema] that are read */
+    struct loaded_event_log *logs;
+    size_t n_logs;
+};
+
+struct loaded_history {
+    struct loaded_clock *clocks; /* dated side tables use the first */
+    size_t n_clocks;
+    bool has_dated_table;
+    struct counter_reader *reader; /* of `counters`, in their order; NULL if there is none */
+    size_t *reader_columns, n_reader_columns; /* their places among the schema's */
+    struct loaded_counter *counters;
+    size_t n_counters;
+    size_t user;      /* the column that identifies the user; SIZE_MAX: it is not known */
+    struct loaded_events events;
+    struct raw_columns log_columns;
+};
+
+struct mtps_model;
+/* The first step comes before the named scores are loaded. It parses the expressions, and adds
+ * their columns to m->schema. */
+enum status loaded_history_open(struct mtps_model *m, struct error *err) MUST_USE;
+/* The second step fills events.columns, once the schema has all its columns. */
+enum status loaded_history_choose_columns(struct mtps_model *m,
+                                          struct error *err) MUST_USE;
+/* The third step lists the inputs of events, once all columns have their places. */
+enum status loaded_history_list_events(struct mtps_model *m, struct error *err) MUST_USE;
+void loaded_history_close(struct loaded_history *h);
+
+/* ST_USAGE says why the model takes no events. */
+enum status loaded_history_check_events(const struct mtps_model *m,
+                                        struct error *err) MUST_USE;
+/* The counter that fills the columns of this name, or NULL. */
+struct loaded_counter *loaded_history_counter(const struct loaded_history *h,
+                                              const char *name);
+
+#endif

@@ -1,0 +1,261 @@
+/* Computes the counters of a request's rows with the arithmetic of training
+ * (data/feature/counters), so that both give the same bits. */
+#include "serve/infer/row_history.h"
+
+#include <math.h>
+
+#include "data/feature/counters/held.h"
+#include "data/feature/counters/key.h"
+#include "data/feature/counters/prior.h"
+#include "data/feature/values/values.h"
+
+/* The latest value of a counter. The rows of a request often have one user and one time. */
+struct remembered_value {
+    uint64_t key; /* 0: there is none */
+    double time;
+    struct time_span span;
+    struct raw_field field;
+    struct counter_walk walk;
+    struct counter_cell cell;
+    struct text prior; /* its state */
+};
+
+/* The key of the prior is that of no group, but a chosen id could collide with it. */
+static bool is_group(const struct loaded_counter *c, uint64_t key)
+{
+    return key && !(counter_learns_prior(c->cfg) && key == counter_prior_key(c->cfg));
+}
+
+/* ---- times ---- */
+
+static struct text first_text(const struct raw_field *f)
+{
+    return f->n ? f->v[0] : (struct text){NULL, 0};
+}
+
+enum status row_history_read_clock(struct row_history *h, size_t clock,
+                                   const struct raw_field *fields, struct error *err)
+{
+    const struct loaded_clock *c = &h->model->history.clocks[clock];
+    struct value v;
+    for (size_t i = 0; i < c->time.n; i++)
+        h->texts[i] = first_text(&fields[c->time.inputs[i]]);
+    enum status st = expr_eval(c->time.expr, h->texts, h->scratch, &v, err);
+    if (st == ST_OK) st = counter_time(c->text->values, &v, &h->times[clock], err);
+    if (st != ST_OK) return error_wrap(err, st, "%s", c->text->text);
+    if (isnan(h->times[clock])) h->times[clock] = INFINITY;
+    return ST_OK;
+}
+
+void row_history_narrow(struct row_history *h, struct time_span span)
+{
+    if (span.after > h->span.after) h->span.after = span.after;
+    if (span.until < h->span.until) h->span.until = span.until;
+}
+
+/* A row without a time comes just after the latest row that the bundle or the request has. The
+ * host's clock is not asked, so all replicas agree, and an old bundle keeps its values. */
+static double time_of(const struct row_history *h, const struct loaded_counter *c)
+{
+    if (isfinite(h->times[c->clock])) return h->times[c->clock];
+    double latest = fmax(h->model->counters.until, h->events.latest);
+    return isfinite(latest) ? nextafter(latest, INFINITY) : 0;
+}
+
+/* ---- values ---- */
+
+/* A steady counter has one value at all times after its group's latest row, once its prior is
+ * settled too. Before that, a value is only known to hold for its own time. */
+static struct time_span span_of(const struct row_history *h, const struct loaded_counter *c,
+                                struct text state, struct text prior, double time)
+{
+    double settled = fmax(counter_state_latest(state), counter_prior_settled(c->cfg, prior));
+    double asked = h->times[c->clock];
+    if (time > settled && settled <= h->model->counters.until)
+        return (struct time_span){settled, INFINITY};
+    /* The time of a row without one depends on the request's events. */
+    return (struct time_span){isinf(asked) ? asked : nextafter(asked, -INFINITY), asked};
+}
+
+static enum status compute(struct row_history *h, const struct loaded_counter *c,
+                           uint64_t key, double time, struct error *err)
+{
+    size_t i = (size_t)(c - h->model->history.counters), n_events;
+    struct remembered_value *r = &h->remembered[i];
+    const struct counter_event *events = request_events_of(&h->events, i, key, &n_events);
+    struct counter_value value;
+    const struct text state = counter_states_find(c->states, key);
+    r->key = 0;
+    counter_walk_begin(&r->walk, c->cfg, state, events, n_events);
+    TRY(counter_walk_value(&r->walk, time, counter_prior(c->cfg, r->prior, time), &value,
+                           err));
+    TRY(counter_cell_set(&r->cell, &value, c->use, &r->field, err));
+    if (c->is_steady) r->span = span_of(h, c, state, r->prior, time);
+    h->has_early_row |= time <= h->model->counters.until;
+    r->key = key;
+    r->time = h->times[c->clock];
+    return ST_OK;
+}
+
+static void begin_reading(struct row_history *h, const struct raw_field *fields,
+                          const double *happened)
+{
+    const struct loaded_history *history = &h->model->history;
+    for (size_t i = 0; i < history->n_reader_columns; i++)
+        h->reader_fields[i] = fields[history->reader_columns[i]];
+    counter_reading_begin(h->reading, h->reader_fields, happened);
+}
+
+void row_history_begin_counters(struct row_history *h, const struct raw_field *fields)
+{
+    begin_reading(h, fields, NULL);
+}
+
+enum status row_history_count(struct row_history *h, const struct loaded_counter *c,
+                              struct raw_field *out, struct error *err)
+{
+    size_t i = (size_t)(c - h->model->history.counters);
+    const struct remembered_value *r = &h->remembered[i];
+    uint64_t key;
+    *out = (struct raw_field){0};
+    TRY(counter_read_key(h->reading, i, &key, err));
+    if (!is_group(c, key)) return ST_OK;
+    if (key != r->key || h->times[c->clock] != r->time)
+        TRY(compute(h, c, key, time_of(h, c), err));
+    if (c->is_steady) row_history_narrow(h, r->span);
+    *out = r->field;
+    return ST_OK;
+}
+
+/* ---- events ---- */
+
+void row_history_clear_events(struct row_history *h)
+{
+    if (isinf(h->events.latest)) return;
+    request_events_clear(&h->events);
+    for (size_t i = 0; i < h->model->history.n_counters; i++) h->remembered[i].key = 0;
+}
+
+static const char *name_of(const struct row_history *h, size_t column)
+{
+    return h->model->schema->plan->columns[column].name;
+}
+
+static struct value value_of(const struct raw_field *f)
+{
+    return (struct value){.kind = f->n ? VALUE_STRING : VALUE_MISSING, .s = first_text(f)};
+}
+
+/* Without its flag, a row has a late event if it has a column of that event. */
+static enum status has_late_event(const struct row_history *h,
+                                  const struct loaded_event_log *log,
+                                  const struct raw_field *fields, bool *out,
+                                  struct error *err)
+{
+    *out = false;
+    for (size_t k = 0; k < log->n_columns; k++) *out |= fields[log->columns[k]].n > 0;
+    if (log->flag == SIZE_MAX || !fields[log->flag].n) return ST_OK;
+    const struct value flag = value_of(&fields[log->flag]);
+    enum status st = values_condition(&h->model->settings->data.values, &flag, out, err);
+    return st == ST_OK ? st : error_wrap(err, st, "%s", name_of(h, log->flag));
+}
+
+/* A late event happened at FLAG_time, or else at the time of its row. Counters that read an event
+ * log use data.time, which is `row_time`. */
+static enum status read_late_event(struct row_history *h, const struct loaded_event_log *log,
+                                   const struct raw_field *fields, double row_time,
+                                   struct error *err)
+{
+    double *happened = &h->happened[log->join];
+    bool has_event;
+    TRY(has_late_event(h, log, fields, &has_event, err));
+    *happened = has_event ? row_time : (double)INFINITY;
+    if (!has_event || log->time == SIZE_MAX || !fields[log->time].n) return ST_OK;
+    const struct value time = value_of(&fields[log->time]);
+    enum status st = counter_time(&h->model->settings->data.values, &time, happened, err);
+    if (st != ST_OK) return error_wrap(err, st, "%s", name_of(h, log->time));
+    if (isnan(*happened)) *happened = row_time;
+    return ST_OK;
+}
+
+static enum status add_to_counter(struct row_history *h, size_t i,
+                                  const struct raw_field *fields, struct error *err)
+{
+    const struct loaded_history *history = &h->model->history;
+    const struct loaded_counter *c = &history->counters[i];
+    double time = h->times[c->clock];
+    struct counter_row row;
+    if (isinf(time))
+        return error_set(err, ST_DATA, "%s: an event needs its time", c->cfg->time.text);
+    for (size_t k = 0; k < history->events.n_logs; k++)
+        if (counter_reader_reads_log(history->reader, i, history->events.logs[k].join))
+            TRY(read_late_event(h, &history->events.logs[k], fields, time, err));
+    TRY(counter_read_query(h->reading, i, &row, err));
+    TRY(counter_read_event(h->reading, i, &row, err));
+    request_events_see_time(&h->events, time);
+    if (!is_group(c, row.key) || isnan(row.event.known)) return ST_OK;
+    return request_events_add(&h->events, i, row.key, &row.event, err);
+}
+
+enum status row_history_add_event(struct row_history *h, const struct raw_field *fields,
+                                  struct error *err)
+{
+    const struct loaded_history *history = &h->model->history;
+    if (history->user != SIZE_MAX && !fields[history->user].n)
+        return error_set(err, ST_DATA, "%s: an event needs its user",
+                         name_of(h, history->user));
+    begin_reading(h, fields, h->happened);
+    for (size_t i = 0; i < history->n_counters; i++)
+        if (history->counters[i].takes_events) TRY(add_to_counter(h, i, fields, err));
+    return ST_OK;
+}
+
+enum status row_history_settle_events(struct row_history *h, struct error *err)
+{
+    const struct loaded_history *history = &h->model->history;
+    TRY(request_events_group(&h->events, err));
+    for (size_t i = 0; i < h->events.n_groups; i++) {
+        struct event_group *g = &h->events.groups[i];
+        const struct loaded_counter *c = &history->counters[g->counter];
+        g->n = counter_drop_held(&h->remembered[g->counter].walk, c->cfg, counter_states_find(c->states, g->key), c->reads_event_log, g->events, g->n);
+    }
+    for (size_t i = 0; i < history->n_counters; i++) h->remembered[i].key = 0;
+    return ST_OK;
+}
+
+/* ---- the whole ---- */
+
+enum status row_history_open(struct row_history *h, const struct mtps_model *m,
+                             struct error *err)
+{
+    const struct loaded_history *history = &m->history;
+    h->model = m;
+    request_events_clear(&h->events);
+    if (!history->n_clocks) return ST_OK;
+    ARENA_ARRAY(&h->arena, h->times, history->n_clocks);
+    ARENA_ARRAY(&h->arena, h->texts, m->schema->plan->n_columns + 1);
+    ARENA_ARRAY(&h->arena, h->reader_fields, history->n_reader_columns + 1);
+    ARENA_ARRAY(&h->arena, h->remembered, history->n_counters + 1);
+    ARENA_ARRAY(&h->arena, h->happened, m->settings->data.n_joins + 1);
+    TRY(arena_status(&h->arena, "scorer", err));
+    TRY(expr_scratch_create(&h->scratch, err));
+    for (size_t i = 0; i < history->n_counters; i++) {
+        const struct loaded_counter *c = &history->counters[i];
+        if (counter_learns_prior(c->cfg))
+            h->remembered[i].prior = counter_states_find(c->states, counter_prior_key(c->cfg));
+    }
+    return history->reader ? counter_reading_create(history->reader, &h->reading, err)
+                           : ST_OK;
+}
+
+void row_history_close(struct row_history *h)
+{
+    for (size_t i = 0; h->remembered && i < h->model->history.n_counters; i++) {
+        counter_walk_close(&h->remembered[i].walk);
+        counter_cell_close(&h->remembered[i].cell);
+    }
+    counter_reading_destroy(h->reading);
+    expr_scratch_destroy(h->scratch);
+    request_events_close(&h->events);
+    arena_close(&h->arena);
+}

@@ -1,0 +1,66 @@
+/* Gives a row its times, and the values of the counters whose states the bundle has. A value
+ * follows from the group's state, the events that the request has brought, and the row's time.
+ * It is a part of a row parser, whose fields it reads. */
+#ifndef MTPS_SERVE_INFER_ROW_HISTORY_H
+#define MTPS_SERVE_INFER_ROW_HISTORY_H
+
+#include "serve/infer/loaded.h"
+#include "serve/infer/request_events.h"
+
+/* The times t of the first clock with after < t <= until. A row without a time has t = INFINITY. */
+struct time_span {
+    double after, until;
+};
+
+static inline bool time_span_has(struct time_span span, double time)
+{
+    return span.after < time && time <= span.until;
+}
+
+struct row_history {
+    const struct mtps_model *model;
+    double *times; /* [n_clocks] of the current row, in seconds; INFINITY: it has none */
+    /* At these times, the row would get the same from dated tables and steady counters. */
+    struct time_span span;
+    bool has_early_row; /* some row so far was no later than the bundle's latest */
+    struct request_events events;
+    /* Private. */
+    struct counter_reading *reading;
+    struct raw_field *reader_fields;
+    struct remembered_value *remembered; /* [n_counters] */
+    double *happened;                    /* [data.n_joins] */
+    struct expr_scratch *scratch;
+    struct text *texts; /* the inputs of a clock */
+    struct arena arena;
+};
+
+/* *h is zeroed before. Close it also after a failure. */
+enum status row_history_open(struct row_history *h, const struct mtps_model *m,
+                             struct error *err) MUST_USE;
+void row_history_close(struct row_history *h);
+
+/* ---- a row ---- */
+
+/* In all these, `fields` are those of the schema's columns. ST_DATA says what does not fit. */
+enum status row_history_read_clock(struct row_history *h, size_t clock,
+                                   const struct raw_field *fields,
+                                   struct error *err) MUST_USE;
+/* Makes h->span a part of this one. */
+void row_history_narrow(struct row_history *h, struct time_span span);
+/* Comes before the counters of a row, once its other fields and its times are there. */
+void row_history_begin_counters(struct row_history *h, const struct raw_field *fields);
+/* The field is valid until the counter is asked for another row. */
+enum status row_history_count(struct row_history *h, const struct loaded_counter *counter,
+                              struct raw_field *out, struct error *err) MUST_USE;
+
+/* ---- the events of a request ---- */
+
+/* Forgets the events. */
+void row_history_clear_events(struct row_history *h);
+/* Adds a row whose fields and times have been read. */
+enum status row_history_add_event(struct row_history *h, const struct raw_field *fields,
+                                  struct error *err) MUST_USE;
+/* Comes after the last one. */
+enum status row_history_settle_events(struct row_history *h, struct error *err) MUST_USE;
+
+#endif
