@@ -11,7 +11,7 @@
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
-#include "data/raw/join/counts.h"
+#include "data/raw/counts/counts_lookup.h"
 #include "data/raw/join/events.h"
 #include "data/raw/join/raw_counters.h"
 #include "data/raw/join/raw_join.h"
@@ -60,12 +60,11 @@ struct raw {
     struct counted counted;
     struct name_index known, wanted; /* columns by name, while plan() runs */
     struct owned_column *columns;
-    size_t n, n_asked; /* the columns that were asked for, then those of the moments */
+    size_t n, n_asked; /* the columns that were asked for, then those of `moments` and `lookup` */
     bool *absent;      /* [n_asked] of raw_open_uncounted(), while it runs; or NULL */
     const struct raw_followed *followed; /* or NULL */
-    /* For event logs and followed counters; a shared reader has a view of them. The counters
-     * come first, in the order of counted.which. */
-    struct moments moments;
+    struct counts_lookup lookup;         /* of followed counters */
+    struct moments moments;              /* of event logs; a shared reader has a view of them */
     struct moment_scratch scratch;
     struct moment *now; /* [moments.n] of the current row */
     struct bad_rows *bad;
@@ -92,6 +91,7 @@ void raw_close(struct raw *r)
     }
     if (!r->shared) moments_close(&r->moments);
     moment_scratch_close(&r->scratch);
+    counts_lookup_close(&r->lookup);
     if (!r->shared) raw_counters_destroy(r->counted.table);
     raw_counters_cursor_close(&r->counted.place);
     arena_close(&r->arena);
@@ -225,29 +225,33 @@ static enum status plan_time(struct raw *r, const struct raw_columns *known, boo
     return ST_OK;
 }
 
-static enum status add_counter(struct raw *r, const struct raw_columns *known, const char *name,
-                               struct error *err)
+/* The counters come in the order in which want_counter() will number them. */
+static enum status plan_lookup(struct raw *r, const struct raw_columns *known,
+                               const char *const *names, struct error *err)
 {
-    const struct counter_cfg *c = r->data->counters;
-    while (strcmp(c->name, name) != 0) c++;
-    return moments_add_counter(&r->moments, c, known, err);
+    size_t *which, n = 0;
+    ARENA_ARRAY(&r->arena, which, r->data->n_counters + 1);
+    TRY(arena_status(&r->arena, "raw columns", err));
+    for (size_t i = 0; i < r->n_asked; i++) {
+        bool again = name_index_find(&r->wanted, names[i]) != i;
+        if (again || owner_of(r, known, false, names[i]) != COLUMN_OF_COUNTER) continue;
+        while (strcmp(r->data->counters[which[n]].name, names[i]) != 0) which[n]++;
+        n++;
+    }
+    const struct counter_reader_spec spec = {.data = r->data, .which = which, .n = n, .known = known};
+    return counts_lookup_open(&r->lookup, &spec, err);
 }
 
 /* ways[n_joins]: for each event log that is wanted, the index of its moment + 1. */
 static enum status plan_moments(struct raw *r, const struct raw_columns *known,
-                                const char *const *names, size_t *ways, struct error *err)
+                                const char *const *names, size_t n, size_t *ways, struct error *err)
 {
-    for (size_t i = 0; r->followed && i < r->n_asked; i++)
-        if (owner_of(r, known, false, names[i]) == COLUMN_OF_COUNTER &&
-            name_index_find(&r->wanted, names[i]) == i)
-            TRY(add_counter(r, known, names[i], err));
-    for (size_t i = 0; i < r->n_asked; i++) {
+    for (size_t i = 0; i < n; i++) {
         int j = owner_of(r, known, false, names[i]);
         if (!is_event_log(r, j) || ways[j]) continue;
         TRY(moments_add_events(&r->moments, &r->data->joins[j], &r->data->time, known, err));
         ways[j] = r->moments.n;
     }
-    r->n = r->n_asked + r->moments.columns.n;
     return ST_OK;
 }
 
@@ -264,10 +268,12 @@ static enum status borrow_events(struct raw *r, size_t j, struct error *err)
 static enum status plan_moment_columns(struct raw *r, const struct raw_columns *known, bool sparse,
                                        struct error *err)
 {
+    size_t first_counted = r->n - r->lookup.n_columns;
     for (size_t i = r->n_asked; i < r->n; i++) {
-        const char *name = r->moments.columns.v[i - r->n_asked];
+        const char *name = i < first_counted ? r->moments.columns.v[i - r->n_asked]
+                                             : r->lookup.columns[i - first_counted];
         int owner = owner_of(r, known, sparse, name);
-        if (owner < -1 || is_event_log(r, owner))
+        if (owner < -1 || (i < first_counted && is_event_log(r, owner)))
             return error_set(err, ST_USAGE, "column '%s' is part of a key or a time, so it must "
                                             "come from the rows or from an ordinary side table", name);
         r->columns[i] = (struct owned_column){owner, want(r, owner, name, NULL, true)};
@@ -285,7 +291,10 @@ static enum status plan(struct raw *r, const struct raw_columns *known, bool spa
     TRY(arena_status(&r->arena, "raw columns", err));
     TRY(name_index_add_all(&r->known, known->names, known->n, err));
     TRY(name_index_add_all(&r->wanted, names, r->n_asked, err));
-    TRY(plan_moments(r, known, names, ways, err));
+    if (r->followed) TRY(plan_lookup(r, known, names, err));
+    TRY(plan_moments(r, known, names, r->n_asked, ways, err));
+    TRY(plan_moments(r, known, r->lookup.columns, r->lookup.n_columns, ways, err));
+    r->n = r->n_asked + r->moments.columns.n + r->lookup.n_columns;
     TRY(row_time_open(&r->time, r->data, known, err));
     TRY(allocate(r, err));
     for (size_t j = 0; j < r->data->n_joins; j++) {
@@ -468,6 +477,7 @@ void raw_allow_plain(struct raw *r)
 static enum status copy_plan(struct raw *to, const struct raw *from, struct error *err)
 {
     TRY(row_time_share(&to->time, &from->time, err));
+    TRY(counts_lookup_share(&to->lookup, &from->lookup, err));
     TRY(allocate(to, err));
     memcpy(to->columns, from->columns, from->n * sizeof *from->columns);
     to->direct = from->direct;
@@ -586,14 +596,12 @@ static void gather(struct raw *r, const struct raw_field *main, size_t first, si
     }
 }
 
-/* Looks up followed counters and events. ST_DATA means a bad row. */
+/* Looks up events. ST_DATA means a bad row. */
 static enum status join_moments(struct raw *r, const struct raw_field *main, struct error *err)
 {
     static const uint32_t sides[] = {[EVENT_NONE] = RAW_NO_MATCH, [EVENT_UNKNOWN] = RAW_UNKNOWN};
-    gather(r, main, r->n_asked, r->n);
+    gather(r, main, r->n_asked, r->n - r->lookup.n_columns);
     TRY(moments_read(&r->moments, r->fields + r->n_asked, &r->scratch, r->now, err));
-    for (size_t i = 0; r->followed && i < r->counted.n; i++)
-        raw_counters_set(&r->counted.row, i, counts_find(r->followed->counts, r->now[i]));
     for (size_t j = 0; j < r->data->n_joins; j++) {
         struct joined *join = &r->joins[j];
         if (join->events)
@@ -601,6 +609,15 @@ static enum status join_moments(struct raw *r, const struct raw_field *main, str
                                            join->fields, &r->happened[j])];
     }
     return ST_OK;
+}
+
+/* Looks up followed counters, which may read events. ST_DATA means a bad row. */
+static enum status join_counts(struct raw *r, const struct raw_field *main, struct error *err)
+{
+    size_t first = r->n - r->lookup.n_columns;
+    gather(r, main, first, r->n);
+    return counts_lookup_row(&r->lookup, r->followed->counts, r->fields + first, r->happened,
+                             r->counted.row.fields, err);
 }
 
 /* The next main row whose moments can be read, with its joins. */
@@ -611,6 +628,7 @@ static enum status next_joined(struct raw *r, bool *got, struct error *err)
         if (!*got) return ST_OK;
         enum status st = r->data->n_joins ? join_row(r, raw_reader_fields(r->main), &why) : ST_OK;
         if (st == ST_OK && r->moments.n) st = join_moments(r, raw_reader_fields(r->main), &why);
+        if (st == ST_OK && r->lookup.n) st = join_counts(r, raw_reader_fields(r->main), &why);
         if (st != ST_DATA) return st == ST_OK ? st : error_set(err, st, "%s", why.text);
         bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, why.text,
                            (struct text){0});

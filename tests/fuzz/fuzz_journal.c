@@ -27,26 +27,44 @@ static void read_joins(const struct pass_record *pass)
     ledger_close(ledger);
 }
 
+/* The bytes serve as the counts of release 0.3.0, as groups behind a sound head, and as the changes
+ * of a pass. */
+static void read_counts(const struct data_cfg *data, struct text bytes)
+{
+    struct counts *counts;
+    struct buffer head = {0};
+    struct text none;
+    FUZZ_CHECK(counts_create(data, &counts, NULL) == ST_OK);
+    FUZZ_CHECK(counts_save(counts, &head, &none, NULL) == ST_OK);
+    enum status st = counts_load(counts, bytes, bytes, NULL);
+    FUZZ_CHECK(st == ST_OK || st == ST_DATA);
+    counts_destroy(counts);
+    FUZZ_CHECK(counts_create(data, &counts, NULL) == ST_OK);
+    st = counts_load(counts, (struct text){head.text, head.n}, bytes, NULL);
+    if (st == ST_OK) st = counts_commit(counts, bytes, NULL);
+    FUZZ_CHECK(st == ST_OK || st == ST_DATA);
+    counts_destroy(counts);
+    buffer_close(&head);
+}
+
 /* The same bytes also serve as the state that a checkpoint has of these joins. */
 static void read_state(struct text bytes)
 {
-    static struct counter_cfg counter = {.name = "n", .time.text = "t"};
+    static const char *of[] = {"user"};
+    static struct counter_cfg counter = {
+        .name = "n", .of = {.v = of, .n = 1}, .time.text = "t"};
     static const struct settings settings = {
-        .data = {.counters = &counter, .n_counters = 1}};
+        .data = {.counters = &counter, .n_counters = 1, .join_memory = 4096}};
     struct join_state *state;
     struct ledger *ledger;
-    struct counts *counts;
-    enum status opened =
-        join_state_open(&settings, bytes, &(struct log_clock){0}, &state, NULL);
+    enum status opened = join_state_open(&settings, (struct stored_joins){bytes, bytes},
+                                         &(struct log_clock){0}, &state, NULL);
     FUZZ_CHECK(opened != ST_INTERNAL);
     join_state_close(state);
     opened = ledger_open(bytes, &ledger, NULL);
     FUZZ_CHECK(opened == ST_OK || opened == ST_DATA);
     ledger_close(ledger);
-    FUZZ_CHECK(counts_create(&settings.data, &counts, NULL) == ST_OK);
-    enum status st = counts_load(counts, bytes, NULL);
-    FUZZ_CHECK(st == ST_OK || st == ST_DATA);
-    counts_destroy(counts);
+    read_counts(&settings.data, bytes);
 }
 
 /* What has been read is written in a form that reads back as the same. */

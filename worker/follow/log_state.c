@@ -10,7 +10,6 @@
 #include "model/assemble/assemble.h"
 
 #define CLOCK_ARRAY "clock"
-#define JOINS_ARRAY "joins"
 #define TIMELINE_ARRAY "timeline"
 
 static struct text find_bytes(struct ckpt *past, const char *name)
@@ -45,15 +44,15 @@ enum status log_state_open(const struct settings *settings, struct ckpt *past,
                          ckpt_path(past));
     const struct log_clock clock =
         read_clock(find_bytes(past, CLOCK_ARRAY), out->timeline, by_rows);
-    return join_state_open(settings, find_bytes(past, JOINS_ARRAY), &clock, &out->joins,
-                           err);
+    const struct stored_joins joins = {find_bytes(past, JOIN_STATE_ARRAY),
+                                       find_bytes(past, JOIN_COUNTS_ARRAY)};
+    return join_state_open(settings, joins, &clock, &out->joins, err);
 }
 
 void log_state_close(struct log_state *s)
 {
     join_state_close(s->joins);
     mem_free(s->timeline);
-    buffer_close(&s->saved);
     buffer_close(&s->counted_files);
     arena_close(&s->lists);
 }
@@ -151,9 +150,12 @@ enum status log_state_list(struct log_state *s, struct session *session,
         arrays[(*n)++] = (struct named_array){
             CLOCK_ARRAY, DTYPE_U8, sizeof s->saved_clock, 0, 0, &s->saved_clock};
     if (!settings->data.n_joins && !pass_note_is_needed(&settings->data)) return ST_OK;
-    buffer_clear(&s->saved);
-    TRY(join_state_save(s->joins, &s->saved, err));
-    arrays[(*n)++] =
-        (struct named_array){JOINS_ARRAY, DTYPE_U8, s->saved.n, 0, 0, s->saved.text};
+    struct stored_joins joins;
+    TRY(join_state_save(s->joins, &joins, err));
+    arrays[(*n)++] = (struct named_array){
+        JOIN_STATE_ARRAY, DTYPE_U8, joins.state.n, 0, 0, (void *)joins.state.s};
+    if (joins.counts.n)
+        arrays[(*n)++] = (struct named_array){
+            JOIN_COUNTS_ARRAY, DTYPE_U8, joins.counts.n, 0, 0, (void *)joins.counts.s};
     return update_lists(s, session, err);
 }

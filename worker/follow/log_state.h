@@ -13,7 +13,6 @@ struct log_state {
     struct join_state *joins;
     struct timeline *timeline;
     struct pass_time time; /* of the pass at work */
-    struct buffer saved;
     struct stored_clock {
         uint64_t by_rows; /* its times are those of the rows, not of the journal */
         struct log_clock clock;
@@ -36,7 +35,7 @@ enum status log_state_evict(struct log_state *s, const struct session *session,
                             struct client *client, uint64_t step,
                             struct error *err) MUST_USE;
 
-/* Appends up to three arrays for a checkpoint, valid until the next call, and gives the session the
+/* Appends up to four arrays for a checkpoint, valid until the next call, and gives the session the
  * statistics of the current side tables' lists. No checkpoint may be on its way. */
 enum status log_state_list(struct log_state *s, struct session *session,
                            struct named_array *arrays, size_t *n,

@@ -213,12 +213,8 @@ double counter_state_expiry(const struct counter_cfg *cfg, struct text state)
     return state.n ? nextafter(newest + memory, INFINITY) : -(double)INFINITY;
 }
 
-bool counter_state_has_part(const struct counter_cfg *cfg, uint64_t key, struct text state,
-                            size_t k, uint64_t part)
+const uint64_t *counter_state_parts(const struct counter_cfg *cfg, struct text state)
 {
-    assert(k < cfg->of.n);
-    if (!counter_n_parts(cfg))
-        return key == counter_key_add_part(counter_key_begin(cfg->name), part);
-    if (!state.n || head_of(state)->is_prior) return false;
-    return counter_layout_of(cfg, state).parts[k] == part;
+    if (!counter_n_parts(cfg) || head_of(state)->is_prior) return NULL;
+    return counter_layout_of(cfg, state).parts;
 }

@@ -121,8 +121,7 @@ double counter_state_folded(struct text state);
 /* Rows after this time get the values of an empty state, so the group may then be forgotten.
  * It is INFINITY without a gap, window or half-life, and for the state of a prior. */
 double counter_state_expiry(const struct counter_cfg *cfg, struct text state);
-/* Whether expression k of the group's `of` has the value with this counter_part(). */
-bool counter_state_has_part(const struct counter_cfg *cfg, uint64_t key, struct text state,
-                            size_t k, uint64_t part);
+/* The parts of the group's key (key.h). Only a group with several `of` has them; otherwise NULL. */
+const uint64_t *counter_state_parts(const struct counter_cfg *cfg, struct text state);
 
 #endif

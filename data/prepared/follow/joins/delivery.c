@@ -1,33 +1,30 @@
-/* Counting sorts its lists, and so works on copies. */
+/* Keeps the scanned rows in the order of their files, so that those of a file can be dropped. */
 #include "data/prepared/follow/joins/delivery.h"
 
+#include <assert.h>
 #include <math.h>
 #include <string.h>
 
-#include "common/base/containers/array.h"
 #include "data/raw/io/source_guard.h"
 
 enum { SLACK_S = 600, NEAR_S = 3600, MANY_ONE_IN = 20 };
 
 void delivery_close(struct delivery *d)
 {
-    for (size_t i = 0; i < d->n_lists; i++) {
-        mem_free(d->lists[i].v);
-        mem_free(d->copy[i].v);
-    }
+    for (size_t i = 0; i < d->n_lists; i++) buffer_close(&d->lists[i]);
     arena_close(&d->arena);
     *d = (struct delivery){0};
 }
 
 static enum status scan_file(struct delivery *d, struct delivery_file *file,
-                             struct moment_scan *scan, struct error *err)
+                             struct row_scan *scan, struct error *err)
 {
     const char *path = file->path;
     struct source_guard state;
     struct error why;
     if (source_guard_take(path, &state, NULL) == ST_OK)
         d->arrival = fmax(d->arrival, 1e-9 * (double)state.changed_ns);
-    enum status st = scan ? moment_scan_file(scan, file, d->lists, &why) : ST_OK;
+    enum status st = scan ? row_scan_file(scan, file, d->lists, &why) : ST_OK;
     if (st != ST_NOMEM && st != ST_STOPPED && st != ST_INTERNAL) return ST_OK;
     if (err) *err = why;
     return st;
@@ -35,11 +32,11 @@ static enum status scan_file(struct delivery *d, struct delivery_file *file,
 
 static enum status describe_times(struct delivery *d, struct error *err)
 {
-    const struct moment_list *rows = &d->lists[d->n_lists - 1];
-    size_t n = rows->n;
+    const struct time_list rows = delivery_times(d);
+    size_t n = rows.n;
     struct time_list times = {mem_array(n + 1, sizeof *times.v), n, n};
     if (!times.v) return mem_error(err, "times of rows", n * sizeof *times.v);
-    for (size_t i = 0; i < n; i++) times.v[i] = rows->v[i].time;
+    for (size_t i = 0; i < n; i++) times.v[i] = rows.v[i];
     d->stretches = stretches_find(&times, NULL, &d->arena);
     stretches_drop_strays(&d->stretches);
     d->span = times_span(times.v, n, SLACK_S);
@@ -52,38 +49,59 @@ static enum status describe_times(struct delivery *d, struct error *err)
     return arena_status(&d->arena, "times of rows", err);
 }
 
-enum status delivery_scan(struct delivery *d, struct delivery_files files,
-                          size_t n_counters, struct moment_scan *scan, struct error *err)
+/* Notes where the first n lists end after each file. */
+static enum status scan_files(struct delivery *d, struct delivery_files files,
+                              struct row_scan *scan, size_t n, struct error *err)
 {
-    size_t n_files = files.n, n_lists = n_counters + 1;
+    for (size_t f = 0; f < files.n; f++) {
+        TRY(scan_file(d, &files.v[f], scan, err));
+        for (size_t i = 0; i < n; i++) d->ends[f * d->n_lists + i] = d->lists[i].n;
+    }
+    return ST_OK;
+}
+
+enum status delivery_scan(struct delivery *d, struct delivery_files files,
+                          size_t n_counters, struct row_scan *scan, struct error *err)
+{
+    size_t n_lists = n_counters + 1;
     delivery_close(d);
     ARENA_ARRAY(&d->arena, d->lists, n_lists);
-    ARENA_ARRAY(&d->arena, d->copy, n_lists);
-    ARENA_ARRAY(&d->arena, d->ends, n_files * n_lists);
-    ARENA_ARRAY(&d->arena, d->taken, n_files);
+    ARENA_ARRAY(&d->arena, d->ends, files.n * n_lists);
+    ARENA_ARRAY(&d->arena, d->taken, files.n);
     TRY(arena_status(&d->arena, "times of rows", err));
     d->n_lists = n_lists;
-    for (size_t f = 0; f < n_files; f++) {
-        TRY(scan_file(d, &files.v[f], scan, err));
-        for (size_t i = 0; i < n_lists; i++) d->ends[f * n_lists + i] = d->lists[i].n;
-    }
-    d->n_files = n_files;
+    TRY(scan_files(d, files, scan, n_lists, err));
+    d->n_files = files.n;
     return describe_times(d, err);
 }
 
-enum status delivery_copy(struct delivery *d, bool only_taken, struct error *err)
+enum status delivery_scan_counters(struct delivery *d, struct delivery_files files,
+                                   struct row_scan *scan, struct error *err)
+{
+    assert(files.n == d->n_files);
+    for (size_t i = 0; i + 1 < d->n_lists; i++) buffer_clear(&d->lists[i]);
+    return scan_files(d, files, scan, d->n_lists - 1, err);
+}
+
+void delivery_keep_taken(struct delivery *d)
 {
     for (size_t i = 0; i < d->n_lists; i++) {
-        struct moment_list *to = &d->copy[i];
-        TRY(ARRAY_NEED(to->v, to->capacity, d->lists[i].n + 1, "times of rows", err));
-        to->n = 0;
-        for (size_t f = 0, first = 0; f < d->n_files;
-             first = d->ends[f++ * d->n_lists + i]) {
-            size_t n = d->ends[f * d->n_lists + i] - first;
-            if (!n || (only_taken && !d->taken[f])) continue;
-            memcpy(to->v + to->n, d->lists[i].v + first, n * sizeof *to->v);
-            to->n += n;
+        struct buffer *list = &d->lists[i];
+        size_t first = 0, kept = 0;
+        for (size_t f = 0; f < d->n_files; f++) {
+            size_t *end = &d->ends[f * d->n_lists + i];
+            size_t n = d->taken[f] ? *end - first : 0;
+            if (n && kept < first) memmove(list->text + kept, list->text + first, n);
+            first = *end;
+            *end = kept += n;
         }
+        list->n = kept;
     }
-    return ST_OK;
+}
+
+struct time_list delivery_times(const struct delivery *d)
+{
+    const struct buffer *list = &d->lists[d->n_lists - 1];
+    size_t n = list->n / sizeof(double);
+    return (struct time_list){(void *)list->text, n, n};
 }

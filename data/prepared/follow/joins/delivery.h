@@ -1,4 +1,4 @@
-/* The times and moments of the delivery that is being read, file by file. */
+/* What has been scanned of the delivery that is being read, file by file. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_DELIVERY_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_DELIVERY_H
 
@@ -8,12 +8,11 @@
 
 /* A zeroed struct has no files. */
 struct delivery {
-    size_t n_files, n_lists;   /* a list for each counter, then one for data.time */
-    struct moment_list *lists; /* [n_lists] of all files, end to end */
-    size_t *ends;              /* [n_files, n_lists] where each file's moments end */
-    bool *taken;               /* [n_files] a pass has rows of it; set by the caller */
-    struct moment_list *copy;  /* [n_lists] */
-    double arrival;            /* Unix time at which its last file appeared */
+    size_t n_files, n_lists; /* a list for each counter, then one for data.time */
+    struct buffer *lists; /* [n_lists] as in row_scan_file(), of all files end to end */
+    size_t *ends;         /* [n_files, n_lists] where each file's bytes end */
+    bool *taken;          /* [n_files] a pass has rows of it; set by the caller */
+    double arrival;       /* Unix time at which its last file appeared */
     /* Of data.time. */
     struct time_span span; /* without outliers */
     double most_until;     /* its end, or somewhat later if many rows lie there */
@@ -23,13 +22,17 @@ struct delivery {
 };
 void delivery_close(struct delivery *d);
 
-/* Scans the files, and sets the ends that they lack. One that cannot be read has no moments, and
+/* Scans the files, and sets the ends that they lack. One that cannot be read has no rows, and
  * whoever parses it reports that. With `scan` NULL no file has any. */
 enum status delivery_scan(struct delivery *d, struct delivery_files files,
-                          size_t n_counters, struct moment_scan *scan,
+                          size_t n_counters, struct row_scan *scan,
                           struct error *err) MUST_USE;
-/* Sets d->copy to the moments of all files, or of those that were taken. */
-enum status delivery_copy(struct delivery *d, bool only_taken,
-                          struct error *err) MUST_USE;
+/* Scans the same files for the counters, if the first scan has left those out. */
+enum status delivery_scan_counters(struct delivery *d, struct delivery_files files,
+                                   struct row_scan *scan, struct error *err) MUST_USE;
+/* Drops the rows of the files that were not taken. */
+void delivery_keep_taken(struct delivery *d);
+/* The data.time of its rows, which the delivery owns. */
+struct time_list delivery_times(const struct delivery *d);
 
 #endif

@@ -91,12 +91,14 @@ static void want_column(const char **names, size_t *n, const char *name)
 }
 
 enum status event_log_bind(struct event_log *l, const struct layout *layout,
-                           struct events **table, struct error *err)
+                           const struct counter_reader *counters, struct events **table,
+                           struct error *err)
 {
     struct schema_plan *plan = layout->schema->plan;
     const char **names;
-    size_t n = 0;
-    ARENA_ARRAY(&l->arena, names, plan->n_columns + layout->n_kept);
+    size_t n = 0, n_counted;
+    const char *const *counted = counter_reader_columns(counters, &n_counted);
+    ARENA_ARRAY(&l->arena, names, plan->n_columns + layout->n_kept + n_counted);
     TRY(arena_status(&l->arena, "event log", err));
     for (size_t c = 0; c < plan->n_columns; c++)
         if (plan->columns[c].owner == (int)l->join)
@@ -104,6 +106,9 @@ enum status event_log_bind(struct event_log *l, const struct layout *layout,
     for (size_t k = 0; k < layout->n_kept; k++)
         if (schema_owner(plan, layout->kept[k].name) == (int)l->join)
             want_column(names, &n, layout->kept[k].name);
+    for (size_t k = 0; k < n_counted; k++)
+        if (schema_owner(plan, counted[k]) == (int)l->join)
+            want_column(names, &n, counted[k]);
     TRY(events_create(l->cfg, names, n, l->settings->data.join_memory, &l->table, err));
     *table = l->table;
     return ST_OK;
@@ -154,7 +159,7 @@ struct event_tally *event_log_tally(struct event_log *l)
     return &l->tally;
 }
 
-struct log_use event_log_take_used(struct event_log *l, struct moment_list rows,
+struct log_use event_log_take_used(struct event_log *l, struct time_list rows,
                                    struct arena *arena)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -162,7 +167,7 @@ struct log_use event_log_take_used(struct event_log *l, struct moment_list rows,
     use.batches.v = arena_take(arena, read.n + 1, sizeof *use.batches.v);
     l->tally.unknown_rows += events_take_unmatchable(l->table);
     for (size_t i = 0; i < rows.n; i++)
-        l->tally.unknown_rows += !events_cover(l->table, rows.v[i].time);
+        l->tally.unknown_rows += !events_cover(l->table, rows.v[i]);
     for (size_t i = 0; use.batches.v && i < read.n; i++) {
         if (!read.v[i].hash) continue;
         const struct events_used used =

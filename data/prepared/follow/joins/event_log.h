@@ -9,10 +9,10 @@
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_EVENT_LOG_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_EVENT_LOG_H
 
+#include "data/feature/counters/reader.h"
 #include "data/prepared/follow/joins/ledger.h"
 #include "data/prepared/follow/watch.h"
 #include "data/prepared/rows/layout.h"
-#include "data/raw/join/counts.h"
 #include "data/raw/join/events.h"
 
 struct event_log;
@@ -56,9 +56,11 @@ enum status event_log_plan(struct event_log *l, const struct event_request *requ
                            struct arena *arena, struct events_change *out,
                            struct error *err) MUST_USE;
 
-/* Creates the table, with the columns that the layout reads. It must precede planning. */
+/* Creates the table, with the columns that the layout and the counters read. It must precede
+ * planning. The names of the columns are borrowed. */
 enum status event_log_bind(struct event_log *l, const struct layout *layout,
-                           struct events **table, struct error *err) MUST_USE;
+                           const struct counter_reader *counters, struct events **table,
+                           struct error *err) MUST_USE;
 /* Makes the table hold the batches of the ledger. `replayed_run` is as in copies_restore(). */
 enum status event_log_load(struct event_log *l, const char *replayed_run,
                            struct error *err) MUST_USE;
@@ -67,7 +69,7 @@ enum status event_log_load(struct event_log *l, const char *replayed_run,
 struct event_tally *event_log_tally(struct event_log *l);
 /* Ends a delivery, and gives the events that its rows have taken. `rows` has their times, for the
  * table also sees the earlier rows of a file that has grown. The arena remembers a failure. */
-struct log_use event_log_take_used(struct event_log *l, struct moment_list rows,
+struct log_use event_log_take_used(struct event_log *l, struct time_list rows,
                                    struct arena *arena);
 /* Ends a pass: warns of its tally, and gives it for the journal. */
 struct event_tally event_log_report(struct event_log *l, uint64_t pass);

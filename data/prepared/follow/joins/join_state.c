@@ -1,6 +1,6 @@
 /* The joins, counters and clock as of the passes that have been judged, and the notes that bring
  * a pass's changes here. The saved state is the ledger as JSON, the deferred changes, the lineage
- * and the counts. */
+ * and the clocks of the counters. Their groups are stored apart, because they are large. */
 #include "data/prepared/follow/joins/join_state.h"
 
 #include <inttypes.h>
@@ -10,6 +10,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/os/file.h"
+#include "data/feature/counters/key.h"
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/rows/packed.h"
 
@@ -19,6 +20,7 @@ struct join_state {
     /* The changes of passes that were accepted later. The joiner may be at any point when that
      * happens, so they are counted at the end of the next delivery. */
     struct buffer deferred;
+    struct buffer saved;
     struct data_cfg data[2]; /* for join_state_tables(), without events and with them */
     struct arena arenas[2];
     _Atomic uint64_t covered, learnt;
@@ -52,7 +54,7 @@ static uint64_t hash_note(const struct data_cfg *data, const struct pass_note *n
     uint64_t h = hash_bytes(text, strlen(text),
                             hash_bytes(&note->time, sizeof note->time, note->lineage));
     for (size_t i = 0; i < data->n_counters; i++)
-        h = hash_pair(h, counts_definition(&data->counters[i]));
+        h = hash_pair(h, counter_definition(&data->counters[i]));
     return hash_bytes(changes.n ? changes.s : "", changes.n, h);
 }
 
@@ -120,9 +122,10 @@ bool pass_note_find(const struct settings *settings, uint64_t pass,
 
 /* ---- opening and saving ---- */
 
-static enum status load(struct join_state *s, struct text saved, struct error *err)
+static enum status load(struct join_state *s, struct stored_joins saved,
+                        struct error *err)
 {
-    struct unpacker u = {saved.s, saved.n, false};
+    struct unpacker u = {saved.state.s, saved.state.n, false};
     const struct text ledger = unpack_text(&u), deferred = unpack_text(&u);
     s->lineage = unpack_u64(&u);
     enum status st = u.bad || !ledger.n ? ST_DATA : ledger_open(ledger, &s->ledger, err);
@@ -134,10 +137,10 @@ static enum status load(struct join_state *s, struct text saved, struct error *e
     if (deferred.n) buffer_add(&s->deferred, deferred.s, deferred.n);
     TRY(packed_status(&s->deferred, "counters", err));
     s->judged = ledger_pass(s->ledger);
-    return counts_load(s->counts, (struct text){u.at, u.left}, err);
+    return counts_load(s->counts, (struct text){u.at, u.left}, saved.counts, err);
 }
 
-enum status join_state_open(const struct settings *settings, struct text saved,
+enum status join_state_open(const struct settings *settings, struct stored_joins saved,
                             const struct log_clock *clock, struct join_state **out,
                             struct error *err)
 {
@@ -150,7 +153,8 @@ enum status join_state_open(const struct settings *settings, struct text saved,
     s->refusals = mem_zeroed(settings->data.n_joins + 1, sizeof *s->refusals);
     if (!s->refusals) return mem_error(err, "the state of the joins", sizeof *s);
     TRY(counts_create(&settings->data, &s->counts, err));
-    return saved.n ? load(s, saved, err) : ledger_open(saved, &s->ledger, err);
+    return saved.state.n ? load(s, saved, err)
+                         : ledger_open(saved.state, &s->ledger, err);
 }
 
 void join_state_close(struct join_state *s)
@@ -160,6 +164,7 @@ void join_state_close(struct join_state *s)
     mem_free(s->refusals);
     counts_destroy(s->counts);
     buffer_close(&s->deferred);
+    buffer_close(&s->saved);
     arena_close(&s->arenas[0]);
     arena_close(&s->arenas[1]);
     pthread_cond_destroy(&s->changed);
@@ -167,18 +172,22 @@ void join_state_close(struct join_state *s)
     mem_free(s);
 }
 
-enum status join_state_save(struct join_state *s, struct buffer *out, struct error *err)
+enum status join_state_save(struct join_state *s, struct stored_joins *out,
+                            struct error *err)
 {
+    struct buffer *b = &s->saved;
+    buffer_clear(b);
     ledger_forget(s->ledger, &s->settings->data, s->covered);
     struct buffer ledger = {0};
     enum status st = ledger_save(s->ledger, &ledger, err);
-    pack_text(out, ledger.text, ledger.n);
+    pack_text(b, ledger.text, ledger.n);
     buffer_close(&ledger);
     TRY(st);
-    pack_text(out, s->deferred.text, s->deferred.n);
-    pack_u64(out, s->lineage);
-    counts_save(s->counts, out);
-    return packed_status(out, "the state of the joins", err);
+    pack_text(b, s->deferred.text, s->deferred.n);
+    pack_u64(b, s->lineage);
+    TRY(counts_save(s->counts, b, &out->counts, err));
+    out->state = (struct text){b->text, b->n};
+    return packed_status(b, "the state of the joins", err);
 }
 
 /* ---- passes ---- */
@@ -188,6 +197,14 @@ static struct text add_to_lineage(struct join_state *s, struct text changes)
 {
     if (changes.n) s->lineage = hash_bytes(changes.s, changes.n, s->lineage);
     return changes;
+}
+
+static enum status commit_deferred(struct join_state *s, struct error *err)
+{
+    const struct text deferred = {s->deferred.text, s->deferred.n};
+    TRY(counts_commit(s->counts, add_to_lineage(s, deferred), err));
+    buffer_close(&s->deferred);
+    return ST_OK;
 }
 
 /* Applies a judged pass to the ledger and the counts. The ledger has had a pass that is accepted
@@ -204,11 +221,7 @@ static enum status commit(struct join_state *s, const struct pass_record *record
     TRY(ledger_apply(s->ledger, record, err));
     TRY(counts_commit(s->counts, add_to_lineage(s, changes), err));
     bool delivery_continues = ledger_delivery(s->ledger).n > 0;
-    if (delivery_continues) return ST_OK;
-    const struct text deferred = {s->deferred.text, s->deferred.n};
-    TRY(counts_commit(s->counts, add_to_lineage(s, deferred), err));
-    buffer_close(&s->deferred);
-    return ST_OK;
+    return delivery_continues ? ST_OK : commit_deferred(s, err);
 }
 
 /* Advances the clock by a pass that is learnt: by its rows with data.time, and otherwise by the
@@ -256,6 +269,15 @@ enum status join_state_pass(struct join_state *s, const struct journal_record *r
     pthread_mutex_unlock(&s->lock);
     mem_free(note.bytes);
     return st;
+}
+
+/* The deferred changes are counted first, so that they neither keep nor bring back a group. */
+enum status join_state_erase(struct join_state *s, const char *column,
+                             const uint64_t *sorted_hashes, size_t n, uint64_t *n_groups,
+                             struct error *err)
+{
+    TRY(commit_deferred(s, err));
+    return counts_erase(s->counts, column, sorted_hashes, n, n_groups, err);
 }
 
 void join_state_cover(struct join_state *s, uint64_t pass)

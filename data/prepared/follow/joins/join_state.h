@@ -9,18 +9,32 @@
 
 #include <stdatomic.h>
 
+#include "common/base/log_clock.h"
 #include "data/prepared/follow/joins/ledger.h"
-#include "data/raw/join/counts.h"
+#include "data/raw/counts/counts.h"
+
+/* The two arrays of bytes that a checkpoint has of it. Release 0.3.0 stored only the first. */
+#define JOIN_STATE_ARRAY "joins"
+#define JOIN_COUNTS_ARRAY "counter_groups"
+struct stored_joins {
+    struct text state, counts;
+};
 
 struct join_state;
 /* `saved` is empty, or from join_state_save() under any configuration. The clock is stored apart
  * from it. The settings are borrowed. Close the result also after a failure. */
-enum status join_state_open(const struct settings *settings, struct text saved,
+enum status join_state_open(const struct settings *settings, struct stored_joins saved,
                             const struct log_clock *clock, struct join_state **out,
                             struct error *err) MUST_USE;
 void join_state_close(struct join_state *s);
-enum status join_state_save(struct join_state *s, struct buffer *out,
+/* The result is valid until the next such call, and later passes do not change it. */
+enum status join_state_save(struct join_state *s, struct stored_joins *out,
                             struct error *err) MUST_USE;
+/* Does counts_erase(), after it has counted the passes that were accepted later. No
+ * joiner may be open. */
+enum status join_state_erase(struct join_state *s, const char *column,
+                             const uint64_t *sorted_hashes, size_t n, uint64_t *n_groups,
+                             struct error *err) MUST_USE;
 
 /* Of the rows by data.time, or else of the pass's record. NaN if it is not known. */
 struct pass_time {
@@ -63,7 +77,7 @@ void join_state_release(struct join_state *s);
 /* Makes join_state_acquire() notice that `cancelled` has been set. */
 void join_state_interrupt(struct join_state *s);
 /* The joiner must have acquired the state for these, or for using the counts other than by
- * counts_find(). The lineage is a hash of all changes that have been counted. */
+ * counts_find(). The owner may read them at any time. The lineage is a hash of all changes that have been counted. */
 struct counts *join_state_counts(const struct join_state *s);
 uint64_t join_state_lineage(const struct join_state *s);
 const struct log_clock *join_state_clock(const struct join_state *s);

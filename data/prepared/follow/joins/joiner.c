@@ -90,9 +90,10 @@ void joiner_close(struct joiner *j)
 {
     if (!j) return;
     if (j->ledger && j->spec.watch) joiner_prune(j);
-    moment_scan_close(j->scan);
+    joiner_close_scans(j);
     for (size_t i = 0; j->joins && i < j->cfg->n_joins; i++)
         event_log_close(j->joins[i].log);
+    counter_reader_destroy(j->counters);
     delivery_close(&j->delivery);
     waiting_close(&j->waiting);
     buffer_close(&j->counted);
@@ -198,14 +199,24 @@ enum status joiner_columns(struct joiner *j, const struct source_cfg *source,
     return st;
 }
 
-static enum status check_expressions(const struct joiner *j, struct moments *m,
+static enum status parse_counters(struct joiner *j, struct error *err)
+{
+    size_t *which, n;
+    ARENA_ARRAY(&j->arena, which, j->cfg->n_counters + 1);
+    if (!which) return joiner_no_memory(err);
+    TRY(scan_reader_create(j->cfg, &j->followed.columns, which, &n, &j->counters, err));
+    for (size_t i = 0; i < n; i++)
+        for (size_t join = 0; join < j->cfg->n_joins; join++)
+            j->counts_late_events |= counter_reader_reads_log(j->counters, i, join);
+    return ST_OK;
+}
+
+static enum status check_expressions(struct joiner *j, struct moments *m,
                                      struct error *err)
 {
     const struct raw_columns *columns = &j->followed.columns;
-    struct moment_scan *trial;
-    const struct raw_followed plain = {.data = j->cfg, .columns = *columns};
-    TRY(moment_scan_open(&plain, 1, j->spec.cancelled, &trial, err));
-    moment_scan_close(trial);
+    if (!j->counters) TRY(parse_counters(j, err));
+    if (j->cfg->time.text) TRY(moments_add_time(m, j->cfg, columns, err));
     for (size_t i = 0; i < j->cfg->n_joins; i++)
         if (j->joins[i].log)
             TRY(moments_add_events(m, &j->cfg->joins[i], &j->cfg->time, columns, err));
@@ -230,7 +241,7 @@ enum status joiner_bind(struct joiner *j, const struct layout *layout, struct er
     TRY(st);
     for (size_t i = 0; i < j->cfg->n_joins; i++)
         if (j->joins[i].log)
-            TRY(event_log_bind(j->joins[i].log, layout, &j->tables[i], err));
+            TRY(event_log_bind(j->joins[i].log, layout, j->counters, &j->tables[i], err));
     j->schema = layout->schema;
     return ST_OK;
 }

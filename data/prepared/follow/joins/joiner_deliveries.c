@@ -41,29 +41,58 @@ bool joiner_is_old(struct joiner *j, const char *path)
                log_clock_now(&j->clock) - DELIVERIES_APART_S;
 }
 
+void joiner_close_scans(struct joiner *j)
+{
+    row_scan_close(j->scan);
+    row_scan_close(j->late_scan);
+    j->scan = j->late_scan = NULL;
+}
+
+static enum status open_scan(const struct joiner *j, bool is_late, struct row_scan **out,
+                             struct error *err)
+{
+    const struct row_scan_spec spec = {.followed = &j->followed,
+                                       .of_times = !is_late,
+                                       .of_counters = is_late == j->counts_late_events,
+                                       .threads = j->spec.threads,
+                                       .cancelled = j->spec.cancelled};
+    return row_scan_open(&spec, out, err);
+}
+
 /* Reads the times and keys of a delivery's rows into j->delivery, before any of them is
  * parsed. */
 static enum status scan(struct joiner *j, struct delivery_files files, struct error *err)
 {
-    if (!j->scan && pass_note_is_needed(j->cfg))
-        TRY(moment_scan_open(&j->followed, j->spec.threads, j->spec.cancelled, &j->scan,
-                             err));
+    if (!j->scan && pass_note_is_needed(j->cfg)) TRY(open_scan(j, false, &j->scan, err));
     TRY(delivery_scan(&j->delivery, files, j->cfg->n_counters, j->scan, err));
     j->is_timed = false;
-    TRY(read_clock(j, err));
-    return delivery_copy(&j->delivery, false, err);
+    return read_clock(j, err);
+}
+
+/* Loads the events of the scanned delivery, and completes the scan with them. */
+static enum status load_events(struct joiner *j, struct error *err)
+{
+    for (size_t i = 0; i < j->cfg->n_joins; i++)
+        if (j->joins[i].log)
+            TRY(event_log_load(j->joins[i].log, j->spec.replayed_run, err));
+    if (!j->counts_late_events) return ST_OK;
+    if (!j->late_scan) TRY(open_scan(j, true, &j->late_scan, err));
+    TRY(delivery_scan_counters(&j->delivery, ledger_delivery(j->ledger), j->late_scan,
+                               err));
+    /* Rows without a key or a time are tallied when they are parsed. */
+    for (size_t i = 0; i < j->cfg->n_joins; i++)
+        if (j->joins[i].log) events_take_unmatchable(j->tables[i]);
+    return ST_OK;
 }
 
 /* Makes the events and the counts those of the scanned delivery. */
 static enum status load(struct joiner *j, struct error *err)
 {
-    for (size_t i = 0; i < j->cfg->n_joins; i++)
-        if (j->joins[i].log)
-            TRY(event_log_load(j->joins[i].log, j->spec.replayed_run, err));
+    TRY(load_events(j, err));
     j->file = 0;
     if (j->cfg->n_counters) {
         if (!joiner_acquire(j)) return joiner_stopped(err);
-        enum status st = counts_begin(join_state_counts(j->spec.state), j->delivery.copy,
+        enum status st = counts_begin(join_state_counts(j->spec.state), j->delivery.lists,
                                       (struct text){j->counted.text, j->counted.n}, err);
         join_state_release(j->spec.state);
         TRY(st);
@@ -200,10 +229,11 @@ enum status joiner_note_delivery(struct joiner *j, struct error *err)
     if (!j->is_loaded) { /* earlier passes have all that will come of it */
         TRY(joiner_update_sides(j, false, err));
         TRY(scan(j, ledger_delivery(j->ledger), err));
+        if (j->counts_late_events) TRY(load_events(j, err));
         for (size_t i = 0; i < d->n_files; i++) d->taken[i] = true;
     }
-    TRY(delivery_copy(d, true, err));
-    return counts_end(j->cfg, d->copy, &j->counted, err);
+    delivery_keep_taken(d);
+    return counts_end(j->cfg, d->lists, &j->counted, err);
 }
 
 enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *err)
@@ -212,10 +242,10 @@ enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *
     j->entries = entries;
     j->ends_with_record = false;
     TRY(joiner_note_delivery(j, err));
-    struct moment_list rows = {0};
+    struct time_list rows = {0};
     if (j->is_loaded) {
-        TRY(delivery_copy(&j->delivery, true, err));
-        rows = j->delivery.copy[j->delivery.n_lists - 1];
+        delivery_keep_taken(&j->delivery);
+        rows = delivery_times(&j->delivery);
     }
     struct join_change end = {.kind = JOIN_END};
     end.end.used.v =

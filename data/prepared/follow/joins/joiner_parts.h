@@ -44,7 +44,10 @@ struct joiner {
     struct arena data_arena;
     bool data_is_current;
     uint64_t version;
-    struct moment_scan *scan;
+    struct counter_reader *counters;
+    /* If counters read late events, they have a scan of their own, once those are loaded. */
+    bool counts_late_events;
+    struct row_scan *scan, *late_scan;
 
     /* The ledger's delivery, if `is_loaded`. */
     bool is_loaded, said_no_time;
@@ -95,6 +98,8 @@ enum status joiner_update_sides(struct joiner *j, bool may_change,
 /* Call it before the ledger gets this change. */
 void joiner_outdate_sides(struct joiner *j, const struct side_change *change);
 
+/* They are opened again when they are needed, with the side tables of that time. */
+void joiner_close_scans(struct joiner *j);
 /* Adds the rows of the delivery's files that were taken to the note of the open pass. */
 enum status joiner_note_delivery(struct joiner *j, struct error *err) MUST_USE;
 

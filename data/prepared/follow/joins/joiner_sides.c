@@ -89,8 +89,7 @@ enum status joiner_update_sides(struct joiner *j, bool may_change, struct error 
         if (j->joins[i].side && (may_change || !has_copy(j, i)))
             TRY(await_side(j, i, err));
     if (j->data_is_current) return ST_OK;
-    moment_scan_close(j->scan);
-    j->scan = NULL;
+    joiner_close_scans(j);
     arena_close(&j->data_arena);
     TRY(ledger_data(j->ledger, s, UINT64_MAX, false, &j->data_arena, &j->data, err));
     j->data_is_current = true;

@@ -8,22 +8,27 @@
 #include "common/base/containers/array.h"
 #include "common/base/parallel.h"
 #include "data/prepared/follow/log_file.h"
+#include "data/raw/join/moments.h"
 #include "data/raw/raw_range.h"
 #include "data/raw/raw_reader.h"
 
 enum { RANGE_BYTES = 4 << 20, ROWS_PER_CHECK = 4096, SLACK_S = 60 };
 
 struct scanned_range {
-    struct moment_list rows; /* moments.n for each row */
+    struct buffer times; /* a double for each row */
+    struct buffer *sets; /* [n_counters] a record's tag is its row in the range */
+    uint64_t n_rows;
     bool cut;
 };
 
-struct moment_scan {
-    const struct raw_followed *followed;
-    size_t threads;
-    const _Atomic bool *cancelled;
-    struct moments moments;
-    size_t *list; /* [moments.n] to which each way belongs */
+struct row_scan {
+    struct row_scan_spec spec;
+    struct arena arena;
+    struct moments time; /* it has no way unless times are scanned */
+    struct counter_reader *reader;
+    size_t *which, n_counters; /* that are scanned */
+    const char **columns;      /* those of the time, then those of the counters */
+    size_t n_columns;
     char pattern[2 * PATH_MAX];
     const char *patterns[1];
     struct source_cfg source; /* of the current file */
@@ -33,7 +38,6 @@ struct moment_scan {
     struct scanned_range *results; /* [ranges.n] */
 };
 
-/* A counter is not computed if the rows have a column of its name. */
 static bool is_computed(const struct raw_columns *columns, const char *counter)
 {
     for (size_t i = 0; i < columns->n; i++)
@@ -42,141 +46,239 @@ static bool is_computed(const struct raw_columns *columns, const char *counter)
     return false;
 }
 
-static enum status add_ways(struct moment_scan *s, struct error *err)
+enum status scan_reader_create(const struct data_cfg *data,
+                               const struct raw_columns *columns, size_t *which,
+                               size_t *n, struct counter_reader **out, struct error *err)
 {
-    const struct data_cfg *data = s->followed->data;
-    const struct raw_columns *columns = &s->followed->columns;
-    s->list = mem_array(data->n_counters + 1, sizeof *s->list);
-    if (!s->list) return mem_error(err, "counters", data->n_counters);
-    for (size_t i = 0; i < data->n_counters; i++) {
-        if (!is_computed(columns, data->counters[i].name)) continue;
-        s->list[s->moments.n] = i;
-        TRY(moments_add_counter(&s->moments, &data->counters[i], columns, err));
-    }
-    s->list[s->moments.n] = data->n_counters;
-    return data->time.text ? moments_add_time(&s->moments, data, columns, err) : ST_OK;
+    *n = 0;
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (is_computed(columns, data->counters[i].name)) which[(*n)++] = i;
+    const struct counter_reader_spec spec = {
+        .data = data, .which = which, .n = *n, .known = columns};
+    return counter_reader_create(&spec, out, err);
 }
 
-enum status moment_scan_open(const struct raw_followed *followed, size_t threads,
-                             const _Atomic bool *cancelled, struct moment_scan **out,
-                             struct error *err)
+static enum status list_columns(struct row_scan *s, struct error *err)
 {
-    struct moment_scan *s = mem_zeroed(1, sizeof *s);
+    size_t n_read = 0;
+    const char *const *read =
+        s->reader ? counter_reader_columns(s->reader, &n_read) : NULL;
+    ARENA_ARRAY(&s->arena, s->columns, s->time.columns.n + n_read + 1);
+    TRY(arena_status(&s->arena, "counters", err));
+    for (size_t i = 0; i < s->time.columns.n; i++)
+        s->columns[s->n_columns++] = s->time.columns.v[i];
+    for (size_t i = 0; i < n_read; i++) s->columns[s->n_columns++] = read[i];
+    return ST_OK;
+}
+
+static enum status plan(struct row_scan *s, struct error *err)
+{
+    const struct data_cfg *data = s->spec.followed->data;
+    const struct raw_columns *columns = &s->spec.followed->columns;
+    ARENA_ARRAY(&s->arena, s->which, data->n_counters + 1);
+    TRY(arena_status(&s->arena, "counters", err));
+    if (s->spec.of_counters)
+        TRY(scan_reader_create(data, columns, s->which, &s->n_counters, &s->reader, err));
+    if (s->spec.of_times && data->time.text)
+        TRY(moments_add_time(&s->time, data, columns, err));
+    return list_columns(s, err);
+}
+
+enum status row_scan_open(const struct row_scan_spec *spec, struct row_scan **out,
+                          struct error *err)
+{
+    struct row_scan *s = mem_zeroed(1, sizeof *s);
     if (!s) return mem_error(err, "counters", sizeof *s);
-    s->followed = followed;
-    s->threads = threads;
-    s->cancelled = cancelled;
+    s->spec = *spec;
     s->ignored.max = INFINITY;
     s->patterns[0] = s->pattern;
-    s->source = followed->data->train;
+    s->source = spec->followed->data->train;
     s->source.files.v = s->patterns;
     s->source.files.n = 1;
-    enum status st = add_ways(s, err);
+    enum status st = plan(s, err);
     if (st == ST_OK)
         *out = s;
     else
-        moment_scan_close(s);
+        row_scan_close(s);
     return st;
 }
 
-void moment_scan_close(struct moment_scan *s)
+void row_scan_close(struct row_scan *s)
 {
     if (!s) return;
     raw_close(s->raw);
-    moments_close(&s->moments);
-    mem_free(s->list);
+    moments_close(&s->time);
+    counter_reader_destroy(s->reader);
+    arena_close(&s->arena);
     mem_free(s);
 }
 
-/* Collects the moments of each row of a range. A row whose values are bad gives none. */
-static enum status read_rows(const struct moment_scan *s, struct raw *reader,
-                             struct moment_scratch *scratch, struct scanned_range *out,
-                             struct error *err)
+/* ---- one range ---- */
+
+/* One thread's memory. */
+struct range_reader {
+    struct raw *raw;
+    struct moment_scratch scratch;
+    struct counter_reading *reading;
+    struct counter_row *rows; /* [n_counters] */
+};
+
+/* ST_DATA means a bad row, of which nothing is added. */
+static enum status add_row(const struct row_scan *s, struct range_reader *r,
+                           const struct raw_row *row, struct scanned_range *out,
+                           struct error *err)
 {
-    struct moment_list *l = &out->rows;
+    const struct counter_cfg *counters = s->spec.followed->data->counters;
+    struct moment at = {.time = NAN};
+    if (s->time.n) TRY(moments_read(&s->time, row->fields, &r->scratch, &at, err));
+    if (s->n_counters)
+        counter_reading_begin(r->reading, row->fields + s->time.columns.n, row->happened);
+    for (size_t i = 0; i < s->n_counters; i++) {
+        TRY(counter_read_query(r->reading, i, &r->rows[i], err));
+        TRY(counter_read_event(r->reading, i, &r->rows[i], err));
+    }
+    for (size_t i = 0; i < s->n_counters; i++)
+        if (r->rows[i].key)
+            counts_add_row(&counters[s->which[i]], &r->rows[i], out->n_rows,
+                           &out->sets[i]);
+    buffer_add(&out->times, &at.time, sizeof at.time);
+    out->n_rows++;
+    return ST_OK;
+}
+
+static enum status read_rows(const struct row_scan *s, struct range_reader *r,
+                             struct scanned_range *out, struct error *err)
+{
     struct raw_range_end end;
     for (size_t i = 0;; i++) {
         const struct raw_row *row;
-        if (i % ROWS_PER_CHECK == 0 && *s->cancelled)
+        if (i % ROWS_PER_CHECK == 0 && *s->spec.cancelled)
             return error_set(err, ST_STOPPED, "stopped on request");
-        TRY(raw_next(reader, &row, err));
+        TRY(raw_next(r->raw, &row, err));
         if (!row) break;
-        TRY(ARRAY_NEED(l->v, l->capacity, l->n + s->moments.n, "times of rows", err));
-        enum status st =
-            moments_read(&s->moments, row->fields, scratch, l->v + l->n, err);
-        if (st == ST_OK) l->n += s->moments.n;
+        enum status st = add_row(s, r, row, out, err);
         if (st != ST_DATA) TRY(st);
     }
-    TRY(raw_range_finish(reader, &end, err));
+    TRY(raw_range_finish(r->raw, &end, err));
     out->cut = end.cut;
-    return ST_OK;
+    bool failed = out->times.failed;
+    for (size_t i = 0; i < s->n_counters; i++) failed |= out->sets[i].failed;
+    return failed ? mem_error(err, "the rows of a delivery", out->times.n) : ST_OK;
+}
+
+static enum status read_range_with(const struct row_scan *s, struct range_reader *r,
+                                   size_t i, struct error *err)
+{
+    struct scanned_range *out = &s->results[i];
+    r->rows = mem_array(s->n_counters + 1, sizeof *r->rows);
+    out->sets = mem_zeroed(s->n_counters + 1, sizeof *out->sets);
+    if (!r->rows || !out->sets) return mem_error(err, "counters", s->n_counters);
+    if (s->n_counters) TRY(counter_reading_create(s->reader, &r->reading, err));
+    TRY(raw_take_range(r->raw, s->ranges.files[0], &s->ranges.v[i], err));
+    return read_rows(s, r, out, err);
 }
 
 static enum status read_range(void *arg, UNUSED size_t thread, size_t i,
                               struct error *err)
 {
-    const struct moment_scan *s = arg;
+    const struct row_scan *s = arg;
     struct bad_rows ignored = {.max = INFINITY};
-    struct moment_scratch scratch = {0};
-    struct raw *reader;
-    TRY(raw_share(s->raw, &ignored, &reader, err));
-    enum status st = raw_take_range(reader, s->ranges.files[0], &s->ranges.v[i], err);
-    if (st == ST_OK) st = read_rows(s, reader, &scratch, &s->results[i], err);
-    moment_scratch_close(&scratch);
-    raw_close(reader);
+    struct range_reader r = {0};
+    TRY(raw_share(s->raw, &ignored, &r.raw, err));
+    enum status st = read_range_with(s, &r, i, err);
+    counter_reading_destroy(r.reading);
+    mem_free(r.rows);
+    moment_scratch_close(&r.scratch);
+    raw_close(r.raw);
     return st;
 }
 
-/* Adds the scanned moments of the rows [file->from, file->end) to their lists, except those
- * without a key or a time. If the file has no end yet, it gets that of the scan. */
-static enum status append(const struct moment_scan *s, struct delivery_file *file,
-                          struct moment_list *lists, struct error *err)
+static void close_range(const struct row_scan *s, struct scanned_range *r)
 {
-    size_t n_ways = s->moments.n;
-    uint64_t seen = 0, end = file->end ? file->end : UINT64_MAX;
-    for (const struct scanned_range *r = s->results; r < s->results + s->ranges.n; r++) {
-        for (size_t i = 0; i < r->rows.n; i++) {
-            const struct moment m = r->rows.v[i];
-            struct moment_list *l = &lists[s->list[i % n_ways]];
-            uint64_t row = seen++ / n_ways;
-            if (row < file->from || row >= end || !m.key || isnan(m.time)) continue;
-            TRY(ARRAY_NEED(l->v, l->capacity, l->n + 1, "times of rows", err));
-            l->v[l->n++] = m;
-        }
+    for (size_t i = 0; r->sets && i < s->n_counters; i++) buffer_close(&r->sets[i]);
+    mem_free(r->sets);
+    buffer_close(&r->times);
+}
+
+/* ---- a file ---- */
+
+static bool has_row(const struct delivery_file *file, uint64_t row)
+{
+    return row >= file->from && (!file->end || row < file->end);
+}
+
+/* `first` is the number of the range's first row. The records lose their tags, which depend on how
+ * the file was divided. */
+static void append_set(struct buffer *set, const struct delivery_file *file,
+                       uint64_t first, struct buffer *to)
+{
+    for (size_t at = 0; at < set->n;) {
+        struct counter_record *record = (void *)(set->text + at);
+        bool is_wanted = has_row(file, first + record->tag);
+        record->tag = 0;
+        if (is_wanted) buffer_add(to, record, record->size);
+        at += record->size;
     }
-    if (!file->end) file->end = seen / n_ways;
+}
+
+static void append_times(const struct scanned_range *r, const struct delivery_file *file,
+                         uint64_t first, struct buffer *to)
+{
+    const double *times = (const void *)r->times.text;
+    for (size_t i = 0; i < r->n_rows; i++)
+        if (has_row(file, first + i) && !isnan(times[i]))
+            buffer_add(to, &times[i], sizeof *times);
+}
+
+/* Adds the rows [file->from, file->end) to the lists. If the file has no end yet, it gets that of
+ * the scan. */
+static enum status append(const struct row_scan *s, struct delivery_file *file,
+                          struct buffer *lists, struct error *err)
+{
+    size_t n_lists = s->spec.followed->data->n_counters + 1;
+    uint64_t first = 0;
+    for (const struct scanned_range *r = s->results; r < s->results + s->ranges.n; r++) {
+        for (size_t i = 0; i < s->n_counters; i++) {
+            append_set(&r->sets[i], file, first, &lists[s->which[i]]);
+            buffer_close(&r->sets[i]);
+        }
+        append_times(r, file, first, &lists[n_lists - 1]);
+        first += r->n_rows;
+    }
+    for (size_t i = 0; i < n_lists; i++)
+        if (lists[i].failed) return mem_error(err, "the rows of a delivery", lists[i].n);
+    if (!file->end) file->end = first;
     return ST_OK;
 }
 
 /* Appends nothing, and sets *cut, if a quoted cell crosses the end of a range. */
-static enum status read_ranges(struct moment_scan *s, uint64_t range_bytes,
-                               struct delivery_file *file, struct moment_list *lists,
+static enum status read_ranges(struct row_scan *s, uint64_t range_bytes,
+                               struct delivery_file *file, struct buffer *lists,
                                bool *cut, struct error *err)
 {
     TRY(raw_ranges_list(&s->source, range_bytes, &s->ranges, err));
     size_t n = s->ranges.n;
     s->results = mem_zeroed(n, sizeof *s->results);
-    enum status st = s->results ? parallel_for(s->threads, n, read_range, s, err)
+    enum status st = s->results ? parallel_for(s->spec.threads, n, read_range, s, err)
                                 : mem_error(err, "ranges of a file", n);
     *cut = false;
     for (size_t i = 0; st == ST_OK && i + 1 < n; i++) *cut |= s->results[i].cut;
     if (st == ST_OK && !*cut) st = append(s, file, lists, err);
-    for (size_t i = 0; s->results && i < n; i++) mem_free(s->results[i].rows.v);
+    for (size_t i = 0; s->results && i < n; i++) close_range(s, &s->results[i]);
     mem_free(s->results);
     raw_ranges_close(&s->ranges);
     return st;
 }
 
-enum status moment_scan_file(struct moment_scan *s, struct delivery_file *file,
-                             struct moment_list *lists, struct error *err)
+enum status row_scan_file(struct row_scan *s, struct delivery_file *file,
+                          struct buffer *lists, struct error *err)
 {
-    const struct raw_names *columns = &s->moments.columns;
     bool cut;
-    if (!s->moments.n) return ST_OK;
+    if (!s->time.n && !s->n_counters) return ST_OK;
     log_file_pattern(file->path, s->pattern);
     TRY(s->raw ? raw_switch(s->raw, &s->source, err)
-               : raw_open_followed(s->followed, &s->source, columns->v, NULL, columns->n,
-                                   &s->ignored, &s->raw, err));
+               : raw_open_followed(s->spec.followed, &s->source, s->columns, NULL,
+                                   s->n_columns, &s->ignored, &s->raw, err));
     TRY(read_ranges(s, RANGE_BYTES, file, lists, &cut, err));
     return cut ? read_ranges(s, UINT64_MAX, file, lists, &cut, err) : ST_OK;
 }

@@ -1,25 +1,42 @@
-/* Reads the times of a delivery's rows, and their moments for each counter, before the rows are
+/* Reads the times of a delivery's rows, and what they give each counter, before the rows are
  * parsed. Only the columns that these need are read. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_SCAN_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_SCAN_H
 
 #include <stdatomic.h>
 
+#include "common/base/log_clock.h"
 #include "common/store/records.h"
-#include "data/raw/join/counts.h"
+#include "data/raw/counts/counts.h"
 #include "data/raw/raw.h"
 
-struct moment_scan;
-/* The arguments are borrowed. Side tables are read with the first file, if they are needed. */
-enum status moment_scan_open(const struct raw_followed *followed, size_t threads,
-                             const _Atomic bool *cancelled, struct moment_scan **out,
-                             struct error *err) MUST_USE;
-void moment_scan_close(struct moment_scan *s);
+/* Makes a reader of the counters that are computed for rows with these columns. A counter is not
+ * computed if the rows have a column of its name. which[data->n_counters] gets the indices of
+ * those *n counters. */
+enum status scan_reader_create(const struct data_cfg *data,
+                               const struct raw_columns *columns, size_t *which,
+                               size_t *n, struct counter_reader **out,
+                               struct error *err) MUST_USE;
 
-/* Appends the moments of a file's rows to lists[n_counters + 1]: one for each
- * counter, then one for data.time. Bad rows and missing moments are left out. Sets the file's end, unless it has one. */
-enum status moment_scan_file(struct moment_scan *s, struct delivery_file *file,
-                             struct moment_list *lists, struct error *err) MUST_USE;
+struct row_scan_spec {
+    const struct raw_followed *followed;
+    bool of_times, of_counters;
+    size_t threads;
+    const _Atomic bool *cancelled;
+};
+
+struct row_scan;
+/* What the spec points to is borrowed. Side tables are read with the first file, if they are needed.
+ * Counters that read late events need the event logs to be loaded. */
+enum status row_scan_open(const struct row_scan_spec *spec, struct row_scan **out,
+                          struct error *err) MUST_USE;
+void row_scan_close(struct row_scan *s);
+
+/* Appends a file's rows to lists[n_counters + 1]: a set for each counter (counts.h), and then the
+ * doubles of data.time. Bad rows are left out, and so is a row from a list whose key or time it
+ * lacks. Sets the file's end, unless it has one. */
+enum status row_scan_file(struct row_scan *s, struct delivery_file *file,
+                          struct buffer *lists, struct error *err) MUST_USE;
 
 enum { ROWS_FOR_TIME = 1000 }; /* enough to tell when a file begins */
 

@@ -1,0 +1,85 @@
+/* The counters of a log that is followed: the states of their groups (data/feature/counters/), from
+ * one *delivery* to the next. If the deliveries come in the order of time, every row gets the value
+ * that it has in the finished log.
+ *
+ * Counting has two stages, because a pass may be set aside after it has been parsed.
+ * counts_begin() works out a delivery's values without changing the counts, and
+ * counts_commit() adds the deliveries of a pass once it is known to be trained on.
+ *
+ * A wrong time neither freezes nor empties a group (counts_time.c).
+ *
+ * Groups are forgotten when they are well past their gap, window or half-life, which changes no
+ * value. Beyond data.join_memory, those that had an event least recently are forgotten too. Both
+ * depend only on what has been committed. The work for a delivery follows its rows, and not the
+ * number of groups.
+ *
+ * counts_commit(), counts_load() and counts_erase() need the object to themselves. One thread may
+ * save and visit while another begins deliveries. Any number of threads may call counts_find(). */
+#ifndef MTPS_DATA_RAW_COUNTS_COUNTS_H
+#define MTPS_DATA_RAW_COUNTS_COUNTS_H
+
+#include "data/feature/counters/rows.h"
+
+struct counts;
+/* The configuration is borrowed. */
+enum status counts_create(const struct data_cfg *data, struct counts **out,
+                          struct error *err) MUST_USE;
+void counts_destroy(struct counts *c);
+
+/* ---- counting ---- */
+
+/* Appends a row to a set of one counter's rows (data/feature/counters/rows.h). */
+void counts_add_row(const struct counter_cfg *cfg, const struct counter_row *row,
+                    uint64_t tag, struct buffer *set);
+
+/* Works out the values of a delivery, which has a set for each counter: rows[data->n_counters].
+ * `changes` are those of the deliveries since the last commit. */
+enum status counts_begin(struct counts *c, const struct buffer *rows, struct text changes,
+                         struct error *err) MUST_USE;
+/* The value for a row of that delivery, whose key tells the counter. It is missing for any other
+ * row, and valid until the next delivery begins. */
+struct counter_value counts_find(const struct counts *c, uint64_t key, double time);
+
+/* Appends the sets of a delivery that has been read to the changes of its pass. */
+enum status counts_end(const struct data_cfg *data, const struct buffer *rows,
+                       struct buffer *changes, struct error *err) MUST_USE;
+
+/* Adds the changes of a pass, or none if it is set aside.
+ * Changes to counters with another definition are ignored. ST_DATA if they are damaged. */
+enum status counts_commit(struct counts *c, struct text changes,
+                          struct error *err) MUST_USE;
+
+/* ---- the committed groups ---- */
+
+uint64_t counts_groups(const struct counts *c);
+/* The time of the latest row that a counter holds, leaving out wrong times. NaN if it has none. */
+double counts_until(const struct counts *c, size_t counter);
+
+/* The state is valid during the call. It is empty if the group has been forgotten. */
+typedef enum status counts_visitor(void *arg, uint64_t key, struct text state,
+                                   struct error *err);
+/* Visits each group of a counter once, in no useful order. With `only_changed` these are the groups
+ * that have changed or been forgotten since counts_restart_changes(), which must have been called. */
+enum status counts_visit(const struct counts *c, size_t counter, bool only_changed,
+                         counts_visitor *visit, void *arg, struct error *err) MUST_USE;
+void counts_restart_changes(struct counts *c);
+
+/* Removes the groups in which an `of` that is just this column has one of n values, given by their
+ * counter_part(). Nothing of them stays in what is saved afterwards. *n_groups is their number.
+ * counts_restart_changes() must not have been called. */
+enum status counts_erase(struct counts *c, const char *column,
+                         const uint64_t *sorted_parts, size_t n, uint64_t *n_groups,
+                         struct error *err) MUST_USE;
+
+/* ---- saving and loading ---- */
+
+/* Appends a few bytes to `head`, and gives the groups. These stay as they are until the next call,
+ * whatever is committed meanwhile. */
+enum status counts_save(struct counts *c, struct buffer *head, struct text *groups,
+                        struct error *err) MUST_USE;
+/* Loads these into a new object, or the `head` that release 0.3.0 saved. A counter whose definition
+ * has changed starts from zero. ST_DATA if they are damaged. */
+enum status counts_load(struct counts *c, struct text head, struct text groups,
+                        struct error *err) MUST_USE;
+
+#endif
