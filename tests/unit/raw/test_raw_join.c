@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "data/feature/values/side_table.h"
 #include "common/base/mem.h"
+#include "data/feature/values/side_table.h"
 #include "tests/unit/raw/raw_sample.h"
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, raw_sample_setup, raw_sample_teardown)
@@ -159,7 +159,6 @@ static void test_unknown_key(void **state)
     assert_non_null(strstr(s->err.text, "u.csv: has no column 'user'"));
 }
 
-/* Slot text is no side table. */
 /* A cache keeps what it made of a row for the span of its match. */
 static void test_dated_lookup(UNUSED void **state)
 {
@@ -183,6 +182,7 @@ static void test_dated_lookup(UNUSED void **state)
     assert_int_equal(side_table_before(&t, 1, INFINITY).row, SIZE_MAX);
 }
 
+/* Slot text is no side table. */
 static void test_slot_side_table(void **state)
 {
     struct raw_sample *s = *state;
