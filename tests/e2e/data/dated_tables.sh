@@ -137,7 +137,7 @@ if ! nm -D "$lib" | grep -E '__(asan|tsan)_init' >/dev/null; then # Python lacks
 fi
 
 cp videos.csv videos.before
-awk -F, -v OFS=, 'NR > 1 { $2 += 7 } 1' videos.before >videos.csv
+awk -F, -v OFS=, 'NR > 1 { $2 += 40 } 1' videos.before >videos.csv
 expect_exit 0 "a delta whose table has only other times" "$MTPS" export "$trained" -o whole --with-joins --delta-from whole --version 1000
 expect_exit 0 "and a full export" "$MTPS" export "$trained" -o shifted --with-joins
 check "score alike" cmp <(scores shifted all.csv) <(scores whole all.csv)
