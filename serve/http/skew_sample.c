@@ -6,20 +6,9 @@
 
 #include "common/base/hash.h"
 #include "common/base/partition.h"
-#include "model/assemble/tables.h"
 #include "serve/infer/scorer.h"
 
 enum { MOST_ROWS = 16 }; /* of one request */
-
-/* A feature's deep table, or its wide one if it has no other. */
-static bool has_row(const struct mtps_model *m, size_t feature, uint64_t key)
-{
-    const struct model_tables *kinds = m->kinds;
-    const size_t *tables = kinds->deep[feature] ? kinds->deep_table : kinds->wide_table;
-    size_t table = tables[m->schema->features[feature].table], place;
-    lookup_places(&(struct lookup_request){&m->tables.v[table], &key, 1, &place}, 1);
-    return place != SIZE_MAX;
-}
 
 /* ---- training ---- */
 
@@ -51,7 +40,7 @@ static void deduce_training(struct skew_sampler *s)
     for (size_t f = 0; f < m->schema->n_features; f++) {
         const struct feature_plan *plan = &m->schema->plan->features[f];
         bool is_plain_id = plan->store == STORE_SINGLE && plan->from == FROM_COLUMN;
-        if (is_plain_id && !has_row(m, f, feature_missing_key()))
+        if (is_plain_id && loaded_is_unknown_id(m, f, feature_missing_key()))
             skew_sums_add(&s->training.sums[f][SKEW_MISSING], 0, 1);
     }
     for (size_t k = 0; k < m->settings->n_tasks; k++) {
@@ -102,10 +91,10 @@ static void count_feature(void *sampler, size_t feature, const uint64_t *keys, s
     s->n_values += n ? n : 1;
     if (!skew_add_keys(&s->request, feature, keys, n, s->weight)) return;
     for (size_t i = 0; i < n; i++) {
-        bool is_known = f->kind == FEATURE_ONE_HOT
-                            ? chunk_level(m, f->place, keys[i]) != ONE_HOT_NONE
-                            : has_row(m, feature, keys[i]);
-        skew_sums_add(&s->request.sums[feature][SKEW_UNKNOWN], !is_known, s->weight);
+        bool is_unknown = f->kind == FEATURE_ONE_HOT
+                              ? chunk_level(m, f->place, keys[i]) == ONE_HOT_NONE
+                              : loaded_is_unknown_id(m, feature, keys[i]);
+        skew_sums_add(&s->request.sums[feature][SKEW_UNKNOWN], is_unknown, s->weight);
     }
 }
 

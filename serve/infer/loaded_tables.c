@@ -114,3 +114,13 @@ enum status loaded_tables_open(struct mtps_model *m, bool check, struct error *e
     TRY(open_tables(m, check, err));
     return find_projected(m, check, err);
 }
+
+bool loaded_is_unknown_id(const struct mtps_model *m, size_t feature, uint64_t key)
+{
+    const struct model_tables *kinds = m->kinds;
+    size_t table = m->schema->features[feature].table, place;
+    if (!kinds->deep[feature] && !kinds->wide[feature]) return false;
+    table = kinds->deep[feature] ? kinds->deep_table[table] : kinds->wide_table[table];
+    lookup_places(&(struct lookup_request){&m->tables.v[table], &key, 1, &place}, 1);
+    return place == SIZE_MAX;
+}

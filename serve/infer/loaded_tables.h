@@ -22,4 +22,8 @@ struct loaded_tables {
 enum status loaded_tables_open(struct mtps_model *m, bool check,
                                struct error *err) MUST_USE;
 
+/* Whether this key of an id feature has no embedding row. A feature that only a cross reads has no
+ * table, and so no unknown id. */
+bool loaded_is_unknown_id(const struct mtps_model *m, size_t feature, uint64_t key);
+
 #endif

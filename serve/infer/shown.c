@@ -5,8 +5,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "model/assemble/tables.h"
-
 struct showing {
     const struct mtps_model *model;
     struct row_parser *parser; /* has read the row */
@@ -17,17 +15,6 @@ struct showing {
 static enum status no_memory(const struct showing *s)
 {
     return arena_status(s->arena, "the values of features", s->err);
-}
-
-/* A feature that only a cross reads has no table, and so no unknown id. */
-static bool is_unknown_id(const struct mtps_model *m, size_t feature, uint64_t key)
-{
-    const struct model_tables *kinds = m->kinds;
-    size_t table = m->schema->features[feature].table, place;
-    if (!kinds->deep[feature] && !kinds->wide[feature]) return false;
-    table = kinds->deep[feature] ? kinds->deep_table[table] : kinds->wide_table[table];
-    lookup_places(&(struct lookup_request){&m->tables.v[table], &key, 1, &place}, 1);
-    return place == SIZE_MAX;
 }
 
 /* Sets the value to the list of the feature's texts, and copies their weights. */
@@ -83,7 +70,7 @@ static enum status show_id(const struct showing *s, size_t feature,
     TRY(show_single(s, feature, out));
     TRY(feature_id(s->model->schema, feature, s->parser->fields, s->parser->scratch, &key,
                    s->err));
-    out->is_unknown = !out->is_missing && is_unknown_id(s->model, feature, key);
+    out->is_unknown = !out->is_missing && loaded_is_unknown_id(s->model, feature, key);
     return ST_OK;
 }
 
@@ -111,7 +98,7 @@ static enum status show_list(const struct showing *s, size_t feature,
     unsigned char *unknown = arena_take(s->arena, keys->n + 1, sizeof *unknown);
     if (!unknown) return no_memory(s);
     for (size_t i = 0; i < keys->n; i++) {
-        unknown[i] = is_unknown_id(s->model, feature, keys->v[i]);
+        unknown[i] = loaded_is_unknown_id(s->model, feature, keys->v[i]);
         out->is_unknown |= unknown[i];
     }
     out->unknown_items = unknown;
