@@ -52,7 +52,7 @@ nav:
       - Data: [formats.md, values.md, expressions.md, synth.md]
       - Training: [metrics.md, hot-start-rules.md, processors.md, mpi.md]
       - Following: [follow-rules.md, guard-rules.md, alerts.md]
-      - Interfaces: [http.md, skew.md, python-api.md, onnx.md]
+      - Interfaces: [http.md, requests.md, skew.md, python-api.md, onnx.md]
       - When in doubt: [troubleshooting.md, limits.md, glossary.md, results.md, tree/CHANGELOG.md, tree/SECURITY.md]
   - Internals:
       - Design: [internals/architecture.md, internals/reasons.md]

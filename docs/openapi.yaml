@@ -327,11 +327,32 @@ components:
               - {$ref: "#/components/schemas/Value"}
         - type: object
           additionalProperties: {type: array, items: {$ref: "#/components/schemas/Value"}}
+    Events:
+      description: The user's latest rows of the log, as an array of rows or an object of columns. They move that user's counters for this request.
+      anyOf:
+        - type: array
+          nullable: true
+          items: {type: object, additionalProperties: {$ref: "#/components/schemas/Value"}}
+        - type: object
+          additionalProperties: {type: array, items: {$ref: "#/components/schemas/Value"}}
+    WithFeatures: {type: boolean, nullable: true, description: Adds the values of the features to the response}
+    Features:
+      type: object
+      description: The value of each feature, after side tables, counters and expressions, and before defaults and transforms
+      additionalProperties:
+        type: object
+        required: [value, missing, unknown]
+        properties:
+          value: {$ref: "#/components/schemas/Value"}
+          missing: {type: boolean}
+          unknown: {type: boolean, description: "It has an id without an embedding row, or a level that training has not kept"}
+          unknown_items: {type: array, items: {type: string}, description: Those of a list of ids}
+          weights: {type: array, items: {type: number}, description: Those of a weighted list}
     Tensor:
       type: object
       required: [name, shape, datatype]
       properties:
-        name: {type: string, description: "The name of an input, or INPUT.lengths for the lengths of its lists"}
+        name: {type: string, description: "The name of an input, INPUT.lengths for the lengths of its lists, or events.COLUMN for a column of the events"}
         shape: {type: array, minItems: 1, maxItems: 2, items: {type: integer, minimum: 0}}
         datatype:
           type: string
@@ -358,7 +379,9 @@ components:
                 type: object
                 nullable: true
                 description: 'A member such as "params.a": 4 sets a parameter of the named scores for this request.'
-                properties: {binary_data_output: {type: boolean, nullable: true}}
+                properties:
+                  binary_data_output: {type: boolean, nullable: true}
+                  with_features: {type: boolean, nullable: true, description: "Adds the output mtps.features, with the JSON of Features for each row"}
               inputs: {type: array, items: {$ref: "#/components/schemas/Tensor"}}
               outputs:
                 type: array
@@ -386,6 +409,8 @@ components:
             additionalProperties: false
             properties:
               signature_name: {type: string, nullable: true, description: Ignored}
+              events: {$ref: "#/components/schemas/Events"}
+              with_features: {$ref: "#/components/schemas/WithFeatures"}
               context:
                 type: object
                 nullable: true
@@ -429,7 +454,7 @@ components:
               item:
                 type: string
                 nullable: true
-                description: The input that bare ids are values of. By default, the only one for which the user has no value.
+                description: The input that bare ids are values of. By default, the only one for which the user has no value, apart from the time.
               top_k: {type: integer, nullable: true, minimum: 0, description: "How many candidates to return. By default, all."}
               by:
                 type: string
@@ -441,6 +466,8 @@ components:
                 description: Other values for parameters of the named scores
                 additionalProperties: {$ref: "#/components/schemas/Param"}
               signature_name: {type: string, nullable: true, description: Ignored}
+              events: {$ref: "#/components/schemas/Events"}
+              with_features: {$ref: "#/components/schemas/WithFeatures"}
   responses:
     Error:
       description: An error that any endpoint can return (see the introduction)
@@ -486,6 +513,14 @@ components:
               platform: {type: string}
               inputs: {type: array, items: {$ref: "#/components/schemas/Description"}}
               outputs: {type: array, items: {$ref: "#/components/schemas/Description"}}
+              optional_inputs:
+                type: array
+                description: The columns that the bundle provides unless a request has them. Absent if there are none.
+                items: {$ref: "#/components/schemas/Description"}
+              event_inputs:
+                type: array
+                description: The columns that are read of events. Absent if the model takes none.
+                items: {$ref: "#/components/schemas/Description"}
               parameters:
                 type: object
                 description: Facts about the version, and "params.NAME" with the value of each parameter of the named scores
@@ -527,6 +562,7 @@ components:
           schema:
             type: object
             properties:
+              features: {type: array, items: {$ref: "#/components/schemas/Features"}}
               predictions:
                 type: array
                 items:
@@ -552,4 +588,5 @@ components:
                   type: object
                   properties:
                     index: {type: integer, description: "The candidate's place in the request, from 0"}
+                    features: {$ref: "#/components/schemas/Features"}
                     scores: {type: object, additionalProperties: {type: number, nullable: true}}

@@ -20,10 +20,12 @@ ACCEPTED = {
         {"instances": [USER | {"item": "i10"}, {"user": None}], "params": {"a": None}, "inputs": None},
         {"inputs": {"item": ["i10", None, {"b64": "aTM="}], "day": [1, True, "2"]}, "instances": None, "params": None},
         {"context": USER, "instances": [{"item": "i3"}], "params": {"a": "4"}, "signature_name": None},
+        {"instances": [USER | {"author": "a1"}], "events": [], "with_features": True},
     ],
     ":rank": [
         {"user": USER, "candidates": ["i10", None, 7], "examples": None, "top_k": None, "by": "boosted", "item": "item"},
         {"user": None, "inputs": {"item": ["i3", None]}, "candidates": None, "by": None, "params": {"a": 1}},
+        {"user": USER, "candidates": [{"item": "new", "boost": 2}], "events": None, "with_features": True},
     ],
     "/infer": [{"id": None, "inputs": [TENSOR], "outputs": None, "parameters": {"params.a": None}}],
 }
