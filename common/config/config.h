@@ -144,6 +144,8 @@ enum status check_settings(struct settings *s, struct error *err) MUST_USE;
 void check_values(struct settings *s);
 /* check_counters.c, called by it: also fills the time, kind and `settles` of each counter. */
 enum status check_counters(struct settings *s, struct error *err) MUST_USE;
+/* The counter of this name, or NULL. */
+const struct counter_cfg *counter_named(const struct data_cfg *data, const char *name);
 /* check_wide.c, called by it: the names of model.wide. */
 enum status check_wide(struct settings *s, struct error *err) MUST_USE;
 /* check_unused.c, called by it: warns about keys that have no effect. */

@@ -378,6 +378,19 @@ static const struct text *kept_pieces(const struct feature_cfg *c,
     return first;
 }
 
+/* A list whose ids are hashed already. */
+static enum status copy_keys(const struct feature_cfg *c, const struct raw_typed *list,
+                             struct feature_keys *out, struct error *err)
+{
+    size_t n = c->max_len && list->n > c->max_len ? c->max_len : list->n;
+    out->n = 0;
+    out->weights = NULL;
+    TRY(ARRAY_NEED(out->v, out->max, n, "items of a list", err));
+    memcpy(out->v, list->keys + (c->keep == KEEP_LAST ? list->n - n : 0), n * sizeof *out->v);
+    out->n = n;
+    return ST_OK;
+}
+
 enum status feature_ids(const struct schema *s, size_t feature,
                         const struct raw_field *fields, struct feature_scratch *x,
                         struct feature_keys *out, struct error *err)
@@ -385,6 +398,9 @@ enum status feature_ids(const struct schema *s, size_t feature,
     const struct feature_cfg *c = s->features[feature].cfg;
     char buf[ID_TEXT];
     size_t n;
+    const struct feature_plan *p = &s->plan->features[feature];
+    const struct raw_typed *typed = p->from == FROM_COLUMN ? fields[p->column].typed : NULL;
+    if (typed && typed->keys) return copy_keys(c, typed, out, err);
     TRY(list_pieces(s, feature, fields, x, buf, &n, err));
     const struct text *pieces = kept_pieces(c, x, &n);
     out->n = 0;

@@ -44,6 +44,10 @@ static enum column_use use_of_feature(const struct schema *s, size_t feature)
     const struct schema_feature *f = &s->features[feature];
     if (p->store == STORE_NUMBER) return p->width > 1 ? COLUMN_VECTOR : COLUMN_FLOAT;
     if (p->store == STORE_SINGLE && f->cfg->key == KEY_HASH) return COLUMN_KEY;
+    bool is_hashed_list = p->store == STORE_MULTI && f->cfg->key == KEY_HASH;
+    if (is_hashed_list && schema_column_is_list(s, p->column) &&
+        schema_computes(s, s->plan->columns[p->column].name))
+        return COLUMN_KEYS;
     bool items = p->store == STORE_MULTI && f->cfg->split && !f->weighted &&
                  values_normalized(&s->settings->data.values);
     return items ? COLUMN_ITEMS : COLUMN_TEXT;

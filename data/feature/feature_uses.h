@@ -14,6 +14,7 @@ enum column_use {
     COLUMN_NUMBER, /* a number that an expression reads exactly */
     COLUMN_KEY,    /* a single id that is hashed */
     COLUMN_VECTOR,
+    COLUMN_KEYS, /* the list of a counter, whose ids are hashed */
     COLUMN_ITEMS /* the ids of a list without weights, under data.values: normalized */
 };
 
@@ -22,6 +23,7 @@ struct raw_typed {
     struct value number;      /* finite */
     const float *vector;      /* [n]; finite, or NaN for a missing element */
     const struct text *items; /* [n]; trimmed, and none is missing */
+    const uint64_t *keys;     /* [n] hash_id() of each; `items` is then NULL */
     size_t n;
     uint64_t key; /* from feature_uses_key() */
 };

@@ -535,7 +535,8 @@ static void place_id(struct schema *s, struct schema_feature *f, struct feature_
     plan->ids[s->n_ids++] = (size_t)(f - s->features);
     f->table = table_index(s, table_of(f));
     f->width = s->tables[f->table]->dim;
-    f->multi = (c->multi || c->split) && !c->bucketize && p->from != FROM_CROSS;
+    bool is_list = p->from == FROM_COLUMN && schema_column_is_list(s, p->column);
+    f->multi = (c->multi || c->split || is_list) && !c->bucketize && p->from != FROM_CROSS;
     f->weighted = f->multi && c->weight_split;
     f->pool = c->pool;
     if (c->bucketize) {
@@ -655,6 +656,7 @@ static enum status build(struct schema *s, const struct raw_columns *columns,
     if (features) TRY(build_features(s, purpose, err));
     TRY(find_group(s, err));
     if (s->settings->ranking.scores.n && purpose != FOR_SCORING) TRY(check_scores(s, err));
+    TRY(schema_check_counters(s, err));
     schema_mark_training_columns(s);
     s->plan->text = schema_describe(s);
     return s->plan->text ? ST_OK : no_memory(err);

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "common/config/config.h"
 #include "data/feature/schema_plan.h"
 
 /* ---- texts ---- */
@@ -36,14 +37,6 @@ static bool same_expression(const char *a, const char *b)
 }
 
 /* ---- columns that the configuration makes ---- */
-
-static const struct counter_cfg *find_counter(const struct schema *s, const char *column)
-{
-    const struct data_cfg *data = &s->settings->data;
-    for (size_t i = 0; i < data->n_counters; i++)
-        if (!strcmp(data->counters[i].name, column)) return &data->counters[i];
-    return NULL;
-}
 
 static bool same_counter(const struct counter_cfg *a, const struct counter_cfg *b)
 {
@@ -87,8 +80,8 @@ static const char *other_column(const struct schema *a, size_t i, const struct s
 {
     const struct schema_column *x = &a->plan->columns[i], *y = &b->plan->columns[j];
     const struct data_cfg *da = &a->settings->data, *db = &b->settings->data;
-    const struct counter_cfg *ca = find_counter(a, x->name),
-                             *cb = find_counter(b, y->name);
+    const struct counter_cfg *ca = counter_named(da, x->name),
+                             *cb = counter_named(db, y->name);
     if (ca && cb && !same_counter(ca, cb)) return "data.counters";
     if (other_items(&da->train.items, &db->train.items, x->name))
         return "data.train.items";

@@ -82,6 +82,14 @@ int schema_owner(struct schema_plan *p, const char *name);
 
 /* Finds the parts of crosses and the targets of attention, once all features are placed. */
 enum status schema_link_features(struct schema *s, struct error *err) MUST_USE;
+/* Whether one of the schema's columns is a counter's list, be it computed or given. */
+bool schema_column_is_list(const struct schema *s, size_t column);
+/* Whether the schema reads the counter of this name, and the data has no such column. */
+bool schema_computes(const struct schema *s, const char *counter);
+/* Whether a counter that it computes may read the event log data.joins[join]. */
+bool schema_counts_events(const struct schema *s, size_t join);
+/* Refuses a list where a number is needed, and a counter that would leak an outcome. */
+enum status schema_check_counters(const struct schema *s, struct error *err) MUST_USE;
 /* Sets for_training of the columns that only row weights and features for training read. */
 void schema_mark_training_columns(struct schema *s);
 

@@ -22,8 +22,10 @@ mtps_library(raw
     format/raw_sparse.c format/raw_split.c format/raw_text_rows.c
     io/source_archive.c io/source_compress.c io/source_decode.c io/source_file.c io/source_foreign.c
     io/source_guard.c io/source_gzip.c io/source_hash.c io/source_lines.c io/source_readahead.c
+    join/counter_history.c join/counter_lines.c join/counter_pieces.c join/counter_plan.c
+    join/counter_scan.c join/counter_values.c
     join/counter_warnings.c join/events.c join/join_warnings.c join/list_stats.c join/moments.c
-    join/raw_counters.c join/raw_join.c join/record_exchange.c join/records.c join/stored_stats.c
+    join/raw_counters.c join/raw_join.c join/record_exchange.c join/spool.c join/stored_stats.c
     listing/listing.c listing/names.c listing/storage.c listing/table_log.c listing/tables.c
     join/row_time.c join/side_index.c join/stretches.c
     parquet/arrow_batch.c parquet/arrow_rows.c parquet/arrow_text.c parquet/parquet_decoder.c

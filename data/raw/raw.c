@@ -37,6 +37,7 @@ struct joined {
 struct counted {
     struct raw_counters *table; /* NULL: nobody needs any */
     size_t *which;              /* [n] of data->counters */
+    enum column_use *uses;      /* [n] */
     size_t n;
     struct raw_counters_cursor place;
     struct raw_counters_row row; /* the current one */
@@ -94,6 +95,8 @@ void raw_close(struct raw *r)
     counts_lookup_close(&r->lookup);
     if (!r->shared) raw_counters_destroy(r->counted.table);
     raw_counters_cursor_close(&r->counted.place);
+    for (size_t i = 0; r->counted.row.cells && i < r->counted.n; i++)
+        counter_cell_close(&r->counted.row.cells[i]);
     arena_close(&r->arena);
     mem_free(r);
 }
@@ -111,8 +114,8 @@ static enum status allocate(struct raw *r, struct error *err)
     ARENA_ARRAY(&r->arena, r->happened, n_joins);
     ARENA_ARRAY(&r->arena, r->now, r->moments.n);
     ARENA_ARRAY(&r->arena, r->counted.which, r->data->n_counters);
-    ARENA_ARRAY(&r->arena, r->counted.row.digits, r->data->n_counters);
-    ARENA_ARRAY(&r->arena, r->counted.row.texts, r->data->n_counters);
+    ARENA_ARRAY(&r->arena, r->counted.uses, r->data->n_counters);
+    ARENA_ARRAY(&r->arena, r->counted.row.cells, r->data->n_counters);
     ARENA_ARRAY(&r->arena, r->counted.row.fields, r->data->n_counters);
     TRY(arena_status(&r->arena, "raw columns", err));
     for (size_t j = 0; j < n_joins; j++) {
@@ -425,7 +428,8 @@ bool raw_has_counters(const struct raw *r)
 enum status raw_count(struct raw *r, const struct source_cfg *source,
                       const struct raw_assignment *assignment, bool *cut, struct error *err)
 {
-    const struct raw_counters_spec spec = {r->data, source, r->counted.which, r->counted.n};
+    const struct raw_counters_spec spec = {r->data, source, r->counted.which, r->counted.n,
+                                           r->counted.uses};
     raw_counters_destroy(r->counted.table);
     r->counted.table = NULL;
     return raw_counters_create(&spec, assignment, cut, &r->counted.table, err);
@@ -437,7 +441,7 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
 {
     struct raw *r = NULL;
     TRY(raw_open_uncounted(data, source, columns, missing, NULL, n, bad, &r, err));
-    const struct raw_counters_spec spec = {data, source, r->counted.which, r->counted.n};
+    const struct raw_counters_spec spec = {data, source, r->counted.which, r->counted.n, NULL};
     enum status st = spec.n ? raw_counters_of_files(&spec, &r->counted.table, err) : ST_OK;
     if (st == ST_OK)
         *out = r;
@@ -448,6 +452,16 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
 
 /* ---- for several threads ---- */
 
+static void set_counter_uses(struct raw *r, const enum column_use *uses)
+{
+    enum column_use *own = r->counted.uses;
+    for (size_t i = 0; i < r->n_asked; i++)
+        if (r->columns[i].owner == COLUMN_OF_COUNTER) own[r->columns[i].place] = uses[i];
+    for (size_t i = 0; i < r->n_asked; i++)
+        if (r->columns[i].owner == COLUMN_OF_COUNTER)
+            own[r->columns[i].place] = feature_uses_merge(own[r->columns[i].place], uses[i]);
+}
+
 enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct error *err)
 {
     enum column_use *main;
@@ -456,6 +470,7 @@ enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct erro
     /* Several of the columns may be one column of the main rows, which may also be a key. */
     for (size_t i = 0; i < r->n_asked; i++)
         if (r->columns[i].owner == -1) main[r->columns[i].place] = uses[i];
+    set_counter_uses(r, uses);
     for (size_t i = 0; i < r->n; i++) {
         struct owned_column c = r->columns[i];
         if (c.owner != -1) continue;

@@ -8,6 +8,13 @@
 /* Shorter periods could not be told apart in a time that is stored in seconds since 1970. */
 static const double SHORTEST_PERIOD = 1e-3;
 
+const struct counter_cfg *counter_named(const struct data_cfg *data, const char *name)
+{
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (!strcmp(data->counters[i].name, name)) return &data->counters[i];
+    return NULL;
+}
+
 static enum status refuse(const struct counter_cfg *c, const char *why, const char *hint,
                           struct error *err)
 {
@@ -64,9 +71,8 @@ static double longest_wait(const struct data_cfg *d)
 static enum status check_counter(const struct data_cfg *d, struct counter_cfg *c,
                                  struct error *err)
 {
-    for (const struct counter_cfg *other = d->counters; other < c; other++)
-        if (!strcmp(c->name, other->name))
-            return config_fail(err, c->at, "data.counters: \"%s\" is given twice", c->name);
+    if (counter_named(d, c->name) != c)
+        return config_fail(err, c->at, "data.counters: \"%s\" is given twice", c->name);
     if (!c->time.text) c->time = d->time;
     if (!c->time.text)
         return refuse(c, "the time of a row is not known",

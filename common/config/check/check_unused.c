@@ -65,13 +65,24 @@ static enum status check_reading(struct settings *s, struct error *err)
 
 /* ---- features and tasks ---- */
 
+static bool is_list(const struct settings *s, const struct feature_cfg *f)
+{
+    bool found = f->split || f->multi;
+    for (size_t i = 0; i < f->names.n; i++) {
+        const struct counter_cfg *c = counter_named(&s->data, f->column ? f->column : f->names.v[i]);
+        found |= c && c->kind == COUNTER_LIST;
+    }
+    return found;
+}
+
 /* Returns the first key of the feature that has no effect, or NULL. */
-static const char *unused_feature_key(const struct feature_cfg *f, const char **reason)
+static const char *unused_feature_key(const struct settings *s, const struct feature_cfg *f,
+                                      const char **reason)
 {
     if (f->kind != FEATURE_ID) return NULL;
     *reason = "without `split`, because the feature is a single id";
-    if (!f->split && !f->multi && f->max_len) return "max_len";
-    if (!f->split && !f->multi && (f->pool == POOL_MEAN || f->pool == POOL_SQRTN))
+    if (!is_list(s, f) && f->max_len) return "max_len";
+    if (!is_list(s, f) && (f->pool == POOL_MEAN || f->pool == POOL_SQRTN))
         return "pool";
     *reason = "without max_len";
     if (f->keep != KEEP_FIRST && !f->max_len) return "keep";
@@ -86,7 +97,7 @@ static enum status check_elements(struct settings *s, struct error *err)
 {
     for (size_t i = 0; i < s->n_features; i++) {
         const struct feature_cfg *f = &s->features[i];
-        const char *reason, *key = unused_feature_key(f, &reason);
+        const char *reason, *key = unused_feature_key(s, f, &reason);
         if (key)
             TRY(config_warn(s, err, f->at, "features.%s.%s has no effect %s",
                             f->names.v[0], key, reason));

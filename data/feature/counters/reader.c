@@ -477,3 +477,11 @@ enum status counter_cell_set(struct counter_cell *cell, const struct counter_val
         out->typed ? (struct text){"", 0} : value_id_text(&cell->typed.number, cell->digits);
     return ST_OK;
 }
+
+void counter_cell_set_keys(struct counter_cell *cell, const uint64_t *keys, size_t n,
+                           struct raw_field *out)
+{
+    cell->text = (struct text){"", 0};
+    cell->typed = (struct raw_typed){.keys = keys, .n = n};
+    *out = (struct raw_field){.v = &cell->text, .n = 1, .typed = &cell->typed};
+}

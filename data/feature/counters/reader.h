@@ -81,5 +81,8 @@ void counter_cell_close(struct counter_cell *cell);
 enum status counter_cell_set(struct counter_cell *cell, const struct counter_value *value,
                              enum column_use use, struct raw_field *out,
                              struct error *err) MUST_USE;
+/* The same for a list of COLUMN_KEYS, which has the hashes of its n ids, at least one. */
+void counter_cell_set_keys(struct counter_cell *cell, const uint64_t *keys, size_t n,
+                           struct raw_field *out);
 
 #endif

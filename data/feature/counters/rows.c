@@ -51,15 +51,10 @@ static size_t bytes_before_ids(struct counter_family family)
            family.n * sizeof(struct stored_event);
 }
 
-static const uint64_t *parts_of(const struct counter_record *r)
-{
-    return (const void *)(r + 1);
-}
-
 static const struct stored_event *events_of(struct counter_family family,
                                             const struct counter_record *r)
 {
-    return (const void *)(parts_of(r) + n_parts(family));
+    return (const void *)(counter_record_parts(r) + n_parts(family));
 }
 
 static const struct counter_record *record_at(struct text set, size_t at)
@@ -293,7 +288,7 @@ static enum status gather_events(struct rows_run *run, const struct timed_row *r
         struct counter_lane *lane = &run->lanes[i];
         TRY(ARRAY_NEED(lane->events, lane->capacity, n, "the events of a group", err));
         lane->n_events = 0;
-        lane->group = (struct counter_group){i, lane->seed, parts_of(rows->record)};
+        lane->group = (struct counter_group){i, lane->seed, counter_record_parts(rows->record)};
         for (size_t k = 0; k < n_parts(family); k++)
             lane->group.key = counter_key_add_part(lane->group.key, lane->group.parts[k]);
     }

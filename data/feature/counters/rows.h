@@ -27,6 +27,12 @@ struct counter_record {
     uint64_t tag; /* the caller's name for the row */
 };
 
+/* The parts of its key follow it. */
+static inline const uint64_t *counter_record_parts(const struct counter_record *r)
+{
+    return (const void *)(r + 1);
+}
+
 /* A row with this tag gives its events, but gets no values. */
 #define COUNTER_NO_TAG UINT64_MAX
 

@@ -41,6 +41,10 @@ struct counter_value {
     double number;     /* NaN: missing, or a list */
     struct text items; /* of a list, the oldest first; read them with counter_items_next() */
     size_t n_items;
+    /* The lists of one walk are stretches of one series of ids. These tell the byte at which this
+     * list ends in that series, and whether the walk has given a list before. */
+    uint64_t items_end;
+    bool is_continued;
 };
 
 /* Takes the first id off the items, which are not empty. */
@@ -63,6 +67,8 @@ struct counter_walk {
     size_t n_folded;   /* buckets, or items */
     struct buffer ids; /* the items are those from first_id on */
     size_t first_id;
+    uint64_t n_dropped; /* bytes that were before `ids` */
+    bool has_given_list;
     /* The events that are not folded yet: those of the state, and the others. */
     const struct counter_pending *pending, *pending_end;
     struct text pending_ids;

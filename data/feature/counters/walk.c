@@ -62,6 +62,7 @@ static void drop_oldest_item(struct counter_walk *w)
     w->first_id = w->ids.n - rest.n;
     if (w->first_id < DROPPED_ID_BYTES || w->first_id < rest.n) return;
     memmove(w->ids.text, rest.s, rest.n);
+    w->n_dropped += w->first_id;
     w->ids.n = rest.n;
     w->first_id = 0;
 }
@@ -157,6 +158,7 @@ static void fold_since_gap(struct counter_walk *w, const struct counter_event *e
 {
     if (starts_anew(w, e->known)) {
         w->n = w->sum = 0;
+        w->n_dropped += w->ids.n;
         w->n_folded = w->first_id = w->ids.n = 0;
     }
     w->n += 1;
@@ -220,7 +222,8 @@ void counter_walk_begin(struct counter_walk *w, const struct counter_cfg *cfg,
     w->pending_end = l.head->n_pending ? l.pending + l.head->n_pending : l.pending;
     w->events = events;
     w->events_end = n ? events + n : events;
-    w->first_id = 0;
+    w->first_id = w->n_dropped = 0;
+    w->has_given_list = false;
     if (w->ids.n || w->ids.failed) buffer_clear(&w->ids);
     if (cfg->kind == COUNTER_LIST)
         begin_list(w, l.ids);
@@ -273,6 +276,9 @@ enum status counter_walk_value(struct counter_walk *w, double time, double prior
         return ST_OK;
     }
     if (w->ids.failed) return mem_error(err, "a counter's list", w->ids.n);
+    out->items_end = w->n_dropped + w->ids.n;
+    out->is_continued = w->has_given_list;
+    w->has_given_list = true;
     if (starts_anew(w, time)) return ST_OK;
     out->items = folded_items(w);
     out->n_items = w->n_folded;

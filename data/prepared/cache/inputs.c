@@ -11,6 +11,7 @@
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/raw/convert/raw_convert.h"
+#include "data/raw/join/counter_history.h"
 #include "data/raw/join/stored_stats.h"
 
 /* One pass shuffles ranges, so they are small, but not more than this many. */
@@ -89,10 +90,12 @@ static enum status add_files(const struct dataset_spec *spec,
     return st;
 }
 
-/* Rows that are only scored are not joined with events. */
+/* Rows that are only scored are not joined with events, unless a counter reads those. */
 static bool is_read(const struct dataset_spec *spec, const struct join_cfg *join)
 {
-    return !join->events.given || !spec->schema->plan->labels_optional;
+    const struct schema *s = spec->schema;
+    return !join->events.given || !s->plan->labels_optional ||
+           schema_counts_events(s, (size_t)(join - s->settings->data.joins));
 }
 
 static enum status add_side_tables(const struct dataset_spec *spec, struct source_hash *h,
@@ -208,6 +211,16 @@ static enum status pack_side_files(const struct dataset_spec *spec, struct buffe
         mem_free(files);
         *n_all += n;
     }
+    const struct source_cfg *earlier[COUNTER_MOST_EARLIER];
+    for (size_t i = counter_earlier_sources(data, spec->source, earlier); i--;) {
+        const char **files;
+        size_t n;
+        enum status st = raw_expand(earlier[i], &files, &n, err);
+        if (st != ST_OK) return error_wrap(err, st, "data.eval_counters: continued");
+        pack_files(spec, files, n, out);
+        mem_free(files);
+        *n_all += n;
+    }
     return ST_OK;
 }
 
@@ -224,8 +237,14 @@ static enum status hash_meaning(const struct dataset_spec *spec, struct source_h
         source_hash_text(h, where ? where : "");
     }
     TRY(add_side_tables(spec, h, &parquet, err));
-    /* A counter depends on the rows of all files. */
-    return data->n_counters ? add_files(spec, spec->source, h, &parquet, err) : ST_OK;
+    /* A counter depends on the rows of all files, and on those that come before them. */
+    if (!data->n_counters) return ST_OK;
+    const struct source_cfg *earlier[COUNTER_MOST_EARLIER];
+    for (size_t i = counter_earlier_sources(data, spec->source, earlier); i--;) {
+        inputs_hash_form(h, earlier[i]);
+        TRY(add_files(spec, earlier[i], h, &parquet, err));
+    }
+    return add_files(spec, spec->source, h, &parquet, err);
 }
 
 static enum status pack_list(const struct dataset_spec *spec, const struct raw_ranges *r,

@@ -64,8 +64,10 @@ void counter_warn_labels(const struct schema *schema)
     for (size_t i = 0; i < data->n_counters; i++) {
         const struct counter_cfg *c = &data->counters[i];
         if (!is_counted(schema->plan, &columns, c->name)) continue;
-        for (size_t k = 0; k < c->of.n; k++) warn_label(schema, c, "of", c->of.v[k]);
-        warn_label(schema, c, "time", c->time.text);
+        /* Other counters are refused instead (data/feature/schema_counters.c). */
+        for (size_t k = 0; counter_is_plain(c) && k < c->of.n; k++)
+            warn_label(schema, c, "of", c->of.v[k]);
+        if (counter_is_plain(c)) warn_label(schema, c, "time", c->time.text);
         if (data->negatives.sampled < 1)
             log_line(
                 LOG_WARN, "data",
@@ -116,11 +118,11 @@ void counter_warn_restart(const struct schema *schema, const struct source_cfg *
     size_t shared;
     for (size_t i = 0; i < data->n_counters; i++)
         counted |= is_counted(schema->plan, columns, data->counters[i].name);
+    if (data->eval_counters == EVAL_COUNTERS_CONTINUED) return;
     if (!counted || same_first_file(source, &data->train)) return;
     if (raw_common_files(source, &data->train, &shared, NULL) != ST_OK || shared) return;
     log_line(LOG_WARN, "data",
              "%s: counters start at zero because this source does not include the files "
-             "of data.train; to count earlier rows, add their files to the source and "
-             "filter those rows out with `where`",
+             "of data.train; to go on from those, set data.eval_counters: continued",
              source->files.v[0]);
 }

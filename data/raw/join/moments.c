@@ -3,7 +3,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/text/raw_text.h"
-#include "data/feature/counter.h"
+#include "data/feature/counters/key.h"
 
 /* An expression, and the indices of its inputs among the columns that are read. */
 struct moment_expr {
@@ -74,21 +74,6 @@ static enum status add(struct moments *m, struct moment_way way,
         st = parse(m, &text, known, &w->of[w->n_of++], err);
     }
     return st == ST_OK ? st : error_wrap(err, st, "%s", w->what);
-}
-
-enum status moments_add_counter(struct moments *m, const struct counter_cfg *cfg,
-                                const struct raw_columns *known, struct error *err)
-{
-    const struct moment_way way = {
-        .what = arena_printf(&m->arena, "data.counters, %s", cfg->name),
-        .seed = counter_key_begin(cfg->name)};
-    if (!way.what) return mem_error(err, "counters", 1);
-    enum status st = add(m, way, &cfg->time, NULL, &cfg->of, known, err);
-    if (st != ST_USAGE) return st;
-    return error_hint(err, st,
-                      "alternatively, provide the counter's values as a column named %s "
-                      "in the data",
-                      cfg->name);
 }
 
 enum status moments_add_events(struct moments *m, const struct join_cfg *cfg,

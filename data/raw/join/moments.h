@@ -1,5 +1,5 @@
-/* Reads *moments* from rows: a key, which is the hash of some expressions, and a time. Counters
- * and event logs see rows only as moments. */
+/* Reads *moments* from rows: a key, which is the hash of some expressions, and a time. Event logs
+ * see rows only as moments. */
 #ifndef MTPS_DATA_RAW_JOIN_MOMENTS_H
 #define MTPS_DATA_RAW_JOIN_MOMENTS_H
 
@@ -24,9 +24,6 @@ struct moments {
 void moments_close(struct moments *m);
 
 /* These add a way. `known` has the columns of the rows, and the configuration is borrowed. */
-enum status moments_add_counter(struct moments *m, const struct counter_cfg *cfg,
-                                const struct raw_columns *known,
-                                struct error *err) MUST_USE;
 /* The key of an event log, with the time of either an event or a row. */
 enum status moments_add_events(struct moments *m, const struct join_cfg *cfg,
                                const struct text_cfg *time,

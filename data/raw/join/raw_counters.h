@@ -1,26 +1,29 @@
-/* Columns computed from earlier rows (data.counters): the number of rows with the same
- * values, or the time since the last of them.
+/* The counters of a finished log: columns that are computed from earlier rows
+ * (data/feature/counters/state.h).
  *
- * All rows of a source's files count, whatever its `where` says. Only rows with a
- * strictly earlier time count, so the order of rows and files does not matter, and
- * rows with the same time, such as the items of one page, do not see each other. A
- * file listed twice counts once. A row without a time or without one of the values
- * gets no counter and is not counted. A row whose time cannot be parsed is a bad row. */
+ * All rows of a source's files count, whatever its `where` says. The values depend neither on the
+ * order of rows and files nor on the team. A file listed twice counts once. A row without a time
+ * or without one of the values of `of` gets no counter and is not counted. A row of which a counter
+ * cannot parse a value is a bad row.
+ *
+ * Each member takes at most about data.join_memory (counter_plan.h). What exceeds it goes to
+ * temporary files in data.cache, or in $TMPDIR if that folder is not writable. */
 #ifndef MTPS_DATA_RAW_JOIN_RAW_COUNTERS_H
 #define MTPS_DATA_RAW_JOIN_RAW_COUNTERS_H
 
-#include "data/raw/raw_range.h"
+#include "data/raw/join/counter_scan.h"
+#include "data/raw/join/counter_values.h"
 
 struct raw_counters;
 struct raw_counters_spec {
-    const struct data_cfg *data;
+    const struct data_cfg *data; /* borrowed */
     const struct source_cfg *source;
     const size_t *which; /* [n] indices into data->counters */
     size_t n;
+    const enum column_use *uses; /* [n] borrowed; NULL: texts */
 };
 /* Computes the counters of the rows in this member's ranges. Collective; `cut` is as in
- * raw_count(). Whatever exceeds data.join_memory spills to temporary files in data.cache, or
- * in $TMPDIR if that folder is not writable. */
+ * raw_count(). */
 enum status raw_counters_create(const struct raw_counters_spec *spec,
                                 const struct raw_assignment *assignment, bool *cut,
                                 struct raw_counters **out, struct error *err) MUST_USE;
@@ -31,27 +34,39 @@ void raw_counters_destroy(struct raw_counters *c);
 
 /* One reader's position, zeroed at first. Looking rows up in file order is fastest. */
 struct raw_counters_cursor {
-    const char *file;
-    uint64_t begin; /* of the range */
-    size_t at, from, to;
-    void *page; /* cached rows, from page_first on */
-    size_t page_first;
+    struct counter_lines_cursor lines;
+    struct counter_block block;
 };
 void raw_counters_cursor_close(struct raw_counters_cursor *cursor);
 
-enum { COUNTER_TEXT = 48 };
 struct raw_counters_row {
-    char (*digits)[COUNTER_TEXT]; /* [n] the caller allocates these three */
-    struct text *texts;
+    struct counter_cell *cells; /* [n] the caller allocates these two, and closes the cells */
     struct raw_field *fields;
     const char *fault; /* why the row is bad, or NULL */
 };
-/* Sets counter i of a row; NaN is missing. */
-void raw_counters_set(struct raw_counters_row *row, size_t i, double value);
 /* Gives the counters of the row at row->file, row->range and row->line. */
-enum status raw_counters_get(const struct raw_counters *c,
-                             struct raw_counters_cursor *cursor,
+enum status raw_counters_get(const struct raw_counters *c, struct raw_counters_cursor *cursor,
                              const struct raw_row *row, struct raw_counters_row *out,
                              struct error *err) MUST_USE;
+
+/* ---- final states ---- */
+
+struct raw_counters_states {
+    const struct data_cfg *data;
+    const size_t *which; /* [n] indices into data->counters */
+    size_t n;
+    const struct source_cfg *const *sources; /* a file that several have counts once */
+    size_t n_sources;
+    counter_skips *skips; /* the groups to leave out, or NULL */
+    /* Takes each group that has events once, and each prior. `counter` is an index into
+     * data->counters. The state is valid during the call. */
+    enum status (*take)(void *arg, size_t counter, uint64_t key, struct text state,
+                        struct error *err);
+    void *arg;
+};
+/* Works out the states after all rows of the sources, in one process. *latest is the time of the
+ * latest row, or NaN if there is none. */
+enum status raw_counters_final_states(const struct raw_counters_states *spec, double *latest,
+                                      struct error *err) MUST_USE;
 
 #endif

@@ -1,0 +1,41 @@
+/* The first step of counting a finished log. Each member of a team reads its ranges. A row gives a
+ * record to each family of counters, which goes to the member that owns the row's group. */
+#ifndef MTPS_DATA_RAW_JOIN_COUNTER_SCAN_H
+#define MTPS_DATA_RAW_JOIN_COUNTER_SCAN_H
+
+#include "data/feature/counters/prior.h"
+#include "data/raw/join/counter_lines.h"
+#include "data/raw/join/counter_plan.h"
+
+/* A family's groups are divided among so many bins of each member. */
+enum { COUNTER_BINS = 64 };
+
+/* Tells whether expression k of a counter's `of` may not have the value with this counter_part().
+ * `counter` is an index into data->counters. */
+typedef bool counter_skips(void *arg, size_t counter, size_t k, uint64_t part);
+
+/* What the scans of one or more sources have brought to this member. */
+struct counter_records {
+    const struct counter_plan *plan;
+    struct spool spool;                 /* family f has the bins from f * COUNTER_BINS on */
+    struct counter_first_events *first; /* [plan->n] of the rows that this member has read */
+    double latest;                      /* the time of the latest of those, or -INFINITY */
+};
+enum status counter_records_open(const struct counter_plan *plan, struct counter_records *out,
+                                 struct error *err) MUST_USE;
+void counter_records_close(struct counter_records *r);
+
+struct counter_scan_spec {
+    const struct source_cfg *source;
+    const struct raw_assignment *assignment;
+    /* Numbers the rows, which then get values. NULL: they only give events. */
+    struct counter_lines *lines;
+    bool events_optional; /* as in struct counter_reader_spec */
+    counter_skips *skips; /* or NULL */
+    void *arg;
+};
+/* Collective; `cut` is as in raw_count(). A file that is listed twice gives its events once. */
+enum status counter_scan(const struct counter_scan_spec *spec, struct counter_records *records,
+                         bool *cut, struct error *err) MUST_USE;
+
+#endif
