@@ -4,17 +4,16 @@ import collections
 import itertools
 
 from clock import HOUR
-from setup import SESSION_GAP, WAIT
+from setup import DELAY, HALF_LIFE, SESSION_GAP, WAIT, WINDOW
 
 
 def liked_rows(traffic):
-    """The numbers of the rows that have a like."""
+    """The time of each row's first like, by the numbers of the rows that have one."""
     times = collections.defaultdict(list)
     for at, user, item in traffic.likes:
         times[user, item].append(at)
-    return {
-        r.number for r in traffic.rows if any(r.time <= at <= r.time + WAIT for at in times.get((r.user, r.item), ()))
-    }
+    own = {r.number: [at for at in times[r.user, r.item] if r.time <= at <= r.time + WAIT] for r in traffic.rows}
+    return {number: min(likes) for number, likes in own.items() if likes}
 
 
 def silences(traffic, heartbeats):
@@ -38,6 +37,28 @@ def counter_values(kind, times):
             values[at] = count
         count, before = count + n, at
     return values
+
+
+def weight(kind, row, at, liked):
+    """What a row adds to the counter of one at this time. For "rate" it is the weight of its click."""
+    if kind == "likes":
+        return int(liked.get(row.number, at) < at)
+    if row.time + (DELAY if kind == "clicks" else 0) >= at:
+        return 0
+    if kind == "window":
+        step = WINDOW // 24
+        return row.click * (row.time >= (at - WINDOW) // step * step)
+    return {"clicks": row.click, "decay": 0.5 ** ((at - row.time) / HALF_LIFE), "rate": 1}[kind]
+
+
+def counter_range(kind, at, sure, doubtful, liked):
+    """The least and the greatest value at a time, if each doubtful row adds anything up to a whole row."""
+    total = sum(weight(kind, row, at, liked) for row in sure)
+    if kind != "rate":
+        return total, total + len(doubtful)
+    clicks = sum(row.click * weight(kind, row, at, liked) for row in sure) + 2 * 0.25
+    more = sum(row.click for row in doubtful)
+    return clicks / (total + 2 + len(doubtful) - more), (clicks + more) / (total + 2 + more)
 
 
 def rows_since_pause(times, end, pause):

@@ -11,6 +11,7 @@ of the guard. Those are counted, and run.py limits their share over all seeds.
 """
 
 import collections
+import functools
 import math
 import signal
 from typing import NamedTuple
@@ -18,7 +19,7 @@ from typing import NamedTuple
 import plain
 from evidence import UNLEARNT, about_pass, about_paths, assign
 from faults import LASTING_CHANGE
-from setup import CALM, MAX_COUNTER, WAIT
+from setup import CALM, COUNTERS, MAX_COUNTER, WAIT
 from traffic import N_ITEMS
 
 # A model that has learnt nothing has a loss of 0.67, and the best has 0.44. One pass of the log shows
@@ -253,28 +254,56 @@ class _Judge:
             return
         wrong = collections.defaultdict(list)
         sure, doubtful = self.rows_by_user()
+        is_count = self.setup.counter in ("rows", "session", "seconds")
+        find = self.wrong_counts if is_count else functools.partial(self.wrong_sums, plain.liked_rows(self.w.traffic))
         for user, rows in sure.items():
-            values = plain.counter_values(self.setup.counter, sorted(row.time for row, _ in rows))
-            for row, chunk in rows:
-                for trace in self.e.traces.get(row.number, ())[:1]:
-                    if not self.is_counter_possible(trace.counter, values, row, doubtful.get(user, ())):
-                        wrong[chunk].append(f"row {row.number} has {trace.counter}, not {values[row.time]}")
+            for row, chunk, value, expected in find(rows, doubtful.get(user, [])):
+                wrong[chunk].append(f"row {row.number} has {value}, not {expected}")
         for chunk in sorted(wrong, key=lambda c: c.tick):
             self.breach(2, "wrong counter", f"{len(wrong[chunk])} counters of {chunk} are wrong: {wrong[chunk][0]}")
+
+    def traced_counters(self, rows):
+        return [(row, chunk, t.counter) for row, chunk in rows for t in self.e.traces.get(row.number, ())[:1]]
+
+    def wrong_counts(self, rows, doubtful):
+        values = plain.counter_values(self.setup.counter, sorted(row.time for row, _ in rows))
+        for row, chunk, value in self.traced_counters(rows):
+            if not self.is_counter_possible(value, values, row, doubtful):
+                yield row, chunk, value, values[row.time]
+
+    def wrong_sums(self, liked, rows, doubtful):
+        """A like surely counts if training saw it. If it has not, rule 2 on labels says whether it had to."""
+        kind = self.setup.counter
+        factor = COUNTERS[kind][1]
+        sure = [row for row, _ in rows]
+        if kind == "likes":
+            sure = [r for r in sure if any(t.like for t in self.e.traces.get(r.number, ()))]
+            doubtful = doubtful + [r for r, _ in rows if r.number in liked and r not in sure]
+        for row, chunk, value in self.traced_counters(rows):
+            earlier = self.possibly_earlier(row, doubtful)
+            low, high = (factor * x for x in plain.counter_range(kind, row.time, sure, earlier, liked))
+            is_in_range = value is not None and low - 0.501 <= value <= high + 0.501  # the trace is rounded
+            if not is_in_range and not self.has_near_wrong_time(row, earlier):
+                yield row, chunk, value, f"{low:g} to {high:g}"
+
+    def possibly_earlier(self, row, doubtful):
+        return [r for r in doubtful if min(r.time, r.true_time - self.setup.period) <= row.time]
+
+    def has_near_wrong_time(self, row, earlier):
+        """A wrong time within three steps of the log cannot be told from a right one."""
+        return any(r.time != r.true_time and abs(r.time - row.time) <= 4 * self.setup.period for r in earlier)
 
     def is_counter_possible(self, value, values, row, doubtful):
         """A doubtful row may count or not, at any moment from its own tick on, but only once."""
         expected = values[row.time]
         if value == (expected and min(expected, MAX_COUNTER)):
             return True
-        earlier = [r for r in doubtful if min(r.time, r.true_time - self.setup.period) <= row.time]
+        earlier = self.possibly_earlier(row, doubtful)
         if not earlier or value is None:
             return False
         if self.setup.counter == "rows":
             return expected < value <= expected + len(earlier)
-        # A wrong time within three steps of the log cannot be told from a right one.
-        near = 4 * self.setup.period
-        if any(r.time != r.true_time and abs(r.time - row.time) <= near for r in earlier):
+        if self.has_near_wrong_time(row, earlier):
             return True
         if self.setup.counter == "seconds":  # 0 would be a counter that a wrong time has frozen
             is_frozen = value == 0 and all(r.true_time + 2 * self.setup.period < row.time < r.time for r in earlier)

@@ -11,6 +11,19 @@ from clock import DAY, HOUR, MINUTE
 CALM = 6
 WAIT = 10 * MINUTE  # for a like
 SESSION_GAP = 45 * MINUTE
+DELAY, WINDOW, HALF_LIFE = 20 * MINUTE, 4 * HOUR, 3 * HOUR
+
+# The keys of each kind of counter, and the factor by which its values are multiplied for the trace.
+COUNTERS = {
+    "rows": ({}, 1),
+    "session": ({"gap": SESSION_GAP}, 1),
+    "seconds": ({"gives": "seconds"}, 1),
+    "clicks": ({"sum": "click", "delay": DELAY}, 1),
+    "window": ({"where": "click", "window": WINDOW}, 1),
+    "decay": ({"half_life": HALF_LIFE}, 1000),
+    "rate": ({"mean": "click", "smooth": 2, "prior": 0.25}, 1000),
+    "likes": ({"where": "liked"}, 1),
+}
 
 # The feature `trace` writes down what training saw of a row. Its key holds the row's number, its
 # counter plus one, and the edition of the side table that it was joined with, or 0 for a missing
@@ -42,7 +55,7 @@ class Setup:
     events: bool
     timeout: int
     side: str | None  # "file" or "folder"
-    counter: str | None  # "rows", "session" or "seconds"
+    counter: str | None  # one of COUNTERS
     unseen: int | None
     keep: float
     min_rows: int
@@ -73,7 +86,7 @@ def draw(rng):
     has_tiny_files = writer == "hosts"
     if has_tiny_files:
         n_ticks, period = min(n_ticks, 21), HOUR
-    return Setup(
+    s = Setup(
         n_ticks=n_ticks,
         period=period,
         start=_MONDAY + rng.randrange(7 * DAY // period) * period,
@@ -96,6 +109,9 @@ def draw(rng):
         guard="warn" if chance(0.1) else "enforce",
         checkpoint_passes=rng.choice([7, 200, 200]),
     )
+    if s.counter and chance(0.6):
+        s.counter = rng.choice(["clicks", "window", "decay", "rate", *["likes", "likes"] * s.events])
+    return s
 
 
 def configuration(s, folders, complete):
@@ -120,9 +136,9 @@ def configuration(s, folders, complete):
         data["joins"].append({"files": "likes", "format": "csv", "key": "user", "events": events})
         tasks["like"] = {"label": "liked"}
     if s.counter:
-        kind = {"rows": {}, "session": {"gap": SESSION_GAP}, "seconds": {"gives": "seconds"}}[s.counter]
-        data["counters"].append({"name": "shown", "of": "user", "time": "time", **kind})
-        trace += f" + coalesce(min(shown, {MAX_COUNTER}) + 1, 0) * {COUNTER_UNIT}"
+        keys, factor = COUNTERS[s.counter]
+        data["counters"].append({"name": "shown", "of": "user", "time": "time", **keys})
+        trace += f" + coalesce(min(floor(shown * {factor} + 0.5), {MAX_COUNTER}) + 1, 0) * {COUNTER_UNIT}"
     if s.unseen:
         tables["user"] = {"evict": {"unseen": s.unseen}}
     if s.keep < 1:
