@@ -26,6 +26,7 @@ static const struct {
     [NOTICE_EVENTS_DELAYED] = {"events_delayed", "joins"},
     [NOTICE_WRONG_TIME] = {"wrong_time", "follow"},
     [NOTICE_CLOCK_JUMPED] = {"clock_jumped", "follow"},
+    [NOTICE_COUNTERS_FULL] = {"counters_full", "joins"},
 
     [NOTICE_PASS_SET_ASIDE] = {"pass_set_aside", "guard"},
     [NOTICE_PASS_SUSPECT] = {"pass_suspect", "guard"},

@@ -25,6 +25,7 @@ enum notice_kind {
     NOTICE_EVENTS_DELAYED, /* events come after their rows have been learnt */
     NOTICE_WRONG_TIME,     /* some times are far from the clock of the log */
     NOTICE_CLOCK_JUMPED,   /* such times have lasted, and are believed */
+    NOTICE_COUNTERS_FULL,  /* groups are forgotten for lack of memory */
 
     /* Passes. */
     NOTICE_PASS_SET_ASIDE,

@@ -50,6 +50,7 @@ enum status counts_create(const struct data_cfg *data, struct counts **out,
     struct counts *c = mem_zeroed(1, sizeof *c);
     if (!c) return no_memory(err);
     c->data = data;
+    c->said_full = -INFINITY;
     enum status st = set_up(c, err);
     if (st == ST_OK)
         *out = c;

@@ -5,13 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/base/log.h"
+#include "common/base/clock.h"
+#include "common/base/notice.h"
 #include "data/feature/counters/key.h"
 #include "data/feature/counters/prior.h"
 #include "data/raw/counts/counts_parts.h"
 
 /* A row adds at most one group, so the search for expired ones outruns their growth. */
 enum { SWEPT_PER_ROW = 2 };
+enum { NOTICES_APART_S = 3600 };
 
 static const struct counter_cfg *cfg_of(const struct counts *c,
                                         const struct group_record *r)
@@ -76,17 +78,21 @@ static enum status renew(struct counts *c, const struct group_record *r,
     return st;
 }
 
+static void report_full(struct counts *c)
+{
+    if (clock_seconds() < c->said_full + NOTICES_APART_S) return;
+    c->said_full = clock_seconds();
+    notice(NOTICE_COUNTERS_FULL,
+           "the counters have more groups than fit into data.join_memory, so those seen "
+           "least "
+           "recently start again from zero; set a `gap` or `window`, or raise the limit");
+}
+
 static enum status forget_oldest(struct counts *c, struct error *err)
 {
     struct group_log *l = &c->committed.groups;
     if (group_log_memory(l) <= c->data->join_memory) return ST_OK;
-    if (!c->said_full)
-        log_line(
-            LOG_WARN, "data",
-            "the counters have more groups than fit into data.join_memory, so those seen "
-            "least recently start again from zero; set a `gap` or `window`, or raise the "
-            "limit");
-    c->said_full = true;
+    report_full(c);
     for (uint64_t n = l->n_groups; n > 0 && group_log_memory(l) > c->data->join_memory;
          n--) {
         const struct group_record *r = next_group(l, &l->places[PLACE_OLDEST]);

@@ -45,8 +45,8 @@ struct counts {
     struct arena arena;
     uint64_t *definitions; /* [data->n_counters] */
     struct counts_layer committed, ended, current;
-    size_t ended_bytes; /* of the changes that `ended` has */
-    bool said_full;
+    size_t ended_bytes;  /* of the changes that `ended` has */
+    double said_full;    /* by clock_seconds() */
     struct buffer saved; /* a copy of the committed groups */
 
     /* Of the delivery that is being read. */

@@ -7,12 +7,7 @@
 
 #include "common/base/containers/array.h"
 
-enum {
-    ALIGN = 8,
-    INDEX_BYTES = 24, /* of a group: its key, its offset and two slots */
-    LEAST_TIDIED = 1 << 16,
-    INDEX_BATCH = 256
-};
+enum { ALIGN = 8, LEAST_TIDIED = 1 << 16, INDEX_BATCH = 256 };
 
 static size_t length_of(size_t size)
 {
@@ -49,7 +44,7 @@ void group_log_clear(struct group_log *l)
 
 uint64_t group_log_memory(const struct group_log *l)
 {
-    return l->live_bytes + l->n_groups * INDEX_BYTES;
+    return l->live_bytes - l->n_groups * (sizeof(struct group_record) - sizeof(uint64_t));
 }
 
 /* ---- reading ---- */

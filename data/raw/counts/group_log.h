@@ -52,7 +52,8 @@ void group_log_close(struct group_log *l);
 /* Forgets all groups and keeps the memory. */
 void group_log_clear(struct group_log *l);
 
-/* What the groups count against data.join_memory: their records, and their part of the index. */
+/* What the groups count against data.join_memory: their keys and their bytes. A plain count
+ * then has the 48 bytes that it has had in all releases. */
 uint64_t group_log_memory(const struct group_log *l);
 
 /* The key's last record, which may be a removal, or NULL. It is valid until the log changes. */

@@ -12,7 +12,7 @@
 #include "data/feature/counters/key.h"
 #include "data/raw/counts/counts.h"
 
-enum { ROWS = 600, DELIVERY = 37, HOUR = 3600, GROUP_BYTES = 80 };
+enum { ROWS = 600, DELIVERY = 37, HOUR = 3600, GROUP_BYTES = 48 };
 
 static const char *of[] = {"user", "author"};
 static struct counter_cfg counter;
@@ -280,7 +280,7 @@ static void test_the_prior_is_never_forgotten(UNUSED void **state)
     struct counts *c = create_as(rate, 40000);
     for (int i = 0; i < 3000; i++)
         one_with(c, (struct row){(uint64_t)i, i, i < 1000 ? i % 2 : 9});
-    assert_true(counts_groups(c) < 100);
+    assert_true(counts_groups(c) < 200);
     assert_true(one(c, 5, 4000, true) == 0.5);
     counts_destroy(c);
 }
