@@ -217,7 +217,8 @@ enum status row_history_settle_events(struct row_history *h, struct error *err)
     for (size_t i = 0; i < h->events.n_groups; i++) {
         struct event_group *g = &h->events.groups[i];
         const struct loaded_counter *c = &history->counters[g->counter];
-        g->n = counter_drop_held(&h->remembered[g->counter].walk, c->cfg, counter_states_find(c->states, g->key), c->reads_event_log, g->events, g->n);
+        const struct counter_holding holding = {c->cfg, counter_states_find(c->states, g->key), h->model->counters.until, c->reads_event_log};
+        g->n = counter_drop_held(&h->remembered[g->counter].walk, &holding, g->events, g->n);
     }
     for (size_t i = 0; i < history->n_counters; i++) h->remembered[i].key = 0;
     return ST_OK;

@@ -17,7 +17,8 @@ static double n_folded_last(const struct counter_cfg *cfg, struct text state)
 {
     const struct counter_head *head = counter_layout_of(cfg, state).head;
     bool counts_rows = counter_remembers_value(cfg) && cfg->gives == COUNTER_ROWS;
-    return counts_rows && head->last == head->latest + cfg->delay ? head->n - head->sum : 0;
+    return counts_rows && head->last == head->latest + cfg->delay ? head->n - head->sum
+                                                                  : 0;
 }
 
 static void advance(struct unmatched *u)
@@ -38,18 +39,18 @@ static bool match(struct unmatched *u, const struct counter_event *event)
     return is_equal;
 }
 
-size_t counter_drop_held(struct counter_walk *w, const struct counter_cfg *cfg,
-                         struct text state, bool reads_event_log,
+size_t counter_drop_held(struct counter_walk *w, const struct counter_holding *h,
                          struct counter_event *events, size_t n)
 {
-    struct unmatched u = {.n_folded = n_folded_last(cfg, state), .walk = w};
-    counter_walk_begin(w, cfg, state, NULL, 0);
+    struct unmatched u = {.n_folded = n_folded_last(h->cfg, h->state), .walk = w};
+    counter_walk_begin(w, h->cfg, h->state, NULL, 0);
     advance(&u);
-    double latest = counter_state_latest(state);
+    double latest = fmin(counter_state_latest(h->state), h->until);
     size_t kept = 0;
     for (size_t i = 0; i < n; i++) {
         bool is_held = events[i].time < latest;
-        if (events[i].time == latest) is_held = reads_event_log || match(&u, &events[i]);
+        if (events[i].time == latest)
+            is_held = h->reads_event_log || match(&u, &events[i]);
         if (!is_held) events[kept++] = events[i];
     }
     return kept;

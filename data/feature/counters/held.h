@@ -8,10 +8,19 @@
 
 #include "data/feature/counters/state.h"
 
+struct counter_holding {
+    const struct counter_cfg *cfg;
+    struct text state;
+    /* The latest time of the log that is believed. A row with a wrong time in the future does not
+     * make the state hold the rows between the two. */
+    double until;
+    /* The state then does not tell the row of an event, and holds all rows of its last moment. */
+    bool reads_event_log;
+};
+
 /* Removes the held ones from events[n], which stay in the order of folding, and returns how many
- * are left. If the counter reads an event log, its state does not tell the row of an event, and
- * all rows of the last moment count as held. `w` is only used for its memory. */
-size_t counter_drop_held(struct counter_walk *w, const struct counter_cfg *cfg,
-                         struct text state, bool reads_event_log, struct counter_event *events, size_t n);
+ * are left. `w` is only used for its memory. */
+size_t counter_drop_held(struct counter_walk *w, const struct counter_holding *h,
+                         struct counter_event *events, size_t n);
 
 #endif
