@@ -1,4 +1,4 @@
-/* How long the inference library takes: bench_infer BUNDLE [ROWS [f32|bf16 [INPUT]]] [<ROWS.csv]
+/* How long the inference library takes: bench_infer BUNDLE [ROWS [f32|bf16 [INPUT [BARE]]]] [<ROWS.csv]
  *
  * One thread. Texts are those of the csv rows on standard input, whose first line names the
  * columns (no quotes), and prepared keys are made of them: a call scores neighbouring rows
@@ -12,7 +12,11 @@
  * matrix products on it.
  *
  * With INPUT it measures only mtps_rank, with and without the cache of items. A request has the
- * texts of one row for its user, and as candidates the values of INPUT on ROWS neighbouring rows. */
+ * texts of one row for its user, and as candidates the values of INPUT on ROWS neighbouring rows.
+ *
+ * With BARE, which is the same model without the states of its counters, it measures the same
+ * requests with both. Those to BARE bring the values of all counters, as short texts. */
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -223,20 +227,26 @@ static void measure(struct bench *b, bool keys, size_t n, size_t times)
     mem_free(took);
 }
 
-static double rank(struct bench *b, size_t input, const struct mtps_value *ids, size_t n)
+static double time_rank(struct bench *b, struct mtps_scorer *scorer, const struct mtps_request *request)
 {
-    size_t first = next(b) % (b->n_rows - n), order[TOP_K];
-    const struct mtps_request request = {.user = b->values + first * b->n_inputs, .inputs = &input, .n_inputs = 1,
-                                         .candidates = ids + first, .n_candidates = n};
+    size_t order[TOP_K];
     struct mtps_error err;
     double start = now_us();
-    enum mtps_status st = mtps_rank(b->scorer, &request, mtps_n_scores(b->model) - 1, TOP_K, order, b->scores, &err);
+    enum mtps_status st = mtps_rank(scorer, request, mtps_n_scores(b->model) - 1, TOP_K, order, b->scores, &err);
     double took = now_us() - start;
     if (st != MTPS_OK) {
         fprintf(stderr, "error: %s\n", err.text);
         exit(status_exit_code(ST_INTERNAL));
     }
     return took;
+}
+
+static double rank(struct bench *b, size_t input, const struct mtps_value *ids, size_t n)
+{
+    size_t first = next(b) % (b->n_rows - n);
+    const struct mtps_request request = {.user = b->values + first * b->n_inputs, .inputs = &input, .n_inputs = 1,
+                                         .candidates = ids + first, .n_candidates = n};
+    return time_rank(b, b->scorer, &request);
 }
 
 /* The cache starts empty, so the first requests are slower. */
@@ -259,6 +269,111 @@ static int measure_ranking(struct bench *b, const char *name, size_t n)
         report(cached ? "rank" : "rank_uncached", n, took, REQUESTS);
     }
     mem_free(ids);
+    return 0;
+}
+
+/* ---- ranking with counters ---- */
+
+/* A request with ids alone, and the same with all values. */
+struct request_pair {
+    struct mtps_request ids, sent;
+};
+
+struct sending {
+    struct bench *b;
+    struct mtps_model *bare;
+    size_t item;     /* the candidates' input in b->model */
+    size_t *columns; /* [inputs of bare] of b->model's schema, or SIZE_MAX for an input of it */
+    size_t *inputs, n_inputs; /* of bare that each candidate has */
+    struct arena arena;
+};
+
+static bool depends_on_item(struct sending *s, size_t column)
+{
+    const struct mtps_model *m = s->b->model;
+    bool *columns, *is_read;
+    ARENA_ARRAY(&s->arena, columns, m->schema->plan->n_columns);
+    ARENA_ARRAY(&s->arena, is_read, m->inputs.n_places);
+    columns[column] = true;
+    loaded_choose_groups(m, columns);
+    loaded_find_places(m, columns, is_read);
+    return is_read[s->item];
+}
+
+static void match_inputs(struct sending *s)
+{
+    const struct mtps_model *m = s->b->model;
+    ARENA_ARRAY(&s->arena, s->columns, mtps_n_inputs(s->bare));
+    ARENA_ARRAY(&s->arena, s->inputs, mtps_n_inputs(s->bare));
+    for (size_t i = 0; i < mtps_n_inputs(s->bare); i++) {
+        const char *name = mtps_input(s->bare, i)->name;
+        s->columns[i] = SIZE_MAX;
+        for (size_t c = 0; c < m->schema->plan->n_columns; c++)
+            if (m->inputs.columns[c].counter && !strcmp(m->schema->plan->columns[c].name, name)) s->columns[i] = c;
+        bool varies = s->columns[i] != SIZE_MAX ? depends_on_item(s, s->columns[i])
+                                                : mtps_find_input(m, name) == (ptrdiff_t)s->item;
+        if (varies) s->inputs[s->n_inputs++] = i;
+    }
+}
+
+/* What a client sends for an input of the bare model, on the row that was read last. */
+static struct mtps_value sent_value(struct sending *s, const struct mtps_value *row, size_t input)
+{
+    if (s->columns[input] == SIZE_MAX) return row[mtps_find_input(s->b->model, mtps_input(s->bare, input)->name)];
+    const struct raw_field *f = &s->b->scorer->parser.fields[s->columns[input]];
+    if (!f->n) return mtps_text(NULL);
+    if (!mtps_input(s->bare, input)->is_list) {
+        struct value number = f->typed ? f->typed->number : (struct value){0};
+        double v = NAN;
+        if (f->typed || text_number(f->v[0], &number)) (void)value_number(&number, &v);
+        return mtps_text(arena_printf(&s->arena, "%.7g", v));
+    }
+    struct mtps_value *items = arena_take(&s->arena, f->n, sizeof *items);
+    for (size_t i = 0; i < f->n; i++) items[i] = mtps_text(arena_strndup(&s->arena, f->v[i].s, f->v[i].n));
+    return mtps_list(items, f->n);
+}
+
+static struct request_pair draw_pair(struct sending *s, size_t n)
+{
+    struct bench *b = s->b;
+    size_t first = next(b) % (b->n_rows - n), n_bare = mtps_n_inputs(s->bare);
+    struct mtps_value *row = arena_take(&s->arena, b->n_inputs, sizeof *row);
+    struct mtps_value *ids = arena_take(&s->arena, n, sizeof *ids);
+    struct mtps_value *user = arena_take(&s->arena, n_bare, sizeof *user);
+    struct mtps_value *candidates = arena_take(&s->arena, n * s->n_inputs, sizeof *candidates);
+    memcpy(row, b->values + first * b->n_inputs, b->n_inputs * sizeof *row);
+    for (size_t r = 0; r < n; r++) {
+        row[s->item] = ids[r] = b->values[(first + r) * b->n_inputs + s->item];
+        if (row_parser_read(&b->scorer->parser, row, NULL, NULL) != ST_OK) exit(status_exit_code(ST_DATA));
+        for (size_t k = 0; k < s->n_inputs; k++) candidates[r * s->n_inputs + k] = sent_value(s, row, s->inputs[k]);
+    }
+    for (size_t i = 0; i < n_bare; i++) user[i] = sent_value(s, row, i);
+    for (size_t k = 0; k < s->n_inputs; k++) user[s->inputs[k]] = mtps_text(NULL);
+    row[s->item] = mtps_text(NULL);
+    return (struct request_pair){{row, &s->item, 1, ids, n, NULL}, {user, s->inputs, s->n_inputs, candidates, n, NULL}};
+}
+
+/* All requests are made first, so that the states are not in the processor's caches when they are
+ * timed. The two kinds take turns. */
+static int compare_ranking(struct bench *b, const char *name, size_t n, const char *bare, unsigned flags)
+{
+    static struct request_pair pairs[REQUESTS];
+    static double took[2][REQUESTS];
+    struct sending s = {.b = b, .item = (size_t)mtps_find_input(b->model, name)};
+    struct mtps_scorer *scorer;
+    if (s.item >= b->n_inputs || !b->values || b->n_rows <= n || mtps_open(bare, flags, &s.bare, NULL) != MTPS_OK ||
+        mtps_scorer_create(s.bare, &scorer, NULL) != MTPS_OK) {
+        fprintf(stderr, "error: %s must be a bundle, and %s an input with more than %zu rows\n", bare, name, n);
+        return status_exit_code(ST_USAGE);
+    }
+    match_inputs(&s);
+    for (size_t i = 0; i < REQUESTS; i++) pairs[i] = draw_pair(&s, n);
+    for (size_t i = 0; i < REQUESTS; i++) {
+        took[0][i] = time_rank(b, b->scorer, &pairs[i].ids);
+        took[1][i] = time_rank(b, scorer, &pairs[i].sent);
+    }
+    report("rank_ids", n, took[0], REQUESTS);
+    report("rank_sent", n, took[1], REQUESTS);
     return 0;
 }
 
@@ -286,8 +401,8 @@ int main(int argc, char **argv)
     struct mtps_error err;
     size_t request = argc > 2 ? strtoul(argv[2], NULL, 10) : 0;
     unsigned flags = argc > 3 && !strcmp(argv[3], "bf16") ? MTPS_BF16 : 0;
-    if (argc < 2 || argc > 5 || (argc > 2 && !request) || (argc > 3 && !flags && strcmp(argv[3], "f32") != 0)) {
-        fprintf(stderr, "usage: bench_infer BUNDLE [ROWS [f32|bf16 [INPUT]]] [<ROWS.csv]\n");
+    if (argc < 2 || argc > 6 || (argc > 2 && !request) || (argc > 3 && !flags && strcmp(argv[3], "f32") != 0)) {
+        fprintf(stderr, "usage: bench_infer BUNDLE [ROWS [f32|bf16 [INPUT [BARE]]]] [<ROWS.csv]\n");
         return status_exit_code(ST_USAGE);
     }
     flags |= MTPS_MMAP; /* so that only the pages which scoring touches are resident */
@@ -304,6 +419,7 @@ int main(int argc, char **argv)
     if (!isatty(STDIN_FILENO)) read_rows(&b);
     if (!b.n_rows) draw_rows(&b);
     b.scores = mem_array(b.n_rows * mtps_n_scores(b.model), sizeof *b.scores);
+    if (argc > 5) return compare_ranking(&b, argv[4], request, argv[5], flags);
     if (argc > 4) return measure_ranking(&b, argv[4], request);
     long ready = resident();
     measure(&b, true, 1, 4000);

@@ -11,8 +11,8 @@ if [ "$1" = finished ]; then
     expect_exit 0 "its bundle" "$MTPS" export run -o bundle --with-joins --with-counters
 else
     expect_exit 0 "a followed job publishes" "$MTPS" train -c counted.yaml --run-dir run --follow --publish bundle \
-        --set follow.stop_when_idle=0s --set follow.max_rows=500 --set publish.with_counters=true \
-        --set guard.data=off --set guard.models=off
+        --set follow.stop_when_idle=0s --set follow.pass_rows=500 --set publish.with_counters=true \
+        --set guard.passes=off --set guard.models=off
     check "several versions" test "$(find bundle -name model.mtps | wc -l)" -gt 1
 fi
 expect_exit 0 "the same model without states" "$MTPS" export run -o bare
