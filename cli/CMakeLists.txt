@@ -6,7 +6,7 @@ mtps_library(cli
     plan/step_advice.c plan/step_model.c
     predict/score_text.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
-  PRIVATE mtps::raw mtps::math)
+  PRIVATE mtps::assemble mtps::raw mtps::math)
 add_dependencies(mtps_cli mtps_build_id)
 
 # "./" tells data/ and launch/ here from the folders at the top of the tree.

@@ -9,6 +9,7 @@
 #include "common/base/os/launcher.h"
 #include "common/base/text/nearest.h"
 #include "common/math/bf16/bf16.h"
+#include "model/assemble/describe.h"
 
 enum status cli_subcommand(const char *command, const char *name, const char *const *known, size_t n,
                            struct error *err)
@@ -64,9 +65,11 @@ enum status cli_settings(const struct common_args *args, struct settings **out, 
     }
     struct settings *s;
     TRY(settings_load(args->config, args->sets, args->n_sets, &s, err));
-    if (settings_check_paths(s, err) != ST_OK) {
+    enum status st = settings_check_paths(s, err);
+    if (st == ST_OK) st = assemble_check(s, err);
+    if (st != ST_OK) {
         settings_destroy(s);
-        return ST_USAGE;
+        return st;
     }
     cli_verbosity(args, s);
     const struct list_cfg *warnings = settings_warnings(s);

@@ -1,5 +1,12 @@
+# Each line of kinds.def names a file of a kind of block.
+file(STRINGS blocks/kinds.def block_kinds REGEX "^BLOCK_KIND")
+list(TRANSFORM block_kinds REPLACE "^BLOCK_KIND\\((.*)\\).*" "blocks/kinds/\\1.c")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS blocks/kinds.def)
+
 mtps_library(model
   SOURCES
+    blocks/build.c blocks/graph.c blocks/kinds.c blocks/options.c blocks/outputs.c blocks/scope.c blocks/shape.c
+    ${block_kinds}
     chunk.c ensemble.c level.c model.c
     infer/infer.c infer/infer_ensemble.c infer/infer_project.c infer/infer_split.c infer/infer_split_plan.c
     layer1/layer1.c layer1/layer1_kernels_avx2.c layer1/layer1_kernels_avx512.c
@@ -12,11 +19,11 @@ mtps_library(model
     plan/plan.c plan/plan_bias.c plan/plan_block.c plan/plan_funnel.c plan/plan_level.c plan/plan_two_tower.c
     plan/tensors.c
     train/balance.c train/bias_tower.c train/chunk_loss.c train/loss.c train/step.c train/surgery.c train/work.c
-  PUBLIC mtps::base mtps::math)
+  PUBLIC mtps::base mtps::config_core mtps::math)
 # The meeting point of data and model: features and statistics -> a model.
 mtps_library(assemble
   SOURCES
-    assemble/assemble.c assemble/calibration.c assemble/tables.c
+    assemble/assemble.c assemble/calibration.c assemble/describe.c assemble/tables.c
   PUBLIC mtps::model mtps::feature PRIVATE mtps::math_core)
 mtps_vector_file(layer1/layer1_kernels_avx2.c -mavx2 -mfma)
 mtps_vector_file(layer1/layer1_kernels_avx512.c -mavx512f -mfma)

@@ -10,6 +10,7 @@
 #include "common/store/ckpt/ckpt.h"
 #include "common/base/os/file.h"
 #include "common/store/sha256.h"
+#include "model/assemble/describe.h"
 #include "worker/session/session.h"
 
 enum {
@@ -116,12 +117,15 @@ static enum status load_cell(struct planner *p, const struct compare_cell *cell,
                              struct settings **out)
 {
     enum status st = settings_load(cell->file, cell->sets, cell->n_sets, out, p->err);
-    if (st == ST_OK && settings_check_paths(*out, p->err) != ST_OK) {
+    if (st != ST_OK) return st;
+    st = settings_check_paths(*out, p->err);
+    if (st == ST_OK) st = assemble_check(*out, p->err);
+    if (st != ST_OK) {
         settings_destroy(*out);
         *out = NULL;
-        return ST_USAGE;
+        return st;
     }
-    if (st == ST_OK && (*out)->follow.enabled) {
+    if ((*out)->follow.enabled) {
         settings_destroy(*out);
         *out = NULL;
         error_set(p->err, ST_USAGE, "a comparison needs runs that end, but follow.enabled is set");

@@ -27,6 +27,7 @@
 #include "common/base/os/control_group.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/os/file.h"
+#include "model/assemble/describe.h"
 #include "worker/pause.h"
 
 enum { MAX_RESULT = 16 * 1024 * 1024, MAX_ARGV = 12 };
@@ -130,8 +131,9 @@ static enum status write_config(struct crowd *w, const struct compare_run *r)
     struct settings *s;
     char *text = NULL;
     TRY(settings_load(cell->file, sets, n, &s, w->err));
+    enum status st = assemble_check(s, w->err);
     /* All runs are compared with the same lanes. */
-    enum status st = settings_set_lanes(s, s->train.lanes, w->err);
+    if (st == ST_OK) st = settings_set_lanes(s, s->train.lanes, w->err);
     if (st == ST_OK) st = settings_print(s, false, &text, w->err);
     if (st == ST_OK) st = file_mkdirs(r->dir, w->err);
     if (st == ST_OK) st = file_write_atomic(path, text, strlen(text), w->err);

@@ -5,6 +5,7 @@
 
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "model/assemble/describe.h"
 #include "worker/ckpt/saver.h"
 #include "worker/report/report.h"
 #include "worker/session/session_calibration.h"
@@ -56,6 +57,7 @@ static enum status settings_from(const struct common_args *c, bool calibrates, c
         st = c->config ? settings_load(c->config, c->sets, c->n_sets, &now, err)
                        : settings_parse(text, what, c->sets, c->n_sets, &now, err);
     if (st == ST_OK && c->config) st = settings_check_paths(now, err);
+    if (st == ST_OK) st = assemble_check(now, err);
     if (st == ST_OK) st = check_model(then, now, what, err);
     if (st == ST_OK && !calibrates) st = check_calibration_kept(c, then, now, what, err);
     if (st == ST_OK) st = lists_attach(then, lists, now, err);

@@ -54,6 +54,11 @@ enum status include_merge(struct arena *a, const struct included *file, include_
 /* merge.c: put `over` on top of `base`, which becomes the result. */
 enum status merge_group(struct arena *a, const struct option_group *group, struct node *base,
                         const struct node *over, struct error *err) MUST_USE;
+/* The place of a block's kind among its keys, or block->n. */
+size_t merge_find_kind(const struct option_group *group, const struct node *block);
+/* Turns KIND: [INPUTS] into KIND: {} and `of`. False when out of memory. */
+bool merge_expand_kind(struct arena *a, const struct option_group *group,
+                       struct node *block) MUST_USE;
 /* Removes the keys whose value is null, so that no later stage takes them for written. */
 void merge_drop_nulls(const struct option_group *group, struct node *map);
 
@@ -95,6 +100,12 @@ enum status ranges_expand(struct arena *a, struct node *root, const char *stored
 enum status bind_settings(struct settings *s, const struct node *written,
                           struct error *err) MUST_USE;
 
+/* bind.c: reads a mapping by rows that are not part of the option table, such as the options of
+ * a kind of block, into the zeroed struct `out`. *effective gets the keys with their defaults. */
+enum status bind_options(struct arena *a, const struct option_group *group,
+                         const struct node *written, const char *path, void *out,
+                         struct node **effective, struct error *err) MUST_USE;
+
 /* bind.c: the value of data.train or data.eval as a mapping: FILE is short for {files: FILE}.
  * Other values stay as they are. */
 enum status bind_long_source(struct arena *a, const struct option *o, struct node **value,
@@ -122,6 +133,16 @@ static inline bool feature_is_pattern(const struct feature_cfg *f, size_t k)
     return f->is_group && names_is_pattern(f->names.v[k]);
 }
 
+/* name_match.c: the features that a model can read, which are all but those for training only.
+ * *out is NULL if `features` has patterns, which only the data's columns expand. */
+struct named_feature {
+    const char *name;
+    const struct feature_cfg *cfg;
+};
+enum status settings_named_features(struct arena *a, const struct settings *s,
+                                    struct named_feature **out, size_t *n,
+                                    struct error *err) MUST_USE;
+
 /* elements.c: the names of an element of `features`, ranges expanded. */
 enum status element_names(struct arena *a, const struct node *element, struct name_list *out,
                           struct error *err) MUST_USE;
@@ -146,8 +167,8 @@ void check_values(struct settings *s);
 enum status check_counters(struct settings *s, struct error *err) MUST_USE;
 /* The counter of this name, or NULL. */
 const struct counter_cfg *counter_named(const struct data_cfg *data, const char *name);
-/* check_wide.c, called by it: the names of model.wide. */
-enum status check_wide(struct settings *s, struct error *err) MUST_USE;
+/* check_blocks.c, called by it: the names of blocks and their tasks. */
+enum status check_blocks(struct settings *s, struct error *err) MUST_USE;
 /* check_unused.c, called by it: warns about keys that have no effect. */
 enum status check_unused(struct settings *s, struct error *err) MUST_USE;
 /* check_features.c, called by it. */
@@ -160,9 +181,6 @@ enum status check_ranking(struct settings *s, struct error *err) MUST_USE;
 enum status check_calibration(const struct settings *s, struct error *err) MUST_USE;
 /* check_hot_start.c, called by it: also fills what follows from the mode. */
 enum status check_hot_start(struct settings *s, struct error *err) MUST_USE;
-/* The parts of two_tower (sides.c): both are there, with vectors of one width, and share
- * out the features. Expands ranges. */
-enum status check_sides(struct settings *s, struct error *err) MUST_USE;
 /* check_funnel.c: model.funnel; fills in model.steps and the scores. */
 enum status check_funnel(struct settings *s, struct error *err) MUST_USE;
 /* check_bias.c: data.negatives, whose decisive tasks it fills in, and training_only. */

@@ -4,6 +4,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/text/raw_text.h"
+#include "common/base/text/nearest.h"
 #include "common/config/config.h"
 
 enum status name_match_add(struct name_match *m, const char *entry, struct error *err)
@@ -76,4 +77,55 @@ enum status name_match_all_known(const struct list_cfg *list, const char *key,
             st = settings_unknown_name(list, key, list->v[i], names, n, err);
     text_set_close(&set);
     return st;
+}
+
+bool settings_names_fit(const struct list_cfg *list, const char *name)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        const char *entry = list->v[i];
+        if (names_is_pattern(entry) ? !fnmatch(entry, name, 0) : !strcmp(entry, name))
+            return true;
+    }
+    return false;
+}
+
+enum status settings_unknown_name(const struct list_cfg *list, const char *key,
+                                  const char *entry, const char *const *names, size_t n,
+                                  struct error *err)
+{
+    config_fail(err, list->at, "%s: there is no feature '%s'%s", key, entry,
+                strcmp(key, "model.wide.only") ? "" : " in model.wide.features");
+    const char *near = nearest_word(entry, names, n);
+    if (near) return error_hint(err, ST_USAGE, "did you mean '%s'?", near);
+    return error_hint(err, ST_USAGE, "use feature names, or patterns that match at least one "
+                                     "feature");
+}
+
+static enum status add_named(struct arena *a, const struct feature_cfg *f,
+                             struct named_feature *out, size_t *n, struct error *err)
+{
+    bool *excepted = arena_take(a, f->names.n + 1, sizeof *excepted);
+    if (!excepted) return config_no_memory(err);
+    TRY(name_match_each(&f->except, f->names.v, f->names.n, excepted, err));
+    for (size_t k = 0; k < f->names.n; k++)
+        if (!excepted[k]) out[(*n)++] = (struct named_feature){f->names.v[k], f};
+    return ST_OK;
+}
+
+enum status settings_named_features(struct arena *a, const struct settings *s,
+                                    struct named_feature **out, size_t *n, struct error *err)
+{
+    size_t most = 0;
+    *out = NULL;
+    *n = 0;
+    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features; f++) {
+        for (size_t k = 0; k < f->names.n; k++)
+            if (!f->training_only && feature_is_pattern(f, k)) return ST_OK;
+        most += f->names.n;
+    }
+    *out = arena_take(a, most + 1, sizeof **out);
+    if (!*out) return config_no_memory(err);
+    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features; f++)
+        if (!f->training_only) TRY(add_named(a, f, *out, n, err));
+    return ST_OK;
 }

@@ -365,6 +365,7 @@ struct mlp_cfg {
     enum activation activation;
     enum norm norm; /* of what goes into the activation */
     double dropout; /* share of what comes out of it */
+    struct list_cfg of; /* inputs in place of those that the model's type gives it */
 };
 
 struct task_cfg {
@@ -373,7 +374,9 @@ struct task_cfg {
     struct text_cfg duration;                   /* of completion, else NULL */
     double weight;
     enum loss_kind loss;
+    struct text_cfg loss_expression; /* what training minimises instead of the loss's formula */
     double huber_delta;
+    struct list_cfg output; /* blocks whose sum is the logit: own or the model's, filled in */
     struct mlp_cfg tower; /* own or the model's, filled in */
     struct mlp_cfg gate;
     size_t own; /* experts of its own (cgc, ple), filled in */
@@ -394,7 +397,8 @@ enum model_type {
     MODEL_PLE,
     MODEL_TWO_TOWER,
     MODEL_ESMM,
-    MODEL_AITM
+    MODEL_AITM,
+    MODEL_BLOCKS /* the others are presets: common/config/presets/ */
 };
 /* As it is written: "lr". */
 const char *model_type_name(enum model_type type);
@@ -414,8 +418,30 @@ struct balance_cfg {
     double temperature; /* dwa */
 };
 
+/* The key of a mapping that the option table does not list, with its value as it was written. */
+struct node;
+struct open_cfg {
+    const char *key;
+    const struct node *value;
+    struct origin at;
+};
+
+/* An entry of model.blocks. Kinds and their options are known only to model/blocks/. */
+struct block_cfg {
+    const char *name;
+    struct open_cfg kind; /* its value is a mapping of options */
+    struct list_cfg of, except;
+    struct list_cfg tasks; /* `for`, unless it is for all tasks */
+    bool for_all_tasks;
+    size_t count; /* 0: one block, without a number in its name */
+    struct origin at;
+};
+
 struct model_cfg {
     enum model_type type;
+    struct block_cfg *blocks;
+    size_t n_blocks;
+    struct list_cfg output;
     struct mlp_cfg bottom;  /* share_bottom, esmm, aitm, dnn and what builds on it */
     size_t expert_count;    /* omoe, mmoe */
     size_t expert_own;      /* cgc, ple */

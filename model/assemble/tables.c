@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "common/config/name_match.h"
+#include "model/assemble/describe.h"
 
 static const char wide_prefix[] = "wide/"; /* no name of a table has a slash */
 
@@ -12,91 +12,32 @@ static enum status no_memory(struct error *err)
     return mem_error(err, "tables of the model", 0);
 }
 
-static bool has_pairs(enum model_type type)
-{
-    return type == MODEL_FM || type == MODEL_DEEPFM;
-}
-
 /* ---- who reads a feature ---- */
 
-/* Fills t->wide and t->deep from the lists of model.wide. */
-static enum status read_wide_lists(const struct model_cfg *m, const struct schema *schema,
-                                   struct model_tables *t, struct error *err)
+/* The graph has the schema's features in their order, but for those for training only. */
+static void choose_readers(const struct schema *schema, struct model_tables *t)
 {
-    size_t n = schema->n_features, n_known = 0, n_wide = 0;
-    const char **names = arena_take(t->arena, n + 1, sizeof *names);
-    bool *only = arena_take(t->arena, n + 1, sizeof *only);
-    if (names == NULL || only == NULL) return no_memory(err);
-    /* A feature for training only is unknown to these lists, as it is when scoring. */
-    for (size_t i = 0; i < n; i++)
-        if (t->deep[i]) names[n_known++] = schema->features[i].name;
-    TRY(name_match_all_known(&m->wide_features, "model.wide.features", names, n_known, err));
-    for (size_t i = 0; i < n; i++) names[i] = schema->features[i].name;
-    TRY(name_match_each(&m->wide_features, names, n, t->wide, err));
-    TRY(name_match_each(&m->wide_only, names, n, only, err));
-    for (size_t i = 0; i < n; i++) {
-        if (!m->has_wide_only) only[i] = schema->features[i].cfg->cross.n > 0;
-        t->wide[i] &= t->deep[i];
-        t->deep[i] &= !(t->wide[i] && only[i]);
-        if (t->wide[i]) names[n_wide++] = names[i];
+    const unsigned *use = t->graph->uses;
+    for (size_t i = 0; i < schema->n_features; i++) {
+        const struct schema_feature *f = &schema->features[i];
+        if (f->cfg->training_only) continue;
+        t->deep[i] = *use & (USE_VALUE | USE_OWN_WEIGHTS);
+        t->wide[i] = *use & USE_WIDE_WEIGHTS;
+        t->own[i] = *use++ & USE_OWN_WEIGHTS;
     }
-    return name_match_all_known(&m->wide_only, "model.wide.only", names, n_wide, err);
 }
 
-/* A list that the deep part pools by attention needs the embedding of its target. */
-static enum status check_targets(const struct schema *schema, const struct model_tables *t,
-                                 struct error *err)
+/* The rows of a table are either weights or embeddings. */
+static enum status check_own(const struct schema *schema, const struct model_tables *t,
+                             size_t table, struct error *err)
 {
     for (size_t i = 0; i < schema->n_features; i++) {
         const struct schema_feature *f = &schema->features[i];
-        bool attends = f->kind == FEATURE_ID && f->pool == POOL_ATTENTION && t->deep[i];
-        if (!attends || t->deep[f->target]) continue;
-        error_set(err, ST_USAGE,
-                  "model.wide.only: feature %s is used only by the wide part, but the attention pooling of %s needs "
-                  "it as its target",
-                  schema->features[f->target].name, f->name);
-        return error_hint(err, ST_USAGE, "remove the feature from model.wide.only");
-    }
-    return ST_OK;
-}
-
-static enum status choose_readers(const struct settings *s, const struct schema *schema,
-                                  struct model_tables *t, struct error *err)
-{
-    const struct model_cfg *m = &s->model;
-    for (size_t i = 0; i < schema->n_features; i++) {
-        t->deep[i] = !schema->features[i].cfg->training_only;
-        t->wide[i] = t->deep[i] && has_pairs(m->type);
-    }
-    if (m->type != MODEL_WIDE_DEEP) return ST_OK;
-    TRY(read_wide_lists(m, schema, t, err));
-    TRY(check_targets(schema, t, err));
-    for (size_t i = 0; i < schema->n_features; i++)
-        if (t->deep[i]) return ST_OK;
-    error_set(err, ST_USAGE, "model.wide.only lists every feature, so the deep part has no input");
-    return error_hint(err, ST_USAGE, "remove some features from model.wide.only, or set model.type=lr");
-}
-
-/* Vectors that are multiplied have one length. */
-static enum status find_vector(const struct settings *s, const struct schema *schema,
-                               struct model_tables *t, struct error *err)
-{
-    const struct schema_feature *first = NULL;
-    t->vector = s->tables[0].dim;
-    for (size_t i = 0; i < schema->n_features; i++) {
-        const struct schema_feature *f = &schema->features[i];
-        if (f->kind != FEATURE_ID) continue;
-        if (first == NULL) first = f;
-        t->vector = schema->tables[first->table]->dim;
-        size_t dim = schema->tables[f->table]->dim;
-        if (dim == t->vector) continue;
-        error_set(err, ST_USAGE,
-                  "%s:%u:%u: model type %s needs the same embedding dim for all features, but feature %s has dim %zu "
-                  "and feature %s has dim %zu",
-                  f->cfg->at.file, f->cfg->at.line, f->cfg->at.column,
-                  model_type_name(s->model.type), f->name, dim, first->name, t->vector);
-        return error_hint(err, ST_USAGE, "give their tables the same dim, for example --set tables.%s.dim=%zu",
-                          schema->table_names[f->table], t->vector);
+        if (f->kind != FEATURE_ID || f->table != table || !t->deep[i] || t->own[i]) continue;
+        config_fail(err, f->cfg->at, "features.%s: a block reads its embedding, but a linear block "
+                                     "takes the rows of its table %s as weights",
+                    f->name, schema->table_names[table]);
+        return error_hint(err, ST_USAGE, "use the kind wide, which has tables of its own");
     }
     return ST_OK;
 }
@@ -128,7 +69,7 @@ static enum status add_wide(const struct settings *s, const struct schema *schem
     const char *name = schema->table_names[table];
     if (!strcmp(name, "wide")) {
         error_set(err, ST_USAGE, "tables: 'wide' is a reserved name in model type %s",
-                  model_type_name(s->model.type));
+                  settings_model_name(s));
         return error_hint(err, ST_USAGE, "set the feature's 'table' to another name");
     }
     name = arena_printf(t->arena, "%s%s", wide_prefix, name);
@@ -144,7 +85,9 @@ static enum status add_tables(const struct settings *s, const struct schema *sch
     for (size_t i = 0; i < schema->n_tables; i++) {
         t->deep_table[i] = t->wide_table[i] = SIZE_MAX;
         if (!is_read(schema, t->deep, i)) continue;
-        size_t dim = model_row_dim(s->model.type, schema->tables[i]->dim, s->n_tasks);
+        bool are_weights = is_read(schema, t->own, i);
+        if (are_weights) TRY(check_own(schema, t, i, err));
+        size_t dim = are_weights ? s->n_tasks : schema->tables[i]->dim;
         t->deep_table[i] = add_table(t, schema->table_names[i], dim, i);
     }
     t->same = t->n == schema->n_tables;
@@ -165,12 +108,14 @@ static enum status make(const struct settings *s, const struct schema *schema,
     t->wide_table = arena_take(t->arena, n, sizeof *t->wide_table);
     t->deep = arena_take(t->arena, schema->n_features, sizeof *t->deep);
     t->wide = arena_take(t->arena, schema->n_features, sizeof *t->wide);
+    t->own = arena_take(t->arena, schema->n_features, sizeof *t->own);
     if (!t->name || !t->dim || !t->source || !t->deep_table || !t->wide_table ||
-        !t->deep || !t->wide)
+        !t->deep || !t->wide || !t->own)
         return no_memory(err);
-    TRY(choose_readers(s, schema, t, err));
-    if (has_pairs(s->model.type)) TRY(find_vector(s, schema, t, err));
+    TRY(assemble_graph(s, schema, &t->graph, err));
+    choose_readers(schema, t);
     TRY(add_tables(s, schema, t, err));
+    t->vector = schema->n_tables ? schema->tables[0]->dim : s->tables[0].dim;
     for (size_t i = 0; i < t->n && s->model.members > 1; i++) t->dim[i] *= s->model.members;
     return ST_OK;
 }
@@ -194,6 +139,7 @@ enum status model_tables_make(const struct settings *s, const struct schema *sch
 void model_tables_destroy(struct model_tables *t)
 {
     if (t == NULL) return;
+    graph_destroy(t->graph);
     if (t->arena != NULL) arena_destroy(t->arena);
     mem_free(t);
 }

@@ -8,6 +8,7 @@
 #define MTPS_MODEL_ASSEMBLE_TABLES_H
 
 #include "data/feature/schema.h"
+#include "model/blocks/graph.h"
 #include "model/model.h"
 
 struct model_tables {
@@ -17,13 +18,15 @@ struct model_tables {
     size_t *source;      /* [n] table of the schema whose keys it has */
     bool same;           /* they are the schema's tables, one by one */
     bool *deep, *wide;   /* [n_features] who reads the feature */
+    bool *own;           /* [n_features] deep, but an id's rows are a weight for each task */
+    struct graph *graph; /* the model's, without the numbers of levels */
     size_t *deep_table;  /* [n tables of the schema] place among these; SIZE_MAX: none */
     size_t *wide_table;
     size_t vector;       /* fm, deepfm: floats of a field's vector */
     struct arena *arena; /* owns it all */
 };
 
-/* ST_USAGE, with the place in the configuration, when features do not fit the type. */
+/* ST_USAGE, with the place in the configuration, when features do not fit the model. */
 enum status model_tables_make(const struct settings *s, const struct schema *schema,
                               struct model_tables **out, struct error *err) MUST_USE;
 void model_tables_destroy(struct model_tables *t);

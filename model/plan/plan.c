@@ -170,6 +170,8 @@ static enum status plan_type(struct plan *p)
         return plan_esmm(p);
     case MODEL_AITM:
         return plan_aitm(p);
+    case MODEL_BLOCKS:
+        break;
     }
     return error_set(p->err, ST_USAGE, "model.type: unknown type %d", (int)c->type);
 }

@@ -4,6 +4,7 @@
 
 #include "common/config/check/command.h"
 #include "common/config/config.h"
+#include "common/config/presets/presets.h"
 #include "common/base/text/nearest.h"
 
 enum { MAX_KNOWN = 256 };
@@ -123,129 +124,6 @@ static enum status check_tables(struct settings *s, struct error *err)
     return check_divisor(&s->train.optimizer, at, "train.optimizer", "", err);
 }
 
-/* ---- model ---- */
-
-static enum status missing_part(const struct settings *s, const char *key, const char *example,
-                                struct error *err)
-{
-    bool is_default;
-    struct origin at = config_origin(s, "model", &is_default);
-    config_fail(err, at, "model type %s needs '%s'", model_type_name(s->model.type), key);
-    return error_hint(err, ST_USAGE, "for example %s", example);
-}
-
-static enum status check_towers(const struct settings *s, struct error *err)
-{
-    bool all = true;
-    for (size_t k = 0; k < s->n_tasks; k++) all = all && s->tasks[k].tower.given;
-    if (all) return ST_OK;
-    return missing_part(s, "model.towers.layers", "towers: {layers: [32]}", err);
-}
-
-static enum status check_own(const struct settings *s, struct error *err)
-{
-    for (size_t k = 0; k < s->n_tasks; k++)
-        if (!s->tasks[k].has_own)
-            return missing_part(s, "model.experts.own", "experts: {own: 2, shared: 2, layers: [64]}",
-                                err);
-    if (!s->model.has_expert_shared)
-        return missing_part(s, "model.experts.shared", "experts: {own: 2, shared: 2, layers: [64]}",
-                            err);
-    for (size_t k = 0; k < s->n_tasks; k++) {
-        if (s->tasks[k].own + s->model.expert_shared > 0) continue;
-        config_fail(err, s->tasks[k].at, "tasks.%s: the task has no experts, because its 'own' "
-                                         "and model.experts.shared are both 0", s->tasks[k].name);
-        return error_hint(err, ST_USAGE, "set model.experts.shared or model.experts.own to at "
-                                         "least 1");
-    }
-    return ST_OK;
-}
-
-/* Why the tasks of such a model do not meet in one layer. */
-static const char *apart(enum model_type type)
-{
-    switch (type) {
-    case MODEL_TWO_TOWER:
-        return "the tasks share two separate towers";
-    case MODEL_ESMM:
-    case MODEL_AITM:
-        return "a task's gradient also flows through the towers of other tasks";
-    default:
-        return "the tasks share no layer";
-    }
-}
-
-/* pcgrad and mgda work where several tasks read one layer. */
-static enum status check_balance(const struct settings *s, struct error *err)
-{
-    const struct model_cfg *m = &s->model;
-    if (m->balance.kind != BALANCE_PCGRAD && m->balance.kind != BALANCE_MGDA) return ST_OK;
-    bool meet = false;
-    switch (m->type) {
-    case MODEL_SHARE_BOTTOM:
-        meet = m->bottom.layers.n > 0;
-        break;
-    case MODEL_CGC:
-    case MODEL_PLE:
-        meet = m->expert_shared > 0;
-        break;
-    case MODEL_OMOE:
-    case MODEL_MMOE:
-        meet = true;
-        break;
-    default:
-        break;
-    }
-    if (meet || s->n_tasks == 1) return ST_OK;
-    bool is_default;
-    config_fail(err, config_origin(s, "model.balance", &is_default),
-                "model.balance: %s needs one layer at which the gradients of all tasks meet, but "
-                "in this %s model %s",
-                m->balance.kind == BALANCE_MGDA ? "mgda" : "pcgrad",
-                model_type_name(m->type), apart(m->type));
-    return error_hint(err, ST_USAGE, "use fixed, uncertainty or dwa, which work with every "
-                                     "model, or a type with shared experts, such as mmoe");
-}
-
-/* Experts that are their input are all equal, and so is every mixture of them. */
-static enum status empty_expert(const struct settings *s, struct error *err)
-{
-    bool is_default;
-    struct origin at = config_origin(s, "model.experts.layers", &is_default);
-    config_fail(err, at, "model.experts.layers: the list is empty, but an expert needs at least "
-                         "one layer");
-    return error_hint(err, ST_USAGE, "for example experts: {layers: [64]}; for a model without experts use type share_bottom");
-}
-
-static enum status check_model(struct settings *s, struct error *err)
-{
-    const struct model_cfg *m = &s->model;
-    unsigned type = FOR(m->type);
-    unsigned one_pool = FOR(MODEL_OMOE) | FOR(MODEL_MMOE);
-    unsigned own = FOR(MODEL_CGC) | FOR(MODEL_PLE);
-    unsigned funnels = FOR(MODEL_ESMM) | FOR(MODEL_AITM);
-    unsigned bottom = FOR(MODEL_DNN) | FOR(MODEL_WIDE_DEEP) | FOR(MODEL_DEEPFM) |
-                      FOR(MODEL_SHARE_BOTTOM);
-    if ((type & bottom) && !m->bottom.given)
-        return missing_part(s, "model.bottom.layers", "bottom: {layers: [128]}", err);
-    if (m->type == MODEL_WIDE_DEEP && !m->wide_features.n)
-        return missing_part(s, "model.wide.features", "wide: {features: [user_id, video_id]}",
-                            err);
-    if ((type & one_pool) && !m->expert_count)
-        return missing_part(s, "model.experts.count", "experts: {count: 8, layers: [64]}", err);
-    if (type & own) TRY(check_own(s, err));
-    if ((type & (one_pool | own)) && !m->experts.given)
-        return missing_part(s, "model.experts.layers", "experts: {layers: [64]}", err);
-    if ((type & (one_pool | own)) && !m->experts.layers.n) return empty_expert(s, err);
-    if (type & (one_pool | own | funnels | FOR(MODEL_SHARE_BOTTOM))) TRY(check_towers(s, err));
-    TRY(check_balance(s, err));
-    if (m->type == MODEL_TWO_TOWER) {
-        s->model.members = 1; /* vectors of several have no mean */
-        TRY(check_sides(s, err));
-    }
-    return ST_OK;
-}
-
 /* ---- tasks ---- */
 
 /* A key that a task sets itself and the type never reads was written for nothing. */
@@ -257,9 +135,9 @@ static enum status warn_unused(struct settings *s, const struct task_cfg *t, str
     const struct node *written = node_get(config_node(s, "tasks"), t->name);
     for (size_t i = 0; written && i < written->n; i++) {
         const struct option *o = option_find(tasks->group, written->keys[i]->text);
-        if (!o || !o->models || (o->models & FOR(s->model.type))) continue;
+        if (!o || preset_uses(&s->model, o)) continue;
         TRY(config_warn(s, err, written->keys[i]->at, "model type %s does not use tasks.%s.%s",
-                        model_type_name(s->model.type), t->name, o->key));
+                        settings_model_name(s), t->name, o->key));
     }
     return ST_OK;
 }
@@ -473,9 +351,9 @@ enum status check_settings(struct settings *s, struct error *err)
     TRY(check_features(s, err));
     TRY(check_tables(s, err));
     TRY(check_tasks(s, err));
-    TRY(check_model(s, err));
-    TRY(check_wide(s, err));
+    TRY(check_blocks(s, err));
     TRY(check_funnel(s, err));
+    TRY(preset_check(s, err));
     TRY(check_bias(s, err));
     TRY(check_metrics(s, err));
     TRY(check_calibration(s, err));

@@ -7,11 +7,6 @@
 
 enum { MAX_KNOWN = 256 };
 
-static bool needs_funnel(const struct settings *s)
-{
-    return s->model.type == MODEL_ESMM || s->model.type == MODEL_AITM;
-}
-
 /* Where step i was written: in the list, or the list itself. */
 static struct origin step_at(const struct settings *s, size_t i)
 {
@@ -51,29 +46,6 @@ static enum status check_step(const struct settings *s, size_t i, struct error *
     return ST_OK;
 }
 
-/* What aitm hands on is as wide as what the next step's tower makes of it. */
-static enum status check_widths(const struct settings *s, struct error *err)
-{
-    size_t width = 0;
-    for (size_t k = 0; k < s->n_tasks; k++) {
-        const struct task_cfg *t = &s->tasks[k];
-        if (t->tower.layers.n) continue;
-        config_fail(err, t->at, "tasks.%s: model type aitm needs at least one layer in each tower", t->name);
-        return error_hint(err, ST_USAGE, "for example towers: {layers: [64, 32]}");
-    }
-    for (size_t i = 0; i < s->model.steps.n; i++) {
-        const struct task_cfg *t = &s->tasks[s->model.steps.v[i]];
-        size_t last = t->tower.layers.v[t->tower.layers.n - 1];
-        if (i == 0) width = last;
-        if (last == width) continue;
-        config_fail(err, t->at, "tasks.%s: its tower ends with %zu units, but the tower of the "
-                                "funnel's first task ends with %zu", t->name, last, width);
-        return error_hint(err, ST_USAGE, "in aitm, the last layers of the funnel's towers must "
-                                         "have the same width");
-    }
-    return ST_OK;
-}
-
 /* "buy|click" must not be a task's name. */
 static enum status check_score(const struct settings *s, const char *name, size_t step,
                                struct error *err)
@@ -108,12 +80,6 @@ static enum status fill_scores(struct settings *s, struct error *err)
 enum status check_funnel(struct settings *s, struct error *err)
 {
     const struct list_cfg *f = &s->model.funnel;
-    if (!f->n && needs_funnel(s)) {
-        bool is_default;
-        config_fail(err, config_origin(s, "model", &is_default),
-                    "model type %s needs 'model.funnel'", model_type_name(s->model.type));
-        return error_hint(err, ST_USAGE, "for example funnel: [click, buy]");
-    }
     if (f->n == 1) {
         config_fail(err, f->at, "model.funnel: a funnel needs at least two tasks");
         return error_hint(err, ST_USAGE, "list task names in funnel order, for example [click, "
@@ -123,6 +89,5 @@ enum status check_funnel(struct settings *s, struct error *err)
     if (!s->model.steps.v) return config_no_memory(err);
     for (size_t i = 0; i < f->n; i++) TRY(check_step(s, i, err));
     s->model.steps.n = f->n;
-    if (s->model.type == MODEL_AITM) TRY(check_widths(s, err));
     return fill_scores(s, err);
 }

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
-#include "common/config/config.h"
+#include "common/config/presets/presets.h"
 
 /* Warns about the key at `path` if `unused` holds. */
 static enum status warn_if(struct settings *s, bool unused, const char *path,
@@ -112,40 +112,10 @@ static enum status check_elements(struct settings *s, struct error *err)
     return ST_OK;
 }
 
-/* ---- model and training ---- */
-
-static bool type_uses(const struct settings *s, const struct option *o)
-{
-    return !o->models || (o->models & FOR(s->model.type));
-}
-
-static const struct option_group *model_keys(void)
-{
-    return option_find(&option_root, "model")->group;
-}
-
-/* These keys add a part to the model, unlike the sizes that a file keeps for other types. */
-static enum status check_parts(struct settings *s, struct error *err)
-{
-    const struct model_cfg *m = &s->model;
-    const char *reason =
-        arena_printf(s->arena, "with model type %s", model_type_name(m->type));
-    if (!reason) return config_no_memory(err);
-    bool crosses = type_uses(s, option_find(model_keys(), "cross"));
-    TRY(warn_if(s, !crosses && m->cross_layers, "model.cross.layers", reason, err));
-    TRY(warn_if(s, m->cross_rank && !m->cross_layers && m->type != MODEL_LR,
-                "model.cross.rank", "without model.cross.layers", err));
-    /* check_model() has set model.members to 1 for this type. */
-    bool ensemble = strcmp(config_node(s, "model.members")->text, "1") != 0;
-    return warn_if(s, m->type == MODEL_TWO_TOWER && ensemble, "model.members", reason,
-                   err);
-}
-
 enum status check_unused(struct settings *s, struct error *err)
 {
     TRY(check_reading(s, err));
-    TRY(check_elements(s, err));
-    return check_parts(s, err);
+    return check_elements(s, err);
 }
 
 /* ---- sizes for other model types ---- */
@@ -176,7 +146,7 @@ static void list_unused(const struct settings *s, const struct option_group *gro
     for (size_t i = 0; i < map->n; i++) {
         const struct option *o = option_find(group, map->keys[i]->text);
         if (!is_set(o, map->items[i])) continue;
-        if (!type_uses(s, o))
+        if (!preset_uses(&s->model, o))
             buffer_printf(out, "%smodel.%s%s%s", out->n ? ", " : "", outer,
                           *outer ? "." : "", o->key);
         else if (o->type == OPTION_GROUP)
@@ -188,6 +158,6 @@ enum status settings_unused_model_keys(const struct settings *s, char **out,
                                        struct error *err)
 {
     struct buffer keys = {0};
-    list_unused(s, model_keys(), config_node(s, "model"), "", &keys);
+    list_unused(s, option_find(&option_root, "model")->group, config_node(s, "model"), "", &keys);
     return buffer_take(&keys, out, err);
 }

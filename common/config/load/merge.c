@@ -1,5 +1,5 @@
 /* include: one file on top of others. What is merged follows from the option
- * table: groups and named groups key by key, features and joins by their names
+ * table: groups and named groups key by key, features, blocks and joins by their names
  * and files (a name within a group, too), a choice when both chose the same; everything
  * else is replaced. Both trees have their variables replaced, and the short form of a source
  * is made long first, so the result does not depend on how either file spells a value. */
@@ -176,10 +176,81 @@ static enum status merge_joins(struct arena *a, const struct option_group *group
     return ST_OK;
 }
 
+/* ---- blocks ---- */
+
+size_t merge_find_kind(const struct option_group *group, const struct node *block)
+{
+    size_t i = 0;
+    while (i < block->n && option_find(group, block->keys[i]->text)) i++;
+    return i;
+}
+
+bool merge_expand_kind(struct arena *a, const struct option_group *group, struct node *block)
+{
+    size_t i = merge_find_kind(group, block);
+    if (i == block->n || block->items[i]->kind == NODE_MAP) return true;
+    struct node *inputs = block->items[i];
+    if (!node_is_null(inputs) && node_given(block, "of")) return true; /* binding reports it */
+    block->items[i] = node_map(a, inputs->at);
+    return block->items[i] && (node_is_null(inputs) || node_put(a, block, "of", inputs->at, inputs));
+}
+
+static enum status merge_named(struct arena *a, const struct option_group *group,
+                               struct node *base, const struct node *over, struct error *err);
+
+/* The options of the same kind are merged, and another kind replaces the old one. */
+static enum status merge_block(struct arena *a, const struct option_group *group,
+                               struct node *base, struct node *over, struct error *err)
+{
+    if (!merge_expand_kind(a, group, base) || !merge_expand_kind(a, group, over))
+        return config_no_memory(err);
+    size_t old = merge_find_kind(group, base), new = merge_find_kind(group, over);
+    if (old < base->n && new < over->n) {
+        struct node *options = base->items[old];
+        if (!strcmp(base->keys[old]->text, over->keys[new]->text) && options->kind == NODE_MAP &&
+            over->items[new]->kind == NODE_MAP) {
+            TRY(merge_named(a, NULL, options, over->items[new], err));
+            over->items[new] = options;
+        }
+        node_remove(base, old);
+    }
+    return merge_group(a, group, base, over, err);
+}
+
+/* Blocks can only read earlier ones. So a new block goes in front of the next block that its file
+ * overrides, and to the end if there is none. */
+static enum status merge_blocks(struct arena *a, const struct option_group *group,
+                                struct node *base, const struct node *over, struct error *err)
+{
+    size_t n = base->n, n_new = 0;
+    struct node **unmet = arena_take(a, n + 1, sizeof(struct node *));
+    if (!unmet) return config_no_memory(err);
+    for (size_t k = 0; k < n; k++) unmet[k] = base->items[k];
+    for (size_t i = 0; i < over->n; i++) {
+        size_t k = 0, at = 0;
+        while (k < n && !(unmet[k] && same_identity(unmet[k], over->items[i]))) k++;
+        if (k == n) {
+            n_new++;
+            continue;
+        }
+        while (base->items[at] != unmet[k]) at++;
+        TRY(merge_block(a, group, unmet[k], over->items[i], err));
+        unmet[k] = NULL;
+        for (; n_new > 0; n_new--)
+            if (!node_insert(a, base, at++, over->items[i - n_new])) return config_no_memory(err);
+    }
+    for (; n_new > 0; n_new--)
+        if (!node_append(a, base, NULL, over->items[over->n - n_new])) return config_no_memory(err);
+    return ST_OK;
+}
+
+/* ---- values by their rows ---- */
+
 static enum status merge_elements(struct arena *a, const struct option *o, struct node *base,
                                   const struct node *over, struct error *err)
 {
     if (o->flags & OPTION_JOIN) return merge_joins(a, o->group, base, over, err);
+    if (o->group->open) return merge_blocks(a, o->group, base, over, err);
     struct text_set names = {0};
     enum status st = merge_each(a, o->group, base, over, &names, err);
     text_set_close(&names);

@@ -4,6 +4,7 @@
 
 #include "common/config/config.h"
 #include "common/config/name_match.h"
+#include "common/config/presets/presets.h"
 
 struct rewrite {
     struct arena *arena;
@@ -143,7 +144,7 @@ static enum status rewrite(const struct rewrite *w)
 static enum status check_applicable(const struct settings *s, struct error *err)
 {
     struct origin at = config_node(s, "pretrain")->at;
-    if (s->model.type == MODEL_LR) {
+    if (preset_lacks_embeddings(&s->model)) {
         config_fail(err, at, "pretrain: model type lr has no embeddings to pretrain");
         return error_hint(err, ST_USAGE,
                           "set pretrain=null, or choose another model.type");

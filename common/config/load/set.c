@@ -1,5 +1,5 @@
 /* --set KEY=VALUE: KEY is a dotted path, VALUE is YAML and replaces what is
- * there. Elements of `features` are addressed by name, of `joins` by place. */
+ * there. Elements of `features` and `blocks` are addressed by name, of `joins` by place. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -188,12 +188,30 @@ static enum status set_in_choice(struct set *s, const struct option *o, struct n
     return set_in_group(s, o->group, map, o->key);
 }
 
+/* blocks.NAME.mlp.layers: another kind replaces the old one. The graph checks the options. */
+static enum status set_in_kind(struct set *s, const struct option_group *group, struct node *block,
+                               const char *kind)
+{
+    size_t old = merge_find_kind(group, block);
+    if (old < block->n && strcmp(block->keys[old]->text, kind) != 0) node_remove(block, old);
+    bool gives_inputs = is_last(s) && s->value->kind != NODE_MAP && !node_is_null(s->value);
+    if (gives_inputs) node_take(block, "of");
+    char part[MAX_PART];
+    for (; !is_last(s); kind = part) {
+        TRY(descend(s, block, kind, &block));
+        TRY(next_part(s, part));
+    }
+    return put(s, block, kind, s->value);
+}
+
 static enum status set_in_group(struct set *s, const struct option_group *group,
                                 struct node *map, const char *where)
 {
     char part[MAX_PART];
     TRY(next_part(s, part));
     const struct option *o = option_find(group, part);
+    if (group->open && !merge_expand_kind(s->arena, group, map)) return config_no_memory(s->err);
+    if (group->open && !o) return set_in_kind(s, group, map, part);
     if (!o) return config_unknown_key(s->err, s->at, part, where, group);
     if (o->type == OPTION_PRELUDE && strcmp(part, "vars") != 0)
         return config_fail(s->err, s->at, "'%s' can only be set in a configuration file", part);

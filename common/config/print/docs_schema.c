@@ -156,7 +156,7 @@ static json_t *schema_group(const struct option_group *group)
         json_object_set_new(keys, o->key, value);
     }
     return json_pack("{s:s, s:o, s:b}", "type", "object", "properties", keys,
-                     "additionalProperties", 0);
+                     "additionalProperties", group->open != 0);
 }
 
 enum status docs_schema(char **out, struct error *err)

@@ -5,6 +5,7 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/base/text/number.h"
+#include "common/config/presets/presets.h"
 #include "common/config/tree/flow.h"
 
 enum { MAX_KEY = 400 };
@@ -129,6 +130,7 @@ static void put_value(struct flattening *f, const struct option *o, const void *
         buffer_puts(out, text ? text : "");
         return;
     case OPTION_STRINGS:
+        if (o->word && flag) buffer_puts(out, o->word);
         put_strings(f, field);
         return;
     case OPTION_SIZES:
@@ -205,10 +207,67 @@ static enum status flat_features(struct flattening *f, const struct option *o)
     return add(f, "features (order)");
 }
 
+/* Numbers are written in one way, so that 0.10 is the same as 0.1. */
+static void put_tree(struct flattening *f, const struct node *value)
+{
+    double x;
+    if (value->kind == NODE_SCALAR && value->plain && number_real(value->text, &x))
+        put_real(f, x);
+    else if (value->kind == NODE_SCALAR)
+        buffer_puts(&f->value, value->text);
+    else
+        buffer_puts(&f->value, value->kind == NODE_LIST ? "[" : "{");
+    for (size_t i = 0; i < value->n; i++) {
+        if (i) buffer_puts(&f->value, ", ");
+        if (value->kind == NODE_MAP) buffer_printf(&f->value, "%s: ", value->keys[i]->text);
+        put_tree(f, value->items[i]);
+    }
+    if (value->kind != NODE_SCALAR) buffer_puts(&f->value, value->kind == NODE_LIST ? "]" : "}");
+}
+
+/* The kind stands for the block as a whole. */
+static enum status flat_block(struct flattening *f, const struct option *o,
+                              const struct block_cfg *block, const char *key)
+{
+    const struct node *options = block->kind.value;
+    buffer_puts(&f->value, block->kind.key);
+    TRY(add(f, key));
+    TRY(flat_group(f, o->group, (const char *)block, key));
+    for (size_t i = 0; i < options->n; i++) {
+        char inside[MAX_KEY];
+        snprintf(inside, sizeof inside, "%.250s.%.60s.%.60s", key, block->kind.key,
+                 options->keys[i]->text);
+        put_tree(f, options->items[i]);
+        TRY(add(f, inside));
+    }
+    return ST_OK;
+}
+
+/* A block goes by its name, or by its index if an earlier entry has the same name. */
+static enum status flat_blocks(struct flattening *f, const struct option *o)
+{
+    const struct model_cfg *m = &f->s->model;
+    if (!m->n_blocks || !preset_reads_blocks(m, f->s->tasks, f->s->n_tasks)) return ST_OK;
+    for (size_t i = 0; i < m->n_blocks; i++) {
+        char key[MAX_KEY];
+        size_t first = 0;
+        while (strcmp(m->blocks[first].name, m->blocks[i].name) != 0) first++;
+        if (first == i)
+            snprintf(key, sizeof key, "model.blocks.%.200s", m->blocks[i].name);
+        else
+            snprintf(key, sizeof key, "model.blocks.%zu", i);
+        TRY(flat_block(f, o, &m->blocks[i], key));
+    }
+    for (size_t i = 0; i < m->n_blocks; i++)
+        buffer_printf(&f->value, "%s%s", i ? ", " : "", m->blocks[i].name);
+    return add(f, "model.blocks (order)");
+}
+
 static enum status flat_list(struct flattening *f, const struct option *o, const char *base,
                              const char *prefix)
 {
     if (!strcmp(o->key, "features")) return flat_features(f, o);
+    if (o->group->open) return flat_blocks(f, o);
     const char *elements;
     memcpy(&elements, base + o->offset, sizeof elements);
     size_t n = *(const size_t *)(const void *)(base + o->offset_n);
@@ -238,7 +297,7 @@ static bool is_left_out(const struct flattening *f, const struct option_group *g
 {
     const struct option *o = option_row(group, i).o;
     if (o->type == OPTION_PRELUDE || o->type == OPTION_VERSION) return true;
-    if (o->models && !(o->models & FOR(f->s->model.type))) return true;
+    if (!preset_uses(&f->s->model, o)) return true;
     if (!strncmp(prefix, "features.", 9)) {
         /* Names are in the key, the kind stands for the feature, and dim is its table's. */
         static const char *const said[] = {"name", "names", "kind", "dim"};
@@ -247,7 +306,8 @@ static bool is_left_out(const struct flattening *f, const struct option_group *g
         return o->kinds && !(o->kinds & FOR(f->kind));
     }
     /* The tasks have taken these over. */
-    if (!strcmp(prefix, "model") && !strcmp(o->key, "towers")) return true;
+    if (!strcmp(prefix, "model") && (!strcmp(o->key, "towers") || !strcmp(o->key, "output")))
+        return true;
     if (!strcmp(prefix, "model.experts") && !strcmp(o->key, "own")) return true;
     if (!strcmp(prefix, "data") && (!strcmp(o->key, "hex_ids") || !strcmp(o->key, "typed_values")))
         return f->s->data.values.reading == READ_AS_WRITTEN;

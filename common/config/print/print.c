@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
-#include "common/config/config.h"
+#include "common/config/presets/presets.h"
 
 enum {
     INDENT = 2,
@@ -15,7 +15,7 @@ enum {
 struct printer {
     struct buffer out;
     bool origins;
-    enum model_type type;
+    const struct model_cfg *model;
     const char *type_name;
 };
 
@@ -156,7 +156,7 @@ static void put_map(struct printer *p, const struct option_group *group,
 {
     for (size_t i = 0; i < map->n; i++) {
         const struct option *o = group ? option_find(group, map->keys[i]->text) : NULL;
-        bool not_used = unused || (o && o->models && !(o->models & FOR(p->type)));
+        bool not_used = unused || (o && !preset_uses(p->model, o));
         put_indent(p, depth);
         put_word(&p->out, map->keys[i], true);
         put_entry(p, o, map->items[i], depth, not_used);
@@ -167,7 +167,71 @@ enum status settings_print(const struct settings *s, bool origins, char **out,
                            struct error *err)
 {
     struct printer p = {
-        .origins = origins, .type = s->model.type, .type_name = settings_model_name(s)};
+        .origins = origins, .model = &s->model, .type_name = settings_model_name(s)};
     put_map(&p, &option_root, s->tree->root, 0, false);
     return buffer_take(&p.out, out, err);
+}
+
+/* ---- a model's definition ---- */
+
+static void put_name(struct buffer *out, const char *name, bool key)
+{
+    struct node word = {.kind = NODE_SCALAR, .text = name, .plain = true};
+    word.plain = !node_is_null(&word);
+    put_word(out, &word, key);
+}
+
+static void put_names(struct buffer *out, const char *key, const struct list_cfg *list)
+{
+    if (!list->n) return;
+    buffer_printf(out, "%s: [", key);
+    for (size_t i = 0, line = out->n; i < list->n; i++) {
+        if (i) buffer_puts(out, ", ");
+        if (out->n - line > LONG_LINE) {
+            buffer_printf(out, "\n%*s", FLOW_INDENT, "");
+            line = out->n;
+        }
+        put_name(out, list->v[i], false);
+    }
+    buffer_puts(out, "]");
+}
+
+static void put_block(struct buffer *out, const struct block_cfg *b)
+{
+    buffer_puts(out, "    - {name: ");
+    put_name(out, b->name, false);
+    buffer_puts(out, ", ");
+    put_name(out, b->kind.key, true);
+    buffer_puts(out, ": ");
+    put_flow(out, b->kind.value);
+    put_names(out, ", of", &b->of);
+    put_names(out, ", except", &b->except);
+    put_names(out, ", for", &b->tasks);
+    if (b->for_all_tasks) buffer_puts(out, ", for: tasks");
+    if (b->count) buffer_printf(out, ", count: %zu", b->count);
+    buffer_puts(out, "}\n");
+}
+
+static bool same_names(const struct list_cfg *a, const struct list_cfg *b)
+{
+    for (size_t i = 0; a->n == b->n && i < a->n; i++)
+        if (strcmp(a->v[i], b->v[i]) != 0) return false;
+    return a->n == b->n;
+}
+
+void definition_print(const struct definition *d, const struct task_cfg *tasks, size_t n_tasks,
+                      struct buffer *out)
+{
+    buffer_puts(out, "model:\n  type: blocks\n  blocks:\n");
+    for (size_t i = 0; i < d->n_blocks; i++) put_block(out, &d->blocks[i]);
+    bool agree = true;
+    for (size_t k = 1; k < n_tasks; k++) agree &= same_names(&d->outputs[0], &d->outputs[k]);
+    if (agree) put_names(out, "  output", &d->outputs[0]);
+    buffer_puts(out, agree ? "\n" : "tasks:\n");
+    for (size_t k = 0; k < n_tasks && !agree; k++) {
+        buffer_puts(out, "  ");
+        put_name(out, tasks[k].name, true);
+        put_names(out, ": {output", &d->outputs[k]);
+        buffer_puts(out, "}\n");
+    }
 }

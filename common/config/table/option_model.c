@@ -10,13 +10,14 @@
 #define EXPERTS (ONE_POOL | OWN_EXPERTS)
 #define TOWERS (EXPERTS | FOR(MODEL_SHARE_BOTTOM) | FUNNELS)
 #define TWO_TOWER FOR(MODEL_TWO_TOWER)
+#define BLOCKS FOR(MODEL_BLOCKS)
 #define DEEP (BOTTOM | EXPERTS | TWO_TOWER)
 
 static const char *const losses[] = {
     "bce", "mse", "huber", "weighted_logistic", "completion", "log_mse", NULL};
 const char *const option_activations[] = {"relu", "gelu", "silu", "tanh", NULL};
 static const char *const norms[] = {"none", "layer", NULL};
-static const char *const model_types[MODEL_AITM + 2] = {/* ends with NULL */
+static const char *const model_types[MODEL_BLOCKS + 2] = {/* ends with NULL */
                                                         [MODEL_LR] = "lr",
                                                         [MODEL_FM] = "fm",
                                                         [MODEL_DNN] = "dnn",
@@ -30,7 +31,8 @@ static const char *const model_types[MODEL_AITM + 2] = {/* ends with NULL */
                                                         [MODEL_PLE] = "ple",
                                                         [MODEL_TWO_TOWER] = "two_tower",
                                                         [MODEL_ESMM] = "esmm",
-                                                        [MODEL_AITM] = "aitm"};
+                                                        [MODEL_AITM] = "aitm",
+                                                        [MODEL_BLOCKS] = "blocks"};
 
 /* The keys for what lies between the layers of a stack; `where` says after which of them. */
 #define BETWEEN_LAYERS(where)                                                            \
@@ -55,11 +57,50 @@ static const char *const model_types[MODEL_AITM + 2] = {/* ends with NULL */
                                         ". It applies only in training."                 \
     }
 
+/* The key `of` of a part of a preset. */
+#define OWN_INPUTS(text)                                                                  \
+    {                                                                                     \
+        "of", OPTION_STRINGS, AT(mlp_cfg, of), .def_text = "what the model type gives it", \
+            .flags = OPTION_NOT_EMPTY, .since = "0.4.0", .unhashed = "",                  \
+            .help = text ": features, patterns, and blocks as `mtps config blocks` lists them." \
+    }
+
+static const struct option stack_rows[] = {
+    {"layers", OPTION_SIZES, .def = "[]", .min = 1, .max = 65536, .unit = "units",
+     AT(mlp_cfg, layers), .help = "Hidden layer widths."},
+    BETWEEN_LAYERS("hidden layer"),
+};
+const struct option_group option_stack = {ROWS(stack_rows), .size = sizeof(struct mlp_cfg)};
+
+static const struct option block_rows[] = {
+    {"name", OPTION_STRING, AT(block_cfg, name), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
+     .help = "Name of the block. Later blocks read it by this name, and its tensors begin with it."},
+    {"of", OPTION_STRINGS, AT(block_cfg, of), .def_text = "the entry before it",
+     .flags = OPTION_NOT_EMPTY,
+     .help = "Inputs: earlier blocks, features, ranges (a0..17) and patterns with * and ?. A "
+             "pattern gives features in order of name. `KIND: [INPUTS]` is short for `KIND: {}, "
+             "of: [INPUTS]`."},
+    {"except", OPTION_STRINGS, AT(block_cfg, except), .def_text = "none",
+     .help = "Features that the patterns in `of` leave out: names, ranges or patterns."},
+    {"for", OPTION_STRINGS, AT(block_cfg, tasks), FLAG(block_cfg, for_all_tasks), .word = "tasks",
+     .def_text = "one block, which all tasks share", .flags = OPTION_NOT_EMPTY,
+     .help = "Makes a block NAME/TASK for each of these tasks, or for all `tasks`. Its inputs are "
+             "the task's own blocks, where there are such."},
+    {"count", OPTION_COUNT, .min = 1, .max = 4096, .unit = "blocks", AT(block_cfg, count),
+     .def_text = "one block",
+     .help = "Makes so many blocks NAME/0, NAME/1 and so on, each with its own weights. NAME "
+             "then stands for all of them."},
+};
+const struct option_group option_block = {ROWS(block_rows), ELEMENT(block_cfg),
+                                          .open = offsetof(struct block_cfg, kind) + 1,
+                                          .max_elements = 4096};
+
 static const struct option mlp_rows[] = {
     {"layers", OPTION_SIZES, .min = 1, .max = 65536, .unit = "units",
      .def_text = "none; required by the model types that use it", AT(mlp_cfg, layers),
      FLAG(mlp_cfg, given), .help = "Hidden layer widths. [] means no hidden layer."},
     BETWEEN_LAYERS("hidden layer"),
+    OWN_INPUTS("Inputs of the first layer"),
 };
 static const struct option_group mlp = {ROWS(mlp_rows)};
 
@@ -78,6 +119,7 @@ static const struct option expert_mlp_rows[] = {
      FLAG(mlp_cfg, given),
      .help = "Layer widths of each expert. At least one layer is required."},
     BETWEEN_LAYERS("layer"),
+    OWN_INPUTS("Inputs of the experts of the first level"),
 };
 static const struct option_group expert_mlp = {ROWS(expert_mlp_rows)};
 
@@ -107,6 +149,7 @@ static const struct option gate_rows[] = {
      AT(mlp_cfg, layers), FLAG(mlp_cfg, given),
      .help = "Hidden layer widths. With [] the gate is a single linear layer."},
     BETWEEN_LAYERS("hidden layer"),
+    OWN_INPUTS("Inputs of the gate, on every level"),
 };
 static const struct option_group gates = {ROWS(gate_rows)};
 
@@ -197,8 +240,8 @@ static const struct option wide_rows[] = {
          "also "
          "get embeddings in the deep part. With [] the deep part reads every feature."},
     {"optimizer", OPTION_CHOICE, .def = "ftrl", .group = &option_sparse_optimizer,
-     AT(model_cfg, wide_optimizer.kind), N_AT(model_cfg, wide_optimizer), .models = WIDE,
-     .shapes = SHAPES_TRAINING,
+     AT(model_cfg, wide_optimizer.kind), N_AT(model_cfg, wide_optimizer),
+     .models = WIDE | BLOCKS, .shapes = SHAPES_TRAINING,
      .help = "Optimiser of the wide part. It applies to the weights of ids (the tables "
              "wide/NAME) and to those of dense and one_hot features."},
 };
@@ -220,17 +263,27 @@ static const struct option model_rows[] = {
          "vector. esmm, aitm: a tower for each step of `funnel`; esmm multiplies the "
          "steps' "
          "conditional probabilities, and aitm passes information from each step to the "
-         "next. "
+         "next. blocks: the graph in `blocks`; the type may then be left out. "
          "Keys that the type does not use are validated and then ignored, so one file "
          "can "
          "serve several types; training logs them."},
+    {"blocks", OPTION_LIST, .group = &option_block, AT(model_cfg, blocks),
+     N_AT(model_cfg, n_blocks), .def_text = "none; required by the type blocks", .since = "0.4.0",
+     .help = "The model as a graph of named blocks. Each entry has one more key, its kind, whose "
+             "value is a mapping of that kind's options (docs/block-kinds.md). With another type, "
+             "the `of` of its bottom, experts, gates and towers can read these blocks."},
+    {"output", OPTION_STRINGS, AT(model_cfg, output), .models = BLOCKS, .flags = OPTION_NOT_EMPTY,
+     .def_text = "a tower for each task, over the last entry of `blocks`", .since = "0.4.0",
+     .unhashed = "",
+     .help = "Blocks of width 1 whose sum is a task's logit. Each task reads its own, where "
+             "there are such."},
     {"bottom", OPTION_GROUP, .group = &mlp, AT(model_cfg, bottom), .models = BOTTOM,
      .help =
          "The shared bottom network of share_bottom, esmm and aitm, or each task's own "
          "network in dnn, wide_deep and deepfm. With no layers the towers read the "
          "inputs "
          "directly, and dnn is linear. It is optional for esmm and aitm."},
-    {"wide", OPTION_GROUP, .group = &wide, .models = WIDE,
+    {"wide", OPTION_GROUP, .group = &wide, .models = WIDE | BLOCKS,
      .help = "The linear part, which is added to each task's logit. It covers selected "
              "features "
              "in wide_deep, and all features in fm and deepfm."},
@@ -238,7 +291,7 @@ static const struct option model_rows[] = {
      .help = "The expert networks: their number, layers and levels."},
     {"gates", OPTION_GROUP, .group = &gates, AT(model_cfg, gates), .models = EXPERTS,
      .help = "The gating networks, which mix the experts' outputs."},
-    {"towers", OPTION_GROUP, .group = &mlp, AT(model_cfg, towers), .models = TOWERS,
+    {"towers", OPTION_GROUP, .group = &mlp, AT(model_cfg, towers), .models = TOWERS | BLOCKS,
      .help = "The task towers, which lead from the shared layers to each task's output. "
              "In aitm "
              "each tower needs at least one layer, and the towers of the funnel must end "
@@ -310,6 +363,11 @@ static const struct option task_rows[] = {
          "with "
          "weight 1, so the odds estimate the mean time. completion: bce on the watched "
          "fraction of `duration`, capped at 1. log_mse: mse on log(1 + label)."},
+    {"loss_expression", OPTION_TEXT, .def_text = "the formula of `loss`",
+     AT(task_cfg, loss_expression), .shapes = SHAPES_TRAINING, .since = "0.4.0", .unhashed = "",
+     .help = "The loss of one row in training, as an expression of `label`, `prediction` and "
+             "`logit`. mtps finds its derivative. `loss` still decides how a logit becomes a "
+             "prediction, which labels are valid and which metrics are reported."},
     {"duration", OPTION_TEXT, .def_text = "none; required by loss: completion",
      AT(task_cfg, duration),
      .help = "Length of the watched item, in the label's unit: a column or an "
@@ -321,7 +379,11 @@ static const struct option task_rows[] = {
      AT(task_cfg, huber_delta), .flags = OPTION_ABOVE_MIN, .shapes = SHAPES_MODEL,
      .help =
          "The Huber loss is quadratic for errors up to this size and linear above it."},
-    {"tower", OPTION_GROUP, .group = &mlp, AT(task_cfg, tower), .models = TOWERS,
+    {"output", OPTION_STRINGS, AT(task_cfg, output), .models = BLOCKS,
+     .flags = OPTION_INHERITS | OPTION_NOT_EMPTY, .def_text = "model.output",
+     .shapes = SHAPES_MODEL, .since = "0.4.0", .unhashed = "",
+     .help = "Overrides model.output for this task."},
+    {"tower", OPTION_GROUP, .group = &mlp, AT(task_cfg, tower), .models = TOWERS | BLOCKS,
      .flags = OPTION_INHERITS, .def_text = "model.towers", .shapes = SHAPES_MODEL,
      .help = "Overrides model.towers for this task."},
     {"gate", OPTION_GROUP, .group = &gates, AT(task_cfg, gate),

@@ -1,4 +1,4 @@
-/* How rows of the option table are written; for the files of the table alone. */
+/* How rows of the option table are written; for the files of the table and the kinds of blocks. */
 #ifndef MTPS_CONFIG_TABLE_OPTION_ROWS_H
 #define MTPS_CONFIG_TABLE_OPTION_ROWS_H
 
@@ -20,7 +20,9 @@ extern const struct option_group option_calibration;
 extern const struct option_group option_feature, option_table;
 extern const struct option_group option_sparse_optimizer, option_dense_optimizer;
 /* option_model.c */
-extern const struct option_group option_model, option_task;
+extern const struct option_group option_model, option_task, option_block;
+/* layers, activation, norm and dropout of a struct mlp_cfg, for kinds of blocks to share. */
+extern const struct option_group option_stack;
 extern const char *const option_activations[];
 /* option_ranking.c */
 extern const struct option_group option_ranking;

@@ -70,6 +70,7 @@ static const struct option *follow(const char *path, const struct option_group *
             element = false;
             continue;
         }
+        if (!found && (*group)->open && part[0]) return o; /* a block's kind, and its options */
         snprintf(bad, size, "%s", part);
         if (!found || (path && !option_has_group(found))) return NULL;
         o = found;

@@ -72,6 +72,9 @@ enum option_shapes {
 /* Sets of model types or feature kinds. */
 #define FOR(kind) (1u << (kind))
 
+/* What a graph makes of a block's option after it is read (model/blocks/block.h). */
+enum option_role { OPTION_ROLE_VALUE, OPTION_ROLE_INPUTS, OPTION_ROLE_WIDTH };
+
 struct option_group;
 
 struct option {
@@ -96,6 +99,7 @@ struct option {
                                 mapping: with all keys inside. See config_drop_new_keys(). */
     unsigned models;         /* FOR(type)...: others do not use the key; 0 = all */
     unsigned kinds;          /* FOR(kind)...: an error for other features; 0 = all */
+    enum option_role role;
     const char *help;
 };
 
@@ -108,6 +112,8 @@ struct option_group {
     bool shared_inherits;
     size_t size;         /* of an element (OPTION_LIST, OPTION_NAMED) */
     size_t at;           /* 1 + offset of an element's struct origin; 0 = none */
+    size_t open;         /* 1 + offset of a struct open_cfg, which takes one further key of any
+                            name; 0 = other keys are errors */
     size_t max_elements;
     const char *element; /* how docs write an element's name: TASK */
 };

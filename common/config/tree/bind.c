@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/table/option_rows.h"
 #include "common/config/tree/flow.h"
 #include "common/config/tree/read.h"
 
@@ -324,6 +325,7 @@ static bool prefill(struct bind *b, const struct option *o, char *element, size_
     struct task_cfg *task = (void *)element;
     task->tower = m->towers;
     task->gate = m->gates;
+    task->output = m->output;
     task->own = m->expert_own;
     task->has_own = m->has_expert_own;
     return false;
@@ -391,7 +393,8 @@ static enum status bind_leaf(struct bind *b, const struct target *t,
     bool *flag = o->flag ? (bool *)(void *)(base + o->flag - 1) : NULL;
     void *field = o->type == OPTION_TRANSFORMS ? base : base + o->offset;
     TRY(read_value(b->arena, o, b->path, value, field, flag, b->err));
-    if (!strcmp(o->key, "kind")) b->kind = ((struct feature_cfg *)(void *)base)->kind;
+    if (t->group == &option_feature && !strcmp(o->key, "kind"))
+        b->kind = ((struct feature_cfg *)(void *)base)->kind;
     struct node *copy = node_copy(b->arena, value);
     return copy ? keep(b, t->effective, o->key, copy) : config_no_memory(b->err);
 }
@@ -406,6 +409,11 @@ static enum status absent(struct bind *b, const struct target *t, const struct o
         *skip = false; /* the rows are those of data.command */
         *value = node_map(b->arena, b->s->data.train.command.at);
         return *value ? ST_OK : config_no_memory(b->err);
+    }
+    if (o->flags & OPTION_REQUIRED && t->group == &option_model && t->written &&
+        node_given(t->written, "blocks")) {
+        *skip = false; /* the type follows from model.blocks */
+        return default_node(b, &(struct option){.def = model_type_name(MODEL_BLOCKS)}, value);
     }
     if (o->flags & OPTION_REQUIRED) return missing_key(b, t, o->key);
     if (o->type == OPTION_PRELUDE || (o->kinds && !(o->kinds & FOR(b->kind)))) return ST_OK;
@@ -458,10 +466,60 @@ static enum status bind_option(struct bind *b, const struct target *t,
     return ST_OK;
 }
 
+/* ---- blocks ---- */
+
+/* The one key of a block that is not in the table: its kind. */
+static enum status find_kind(struct bind *b, const struct target *t, size_t *out)
+{
+    const struct node *map = t->written;
+    *out = map->n;
+    for (size_t i = 0; i < map->n; i++) {
+        if (option_find(t->group, map->keys[i]->text)) continue;
+        if (*out == map->n) {
+            *out = i;
+            continue;
+        }
+        config_fail(b->err, map->keys[i]->at, "%s: a block has one kind, but '%.60s' and '%.60s' "
+                                              "are both given",
+                    b->path, map->keys[*out]->text, map->keys[i]->text);
+        return error_hint(b->err, ST_USAGE, "the other keys of a block are name, of, except, for "
+                                            "and count; options go inside the kind: mlp: {layers: [64]}");
+    }
+    if (*out < map->n) return ST_OK;
+    config_fail(b->err, map->at, "%s: the block has no kind", b->path);
+    return error_hint(b->err, ST_USAGE, "for example mlp: {layers: [64]}; see 'mtps config explain "
+                                        "model.blocks'");
+}
+
+/* The effective tree has the long form: KIND: [INPUTS] becomes KIND: {} and `of`. */
+static enum status bind_kind(struct bind *b, const struct target *t)
+{
+    size_t i;
+    TRY(find_kind(b, t, &i));
+    const struct node *key = t->written->keys[i], *value = t->written->items[i];
+    bool has_options = value->kind == NODE_MAP;
+    if (!has_options && !node_is_null(value)) {
+        if (node_given(t->written, "of"))
+            return config_fail(b->err, value->at, "%s.%.60s: expected a mapping of options, because "
+                                                  "`of` gives the inputs", b->path, key->text);
+        const struct option_row of = {option_find(t->group, "of"), 0, false};
+        TRY(bind_option(b, t, &of, value));
+    }
+    struct node *options = has_options ? node_copy(b->arena, value) : node_map(b->arena, key->at);
+    if (!options) return config_no_memory(b->err);
+    for (size_t k = options->n; k-- > 0;)
+        if (node_is_null(options->items[k])) node_remove(options, k);
+    *(struct open_cfg *)(void *)(t->base + t->group->open - 1) =
+        (struct open_cfg){key->text, options, key->at};
+    return keep(b, t->effective, key->text, options);
+}
+
+/* ---- all keys of a mapping ---- */
+
 static enum status bind_group(struct bind *b, const struct target *t)
 {
     const struct node *written = t->written;
-    for (size_t i = 0; written && i < written->n; i++)
+    for (size_t i = 0; written && !t->group->open && i < written->n; i++)
         if (!option_find(t->group, written->keys[i]->text))
             return config_unknown_key(b->err, written->keys[i]->at, written->keys[i]->text,
                                       b->path, t->group);
@@ -471,7 +529,18 @@ static enum status bind_group(struct bind *b, const struct target *t)
         if (value && node_is_null(value)) value = NULL;
         TRY(bind_option(b, t, &row, value));
     }
-    return ST_OK;
+    return written && t->group->open ? bind_kind(b, t) : ST_OK;
+}
+
+enum status bind_options(struct arena *a, const struct option_group *group,
+                         const struct node *written, const char *path, void *out,
+                         struct node **effective, struct error *err)
+{
+    assert(written->kind == NODE_MAP);
+    struct bind b = {.s = &(struct settings){.version = SETTINGS_VERSION}, .arena = a, .err = err};
+    snprintf(b.path, sizeof b.path, "%s", path);
+    TRY(child_map(&b, written, effective));
+    return bind_group(&b, &(struct target){group, written, out, false, *effective});
 }
 
 enum status bind_settings(struct settings *s, const struct node *written, struct error *err)

@@ -1,8 +1,8 @@
 /* Which features belong to which side of a two_tower model. */
 #include <string.h>
 
-#include "common/config/config.h"
 #include "common/config/name_match.h"
+#include "common/config/presets/presets.h"
 
 static const char *const side_names[N_SIDES] = {"model.user", "model.item"};
 
@@ -121,27 +121,17 @@ static enum status check_widths(const struct settings *s, struct error *err)
     return error_hint(err, ST_USAGE, "end both lists of layers with the same width");
 }
 
-/* Features whose names only the data's columns will show are checked when they are known. */
-static enum status check_lists(struct settings *s, struct error *err)
+enum status preset_check_side_features(const struct settings *s,
+                                       const struct preset_features *features, struct error *err)
 {
-    struct name_list all = {0};
-    for (size_t i = 0; i < s->n_features; i++) {
-        const struct feature_cfg *f = &s->features[i];
-        if (f->training_only) continue;
-        bool *excepted = arena_take(s->arena, f->names.n + 1, sizeof *excepted);
-        if (!excepted) return config_no_memory(err);
-        TRY(name_match_each(&f->except, f->names.v, f->names.n, excepted, err));
-        for (size_t k = 0; k < f->names.n; k++) {
-            if (feature_is_pattern(f, k)) return ST_OK;
-            if (!excepted[k]) TRY(names_add(s->arena, &all, f->names.v[k], err));
-        }
-    }
-    enum model_side *side = arena_take(s->arena, all.n + 1, sizeof *side);
+    enum model_side *side = mem_array(features->n + 1, sizeof *side);
     if (!side) return config_no_memory(err);
-    return settings_sides(s, all.v, all.n, side, err);
+    enum status st = settings_sides(s, features->names, features->n, side, err);
+    mem_free(side);
+    return st;
 }
 
-enum status check_sides(struct settings *s, struct error *err)
+enum status preset_check_sides(struct settings *s, struct error *err)
 {
     for (size_t i = 0; i < N_SIDES; i++) {
         const struct side_cfg *side = side_of(s, i);
@@ -150,6 +140,5 @@ enum status check_sides(struct settings *s, struct error *err)
     }
     TRY(names_expand_list(s->arena, &s->model.user.features, err));
     TRY(names_expand_list(s->arena, &s->model.item.features, err));
-    TRY(check_widths(s, err));
-    return check_lists(s, err);
+    return check_widths(s, err);
 }

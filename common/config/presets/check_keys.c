@@ -1,0 +1,226 @@
+/* The keys that each model type needs, and those that it would ignore without a word. */
+#include "common/config/presets/presets.h"
+
+static enum status missing_part(const struct settings *s, const char *key, const char *example,
+                                struct error *err)
+{
+    bool is_default;
+    struct origin at = config_origin(s, "model", &is_default);
+    config_fail(err, at, "model type %s needs '%s'", model_type_name(s->model.type), key);
+    return error_hint(err, ST_USAGE, "for example %s", example);
+}
+
+static enum status check_towers(const struct settings *s, struct error *err)
+{
+    bool all = true;
+    for (size_t k = 0; k < s->n_tasks; k++) all = all && s->tasks[k].tower.given;
+    if (all) return ST_OK;
+    return missing_part(s, "model.towers.layers", "towers: {layers: [32]}", err);
+}
+
+static enum status check_own(const struct settings *s, struct error *err)
+{
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (!s->tasks[k].has_own)
+            return missing_part(s, "model.experts.own", "experts: {own: 2, shared: 2, layers: [64]}",
+                                err);
+    if (!s->model.has_expert_shared)
+        return missing_part(s, "model.experts.shared", "experts: {own: 2, shared: 2, layers: [64]}",
+                            err);
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        if (s->tasks[k].own + s->model.expert_shared > 0) continue;
+        config_fail(err, s->tasks[k].at, "tasks.%s: the task has no experts, because its 'own' "
+                                         "and model.experts.shared are both 0", s->tasks[k].name);
+        return error_hint(err, ST_USAGE, "set model.experts.shared or model.experts.own to at "
+                                         "least 1");
+    }
+    return ST_OK;
+}
+
+/* Why the tasks of such a model do not meet in one layer. */
+static const char *apart(enum model_type type)
+{
+    switch (type) {
+    case MODEL_TWO_TOWER:
+        return "the tasks share two separate towers";
+    case MODEL_ESMM:
+    case MODEL_AITM:
+        return "a task's gradient also flows through the towers of other tasks";
+    default:
+        return "the tasks share no layer";
+    }
+}
+
+/* pcgrad and mgda work where several tasks read one layer. */
+static enum status check_balance(const struct settings *s, struct error *err)
+{
+    const struct model_cfg *m = &s->model;
+    if (m->balance.kind != BALANCE_PCGRAD && m->balance.kind != BALANCE_MGDA) return ST_OK;
+    bool meet = false;
+    switch (m->type) {
+    case MODEL_SHARE_BOTTOM:
+        meet = m->bottom.layers.n > 0;
+        break;
+    case MODEL_CGC:
+    case MODEL_PLE:
+        meet = m->expert_shared > 0;
+        break;
+    case MODEL_OMOE:
+    case MODEL_MMOE:
+        meet = true;
+        break;
+    default:
+        break;
+    }
+    if (meet || s->n_tasks == 1) return ST_OK;
+    bool is_default;
+    config_fail(err, config_origin(s, "model.balance", &is_default),
+                "model.balance: %s needs one layer at which the gradients of all tasks meet, but "
+                "in this %s model %s",
+                m->balance.kind == BALANCE_MGDA ? "mgda" : "pcgrad",
+                model_type_name(m->type), apart(m->type));
+    return error_hint(err, ST_USAGE, "use fixed, uncertainty or dwa, which work with every "
+                                     "model, or a type with shared experts, such as mmoe");
+}
+
+/* Experts that are their input are all equal, and so is every mixture of them. */
+static enum status empty_expert(const struct settings *s, struct error *err)
+{
+    bool is_default;
+    struct origin at = config_origin(s, "model.experts.layers", &is_default);
+    config_fail(err, at, "model.experts.layers: the list is empty, but an expert needs at least "
+                         "one layer");
+    return error_hint(err, ST_USAGE, "for example experts: {layers: [64]}; for a model without experts use type share_bottom");
+}
+
+/* What aitm hands on is as wide as what the next step's tower makes of it. */
+static enum status check_widths(const struct settings *s, struct error *err)
+{
+    size_t width = 0;
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        const struct task_cfg *t = &s->tasks[k];
+        if (t->tower.layers.n) continue;
+        config_fail(err, t->at, "tasks.%s: model type aitm needs at least one layer in each tower", t->name);
+        return error_hint(err, ST_USAGE, "for example towers: {layers: [64, 32]}");
+    }
+    for (size_t i = 0; i < s->model.steps.n; i++) {
+        const struct task_cfg *t = &s->tasks[s->model.steps.v[i]];
+        size_t last = t->tower.layers.v[t->tower.layers.n - 1];
+        if (i == 0) width = last;
+        if (last == width) continue;
+        config_fail(err, t->at, "tasks.%s: its tower ends with %zu units, but the tower of the "
+                                "funnel's first task ends with %zu", t->name, last, width);
+        return error_hint(err, ST_USAGE, "in aitm, the last layers of the funnel's towers must "
+                                         "have the same width");
+    }
+    return ST_OK;
+}
+
+/* Each task names its logit or has a tower. */
+static enum status check_outputs(const struct settings *s, struct error *err)
+{
+    if (!s->model.n_blocks)
+        return missing_part(s, "model.blocks", "blocks: [{name: x, mlp: {layers: [64]}, of: \"*\"}]",
+                            err);
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        const struct task_cfg *t = &s->tasks[k];
+        if (t->output.n || t->tower.given || t->tower.of.n) continue;
+        config_fail(err, t->at, "tasks.%s: the task has neither an output nor a tower", t->name);
+        return error_hint(err, ST_USAGE, "set model.output to the block that is its logit, or add "
+                                         "model.towers: {layers: [32]}");
+    }
+    return ST_OK;
+}
+
+static enum status check_keys(struct settings *s, struct error *err)
+{
+    const struct model_cfg *m = &s->model;
+    unsigned type = FOR(m->type);
+    unsigned one_pool = FOR(MODEL_OMOE) | FOR(MODEL_MMOE);
+    unsigned own = FOR(MODEL_CGC) | FOR(MODEL_PLE);
+    unsigned funnels = FOR(MODEL_ESMM) | FOR(MODEL_AITM);
+    unsigned bottom = FOR(MODEL_DNN) | FOR(MODEL_WIDE_DEEP) | FOR(MODEL_DEEPFM) |
+                      FOR(MODEL_SHARE_BOTTOM);
+    if ((type & bottom) && !m->bottom.given)
+        return missing_part(s, "model.bottom.layers", "bottom: {layers: [128]}", err);
+    if (m->type == MODEL_WIDE_DEEP && !m->wide_features.n)
+        return missing_part(s, "model.wide.features", "wide: {features: [user_id, video_id]}",
+                            err);
+    if ((type & one_pool) && !m->expert_count)
+        return missing_part(s, "model.experts.count", "experts: {count: 8, layers: [64]}", err);
+    if (type & own) TRY(check_own(s, err));
+    if ((type & (one_pool | own)) && !m->experts.given)
+        return missing_part(s, "model.experts.layers", "experts: {layers: [64]}", err);
+    if ((type & (one_pool | own)) && !m->experts.layers.n) return empty_expert(s, err);
+    if (type & (one_pool | own | funnels | FOR(MODEL_SHARE_BOTTOM))) TRY(check_towers(s, err));
+    if ((type & funnels) && !m->funnel.n)
+        return missing_part(s, "model.funnel", "funnel: [click, buy]", err);
+    if (m->type == MODEL_AITM) TRY(check_widths(s, err));
+    if (m->type == MODEL_BLOCKS) return check_outputs(s, err);
+    TRY(check_balance(s, err));
+    return m->type == MODEL_TWO_TOWER ? preset_check_sides(s, err) : ST_OK;
+}
+
+/* ---- keys without effect ---- */
+
+static enum status warn(struct settings *s, const char *path, const char *reason, struct error *err)
+{
+    bool is_default;
+    return config_warn(s, err, config_origin(s, path, &is_default), "%s has no effect %s", path,
+                       reason);
+}
+
+/* These keys add a part to the model, unlike the sizes that a file keeps for other types. */
+static enum status check_parts(struct settings *s, struct error *err)
+{
+    struct model_cfg *m = &s->model;
+    const char *reason = arena_printf(s->arena, "with model type %s", model_type_name(m->type));
+    if (!reason) return config_no_memory(err);
+    const struct option *cross = option_find(option_find(&option_root, "model")->group, "cross");
+    if (m->cross_layers && !preset_uses(m, cross)) TRY(warn(s, "model.cross.layers", reason, err));
+    if (m->cross_rank && !m->cross_layers && m->type != MODEL_LR)
+        TRY(warn(s, "model.cross.rank", "without model.cross.layers", err));
+    if (m->n_blocks && !preset_reads_blocks(m, s->tasks, s->n_tasks))
+        TRY(warn(s, "model.blocks", reason, err));
+    if (m->type != MODEL_TWO_TOWER || m->members == 1) return ST_OK;
+    m->members = 1; /* vectors of several have no mean */
+    return warn(s, "model.members", reason, err);
+}
+
+/* ---- lists of features ---- */
+
+enum status preset_check_features(const struct settings *s, const struct preset_features *features,
+                                  struct error *err)
+{
+    if (s->model.type == MODEL_WIDE_DEEP) return preset_check_wide(s, features, err);
+    if (s->model.type == MODEL_TWO_TOWER) return preset_check_side_features(s, features, err);
+    return ST_OK;
+}
+
+static enum status check_named_features(struct settings *s, struct error *err)
+{
+    struct named_feature *named;
+    size_t n;
+    TRY(settings_named_features(s->arena, s, &named, &n, err));
+    if (!named) return ST_OK;
+    struct preset_features f = {arena_take(s->arena, n + 1, sizeof *f.names),
+                                arena_take(s->arena, n + 1, sizeof *f.is_cross),
+                                arena_take(s->arena, n + 1, sizeof *f.targets), n};
+    if (!f.names || !f.is_cross || !f.targets) return config_no_memory(err);
+    for (size_t i = 0; i < n; i++) {
+        const struct feature_cfg *cfg = named[i].cfg;
+        f.names[i] = named[i].name;
+        f.is_cross[i] = cfg->cross.n > 0;
+        f.targets[i] = cfg->pool == POOL_ATTENTION ? cfg->attention.target : NULL;
+    }
+    return n ? preset_check_features(s, &f, err) : ST_OK;
+}
+
+enum status preset_check(struct settings *s, struct error *err)
+{
+    TRY(check_keys(s, err));
+    TRY(names_expand_list(s->arena, &s->model.wide_features, err));
+    TRY(names_expand_list(s->arena, &s->model.wide_only, err));
+    TRY(check_named_features(s, err));
+    return check_parts(s, err);
+}

@@ -1,0 +1,66 @@
+/* The model types as definitions in the language of blocks. This folder is the only place that
+ * knows what a type means: define.c writes its blocks, and check_*.c hold the rules for its keys.
+ * All other code asks the graph that is built from the definition (model/blocks/graph.h). */
+#ifndef MTPS_CONFIG_PRESETS_PRESETS_H
+#define MTPS_CONFIG_PRESETS_PRESETS_H
+
+#include "common/base/containers/buffer.h"
+#include "common/config/config.h"
+
+/* The features that a model can read, with the patterns of `features` expanded. */
+struct preset_features {
+    const char **names;
+    bool *is_cross;
+    const char **targets; /* of pool: attention, else NULL */
+    size_t n;
+};
+
+struct definition {
+    struct block_cfg *blocks;
+    size_t n_blocks, capacity;
+    size_t n_needed; /* so many blocks, from the first on, must lead to an output */
+    struct list_cfg *outputs; /* [n_tasks] */
+};
+
+/* The blocks and outputs that a model's keys stand for. The result is in the arena, and borrows
+ * from the arguments. */
+enum status preset_define(struct arena *a, const struct model_cfg *model,
+                          const struct task_cfg *tasks, size_t n_tasks,
+                          const struct preset_features *features, struct definition *out,
+                          struct error *err) MUST_USE;
+
+/* Appends a definition as YAML that gives the same model (print/print.c). */
+void definition_print(const struct definition *d, const struct task_cfg *tasks, size_t n_tasks,
+                      struct buffer *out);
+
+/* Whether the model reads model.blocks: as its type, or through the `of` of one of its parts. */
+bool preset_reads_blocks(const struct model_cfg *model, const struct task_cfg *tasks,
+                         size_t n_tasks);
+/* Whether the model's type reads this key. */
+bool preset_uses(const struct model_cfg *model, const struct option *key);
+/* Whether the type is known to have no embeddings, whatever its features are. */
+bool preset_lacks_embeddings(const struct model_cfg *model);
+
+/* Called by check_settings(): the type has the keys that it needs, and they fit together. */
+enum status preset_check(struct settings *s, struct error *err) MUST_USE;
+/* The rules for the type's lists of features. preset_check() has applied them unless `features`
+ * has patterns, which only the data's columns expand. */
+enum status preset_check_features(const struct settings *s, const struct preset_features *features,
+                                  struct error *err) MUST_USE;
+
+/* ---- inside this folder ---- */
+
+/* check_wide.c. only[i]: nothing but the wide part of wide_deep reads feature i. */
+enum status preset_wide_only(struct arena *a, const struct model_cfg *model,
+                             const struct preset_features *features, bool **only,
+                             struct error *err) MUST_USE;
+enum status preset_check_wide(const struct settings *s, const struct preset_features *features,
+                              struct error *err) MUST_USE;
+/* check_sides.c: both sides of two_tower are there, with vectors of one width. */
+enum status preset_check_sides(struct settings *s, struct error *err) MUST_USE;
+/* check_sides.c: each feature is on exactly one side. */
+enum status preset_check_side_features(const struct settings *s,
+                                       const struct preset_features *features,
+                                       struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,187 @@
+#include "model/assemble/describe.h"
+
+#include <string.h>
+
+#include "model/blocks/build.h"
+
+/* ---- features ---- */
+
+static struct graph_feature feature_of(const char *name, const struct feature_cfg *cfg)
+{
+    bool attends = cfg->kind == FEATURE_ID && cfg->pool == POOL_ATTENTION;
+    return (struct graph_feature){.name = name,
+                                  .kind = cfg->kind,
+                                  .width = cfg->kind == FEATURE_DENSE ? cfg->width : 0,
+                                  .is_list = cfg->kind == FEATURE_ID && (cfg->split || cfg->multi),
+                                  .max_len = cfg->max_len,
+                                  .target = attends ? cfg->attention.target : NULL,
+                                  .is_cross = cfg->cross.n > 0,
+                                  .at = cfg->at};
+}
+
+static enum status take_features(struct arena *a, size_t n, struct graph_feature **v,
+                                 struct graph_spec *out, struct error *err)
+{
+    out->features = *v = arena_take(a, n + 1, sizeof **v);
+    return *v ? ST_OK : config_no_memory(err);
+}
+
+static enum status from_schema(struct arena *a, const struct schema *schema, const struct fit *fit,
+                               struct graph_spec *out, struct error *err)
+{
+    struct graph_feature *v;
+    TRY(take_features(a, schema->n_features, &v, out, err));
+    for (size_t i = 0; i < schema->n_features; i++) {
+        const struct schema_feature *f = &schema->features[i];
+        if (f->cfg->training_only) continue;
+        struct graph_feature *g = &v[out->n_features++];
+        *g = feature_of(f->name, f->cfg);
+        g->kind = f->kind;
+        g->is_list = f->kind == FEATURE_ID && f->multi;
+        g->width = f->width;
+        if (f->kind == FEATURE_ONE_HOT) g->width = fit ? fit_levels(fit, f->place) : 0;
+        if (f->kind != FEATURE_ID) continue;
+        g->width = schema->tables[f->table]->dim;
+        g->table = schema->table_names[f->table];
+    }
+    return ST_OK;
+}
+
+static enum status add_named(const struct settings *s, const struct named_feature *named, size_t n,
+                             struct name_index *tables, struct graph_feature *v, struct error *err)
+{
+    for (size_t t = 1; t < s->n_tables; t++) TRY(name_index_add(tables, s->tables[t].name, t, err));
+    for (size_t i = 0; i < n; i++) {
+        const struct feature_cfg *cfg = named[i].cfg;
+        v[i] = feature_of(named[i].name, cfg);
+        if (cfg->kind != FEATURE_ID) continue;
+        /* Only the columns show whether an id is a list, as in the sparse formats. */
+        v[i].is_list = true;
+        v[i].table = cfg->table ? cfg->table : named[i].name;
+        size_t t = name_index_find(tables, v[i].table);
+        v[i].width = s->tables[t == SIZE_MAX ? 0 : t].dim;
+    }
+    return ST_OK;
+}
+
+static enum status from_settings(struct arena *a, const struct settings *s, struct graph_spec *out,
+                                 struct error *err)
+{
+    struct named_feature *named;
+    struct graph_feature *v;
+    TRY(settings_named_features(a, s, &named, &out->n_features, err));
+    if (!named) return ST_OK;
+    TRY(take_features(a, out->n_features, &v, out, err));
+    struct name_index tables = {0};
+    enum status st = add_named(s, named, out->n_features, &tables, v, err);
+    name_index_close(&tables);
+    return st;
+}
+
+enum status assemble_graph_spec(struct arena *a, const struct settings *s,
+                                const struct schema *schema, const struct fit *fit,
+                                struct graph_spec *out, struct error *err)
+{
+    *out = (struct graph_spec){
+        .model = &s->model, .tasks = s->tasks, .n_tasks = s->n_tasks, .default_dim = s->tables[0].dim};
+    return schema ? from_schema(a, schema, fit, out, err) : from_settings(a, s, out, err);
+}
+
+/* ---- rules between the graph and other keys ---- */
+
+static enum status check_members(const struct settings *s, const struct graph *g, struct error *err)
+{
+    bool is_default;
+    if (s->model.members <= 1 || !graph_has_vectors(g)) return ST_OK;
+    config_fail(err, config_origin(s, "model.members", &is_default),
+                "model.members: block '%s' (match) gives vectors, and those of several members have "
+                "no mean", graph_first(g, &block_match)->stem);
+    return error_hint(err, ST_USAGE, "set model.members: 1");
+}
+
+/* pcgrad and mgda compare the gradients that single tasks send into a shared block. */
+static enum status check_balance(const struct settings *s, const struct graph *g, struct error *err)
+{
+    enum balance_kind kind = s->model.balance.kind;
+    bool is_default;
+    if ((kind != BALANCE_PCGRAD && kind != BALANCE_MGDA) || g->n_tasks == 1) return ST_OK;
+    for (size_t i = g->n_features; i < g->n_blocks; i++) {
+        const struct block *b = g->blocks[i];
+        if (!(b->kind->flags & BLOCK_COUPLES_TASKS)) continue;
+        config_fail(err, config_origin(s, "model.balance", &is_default),
+                    "model.balance: %s needs each task's own gradient, but through block '%s' (%s) "
+                    "a task's gradient also flows into the blocks of other tasks",
+                    kind == BALANCE_MGDA ? "mgda" : "pcgrad", b->stem, b->kind->name);
+        return error_hint(err, ST_USAGE, "use fixed, uncertainty or dwa, which work with every model");
+    }
+    return ST_OK;
+}
+
+static enum status build_checked(struct arena *a, const struct settings *s,
+                                 const struct schema *schema, struct graph **out, struct error *err)
+{
+    struct graph_spec spec;
+    struct preset_features features;
+    TRY(assemble_graph_spec(a, s, schema, NULL, &spec, err));
+    if (!spec.features) return ST_OK;
+    TRY(graph_preset_features(a, &spec, &features, err));
+    TRY(preset_check_features(s, &features, err));
+    TRY(graph_build(&spec, out, err));
+    TRY(check_members(s, *out, err));
+    return check_balance(s, *out, err);
+}
+
+enum status assemble_graph(const struct settings *s, const struct schema *schema, struct graph **out,
+                           struct error *err)
+{
+    struct arena a = {0};
+    *out = NULL;
+    enum status st = build_checked(&a, s, schema, out, err);
+    arena_close(&a);
+    if (st == ST_OK) return ST_OK;
+    graph_destroy(*out);
+    *out = NULL;
+    return st;
+}
+
+/* ---- a user's file ---- */
+
+/* With its defaults written out, a stored configuration keeps its meaning, and one that spells out
+ * a default equals one that does not. */
+static enum status complete_options(struct settings *s, struct error *err)
+{
+    for (size_t i = 0; i < s->model.n_blocks; i++) {
+        struct block_cfg *entry = &s->model.blocks[i];
+        const struct block_kind *kind;
+        struct node *effective;
+        void *options;
+        TRY(block_read_options(s->arena, entry, &kind, &options, &effective, err));
+        entry->kind.value = effective;
+        if (!node_put(s->arena, config_node(s, "model.blocks")->items[i], kind->name, entry->kind.at,
+                      effective))
+            return config_no_memory(err);
+    }
+    return ST_OK;
+}
+
+static enum status warn_unread(struct settings *s, const struct graph *g, struct error *err)
+{
+    size_t n = 0, first = 0;
+    for (size_t i = g->n_features; i-- > 0;)
+        if (!g->uses[i]) n++, first = i;
+    if (n == 0) return ST_OK;
+    const struct graph_feature *f = &g->features[first];
+    if (n == 1) return config_warn(s, err, f->at, "features.%s: no block reads this feature", f->name);
+    return config_warn(s, err, f->at, "features.%s: no block reads this feature, nor %zu more",
+                       f->name, n - 1);
+}
+
+enum status assemble_check(struct settings *s, struct error *err)
+{
+    struct graph *g;
+    TRY(complete_options(s, err));
+    TRY(assemble_graph(s, NULL, &g, err));
+    enum status st = g ? warn_unread(s, g, err) : ST_OK;
+    graph_destroy(g);
+    return st;
+}

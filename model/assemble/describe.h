@@ -1,0 +1,28 @@
+/* What a configuration says about a model's graph, at each stage of knowledge: from the file
+ * alone, with the data's columns, and with the statistics of the training rows. */
+#ifndef MTPS_MODEL_ASSEMBLE_DESCRIBE_H
+#define MTPS_MODEL_ASSEMBLE_DESCRIBE_H
+
+#include "data/feature/fit.h"
+#include "data/feature/schema.h"
+#include "model/blocks/graph.h"
+
+/* The specification of the graph, in the arena; it borrows from the other arguments.
+ *   schema  NULL: the features are those that the settings name. If they have patterns, then
+ *           out->features is NULL.
+ *   fit     NULL: the numbers of levels are not known. */
+enum status assemble_graph_spec(struct arena *a, const struct settings *s,
+                                const struct schema *schema, const struct fit *fit,
+                                struct graph_spec *out, struct error *err) MUST_USE;
+
+/* The graph without the numbers of levels, after all checks of the model against its features.
+ * *out is NULL if the schema is NULL and the features have patterns. */
+enum status assemble_graph(const struct settings *s, const struct schema *schema, struct graph **out,
+                           struct error *err) MUST_USE;
+
+/* Every command calls this on a configuration that it has loaded from a user's file. It checks
+ * the blocks as far as the file alone allows, warns about features that no block reads, and writes
+ * the defaults of the blocks' options into the effective configuration. */
+enum status assemble_check(struct settings *s, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,167 @@
+/* A block of a model, the shape of its value, and what a kind of block provides.
+ *
+ * A kind is one file in model/blocks/kinds/, which defines `const struct block_kind
+ * block_KIND`, and one line in kinds.def. The file holds the kind's options, its shape function
+ * and its plan function. CONTRIBUTING.md has the recipe.
+ *
+ * Everything here belongs to a graph (graph.h) and is read-only once the graph is built. */
+#ifndef MTPS_MODEL_BLOCKS_BLOCK_H
+#define MTPS_MODEL_BLOCKS_BLOCK_H
+
+#include "common/config/table/option_rows.h"
+
+#define BLOCK_NONE ((size_t)-1) /* no task, no feature */
+
+/* ---- shapes ---- */
+
+/* A named run of columns. The name is that of a feature or of a block. */
+struct shape_field {
+    const char *name;
+    size_t width;
+    size_t feature; /* in graph.features, if the columns stand for a feature; or BLOCK_NONE */
+    bool is_open;   /* as in struct shape */
+};
+
+/* A vector of `width` floats, which its fields cover in order. A sequence is up to max_len such
+ * vectors, one for each item of a list feature. */
+struct shape {
+    size_t width;
+    /* The data decide the width (levels of one_hot features), and they are not known yet. `width`
+     * is then a lower bound. No shape is open in the graph of a model. */
+    bool is_open;
+    const struct shape_field *fields;
+    size_t n_fields;
+    bool is_sequence;
+    size_t max_len; /* of a sequence; 0: the list has no limit */
+    size_t list;    /* of a sequence: the feature that gives each row its length */
+};
+
+/* ---- blocks ---- */
+
+/* Inputs of a block, with patterns and repeated blocks expanded. */
+struct block_list {
+    struct list_cfg written; /* first, because a row with INPUTS_AT() decodes into it */
+    const struct block *const *v;
+    size_t n;
+};
+
+/* A width that is written as a number or as `like NAME`. */
+struct block_width {
+    const char *written; /* first, as above; NULL: not given, and n is 0 */
+    size_t n;
+    bool is_open;
+    const struct block *like; /* NULL for a number. It is not an input. */
+};
+
+/* Rows for options of these two types: {"out", WIDTH_AT(mlp_options, out), .help = ...}. They
+ * must be in the kind's own group or the one that it shares, not in a nested mapping. */
+#define INPUTS_AT(type, field) OPTION_STRINGS, AT(type, field), .role = OPTION_ROLE_INPUTS
+#define WIDTH_AT(type, field) OPTION_STRING, AT(type, field), .role = OPTION_ROLE_WIDTH
+
+/* One entry of model.blocks gives one block for each of its tasks and each of its `count`.
+ * Features are blocks, too: they have no kind and one field, and read only their attention target. */
+struct block {
+    const char *name; /* NAME[/TASK][/NUMBER], the prefix of its tensors */
+    const char *stem; /* NAME */
+    const struct block_kind *kind; /* NULL: a feature */
+    size_t index;                  /* in graph.blocks; that of a feature also in graph.features */
+    size_t task;                   /* BLOCK_NONE unless the entry has `for` */
+    const void *options;           /* the kind's struct, with this block's inputs and widths */
+    struct block_list of;
+    struct block_list reads; /* `of`, followed by the inputs in its options */
+    struct shape in;         /* of a kind that BLOCK_JOINS: `of` side by side */
+    struct shape shape;      /* of its value */
+    /* The task whose base rate its last bias starts at, or BLOCK_NONE. */
+    size_t base_task;
+    size_t n_readers; /* blocks and task outputs that read it */
+    /* Of a kind that is BLOCK_ALL_TASKS: [n_tasks] the blocks of its entry. */
+    const struct block *const *siblings;
+    struct origin at;
+};
+
+/* ---- kinds ---- */
+
+enum block_flags {
+    BLOCK_JOINS = 1,     /* it reads its inputs side by side, as block.in */
+    BLOCK_SEQUENCES = 2, /* its inputs may be sequences */
+    /* It needs `for: tasks`, and one node computes the blocks of all tasks. */
+    BLOCK_ALL_TASKS = 4,
+    BLOCK_OUTPUT_ONLY = 8, /* only a task's output can read it */
+    /* Its value moves with its first input, so the base rate goes to that input's bias. */
+    BLOCK_PASSES_BASE = 16,
+    /* Its inputs are features, and it reads a weight for each task instead of an id's embedding:
+     * from the table wide/NAME, or from the feature's own table. */
+    BLOCK_WIDE_WEIGHTS = 32,
+    BLOCK_OWN_WEIGHTS = 64,
+    BLOCK_COUPLES_TASKS = 128, /* a task's loss reaches other tasks' blocks through it */
+};
+
+/* What a shape function works with. */
+struct shaping {
+    struct graph *graph; /* the features, the tasks and the blocks before this one */
+    struct block *block;
+    void *options;       /* the block's, in which the function may fill in more */
+    struct arena *arena; /* the graph's */
+    struct error *err;
+};
+
+struct plan;
+
+struct block_kind {
+    const char *name;
+    const char *help;    /* whole sentences, with the formula and the names of its tensors */
+    const char *example; /* an entry of model.blocks, in flow style */
+    const struct option_group *options; /* with .size; NULL: it has none */
+    size_t min_inputs, max_inputs;      /* of `of`; max_inputs 0: any number */
+    unsigned flags;                     /* enum block_flags */
+    /* Checks the inputs and the options, and sets s->block->shape. The blocks of an entry that is
+     * BLOCK_ALL_TASKS all have their inputs by then. */
+    enum status (*shape)(struct shaping *s);
+    /* Adds the block's nodes to a net (model/plan/plan.h). */
+    enum status (*plan)(struct plan *p, const struct block *b);
+};
+
+#define BLOCK_KIND(name) extern const struct block_kind block_##name;
+#include "model/blocks/kinds.def"
+#undef BLOCK_KIND
+
+/* All kinds, in the order of the reference; ends with NULL. */
+extern const struct block_kind *const block_kinds[];
+/* NULL if there is no such kind. */
+const struct block_kind *block_kind_find(const char *name);
+
+/* ---- for shape functions (shape.c) ---- */
+
+/* ST_USAGE with "FILE:LINE:COLUMN: block 'NAME' (KIND): " in front of the text. */
+enum status shape_fail(const struct shaping *s, const char *fmt, ...) PRINTF_LIKE(2, 3);
+
+/* For messages: "[64]", "[48 in 3 fields]", "[at least 20]", "[50 x 16]". The result lives until
+ * the end of the statement: shape_fail(s, "... %s", shape_text(&x->shape).text). */
+struct shape_text {
+    char text[80];
+};
+struct shape_text shape_text(const struct shape *shape);
+
+/* The block's value is one field with the block's name. */
+enum status shape_set_vector(struct shaping *s, size_t width, bool is_open) MUST_USE;
+/* The same, but a width `like NAME` also gives the fields of NAME. */
+enum status shape_set_width(struct shaping *s, const struct block_width *width) MUST_USE;
+/* Call it before making n fields. ST_USAGE once the graph has too many. */
+enum status shape_spend(struct shaping *s, size_t n) MUST_USE;
+/* The vectors of a list side by side. A field whose name is taken becomes INPUT/FIELD. */
+enum status shape_join(struct shaping *s, const struct block_list *list,
+                       struct shape *out) MUST_USE;
+/* An input as a sequence: it is one, or it is a list feature, which is then not pooled. */
+enum status shape_as_sequence(struct shaping *s, const struct block *input,
+                              struct shape *out) MUST_USE;
+
+/* Whether two widths are equal, or can still turn out to be. */
+bool shape_widths_fit(const struct shape *a, const struct shape *b);
+/* ST_USAGE, with both names and shapes, unless their widths fit. */
+enum status shape_need_same_width(const struct shaping *s, const struct block *a,
+                                  const struct block *b) MUST_USE;
+/* The same unless the input has this width. */
+enum status shape_need_width(const struct shaping *s, const struct block *input,
+                             size_t width) MUST_USE;
+
+#endif

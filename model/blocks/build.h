@@ -1,0 +1,64 @@
+/* What the steps of graph_build() share: build.c makes the blocks of each entry, scope.c finds
+ * what their inputs name, and outputs.c finishes the graph from the tasks' outputs backwards. */
+#ifndef MTPS_MODEL_BLOCKS_BUILD_H
+#define MTPS_MODEL_BLOCKS_BUILD_H
+
+#include "common/base/containers/name_index.h"
+#include "common/config/presets/presets.h"
+#include "model/blocks/graph.h"
+
+/* The blocks that one entry gives one task, or all tasks together. */
+struct block_run {
+    size_t task;
+    size_t first, n; /* in builder.blocks */
+    size_t next;     /* the next run of the same name, or BLOCK_NONE */
+};
+
+struct builder {
+    const struct graph_spec *spec;
+    struct graph *graph;
+    struct arena *scratch;
+    struct definition definition;
+    struct block **blocks; /* graph.blocks, while they can be changed */
+    size_t *entry_end;     /* [definition.n_blocks] the blocks of an entry end here */
+    struct block_run *runs;
+    size_t n_runs, run_capacity;
+    struct name_index stems;    /* name of an entry -> its first run */
+    struct name_index names;    /* full name -> block */
+    struct name_index features; /* name -> feature */
+    size_t *by_name;            /* [n_features] features in order of name */
+    size_t *taken;              /* [n_features] the last list that took the feature */
+    size_t n_lists, n_comparisons, n_visits;
+    struct error *err;
+};
+
+/* Who asks for a list of inputs. */
+struct reader {
+    const char *what; /* for messages: "block 'gate' (mlp)" */
+    size_t task;
+    const struct list_cfg *except; /* may be NULL */
+    bool depends_on_task;          /* set if another task could get other inputs */
+};
+
+/* build.c: the features of a specification as the presets take them. */
+enum status graph_preset_features(struct arena *a, const struct graph_spec *spec,
+                                  struct preset_features *out, struct error *err) MUST_USE;
+
+/* scope.c */
+enum status scope_open(struct builder *b) MUST_USE;
+void scope_close(struct builder *b);
+/* Lets later entries read the blocks from `first` on, which all come from one entry. */
+enum status scope_publish(struct builder *b, size_t first) MUST_USE;
+/* Replaces list->written by the blocks that it names. */
+enum status scope_resolve(struct builder *b, struct reader *reader, struct block_list *list) MUST_USE;
+
+/* outputs.c */
+enum status outputs_finish(struct builder *b) MUST_USE;
+
+/* options.c: an entry's kind, and its options as that kind's struct. *effective also has the
+ * defaults. The struct borrows texts from the entry. */
+enum status block_read_options(struct arena *a, const struct block_cfg *entry,
+                               const struct block_kind **kind, void **options,
+                               struct node **effective, struct error *err) MUST_USE;
+
+#endif

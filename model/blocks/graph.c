@@ -1,0 +1,66 @@
+/* The questions that other code asks of a graph. */
+#include "model/blocks/graph.h"
+
+#include <string.h>
+
+#include "common/base/mem.h"
+
+void graph_destroy(struct graph *g)
+{
+    if (g) arena_destroy(g->arena);
+}
+
+const struct block *graph_first(const struct graph *g, const struct block_kind *kind)
+{
+    for (size_t i = g->n_features; i < g->n_blocks; i++)
+        if (g->blocks[i]->kind == kind) return g->blocks[i];
+    return NULL;
+}
+
+const struct block *graph_owner(const struct graph *g, const char *tensor)
+{
+    const struct block *owner = NULL;
+    size_t longest = 0;
+    for (size_t i = g->n_features; i < g->n_blocks; i++) {
+        size_t n = strlen(g->blocks[i]->name);
+        if (n <= longest || strncmp(tensor, g->blocks[i]->name, n) != 0 || tensor[n] != '/') continue;
+        owner = g->blocks[i];
+        longest = n;
+    }
+    return owner;
+}
+
+void graph_mark_sources(const struct graph *g, bool *reached)
+{
+    /* A feature reads at most its attention target, which reads nothing, so their order does not
+     * matter. */
+    for (size_t i = g->n_blocks; i-- > 0;) {
+        const struct block_list *reads = &g->blocks[i]->reads;
+        for (size_t j = 0; reached[i] && j < reads->n; j++) reached[reads->v[j]->index] = true;
+    }
+}
+
+bool graph_is_conditional(const struct graph *g, size_t task)
+{
+    const struct block_list *output = &g->tasks[task].output;
+    bool is_later_step = false, is_joint = false;
+    for (size_t i = 1; i < g->steps.n; i++) is_later_step |= g->steps.v[i] == task;
+    for (size_t i = 0; i < output->n; i++) is_joint |= output->v[i]->kind == &block_joint;
+    return is_later_step && is_joint;
+}
+
+bool graph_has_vectors(const struct graph *g)
+{
+    for (size_t k = 0; k < g->n_tasks; k++) {
+        const struct block_list *output = &g->tasks[k].output;
+        if (output->n != 1 || output->v[0]->kind != &block_match) return false;
+    }
+    return true;
+}
+
+bool graph_has_embeddings(const struct graph *g)
+{
+    for (size_t i = 0; i < g->n_features; i++)
+        if (g->features[i].kind == FEATURE_ID && g->uses[i] & USE_VALUE) return true;
+    return false;
+}

@@ -1,0 +1,88 @@
+/* A model as a checked graph of blocks. It is made from model.blocks or from the preset of
+ * model.type, and is the only description of an architecture that other code reads.
+ *
+ * Every block comes after its inputs, has a shape, and leads to some task's output. The bias tower
+ * is not part of the graph, and neither are the features for training only that it reads.
+ *
+ * A graph owns all its memory, and any thread may read it. */
+#ifndef MTPS_MODEL_BLOCKS_GRAPH_H
+#define MTPS_MODEL_BLOCKS_GRAPH_H
+
+#include "model/blocks/block.h"
+
+struct graph_feature {
+    const char *name;
+    enum feature_kind kind;
+    size_t width; /* dim of one member, levels, or numbers; 0: levels that are not known yet */
+    bool is_list;
+    size_t max_len;     /* of a list; 0: no limit */
+    const char *target; /* of pool: attention; else NULL */
+    bool is_cross;
+    const char *table; /* of an id, for hints; may be NULL */
+    struct origin at;  /* may be empty */
+};
+
+/* Everything is borrowed while the graph is built. */
+struct graph_spec {
+    const struct model_cfg *model;
+    const struct task_cfg *tasks; /* name, tower, gate, own and output are read */
+    size_t n_tasks;
+    const struct graph_feature *features; /* in config order, without those for training only */
+    size_t n_features;
+    size_t default_dim; /* of tables */
+    size_t most_blocks; /* ST_DATA if there are more, for untrusted settings; 0: the usual limit */
+};
+
+/* How the model reads a feature; none of them if it does not. */
+enum feature_use {
+    USE_VALUE = 1,        /* its embedding, levels or numbers */
+    USE_WIDE_WEIGHTS = 2, /* see BLOCK_WIDE_WEIGHTS */
+    USE_OWN_WEIGHTS = 4,  /* never together with USE_VALUE for an id */
+};
+
+struct graph_task {
+    const char *name;
+    struct block_list output; /* blocks of width 1, whose sum is the task's logit */
+};
+
+struct graph {
+    struct graph_feature *features; /* as in the specification */
+    unsigned *uses;                 /* [n_features] enum feature_use */
+    size_t n_features;
+    const struct block **blocks; /* the features, then the other blocks in written order */
+    size_t n_blocks;
+    struct graph_task *tasks;
+    size_t n_tasks;
+    struct sizes_cfg steps; /* tasks of model.funnel */
+    size_t default_dim;
+    /* Weight of the penalty on a funnel step that is likelier than the step before it. */
+    double funnel_constraint;
+    size_t n_links; /* inputs and fields, at most GRAPH_MOST_LINKS */
+    struct arena *arena;
+};
+enum { GRAPH_MOST_LINKS = 1 << 22 };
+
+/* ST_USAGE with the place, the block and the shapes if the graph is wrong. A pattern among a
+ * block's inputs gives its features in order of name, so the order of `features` never matters. */
+enum status graph_build(const struct graph_spec *spec, struct graph **out,
+                        struct error *err) MUST_USE;
+void graph_destroy(struct graph *g);
+
+/* ---- questions ---- */
+
+/* The first block of a kind, or NULL. */
+const struct block *graph_first(const struct graph *g, const struct block_kind *kind);
+/* The block that a tensor belongs to: the one with the longest name in front of a '/'. NULL if
+ * there is none. */
+const struct block *graph_owner(const struct graph *g, const char *tensor);
+/* reached[g->n_blocks]: marks, in place, everything that the marked blocks are computed from. */
+void graph_mark_sources(const struct graph *g, bool *reached);
+/* Whether the task's logit is a product along the funnel, so that its own blocks give a
+ * conditional probability. */
+bool graph_is_conditional(const struct graph *g, size_t task);
+/* Whether every logit is the match of a user's and an item's vector, and nothing else. */
+bool graph_has_vectors(const struct graph *g);
+/* Whether the model reads the embedding of any id. */
+bool graph_has_embeddings(const struct graph *g);
+
+#endif

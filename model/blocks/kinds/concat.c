@@ -1,0 +1,15 @@
+/* The kind concat: vectors side by side. */
+#include "model/blocks/graph.h"
+
+static enum status shape(struct shaping *s)
+{
+    s->block->shape = s->block->in;
+    return ST_OK;
+}
+
+const struct block_kind block_concat = {
+    .name = "concat",
+    .help = "The inputs side by side, as one vector with the fields of all of them.",
+    .example = "{name: x, concat: [\"*\"]}",
+    .flags = BLOCK_JOINS,
+    .shape = shape};
