@@ -109,7 +109,8 @@ enum status score_columns_read(const struct score_rows_spec *spec, struct score_
                                struct error *err)
 {
     *out = (struct score_columns){.data = spec->settings->data, .source = *spec->source};
-    out->data.train.files.n = 0; /* what the training rows have says nothing of these */
+    /* What the training rows have says nothing of these, unless counters go on from them. */
+    if (out->data.eval_counters != EVAL_COUNTERS_CONTINUED) out->data.train.files.n = 0;
     if (spec->model->inputs.joins) out->absent = absent_files(&out->data);
     if (out->absent) out->data.n_joins = 0;
     TRY(first_file(spec->source, &out->first, err));

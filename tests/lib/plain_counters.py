@@ -88,9 +88,10 @@ def counter_values(log, counter, time="t", known=None, wait=0):
     of, is_mean = groups_of(counter), "mean" in counter
     events = events_of(log, counter, time, known).sort_values(["known_", "value_"])
     first = first_events(events) if is_mean else None
-    by_group = dict(list(events.groupby(of)))
+    by = of if len(of) > 1 else of[0]
+    by_group = dict(list(events.groupby(by)))
     values = {}
-    for group, rows in log.dropna(subset=[*of, time]).groupby(of):
+    for group, rows in log.dropna(subset=[*of, time]).groupby(by):
         own = by_group.get(group, events[:0])
         times, given = own["known_"].to_numpy(float), own["value_"].to_numpy()
         for index, now in rows[time].items():
