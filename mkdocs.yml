@@ -42,7 +42,7 @@ nav:
   - Home: index.md
   - Guide:
       - Get started: [tutorial.md, install.md, init.md, python.md]
-      - Data: [data.md, joins.md, cache.md]
+      - Data: [data.md, joins.md, counters.md, cache.md]
       - Models: [features.md, models.md, tuning.md, compare.md, importance.md]
       - Training: [running.md, hot-start.md, pretraining.md, tables.md, cluster.md, scaling.md]
       - Serving: [ranking.md, deployment.md]

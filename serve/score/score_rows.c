@@ -10,6 +10,7 @@
 #include "common/base/smaller.h"
 #include "common/base/text/nearest.h"
 #include "common/base/threads.h"
+#include "data/feature/counters/cell.h"
 #include "data/feature/values/values.h"
 #include "data/raw/join/counter_warnings.h"
 #include "data/raw/join/join_warnings.h"
@@ -32,6 +33,7 @@ struct scoring {
     const struct score_rows_spec *spec;
     const struct mtps_model *model;
     struct score_columns files;
+    struct buffer kept_list;
     struct schema *schema;
     struct schema_expr where;
     struct expr_scratch *where_scratch;
@@ -223,6 +225,7 @@ static enum status open_rows(struct scoring *s, struct bad_rows *ledger, struct 
 static void close_rows(struct scoring *s)
 {
     raw_close(s->raw);
+    buffer_close(&s->kept_list);
     threads_destroy(s->threads);
     for (size_t i = 0; i < s->n_shares; i++) mtps_scorer_destroy(s->shares[i].scorer);
     arena_destroy(s->texts);
@@ -307,6 +310,12 @@ static enum status keep_text(struct scoring *s, struct text from, struct text *t
     return to->s ? ST_OK : mem_error(err, "kept text", from.n);
 }
 
+static enum status keep_field(struct scoring *s, const struct raw_field *from, struct text *to, struct error *err)
+{
+    const struct text t = counter_field_text(from, &s->kept_list);
+    return s->kept_list.failed ? mem_error(err, "kept text", t.n) : keep_text(s, t, to, err);
+}
+
 static enum status keep_value(struct scoring *s, struct mtps_value *v, struct error *err)
 {
     struct text t;
@@ -329,7 +338,7 @@ static enum status keep_value(struct scoring *s, struct mtps_value *v, struct er
 static enum status keep_row(struct scoring *s, const struct raw_row *row, struct error *err)
 {
     for (size_t i = 0; i < s->spec->n_keep; i++)
-        TRY(keep_text(s, first_text(&row->fields[s->keep[i]]), &s->kept[s->block.n * s->spec->n_keep + i], err));
+        TRY(keep_field(s, &row->fields[s->keep[i]], &s->kept[s->block.n * s->spec->n_keep + i], err));
     for (size_t i = 0; s->values && i < s->n_values; i++) {
         struct mtps_value *v = &s->values[s->block.n * s->n_values + i];
         *v = s->row[i];
@@ -430,7 +439,7 @@ static enum status skip_rows(struct scoring *s, uint64_t n, const struct raw_row
         for (size_t k = at * s->n_named; k < (at + 1) * s->n_named; k++) s->named[k] = NAN;
         s->group[at] = feature_missing_key();
         for (size_t i = 0; i < n_keep; i++)
-            TRY(keep_text(s, row ? first_text(&row->fields[s->keep[i]]) : (struct text){0},
+            TRY(keep_field(s, row ? &row->fields[s->keep[i]] : &(struct raw_field){0},
                           &s->kept[at * n_keep + i], err));
         if (s->block.n == SCORE_ROWS_BLOCK) TRY(give_block(s, err));
     }

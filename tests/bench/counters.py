@@ -10,7 +10,7 @@ the shortest wall time of the rounds. The peers' imports are not timed.
 
 The peers are spared what would cost them most: no two rows have the same time, nothing is missing,
 the priors are given, and the log is short enough for a half-life to be a running sum of powers.
-Their values are compared with each other in full, and with those of mtps in every 100th row.
+Their values are compared with each other in full, and with those of mtps in the last rows.
 """
 
 import argparse
@@ -25,6 +25,7 @@ import time
 import numpy as np
 
 T0, HOUR, DAY = 1_699_999_200_000, 3_600_000, 86_400_000  # milliseconds
+CHECKED_ROWS = 5000
 NUMBERS = {
     "shown": {"of": "user"},
     "since": {"of": "user", "gives": "seconds"},
@@ -203,7 +204,33 @@ def run_peer(name, cores):
 
 
 def check_values(mtps):
-    raise NotImplementedError
+    import polars as pl
+
+    def same(a, b):
+        return np.allclose(a.to_numpy().astype(float), b.to_numpy().astype(float), 1e-6, 1e-9, True)
+
+    def joined(lists):
+        return lists.cast(pl.List(pl.String)).list.join(" ").fill_null("")
+
+    duck, polar = (pl.read_parquet(f"{name}.parquet").sort("t") for name in PEERS)
+    command = [mtps, "data", "head", "-c", "job.json", "--json", "-n", str(CHECKED_ROWS)]
+    # The latest rows have the longest histories. The earlier ones count as training rows.
+    log = pl.read_csv("log.csv")
+    log[:-CHECKED_ROWS].write_csv("earlier.csv")
+    log[-CHECKED_ROWS:].write_csv("latest.csv")
+    for setting in ["train=earlier.csv", "eval=latest.csv", "eval_counters=continued"]:
+        command += ["--set", f"data.{setting}"]
+    shown = subprocess.run([*command, "--source", "eval"], check=True, stdout=subprocess.PIPE)
+    rows = [row["features"] for row in json.loads(shown.stdout)["rows"]]
+    for name in NUMBERS:
+        ours = pl.Series([row[name] for row in rows], dtype=pl.Float64, strict=False)
+        if not (same(duck[name], polar[name]) and same(ours, polar[name][-CHECKED_ROWS:])):
+            sys.exit(f"the values of {name} differ")
+    for name in LISTS:
+        ours, theirs = [" ".join(row[name] or []) for row in rows], joined(polar[name])
+        if not (joined(duck[name]) == theirs).all() or ours != list(theirs[-CHECKED_ROWS:]):
+            sys.exit(f"the values of {name} differ")
+    print("all values are equal")
 
 
 def measure(args):

@@ -449,9 +449,8 @@ static const struct option data_rows[] = {
              "(docs/cache.md)."},
     {"join_memory", OPTION_BYTES, .def = "1 GiB", .min = 1, UP_TO_ANY, .unit = "bytes",
      AT(data_cfg, join_memory),
-     .help = "Memory limit for side tables. Counters may use the same amount, and sort "
-             "on disk "
-             "above it."},
+     .help = "Memory limit for side tables. Counters may use the same amount, and use "
+             "temporary files above it."},
     {"dictionary_limit", OPTION_COUNT, .def = "4M", UP_TO_ANY, .unit = "keys",
      AT(data_cfg, dictionary_limit),
      .help =

@@ -29,11 +29,15 @@ uint64_t counter_definition(const struct counter_cfg *cfg)
     return hash_bytes(numbers, sizeof numbers, h);
 }
 
+uint64_t counter_part_of_id(struct text id)
+{
+    return hash_bytes(id.s, id.n, 0);
+}
+
 uint64_t counter_part(const struct values_cfg *values, const struct value *v)
 {
     char text[NUMBER_TEXT], id[VALUES_ID];
-    struct text t = values_id_by(values, value_id_text(v, text), id);
-    return hash_bytes(t.s, t.n, 0);
+    return counter_part_of_id(values_id_by(values, value_id_text(v, text), id));
 }
 
 uint64_t counter_key_begin(const char *name)

@@ -10,6 +10,8 @@ uint64_t counter_definition(const struct counter_cfg *cfg);
 
 /* The hash of one value of `of`, which is not missing. It is a *part* of the group's key. */
 uint64_t counter_part(const struct values_cfg *values, const struct value *v);
+/* The same for an id in its canonical spelling. */
+uint64_t counter_part_of_id(struct text id);
 
 /* The key of a group begins as the hash of the counter's name, and then takes each part in the
  * order of `of`. A key is never 0. */

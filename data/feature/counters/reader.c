@@ -19,6 +19,7 @@ struct term {
     enum term_type type;
     const char *text;
     struct expr *expr;
+    bool is_column;
     size_t *columns; /* of its inputs, among those of the reader */
 };
 
@@ -79,6 +80,7 @@ static enum status add_term(struct counter_reader *r, const struct raw_columns *
     *t = (struct term){.type = type, .text = text->text};
     TRY(expr_parse(text, known->names, known->n, &t->expr, err));
     r->n_terms++;
+    t->is_column = expr_is_column(t->expr);
     ARENA_ARRAY(&r->arena, t->columns, expr_n_columns(t->expr) + 1);
     TRY(arena_status(&r->arena, "counters", err));
     for (size_t i = 0; i < expr_n_columns(t->expr); i++)
@@ -352,11 +354,39 @@ static enum status convert(const struct values_cfg *values, enum term_type type,
     return to_id(values, v, out, err);
 }
 
+/* Most terms are a column with a whole number in its shortest spelling, which means the same under
+ * any configuration. Returns false for any other. */
+static bool convert_digits(const struct term *t, const struct raw_field *fields,
+                           struct term_result *out)
+{
+    int64_t number;
+    if (!t->is_column || !fields[t->columns[0]].n) return false;
+    const struct text digits = fields[t->columns[0]].v[0];
+    if (!values_digits(digits, &number) || (digits.n > 1 && digits.s[0] == '0')) return false;
+    out->is_present = true;
+    out->number = (double)number;
+    switch (t->type) {
+    case TERM_PART: out->part = counter_part_of_id(digits); return true;
+    case TERM_CONDITION: out->is_present = number != 0; return number <= 1;
+    case TERM_NUMBER: return true;
+    case TERM_ID:
+        buffer_clear(&out->id);
+        buffer_add(&out->id, digits.s, digits.n);
+        return !out->id.failed;
+    case TERM_TIME: break;
+    }
+    return false;
+}
+
 static enum status evaluate_anew(struct counter_reading *x, const struct read_counter *c,
                                  size_t term, struct error *err)
 {
     const struct term *t = &x->reader->terms[term];
     struct value v;
+    if (convert_digits(t, x->fields, &x->results[term])) {
+        x->results[term].row = x->row;
+        return ST_OK;
+    }
     for (size_t i = 0, n = expr_n_columns(t->expr); i < n; i++) {
         const struct raw_field *f = &x->fields[t->columns[i]];
         x->inputs[i] = f->n ? f->v[0] : (struct text){NULL, 0};
@@ -444,44 +474,4 @@ enum status counter_read_event(struct counter_reading *x, size_t i, struct count
     }
     row->event.known = known_at(x, c, row->event.time);
     return ST_OK;
-}
-
-/* ---- a value as a column ---- */
-
-void counter_cell_close(struct counter_cell *cell)
-{
-    mem_free(cell->items);
-    *cell = (struct counter_cell){0};
-}
-
-static enum status set_list(struct counter_cell *cell, const struct counter_value *value,
-                            struct raw_field *out, struct error *err)
-{
-    struct text rest = value->items;
-    TRY(ARRAY_NEED(cell->items, cell->max_items, value->n_items, "a counter's list", err));
-    for (size_t i = 0; i < value->n_items; i++) cell->items[i] = counter_items_next(&rest);
-    cell->typed = (struct raw_typed){.items = cell->items, .n = value->n_items};
-    *out = (struct raw_field){.v = cell->items, .n = value->n_items, .typed = &cell->typed};
-    return ST_OK;
-}
-
-enum status counter_cell_set(struct counter_cell *cell, const struct counter_value *value,
-                             enum column_use use, struct raw_field *out, struct error *err)
-{
-    if (value->n_items) return set_list(cell, value, out, err);
-    *out = (struct raw_field){.v = &cell->text, .n = isfinite(value->number) ? 1 : 0};
-    if (!out->n) return ST_OK;
-    cell->typed.number = (struct value){.kind = VALUE_FLOAT, .f = value->number};
-    if (use == COLUMN_FLOAT) out->typed = &cell->typed;
-    cell->text =
-        out->typed ? (struct text){"", 0} : value_id_text(&cell->typed.number, cell->digits);
-    return ST_OK;
-}
-
-void counter_cell_set_keys(struct counter_cell *cell, const uint64_t *keys, size_t n,
-                           struct raw_field *out)
-{
-    cell->text = (struct text){"", 0};
-    cell->typed = (struct raw_typed){.keys = keys, .n = n};
-    *out = (struct raw_field){.v = &cell->text, .n = 1, .typed = &cell->typed};
 }

@@ -9,8 +9,7 @@
 #ifndef MTPS_DATA_FEATURE_COUNTERS_READER_H
 #define MTPS_DATA_FEATURE_COUNTERS_READER_H
 
-#include "data/feature/counters/state.h"
-#include "data/feature/feature_uses.h"
+#include "data/feature/counters/cell.h"
 
 struct counter_reader_spec {
     const struct data_cfg *data;
@@ -64,25 +63,5 @@ enum status counter_read_event(struct counter_reading *x, size_t i, struct count
 /* Reads the key alone, which a row has even without its time. It is 0 without a value of `of`. */
 enum status counter_read_key(struct counter_reading *x, size_t i, uint64_t *key,
                              struct error *err) MUST_USE;
-
-/* ---- a value as a column ---- */
-
-/* The memory of a field. A zeroed struct is ready. */
-struct counter_cell {
-    struct raw_typed typed;
-    struct text text, *items;
-    size_t max_items;
-    char digits[48];
-};
-void counter_cell_close(struct counter_cell *cell);
-
-/* Makes the field that features read. A number is typed if its column's use allows that, and else
- * a text. A list has one text for each id, which is never split again, and points into the value. */
-enum status counter_cell_set(struct counter_cell *cell, const struct counter_value *value,
-                             enum column_use use, struct raw_field *out,
-                             struct error *err) MUST_USE;
-/* The same for a list of COLUMN_KEYS, which has the hashes of its n ids, at least one. */
-void counter_cell_set_keys(struct counter_cell *cell, const uint64_t *keys, size_t n,
-                           struct raw_field *out);
 
 #endif

@@ -63,6 +63,7 @@ struct counter_bucket {
 struct counter_walk {
     const struct counter_cfg *cfg;
     double last, n, sum; /* as in struct counter_head */
+    double decayed_seconds, decay;
     struct counter_bucket buckets[COUNTER_WINDOW_STEPS + 1];
     size_t n_folded;   /* buckets, or items */
     struct buffer ids; /* the items are those from first_id on */

@@ -112,18 +112,22 @@ static void fold_in_window(struct counter_walk *w, const struct counter_event *e
 
 /* ---- half-lives ---- */
 
-/* The factor by which weights shrink in so many seconds. */
-static double decay(const struct counter_cfg *cfg, double seconds)
+/* The factor by which weights shrink in so many seconds. A row's value and then its event usually
+ * need the same one. */
+static double decay(struct counter_walk *w, double seconds)
 {
     if (seconds <= 0) return 1;
-    double halvings = seconds / cfg->half_life;
-    return halvings > HALF_LIVES_KEPT ? 0 : fmath_exp(-LN_2 * halvings);
+    if (seconds == w->decayed_seconds) return w->decay;
+    double halvings = seconds / w->cfg->half_life;
+    w->decayed_seconds = seconds;
+    w->decay = halvings > HALF_LIVES_KEPT ? 0 : fmath_exp(-LN_2 * halvings);
+    return w->decay;
 }
 
 static void fold_with_half_life(struct counter_walk *w, const struct counter_event *e)
 {
-    double kept = decay(w->cfg, e->known - w->last);
-    double weight = decay(w->cfg, w->last - e->known);
+    double kept = decay(w, e->known - w->last);
+    double weight = decay(w, w->last - e->known);
     w->n = w->n * kept + weight;
     w->sum = w->sum * kept + weight * e->number + 0.0; /* never -0, as in an empty state */
 }
@@ -198,7 +202,9 @@ bool counter_walk_next(struct counter_walk *w, double before, struct counter_eve
 
 void counter_walk_fold(struct counter_walk *w, double before)
 {
-    for (struct counter_event e; counter_walk_next(w, before, &e);) fold(w, &e);
+    for (struct counter_event e; w->pending != w->pending_end && counter_walk_next(w, before, &e);)
+        fold(w, &e);
+    while (w->events != w->events_end && w->events->known < before) fold(w, w->events++);
 }
 
 /* Copies the folded ids of a list, which leaves the pending ones. */
@@ -224,6 +230,7 @@ void counter_walk_begin(struct counter_walk *w, const struct counter_cfg *cfg,
     w->events_end = n ? events + n : events;
     w->first_id = w->n_dropped = 0;
     w->has_given_list = false;
+    w->decayed_seconds = 0;
     if (w->ids.n || w->ids.failed) buffer_clear(&w->ids);
     if (cfg->kind == COUNTER_LIST)
         begin_list(w, l.ids);
@@ -239,7 +246,7 @@ void counter_walk_close(struct counter_walk *w)
 /* ---- values ---- */
 
 /* The weight and the sum of the folded events, as a row at this time sees them. */
-static struct counter_bucket totals_at(const struct counter_walk *w, double time)
+static struct counter_bucket totals_at(struct counter_walk *w, double time)
 {
     struct counter_bucket total = {0};
     if (w->cfg->window > 0) {
@@ -248,14 +255,14 @@ static struct counter_bucket totals_at(const struct counter_walk *w, double time
             total.sum += w->buckets[i].sum;
         }
     } else if (!starts_anew(w, time)) {
-        double kept = w->cfg->half_life > 0 ? decay(w->cfg, time - w->last) : 1;
+        double kept = w->cfg->half_life > 0 ? decay(w, time - w->last) : 1;
         total.n = w->n * kept;
         total.sum = w->sum * kept + 0.0;
     }
     return total;
 }
 
-static double number_at(const struct counter_walk *w, double time, double prior)
+static double number_at(struct counter_walk *w, double time, double prior)
 {
     const struct counter_cfg *cfg = w->cfg;
     if (counter_remembers_value(cfg)) return count_at(w, time);

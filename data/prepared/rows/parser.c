@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "common/base/log.h"
+#include "data/feature/counters/cell.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/rows/runs.h"
 
@@ -45,7 +46,7 @@ struct parser {
     struct feature_scratch *scratch;
     struct feature_keys list;
     struct page_writer writer;
-    struct buffer bytes, side_values;
+    struct buffer bytes, side_values, kept_list;
     struct page page;
     struct parse_report report;
     bool starts_file, complete;
@@ -468,8 +469,8 @@ static enum status finish_row(struct parser *p, const struct raw_row *row, bool 
     const struct layout *l = p->all->layout;
     for (size_t k = 0; k < l->n_kept; k++) {
         const struct raw_field *f = row ? &row->fields[p->all->kept_field[k]] : NULL;
-        if (!page_set_text(&p->writer, k, skipped,
-                           f && f->n ? f->v[0] : (struct text){0}))
+        const struct text t = f ? counter_field_text(f, &p->kept_list) : (struct text){0};
+        if (p->kept_list.failed || !page_set_text(&p->writer, k, skipped, t))
             return no_memory(err);
     }
     if (skipped) {
@@ -570,6 +571,7 @@ void parser_close(struct parser *p)
     page_close(&p->page);
     buffer_close(&p->bytes);
     buffer_close(&p->side_values);
+    buffer_close(&p->kept_list);
     parse_report_close(&p->report);
     mem_free(p);
 }

@@ -30,16 +30,17 @@ enum status counter_plan_open(const struct data_cfg *data, const size_t *which, 
     TRY(arena_status(&out->arena, "counters", err));
     for (size_t i = 0; i < n; i++) {
         const struct counter_cfg *founder = &data->counters[which[i]];
-        size_t first = out->n;
+        size_t first = out->n, n_lists = 0;
         if (has_family(out, founder)) continue;
         for (size_t k = i; k < n; k++) {
             if (!counters_share_groups(founder, &data->counters[which[k]])) continue;
             out->counters[out->n] = &data->counters[which[k]];
+            n_lists += out->counters[out->n]->kind == COUNTER_LIST;
             out->which[out->n] = which[k];
             out->asked[out->n++] = k;
         }
         out->families[out->n_families++] =
-            (struct planned_family){{out->counters + first, out->n - first}, first};
+            (struct planned_family){{out->counters + first, out->n - first}, first, n_lists};
     }
     return ST_OK;
 }

@@ -8,6 +8,7 @@
 struct planned_family {
     struct counter_family family;
     size_t first; /* its counters are the plan's from this one on */
+    size_t n_lists;
 };
 
 /* The plan's counters are those that were asked for, in the order of their families. */

@@ -59,9 +59,14 @@ static bool is_skipped(const struct scan *s, size_t i)
 static enum status read_row(struct scan *s, const struct raw_row *row, struct error *err)
 {
     counter_reading_begin(s->reading, row->fields, row->happened);
-    for (size_t i = 0; i < s->plan->n; i++) {
-        TRY(counter_read_query(s->reading, i, &s->rows[i], err));
-        TRY(counter_read_event(s->reading, i, &s->rows[i], err));
+    for (size_t k = 0; k < s->plan->n_families; k++) {
+        const struct planned_family *f = &s->plan->families[k];
+        struct counter_row query; /* a record has the key of the family's first counter alone */
+        TRY(counter_read_query(s->reading, f->first, &query, err));
+        for (size_t i = f->first; i < f->first + f->family.n; i++) {
+            s->rows[i] = query;
+            TRY(counter_read_event(s->reading, i, &s->rows[i], err));
+        }
     }
     return ST_OK;
 }

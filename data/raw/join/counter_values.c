@@ -12,6 +12,10 @@
 
 enum {
     MOST_BINS = 1024,     /* that are filled at the same time */
+    RECORDS_AHEAD = 8,
+    LISTS_AHEAD = 3,
+    CACHE_LINE_BYTES = 64,
+    BYTES_AHEAD = 1024,   /* when a block's records are listed */
     TRIMMED_BYTES = 65536 /* of ids that no stored list refers to */
 };
 
@@ -57,12 +61,11 @@ static size_t padded(size_t n)
     return (n + sizeof(uint64_t) - 1) / sizeof(uint64_t) * sizeof(uint64_t);
 }
 
-static size_t n_cells(struct counter_family family)
+/* The size of a record up to the bytes of its lists. */
+static size_t fixed_bytes(const struct planned_family *f)
 {
-    size_t n = 0;
-    for (size_t i = 0; i < family.n; i++)
-        n += family.counters[i]->kind == COUNTER_LIST ? LIST_CELLS : 1;
-    return n;
+    size_t n_cells = f->family.n + f->n_lists * (LIST_CELLS - 1);
+    return sizeof(struct value_record) + n_cells * sizeof(union value_cell);
 }
 
 static enum column_use use_of(const struct counter_values *v, size_t counter)
@@ -120,7 +123,7 @@ enum status counter_values_send(struct counter_values *v, struct record_exchange
 {
     const struct planned_family *f = &v->spec.plan->families[family];
     size_t member = tag >> COUNTER_TAG_ROW_BITS;
-    size_t fixed = sizeof(struct value_record) + n_cells(f->family) * sizeof(union value_cell);
+    size_t fixed = fixed_bytes(f);
     size_t size = fixed;
     for (size_t i = 0; i < f->family.n; i++) {
         if (f->family.counters[i]->kind != COUNTER_LIST) continue;
@@ -214,7 +217,7 @@ static enum status keep_lists(struct counter_values *v, size_t from,
 {
     const struct planned_family *f = &v->spec.plan->families[r->family];
     const union value_cell *cell = (const void *)(r + 1);
-    const char *ids = (const char *)(cell + n_cells(f->family));
+    const char *ids = (const char *)r + fixed_bytes(f);
     buffer_clear(&v->record);
     buffer_add(&v->record, r, (size_t)(ids - (const char *)r));
     if (v->record.failed) return mem_error(err, "the values of counters", r->size);
@@ -240,9 +243,8 @@ enum status counter_values_take(void *arg, size_t from, struct text bytes, struc
     struct counter_values *v = arg;
     for (size_t at = 0; at < bytes.n; at += record_at(bytes, at)->size) {
         const struct value_record *r = record_at(bytes, at);
-        const struct counter_family family = v->spec.plan->families[r->family].family;
         size_t bin = (size_t)r->row / COUNTER_BLOCK_ROWS / v->blocks_in_bin;
-        if (n_cells(family) > family.n) {
+        if (v->spec.plan->families[r->family].n_lists) {
             TRY(keep_lists(v, from, r, err));
             r = (const void *)v->record.text;
         }
@@ -301,6 +303,7 @@ static enum status read_block(const struct counter_values *v, size_t index,
     TRY(spool_read(&v->store, index, &b->room, &records, err));
     for (size_t at = 0; at < records.n; at += record_at(records, at)->size) {
         const struct value_record *r = record_at(records, at);
+        if (at + BYTES_AHEAD < records.n) __builtin_prefetch(records.s + at + BYTES_AHEAD);
         b->records[(size_t)r->row % COUNTER_BLOCK_ROWS * n_families + r->family] = r;
     }
     b->index = index;
@@ -325,7 +328,7 @@ static enum status set_fields(const struct counter_values *v, const struct plann
                               struct raw_field *fields, struct error *err)
 {
     const union value_cell *cell = (const void *)(r + 1);
-    const char *in_record = (const char *)(cell + n_cells(f->family));
+    const char *in_record = (const char *)r + fixed_bytes(f);
     for (size_t i = f->first; i < f->first + f->family.n; i++) {
         size_t asked = v->spec.plan->asked[i];
         bool is_list = v->spec.plan->counters[i]->kind == COUNTER_LIST;
@@ -342,6 +345,34 @@ static enum status set_fields(const struct counter_values *v, const struct plann
     return ST_OK;
 }
 
+static void fetch(struct text bytes)
+{
+    for (size_t at = 0; at < bytes.n; at += CACHE_LINE_BYTES) __builtin_prefetch(bytes.s + at);
+    if (bytes.n) __builtin_prefetch(bytes.s + bytes.n - 1);
+}
+
+/* The records of a block and the ids of their lists lie anywhere in memory. So the records of a
+ * later row are fetched into the cache, and the lists of a nearer one. */
+static void fetch_ahead(const struct counter_values *v, const struct counter_block *b, size_t row)
+{
+    const struct counter_plan *plan = v->spec.plan;
+    if (row + RECORDS_AHEAD >= COUNTER_BLOCK_ROWS) return;
+    for (size_t k = 0; k < plan->n_families; k++) {
+        const struct planned_family *f = &plan->families[k];
+        const struct value_record *far = b->records[(row + RECORDS_AHEAD) * plan->n_families + k];
+        const struct value_record *near = b->records[(row + LISTS_AHEAD) * plan->n_families + k];
+        if (far) fetch((struct text){(const char *)far, fixed_bytes(f)});
+        if (!near || !f->n_lists) continue;
+        const union value_cell *cell = (const void *)(near + 1);
+        const char *in_record = (const char *)near + fixed_bytes(f);
+        for (size_t i = f->first; i < f->first + f->family.n; i++) {
+            bool is_list = plan->counters[i]->kind == COUNTER_LIST;
+            if (is_list) fetch(stored_list(v, i, cell, &in_record).items);
+            cell += is_list ? LIST_CELLS : 1;
+        }
+    }
+}
+
 enum status counter_values_get(const struct counter_values *v, uint64_t row,
                                struct counter_block *b, struct counter_cell *cells,
                                struct raw_field *fields, struct error *err)
@@ -350,6 +381,7 @@ enum status counter_values_get(const struct counter_values *v, uint64_t row,
     assert(row < v->spec.n_rows && v->blocks_in_bin == 1);
     if (!b->records || b->index != row / COUNTER_BLOCK_ROWS)
         TRY(read_block(v, row / COUNTER_BLOCK_ROWS, b, err));
+    fetch_ahead(v, b, row % COUNTER_BLOCK_ROWS);
     const struct value_record **records = b->records + row % COUNTER_BLOCK_ROWS * plan->n_families;
     for (size_t k = 0; k < plan->n_families; k++) {
         const struct planned_family *f = &plan->families[k];

@@ -109,6 +109,13 @@ VALUES = {
     "data.joins.events.early": [2],
     "data.joins.events.delay": [5],
     "data.counters.gap": [60],
+    "data.counters.where": ["click", 'page != "c"'],
+    "data.counters.prior": [0.25, "auto"],
+    "data.counters.window": [240],
+    "data.counters.half_life": [100],
+    "data.counters.delay": [12],
+    **{f"data.counters.{key}": [] for key in ("time", "sum", "mean", "last", "value")},
+    "data.user": ["user"],
     "data.slot.separator": [";"],
     "data.slot.fixed": [["id", "click"]],
     "data.group": ["user", "concat(user, '/', 1)"],
@@ -245,6 +252,9 @@ ELEMENTS = {
         (0.5, {"name": "bid", "kind": "dense"}),
         (1, {"name": "viewers", "kind": "dense"}),
         (1, {"name": "shown", "kind": "dense", "transform": ["log1p"]}),
+        (1, {"name": "played", "kind": "dense", "transform": ["log1p"]}),
+        (1, {"name": "rate", "kind": "dense"}),
+        (1, {"name": "latest", "split": " ", "table": "item"}),
     ],
     "tasks": [
         (1, {"click": {"label": "click"}}),
@@ -262,7 +272,12 @@ ELEMENTS = {
         (0.4, {"files": ["users.txt"], "key": "item", "items": {"of": "watched", "name": "item", "count": "viewers"}}),
         (0.5, {"files": ["shares"], "key": "item", "events": {"wait": 20, "flag": "shared", "match": ["user"]}}),
     ],
-    "data.counters": [(1, {"name": "shown", "of": ["user"], "time": "ts"})],
+    "data.counters": [
+        (1, {"name": "shown", "of": ["user"], "time": "ts"}),
+        (0.4, {"name": "played", "of": ["user", "page"], "sum": "play"}),
+        (0.6, {"name": "rate", "of": ["item"], "mean": "click"}),
+        (0.6, {"name": "latest", "of": ["user"], "last": 3, "value": "item"}),
+    ],
     "hot_start.perturb": [(1, {"table/*": {}})],
     "hot_start.freeze": [(1, {"names": ["table/item"]})],
 }
@@ -438,7 +453,7 @@ def repair_needs(c, _):
 
 def repair_columns(c, _):
     joins = c["data"].get("joins", [])
-    missing = set() if "counters" in c["data"] else {"shown"}
+    missing = {"shown", "played", "rate", "latest"} - {k["name"] for k in c["data"].get("counters", [])}
     if not any(join["files"] == ["items.txt"] for join in joins):
         missing |= {"shop", "bid"}
     if not any("items" in join for join in joins):
@@ -446,6 +461,23 @@ def repair_columns(c, _):
     if not any("events" in join for join in joins):
         del c["tasks"]["share"]
     c["features"] = [f for f in c["features"] if name_of(f) not in missing]
+
+
+def repair_counters(c, dice):
+    """A counter has one kind, and one way to forget."""
+    for counter in c["data"].get("counters", []):
+        if "time" not in counter:
+            c["data"]["time"] = "ts"
+        if counter.keys() & {"sum", "mean", "last"}:
+            drop(counter, "gives")
+        if "mean" not in counter:
+            drop(counter, "prior", "smooth")
+        if "last" in counter or counter.get("gives", "rows") != "rows":
+            drop(counter, "window", "half_life")
+        if counter.get("gives") == "session":
+            counter["gap"] = 60
+        if ways := sorted(counter.keys() & {"gap", "window", "half_life"}):
+            drop(counter, *set(ways) - {dice.choice(ways)})
 
 
 def repair_epochs(c, _):
@@ -511,7 +543,7 @@ def repair_start(c, _):
         drop(c, "pretrain")
 
 
-RULES = [repair_columns, repair_needs, repair_epochs, repair_model, repair_features, repair_publish, repair_start]
+RULES = [repair_columns, repair_counters, repair_needs, repair_epochs, repair_model, repair_features, repair_publish, repair_start]
 
 
 def draw(seed, to_train):

@@ -1,0 +1,5 @@
+# docs/counters.md reads a log.
+# shellcheck shell=bash
+before() {
+    log_and_users
+}
