@@ -97,6 +97,7 @@ static void use_feature(struct mtps_model *m, size_t i)
     use_column(m, p->column, p->store == STORE_NUMBER);
     struct loaded_column *l = &m->inputs.columns[p->column];
     bool vector = p->store == STORE_NUMBER && p->width > 1, many = f->multi || vector;
+    if (f->multi && !f->cfg->split) l->list = true; /* the list of a counter has no separator */
     if (!l->list && f->multi) l->joint = f->cfg->split;
     if (!l->list && vector && !l->joint) l->joint = ",";
     if (f->weighted) l->pair = f->cfg->weight_split;
