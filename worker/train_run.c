@@ -42,7 +42,8 @@ struct saver_spec run_saver(const struct train_run *r)
                                .build = r->spec->build,
                                .balance = dwa_state(r->dwa),
                                .more = r->more,
-                               .n_more = r->n_more};
+                               .n_more = r->n_more,
+                               .lent = r->lent};
 }
 
 /* A failure is a warning until it happens too often, or the run cannot do without. */

@@ -43,6 +43,7 @@ struct train_run {
     uint64_t skipped_earlier, reported_step;
     const struct named_array *more; /* [n_more] state for the next checkpoint */
     size_t n_more;
+    const struct named_array *lent; /* as in struct saver_spec */
     struct skew_profile skew; /* at the leader: worker/skew_meter.h */
 };
 

@@ -129,7 +129,7 @@ static enum status write_state(const struct saver_spec *s, const struct train_st
     char *names;
     size_t n_names;
     TRY(raw_columns_pack(&columns, &names, &n_names, err));
-    struct named_array *all = mem_array(n + TRAIN_STATE_ARRAYS + 5 + s->n_more + session->n_lists + n_rates + STALE_STATE_ARRAYS, sizeof *all);
+    struct named_array *all = mem_array(n + TRAIN_STATE_ARRAYS + 6 + s->n_more + session->n_lists + n_rates + STALE_STATE_ARRAYS, sizeof *all);
     if (!all) {
         mem_free(names);
         return mem_error(err, "state", n * sizeof *all);
@@ -146,6 +146,7 @@ static enum status write_state(const struct saver_spec *s, const struct train_st
     n += n_rates;
     if (s->balance) all[n++] = *s->balance;
     for (size_t i = 0; i < s->n_more; i++) all[n++] = s->more[i];
+    if (s->lent) all[n++] = *s->lent;
     enum status st = s->stale_state ? stale_state_list(s->stale_state, all + n, err) : ST_OK;
     if (s->stale_state) n += STALE_STATE_ARRAYS;
     if (st == ST_OK) st = ckpt_state_write(temp, all, n, info, err);

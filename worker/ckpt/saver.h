@@ -34,6 +34,8 @@ struct saver_spec {
     const struct named_array *balance; /* more state, or NULL; copied */
     const struct named_array *more;    /* [n_more] likewise, without strides */
     size_t n_more;
+    /* One more, or NULL. It is too large to copy, and must stay as it is until the saving ends. */
+    const struct named_array *lent;
     const struct calibration *calibration; /* or NULL; copied */
     struct saver_base *base; /* renewed by saver_end */
     bool full;               /* all rows are written, whatever the configuration says */

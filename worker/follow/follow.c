@@ -54,6 +54,7 @@ static enum status list_state(struct follow_run *f, struct error *err)
     assert(n <= FOLLOW_MOST_ARRAYS);
     f->run.more = f->arrays;
     f->run.n_more = n;
+    f->run.lent = f->stage->log.groups.rows ? &f->stage->log.groups : NULL;
     f->retention_due = true;
     return ST_OK;
 }

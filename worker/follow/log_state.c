@@ -154,8 +154,7 @@ enum status log_state_list(struct log_state *s, struct session *session,
     TRY(join_state_save(s->joins, &joins, err));
     arrays[(*n)++] = (struct named_array){
         JOIN_STATE_ARRAY, DTYPE_U8, joins.state.n, 0, 0, (void *)joins.state.s};
-    if (joins.counts.n)
-        arrays[(*n)++] = (struct named_array){
-            JOIN_COUNTS_ARRAY, DTYPE_U8, joins.counts.n, 0, 0, (void *)joins.counts.s};
+    s->groups = (struct named_array){
+        JOIN_COUNTS_ARRAY, DTYPE_U8, joins.counts.n, 0, 0, (void *)joins.counts.s};
     return update_lists(s, session, err);
 }

@@ -13,6 +13,8 @@ struct log_state {
     struct join_state *joins;
     struct timeline *timeline;
     struct pass_time time; /* of the pass at work */
+    struct named_array
+        groups; /* of the counters, as of log_state_list(); it may be empty */
     struct stored_clock {
         uint64_t by_rows; /* its times are those of the rows, not of the journal */
         struct log_clock clock;
@@ -35,8 +37,9 @@ enum status log_state_evict(struct log_state *s, const struct session *session,
                             struct client *client, uint64_t step,
                             struct error *err) MUST_USE;
 
-/* Appends up to four arrays for a checkpoint, valid until the next call, and gives the session the
- * statistics of the current side tables' lists. No checkpoint may be on its way. */
+/* Appends up to three arrays for a checkpoint, valid until the next call, and gives the session the
+ * statistics of the current side tables' lists. It also sets s->groups, which later passes leave as it
+ * is. No checkpoint may be on its way. */
 enum status log_state_list(struct log_state *s, struct session *session,
                            struct named_array *arrays, size_t *n,
                            struct error *err) MUST_USE;
