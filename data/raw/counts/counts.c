@@ -226,13 +226,25 @@ static enum status run_set(struct counts *c, struct counting x, struct text set,
     return counter_rows_run(&spec, set, err);
 }
 
+/* An older delivery that is accepted later does not show that the log has gone back. */
+static enum status find_horizon(const struct counts *c, struct counting x,
+                                struct text set, double *horizon, struct error *err)
+{
+    struct counter_times *times = &x.layer->times[x.counter];
+    const struct time_span period = counts_period(set);
+    *horizon = log_clock_now(&times->clock);
+    if (c->is_accepting && period.last < *horizon) return ST_OK;
+    TRY(counts_follow_jumps(x, set, period, err));
+    *horizon = counts_advance(times, period);
+    return ST_OK;
+}
+
 static enum status count_set(struct counts *c, struct counting x, struct text set,
                              struct error *err)
 {
+    double horizon;
     if (!set.n) return ST_OK;
-    const struct time_span period = counts_period(set);
-    TRY(counts_follow_jumps(x, set, period, err));
-    double horizon = counts_advance(&x.layer->times[x.counter], period);
+    TRY(find_horizon(c, x, set, &horizon, err));
     struct buffer prior = {0};
     enum status st =
         counter_learns_prior(x.cfg) ? learn_prior(x, set, &prior, err) : ST_OK;
@@ -361,4 +373,13 @@ enum status counts_commit(struct counts *c, struct text changes, struct error *e
     if (!changes.n) return ST_OK;
     TRY(count_changes(c, &c->committed, changes, err));
     return counts_forget(c, changes.n / sizeof(struct counter_record), err);
+}
+
+enum status counts_commit_accepted(struct counts *c, struct text changes,
+                                   struct error *err)
+{
+    c->is_accepting = true;
+    enum status st = counts_commit(c, changes, err);
+    c->is_accepting = false;
+    return st;
 }

@@ -48,6 +48,9 @@ enum status counts_end(const struct data_cfg *data, const struct buffer *rows,
  * Changes to counters with another definition are ignored. ST_DATA if they are damaged. */
 enum status counts_commit(struct counts *c, struct text changes,
                           struct error *err) MUST_USE;
+/* The same for passes that were set aside, and are accepted later. */
+enum status counts_commit_accepted(struct counts *c, struct text changes,
+                                   struct error *err) MUST_USE;
 
 /* ---- the committed groups ---- */
 

@@ -34,6 +34,20 @@ static const struct group_record *next_group(const struct group_log *l, uint64_t
     return r;
 }
 
+/* Makes a record's state that of a group, which is then the one that was seen last. */
+static enum status put_copy(struct counts *c, const struct group_record *r, uint64_t key,
+                            struct error *err)
+{
+    char *copy = mem_array(r->size, 1);
+    if (!copy) return mem_error(err, "counters", r->size);
+    memcpy(copy, r + 1, r->size);
+    enum status st = group_log_put(&c->committed.groups, key,
+                                   counts_owner(counts_counter_of(r), false),
+                                   (struct text){copy, r->size}, err);
+    mem_free(copy);
+    return st;
+}
+
 /* ---- forgetting ---- */
 
 /* A group stays for one more gap or window, so that rows which are late by less find it. */
@@ -45,6 +59,19 @@ static bool has_expired(const struct counts *c, const struct group_record *r)
            c->committed.times[counts_counter_of(r)].present;
 }
 
+/* A group would return to its parked state with its next row (counts_time.c). One that gets no row
+ * returns here, so that published versions have the state that training would use. */
+static enum status unpark_if_due(struct counts *c, const struct group_record *r,
+                                 struct error *err)
+{
+    const struct group_record parked = *r;
+    double present = c->committed.times[counts_counter_of(r)].present;
+    bool is_due = counter_state_folded(group_record_bytes(r)) <= present;
+    if (!is_due) return ST_OK;
+    TRY(put_copy(c, r, counts_parked_key(parked.key), err));
+    return remove_group(c, &parked, err);
+}
+
 static enum status sweep(struct counts *c, uint64_t n_groups, struct error *err)
 {
     struct group_log *l = &c->committed.groups;
@@ -54,7 +81,10 @@ static enum status sweep(struct counts *c, uint64_t n_groups, struct error *err)
             l->places[PLACE_SWEEP] = 0;
             break;
         }
-        if (has_expired(c, r)) TRY(remove_group(c, r, err));
+        if (counts_is_parked(r))
+            TRY(unpark_if_due(c, r, err));
+        else if (has_expired(c, r))
+            TRY(remove_group(c, r, err));
     }
     return ST_OK;
 }
@@ -63,19 +93,6 @@ static bool is_prior(const struct counts *c, const struct group_record *r)
 {
     const struct counter_cfg *cfg = cfg_of(c, r);
     return counter_learns_prior(cfg) && r->key == counter_prior_key(cfg);
-}
-
-/* Makes a group the one that was seen last. */
-static enum status renew(struct counts *c, const struct group_record *r,
-                         struct error *err)
-{
-    char *copy = mem_array(r->size, 1);
-    if (!copy) return mem_error(err, "counters", r->size);
-    memcpy(copy, r + 1, r->size);
-    enum status st = group_log_put(&c->committed.groups, r->key, r->owner,
-                                   (struct text){copy, r->size}, err);
-    mem_free(copy);
-    return st;
 }
 
 static void report_full(struct counts *c)
@@ -97,7 +114,7 @@ static enum status forget_oldest(struct counts *c, struct error *err)
          n--) {
         const struct group_record *r = next_group(l, &l->places[PLACE_OLDEST]);
         if (!r) return counts_damaged(err);
-        TRY(is_prior(c, r) ? renew(c, r, err) : remove_group(c, r, err));
+        TRY(is_prior(c, r) ? put_copy(c, r, r->key, err) : remove_group(c, r, err));
     }
     return ST_OK;
 }

@@ -46,6 +46,7 @@ struct counts {
     uint64_t *definitions; /* [data->n_counters] */
     struct counts_layer committed, ended, current;
     size_t ended_bytes;  /* of the changes that `ended` has */
+    bool is_accepting;   /* counts_commit_accepted() is at work */
     double said_full;    /* by clock_seconds() */
     struct buffer saved; /* a copy of the committed groups */
 

@@ -541,6 +541,45 @@ static void test_a_backfill_empties_no_window(UNUSED void **state)
     counts_destroy(c);
 }
 
+static enum status take_user_7(void *hour, uint64_t key, struct text state,
+                               UNUSED struct error *err)
+{
+    if (key == key_of((struct row){.user = 7}))
+        *(double *)hour = (counter_state_latest(state) - 1e9) / HOUR;
+    return ST_OK;
+}
+
+/* The hour of that user's latest row, in the state that a version would get. */
+static double served_hour(const struct counts *c)
+{
+    double hour = NAN;
+    assert_int_equal(counts_visit(c, 0, false, take_user_7, &hour, NULL), ST_OK);
+    return hour;
+}
+
+/* A backfill moves the user back until the log has returned. Accepted passes never do. */
+static void test_old_hours_leave_the_served_state_of_an_idle_user(UNUSED void **state)
+{
+    for (int is_accepted = 0; is_accepted < 2; is_accepted++) {
+        struct counts *c = create_as((struct counter_cfg){.window = 100 * HOUR}, 1 << 20);
+        for (int h = 900; h < 905; h++) at_hour(c, 7, h);
+        for (int h = 0; h < 20; h++) {
+            struct buffer changes = {0};
+            double value;
+            read_delivery(c, &(struct row){7, 1e9 + HOUR * h, 0}, 1, &changes, &value);
+            if (is_accepted)
+                assert_int_equal(counts_commit_accepted(c, text_of(&changes), NULL),
+                                 ST_OK);
+            end_pass(c, &changes, !is_accepted);
+        }
+        assert_int_equal(served_hour(c) == 904, is_accepted);
+        for (int h = 905; h < 920; h++) at_hour(c, 8, h);
+        assert_true(served_hour(c) == 904);
+        assert_int_equal(counts_groups(c), 2);
+        counts_destroy(c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -563,6 +602,7 @@ int main(void)
         cmocka_unit_test(test_a_list_goes_on_when_the_log_comes_back_from_the_future),
         cmocka_unit_test(test_a_window_slides_again_after_a_wrong_beginning),
         cmocka_unit_test(test_a_backfill_empties_no_window),
+        cmocka_unit_test(test_old_hours_leave_the_served_state_of_an_idle_user),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

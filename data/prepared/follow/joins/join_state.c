@@ -202,7 +202,7 @@ static struct text add_to_lineage(struct join_state *s, struct text changes)
 static enum status commit_deferred(struct join_state *s, struct error *err)
 {
     const struct text deferred = {s->deferred.text, s->deferred.n};
-    TRY(counts_commit(s->counts, add_to_lineage(s, deferred), err));
+    TRY(counts_commit_accepted(s->counts, add_to_lineage(s, deferred), err));
     buffer_close(&s->deferred);
     return ST_OK;
 }
