@@ -1,8 +1,10 @@
 /* mtps export: a checkpoint as a bundle that the inference library reads. */
 #include <jansson.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "build_id.h"
 #include "cli/cli.h"
@@ -72,6 +74,12 @@ static const struct cli_option options[] = {
     {"with-joins", AS_FLAG(spec.with_joins),
      .help = "include the side tables of data.joins in the bundle, so that requests do not have to send "
              "their columns"},
+    {"with-counters", AS_FLAG(spec.with_counters),
+     .help = "include the states of data.counters in the bundle, so that requests do not have to send their "
+             "values. The bundle then holds the histories of users. A finished run's files are read again"},
+    {"counters-before", 0, "TIME", AS_TEXT(spec.counters_before), .needs = "with-counters",
+     .help = "with --with-counters: count only the rows before this time, for example to compare served "
+             "scores with those of later rows (finished runs only)"},
     {"recount", AS_FLAG(spec.recount), .needs = "with-joins",
      .help = "with --with-joins: recompute the statistics of list columns from the current files (default: "
              "keep those from training)"},
@@ -104,17 +112,28 @@ static const struct cli_syntax command_line = {
              "Example:\n"
              "  mtps export runs/my -o models/my"};
 
+static void print_counters(const struct export_result *r)
+{
+    char text[64];
+    struct tm parts;
+    const time_t until = isfinite(r->counters_until) ? (time_t)r->counters_until : 0;
+    bool has_time = isfinite(r->counters_until) && gmtime_r(&until, &parts) &&
+                    strftime(text, sizeof text, " up to %Y-%m-%d %H:%M:%S UTC", &parts);
+    printf("%llu states of counters%s, ", (unsigned long long)r->counter_states, has_time ? text : "");
+}
+
 static void print_result(const struct args *a, const struct export_result *r)
 {
     if (!a->common.json) {
-        printf("%llu of %llu embedding rows, %llu bytes: %s\n",
-               (unsigned long long)r->rows, (unsigned long long)r->rows_all,
-               (unsigned long long)r->bytes, r->path);
+        printf("%llu of %llu embedding rows, ", (unsigned long long)r->rows, (unsigned long long)r->rows_all);
+        if (r->has_counters) print_counters(r);
+        printf("%llu bytes: %s\n", (unsigned long long)r->bytes, r->path);
         return;
     }
-    json_t *doc = json_pack("{s:s, s:s*, s:I, s:I, s:I, s:I}", "path", r->path, "id", *r->id ? r->id : NULL, "version",
+    json_t *doc = json_pack("{s:s, s:s*, s:I, s:I, s:I, s:I, s:o*}", "path", r->path, "id", *r->id ? r->id : NULL, "version",
                             (json_int_t)r->version, "step", (json_int_t)r->step, "rows", (json_int_t)r->rows, "bytes",
-                            (json_int_t)r->bytes);
+                            (json_int_t)r->bytes, "counter_states",
+                            r->has_counters ? json_integer((json_int_t)r->counter_states) : NULL);
     cli_print_json(doc, 0, NULL);
 }
 

@@ -12,6 +12,7 @@
 #include "cli/verify_export/verify_onnx.h"
 #include "common/base/mem.h"
 #include "common/store/ckpt/ckpt.h"
+#include "serve/export/export.h"
 #include "serve/score/score_rows.h"
 #include "worker/eval/named_scores.h"
 
@@ -49,6 +50,7 @@ struct verifying {
     char why[256];
     uint64_t rows;
     const char *path; /* of the trainer's scores */
+    struct counters_compared counters; /* if the bundle has their states */
 };
 
 static enum status read_tolerance(struct cli_parser *p, char *value)
@@ -83,7 +85,8 @@ static const struct cli_syntax command_line = {
              "The tolerance is 0 for f32 embedding rows, and 1e-6 for a bundle exported with --project or "
              "--shared. There is no default tolerance with quantised or dropped embedding rows, or with "
              "--precision bf16. If python3 (or the interpreter in MTPS_PYTHON) has onnxruntime, the model "
-             "is also checked as ONNX, with a tolerance of 1e-5.\n"
+             "is also checked as ONNX, with a tolerance of 1e-5. If the bundle has the states of counters, "
+             "they must be those that an export would have now.\n"
              "Exits with 1 if a difference exceeds the tolerance, and with 78 if the bundle was exported "
              "from another checkpoint.\v"
              "Example:\n"
@@ -257,6 +260,15 @@ static enum status score_with_library(struct verifying *v, const struct settings
                                        "library (which scored %llu)", (unsigned long long)rows);
 }
 
+static enum status compare_counters(struct verifying *v, const char *path, struct error *err)
+{
+    struct ckpt *ckpt;
+    TRY(ckpt_open(path, false, &ckpt, err));
+    enum status st = export_compare_counters(ckpt, v->model, &v->counters, err);
+    ckpt_close(ckpt);
+    return st;
+}
+
 /* ---- the result ---- */
 
 /* Negative: nothing is promised. */
@@ -291,7 +303,8 @@ static double largest_difference(const struct verifying *v, double promise)
 
 static bool is_kept(const struct verifying *v, double promise)
 {
-    return (promise < 0 || largest_difference(v, promise) <= promise) && onnx_is_kept(v, promise);
+    bool has_same_scores = promise < 0 || largest_difference(v, promise) <= promise;
+    return has_same_scores && onnx_is_kept(v, promise) && !v->counters.different;
 }
 
 static void print_verdict(const struct verifying *v, double promise)
@@ -299,6 +312,8 @@ static void print_verdict(const struct verifying *v, double promise)
     double largest = largest_difference(v, promise);
     if (promise >= 0 && largest > promise)
         printf("FAILED: largest difference %.3g (tolerance %g)\n", largest, promise);
+    else if (v->counters.different)
+        printf("FAILED: the states of counters differ; those of a finished run change with its files\n");
     else if (!onnx_is_kept(v, promise))
         printf("FAILED: ONNX Runtime's scores differ by more than the tolerance %g\n", fmax(promise, ONNX_PROMISE));
     else if (promise >= 0)
@@ -315,6 +330,9 @@ static void print_library(const struct verifying *v)
     for (size_t k = 0; k < v->n_outputs; k++)
         printf("%-13s %.3g in %llu rows%s\n", output_name(v, k), v->library[k].most,
                (unsigned long long)v->library[k].n_different, v->library[k].n_different ? "" : ": bit-identical");
+    if (v->model->counters.n)
+        printf("%llu states of counters; %llu differ in the bundle\n", (unsigned long long)v->counters.states,
+               (unsigned long long)v->counters.different);
     fflush(stdout);
 }
 
@@ -339,6 +357,9 @@ static void print_json(const struct verifying *v, double promise, const char *fa
                                       (json_int_t)v->library[k].n_different));
     json_t *doc = json_pack("{s:I, s:b, s:o}", "rows", (json_int_t)v->rows, "ok", !failed && is_kept(v, promise), "tasks", tasks);
     if (promise >= 0) json_object_set_new(doc, "promise", json_real(promise));
+    if (v->model->counters.n)
+        json_object_set_new(doc, "counters", json_pack("{s:I, s:I}", "states", (json_int_t)v->counters.states,
+                                                       "different", (json_int_t)v->counters.different));
     bool compared = !failed && !*v->why;
     if (failed) json_object_set_new(doc, "onnx_failed", json_string(failed));
     if (*v->why) json_object_set_new(doc, "onnx_skipped", json_string(v->why));
@@ -368,12 +389,13 @@ static enum status show(const struct args *a, struct verifying *v, double promis
 }
 
 static enum status verify(struct args *a, struct mtps_model *model, const struct settings *s, const char *path,
-                          bool *kept, struct error *err)
+                          const char *ckpt, bool *kept, struct error *err)
 {
     struct verifying v;
     double promise = promise_of(a, model);
     enum status st = open_verifying(&v, model, path, err);
     if (st == ST_OK) st = score_with_library(&v, s, err);
+    if (st == ST_OK && model->counters.n) st = compare_counters(&v, ckpt, err);
     if (st == ST_OK) st = show(a, &v, promise, err);
     *kept = st != ST_OK || is_kept(&v, promise);
     close_verifying(&v);
@@ -413,7 +435,7 @@ int cmd_verify_export(int argc, char **argv)
     if (st == ST_OK) st = temp_file(scores, sizeof scores, &err);
     st = job_open(&job, settings, a.scoring.servers, st, &err);
     if (st == ST_OK) st = score_with_trainer(&job, path, scores, &arena, &err);
-    if (st == ST_OK && job.leader) st = verify(&a, model, settings, scores, &kept, &err);
+    if (st == ST_OK && job.leader) st = verify(&a, model, settings, scores, path, &kept, &err);
     int code = job_close(&job, st, &err);
     if (*scores) unlink(scores);
     settings_destroy(settings);

@@ -7,6 +7,7 @@
 #include "data/feature/skew.h"
 #include "data/prepared/fit/lists.h"
 #include "model/assemble/calibration.h"
+#include "serve/infer/counter_states.h"
 
 enum { SIDE_NAME = 64, OFFSETS_AT_ONCE = 512 };
 
@@ -97,6 +98,9 @@ static enum status plan_all(struct bundle_plan *p, const struct contents *c,
     for (size_t i = 0; i < d->n_tensors; i++)
         TRY(plan_array(p, "tensor", &d->tensors[i], err));
     for (size_t i = 0; i < c->n_sides; i++) TRY(plan_side(p, &c->sides[i], err));
+    if (c->counters_until)
+        TRY(bundle_plan_put(p, COUNTERS_UNTIL_SECTION, SECTION_F64, 1, 0,
+                            c->counters_until, err));
     return c->rows ? table_write_plan(c->rows, p, err) : ST_OK;
 }
 

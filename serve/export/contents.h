@@ -28,6 +28,7 @@ struct contents {
     const struct side_contents *sides; /* [n_sides] */
     size_t n_sides;
     const struct table_source *rows; /* or NULL */
+    const double *counters_until;    /* of a bundle with counters, else NULL */
 };
 
 /* Creates and syncs the file. After a failure there is none. */

@@ -13,8 +13,9 @@
 
 #include "data/feature/schema_index.h"
 #include "common/config/tree/flow.h"
-#include "common/store/ckpt/ckpt.h"
+#include "common/store/ckpt/ckpt_erasure.h"
 #include "common/store/sha256.h"
+#include "data/prepared/fit/lists.h"
 #include "data/raw/raw.h"
 #include "model/assemble/calibration.h"
 #include "model/assemble/tables.h"
@@ -24,6 +25,7 @@
 void export_close(struct export *e)
 {
     export_close_joins(e);
+    export_close_counters(e);
     raw_columns_close(&e->columns);
     loaded_release(e->base);
     mem_free(e->used);
@@ -115,9 +117,11 @@ enum status export_describe(struct export *e, struct error *err)
 {
     TRY(schema_build(e->settings, &e->columns, true, &e->schema, err));
     TRY(model_tables_make(e->settings, e->schema, &e->kinds, err));
-    e->shape = (struct row_shape){e->kinds->n, e->kinds->name, e->kinds->dim, e->spec->rows};
+    e->shape = (struct row_shape){
+        .n_tables = e->kinds->n, .name = e->kinds->name, .dim = e->kinds->dim, .type = e->spec->rows};
     TRY(ranking_create(e->settings, e->schema->plan->known, e->schema->plan->n_known, &e->ranking, err));
     TRY(find_used(e, err));
+    TRY(export_make_counters(e, err));
     TRY(export_make_joins(e, err));
     return check_shared(e, err);
 }
@@ -173,6 +177,8 @@ static enum status open_export(struct export *e, struct error *err)
     TRY(find_tables(e, err));
     TRY(export_open_base(e, err));
     TRY(export_read_joins(e, err));
+    TRY(export_read_counters(e, err));
+    if (e->base) TRY(export_subtract_counters(e, e->base, err));
     e->step = ckpt_meta(e->ckpt)->step;
     e->trained_by = ckpt_meta(e->ckpt)->build;
     e->steps = all_steps(e->ckpt);
@@ -191,6 +197,13 @@ static size_t used_column(const struct export *e, const char *name)
     size_t c = name_index_find(&p->index->columns, name);
     while (c != SIZE_MAX && !e->used[c]) c = p->columns[c].next;
     return c;
+}
+
+bool export_scoring_reads(const struct export *e, const char *column)
+{
+    for (size_t c = 0; c < e->ranking->n_columns; c++)
+        if (!strcmp(e->ranking->columns[c], column)) return true;
+    return used_column(e, column) != SIZE_MAX;
 }
 
 /* Every column that scoring reads, once, with its owner: -1 or a join. */
@@ -228,7 +241,8 @@ void export_put_member(struct buffer *b, const char *key, const char *text)
 /* What a reader must know beyond release 0.3.0 to score the bundle rightly. */
 static void put_needs(const struct export *e, struct buffer *b)
 {
-    const char *needs[] = {export_has_dated_join(e) ? BUNDLE_NEEDS_DATED_TABLES : NULL};
+    const char *needs[] = {export_needs_counters(e) ? BUNDLE_NEEDS_COUNTERS : NULL,
+                           export_has_dated_join(e) ? BUNDLE_NEEDS_DATED_TABLES : NULL};
     size_t n = 0;
     for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)
         if (needs[i]) buffer_printf(b, "%s\"%s\"", n++ ? ", " : "\"needs\": [", needs[i]);
@@ -277,6 +291,8 @@ enum status export_head(const struct export *e, bool projected, const char *own,
         digest_hex(&digest, hex);
         export_put_member(&b, "checkpoint", hex);
         export_put_member(&b, "manifest", ckpt_sha256(e->ckpt));
+        uint64_t erasure = ckpt_last_erasure(e->ckpt).mark;
+        if (erasure) buffer_printf(&b, "\"erasure\": %llu, ", (unsigned long long)erasure);
     }
     export_put_member(&b, "rows", section_type_name(e->spec->rows));
     buffer_printf(&b, "\"projected\": %d, ", projected);
@@ -290,6 +306,7 @@ enum status export_head(const struct export *e, bool projected, const char *own,
     put_needs(e, &b);
     put_shared(e, &b);
     put_log_columns(e, &b);
+    export_put_counters(e, &b);
     export_put_joins(e, &b);
     export_put_member(&b, "settings", settings);
     buffer_puts(&b, "\n");
@@ -301,8 +318,10 @@ enum status export_head(const struct export *e, bool projected, const char *own,
 static enum status write_file(struct export *e, const char *path, struct stored_part *out, struct error *err)
 {
     char *head;
-    const struct table_source rows = {.shape = &e->shape, .counts = e->kept, .feed = export_feed_rows, .arg = e};
+    const struct table_source rows = {.shape = &e->shape, .counts = e->kept, .feed = export_feed_rows, .arg = e,
+                                      .states = state_lists_source(&e->counters.states)};
     struct contents c = {.shares = e->shares_sides, .sides = e->sides, .n_sides = e->settings->data.n_joins, .rows = &rows};
+    if (e->counters.n) c.counters_until = &e->counters.states.until;
     c.dense.state = ckpt_state(e->ckpt, &c.dense.n_state);
     TRY(ckpt_read_dense(e->ckpt, &c.dense.tensors, &c.dense.n_tensors, err));
     TRY(export_head(e, false, "", &head, err));
@@ -473,6 +492,10 @@ static enum status check_spec(const struct export_spec *s, struct error *err)
         error_set(err, wrong, "--to onnx cannot be combined with --project, --delta-from or --with-joins");
         return error_hint(err, wrong, "remove these options, or remove --to to export a bundle");
     }
+    if (s->onnx && s->with_counters) {
+        error_set(err, wrong, "--to onnx cannot be combined with --with-counters");
+        return error_hint(err, wrong, "remove this option, or remove --to to export a bundle");
+    }
     if (s->onnx && s->shared.n) {
         error_set(err, wrong, "--to onnx cannot be combined with --shared");
         return error_hint(err, wrong, "remove this option, or remove --to to export a bundle");
@@ -513,6 +536,9 @@ static enum status export_from(void *arg, struct ckpt *ckpt, struct error *err)
     if (st == ST_OK) {
         out->version = e.version;
         out->step = ckpt_meta(e.ckpt)->step;
+        out->has_counters = e.counters.n > 0;
+        out->counters_until = e.counters.states.until;
+        out->counter_states = state_lists_groups(&e.counters.states);
         for (size_t t = 0; t < e.kinds->n; t++) {
             out->rows += e.kept[t];
             out->rows_all += ckpt_table_rows(e.ckpt, e.table[t]);
@@ -533,4 +559,32 @@ enum status export_bundle(const struct export_spec *spec, struct export_result *
     TRY(check_spec(spec, err));
     TRY(check_sets(spec, err));
     return ckpt_use(spec->ckpt, spec->warn, export_from, &(struct request){spec, out}, err);
+}
+
+static enum status compare_counters(struct export *e, const struct mtps_model *m, struct counters_compared *out,
+                                    struct error *err)
+{
+    TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), NULL, 0, &e->settings, err));
+    TRY(ckpt_read_state(e->ckpt, err));
+    TRY(export_columns(e, err));
+    e->settings->ranking = m->settings->ranking; /* the export may have set other named scores */
+    TRY(export_describe(e, err));
+    TRY(lists_attach(e->settings, lists_of_ckpt(e->ckpt), e->settings, err));
+    TRY(export_read_counters(e, err));
+    out->states = state_lists_groups(&e->counters.states);
+    TRY(export_subtract_counters(e, m, err));
+    out->different = state_lists_groups(&e->counters.states);
+    return ST_OK;
+}
+
+enum status export_compare_counters(struct ckpt *ckpt, const struct mtps_model *m, struct counters_compared *out,
+                                    struct error *err)
+{
+    struct export_spec spec = {.rows = SECTION_F32, .with_counters = true};
+    if (node_get(m->bundle->header, COUNTERS_BEFORE_MEMBER))
+        TRY(bundle_text(m->bundle, COUNTERS_BEFORE_MEMBER, &spec.counters_before, err));
+    struct export e = {.spec = &spec, .ckpt = ckpt};
+    enum status st = compare_counters(&e, m, out, err);
+    export_close(&e);
+    return st;
 }

@@ -22,6 +22,8 @@ struct export_spec {
     struct list_cfg shared; /* names and patterns of features that rows to be ranked have in common: their part of
                                layer 1 is computed once for them; scores within 1e-6; empty: none */
     bool with_joins;        /* side tables go into the bundle */
+    bool with_counters;     /* and the states of data.counters, which are all in memory meanwhile */
+    const char *counters_before; /* a time: only earlier rows of a finished run are counted; or NULL */
     bool recount;           /* statistics of lists are those of the present files, not training's */
     bool onnx;              /* model.onnx in place of the bundle */
     bool triton;            /* and DIR/config.pbtxt, so that DIR is a model of Triton's repository */
@@ -39,11 +41,22 @@ struct export_result {
     char id[BUNDLE_ID]; /* of the bundle; empty for ONNX, whose SHA-256 is in SHA256SUMS */
     uint64_t version, step, bytes;
     uint64_t rows, rows_all; /* kept, of the checkpoint */
+    bool has_counters;
+    uint64_t counter_states; /* in this file */
+    double counters_until;   /* the time of their latest row, or -INFINITY */
 };
 
 /* ST_CANTCREATE when the version is there already. But with spec.sets and without spec.version,
  * the export then follows the highest version. */
 enum status export_bundle(const struct export_spec *spec, struct export_result *out,
                           struct error *err) MUST_USE;
+/* Compares the states of counters in a bundle with those that an export of the checkpoint would have now. */
+struct counters_compared {
+    uint64_t states, different;
+};
+struct mtps_model;
+struct ckpt;
+enum status export_compare_counters(struct ckpt *ckpt, const struct mtps_model *m, struct counters_compared *out,
+                                    struct error *err) MUST_USE;
 
 #endif

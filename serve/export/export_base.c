@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/store/ckpt/ckpt.h"
+#include "common/store/ckpt/ckpt_erasure.h"
 
 enum { MAX_SHOWN = 5 /* versions in a hint */ };
 
@@ -140,6 +140,15 @@ static enum status check_settings(const struct export *e, struct error *err)
     return st;
 }
 
+/* A delta only hides rows and states, and its base would keep those of erased ids. */
+static enum status check_erasure(const struct export *e, struct error *err)
+{
+    uint64_t of_base = 0, own = ckpt_last_erasure(e->ckpt).mark;
+    if (!own || (bundle_whole(node_get(e->base->bundle->header, "erasure"), &of_base) && of_base == own))
+        return ST_OK;
+    return misfit(e, "the base still has ids that 'mtps forget' has erased from the checkpoint", err);
+}
+
 /* A delta finds its base beside itself: both are versions in one folder. */
 static enum status check_place(const struct export *e, struct error *err)
 {
@@ -250,6 +259,7 @@ enum status export_open_base(struct export *e, struct error *err)
     TRY(check_place(e, err));
     if (b->tables.projected_width) return misfit(e, "the base was exported with --project, which deltas do not support", err);
     TRY(check_settings(e, err));
+    TRY(check_erasure(e, err));
     if (b->kinds->n != e->kinds->n) return misfit(e, "the base has different embedding tables than the checkpoint", err);
     for (size_t t = 0; t < e->kinds->n; t++) {
         const char *name = e->kinds->name[t];

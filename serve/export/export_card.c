@@ -98,37 +98,6 @@ static void put_inputs(struct buffer *b, const struct export *e, const struct mt
     }
 }
 
-static void put_counter(struct buffer *b, const struct counter_cfg *c)
-{
-    buffer_puts(b, "| ");
-    export_put_code(b, c->name);
-    buffer_printf(b, " | %s | ", c->gives == COUNTER_ROWS ? "number of earlier rows" : "seconds since the previous row");
-    for (size_t k = 0; k < c->of.n; k++) {
-        buffer_puts(b, k ? ", " : "");
-        export_put_code(b, c->of.v[k]);
-    }
-    buffer_puts(b, " | ");
-    export_put_code(b, c->time.text);
-    if (c->gap > 0)
-        buffer_printf(b, " | %.15g s |\n", c->gap);
-    else
-        buffer_puts(b, " | never |\n");
-}
-
-static void put_counters(struct buffer *b, const struct export *e, const struct mtps_model *m)
-{
-    const struct data_cfg *d = &e->settings->data;
-    for (size_t i = 0, shown = 0; i < d->n_counters; i++) {
-        if (mtps_find_input(m, d->counters[i].name) < 0) continue;
-        if (!shown++)
-            buffer_puts(b, "\n## Counters\n\nThe caller must compute these inputs from earlier rows (events) with "
-                           "the same key. If there is no earlier row, a count is 0 and a number of seconds is "
-                           "missing.\n\n| input | meaning | key columns | time column | resets after a gap of more "
-                           "than |\n| --- | --- | --- | --- | --- |\n");
-        put_counter(b, &d->counters[i]);
-    }
-}
-
 static const char *kind_of_score(const struct mtps_model *m, size_t task)
 {
     if (m->calibration && m->calibration->maps[task]) return "calibrated probability";
@@ -309,7 +278,7 @@ static void put_promise(struct buffer *b, const struct export *e)
 void export_card_interface(const struct export *e, const struct mtps_model *m, struct buffer *b)
 {
     put_inputs(b, e, m);
-    put_counters(b, e, m);
+    export_card_counters(e, m, b);
     if (e->spec->onnx) put_onnx(b, e);
     put_tasks(b, e, m);
     put_named_scores(b, m);

@@ -7,7 +7,20 @@
 #include "model/assemble/tables.h"
 #include "serve/export/contents.h"
 #include "serve/export/export.h"
+#include "serve/export/state_lists.h"
 #include "serve/infer/loaded.h"
+
+/* The counters whose states the bundle has. */
+struct export_counters {
+    size_t n;
+    size_t *which;                /* [n] indices into data.counters */
+    const struct counter_cfg **v; /* [n] */
+    struct counter_reader *reader;
+    const char *const *columns; /* [n_columns] that they read */
+    size_t n_columns;
+    double before;             /* spec.counters_before in seconds, or INFINITY */
+    struct state_lists states; /* of a checkpoint */
+};
 
 struct export {
     const struct export_spec *spec;
@@ -31,6 +44,7 @@ struct export {
     struct export_join *joins;   /* [data.n_joins] */
     struct side_contents *sides; /* [data.n_joins] of those that were read */
     bool shares_sides;           /* some are left to the base */
+    struct export_counters counters;
 };
 
 /* Columns of the training data: those that the checkpoint names, else (older ones) those
@@ -41,6 +55,8 @@ enum status export_describe(struct export *e, struct error *err) MUST_USE;
 void export_close(struct export *e);
 /* The members of the header; mem_free. own: those that only a published version has, else "". */
 enum status export_head(const struct export *e, bool projected, const char *own, char **out, struct error *err) MUST_USE;
+/* Whether a feature or a named score reads the column. */
+bool export_scoring_reads(const struct export *e, const char *column);
 /* Appends "KEY": "TEXT", to a header. */
 void export_put_member(struct buffer *b, const char *key, const char *text);
 
@@ -62,7 +78,22 @@ void export_drop_join(struct export *e, size_t join);
 bool export_has_dated_join(const struct export *e); /* inside the bundle */
 void export_put_joins(const struct export *e, struct buffer *b); /* members of the header */
 int export_owner(const struct export *e, const char *column);    /* its side table, or -1 */
+int export_side_table_of(const struct export *e, const char *column); /* the same, but no event log */
 bool export_has_join(const struct export *e, size_t join);       /* it is inside */
+/* Counters: which have their states stored (none without spec.with_counters). It comes before export_make_joins(). */
+enum status export_make_counters(struct export *e, struct error *err) MUST_USE;
+void export_close_counters(struct export *e);
+void export_put_counters(const struct export *e, struct buffer *b); /* members of the header */
+bool export_needs_counters(const struct export *e);                 /* that release 0.3.0 does not know */
+/* Their states, from a followed job or from the files that `data` names. Close *out also after a failure. */
+struct counts;
+enum status export_states_of_counts(const struct export *e, const struct counts *counts, bool only_changed,
+                                    struct state_lists *out, struct error *err) MUST_USE;
+enum status export_states_of_files(const struct export *e, const struct data_cfg *data, struct state_lists *out,
+                                   struct error *err) MUST_USE;
+/* Fills counters.states with those of the checkpoint, and reduces them to their differences from a model's. */
+enum status export_read_counters(struct export *e, struct error *err) MUST_USE;
+enum status export_subtract_counters(struct export *e, const struct mtps_model *base, struct error *err) MUST_USE;
 /* The bundle `plain` as FOLDER/model.onnx, with files of ids and vectors beside it when
  * there are more rows than go inside; with spec.triton DIR/config.pbtxt, too: one that is
  * there must say the same inputs and outputs (ST_MISMATCH). */
@@ -85,6 +116,7 @@ enum status export_card(const struct export *e, const char *interface, const str
                         const char *folder, struct error *err) MUST_USE;
 /* Its sections about inputs, counters and outputs. */
 void export_card_interface(const struct export *e, const struct mtps_model *m, struct buffer *b);
+void export_card_counters(const struct export *e, const struct mtps_model *m, struct buffer *b);
 /* Its sections about training. */
 void export_card_training(const struct export *e, struct buffer *b);
 void export_card_metrics(const struct export *e, struct buffer *b);

@@ -34,10 +34,16 @@ int export_owner(const struct export *e, const char *name)
     return -1;
 }
 
+int export_side_table_of(const struct export *e, const char *name)
+{
+    int owner = export_owner(e, name);
+    return owner >= 0 && e->settings->data.joins[owner].events.given ? -1 : owner;
+}
+
 enum status export_make_joins(struct export *e, struct error *err)
 {
     const struct schema_plan *p = e->schema->plan;
-    size_t n = e->settings->data.n_joins, most = p->n_columns + e->ranking->n_columns + n + 1;
+    size_t n = e->settings->data.n_joins, most = p->n_columns + e->ranking->n_columns + e->counters.n_columns + n + 1;
     e->joins = mem_zeroed(n + 1, sizeof *e->joins);
     e->sides = mem_zeroed(n + 1, sizeof *e->sides);
     if (!e->joins || !e->sides) return mem_error(err, "side tables", n * sizeof *e->joins);
@@ -53,6 +59,10 @@ enum status export_make_joins(struct export *e, struct error *err)
     for (size_t c = 0; c < e->ranking->n_columns; c++) {
         int owner = export_owner(e, e->ranking->columns[c]);
         if (owner >= 0) add_name(&e->joins[owner], e->ranking->columns[c]);
+    }
+    for (size_t c = 0; c < e->counters.n_columns; c++) {
+        int owner = export_side_table_of(e, e->counters.columns[c]);
+        if (owner >= 0) add_name(&e->joins[owner], e->counters.columns[c]);
     }
     /* Last tables first: a key may be a column of an earlier one. */
     for (size_t j = n; j-- > 0;) {

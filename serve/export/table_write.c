@@ -1,71 +1,101 @@
-/* Streams the rows of embedding tables into a bundle, and builds each lookup index on the way. */
+/* Streams embedding rows and states of counters into a bundle, and builds each lookup index on
+ * the way. */
 #include "serve/export/table_write.h"
 
 #include <assert.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "serve/infer/lookup.h"
+
+/* The first parts of the names of sections. */
+#define TABLE "table"
+#define COUNTER "counter"
 
 enum { DIRECTORY_PIECE = 1 << 12 };
 
 struct table_output {
     const struct table_source *source;
     struct bundle_writer *file;
-    const char *name;
+    const char *kind, *name;
     size_t dim;
     uint64_t count;             /* of the table's rows */
     uint64_t n_rows, n_entries; /* so far */
+    uint64_t state_bytes;       /* likewise */
     uint32_t directory[DIRECTORY_PIECE];
     size_t n_directory;
-    unsigned char *packed; /* converted rows and their scales */
+    unsigned char *packed; /* converted rows and their scales, or states and their ends */
     float *scales;
-    size_t max_packed, max_scales;
+    uint64_t *ends;
+    size_t max_packed, max_scales, max_ends;
 };
 
 struct section_name {
     char text[BUNDLE_MAX_NAME + 64];
 };
 
-static struct section_name name_of(const char *table, const char *part)
+static struct section_name name_of(const char *kind, const char *table, const char *part)
 {
     struct section_name name;
-    snprintf(name.text, sizeof name.text, "table/%s/%s", table, part);
+    snprintf(name.text, sizeof name.text, "%s/%s/%s", kind, table, part);
     return name;
+}
+
+static enum status plan_keys(const char *kind, const char *name, uint64_t n,
+                             struct bundle_plan *plan, struct error *err)
+{
+    if (n >= UINT32_MAX)
+        return error_set(err, ST_CANTCREATE,
+                         "%s %s has %llu keys, but a bundle can hold at most %u", kind,
+                         name, (unsigned long long)n, UINT32_MAX - 1);
+    TRY(bundle_plan_add(plan, name_of(kind, name, "directory").text, SECTION_U32,
+                        lookup_directory_size(n), 0, err));
+    return bundle_plan_add(plan, name_of(kind, name, "keys").text, SECTION_U64, n, 0,
+                           err);
+}
+
+static enum status plan_table(const struct table_source *s, size_t t,
+                              struct bundle_plan *plan, struct error *err)
+{
+    const char *name = s->shape->name[t];
+    uint64_t n = s->counts[t];
+    TRY(plan_keys(TABLE, name, n, plan, err));
+    if (s->has_removed)
+        TRY(bundle_plan_add(plan, name_of(TABLE, name, "removed").text, SECTION_U8, n, 0,
+                            err));
+    if (s->shape->type == SECTION_I8)
+        TRY(bundle_plan_add(plan, name_of(TABLE, name, "scales").text, SECTION_F32, n, 0,
+                            err));
+    return bundle_plan_add(plan, name_of(TABLE, name, "rows").text, s->shape->type, n,
+                           s->shape->dim[t], err);
+}
+
+static enum status plan_counter(const char *name, struct state_size size,
+                                struct bundle_plan *plan, struct error *err)
+{
+    TRY(plan_keys(COUNTER, name, size.groups, plan, err));
+    TRY(bundle_plan_add(plan, name_of(COUNTER, name, "offsets").text, SECTION_U64,
+                        size.groups + 1, 0, err));
+    return bundle_plan_add(plan, name_of(COUNTER, name, "states").text, SECTION_U8,
+                           size.bytes, 0, err);
 }
 
 enum status table_write_plan(const struct table_source *s, struct bundle_plan *plan,
                              struct error *err)
 {
-    for (size_t t = 0; t < s->shape->n_tables; t++) {
-        const char *name = s->shape->name[t];
-        uint64_t n = s->counts[t];
-        if (n >= UINT32_MAX)
-            return error_set(
-                err, ST_CANTCREATE,
-                "table %s has %llu rows, but a table in a bundle can hold at "
-                "most %u",
-                name, (unsigned long long)n, UINT32_MAX - 1);
-        TRY(bundle_plan_add(plan, name_of(name, "directory").text, SECTION_U32,
-                            lookup_directory_size(n), 0, err));
-        TRY(bundle_plan_add(plan, name_of(name, "keys").text, SECTION_U64, n, 0, err));
-        if (s->has_removed)
-            TRY(bundle_plan_add(plan, name_of(name, "removed").text, SECTION_U8, n, 0,
-                                err));
-        if (s->shape->type == SECTION_I8)
-            TRY(bundle_plan_add(plan, name_of(name, "scales").text, SECTION_F32, n, 0,
-                                err));
-        TRY(bundle_plan_add(plan, name_of(name, "rows").text, s->shape->type, n,
-                            s->shape->dim[t], err));
-    }
+    for (size_t t = 0; t < s->shape->n_tables; t++) TRY(plan_table(s, t, plan, err));
+    for (size_t c = 0; c < s->shape->n_counters; c++)
+        TRY(plan_counter(s->shape->counters[c]->name, s->states.sizes[c], plan, err));
     return ST_OK;
 }
 
 static enum status put(struct table_output *t, const char *part, const void *data,
                        size_t bytes, struct error *err)
 {
-    return bundle_writer_add(t->file, name_of(t->name, part).text, data, bytes, err);
+    return bundle_writer_add(t->file, name_of(t->kind, t->name, part).text, data, bytes,
+                             err);
 }
 
 static enum status write_directory(struct table_output *t, struct error *err)
@@ -86,15 +116,21 @@ static inline enum status add_entries(struct table_output *t, uint64_t end,
     return ST_OK;
 }
 
+static enum status write_keys(struct table_output *t, const uint64_t *keys, size_t n,
+                              struct error *err)
+{
+    unsigned bits = lookup_bits(t->count);
+    for (size_t i = 0; i < n; i++, t->n_rows++)
+        TRY(add_entries(t, lookup_entry(hash_mix(keys[i]), bits) + 1, err));
+    return put(t, "keys", keys, n * sizeof *keys, err);
+}
+
 enum status table_write_rows(struct table_output *t, const struct row_piece *piece,
                              struct error *err)
 {
     enum section_type type = t->source->shape->type;
     size_t n = piece->n;
-    unsigned bits = lookup_bits(t->count);
-    for (size_t i = 0; i < n; i++, t->n_rows++)
-        TRY(add_entries(t, lookup_entry(hash_mix(piece->keys[i]), bits) + 1, err));
-    TRY(put(t, "keys", piece->keys, n * sizeof *piece->keys, err));
+    TRY(write_keys(t, piece->keys, n, err));
     if (t->source->has_removed) TRY(put(t, "removed", piece->removed, n, err));
     if (type == SECTION_I8)
         TRY(put(t, "scales", piece->scales, n * sizeof *piece->scales, err));
@@ -123,10 +159,41 @@ enum status table_write_floats(struct table_output *t, const struct row_piece *p
     return table_write_rows(t, &packed, err);
 }
 
+enum status table_write_states(struct table_output *t, const struct state_piece *piece,
+                               struct error *err)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < piece->n; i++) bytes += piece->states[i].n;
+    TRY(ARRAY_NEED(t->packed, t->max_packed, bytes + 1, t->name, err));
+    TRY(ARRAY_NEED(t->ends, t->max_ends, piece->n + 1, t->name, err));
+    for (size_t i = 0, at = 0; i < piece->n; i++) {
+        struct text state = piece->states[i];
+        if (state.n) memcpy(t->packed + at, state.s, state.n);
+        at += state.n;
+        t->ends[i] = t->state_bytes + at;
+    }
+    t->state_bytes += bytes;
+    TRY(write_keys(t, piece->keys, piece->n, err));
+    TRY(put(t, "offsets", t->ends, piece->n * sizeof *t->ends, err));
+    return put(t, "states", t->packed, bytes, err);
+}
+
 uint64_t table_write_left(const struct table_output *t)
 {
     assert(t->n_rows <= t->count);
     return t->count - t->n_rows;
+}
+
+static enum status write_table(struct table_output *t, row_feed *feed, void *arg,
+                               size_t index, struct error *err)
+{
+    enum status st = feed(arg, index, t, err);
+    mem_free(t->packed);
+    mem_free(t->scales);
+    mem_free(t->ends);
+    TRY(st);
+    TRY(add_entries(t, lookup_directory_size(t->count), err));
+    return write_directory(t, err);
 }
 
 enum status table_write_all(const struct table_source *s, struct bundle_writer *file,
@@ -135,15 +202,21 @@ enum status table_write_all(const struct table_source *s, struct bundle_writer *
     for (size_t i = 0; i < s->shape->n_tables; i++) {
         struct table_output t = {.source = s,
                                  .file = file,
+                                 .kind = TABLE,
                                  .name = s->shape->name[i],
                                  .dim = s->shape->dim[i],
                                  .count = s->counts[i]};
-        enum status st = s->feed(s->arg, i, &t, err);
-        mem_free(t.packed);
-        mem_free(t.scales);
-        TRY(st);
-        TRY(add_entries(&t, lookup_directory_size(t.count), err));
-        TRY(write_directory(&t, err));
+        TRY(write_table(&t, s->feed, s->arg, i, err));
+    }
+    for (size_t i = 0; i < s->shape->n_counters; i++) {
+        struct table_output t = {.source = s,
+                                 .file = file,
+                                 .kind = COUNTER,
+                                 .name = s->shape->counters[i]->name,
+                                 .count = s->states.sizes[i].groups};
+        const uint64_t first_offset = 0;
+        TRY(put(&t, "offsets", &first_offset, sizeof first_offset, err));
+        TRY(write_table(&t, s->states.feed, s->states.arg, i, err));
     }
     return ST_OK;
 }

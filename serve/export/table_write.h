@@ -1,9 +1,11 @@
-/* Writes the embedding tables of a bundle. Their rows come from a checkpoint, from the
- * servers or from parts that are merged. They are streamed, and the lookup index is built
- * while their keys go by. */
+/* Writes the tables of a bundle that are looked up by key: embedding rows and the states of
+ * counters. They come from a checkpoint, from a running job or from parts that are merged. They
+ * are streamed, and the lookup index is built while their keys go by. */
 #ifndef MTPS_SERVE_EXPORT_TABLE_WRITE_H
 #define MTPS_SERVE_EXPORT_TABLE_WRITE_H
 
+#include "common/base/text/text.h"
+#include "common/config/settings.h"
 #include "serve/export/bundle_write.h"
 
 /* The tables of a model. */
@@ -12,6 +14,8 @@ struct row_shape {
     const char *const *name; /* [n_tables] */
     const size_t *dim;       /* [n_tables] */
     enum section_type type;
+    size_t n_counters;                         /* whose states the bundle has */
+    const struct counter_cfg *const *counters; /* [n_counters] */
 };
 
 /* Consecutive rows of a table, in the order of their mixed hash. */
@@ -23,18 +27,36 @@ struct row_piece {
     const float *scales;    /* of SECTION_I8 */
 };
 
+/* Consecutive groups of a counter, in the same order. An empty state hides older ones. */
+struct state_piece {
+    size_t n;
+    const uint64_t *keys;
+    const struct text *states;
+};
+
 struct table_output;
 enum status table_write_rows(struct table_output *t, const struct row_piece *piece,
                              struct error *err) MUST_USE;
 /* The same for f32 rows, which are converted. ST_DATA if a weight is not finite. */
 enum status table_write_floats(struct table_output *t, const struct row_piece *piece,
                                struct error *err) MUST_USE;
+enum status table_write_states(struct table_output *t, const struct state_piece *piece,
+                               struct error *err) MUST_USE;
 /* The number of rows that are still to be written. */
 uint64_t table_write_left(const struct table_output *t);
 
-/* Writes all rows of one table. It is called for each table in turn. */
+/* Writes all rows of one table, or all states of one counter. It is called for each in turn. */
 typedef enum status row_feed(void *arg, size_t table, struct table_output *out,
                              struct error *err);
+
+struct state_size {
+    uint64_t groups, bytes;
+};
+struct state_source {
+    const struct state_size *sizes; /* [n_counters] */
+    row_feed *feed;
+    void *arg;
+};
 
 struct table_source {
     const struct row_shape *shape;
@@ -42,6 +64,7 @@ struct table_source {
     bool has_removed;       /* rows can hide those of older parts */
     row_feed *feed;
     void *arg;
+    struct state_source states; /* if the shape has counters */
 };
 enum status table_write_plan(const struct table_source *s, struct bundle_plan *plan,
                              struct error *err) MUST_USE;

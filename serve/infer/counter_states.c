@@ -6,6 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/config/config.h"
+#include "data/feature/counters/key.h"
+#include "data/feature/counters/state.h"
 #include "serve/infer/loaded_impl.h"
 
 enum { BLOCK = 32 }; /* keys whose memory is asked for together */
@@ -17,6 +20,14 @@ struct text counter_states_at(const struct counter_states *layer, size_t place)
     uint64_t begin = layer->offsets[place], end = layer->offsets[place + 1];
     if (begin >= end || end > layer->n_bytes) return (struct text){0};
     return (struct text){layer->bytes + begin, (size_t)(end - begin)};
+}
+
+static bool is_sound(const struct counter_states *layer, size_t place)
+{
+    struct text state = counter_states_at(layer, place);
+    bool is_aligned = layer->offsets[place] % sizeof(uint64_t) == 0;
+    return !state.n || (is_aligned && counter_state_is_valid(
+                                          layer->cfg, layer->keys.keys[place], state));
 }
 
 /* Keys that no newer layer has, and the places of their answers. */
@@ -45,7 +56,8 @@ static void search_layer(const struct counter_states *layer, struct open_keys *o
     for (size_t i = 0; i < open->n; i++) {
         size_t place = lookup_find_in(k, open->keys[i], at[i]);
         if (place != SIZE_MAX) {
-            *open->out[i] = counter_states_at(layer, place);
+            if (layer->is_checked || is_sound(layer, place))
+                *open->out[i] = counter_states_at(layer, place);
             PREFETCH(open->out[i]->s);
             continue;
         }
@@ -89,9 +101,15 @@ static enum status check_states(const struct bundle *file, const struct counter_
     size_t n = l->keys.n;
     bool in_order = offsets[0] == 0 && offsets[n] == l->n_bytes;
     for (size_t i = 0; i < n; i++) in_order &= offsets[i] <= offsets[i + 1];
-    if (in_order) return ST_OK;
-    return error_set(err, ST_DATA, "%s: counter %s: the offsets do not match the states",
-                     file->path, l->cfg->name);
+    if (!in_order)
+        return error_set(err, ST_DATA,
+                         "%s: counter %s: the offsets do not match the states",
+                         file->path, l->cfg->name);
+    for (size_t i = 0; i < n; i++)
+        if (!is_sound(l, i))
+            return error_set(err, ST_DATA, "%s: counter %s: state %zu is malformed",
+                             file->path, l->cfg->name, i);
+    return ST_OK;
 }
 
 enum status counter_states_open(const struct bundle *file, const struct counter_cfg *cfg,
@@ -115,20 +133,28 @@ enum status counter_states_open(const struct bundle *file, const struct counter_
 
 /* ---- a model ---- */
 
-static size_t counter_named(const struct data_cfg *data, const char *name)
+static size_t index_of_counter(const struct data_cfg *data, const char *name)
 {
-    for (size_t i = 0; i < data->n_counters; i++)
-        if (!strcmp(data->counters[i].name, name)) return i;
-    return SIZE_MAX;
+    const struct counter_cfg *c = counter_named(data, name);
+    return c ? (size_t)(c - data->counters) : SIZE_MAX;
 }
 
-/* The layers below a delta's own. A base without this counter adds none. */
-static const struct counter_states *states_of_base(const struct mtps_model *m,
-                                                   const char *name)
+const struct counter_states *counter_states_named(const struct mtps_model *m,
+                                                  const char *name)
 {
-    if (!m->base || !m->base->counters.n) return NULL;
-    size_t i = counter_named(&m->base->settings->data, name);
-    return i == SIZE_MAX ? NULL : m->base->counters.states[i];
+    size_t i = index_of_counter(&m->settings->data, name);
+    return i == SIZE_MAX ? NULL : m->counters.states[i];
+}
+
+/* The states of a delta's base are read by the delta's rules, so both must have the same. A base
+ * without this counter adds no layer. */
+static enum status find_below(const struct mtps_model *m, const struct counter_cfg *cfg,
+                              const struct counter_states **out, struct error *err)
+{
+    *out = m->base ? counter_states_named(m->base, cfg->name) : NULL;
+    if (!*out || counter_definition((*out)->cfg) == counter_definition(cfg)) return ST_OK;
+    return error_set(err, ST_DATA, "%s: counter %s differs in this delta's base version",
+                     m->bundle->path, cfg->name);
 }
 
 /* A published version has one layer in each part of rows. */
@@ -144,8 +170,10 @@ static enum status open_layers(struct mtps_model *m, size_t counter, bool check,
         const struct bundle *file = p->n_of_rows ? p->v[i]->bundle : m->bundle;
         bool is_new = !p->n_of_rows || p->is_new[i];
         TRY(counter_states_open(file, cfg, check && is_new, &layers[i], err));
-        layers[i].base = i + 1 < n ? &layers[i + 1] : states_of_base(m, cfg->name);
+        layers[i].is_checked = check;
+        if (i) layers[i - 1].base = &layers[i];
     }
+    TRY(find_below(m, cfg, &layers[n - 1].base, err));
     m->counters.states[counter] = layers;
     m->counters.n++;
     return ST_OK;
@@ -175,7 +203,8 @@ enum status counter_states_load(struct mtps_model *m, bool check, struct error *
     if (names->kind != NODE_LIST) return loaded_fault(m, err, expected);
     for (size_t i = 0; i < names->n; i++) {
         const struct node *name = names->items[i];
-        size_t c = name->kind == NODE_SCALAR ? counter_named(data, name->text) : SIZE_MAX;
+        size_t c =
+            name->kind == NODE_SCALAR ? index_of_counter(data, name->text) : SIZE_MAX;
         if (c == SIZE_MAX || m->counters.states[c]) return loaded_fault(m, err, expected);
         TRY(open_layers(m, c, check, err));
     }

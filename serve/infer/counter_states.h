@@ -22,6 +22,7 @@
 /* Members of the header, and the section that says how much of the log the states hold. */
 #define COUNTERS_MEMBER "counters"
 #define COUNTERS_COLUMNS_MEMBER "counter_columns"
+#define COUNTERS_BEFORE_MEMBER "counters_before"
 #define COUNTERS_UNTIL_SECTION "counters/until"
 
 /* One layer of one counter. */
@@ -31,6 +32,7 @@ struct counter_states {
     const uint64_t *offsets;
     const char *bytes;
     size_t n_bytes;
+    bool is_checked;                   /* else each state is checked when it is found */
     const struct counter_states *base; /* the next older layer, or NULL */
 };
 
@@ -58,9 +60,14 @@ enum status counter_states_open(const struct bundle *file, const struct counter_
                                 bool check, struct counter_states *out,
                                 struct error *err) MUST_USE;
 
+/* The newest layer of the counter with this name, or NULL if the model has no states of it. */
+const struct counter_states *counter_states_named(const struct mtps_model *m,
+                                                  const char *name);
+
 /* The state at a place of one layer. It is inside the sections even if they were not checked. */
 struct text counter_states_at(const struct counter_states *layer, size_t place);
-/* The state of a group; it is empty if the group has none. */
+/* The state of a group, which is safe for the functions of data/feature/counters. It is empty if the
+ * group has none, or if a file that was opened without its checks has a damaged one. */
 struct text counter_states_find(const struct counter_states *s, uint64_t key);
 /* The same for keys[n], and faster, because memory is asked for ahead. */
 void counter_states_find_all(const struct counter_states *s, const uint64_t *keys,

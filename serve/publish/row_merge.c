@@ -1,25 +1,43 @@
 /* Merges parts whose tables are sorted by mixed hash. The file needs the number of rows
- * first, so one pass over the keys decides each row's fate and a second copies the rows. */
+ * first, so one pass over the keys decides each row's fate and a second copies the rows. The
+ * states of a counter are such a table, whose rows differ in length. */
 #include "serve/publish/row_merge.h"
 
 #include <string.h>
 
 #include "common/base/hash.h"
+#include "serve/infer/counter_states.h"
 #include "serve/infer/lookup.h"
 
 enum {
     DROPPED = 0x80, /* in a decision, beside the index of the input */
-    PIECE_BYTES = 1 << 20
+    PIECE_BYTES = 1 << 20,
+    PIECE_STATES = 1024
 };
 _Static_assert(PARTS_MAX_OF_ROWS <= (int)DROPPED, "a decision has one byte");
+
+/* A table or a counter of one input, as far as the decisions need it. */
+struct keyed_input {
+    struct lookup_keys keys;
+    const uint8_t *removed;              /* of a table, or NULL */
+    const struct counter_states *states; /* of a counter, or NULL */
+};
+
+/* One for each input row, in merged order. */
+struct decisions {
+    uint8_t *v;
+    size_t n;
+};
 
 struct merging {
     const struct row_merge *spec;
     struct arena arena;
     struct bundle *files[PARTS_MAX_OF_ROWS];
-    struct lookup *inputs; /* [n_tables, n_inputs] */
-    uint8_t **decisions;   /* [n_tables] -> one for each input row, in merged order */
-    uint64_t *counts;      /* [n_tables] of the output */
+    struct lookup *inputs;         /* [n_tables, n_inputs] */
+    struct counter_states *states; /* [n_counters, n_inputs] */
+    struct decisions *of_tables, *of_counters;
+    uint64_t *counts;         /* [n_tables] of the output */
+    struct state_size *sizes; /* [n_counters] likewise */
 };
 
 static enum status check_cancel(const struct merging *m, struct error *err)
@@ -40,15 +58,22 @@ static enum status open_input(struct merging *m, size_t i, struct error *err)
     for (size_t t = 0; t < shape->n_tables; t++)
         TRY(lookup_open(m->files[i], shape->name[t], shape->dim[t], &unused, 0, false,
                         &m->inputs[t * m->spec->n_inputs + i], err));
+    for (size_t c = 0; c < shape->n_counters; c++)
+        TRY(counter_states_open(m->files[i], shape->counters[c], false,
+                                &m->states[c * m->spec->n_inputs + i], err));
     return check_cancel(m, err);
 }
 
-static size_t input_rows(const struct merging *m, size_t table)
+/* ---- deciding ---- */
+
+static size_t state_bytes(const struct keyed_input *in, size_t at)
 {
-    size_t n = 0;
-    for (size_t i = 0; i < m->spec->n_inputs; i++)
-        n += m->inputs[table * m->spec->n_inputs + i].keys.n;
-    return n;
+    return in->states ? counter_states_at(in->states, at).n : 0;
+}
+
+static bool is_removal(const struct keyed_input *in, size_t at)
+{
+    return in->states ? !state_bytes(in, at) : in->removed && in->removed[at];
 }
 
 /* The next row of an input that has rows left. */
@@ -58,15 +83,16 @@ struct cursor {
 };
 
 /* Among equal keys the newest input comes first, and the others are dropped. */
-static void decide(struct merging *m, size_t table)
+static struct state_size decide_rows(const struct merging *m,
+                                     const struct keyed_input *in, uint8_t *first)
 {
-    const struct lookup *in = &m->inputs[table * m->spec->n_inputs];
     struct cursor open[PARTS_MAX_OF_ROWS];
     size_t n = 0;
     for (size_t i = 0; i < m->spec->n_inputs; i++)
         if (in[i].keys.n) open[n++] = (struct cursor){hash_mix(in[i].keys.keys[0]), i, 0};
-    uint64_t last = 0, kept = 0;
-    for (uint8_t *first = m->decisions[table], *d = first; n; d++) {
+    struct state_size kept = {0};
+    uint64_t last = 0;
+    for (uint8_t *d = first; n; d++) {
         size_t next = 0;
         uint64_t least = open[0].mixed;
         for (size_t i = 1; i < n; i++) {
@@ -74,21 +100,56 @@ static void decide(struct merging *m, size_t table)
             least = open[i].mixed < least ? open[i].mixed : least;
         }
         struct cursor *c = &open[next];
-        const struct lookup *l = &in[c->input];
+        const struct keyed_input *l = &in[c->input];
         bool has_newer_row = d != first && least == last;
         /* A removal must be kept only while an older part may still have the key. */
-        bool is_spent_removal = m->spec->is_oldest && l->removed && l->removed[c->at];
+        bool is_spent_removal = m->spec->is_oldest && is_removal(l, c->at);
         bool dropped = has_newer_row || is_spent_removal;
         *d = (uint8_t)(c->input | (dropped ? DROPPED : 0));
-        kept += !dropped;
+        kept.groups += !dropped;
+        if (!dropped) kept.bytes += state_bytes(l, c->at);
         last = least;
         if (++c->at < l->keys.n)
             c->mixed = hash_mix(l->keys.keys[c->at]);
         else
             memmove(c, c + 1, (--n - next) * sizeof *c);
     }
-    m->counts[table] = kept;
+    return kept;
 }
+
+static enum status decide(struct merging *m, const struct keyed_input *in,
+                          struct decisions *out, struct state_size *kept,
+                          struct error *err)
+{
+    for (size_t i = 0; i < m->spec->n_inputs; i++) out->n += in[i].keys.n;
+    ARENA_WITH(mem_array, &m->arena, out->v, out->n);
+    TRY(arena_status(&m->arena, "rows to compact", err));
+    *kept = decide_rows(m, in, out->v);
+    return check_cancel(m, err);
+}
+
+static enum status decide_table(struct merging *m, size_t table, struct error *err)
+{
+    const struct lookup *l = &m->inputs[table * m->spec->n_inputs];
+    struct keyed_input in[PARTS_MAX_OF_ROWS];
+    struct state_size kept;
+    for (size_t i = 0; i < m->spec->n_inputs; i++)
+        in[i] = (struct keyed_input){.keys = l[i].keys, .removed = l[i].removed};
+    TRY(decide(m, in, &m->of_tables[table], &kept, err));
+    m->counts[table] = kept.groups;
+    return ST_OK;
+}
+
+static enum status decide_counter(struct merging *m, size_t counter, struct error *err)
+{
+    const struct counter_states *l = &m->states[counter * m->spec->n_inputs];
+    struct keyed_input in[PARTS_MAX_OF_ROWS];
+    for (size_t i = 0; i < m->spec->n_inputs; i++)
+        in[i] = (struct keyed_input){.keys = l[i].keys, .states = &l[i]};
+    return decide(m, in, &m->of_counters[counter], &m->sizes[counter], err);
+}
+
+/* ---- copying ---- */
 
 /* Rows on their way to the output. */
 struct gathered {
@@ -104,7 +165,7 @@ static enum status copy_rows(const struct merging *m, size_t table,
                              struct error *err)
 {
     const struct lookup *in = &m->inputs[table * m->spec->n_inputs];
-    const uint8_t *d = m->decisions[table], *end = d + input_rows(m, table);
+    const uint8_t *d = m->of_tables[table].v, *end = d + m->of_tables[table].n;
     size_t next[PARTS_MAX_OF_ROWS] = {0};
     while (d < end) {
         size_t n = 0;
@@ -143,23 +204,50 @@ static enum status copy_table(void *merging, size_t table, struct table_output *
     return st;
 }
 
+static enum status copy_counter(void *merging, size_t counter, struct table_output *out,
+                                struct error *err)
+{
+    const struct merging *m = merging;
+    const struct counter_states *in = &m->states[counter * m->spec->n_inputs];
+    const uint8_t *d = m->of_counters[counter].v, *end = d + m->of_counters[counter].n;
+    size_t next[PARTS_MAX_OF_ROWS] = {0};
+    uint64_t keys[PIECE_STATES];
+    struct text states[PIECE_STATES];
+    while (d < end) {
+        size_t n = 0;
+        for (; d < end && n < PIECE_STATES; d++) {
+            const struct counter_states *l = &in[*d & ~DROPPED];
+            size_t at = next[*d & ~DROPPED]++;
+            if (*d & DROPPED) continue;
+            keys[n] = l->keys.keys[at];
+            states[n++] = counter_states_at(l, at);
+        }
+        TRY(table_write_states(out, &(struct state_piece){n, keys, states}, err));
+        TRY(check_cancel(m, err));
+    }
+    return ST_OK;
+}
+
 static enum status merge(struct merging *m, const char *path, struct stored_part *out,
                          struct error *err)
 {
-    size_t n_tables = m->spec->shape->n_tables;
-    ARENA_ARRAY(&m->arena, m->inputs, n_tables * m->spec->n_inputs);
-    ARENA_ARRAY(&m->arena, m->decisions, n_tables);
-    ARENA_ARRAY(&m->arena, m->counts, n_tables);
+    const struct row_shape *shape = m->spec->shape;
+    ARENA_ARRAY(&m->arena, m->inputs, shape->n_tables * m->spec->n_inputs);
+    ARENA_ARRAY(&m->arena, m->of_tables, shape->n_tables);
+    ARENA_ARRAY(&m->arena, m->counts, shape->n_tables);
+    ARENA_ARRAY(&m->arena, m->states, shape->n_counters * m->spec->n_inputs);
+    ARENA_ARRAY(&m->arena, m->of_counters, shape->n_counters);
+    ARENA_ARRAY(&m->arena, m->sizes, shape->n_counters);
     TRY(arena_status(&m->arena, "tables to compact", err));
     for (size_t i = 0; i < m->spec->n_inputs; i++) TRY(open_input(m, i, err));
-    for (size_t t = 0; t < n_tables; t++) {
-        ARENA_WITH(mem_array, &m->arena, m->decisions[t], input_rows(m, t));
-        TRY(arena_status(&m->arena, "rows to compact", err));
-        decide(m, t);
-        TRY(check_cancel(m, err));
-    }
-    const struct table_source rows = {m->spec->shape, m->counts, !m->spec->is_oldest,
-                                      copy_table, m};
+    for (size_t t = 0; t < shape->n_tables; t++) TRY(decide_table(m, t, err));
+    for (size_t c = 0; c < shape->n_counters; c++) TRY(decide_counter(m, c, err));
+    const struct table_source rows = {.shape = shape,
+                                      .counts = m->counts,
+                                      .has_removed = !m->spec->is_oldest,
+                                      .feed = copy_table,
+                                      .arg = m,
+                                      .states = {m->sizes, copy_counter, m}};
     const struct contents part = {.head = ROW_PART_HEAD, .shares = true, .rows = &rows};
     return contents_write(&part, path, out, err);
 }

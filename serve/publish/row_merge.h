@@ -1,5 +1,5 @@
-/* Merges parts that hold embedding rows into one. Rows are streamed, and one byte of memory is
- * needed for each input row. */
+/* Merges parts that hold embedding rows and states of counters into one. Both are streamed, and one
+ * byte of memory is needed for each row or state of the inputs. */
 #ifndef MTPS_SERVE_PUBLISH_ROW_MERGE_H
 #define MTPS_SERVE_PUBLISH_ROW_MERGE_H
 

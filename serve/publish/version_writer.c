@@ -2,6 +2,7 @@
  * describes it, so that both give the same scores. */
 #include "serve/publish/version_writer.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "common/config/tree/flow.h"
+#include "data/raw/counts/counts.h"
 #include "data/raw/raw.h"
 #include "serve/publish/compactor.h"
 
@@ -64,6 +66,7 @@ static enum status make_model(struct version_writer *w, const char *config,
     w->spec =
         (struct export_spec){.rows = row_types[cfg->rows],
                              .with_joins = cfg->with_joins && e->settings->data.n_joins,
+                             .with_counters = cfg->with_counters,
                              .shared = cfg->shared,
                              .min_count = cfg->min_count,
                              .max_age = cfg->max_age,
@@ -127,6 +130,19 @@ enum status version_writer_prepare(struct version_writer *w,
     return side_parts_update(w->sides, &w->model, sides, w->folder, err);
 }
 
+enum status version_writer_list_counters(const struct version_writer *w,
+                                         struct counter_source source, bool all,
+                                         struct state_lists *out, struct error *err)
+{
+    const struct export *model = &w->model;
+    if (!model->counters.n) return ST_OK;
+    assert(all || source.counts);
+    if (!source.counts) return export_states_of_files(model, source.data, out, err);
+    TRY(export_states_of_counts(model, source.counts, !all, out, err));
+    counts_restart_changes(source.counts);
+    return ST_OK;
+}
+
 void version_writer_tidy(struct version_writer *w)
 {
     if (compactor_has_finished(&w->rows)) compactor_collect(&w->rows);
@@ -144,9 +160,14 @@ static enum status write_rows(struct version_writer *w, const struct version_con
 {
     char temp[PATH_MAX];
     struct stored_part stored;
-    const struct table_source rows = {&w->rows.shape, v->counts, true, v->feed, v->arg};
+    const struct table_source rows = {.shape = &w->rows.shape,
+                                      .counts = v->counts,
+                                      .has_removed = true,
+                                      .feed = v->feed,
+                                      .arg = v->arg,
+                                      .states = state_lists_source(v->counters)};
     const struct contents part = {.head = ROW_PART_HEAD, .shares = true, .rows = &rows};
-    uint64_t n_rows = 0;
+    uint64_t n_rows = state_lists_groups(v->counters);
     for (size_t t = 0; t < w->rows.shape.n_tables; t++) n_rows += v->counts[t];
     if (v->has_all) compactor_clear(&w->rows);
     if (!n_rows && !v->has_all) return ST_OK;
@@ -227,7 +248,11 @@ static enum status write_plain(const struct version_writer *w,
     char *own, *head = NULL;
     TRY(own_members(w, v, true, &own, err));
     enum status st = export_head(&w->model, false, own, &head, err);
-    const struct contents version = {.head = head, .shares = true, .dense = v->dense};
+    const struct contents version = {
+        .head = head,
+        .shares = true,
+        .dense = v->dense,
+        .counters_until = w->model.counters.n ? &v->counters->until : NULL};
     if (st == ST_OK) st = contents_write(&version, path, out, err);
     mem_free(own);
     mem_free(head);

@@ -1,10 +1,11 @@
 /* Writes the versions of a running job into a folder (docs/internals/bundle-format.md). A version is a
  * small file with the dense parameters, which names the parts that hold its embedding rows
- * and side tables. Each version adds one part with the rows that changed. With
- * publish.project, a version is one file that holds everything.
+ * and side tables. Each version adds one part with the rows and the states of
+ * counters that changed. With publish.project, a version is one file that holds everything.
  *
- * For each version call version_writer_describe(), version_writer_prepare() and
- * version_writer_write(), in this order and from one thread at a time. */
+ * For each version call version_writer_describe(), version_writer_prepare(),
+ * version_writer_list_counters() and version_writer_write(), in this order and from one thread at a
+ * time. */
 #ifndef MTPS_SERVE_PUBLISH_VERSION_WRITER_H
 #define MTPS_SERVE_PUBLISH_VERSION_WRITER_H
 
@@ -34,9 +35,20 @@ enum status version_writer_check(const struct version_writer *w,
 enum status version_writer_prepare(struct version_writer *w,
                                    const struct side_source *sides, bool *needs_all,
                                    struct error *err) MUST_USE;
+/* Where the states of counters come from. */
+struct counter_source {
+    struct counts *counts;       /* of a followed job; else NULL, and ... */
+    const struct data_cfg *data; /* ... they are computed from its files */
+};
+/* With publish.with_counters, copies all states or those that have changed since the last call.
+ * Close *out also after a failure. */
+enum status version_writer_list_counters(const struct version_writer *w,
+                                         struct counter_source source, bool all,
+                                         struct state_lists *out,
+                                         struct error *err) MUST_USE;
 /* Between versions: gives the results of finished merges their names. */
 void version_writer_tidy(struct version_writer *w);
-/* Call it if changed rows were taken from the servers but not written. */
+/* Call it if changed rows or states were taken but not written. */
 void version_writer_forget_rows(struct version_writer *w);
 
 struct version_contents {
@@ -50,6 +62,7 @@ struct version_contents {
     const uint64_t *counts; /* [n_tables] of these rows */
     row_feed *feed;
     void *arg;
+    struct state_lists *counters; /* has_all holds for them too */
 };
 /* *bytes: what it has written. After a failure, the folder has no new version, and the next
  * one makes up for it. */

@@ -4,6 +4,9 @@
   publish.py latency [--rows 40000 4000000] [--versions 100] [--during-checkpoint]
       The time from a complete file of 2,000 rows to a changed score at the server. A first file
       fills the tables. The timing starts after the checkpoint that follows it, or while that is written.
+  publish.py counters [--keys 40000 4000000] [--versions 100]
+      The same, to changed features. The versions carry the states of eight counters (counts, rates and
+      lists) with so many keys in all, and as many embedding rows.
   publish.py throughput FOLDER [--model dnn]
       Rows a second with a version after each file, against one pass without publishing. FOLDER is
       written by `peers/click_log.py FOLDER --rows 800000 --files 8`.
@@ -30,6 +33,7 @@ from pathlib import Path
 MTPS = os.environ.get("MTPS", "mtps")
 COLUMNS = [f"id{j}" for j in range(8)]
 FOLLOW = ["--follow", "--set", "follow.complete=rename"]
+START = 1_700_000_000  # the time of the first file; one follows each minute
 PATIENCE = 300  # seconds
 
 
@@ -48,30 +52,48 @@ guard: {{passes: warn, models: warn}}  # it checks everything, but every file gi
 """
 
 
+def config_with_counters() -> str:
+    kinds = ["half_life: 1 d", "mean: click, half_life: 1 d", "window: 7 d", "last: 20, value: id0"] * 2
+    counters = ", ".join(f"{{name: of_{of}, of: {of}, {kind}}}" for of, kind in zip(COLUMNS, kinds, strict=True))
+    features = ", ".join(
+        f"{{name: of_{of}, {'table: id0' if kind.startswith('last') else 'kind: dense'}}}"
+        for of, kind in zip(COLUMNS, kinds, strict=True)
+    )
+    text = config(None).replace("[log]}}", f"[log]}}, time: time, counters: [{counters}]}}")
+    return text.replace("]}]\ntables", f"]}}, {features}]\ntables") + "publish: {with_counters: true}\n"
+
+
 class Pipeline:
     """A job that follows the folder `log`, and a client of the server that serves its versions."""
 
-    def __init__(self, folder: Path, job: int, server: int, port: int) -> None:
+    def __init__(self, folder: Path, job: int, server: int, port: int, counts: bool) -> None:
         self.folder, self.job, self.server = folder, job, server
         self.connection = http.client.HTTPConnection("127.0.0.1", port)
         self.random = random.Random(1)
         self.n_files = 0
+        self.counts = counts  # then it watches the features of id 1, which each file has
 
     def score(self) -> bytes | None:
-        self.connection.request("POST", "/v1/models/m:predict", b'{"instances": [{"id0": 1}]}')
+        request: dict[str, object] = {"instances": [{"id0": 1}]}
+        if self.counts:
+            request = {"instances": [{"id0": 1, "time": START + 86400}], "with_features": True}
+        self.connection.request("POST", "/v1/models/m:predict", json.dumps(request))
         response = self.connection.getresponse()
         body = response.read()
         if response.status != 200 and self.n_files > 1:
             raise SystemExit(f"a request failed: {response.status} {body!r}")
-        return body if response.status == 200 else None
+        if response.status != 200:
+            return None
+        return json.dumps(json.loads(body)["features"]).encode() if self.counts else body
 
     def deliver(self, n_rows: int, id_of_row: Callable[[int], int]) -> float:
         """Adds a file to the log. Gives the seconds until the served score has changed."""
         temporary = self.folder / "next.csv"
         with temporary.open("w") as out:
-            print(*COLUMNS, "click", sep=",", file=out)
+            print(*COLUMNS, "click", "time", sep=",", file=out)
             for row in range(n_rows):
-                print(*(id_of_row(row) for _ in COLUMNS), int(self.random.random() < 0.3), sep=",", file=out)
+                ids = (1 if self.counts and row == 1 else id_of_row(row) for _ in COLUMNS)
+                print(*ids, int(self.random.random() < 0.3), START + 60 * self.n_files, sep=",", file=out)
         self.connection.close()  # it may have been idle for long
         before = self.score()
         self.n_files += 1
@@ -85,12 +107,12 @@ class Pipeline:
 
 
 @contextmanager
-def pipeline(sets: list[str], table_rows: int | None = None) -> Iterator[Pipeline]:
+def pipeline(sets: list[str], table_rows: int | None = None, counts: bool = False) -> Iterator[Pipeline]:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         (folder / "log").mkdir()
         (folder / "versions").mkdir()
-        (folder / "job.yaml").write_text(config(table_rows))
+        (folder / "job.yaml").write_text(config_with_counters() if counts else config(table_rows))
         train = [MTPS, "train", "-q", "job.yaml", *FOLLOW, "--publish", "versions", *sets]
         serve = [MTPS, "serve", "-q", "--json", "--port", "0", "--threads", "1", "--bundle", "m=versions"]
         with (
@@ -99,7 +121,7 @@ def pipeline(sets: list[str], table_rows: int | None = None) -> Iterator[Pipelin
         ):
             try:
                 assert server.stdout
-                yield Pipeline(folder, job.pid, server.pid, json.loads(server.stdout.readline())["port"])
+                yield Pipeline(folder, job.pid, server.pid, json.loads(server.stdout.readline())["port"], counts)
             finally:
                 job.kill()
                 server.kill()
@@ -107,7 +129,7 @@ def pipeline(sets: list[str], table_rows: int | None = None) -> Iterator[Pipelin
 
 def mean_latency(rows: int, args: argparse.Namespace) -> float:
     ids = rows // len(COLUMNS)
-    with pipeline(args.sets) as p:
+    with pipeline(args.sets, counts=args.counts) as p:
         p.deliver(ids, lambda row: row)
         while not args.during_checkpoint and not (p.folder / "runs/m/checkpoints/LATEST").exists():
             time.sleep(0.1)
@@ -118,7 +140,8 @@ def mean_latency(rows: int, args: argparse.Namespace) -> float:
 
 
 def latency(args: argparse.Namespace) -> None:
-    print("| embedding rows | mean, ms | median, ms | longest, ms |\n| --- | --- | --- | --- |")
+    size = "keys of counters" if args.counts else "embedding rows"
+    print(f"| {size} | mean, ms | median, ms | longest, ms |\n| --- | --- | --- | --- |")
     means = [mean_latency(rows, args) for rows in args.rows]
     print(f"ratio of the last mean to the first: {means[-1] / means[0]:.2f}")
 
@@ -177,11 +200,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--set", dest="sets", action="append", default=[], type=lambda key: f"--set={key}")
     commands = parser.add_subparsers(required=True)
-    command = commands.add_parser("latency")
-    command.add_argument("--rows", type=int, nargs="+", default=[40_000, 4_000_000])
-    command.add_argument("--versions", type=int, default=100)
-    command.add_argument("--during-checkpoint", action="store_true")
-    command.set_defaults(run=latency)
+    for name, size in ("latency", "--rows"), ("counters", "--keys"):
+        command = commands.add_parser(name)
+        command.add_argument(size, dest="rows", type=int, nargs="+", default=[40_000, 4_000_000])
+        command.add_argument("--versions", type=int, default=100)
+        command.add_argument("--during-checkpoint", action="store_true")
+        command.set_defaults(run=latency, counts=name == "counters")
     command = commands.add_parser("throughput")
     command.add_argument("folder", type=Path)
     command.add_argument("--model", choices=["lr", "dnn"], default="dnn")

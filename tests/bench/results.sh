@@ -22,6 +22,7 @@ section Scoring tests/bench/peers/scoring.sh "$rounds" "$dir"
 section Serving tests/bench/serve_speed.sh 5
 section "Serving with --project" env PROJECT=1 tests/bench/serve_speed.sh 5
 section "From a file to a served score" "$python" tests/bench/publish.py latency
+section "From a file to changed features" "$python" tests/bench/publish.py counters
 [ -f "$dir/hours/lr.yaml" ] || "$python" tests/bench/peers/click_log.py "$dir/hours" --rows 1000000 --files 8
 section "Following with lr" "$python" tests/bench/publish.py throughput "$dir/hours" --model lr --rounds "$rounds"
 section "Following with dnn" "$python" tests/bench/publish.py throughput "$dir/hours" --model dnn --rounds 1

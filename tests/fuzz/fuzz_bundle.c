@@ -47,6 +47,27 @@ static void mend(uint8_t *data, size_t n)
     memcpy(data, &p, sizeof p);
 }
 
+/* Rows and events at these times meet the states of the seed `counters`. */
+static void score_with_events(struct mtps_model *m, struct mtps_scorer *s)
+{
+    enum { N_EVENTS = 3, FIRST_TIME = 1700000100, PAUSE = 150 };
+    struct mtps_value events[N_EVENTS * INPUTS], row[INPUTS];
+    struct mtps_error err;
+    float scores[TASKS];
+    size_t n = mtps_n_event_inputs(m);
+    if (n > INPUTS) return;
+    for (size_t i = 0; i < N_EVENTS * n; i++) {
+        bool is_time = !strcmp(mtps_event_input(m, i % n)->name, "t");
+        events[i] = mtps_integer(is_time ? FIRST_TIME + PAUSE * (int64_t)(i / n) : 1);
+    }
+    for (int64_t e = 0; e <= N_EVENTS; e++) {
+        for (size_t i = 0; i < mtps_n_inputs(m); i++)
+            row[i] = mtps_integer(mtps_is_time_input(m, i) ? FIRST_TIME + PAUSE * e : 1);
+        (void)mtps_scorer_set_events(s, events, (size_t)e, &err);
+        (void)mtps_score(s, row, 1, scores, &err);
+    }
+}
+
 static void score(struct mtps_model *m)
 {
     static const char *const texts[] = {"1", "", "7 8 9 10", "green", "nan", "21.5"};
@@ -62,6 +83,7 @@ static void score(struct mtps_model *m)
             row[i] = r == 5 ? mtps_integer((int64_t)i) : mtps_text(texts[(i + r) % 6]);
         (void)mtps_score(s, row, 1, scores, &err);
     }
+    score_with_events(m, s);
     mtps_scorer_destroy(s);
 }
 

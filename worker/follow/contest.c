@@ -25,7 +25,8 @@ struct publish_request contest_candidate(const struct follow_run *f,
                                     .client = f->spec->client,
                                     .skew = &f->run.skew,
                                     .step = f->run.state.step,
-                                    .side_tables = &tables->data};
+                                    .side_tables = &tables->data,
+                                    .counts = join_state_counts(f->stage->log.joins)};
 }
 
 /* Below a folder `joins`, the path of a side table's copy tells its contents. */

@@ -24,6 +24,7 @@ struct publication {
     uint64_t *server_counts; /* [n_servers, n_tables] */
     uint64_t n_rows;
     struct row_queue queue;
+    struct state_lists counters;
     double begun; /* clock_seconds() */
     struct background thread;
     atomic_bool written; /* the thread has ended, with this outcome: */
@@ -62,6 +63,7 @@ static void end_publication(struct publication *v)
 {
     background_join(&v->thread);
     row_queue_close(&v->queue);
+    state_lists_close(&v->counters);
     arena_close(&v->arena);
     *v = (struct publication){0};
     row_queue_init(&v->queue);
@@ -151,11 +153,15 @@ static void *write_version(void *arg)
     if (v->status == ST_OK && !c->comparison) {
         atomic_store(&p->newest, c->number);
         notice_end(NOTICE_PUBLISH_FAILED);
+        char states[48] = "";
+        if (v->counters.n)
+            snprintf(states, sizeof states, " counter_states=%" PRIu64,
+                     state_lists_groups(&v->counters));
         log_line(LOG_INFO, "publish",
-                 "version=%" PRIu64 " step=%" PRIu64 " %s=%" PRIu64 " bytes=%" PRIu64
+                 "version=%" PRIu64 " step=%" PRIu64 " %s=%" PRIu64 "%s bytes=%" PRIu64
                  " secs=%.3f",
                  c->number, c->step, c->has_all ? "all_rows" : "changed_rows", v->n_rows,
-                 bytes, clock_seconds() - v->begun);
+                 states, bytes, clock_seconds() - v->begun);
     } else if (v->status != ST_STOPPED && !c->comparison) {
         fail(p, c->number, v->status, &v->err);
     }
@@ -264,7 +270,10 @@ static enum status copy_tables(struct publisher *p, const struct publish_request
                                struct error *err)
 {
     struct publication *v = &p->current;
+    const struct counter_source counters = {r->counts, &r->session->spec.settings->data};
     TRY(list_rows(v, r, err));
+    TRY(version_writer_list_counters(p->writer, counters, v->contents.has_all,
+                                     &v->counters, err));
     TRY(background_start(&v->thread, "publish", "the thread that writes a version",
                          write_version, p, err));
     for (size_t t = 0; t < r->session->tables->n; t++)
@@ -289,7 +298,8 @@ static enum status begin_publication(struct publisher *p, const struct publish_r
                                             .step = r->step,
                                             .comparison = c,
                                             .feed = row_queue_feed,
-                                            .arg = &v->queue};
+                                            .arg = &v->queue,
+                                            .counters = &v->counters};
     snprintf(v->contents.job, sizeof v->contents.job, "%s", r->job ? r->job : "");
     TRY(version_writer_prepare(p->writer, &sides, &v->contents.has_all, err));
     TRY(copy_statistics(v, r, err));

@@ -44,11 +44,13 @@ struct publish_request {
     uint64_t version;
     uint64_t step;
     const struct skew_profile *skew; /* or NULL */
-    const char *job; /* the id of a followed job, or NULL */
+    const char *job;                 /* the id of a followed job, or NULL */
     /* [n_tasks] tasks that clients do not get, never all; or NULL. */
     const bool *withheld;
     /* Its joins name the files of the side tables; NULL: the session's. */
     const struct data_cfg *side_tables;
+    /* The counters of a followed job; NULL: they are computed from the session's files. */
+    struct counts *counts;
 };
 /* Call it while the servers have no step to do (trainer_settle). It fails only if a server
  * is lost. Any other failure is a notice, which lasts until a version is written. */

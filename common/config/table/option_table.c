@@ -183,7 +183,8 @@ static const struct option publish_rows[] = {
      .unhashed = UNHASHED_ALWAYS,
      .help = "Includes the side tables that features read, so that requests need only their "
              "keys. false: requests must send those columns."},
-    {"with_counters", OPTION_BOOL, .def = "false", AT(publish_cfg, with_counters), OPERATIONAL,
+    {"with_counters", OPTION_BOOL, .def = "false", AT(publish_cfg, with_counters),
+     .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE | OPTION_BUNDLED,
      .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help = "Includes the states of data.counters, so that requests need only ids, context "
              "and time. Such versions hold users' histories (docs/publishing.md)."},

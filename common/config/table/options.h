@@ -47,6 +47,7 @@ enum option_flags {
     OPTION_RESUMABLE = 512, /* may change on resume; on a mapping: with all keys inside */
     OPTION_RANGES = 1024,   /* a list of columns: loading expands C1..26 (load/ranges.c) */
     OPTION_COLUMNS = 2048,  /* an expression: a list of columns stands for their concat() */
+    OPTION_BUNDLED = 4096,  /* a bundle keeps it unless it has its default, whatever it shapes */
 };
 
 /* What a key's value shapes. Resuming, scoring and `mtps compare` have no lists of keys: they

@@ -77,6 +77,7 @@ static enum status drop_in_map(const struct dropping *d, const struct option_gro
         bool holds_keys = o->group && o->type != OPTION_CHOICE && map->items[i]->n;
         bool is_unused = !holds_keys && !(context.effect.shapes &
                                           ~(unsigned)(SHAPES_TRAINING | SHAPES_NOTHING));
+        if (o->flags & OPTION_BUNDLED) is_unused = false;
         if (!is_unused) TRY(is_default(d, o, map->items[i], &is_unused));
         if (is_unused) node_remove(map, i);
     }

@@ -117,8 +117,11 @@ static enum status scan_source(const struct counter_history *h, const struct sou
 {
     const struct team *team = h->counted->team;
     struct source_scan s = {0};
-    const struct counter_scan_spec spec = {
-        .source = source, .assignment = &s.assignment, .skips = h->skips, .arg = h->arg};
+    const struct counter_scan_spec spec = {.source = source,
+                                           .assignment = &s.assignment,
+                                           .skips = h->skips,
+                                           .arg = h->arg,
+                                           .before = h->before};
     enum status st = team_self(team) ? ST_OK : make_list(h, source, seen, &s.list, err);
     st = team_agree(team, st, err);
     if (st == ST_OK) st = team_tell(team, &s.list, err);

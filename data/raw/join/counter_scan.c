@@ -95,6 +95,7 @@ static enum status send_records(struct scan *s, uint64_t tag, bool is_repeated,
         const struct planned_family *f = &s->plan->families[k];
         const struct counter_row *rows = &s->rows[f->first];
         if (!rows->key) continue;
+        if (s->spec->before && rows->event.time >= *s->spec->before) continue;
         if (rows->event.time > s->records->latest) s->records->latest = rows->event.time;
         if (!choose_events(s, f, is_repeated) && tag == COUNTER_NO_TAG) continue;
         /* The upper half of the key chooses the member, and the middle of it the bin. */

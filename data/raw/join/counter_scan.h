@@ -33,6 +33,7 @@ struct counter_scan_spec {
     bool events_optional; /* as in struct counter_reader_spec */
     counter_skips *skips; /* or NULL */
     void *arg;
+    const double *before; /* without `lines`: only rows before this time count; or NULL */
 };
 /* Collective; `cut` is as in raw_count(). A file that is listed twice gives its events once. */
 enum status counter_scan(const struct counter_scan_spec *spec, struct counter_records *records,

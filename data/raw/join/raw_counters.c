@@ -254,8 +254,13 @@ enum status raw_counters_get(const struct raw_counters *c, struct raw_counters_c
 static enum status compute_states(struct counting *g, struct error *err)
 {
     const struct raw_counters_states *spec = g->states;
-    const struct counter_history history = {spec->sources, spec->n_sources, g->assignment,
-                                            true,          spec->skips,     spec->arg};
+    const struct counter_history history = {.sources = spec->sources,
+                                            .n = spec->n_sources,
+                                            .counted = g->assignment,
+                                            .whole_files = true,
+                                            .skips = spec->skips,
+                                            .arg = spec->arg,
+                                            .before = spec->before};
     bool is_cut;
     TRY(open_counting(g, err));
     TRY(counter_history_scan(&history, &g->records, &is_cut, err));

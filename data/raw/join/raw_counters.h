@@ -58,6 +58,7 @@ struct raw_counters_states {
     const struct source_cfg *const *sources; /* a file that several have counts once */
     size_t n_sources;
     counter_skips *skips; /* the groups to leave out, or NULL */
+    const double *before; /* only rows before this time count; or NULL */
     /* Takes each group that has events once, and each prior. `counter` is an index into
      * data->counters. The state is valid during the call. */
     enum status (*take)(void *arg, size_t counter, uint64_t key, struct text state,

@@ -167,11 +167,16 @@ class Run:
             scores.index = index
         return scores
 
-    def export(self, folder: Union[str, os.PathLike[str], None] = None, *options: str) -> str:
+    def export(
+        self, folder: Union[str, os.PathLike[str], None] = None, *options: str, with_counters: bool = False
+    ) -> str:
         """Exports a bundle for mtps_infer.Model and `mtps serve`, and returns its path.
 
         An existing version is never overwritten: a different model gets the next version number.
-        options: further arguments for `mtps export`"""
+        options: further arguments for `mtps export`
+        with_counters: include the states of counters, and so the users' histories; requests then need only ids"""
+        if with_counters:
+            options = (*options, "--with-counters")
         folder = os.fspath(folder or os.path.join("bundles", os.path.basename(self._path)))
         try:
             return self._export(folder, options)

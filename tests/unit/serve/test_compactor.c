@@ -1,4 +1,4 @@
-/* Chains of parts against a plain array of rows, whenever their merges finish. */
+/* Chains of parts against a plain array of rows and states, whenever their merges finish. */
 #include <fcntl.h>
 #include <math.h>
 #include <setjmp.h>
@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "common/base/hash.h"
+#include "serve/export/state_lists.h"
 #include "serve/infer/lookup.h"
 #include "serve/publish/compactor.h"
 #include "tests/lib/tmpdir.h"
@@ -19,6 +20,8 @@ enum { KEYS = 2000, DIM = 8 };
 
 static const char *const names[] = {"empty", "item"};
 static const size_t dims[] = {3, DIM};
+static const struct counter_cfg counter = {.name = "shown"};
+static const struct counter_cfg *const counters[] = {&counter};
 
 struct fixture {
     struct tmpdir dir;
@@ -40,7 +43,7 @@ static int setup(void **state)
     assert_non_null(f);
     tmpdir_create(&f->dir);
     assert_int_equal(version_folder_open(f->dir.path, &f->compactor.folder, NULL), ST_OK);
-    f->compactor.shape = (struct row_shape){2, names, dims, SECTION_F32};
+    f->compactor.shape = (struct row_shape){2, names, dims, SECTION_F32, 1, counters};
     for (size_t i = 0; i < KEYS; i++) f->keys[i] = i;
     qsort(f->keys, KEYS, sizeof *f->keys, by_mixed_hash);
     return 0;
@@ -62,13 +65,23 @@ static enum status feed(void *piece, size_t table, struct table_output *out,
     return table == 1 ? table_write_floats(out, piece, err) : ST_OK;
 }
 
+/* Each key also has a state, whose length and bytes follow from the value of its row. */
+static struct text state_of(float value, uint64_t room[DIM])
+{
+    for (size_t j = 0; j < DIM; j++) room[j] = (uint64_t)value + j;
+    size_t n = value == 0 ? 0 : 1 + room[0] % DIM;
+    return (struct text){(const char *)room, n * sizeof *room};
+}
+
 /* Changes about one row in `every`. Of these, one in `removes` is removed; 0: none. */
 static void add_part(struct fixture *f, uint64_t every, uint64_t removes)
 {
     static uint64_t keys[KEYS];
     static uint8_t removed[KEYS];
     static float rows[KEYS][DIM];
-    uint64_t counts[2] = {0};
+    uint64_t counts[2] = {0}, room[DIM];
+    struct state_lists states;
+    assert_int_equal(state_lists_open(1, &states, NULL), ST_OK);
     for (size_t i = 0; i < KEYS; i++) {
         if (hash_mix(++f->random) % every) continue;
         size_t n = counts[1]++;
@@ -76,17 +89,45 @@ static void add_part(struct fixture *f, uint64_t every, uint64_t removes)
         f->value[i] = removed[n] ? 0 : (float)(1 + f->random % 100000);
         keys[n] = f->keys[i];
         for (size_t j = 0; j < DIM; j++) rows[n][j] = f->value[i];
+        assert_int_equal(
+            state_lists_add(&states, 0, keys[n], state_of(f->value[i], room), NULL),
+            ST_OK);
     }
     char temp[PATH_MAX];
     struct compactor *c = &f->compactor;
     struct stored_part stored;
     version_folder_temp(c->folder, temp);
     struct row_piece piece = {counts[1], keys, removed, rows, NULL};
-    const struct table_source source = {&c->shape, counts, true, feed, &piece};
+    const struct table_source source = {&c->shape, counts, true,
+                                        feed,      &piece, state_lists_source(&states)};
     const struct contents part = {.head = ROW_PART_HEAD, .shares = true, .rows = &source};
     assert_int_equal(contents_write(&part, temp, &stored, NULL), ST_OK);
     assert_int_equal(version_folder_add_part(c->folder, temp, stored.id, NULL), ST_OK);
     compactor_add(c, &stored);
+    state_lists_close(&states);
+}
+
+static void check_states(const struct fixture *f, struct bundle *const *files,
+                         size_t n_rows)
+{
+    struct counter_states layers[PARTS_MAX_OF_ROWS];
+    struct text found[KEYS];
+    size_t stored = 0;
+    for (size_t i = 0; i < f->compactor.n; i++) {
+        assert_int_equal(counter_states_open(files[i], &counter, false, &layers[i], NULL),
+                         ST_OK);
+        layers[i].is_checked = true; /* these bytes are no real states */
+        if (i) layers[i - 1].base = &layers[i];
+        stored += layers[i].keys.n;
+    }
+    assert_int_equal(stored, n_rows);
+    counter_states_find_all(layers, f->keys, KEYS, found);
+    for (size_t i = 0; i < KEYS; i++) {
+        uint64_t room[DIM];
+        struct text want = state_of(f->value[i], room);
+        assert_int_equal(found[i].n, want.n);
+        if (want.n) assert_memory_equal(found[i].s, want.s, want.n);
+    }
 }
 
 /* Gives the number of rows that the chain stores. */
@@ -116,6 +157,7 @@ static size_t check_chain(const struct fixture *f)
         const float *row = lookup_row(layers, f->keys[i], places[i], scratch);
         assert_true(fabsf(row[DIM - 1] - f->value[i]) <= 1e-3f * f->value[i]);
     }
+    check_states(f, files, stored);
     for (size_t i = 0; i < c->n; i++) bundle_close(files[i]);
     return stored;
 }
@@ -160,7 +202,7 @@ static void test_removed_rows_leave_the_disk(void **state)
     struct fixture *f = *state;
     add_part(f, 1, 0);
     add_part(f, 50, 0);
-    add_part(f, 50, 0);
+    add_part(f, 2, 0);
     add_part(f, 1, 1);
     compactor_start(&f->compactor);
     await_merges(&f->compactor);

@@ -10,6 +10,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/os/file.h"
+#include "common/store/ckpt/ckpt.h"
 #include "data/feature/counters/key.h"
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/rows/packed.h"
@@ -138,6 +139,18 @@ static enum status load(struct join_state *s, struct stored_joins saved,
     TRY(packed_status(&s->deferred, "counters", err));
     s->judged = ledger_pass(s->ledger);
     return counts_load(s->counts, (struct text){u.at, u.left}, saved.counts, err);
+}
+
+static struct text find_bytes(struct ckpt *c, const char *name)
+{
+    const struct named_array *a = c ? ckpt_find_state(c, name) : NULL;
+    return a && a->type == DTYPE_U8 ? (struct text){a->data, a->rows} : (struct text){0};
+}
+
+struct stored_joins join_state_stored(struct ckpt *c)
+{
+    return (struct stored_joins){find_bytes(c, JOIN_STATE_ARRAY),
+                                 find_bytes(c, JOIN_COUNTS_ARRAY)};
 }
 
 enum status join_state_open(const struct settings *settings, struct stored_joins saved,
@@ -277,6 +290,7 @@ enum status join_state_erase(struct join_state *s, const char *column,
                              struct error *err)
 {
     TRY(commit_deferred(s, err));
+    s->lineage = hash_bytes(sorted_hashes, n * sizeof *sorted_hashes, s->lineage);
     return counts_erase(s->counts, column, sorted_hashes, n, n_groups, err);
 }
 

@@ -19,6 +19,10 @@
 struct stored_joins {
     struct text state, counts;
 };
+/* Those of a checkpoint whose state has been read. They are empty unless a followed job has saved
+ * them, and also if `c` is NULL. */
+struct ckpt;
+struct stored_joins join_state_stored(struct ckpt *c);
 
 struct join_state;
 /* `saved` is empty, or from join_state_save() under any configuration. The clock is stored apart

@@ -1,0 +1,259 @@
+/* The states of counters inside the bundle, so that a request need not carry their values. A
+ * followed job has the states; those of a finished run are computed from its files. */
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/text/raw_text.h"
+#include "common/config/tree/flow.h"
+#include "common/store/ckpt/ckpt_erasure.h"
+#include "data/feature/counters/key.h"
+#include "data/feature/counters/reader.h"
+#include "data/prepared/follow/joins/join_state.h"
+#include "data/raw/join/raw_counters.h"
+#include "serve/export/export_impl.h"
+
+static const char *option_name(const struct export *e)
+{
+    return e->ckpt ? "--with-counters" : "publish.with_counters";
+}
+
+static void warn(const struct export *e, const char *before, const char *name,
+                 const char *after)
+{
+    char text[1024];
+    snprintf(text, sizeof text, "%s: %s%.255s%s", option_name(e), before, name, after);
+    if (e->spec->warn) e->spec->warn(NULL, text);
+}
+
+/* ---- which counters ---- */
+
+static int owner_in_training(const struct export *e, const char *name)
+{
+    for (size_t i = 0; i < e->columns.n; i++)
+        if (!strcmp(e->columns.names[i], name)) return e->columns.owner[i];
+    return -1;
+}
+
+/* If the files had a counter's column, training has read that, and mtps cannot vouch that it would
+ * compute the same values. */
+static void choose_counters(struct export *e)
+{
+    const struct data_cfg *data = &e->settings->data;
+    struct export_counters *c = &e->counters;
+    for (size_t i = 0; i < data->n_counters; i++) {
+        const char *name = data->counters[i].name;
+        if (!export_scoring_reads(e, name)) continue;
+        if (owner_in_training(e, name) == COLUMN_OF_COUNTER) {
+            c->which[c->n] = i;
+            c->v[c->n++] = &data->counters[i];
+        } else {
+            warn(
+                e, "the training files had a column ", name,
+                ", so the counter of that name has no states, and requests must send it");
+        }
+    }
+}
+
+static enum status find_columns(struct export *e, struct error *err)
+{
+    struct export_counters *c = &e->counters;
+    const struct counter_reader_spec spec = {
+        .data = &e->settings->data, .which = c->which, .n = c->n, .known = &e->columns};
+    TRY(counter_reader_create(&spec, &c->reader, err));
+    c->columns = counter_reader_columns(c->reader, &c->n_columns);
+    for (size_t i = 0; !e->spec->with_joins && i < c->n_columns; i++)
+        if (export_side_table_of(e, c->columns[i]) >= 0)
+            warn(e, "a counter reads the column ", c->columns[i],
+                 " of a side table, which the bundle lacks; requests must send that "
+                 "column, unless the side tables are included too");
+    return ST_OK;
+}
+
+static enum status read_before(struct export *e, struct error *err)
+{
+    const char *text = e->spec->counters_before;
+    const struct value time = {.kind = VALUE_STRING, .s = raw_text_of(text)};
+    if (counter_time(&e->settings->data.values, &time, &e->counters.before, NULL) ==
+            ST_OK &&
+        !isnan(e->counters.before))
+        return ST_OK;
+    error_set(err, ST_USAGE, "--counters-before: '%.100s' is not a time", text);
+    return error_hint(err, ST_USAGE,
+                      "write it as in the log, or like '2026-05-01 12:00:00'");
+}
+
+enum status export_make_counters(struct export *e, struct error *err)
+{
+    struct export_counters *c = &e->counters;
+    size_t most = e->settings->data.n_counters;
+    e->settings->publish.with_counters = false;
+    if (!e->spec->with_counters) return ST_OK;
+    c->before = INFINITY;
+    if (e->spec->counters_before) TRY(read_before(e, err));
+    c->which = mem_array(most + 1, sizeof *c->which);
+    c->v = mem_array(most + 1, sizeof *c->v);
+    if (!c->which || !c->v) return mem_error(err, "counters", most * sizeof *c->v);
+    choose_counters(e);
+    /* Release 0.3.0 does not read `needs`, and would score without the states. It refuses a key of
+     * the settings that it does not know. */
+    e->settings->publish.with_counters = c->n > 0;
+    e->shape.n_counters = c->n;
+    e->shape.counters = c->v;
+    if (c->n) return find_columns(e, err);
+    warn(e, "the model reads no counter that mtps computes, so the bundle has no states",
+         "", "");
+    return ST_OK;
+}
+
+void export_close_counters(struct export *e)
+{
+    counter_reader_destroy(e->counters.reader);
+    state_lists_close(&e->counters.states);
+    mem_free(e->counters.which);
+    mem_free(e->counters.v);
+}
+
+/* A reader must know every counter in the settings, also one that has no states. */
+bool export_needs_counters(const struct export *e)
+{
+    const struct data_cfg *data = &e->settings->data;
+    bool needs = e->counters.n > 0;
+    for (const struct counter_cfg *c = data->counters;
+         c < data->counters + data->n_counters; c++)
+        needs |= !counter_is_plain(c) || c->gives == COUNTER_SESSION;
+    return needs;
+}
+
+void export_put_counters(const struct export *e, struct buffer *b)
+{
+    const struct export_counters *c = &e->counters;
+    if (!c->n) return;
+    if (e->spec->counters_before)
+        export_put_member(b, COUNTERS_BEFORE_MEMBER, e->spec->counters_before);
+    buffer_puts(b, "\"" COUNTERS_MEMBER "\": [");
+    for (size_t i = 0; i < c->n; i++) {
+        buffer_puts(b, i ? ", " : "");
+        flow_put_string(b, c->v[i]->name);
+    }
+    buffer_puts(b, "], \"" COUNTERS_COLUMNS_MEMBER "\": [");
+    for (size_t i = 0; i < c->n_columns; i++) {
+        buffer_puts(b, i ? ", [" : "[");
+        flow_put_string(b, c->columns[i]);
+        buffer_printf(b, ", %d]", export_owner(e, c->columns[i]));
+    }
+    buffer_puts(b, "],\n");
+}
+
+/* ---- their states ---- */
+
+struct listing {
+    struct state_lists *lists;
+    size_t counter;
+};
+
+static enum status list_group(void *listing, uint64_t key, struct text state,
+                              struct error *err)
+{
+    const struct listing *l = listing;
+    return state_lists_add(l->lists, l->counter, key, state, err);
+}
+
+enum status export_states_of_counts(const struct export *e, const struct counts *counts,
+                                    bool only_changed, struct state_lists *out,
+                                    struct error *err)
+{
+    TRY(state_lists_open(e->counters.n, out, err));
+    for (size_t i = 0; i < out->n; i++) {
+        size_t counter = e->counters.which[i];
+        TRY(counts_visit(counts, counter, only_changed, list_group,
+                         &(struct listing){out, i}, err));
+        out->until = fmax(out->until, counts_until(counts, counter));
+    }
+    return ST_OK;
+}
+
+struct file_listing {
+    const struct export *export;
+    struct state_lists *lists;
+    struct erased_ids erased;
+};
+
+static bool is_erased(void *file_listing, size_t counter, size_t k, uint64_t part)
+{
+    const struct file_listing *l = file_listing;
+    const char *column = l->export->settings->data.counters[counter].of.v[k];
+    return erased_has(l->erased.fingerprints, l->erased.n,
+                      erased_id_fingerprint(column, part));
+}
+
+static enum status list_final_state(void *file_listing, size_t counter, uint64_t key,
+                                    struct text state, struct error *err)
+{
+    const struct file_listing *l = file_listing;
+    size_t i = 0;
+    while (l->export->counters.which[i] != counter) i++;
+    return state_lists_add(l->lists, i, key, state, err);
+}
+
+/* Evaluation files that go on from the training files are the newest part of the same log. */
+enum status export_states_of_files(const struct export *e, const struct data_cfg *data,
+                                   struct state_lists *out, struct error *err)
+{
+    struct file_listing listing = {.export = e, .lists = out};
+    const struct source_cfg *sources[3] = {&data->train};
+    size_t n = 1;
+    bool continues = data->eval_counters == EVAL_COUNTERS_CONTINUED;
+    if (continues && data->valid.source.files.n) sources[n++] = &data->valid.source;
+    if (continues && data->eval.files.n) sources[n++] = &data->eval;
+    if (e->ckpt) listing.erased = ckpt_erased_ids(e->ckpt);
+    const struct raw_counters_states spec = {.data = data,
+                                             .which = e->counters.which,
+                                             .n = e->counters.n,
+                                             .sources = sources,
+                                             .n_sources = n,
+                                             .before = &e->counters.before,
+                                             .skips = listing.erased.n ? is_erased : NULL,
+                                             .take = list_final_state,
+                                             .arg = &listing};
+    double latest;
+    TRY(state_lists_open(e->counters.n, out, err));
+    enum status st = raw_counters_final_states(&spec, &latest, err);
+    if (st != ST_OK) return error_wrap(err, st, "%s", option_name(e));
+    out->until = fmax(out->until, latest);
+    return ST_OK;
+}
+
+static enum status states_of_job(const struct export *e, struct stored_joins saved,
+                                 struct state_lists *out, struct error *err)
+{
+    struct join_state *joins;
+    const struct log_clock no_clock = {0};
+    enum status st = join_state_open(e->settings, saved, &no_clock, &joins, err);
+    if (st == ST_OK)
+        st = export_states_of_counts(e, join_state_counts(joins), false, out, err);
+    join_state_close(joins);
+    return st;
+}
+
+enum status export_read_counters(struct export *e, struct error *err)
+{
+    struct state_lists *states = &e->counters.states;
+    const struct stored_joins saved = join_state_stored(e->ckpt);
+    if (!e->counters.n) return ST_OK;
+    if (!saved.state.n) return export_states_of_files(e, &e->settings->data, states, err);
+    if (!e->spec->counters_before) return states_of_job(e, saved, states, err);
+    error_set(err, ST_USAGE, "--counters-before applies only to a finished run");
+    return error_hint(err, ST_USAGE, "export an earlier checkpoint of this followed job");
+}
+
+enum status export_subtract_counters(struct export *e, const struct mtps_model *base,
+                                     struct error *err)
+{
+    for (size_t i = 0; i < e->counters.n; i++) {
+        const char *name = e->counters.v[i]->name;
+        TRY(state_lists_subtract(&e->counters.states, i, counter_states_named(base, name),
+                                 err));
+    }
+    return ST_OK;
+}

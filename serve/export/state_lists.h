@@ -1,0 +1,34 @@
+/* The states of counters on their way into a bundle. They arrive in any order, from a finished log,
+ * a checkpoint or a running job, and are copied. A list takes the bytes of its states and 24 more
+ * for each group. One thread at a time uses it. */
+#ifndef MTPS_SERVE_EXPORT_STATE_LISTS_H
+#define MTPS_SERVE_EXPORT_STATE_LISTS_H
+
+#include "serve/export/table_write.h"
+#include "serve/infer/counter_states.h"
+
+struct state_lists {
+    size_t n;                 /* counters, in the order of the model's row_shape */
+    struct state_list *v;     /* [n] */
+    struct state_size *sizes; /* [n] */
+    double until;             /* as in struct loaded_counters */
+};
+
+/* Close the result also after a failure. A zeroed struct is closed already. */
+enum status state_lists_open(size_t n_counters, struct state_lists *out,
+                             struct error *err) MUST_USE;
+void state_lists_close(struct state_lists *l);
+
+/* A key may be added once. An empty state says that the group has none any more. */
+enum status state_lists_add(struct state_lists *l, size_t counter, uint64_t key,
+                            struct text state, struct error *err) MUST_USE;
+/* Turns a counter's list of all its groups into the list of its differences from `base`. */
+enum status state_lists_subtract(struct state_lists *l, size_t counter,
+                                 const struct counter_states *base,
+                                 struct error *err) MUST_USE;
+uint64_t state_lists_groups(const struct state_lists *l);
+
+/* What a file is written from. The lists are sorted while it is being written. */
+struct state_source state_lists_source(struct state_lists *l);
+
+#endif
