@@ -62,6 +62,7 @@ int cmd_bench(int argc, char **argv);
 int cmd_version(int argc, char **argv);
 int cmd_launch(int argc, char **argv);
 int cmd_passes(int argc, char **argv);
+int cmd_forget(int argc, char **argv);
 int cmd_top(int argc, char **argv);
 int cmd_plan(int argc, char **argv);
 

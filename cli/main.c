@@ -24,6 +24,7 @@ static const struct command commands[] = {
     {"launch", cmd_launch, "train on many hosts and restart after failures"},
     {"top", cmd_top, "show the live status of a training run"},
     {"passes", cmd_passes, "list, accept or roll back the passes of a followed log"},
+    {"forget", cmd_forget, "erase users or other ids from the checkpoints and later versions of a run"},
     {"eval", cmd_eval, "print the metrics of a checkpoint on held-out data"},
     {"calibrate", cmd_calibrate, "calibrate the probabilities of a trained model"},
     {"predict", cmd_predict, "write a score for every row"},

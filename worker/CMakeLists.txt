@@ -3,7 +3,7 @@ mtps_library(worker
     early_stop.c loop.c loss_warning.c pause.c progress.c resume.c run.c skew_meter.c train_run.c validation.c
     bench/bench.c bench/bench_cluster.c bench/bench_data.c bench/bench_phases.c
     calibrate/calibrator.c calibrate/histograms.c calibrate/map_fit.c calibrate/maps.c calibrate/renewal.c
-    ckpt/ckpt_import.c ckpt/dense.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
+    ckpt/ckpt_import.c ckpt/dense.c ckpt/erasure.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
     eval/evaluator.c eval/importance.c eval/scorer.c eval/slices.c
     eval/named_scores.c eval/unseen_ids.c

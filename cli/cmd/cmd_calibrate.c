@@ -130,9 +130,8 @@ static enum status write_checkpoint(const struct job *j, const char *from,
     TRY(ckpt_open(from, true, &ckpt, err));
     enum status st = list_state(ckpt, j->session->calibration, &state, &n, err);
     if (st == ST_OK) st = settings_print(j->settings, false, &config, err);
-    if (st == ST_OK)
-        st = ckpt_merge_with(ckpt, &(struct ckpt_rewrite){config, state, n}, dir, path,
-                             err);
+    const struct ckpt_rewrite changes = {.config = config, .state = state, .n_state = n};
+    if (st == ST_OK) st = ckpt_merge_with(ckpt, &changes, dir, path, err);
     if (st != ST_OK) rmdir(dir); /* it would be in the way of the next try */
     mem_free(config);
     mem_free(state);

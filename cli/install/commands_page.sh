@@ -15,6 +15,7 @@ MARKDOWN
 
 printf '%s\n' "$records" | awk -F '\t' '
     BEGIN { # A test runs all other examples.
+        untested["forget"] = "changes the run"
         untested["init"] = "needs your own data files"
         untested["launch"] = "needs several hosts"
         untested["passes"] = "needs a job that follows a log"

@@ -167,6 +167,8 @@ void check_values(struct settings *s);
 enum status check_counters(struct settings *s, struct error *err) MUST_USE;
 /* The counter of this name, or NULL. */
 const struct counter_cfg *counter_named(const struct data_cfg *data, const char *name);
+/* Sets publish.with_counters, also for printing. */
+enum status counters_set_bundled(struct settings *s, bool bundled, struct error *err) MUST_USE;
 /* check_blocks.c, called by it: the names of blocks and their tasks. */
 enum status check_blocks(struct settings *s, struct error *err) MUST_USE;
 /* check_unused.c, called by it: warns about keys that have no effect. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/store/ckpt/ckpt_erasure.h"
 
 #define POSITION_PREFIX "journal "
 
@@ -19,6 +20,13 @@ struct pass_event *history_find(const struct history *h, uint64_t pass)
 {
     for (size_t i = h->n_events; i > 0; i--)
         if (h->events[i - 1].pass == pass) return &h->events[i - 1];
+    return NULL;
+}
+
+const struct journal_record *history_next_erasure(const struct history *h, uint64_t n)
+{
+    for (size_t i = 0; i < h->n_erasures; i++)
+        if (h->erasures[i]->n > n) return h->erasures[i];
     return NULL;
 }
 
@@ -45,6 +53,16 @@ static enum status add_copy(struct history *h, const struct journal_record *reco
     if (!kept || !ARRAY_RESERVE(h->copies, h->max_copies, h->n_copies + 1))
         return no_memory(err);
     h->copies[h->n_copies++] = kept;
+    return ST_OK;
+}
+
+static enum status add_erasure(struct history *h, const struct journal_record *record,
+                               struct error *err)
+{
+    const struct journal_record *kept = codec_keep(&RECORD_CODEC, record, &h->records);
+    if (!kept || !ARRAY_RESERVE(h->erasures, h->max_erasures, h->n_erasures + 1))
+        return no_memory(err);
+    h->erasures[h->n_erasures++] = kept;
     return ST_OK;
 }
 
@@ -143,6 +161,8 @@ static enum status add_record(void *history, const struct journal_record *record
         return add_version(h, record, err);
     case RECORD_ROLLBACK:
         return history_roll_back(h, record->n, &record->rollback, err);
+    case RECORD_ERASURE:
+        return add_erasure(h, record, err);
     case RECORD_SNAPSHOT:
         h->files.n = 0;
         arena_close(&h->paths);
@@ -166,6 +186,7 @@ void history_close(struct history *h)
     mem_free(h->rollbacks);
     mem_free(h->copies);
     mem_free(h->versions);
+    mem_free(h->erasures);
     mem_free(h->files.v);
     *h = (struct history){0};
 }
@@ -218,7 +239,20 @@ bool history_undoes(const struct history *h, struct journal_position at)
     return false;
 }
 
-enum ckpt_currency history_currency(const struct history *h, const struct ckpt *c,
+/* Every erasure before a checkpoint's last pass is in it. Of later ones, it names the newest. */
+enum status history_lacked_erasure(const struct history *h, struct ckpt *c,
+                                   const struct journal_record **out, struct error *err)
+{
+    struct journal_position at;
+    *out = journal_position_of(c, &at) ? history_next_erasure(h, at.record) : NULL;
+    if (!*out) return ST_OK;
+    TRY(ckpt_read_state(c, err));
+    uint64_t newest = ckpt_last_erasure(c).mark;
+    if (newest > at.record) *out = history_next_erasure(h, newest);
+    return ST_OK;
+}
+
+enum ckpt_currency history_currency(const struct history *h, struct ckpt *c,
                                     struct error *why)
 {
     struct journal_position at;
@@ -229,6 +263,12 @@ enum ckpt_currency history_currency(const struct history *h, const struct ckpt *
         error_set(why, ST_OK, "%s has learnt from passes that were rolled back",
                   ckpt_path(c));
         return CKPT_UNDONE;
+    }
+    const struct journal_record *erasure;
+    if (history_lacked_erasure(h, c, &erasure, NULL) == ST_OK && erasure) {
+        error_set(why, ST_OK, "%s still has ids that its job has erased since",
+                  ckpt_path(c));
+        return CKPT_BEHIND;
     }
     for (const struct pass_event *e = h->events; e < h->events + h->n_events; e++) {
         if (!pass_event_trains(e)) continue;

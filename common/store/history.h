@@ -43,6 +43,8 @@ struct history {
     size_t n_copies, max_copies;
     const struct journal_record **versions; /* all `version` records */
     size_t n_versions, max_versions;
+    const struct journal_record **erasures;
+    size_t n_erasures, max_erasures;
     uint64_t first_record; /* above 1 if the journal has been trimmed */
     /* What has been read of which files, in order: a later entry supersedes an earlier one. */
     struct file_entries files;
@@ -60,6 +62,8 @@ enum status history_roll_back(struct history *h, uint64_t n,
                               struct error *err) MUST_USE;
 /* The newest event of a pass, or NULL. */
 struct pass_event *history_find(const struct history *h, uint64_t pass);
+/* The first `erasure` record after record n, or NULL. */
+const struct journal_record *history_next_erasure(const struct history *h, uint64_t n);
 /* The text of the newest configuration that is not undone, or NULL if the journal has lost it. */
 const char *history_config(const struct history *h);
 /* The text of the newest configuration if a rollback has undone it, or NULL. */
@@ -86,15 +90,20 @@ enum status history_checkpoints(const char *run_dir, struct kept_checkpoint **ou
 /* Whether the checkpoint has learnt from a pass that was rolled back afterwards. */
 bool history_undoes(const struct history *h, struct journal_position at);
 
+/* The first `erasure` record whose ids the checkpoint of a followed job still has, or NULL. */
+enum status history_lacked_erasure(const struct history *h, struct ckpt *c,
+                                   const struct journal_record **out,
+                                   struct error *err) MUST_USE;
+
 /* How the checkpoint differs from the model that the job serves. */
 enum ckpt_currency {
     CKPT_CURRENT, /* also that of a run which does not follow a log */
     CKPT_HELD,    /* the guard has found its model unfit */
-    CKPT_BEHIND,  /* the job has learnt more since */
+    CKPT_BEHIND,  /* the job has learnt more since, or has erased ids */
     CKPT_UNDONE   /* it has learnt from passes that were rolled back */
 };
 /* Unless it is current, `why` says so to the user. */
-enum ckpt_currency history_currency(const struct history *h, const struct ckpt *c,
+enum ckpt_currency history_currency(const struct history *h, struct ckpt *c,
                                     struct error *why);
 
 #endif

@@ -334,6 +334,9 @@ enum status journal_rotate(struct journal *j, struct snapshot_record snapshot,
         if (j->last[kind])
             last[snapshot.last.n++] =
                 (struct newest_record){record_kind_name(kind), *j->last[kind]};
+    /* The hashes of erased ids must go when their journal file does. */
+    for (size_t i = 0; i < snapshot.last.n; i++)
+        if (last[i].record.kind == RECORD_ERASURE) last[i].record.erasure.hashes.n = 0;
     const struct journal_record record = {.n = j->end + 1,
                                           .kind = RECORD_SNAPSHOT,
                                           .time = clock_unix_seconds(),

@@ -187,6 +187,11 @@ static const struct codec ROLLBACK_CODEC = CODEC(struct rollback_record,
     FIELD(struct rollback_record, last, REQUIRED),
     FIELD(struct rollback_record, undoes_config, REQUIRED));
 
+static const struct codec HASH_CODEC = CODEC(uint64_t, {.type = FIELD_TYPE_HASH});
+const struct codec ERASURE_CODEC = CODEC(struct erasure_record,
+    FIELD(struct erasure_record, column, REQUIRED),
+    FIELD_LIST(struct erasure_record, hashes, HASH_CODEC, OPTIONAL));
+
 static const struct codec NEWEST_CODEC = CODEC(struct newest_record,
     FIELD(struct newest_record, kind, REQUIRED),
     FIELD_OBJECT(struct newest_record, record, RECORD_CODEC, REQUIRED));
@@ -206,6 +211,7 @@ static const struct codec_variant RECORD_KINDS[N_RECORD_KINDS + 1] = {
     [RECORD_CONTEST] = {"contest", &CONTEST_CODEC},
     [RECORD_VERSION] = {"version", &VERSION_CODEC},
     [RECORD_ROLLBACK] = {"rollback", &ROLLBACK_CODEC},
+    [RECORD_ERASURE] = {"erasure", &ERASURE_CODEC},
     [RECORD_SNAPSHOT] = {"snapshot", &SNAPSHOT_CODEC}};
 const struct codec RECORD_CODEC = CODEC(struct journal_record,
     FIELD(struct journal_record, n, REQUIRED),

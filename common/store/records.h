@@ -241,6 +241,13 @@ struct rollback_record {
     bool undoes_config; /* and so are the configurations that began with them */
 };
 
+/* These ids are erased from the model that has learnt the passes before this record
+ * (worker/ckpt/erasure.h). No rollback undoes that. */
+struct erasure_record {
+    const char *column;
+    struct count_list hashes; /* ascending; a snapshot leaves them out */
+};
+
 /* What must outlive the journal's older files. */
 struct snapshot_record {
     struct file_entries files; /* the newest entry of each */
@@ -261,6 +268,7 @@ enum record_kind {
     RECORD_CONTEST,
     RECORD_VERSION,
     RECORD_ROLLBACK,
+    RECORD_ERASURE,
     RECORD_SNAPSHOT,
     N_RECORD_KINDS
 };
@@ -278,6 +286,7 @@ struct journal_record {
         struct contest_record contest;
         struct version_record version;
         struct rollback_record rollback;
+        struct erasure_record erasure;
         struct snapshot_record snapshot;
     };
 };
@@ -289,7 +298,7 @@ struct newest_record {
 
 extern const struct codec RECORD_CODEC, PASS_RECORD_CODEC, FILE_ENTRY_CODEC,
     JOIN_CHANGE_CODEC, SIDE_VERSION_CODEC, EVENT_BATCH_CODEC, DELIVERY_FILE_CODEC,
-    TIME_SPAN_CODEC, EVENT_TALLY_CODEC, EARLY_TABLE_CODEC;
+    TIME_SPAN_CODEC, EVENT_TALLY_CODEC, EARLY_TABLE_CODEC, ERASURE_CODEC;
 
 const char *record_kind_name(enum record_kind kind);
 /* A deep copy in one block (mem_free). */

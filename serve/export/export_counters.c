@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "common/config/config.h"
 #include "common/config/tree/flow.h"
 #include "common/store/ckpt/ckpt_erasure.h"
 #include "data/feature/counters/key.h"
@@ -87,8 +88,7 @@ enum status export_make_counters(struct export *e, struct error *err)
 {
     struct export_counters *c = &e->counters;
     size_t most = e->settings->data.n_counters;
-    e->settings->publish.with_counters = false;
-    if (!e->spec->with_counters) return ST_OK;
+    if (!e->spec->with_counters) return counters_set_bundled(e->settings, false, err);
     c->before = INFINITY;
     if (e->spec->counters_before) TRY(read_before(e, err));
     c->which = mem_array(most + 1, sizeof *c->which);
@@ -97,7 +97,7 @@ enum status export_make_counters(struct export *e, struct error *err)
     choose_counters(e);
     /* Release 0.3.0 does not read `needs`, and would score without the states. It refuses a key of
      * the settings that it does not know. */
-    e->settings->publish.with_counters = c->n > 0;
+    TRY(counters_set_bundled(e->settings, c->n > 0, err));
     e->shape.n_counters = c->n;
     e->shape.counters = c->v;
     if (c->n) return find_columns(e, err);

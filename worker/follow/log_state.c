@@ -39,14 +39,13 @@ enum status log_state_open(const struct settings *settings, struct ckpt *past,
     *out = (struct log_state){.timeline = mem_zeroed(1, sizeof *out->timeline),
                               .saved_clock.by_rows = by_rows};
     if (!out->timeline) return mem_error(err, "eviction", sizeof *out->timeline);
+    if (past) out->erasure = ckpt_last_erasure(past);
     if (timeline.n && !timeline_read(out->timeline, timeline.s, timeline.n))
         return error_set(err, ST_NOINPUT, "%s: the array '" TIMELINE_ARRAY "' is damaged",
                          ckpt_path(past));
     const struct log_clock clock =
         read_clock(find_bytes(past, CLOCK_ARRAY), out->timeline, by_rows);
-    const struct stored_joins joins = {find_bytes(past, JOIN_STATE_ARRAY),
-                                       find_bytes(past, JOIN_COUNTS_ARRAY)};
-    return join_state_open(settings, joins, &clock, &out->joins, err);
+    return join_state_open(settings, join_state_stored(past), &clock, &out->joins, err);
 }
 
 void log_state_close(struct log_state *s)
@@ -145,6 +144,7 @@ enum status log_state_list(struct log_state *s, struct session *session,
     if (evicts(settings))
         arrays[(*n)++] = (struct named_array){
             TIMELINE_ARRAY, DTYPE_U8, timeline_bytes(s->timeline), 0, 0, s->timeline};
+    if (s->erasure.mark) arrays[(*n)++] = ckpt_erasure_array(&s->erasure);
     s->saved_clock.clock = *join_state_clock(s->joins);
     if (evicts(settings) || settings->data.time.text)
         arrays[(*n)++] = (struct named_array){

@@ -4,6 +4,7 @@
 #ifndef MTPS_WORKER_FOLLOW_LOG_STATE_H
 #define MTPS_WORKER_FOLLOW_LOG_STATE_H
 
+#include "common/store/ckpt/ckpt_erasure.h"
 #include "data/prepared/follow/joins/join_state.h"
 #include "worker/client/client.h"
 #include "worker/session/session.h"
@@ -19,6 +20,7 @@ struct log_state {
         uint64_t by_rows; /* its times are those of the rows, not of the journal */
         struct log_clock clock;
     } saved_clock;
+    struct ckpt_erasure erasure; /* the newest, which each checkpoint passes on */
     struct buffer counted_files; /* the side tables that `lists` describes */
     struct arena lists;
 };
@@ -37,7 +39,7 @@ enum status log_state_evict(struct log_state *s, const struct session *session,
                             struct client *client, uint64_t step,
                             struct error *err) MUST_USE;
 
-/* Appends up to three arrays for a checkpoint, valid until the next call, and gives the session the
+/* Appends up to four arrays for a checkpoint, valid until the next call, and gives the session the
  * statistics of the current side tables' lists. It also sets s->groups, which later passes leave as it
  * is. No checkpoint may be on its way. */
 enum status log_state_list(struct log_state *s, struct session *session,

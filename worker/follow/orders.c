@@ -11,6 +11,7 @@
 #include "common/base/notice.h"
 #include "worker/follow/follow_run.h"
 #include "worker/follow/requests.h"
+#include "worker/follow/versions.h"
 
 /* ---- passes ---- */
 
@@ -161,6 +162,29 @@ static void order_guard_accept(struct follow_run *f, uint64_t pass, struct order
     if (st != ST_OK && st != ST_USAGE) notice(NOTICE_PASS_SET_ASIDE, "%s", why.text);
 }
 
+static enum status refuse(const struct follow_run *f, const struct request *request,
+                          const struct error *why, struct error *err)
+{
+    log_line(LOG_WARN, "follow", "request %s is refused: %s", request->name, why->text);
+    return request_answer(f->spec->run_dir, request->name, why, err);
+}
+
+/* The stage ends with a checkpoint, and the next one erases the ids from that (start.h). So nothing
+ * that was made with them stays in memory, and the next version is a full one. */
+static enum status serve_forget(struct follow_run *f, const struct request *request,
+                                struct order *out, struct error *err)
+{
+    struct error why = {0};
+    struct journal_record *record;
+    if (request_erasure(f->spec->run_dir, request, &record, &why) != ST_OK)
+        return refuse(f, request, &why, err);
+    snprintf(f->granted, sizeof f->granted, "%s", request->name);
+    out->kind = ORDER_NEXT_STAGE;
+    enum status st = add_record(f, record, err);
+    mem_free(record);
+    return st;
+}
+
 /* A request that is granted is answered later, when the journal has it. */
 static enum status serve_request(struct follow_run *f, const struct request *request,
                                  struct order *out, struct error *err)
@@ -168,19 +192,15 @@ static enum status serve_request(struct follow_run *f, const struct request *req
     struct error why = {0};
     struct journal_record record = {.kind = RECORD_ROLLBACK};
     enum status granted;
-    assert(request->kind != REQUEST_NONE && request->kind != REQUEST_SYNC);
+    if (request->kind == REQUEST_FORGET) return serve_forget(f, request, out, err);
     if (request->kind == REQUEST_ACCEPT)
         granted = order_accepted(f, request->pass, true, out, &why);
     else if (request->kind == REQUEST_ROLLBACK)
         granted = request_rollback(f->spec->run_dir, request, &record.rollback, &why);
     else
-        granted =
-            error_set(&why, ST_USAGE, "the request is neither an accept nor a rollback");
-    if (granted != ST_OK) {
-        log_line(LOG_WARN, "follow", "request %s is refused: %s", request->name,
-                 why.text);
-        return request_answer(f->spec->run_dir, request->name, &why, err);
-    }
+        granted = error_set(&why, ST_USAGE,
+                            "the request is not an accept, a rollback or a forget");
+    if (granted != ST_OK) return refuse(f, request, &why, err);
     snprintf(f->granted, sizeof f->granted, "%s", request->name);
     if (request->kind == REQUEST_ACCEPT) return ST_OK;
     log_line(LOG_INFO, "follow", "rolling back passes %" PRIu64 " to %" PRIu64,
@@ -244,6 +264,26 @@ static enum status order_replayed(struct follow_run *f, struct order *out,
                                             : order_recorded(f, out, err);
 }
 
+/* A job that has done train.max_steps learns no more, but it must still erase ids, and publish the
+ * model without them. */
+static enum status order_last(struct follow_run *f, struct order *out, struct error *err)
+{
+    const struct stage *s = f->stage;
+    bool is_at_end = s->next == s->history.n_events;
+    const struct request request = request_next(f->spec->run_dir);
+    out->kind = ORDER_FINISH;
+    if (!is_at_end) return ST_OK;
+    if (s->start.precedes_erasure) {
+        out->kind = ORDER_NEXT_STAGE;
+    } else if (!f->caught_up && versions_lack_erasure(f)) {
+        out->kind = ORDER_CAUGHT_UP;
+        f->caught_up = true;
+    } else if (request.kind == REQUEST_FORGET) {
+        return serve_forget(f, &request, out, err);
+    }
+    return ST_OK;
+}
+
 enum status order_next(struct follow_run *f, struct order *out, struct error *err)
 {
     const struct train_cfg *train = &f->settings->train;
@@ -259,7 +299,9 @@ enum status order_next(struct follow_run *f, struct order *out, struct error *er
     bool ends_with_journal = f->caught_up && s->start.then == THEN_FINISH;
     if (f->asked & WIRE_STOP) {
         out->kind = ORDER_STOP;
-    } else if (has_all_steps || ends_with_journal) {
+    } else if (has_all_steps) {
+        return order_last(f, out, err);
+    } else if (ends_with_journal) {
         out->kind = ORDER_FINISH;
     } else if (is_checkpoint_due(f)) {
         out->kind = ORDER_CHECKPOINT;

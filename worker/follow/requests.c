@@ -8,21 +8,24 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/store/ckpt/ckpt_erasure.h"
 #include "data/prepared/follow/joins/ledger.h"
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/follow/pass_maker.h"
 
-enum { MOST_REQUEST_BYTES = 4096 };
+enum { HASH_BYTES = 20, MOST_REQUEST_BYTES = 4096 + HASH_BYTES * REQUEST_MOST_IDS };
 
 // clang-format off
 static const struct codec_variant REQUEST_KINDS[REQUEST_INVALID + 1] = {
     [REQUEST_ACCEPT] = {"accept", NULL},
     [REQUEST_ROLLBACK] = {"rollback", NULL},
+    [REQUEST_FORGET] = {"forget", NULL},
     [REQUEST_SYNC] = {"sync", NULL}};
 const struct codec REQUEST_CODEC = CODEC(struct request,
     FIELD_CHOICE(struct request, kind, pass, REQUEST_KINDS),
     FIELD(struct request, pass, OPTIONAL),
-    FIELD(struct request, last, OPTIONAL));
+    FIELD(struct request, last, OPTIONAL),
+    FIELD_OBJECT(struct request, erasure, ERASURE_CODEC, OPTIONAL));
 const struct codec REQUEST_ANSWER_CODEC = CODEC(struct request_answer,
     FIELD(struct request_answer, error, OPTIONAL),
     FIELD(struct request_answer, hint, OPTIONAL));
@@ -38,20 +41,28 @@ static void request_path(const char *run_dir, const char *name, const char *suff
 
 /* A file that cannot be read or parsed gives an invalid request, which is answered like any
  * other. */
+/* *out is one block (mem_free). */
+static enum status parse_request(const char *run_dir, const char *name,
+                                 struct request **out, struct error *err)
+{
+    char path[PATH_MAX], *text;
+    size_t n;
+    request_path(run_dir, name, ".json", path);
+    TRY(file_read_all(path, &text, &n, MOST_REQUEST_BYTES, err));
+    enum status st = codec_parse(&REQUEST_CODEC, (struct text){text, n}, out, err);
+    mem_free(text);
+    return st;
+}
+
 static struct request read_request(const char *run_dir, struct text name)
 {
-    char path[PATH_MAX], *text = NULL;
     struct request *read, request = {.kind = REQUEST_INVALID};
-    size_t n;
-    snprintf(path, sizeof path, "%s/" REQUEST_FOLDER "/%.*s.json", run_dir, (int)name.n,
-             name.s);
-    if (file_read_all(path, &text, &n, MOST_REQUEST_BYTES, NULL) == ST_OK &&
-        codec_parse(&REQUEST_CODEC, (struct text){text, n}, &read, NULL) == ST_OK) {
-        request = *read;
-        mem_free(read);
-    }
-    mem_free(text);
     snprintf(request.name, sizeof request.name, "%.*s", (int)name.n, name.s);
+    if (parse_request(run_dir, request.name, &read, NULL) != ST_OK) return request;
+    request.kind = read->kind;
+    request.pass = read->pass;
+    request.last = read->last;
+    mem_free(read);
     return request;
 }
 
@@ -271,5 +282,21 @@ enum status request_rollback(const char *run_dir, const struct request *request,
     enum status st = history_read(run_dir, &h, err);
     if (st == ST_OK) st = try_rollback(run_dir, &h, out, err);
     history_close(&h);
+    return st;
+}
+
+/* ---- forget ---- */
+
+enum status request_erasure(const char *run_dir, const struct request *request,
+                            struct journal_record **record, struct error *err)
+{
+    struct request *read;
+    TRY(parse_request(run_dir, request->name, &read, err));
+    struct journal_record erasure = {.kind = RECORD_ERASURE, .erasure = read->erasure};
+    struct count_list *hashes = &erasure.erasure.hashes;
+    hashes->n = erased_sort(hashes->v, hashes->n);
+    enum status st = hashes->n ? record_clone(&erasure, record, err)
+                               : error_set(err, ST_USAGE, "the request names no id");
+    mem_free(read);
     return st;
 }

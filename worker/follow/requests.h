@@ -1,8 +1,9 @@
-/* Requests to a job that follows a log: to train on a pass that was left out, or to roll
- * passes back. They are files, so they work from any host, and also while no job runs.
+/* Requests to a job that follows a log: to train on a pass that was left out, to roll passes
+ * back, or to erase ids. They are files, so they work from any host, and also while no job runs.
  *
  *   RUN_DIR/requests/NAME.json     {"kind": "accept", "pass": N}
  *                                  {"kind": "rollback", "pass": N, "last": M}
+ *                                  {"kind": "forget", "erasure": as in its record}
  *                                  {"kind": "sync"}, answered when all before it is published
  *   RUN_DIR/requests/NAME.answer   {}, or {"error": TEXT, "hint": TEXT}
  *
@@ -16,15 +17,19 @@
 
 #define REQUEST_FOLDER "requests"
 
+enum { REQUEST_MOST_IDS = 1000000 };
+
 struct request {
     enum request_kind {
         REQUEST_ACCEPT,
         REQUEST_ROLLBACK,
+        REQUEST_FORGET,
         REQUEST_SYNC,
         REQUEST_INVALID,
         REQUEST_NONE
     } kind;
     uint64_t pass, last;
+    struct erasure_record erasure; /* request_next() leaves it empty */
     char name[NAME_MAX + 1]; /* of its file */
 };
 struct request_answer {
@@ -46,5 +51,8 @@ enum status request_accept(const struct schema *schema, uint64_t pass, bool drop
  * Any failure is a refusal. */
 enum status request_rollback(const char *run_dir, const struct request *request,
                              struct rollback_record *out, struct error *err) MUST_USE;
+/* Makes the `erasure` record of a request to forget (mem_free). Any failure is a refusal. */
+enum status request_erasure(const char *run_dir, const struct request *request,
+                            struct journal_record **record, struct error *err) MUST_USE;
 
 #endif

@@ -12,6 +12,7 @@
 #include "common/base/notice.h"
 #include "data/raw/raw.h"
 #include "model/assemble/tables.h"
+#include "worker/ckpt/erasure.h"
 #include "worker/follow/requests.h"
 #include "worker/hot/plan/hot_changes.h"
 
@@ -320,8 +321,39 @@ static enum status compare_config(struct planning *p, struct error *err)
     return ST_OK;
 }
 
+/* The first erasure that the stage's checkpoint lacks, or NULL. */
+static enum status find_erasure(const struct stage *s, const struct journal_record **out,
+                                struct error *err)
+{
+    struct ckpt *c;
+    *out = history_next_erasure(&s->history, s->at.record);
+    if (!*out || !s->checkpoint) return ST_OK;
+    TRY(ckpt_open(s->checkpoint, false, &c, err));
+    enum status st = history_lacked_erasure(&s->history, c, out, err);
+    ckpt_close(c);
+    return st;
+}
+
+/* The result is a checkpoint of this run, also if the stage has borrowed another's. */
+static enum status erase(struct planning *p, const struct journal_record *record,
+                         struct error *err)
+{
+    struct stage *s = p->stage;
+    const struct count_list *hashes = &record->erasure.hashes;
+    const struct erasure e = {record->erasure.column, hashes->v, hashes->n, record->n};
+    struct ckpt_erasure done;
+    TRY(erasure_apply(&e, s->checkpoint, p->request->settings->run_dir, &done, err));
+    log_line(LOG_INFO, "follow",
+             "erased from %s: ids=%zu embedding_rows=%" PRIu64 " counter_states=%" PRIu64,
+             e.column, e.n, done.rows, done.groups);
+    mem_free(s->checkpoint);
+    s->checkpoint = NULL;
+    s->borrowed = false;
+    return take_own_checkpoint(p, err);
+}
+
 /* Decides until the state begins a stage or ends the job. Each of the states that change the
- * facts removes its own cause, so it occurs only once. */
+ * facts removes its own cause, so it occurs only once, or once for each erasure. */
 static enum status decide_start(struct planning *p, struct error *err)
 {
     struct stage *s = p->stage;
@@ -329,6 +361,9 @@ static enum status decide_start(struct planning *p, struct error *err)
     if (!p->facts.has_undone_checkpoint) TRY(take_own_checkpoint(p, err));
     for (;;) {
         TRY(compare_config(p, err));
+        const struct journal_record *erasure;
+        TRY(find_erasure(s, &erasure, err));
+        p->facts.erasure = erasure ? erasure->n : 0;
         p->facts.position = s->at.record;
         s->start = start_decide(&p->facts);
         if (s->start.state == START_ROLL_BACK) {
@@ -338,6 +373,9 @@ static enum status decide_start(struct planning *p, struct error *err)
         } else if (s->start.state == START_REPLAY) {
             TRY(take_replayed_checkpoint(p, err));
             assert(!p->facts.can_replay);
+        } else if (s->start.state == START_ERASE) {
+            assert(erasure);
+            TRY(erase(p, erasure, err));
         } else {
             return ST_OK;
         }

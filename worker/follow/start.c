@@ -54,8 +54,14 @@ static size_t new_pass_lanes(const struct start_facts *f)
     return can_keep_last && !has_idle_workers ? last : f->lanes;
 }
 
-/* The stage repeats recorded passes from `leading` on, until one has another configuration or
- * other lanes. It goes straight on to new files if these would get the same of both. */
+static bool is_after_erasure(const struct start_facts *f, size_t event)
+{
+    return f->erasure && f->history->events[event].n > f->erasure;
+}
+
+/* The stage repeats recorded passes from `leading` on, until an erasure or until one has another
+ * configuration or other lanes. It goes straight on to new files if these would get the same of
+ * both. */
 static struct start repeat_recorded(const struct start_facts *f, struct start s,
                                     size_t leading)
 {
@@ -65,7 +71,7 @@ static struct start repeat_recorded(const struct start_facts *f, struct start s,
     s.lanes = v[leading].lanes;
     for (s.end = leading + 1; s.end < n; s.end++) {
         bool has_other_lanes = pass_event_trains(&v[s.end]) && v[s.end].lanes != s.lanes;
-        if (v[s.end].configures || has_other_lanes) break;
+        if (v[s.end].configures || has_other_lanes || is_after_erasure(f, s.end)) break;
     }
     bool is_last = s.end == n;
     if (v[leading].configures) {
@@ -82,6 +88,8 @@ static struct start repeat_recorded(const struct start_facts *f, struct start s,
     bool is_wanted = s.config == USE_USER_CONFIG && s.lanes == new_pass_lanes(f);
     bool suits_new_files = s.state == START_REPEAT && (is_wanted || s.postpones);
     if (!is_last || (f->follows && !suits_new_files)) s.then = THEN_NEXT_STAGE;
+    s.precedes_erasure = f->erasure != 0;
+    if (s.precedes_erasure) s.then = THEN_NEXT_STAGE;
     return s;
 }
 
@@ -123,7 +131,12 @@ struct start start_decide(const struct start_facts *f)
     struct start s = {.postpones = must_postpone(f),
                       .then = f->follows ? THEN_FOLLOW : THEN_FINISH};
     while (s.first < h->n_events && h->events[s.first].n <= f->position) s.first++;
-    for (size_t i = s.first; i < h->n_events; i++)
-        if (pass_event_shapes_model(&h->events[i])) return repeat_recorded(f, s, i);
-    return go_on_to_new_files(f, s);
+    size_t leading = s.first;
+    while (leading < h->n_events && !pass_event_shapes_model(&h->events[leading]))
+        leading++;
+    bool repeats = leading < h->n_events;
+    bool is_erasure_due = repeats ? is_after_erasure(f, leading) : f->erasure != 0;
+    if (is_erasure_due && f->checkpoint != CHECKPOINT_NONE)
+        return (struct start){.state = START_ERASE};
+    return repeats ? repeat_recorded(f, s, leading) : go_on_to_new_files(f, s);
 }

@@ -16,6 +16,7 @@ struct start_facts {
         CHECKPOINT_UNFOLLOWED /* it was not trained with --follow */
     } checkpoint;
     uint64_t position;
+    uint64_t erasure; /* the first `erasure` record that the checkpoint lacks; 0: none */
 
     /* The user's configuration, compared with the run's newest. */
     enum config_change {
@@ -45,6 +46,8 @@ enum start_state {
     START_ROLL_BACK,
     /* A replayed journal has lost its beginning, so the other run's checkpoint is needed. */
     START_REPLAY,
+    /* The checkpoint has all passes before an erasure, and must be rewritten without its ids. */
+    START_ERASE,
 
     /* These end the job. */
 
@@ -81,6 +84,7 @@ struct start {
     bool builds_model; /* from scratch, or by a hot start if there is a checkpoint */
     enum { USE_USER_CONFIG, USE_RECORDED_CONFIG, USE_CHECKPOINT_CONFIG } config;
     bool postpones; /* the user's configuration */
+    bool precedes_erasure; /* it goes no further than the next one */
     size_t lanes;
     size_t first, end; /* the history's events that the stage goes through, ... */
     enum {

@@ -51,6 +51,19 @@ static bool is_undone(const struct follow_run *f)
     return last && rollback && last->n < rollback->n;
 }
 
+bool versions_lack_erasure(const struct follow_run *f)
+{
+    const struct journal_record *last = journal_last(f->journal, RECORD_VERSION);
+    const struct journal_record *erasure = journal_last(f->journal, RECORD_ERASURE);
+    return last && erasure && last->n < erasure->n;
+}
+
+/* Whether the model has changed since the last version, other than by learning. */
+static bool is_outdated(const struct follow_run *f)
+{
+    return is_undone(f) || versions_lack_erasure(f);
+}
+
 /* Waits for the version that is being written, and corrects its record if that is wrong. */
 static enum status await_version(struct follow_run *f, struct error *err)
 {
@@ -58,7 +71,7 @@ static enum status await_version(struct follow_run *f, struct error *err)
     assert(f->spec->publisher);
     f->versions.has_failed = publisher_wait(f->spec->publisher, NULL) != ST_OK;
     /* The outcome says nothing of a version that this process has not tried to write. */
-    bool is_about_last = last && last->number == f->versions.tried && !is_undone(f);
+    bool is_about_last = last && last->number == f->versions.tried && !is_outdated(f);
     if (!is_about_last) return ST_OK;
     if (last->failed == f->versions.has_failed) return ST_OK;
     struct journal_record corrected = {.kind = RECORD_VERSION, .version = *last};
@@ -252,7 +265,7 @@ static enum status offer_version(struct follow_run *f,
 static bool is_model_published(const struct follow_run *f)
 {
     const struct version_record *last = last_version(f);
-    return last && !last->failed && last->step == f->run.state.step && !is_undone(f);
+    return last && !last->failed && last->step == f->run.state.step && !is_outdated(f);
 }
 
 /* A job that has rows to work on takes up its side tables with them. */
@@ -337,7 +350,7 @@ enum status versions_caught_up(struct follow_run *f, struct error *err)
     TRY(await_version(f, err));
     /* An untrained model is published only to replace a version that a rollback has undone. */
     if (!f->run.state.step && !is_undone(f)) return ST_OK;
-    TRY(offer_version(f, is_undone(f) ? NULL : last_version(f), NULL, err));
+    TRY(offer_version(f, is_outdated(f) ? NULL : last_version(f), NULL, err));
     return await_version(f, err);
 }
 

@@ -33,6 +33,9 @@ enum version_decision {
 };
 enum version_decision version_decide(struct version_facts facts);
 
+/* Whether ids have been erased since the last version. */
+bool versions_lack_erasure(const struct follow_run *f);
+
 /* Before and after a pass that is trained on. */
 enum status versions_before_pass(struct follow_run *f, const struct follow_pass *p,
                                  struct error *err) MUST_USE;

@@ -37,6 +37,7 @@ void stale_state_destroy(struct stale_state *state);
 enum status stale_state_gather(struct stale_state *state, const struct crew *crew,
                                struct error *err) MUST_USE;
 
+#define STALE_STATE_PREFIX "late_" /* of their names */
 enum { STALE_STATE_ARRAYS = 4 };
 /* Flattens the state into the arrays of a checkpoint; the state owns them. */
 enum status stale_state_list(struct stale_state *state,

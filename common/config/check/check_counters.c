@@ -88,3 +88,13 @@ enum status check_counters(struct settings *s, struct error *err)
         TRY(check_counter(&s->data, &s->data.counters[i], err));
     return ST_OK;
 }
+
+enum status counters_set_bundled(struct settings *s, bool bundled, struct error *err)
+{
+    const char *text = bundled ? "true" : "false";
+    struct node *publish = config_node(s, "publish");
+    struct node **value = &publish->items[node_find(publish, "with_counters")];
+    s->publish.with_counters = bundled;
+    *value = node_scalar(s->arena, text, strlen(text), true, (*value)->at);
+    return *value ? ST_OK : config_no_memory(err);
+}

@@ -93,6 +93,8 @@ struct ckpt_save;
 enum status ckpt_begin(const char *dir, uint64_t step, uint64_t attempt, uint64_t expect_bytes,
                        struct ckpt_save **out, struct error *err) MUST_USE;
 const char *ckpt_save_path(const struct ckpt_save *s); /* the temp folder, for the servers */
+/* Its commit will take the place of the checkpoint of its step, whatever that holds. */
+void ckpt_save_replaces(struct ckpt_save *s);
 
 /* Server side: next() hands over the table's rows chunk by chunk (n = 0: done),
  * in order; keys increasing over all chunks. Writes TEMP/sparse-IIIII-of-SSSSS.h5. */

@@ -16,6 +16,7 @@ struct ckpt_save {
     char *temp;
     char name[40]; /* "step-000000012000" */
     uint64_t step;
+    bool replaces;
 };
 
 /* ---- begin ---- */
@@ -82,6 +83,11 @@ enum status ckpt_begin(const char *dir, uint64_t step, uint64_t attempt,
 const char *ckpt_save_path(const struct ckpt_save *s)
 {
     return s->temp;
+}
+
+void ckpt_save_replaces(struct ckpt_save *s)
+{
+    s->replaces = true;
 }
 
 static void save_free(struct ckpt_save *s)
@@ -320,6 +326,22 @@ static enum status rename_new(const char *from, const char *to, struct error *er
                      strerror(errno));
 }
 
+/* The old checkpoint is then the temporary folder. Where a file system cannot exchange two names at
+ * once, it steps aside under a name that no start removes, so a kill in between loses nothing. */
+static enum status exchange(const struct ckpt_save *s, const char *final, struct error *err)
+{
+    char aside[CKPT_PATH];
+    if (renameat2(AT_FDCWD, s->temp, AT_FDCWD, final, RENAME_EXCHANGE) == 0) return ST_OK;
+    if (errno != EINVAL && errno != ENOSYS) return file_error(ST_IO, err, "cannot replace it", final);
+    int n = snprintf(aside, sizeof aside, "%s/replaced-%s", s->dir, s->name);
+    if (n < 0 || (size_t)n >= sizeof aside)
+        return error_set(err, ST_CANTCREATE, "%s: the path is too long", s->dir);
+    remove_quietly(aside);
+    TRY(rename_new(final, aside, err));
+    TRY(rename_new(s->temp, final, err));
+    return rename_new(aside, s->temp, err);
+}
+
 /* Only a hint for people: no reader trusts it, so a failure does not matter. */
 static void write_hint(const struct ckpt_save *s)
 {
@@ -347,6 +369,11 @@ static enum status publish(struct ckpt_save *s, const char *final,
             err, ST_BUSY,
             "%s: the checkpoint was not committed, because another job has taken over the run "
             "directory, or it was deleted", final);
+    if (s->replaces && file_exists(final)) {
+        TRY(exchange(s, final, err));
+        TRY(file_fsync(s->dir, err));
+        return file_remove_tree(s->temp, err);
+    }
     if (file_exists(final)) TRY(settle_existing(s, final, &done, err));
     if (!done) TRY(rename_new(s->temp, final, err));
     TRY(file_fsync(s->dir, err));
@@ -379,7 +406,7 @@ enum status ckpt_commit(struct ckpt_save *s, const struct ckpt_meta *meta,
         mem_free(result);
         return st;
     }
-    write_hint(s);
+    if (!s->replaces) write_hint(s);
     save_free(s);
     *path = result;
     return ST_OK;

@@ -71,7 +71,33 @@ struct merged_file {
     struct range buckets;
     struct ckpt_walk *walk;
     size_t table;
+    struct ckpt_rows chunk; /* the walk's last, ... */
+    size_t taken;           /* ... and how many of its rows are behind */
 };
+
+static bool is_dropped(const struct merged_file *g, size_t i)
+{
+    const struct ckpt_rewrite *c = g->m->changes;
+    return c->drops && c->drops(c->arg, g->table, g->chunk.keys[i]);
+}
+
+/* The next run of the chunk's rows that are kept. It is empty at the chunk's end. */
+static struct ckpt_rows take_run(struct merged_file *g)
+{
+    const struct ckpt_table *t = &g->m->tables[g->table];
+    struct ckpt_rows run = g->chunk;
+    while (g->taken < run.n && is_dropped(g, g->taken)) g->taken++;
+    size_t first = g->taken;
+    while (g->taken < run.n && !is_dropped(g, g->taken)) g->taken++;
+    run.n = g->taken - first;
+    if (!run.n) return run;
+    run.keys += first;
+    run.last_step += first;
+    run.count += first;
+    if (t->dim) run.weights += first * t->dim;
+    for (size_t k = 0; k < t->n_slots; k++) run.slots[k] += first * t->slot_width[k];
+    return run;
+}
 
 static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows,
                              struct error *err)
@@ -83,7 +109,12 @@ static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows,
         TRY(ckpt_walk_open(g->m->ckpt, table, g->buckets, false, &g->walk, err));
         g->table = table;
     }
-    return ckpt_walk_next(g->walk, rows, err);
+    while (!(*rows = take_run(g)).n) {
+        g->taken = 0;
+        TRY(ckpt_walk_next(g->walk, &g->chunk, err));
+        if (!g->chunk.n) break;
+    }
+    return ST_OK;
 }
 
 static enum status merge_file(void *arg, size_t i, struct error *err)
@@ -132,6 +163,7 @@ enum status ckpt_merge_with(struct ckpt *c, const struct ckpt_rewrite *changes,
                         .n_tables = ckpt_n_tables(c),
                         .n_files = ckpt_manifest(c)->n_sparse};
     TRY(ckpt_begin(dir, meta->step, meta->attempt, ckpt_full_bytes(c), &save, err));
+    if (changes->replaces) ckpt_save_replaces(save);
     m.tables = mem_array(m.n_tables + 1, sizeof *m.tables);
     m.files = mem_zeroed(m.n_files + 2, sizeof *m.files);
     enum status st = m.tables && m.files

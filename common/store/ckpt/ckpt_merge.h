@@ -16,11 +16,15 @@ enum status ckpt_copy_state(struct ckpt *c, const char *temp, struct ckpt_file_i
 enum status ckpt_merge(struct ckpt *c, const char *dir, char **path,
                        struct error *err) MUST_USE;
 
-/* The same with another configuration and another state file. */
+/* The same with another configuration and another state file, and without some rows. */
 struct ckpt_rewrite {
     const char *config;
     const struct named_array *state;
     size_t n_state;
+    /* Whether a row is left out, or NULL. Several threads call it at the same time. */
+    bool (*drops)(const void *arg, size_t table, uint64_t key);
+    const void *arg;
+    bool replaces; /* the checkpoint of that step in `dir`, which may be c itself */
 };
 enum status ckpt_merge_with(struct ckpt *c, const struct ckpt_rewrite *changes,
                             const char *dir, char **path, struct error *err) MUST_USE;

@@ -14,7 +14,8 @@ enum { MOST_EVENTS = 8, BATCH = 12 };
 /* A journal has a letter for each record, numbered from 1: `C` is a pass that begins a
  * configuration, `p` one that is learnt, `w` one that is learnt with 4 lanes in place of 2, `a` one
  * that is set aside, `d` one that was rolled back, `D` such a one that began a configuration which
- * stays, `U` one with 4 lanes whose configuration is undone, and `-` a record that is lost. */
+ * stays, `U` one with 4 lanes whose configuration is undone, and `-` a record that is lost
+ * or is no pass. */
 static struct history history_of(const char *journal, struct pass_event *events)
 {
     struct history h = {.events = events,
@@ -60,6 +61,13 @@ static const struct {
 
     {"undone checkpoints go first", "Cpd", false, {AT(3), .has_undone_checkpoint = true}, {.state = START_ROLL_BACK}},
     {"the passes that stay are repeated", "Cdpp", false, {AT(1)}, {START_REPEAT, EVENTS(1, 4)}},
+
+    {"an erasure rewrites the checkpoint", "Cp-", false, {AT(2), .erasure = 3}, {.state = START_ERASE}},
+    {"before later passes are repeated", "Cp-p", false, {AT(2), .erasure = 3}, {.state = START_ERASE}},
+    {"passes without training do not delay it", "Cad-p", false, {AT(1), .erasure = 4}, {.state = START_ERASE}},
+    {"earlier passes are repeated up to it", "Cpp-p", false, {AT(1), .erasure = 4}, {START_REPEAT, EARLIER, EVENTS(1, 3), NEXT}},
+    {"no new file comes before it", "Cp-", false, {AT(1), .erasure = 3}, {START_REPEAT, EVENTS(1, 2), NEXT}},
+    {"nor does a replay end before it", "Cp-", true, {REPLAY, .erasure = 3}, {START_REBUILD, RECORDED, EVENTS(0, 2), NEXT}},
 
     {"a replay ends with the journal", "Cpp", true, {REPLAY}, {START_REBUILD, RECORDED, EVENTS(0, 3), .then = THEN_FINISH}},
     {"but not before it", "CpC", true, {REPLAY}, {START_REBUILD, RECORDED, EVENTS(0, 2), NEXT}},

@@ -1,0 +1,329 @@
+/* mtps forget: erases ids from a run (docs/erasing.md). The checkpoints of a finished run are
+ * rewritten here. A followed job gets a request, which holds only the hashes of the ids. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/cli.h"
+#include "cli/passes/pass_request.h"
+#include "common/base/containers/array.h"
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "common/base/text/number.h"
+#include "common/base/text/raw_text.h"
+#include "common/store/lock.h"
+#include "worker/ckpt/erasure.h"
+
+enum { MOST_OPTIONS = 1024, MOST_FILE_BYTES = 256 << 20 };
+
+struct args {
+    struct common_args common;
+    struct pass_request request;
+    const char *ids[MOST_OPTIONS], *files[MOST_OPTIONS]; /* each COLUMN=VALUE */
+    size_t n_ids, n_files;
+    char column[256];
+};
+
+/* ---- the command line ---- */
+
+static enum status read_timeout(struct cli_parser *p, char *value)
+{
+    struct args *a = p->args;
+    if (number_seconds(value, &a->request.timeout_s)) return ST_OK;
+    return cli_refuse(p, "--timeout: '%s' is not a duration, such as 30s or 10min",
+                      value);
+}
+
+static enum status read_column(struct cli_parser *p, const char *option, const char *text)
+{
+    struct args *a = p->args;
+    size_t n = strcspn(text, "=");
+    if (!n || n >= sizeof a->column || !text[n] || !text[n + 1])
+        return cli_refuse(p,
+                          "%s: expected a column, '=' and a value, as in --id "
+                          "user_id=42 or --ids user_id=users.txt",
+                          option);
+    if (!*a->column) memcpy(a->column, text, n);
+    if (strlen(a->column) == n && !memcmp(a->column, text, n)) return ST_OK;
+    return cli_refuse(p, "%s: all ids must be of one column, but %s and %.*s are named",
+                      option, a->column, (int)n, text);
+}
+
+static enum status check_options(struct cli_parser *p)
+{
+    const struct args *a = p->args;
+    if (!a->request.run_dir) return cli_refuse(p, "the run directory is missing");
+    if (!a->n_ids && !a->n_files)
+        return cli_refuse(p, "--id or --ids is missing: name the ids to erase");
+    for (size_t i = 0; i < a->n_ids; i++) TRY(read_column(p, "--id", a->ids[i]));
+    for (size_t i = 0; i < a->n_files; i++) TRY(read_column(p, "--ids", a->files[i]));
+    return ST_OK;
+}
+
+static const struct cli_option options[] = {
+    {"id", 0, "COLUMN=ID", AS_LIST(ids, n_ids, "values for --id"),
+     .help = "an id to erase, spelt as in the log (repeatable)"},
+    {"ids", 0, "COLUMN=FILE", AS_LIST(files, n_files, "values for --ids"),
+     .help = "a text file with one id on each line (repeatable)"},
+    {"queue", AS_FLAG(request.queues),
+     .help = "followed jobs: only leave the request for the job, for example if the "
+             "model does not fit on this host"},
+    {"timeout", 0, "TIME", AS_CUSTOM(read_timeout),
+     .help = "followed jobs: how long to wait for a running job (default: 10min)"},
+    {0}};
+
+static const struct cli_syntax command_line = {
+    .options = options,
+    .words = WORDS({AS_TEXT(request.run_dir)}),
+    .common = WITH_JSON,
+    .check = check_options,
+    .usage = "RUN --id COLUMN=ID",
+    .about =
+        "Erase ids, such as those of users, from a run: their embedding rows and the "
+        "states of their counters. Later checkpoints, exports and versions do not "
+        "have them. A followed job may be running or stopped. Raw logs, prepared "
+        "rows and earlier versions are not changed (docs/erasing.md).\v"
+        "Examples:\n"
+        "  mtps forget runs/my --id user_id=42\n"
+        "  mtps forget runs/my --ids user_id=users.txt"};
+
+/* ---- the ids ---- */
+
+struct forgetting {
+    const struct args *args;
+    struct erasure_model model;
+    uint64_t *hashes;
+    size_t n, capacity;
+    /* The outcome. */
+    struct ckpt_erasure done;
+    bool is_counted; /* `done` has the numbers of this erasure */
+    size_t n_checkpoints;
+    uint64_t record, version; /* of a followed job; 0: none */
+    bool has_published;       /* before this erasure */
+};
+
+static enum status add_id(struct forgetting *f, struct text id, struct error *err)
+{
+    TRY(ARRAY_NEED(f->hashes, f->capacity, f->n + 1, "ids", err));
+    f->hashes[f->n++] = erasure_hash(&f->model, id);
+    return ST_OK;
+}
+
+static enum status add_lines(struct forgetting *f, const char *path, const char *text,
+                             size_t bytes, struct error *err)
+{
+    static const char byte_order_mark[] = "\xef\xbb\xbf";
+    if (memchr(text, '\0', bytes)) {
+        error_set(err, ST_DATA, "%s: is not a text file", path);
+        return error_hint(err, ST_DATA, "give an uncompressed UTF-8 file of ids");
+    }
+    if (!strncmp(text, byte_order_mark, strlen(byte_order_mark)))
+        text += strlen(byte_order_mark);
+    while (*(text += strspn(text, "\r\n"))) {
+        const struct text line = {text, strcspn(text, "\r\n")};
+        if (raw_text_trim(line).n) TRY(add_id(f, raw_text_trim(line), err));
+        text += line.n;
+    }
+    return ST_OK;
+}
+
+static enum status read_ids(struct forgetting *f, struct error *err)
+{
+    const struct args *a = f->args;
+    size_t skip = strlen(a->column) + 1;
+    for (size_t i = 0; i < a->n_ids; i++)
+        TRY(add_id(f, raw_text_of(a->ids[i] + skip), err));
+    for (size_t i = 0; i < a->n_files; i++) {
+        const char *path = a->files[i] + skip;
+        char *text;
+        size_t bytes;
+        TRY(file_read_all(path, &text, &bytes, MOST_FILE_BYTES, err));
+        enum status st = add_lines(f, path, text, bytes, err);
+        mem_free(text);
+        TRY(st);
+    }
+    f->n = erased_sort(f->hashes, f->n);
+    if (f->n && f->n <= REQUEST_MOST_IDS) return ST_OK;
+    error_set(err, ST_DATA, "--ids: expected 1 to %d ids, but got %zu", REQUEST_MOST_IDS,
+              f->n);
+    return error_hint(err, ST_DATA, "give one id on each line, and split a longer list");
+}
+
+static enum status open_newest(const char *run_dir, struct ckpt **out, struct error *err)
+{
+    char folder[PATH_MAX], *path = NULL;
+    snprintf(folder, sizeof folder, "%s/checkpoints", run_dir);
+    if (file_is_dir(folder)) TRY(ckpt_newest_to_load(folder, NULL, NULL, &path, err));
+    if (!path) {
+        error_set(err, ST_NOINPUT, "%s: has no valid checkpoint", run_dir);
+        return error_hint(err, ST_NOINPUT, "name the run directory of a trained model");
+    }
+    enum status st = ckpt_open_to_load(path, out, err);
+    mem_free(path);
+    return st;
+}
+
+/* ---- a finished run ---- */
+
+/* A damaged checkpoint cannot be rewritten, and must not keep the others from it. */
+static enum status rewrite_one(struct forgetting *f, const struct erasure *e,
+                               const char *path, struct error *err)
+{
+    struct ckpt_erasure done;
+    enum status st = erasure_apply(e, path, f->args->request.run_dir, &done, err);
+    if (st != ST_OK && ckpt_is_damaged(path)) {
+        log_line(LOG_WARN, "forget", "%s is damaged and may keep the ids; delete it",
+                 path);
+        return ST_OK;
+    }
+    if (st == ST_OK && !f->n_checkpoints++) f->done = done;
+    return st;
+}
+
+/* The newest comes first, because an incremental checkpoint needs its base as it was. */
+static enum status rewrite_all(struct forgetting *f, struct error *err)
+{
+    const char *column = f->args->column, **names;
+    uint64_t seed = erased_id_fingerprint(column, f->done.mark);
+    uint64_t of_ids = hash_bytes(f->hashes, f->n * sizeof *f->hashes, seed);
+    const struct erasure e = {column, f->hashes, f->n, of_ids % INT64_MAX + 1};
+    char folder[PATH_MAX], path[2 * PATH_MAX];
+    size_t n;
+    snprintf(folder, sizeof folder, "%s/checkpoints", f->args->request.run_dir);
+    TRY(ckpt_sweep(folder, err));
+    TRY(file_list(folder, &names, &n, err));
+    enum status st = ST_OK;
+    while (st == ST_OK && n--) {
+        snprintf(path, sizeof path, "%s/%s", folder, names[n]);
+        if (!strncmp(names[n], "step-", strlen("step-")))
+            st = rewrite_one(f, &e, path, err);
+    }
+    mem_free(names);
+    if (st != ST_OK || f->n_checkpoints) return st;
+    return error_set(err, ST_NOINPUT, "%s: all checkpoints are damaged", folder);
+}
+
+static enum status forget_finished(struct forgetting *f, struct error *err)
+{
+    struct lock *lock;
+    if (f->args->request.queues)
+        return error_set(err, ST_USAGE, "--queue applies only to a job with --follow");
+    TRY(lock_take(f->args->request.run_dir, 0, &lock, err));
+    enum status st = rewrite_all(f, err);
+    lock_release(lock);
+    f->is_counted = true;
+    return st;
+}
+
+/* ---- a followed job ---- */
+
+static enum status note_outcome(void *forgetting, const struct journal_record *r,
+                                UNUSED struct error *err)
+{
+    struct forgetting *f = forgetting;
+    const struct count_list *hashes = &r->erasure.hashes;
+    if (r->kind == RECORD_ERASURE && hashes->n == f->n &&
+        !memcmp(hashes->v, f->hashes, f->n * sizeof *f->hashes)) {
+        f->record = r->n;
+        f->version = 0;
+    }
+    if (r->kind != RECORD_VERSION) return ST_OK;
+    f->has_published = true;
+    if (f->record && !r->version.failed) f->version = r->version.number;
+    return ST_OK;
+}
+
+static enum status forget_followed(struct forgetting *f, struct error *err)
+{
+    const struct pass_request *request = &f->args->request;
+    const struct request body = {.kind = REQUEST_FORGET,
+                                 .erasure = {f->args->column, {f->hashes, f->n}}};
+    struct ckpt *c;
+    TRY(pass_request_send(request, body, err));
+    if (request->queues) return ST_OK;
+    TRY(journal_read(request->run_dir, note_outcome, f, err));
+    if (f->has_published && !f->version)
+        log_line(LOG_WARN, "forget",
+                 "the job has published no new version, so the served one still has the "
+                 "ids; 'mtps passes list %s' says why",
+                 request->run_dir);
+    TRY(open_newest(request->run_dir, &c, err));
+    enum status st = ckpt_read_state(c, err);
+    if (st == ST_OK) f->done = ckpt_last_erasure(c);
+    f->is_counted = f->done.mark == f->record; /* or a later erasure has come */
+    ckpt_close(c);
+    return st;
+}
+
+/* ---- the whole ---- */
+
+static json_t *number_if(bool is_known, uint64_t n)
+{
+    return is_known ? json_integer((json_int_t)n) : NULL;
+}
+
+static enum status print_outcome(const struct forgetting *f, struct error *err)
+{
+    const struct args *a = f->args;
+    bool has_groups = f->is_counted && f->record;
+    if (a->common.json)
+        return cli_print_json(
+            json_pack("{s:I, s:o*, s:o*, s:o*, s:o*, s:b}", "ids", (json_int_t)f->n,
+                      "rows", number_if(f->is_counted, f->done.rows), "counter_states",
+                      number_if(has_groups, f->done.groups), "checkpoints",
+                      number_if(f->n_checkpoints, f->n_checkpoints), "version",
+                      number_if(f->version, f->version), "queued", a->request.queues),
+            0, err);
+    if (a->request.queues) {
+        puts("the request waits for the job");
+        return ST_OK;
+    }
+    printf("%zu %s erased", f->n, f->n == 1 ? "id is" : "ids are");
+    if (f->is_counted) printf("; embedding rows: %" PRIu64, f->done.rows);
+    if (has_groups) printf("; states of counters: %" PRIu64, f->done.groups);
+    if (f->n_checkpoints) printf("; checkpoints rewritten: %zu", f->n_checkpoints);
+    if (f->version) printf("; version %" PRIu64 " is published", f->version);
+    putchar('\n');
+    return ST_OK;
+}
+
+static void warn_of_pretraining(const char *run_dir)
+{
+    char folder[PATH_MAX];
+    snprintf(folder, sizeof folder, "%s/pretrain/checkpoints", run_dir);
+    if (file_is_dir(folder))
+        log_line(
+            LOG_WARN, "forget",
+            "%s/pretrain is a run of its own, and keeps the ids until you erase them "
+            "there too",
+            run_dir);
+}
+
+static enum status run(struct forgetting *f, struct error *err)
+{
+    const char *run_dir = f->args->request.run_dir;
+    struct ckpt *c;
+    TRY(open_newest(run_dir, &c, err));
+    enum status st = erasure_model_open(c, &f->model, err);
+    if (st == ST_OK) f->done = ckpt_last_erasure(c);
+    ckpt_close(c);
+    TRY(st);
+    TRY(erasure_check(&f->model, f->args->column, err));
+    TRY(read_ids(f, err));
+    warn_of_pretraining(run_dir);
+    TRY(journal_exists(run_dir) ? forget_followed(f, err) : forget_finished(f, err));
+    return print_outcome(f, err);
+}
+
+int cmd_forget(int argc, char **argv)
+{
+    static struct args a = {.request.timeout_s = 600};
+    struct forgetting f = {.args = &a};
+    struct error err = {0};
+    enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
+    a.request.verbose = a.common.verbosity > 0;
+    if (st == ST_OK) st = run(&f, &err);
+    erasure_model_close(&f.model);
+    mem_free(f.hashes);
+    return cli_finish(st, &err);
+}

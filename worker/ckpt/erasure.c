@@ -1,0 +1,299 @@
+/* An id's embedding rows are in the tables of the id features that read its column as it is. A row
+ * that is keyed by more than the id, such as that of a cross, cannot be told from the others. */
+#include "worker/ckpt/erasure.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "common/store/ckpt/ckpt_merge.h"
+#include "data/feature/schema_plan.h"
+#include "data/feature/values/values.h"
+#include "data/prepared/follow/joins/join_state.h"
+#include "data/raw/raw.h"
+#include "model/assemble/tables.h"
+#include "worker/step/stale_state.h"
+
+/* ---- the model ---- */
+
+enum status erasure_model_open(struct ckpt *c, struct erasure_model *out,
+                               struct error *err)
+{
+    *out = (struct erasure_model){0};
+    TRY(settings_parse(ckpt_meta(c)->config, ckpt_path(c), NULL, 0, &out->settings, err));
+    TRY(ckpt_read_state(c, err));
+    const struct data_cfg *data = &out->settings->data;
+    const struct named_array *names = ckpt_find_state(c, "columns");
+    if (names && names->type == DTYPE_U8)
+        TRY(raw_columns_unpack(names->data, names->rows, &out->columns, err));
+    else
+        TRY(raw_columns_read(data, &data->train, &out->columns, err));
+    return schema_build(out->settings, &out->columns, true, &out->schema, err);
+}
+
+void erasure_model_close(struct erasure_model *m)
+{
+    schema_destroy(m->schema);
+    raw_columns_close(&m->columns);
+    settings_destroy(m->settings);
+}
+
+uint64_t erasure_hash(const struct erasure_model *m, struct text id)
+{
+    char room[VALUES_ID];
+    struct text canonical = values_id_by(&m->settings->data.values, id, room);
+    return hash_id(canonical.s, canonical.n);
+}
+
+static bool reads_column(const struct schema *s, size_t feature, const char *column)
+{
+    const struct feature_plan *p = &s->plan->features[feature];
+    if (p->from == FROM_CROSS)
+        return reads_column(s, p->cross[0], column) ||
+               reads_column(s, p->cross[1], column);
+    if (p->from == FROM_COLUMN) return !strcmp(s->plan->columns[p->column].name, column);
+    for (size_t i = 0; i < p->expr.n; i++)
+        if (!strcmp(s->plan->columns[p->expr.inputs[i]].name, column)) return true;
+    return false;
+}
+
+/* Whether the keys of the feature's embedding rows are the ids of the column. */
+static bool is_keyed_by(const struct schema *s, size_t feature, const char *column)
+{
+    const struct feature_plan *p = &s->plan->features[feature];
+    bool has_ids = p->store == STORE_SINGLE || p->store == STORE_MULTI;
+    bool is_column =
+        p->from == FROM_COLUMN || (p->from == FROM_EXPR && expr_is_column(p->expr.expr));
+    return has_ids && is_column && reads_column(s, feature, column);
+}
+
+static bool is_grouped_by(const struct counter_cfg *counter, const char *column)
+{
+    for (size_t i = 0; i < counter->of.n; i++)
+        if (!strcmp(counter->of.v[i], column)) return true;
+    return false;
+}
+
+static void warn_of_remains(const struct erasure_model *m, const char *column)
+{
+    const struct schema *s = m->schema;
+    const struct data_cfg *data = &m->settings->data;
+    for (size_t i = 0; i < s->n_features; i++)
+        if (s->plan->features[i].store != STORE_NUMBER && reads_column(s, i, column) &&
+            !is_keyed_by(s, i, column))
+            log_line(LOG_WARN, "forget",
+                     "feature %s is computed from %s, and what it has learnt remains",
+                     s->features[i].name, column);
+    for (const struct counter_cfg *c = data->counters;
+         c < data->counters + data->n_counters; c++)
+        if (c->kind == COUNTER_LIST && !strcmp(c->value.text, column))
+            log_line(LOG_WARN, "forget",
+                     "counter %s lists values of %s, and the lists of other groups keep "
+                     "these ids until newer ones push them out",
+                     c->name, column);
+    for (size_t j = 0; j < data->n_joins; j++)
+        if (!data->joins[j].events.given && !strcmp(data->joins[j].key.text, column))
+            log_line(LOG_WARN, "forget",
+                     "the side table %s is joined on %s; delete the rows of these ids "
+                     "from its files, or bundles with side tables will keep them",
+                     data->joins[j].source.files.v[0], column);
+}
+
+enum status erasure_check(const struct erasure_model *m, const char *column,
+                          struct error *err)
+{
+    const struct data_cfg *data = &m->settings->data;
+    bool keeps_any = false;
+    for (size_t i = 0; i < m->schema->n_features; i++)
+        keeps_any |= is_keyed_by(m->schema, i, column);
+    for (size_t i = 0; i < data->n_counters; i++)
+        keeps_any |= is_grouped_by(&data->counters[i], column);
+    if (keeps_any) {
+        warn_of_remains(m, column);
+        return ST_OK;
+    }
+    error_set(err, ST_USAGE,
+              "the model has no embedding table and no counter for the column '%.100s'",
+              column);
+    return error_hint(err, ST_USAGE,
+                      "name the column of an id feature, or one in `of` of a counter");
+}
+
+/* ---- embedding rows ---- */
+
+/* How the ids are found in a table. Features that share it may differ in this. */
+struct table_keys {
+    bool are_hashes, are_numbers;
+};
+
+struct erasing {
+    const struct erasure *erasure;
+    struct ckpt *ckpt;
+    struct erasure_model model;
+    struct arena arena;
+    struct table_keys *tables; /* [ckpt_n_tables] */
+    struct join_state *joins;
+    struct named_array *state;
+    size_t n_state;
+    struct ckpt_erasure done;
+};
+
+/* The rows of NAME, the weights of wide/NAME and the ids that wait for either have the same keys. */
+static bool has_keys_of(const struct ckpt_table *table, const char *name)
+{
+    const char *source = model_tables_source(table->name);
+    size_t n = strlen(name);
+    return !strncmp(source, name, n) &&
+           !strcmp(source + n, table->dim ? "" : CKPT_WAITING);
+}
+
+static enum status find_tables(struct erasing *g, struct error *err)
+{
+    const struct schema *s = g->model.schema;
+    ARENA_ARRAY(&g->arena, g->tables, ckpt_n_tables(g->ckpt));
+    TRY(arena_status(&g->arena, "tables", err));
+    for (size_t i = 0; i < s->n_features; i++) {
+        const struct schema_feature *f = &s->features[i];
+        if (!is_keyed_by(s, i, g->erasure->column)) continue;
+        for (size_t t = 0; t < ckpt_n_tables(g->ckpt); t++) {
+            if (!has_keys_of(ckpt_table(g->ckpt, t), s->table_names[f->table])) continue;
+            g->tables[t].are_hashes |= f->cfg->key == KEY_HASH;
+            g->tables[t].are_numbers |= f->cfg->key == KEY_UINT64;
+        }
+    }
+    return ST_OK;
+}
+
+static bool is_erased_row(const void *erasing, size_t table, uint64_t key)
+{
+    const struct erasing *g = erasing;
+    const struct erasure *e = g->erasure;
+    char digits[VALUES_ID];
+    if (g->tables[table].are_hashes && erased_has(e->hashes, e->n, key)) return true;
+    if (!g->tables[table].are_numbers) return false;
+    int n = snprintf(digits, sizeof digits, "%" PRIu64, key);
+    return erased_has(e->hashes, e->n, hash_id(digits, (size_t)n));
+}
+
+static enum status count_rows(struct erasing *g, size_t table, struct error *err)
+{
+    struct ckpt_walk *walk;
+    struct ckpt_rows rows;
+    enum status st;
+    TRY(ckpt_walk_open(g->ckpt, table, (struct range){0, N_BUCKETS}, true, &walk, err));
+    while ((st = ckpt_walk_next(walk, &rows, err)) == ST_OK && rows.n)
+        for (size_t i = 0; i < rows.n; i++)
+            g->done.rows += is_erased_row(g, table, rows.keys[i]);
+    ckpt_walk_close(walk);
+    return st;
+}
+
+/* ---- the state ---- */
+
+static void set_array(struct erasing *g, struct named_array array)
+{
+    size_t i = 0;
+    while (i < g->n_state && strcmp(g->state[i].name, array.name) != 0) i++;
+    g->state[i] = array;
+    g->n_state += i == g->n_state;
+}
+
+static void set_bytes(struct erasing *g, const char *name, struct text bytes)
+{
+    set_array(g, (struct named_array){name, DTYPE_U8, bytes.n, 0, 0, (char *)bytes.s});
+}
+
+/* The older rows that train.staleness keeps for the next steps may be those of the ids. Without
+ * them, a run resumes as it does when that key is first set. */
+static enum status copy_state(struct erasing *g, struct error *err)
+{
+    enum { NEW_ARRAYS = 3 };
+    size_t n;
+    const struct named_array *old = ckpt_state(g->ckpt, &n);
+    ARENA_ARRAY(&g->arena, g->state, n + NEW_ARRAYS);
+    TRY(arena_status(&g->arena, "the state of training", err));
+    for (size_t i = 0; i < n; i++)
+        if (strncmp(old[i].name, STALE_STATE_PREFIX, strlen(STALE_STATE_PREFIX)) != 0)
+            g->state[g->n_state++] = old[i];
+    return ST_OK;
+}
+
+static enum status erase_groups(struct erasing *g, struct stored_joins joins,
+                                struct error *err)
+{
+    const struct erasure *e = g->erasure;
+    const struct log_clock no_clock = {0}; /* it is stored apart, and stays as it is */
+    TRY(join_state_open(g->model.settings, joins, &no_clock, &g->joins, err));
+    TRY(join_state_erase(g->joins, e->column, e->hashes, e->n, &g->done.groups, err));
+    TRY(join_state_save(g->joins, &joins, err));
+    set_bytes(g, JOIN_STATE_ARRAY, joins.state);
+    set_bytes(g, JOIN_COUNTS_ARRAY, joins.counts);
+    return ST_OK;
+}
+
+static enum status list_erased_ids(struct erasing *g, struct error *err)
+{
+    const struct erasure *e = g->erasure;
+    const struct erased_ids before = ckpt_erased_ids(g->ckpt);
+    uint64_t *all;
+    ARENA_ARRAY(&g->arena, all, before.n + e->n);
+    TRY(arena_status(&g->arena, "erased ids", err));
+    for (size_t i = 0; i < e->n; i++)
+        all[i] = erased_id_fingerprint(e->column, e->hashes[i]);
+    for (size_t i = 0; i < before.n; i++) all[e->n + i] = before.fingerprints[i];
+    size_t n = erased_sort(all, before.n + e->n);
+    set_array(g, (struct named_array){CKPT_ERASED_IDS_ARRAY, DTYPE_U64, n, 0, 0, all});
+    return ST_OK;
+}
+
+/* A followed job keeps the states of its counters in the checkpoint. Those of a finished run are
+ * computed when it is exported. */
+static enum status erase_from_counters(struct erasing *g, struct error *err)
+{
+    const struct stored_joins joins = join_state_stored(g->ckpt);
+    if (!g->model.settings->data.n_counters) return ST_OK;
+    return joins.state.n ? erase_groups(g, joins, err) : list_erased_ids(g, err);
+}
+
+/* ---- the whole ---- */
+
+static enum status rewrite(struct erasing *g, const char *run_dir, struct error *err)
+{
+    char folder[PATH_MAX], *path;
+    TRY(erasure_model_open(g->ckpt, &g->model, err));
+    g->model.settings->run_dir = run_dir;
+    TRY(find_tables(g, err));
+    for (size_t t = 0; t < ckpt_n_tables(g->ckpt); t++)
+        if (g->tables[t].are_hashes || g->tables[t].are_numbers)
+            TRY(count_rows(g, t, err));
+    TRY(copy_state(g, err));
+    TRY(erase_from_counters(g, err));
+    set_array(g, ckpt_erasure_array(&g->done));
+    const struct ckpt_rewrite changes = {.config = ckpt_meta(g->ckpt)->config,
+                                         .state = g->state,
+                                         .n_state = g->n_state,
+                                         .drops = is_erased_row,
+                                         .arg = g,
+                                         .replaces = true};
+    snprintf(folder, sizeof folder, "%s/checkpoints", run_dir);
+    TRY(ckpt_merge_with(g->ckpt, &changes, folder, &path, err));
+    mem_free(path);
+    return ST_OK;
+}
+
+enum status erasure_apply(const struct erasure *e, const char *path, const char *run_dir,
+                          struct ckpt_erasure *out, struct error *err)
+{
+    struct erasing g = {.erasure = e, .done.mark = e->mark};
+    TRY(ckpt_open(path, true, &g.ckpt, err));
+    enum status st = rewrite(&g, run_dir, err);
+    *out = g.done;
+    join_state_close(g.joins);
+    arena_close(&g.arena);
+    erasure_model_close(&g.model);
+    ckpt_close(g.ckpt);
+    return st;
+}

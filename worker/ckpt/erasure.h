@@ -1,0 +1,42 @@
+/* Erases ids from a checkpoint (docs/erasing.md): their embedding rows with the optimiser's state,
+ * and the states of the counters that are grouped by them. Finished runs and followed jobs both
+ * erase in this way, by rewriting a checkpoint that nothing is training from.
+ *
+ * An id is known only by its hash, hash_id() of its text. The result depends on nothing but the
+ * checkpoint and the erasure. */
+#ifndef MTPS_WORKER_CKPT_ERASURE_H
+#define MTPS_WORKER_CKPT_ERASURE_H
+
+#include "common/store/ckpt/ckpt_erasure.h"
+#include "data/feature/schema.h"
+
+/* The model of a checkpoint, as far as it tells where the ids of a column are kept. */
+struct erasure_model {
+    struct settings *settings;
+    struct raw_columns columns;
+    struct schema *schema;
+};
+/* Close the result also after a failure. */
+enum status erasure_model_open(struct ckpt *c, struct erasure_model *out,
+                               struct error *err) MUST_USE;
+void erasure_model_close(struct erasure_model *m);
+
+/* The hash of an id that is spelt as in the log. */
+uint64_t erasure_hash(const struct erasure_model *m, struct text id);
+/* ST_USAGE if the model keeps nothing under the ids of this column. Logs a warning for each place
+ * in the model where they will remain. */
+enum status erasure_check(const struct erasure_model *m, const char *column,
+                          struct error *err) MUST_USE;
+
+struct erasure {
+    const char *column;
+    const uint64_t *hashes; /* [n] of the ids, as erased_sort() leaves them */
+    size_t n;
+    uint64_t mark; /* from 1 to INT64_MAX */
+};
+/* Writes the checkpoint at `path` without the ids, as a full one, into the run directory. It
+ * replaces the checkpoint of that step there, so none may build on that. The caller holds the lock. */
+enum status erasure_apply(const struct erasure *e, const char *path, const char *run_dir,
+                          struct ckpt_erasure *out, struct error *err) MUST_USE;
+
+#endif
