@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Preparing a log with 10 counters and 2 lists of 50, against the same in DuckDB and polars.
 
-usage: counters.py MTPS [--rows N] [--cores N] [--rounds N] [--keep FOLDER]
+usage: counters.py [MTPS] [--rows N] [--cores N] [--rounds N] [--keep FOLDER]
 
 The Python that runs this script needs numpy, polars and duckdb. Each program reads the log as CSV.
 mtps then writes its prepared data, with every id hashed. The peers write the columns as Parquet,
@@ -199,7 +199,7 @@ def prepare(mtps, *settings):
 
 
 def run_peer(name, cores):
-    command = [sys.executable, os.path.abspath(sys.argv[0]), "-", "--peer", name, "--cores", str(cores)]
+    command = [sys.executable, os.path.abspath(sys.argv[0]), "--peer", name, "--cores", str(cores)]
     return float(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
 
 
@@ -253,7 +253,7 @@ def measure(args):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("mtps", type=os.path.abspath)
+    parser.add_argument("mtps", nargs="?", default="mtps")
     parser.add_argument("--rows", type=int, default=1_000_000)
     parser.add_argument("--cores", type=int, default=1)
     parser.add_argument("--rounds", type=int, default=2)
@@ -263,6 +263,7 @@ def main():
     if args.peer:
         print(PEERS[args.peer](args.cores))
         return
+    args.mtps = os.path.abspath(shutil.which(args.mtps) or args.mtps)
     sys.argv[0] = os.path.abspath(sys.argv[0])
     os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[: args.cores])
     os.environ.update(POLARS_MAX_THREADS=str(args.cores), MTPS_PYTHON=sys.executable)

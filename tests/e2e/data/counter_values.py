@@ -3,7 +3,9 @@
 usage: counter_values.py MTPS SEED
 """
 
+import importlib.util
 import json
+import os
 import subprocess
 import sys
 
@@ -170,6 +172,10 @@ def main(mtps, seed):
     compare("little memory", head(mtps, *whole, "--set", "data.join_memory=100KiB"), expected)
     json_lines = ["--set", "data.train={files: all.jsonl, format: jsonl}"]
     compare("JSON Lines", head(mtps, *json_lines), expected)
+    if importlib.util.find_spec("pyarrow"):
+        log.to_parquet("all.parquet")
+        os.environ["MTPS_PYTHON"] = sys.executable
+        compare("Parquet", head(mtps, "--set", "data.train.files=all.parquet"), expected)
     compare("continued", head(mtps, "--source", "eval"), expected[-N_LATER:])
 
 

@@ -8,7 +8,10 @@
 
 #include <cmocka.h>
 
+#include "common/base/containers/sets.h"
+#include "common/base/hash.h"
 #include "common/base/rng.h"
+#include "data/raw/join/raw_counters.h"
 #include "data/raw/raw_range.h"
 #include "tests/lib/team_run.h"
 #include "tests/unit/raw/raw_sample.h"
@@ -187,6 +190,43 @@ static void test_a_file_listed_twice_counts_once(void **state)
     expect_right_counters(s, 3, RANGE_BYTES, ROWS + ROWS / 2);
 }
 
+struct final_states {
+    struct key_set groups;
+    uint64_t digest;
+};
+
+static enum status take_state(void *arg, size_t counter, uint64_t key, struct text state,
+                              UNUSED struct error *err)
+{
+    struct final_states *all = arg;
+    size_t before = all->groups.n;
+    assert_int_equal(key_set_add(&all->groups, key), before);
+    assert_true(counter_state_is_valid(&counters[counter], key, state));
+    all->digest += hash_bytes(state.s, state.n, key);
+    return ST_OK;
+}
+
+/* In little memory, groups reach from one piece into the next. */
+static void test_final_states_come_once_in_any_memory(void **state)
+{
+    static const size_t which[] = {SEEN, SESSION, SINCE};
+    struct raw_sample *s = *state;
+    const struct source_cfg *sources[] = {s->source, s->source};
+    struct final_states all[2] = {0};
+    write_files(s);
+    for (size_t i = 0; i < 2; i++) {
+        const struct raw_counters_states spec = {&s->data, which, COUNTERS,   sources,
+                                                 1 + i,    NULL,  take_state, &all[i]};
+        double latest;
+        s->data.join_memory = i ? 1 : 1 << 30;
+        assert_int_equal(raw_counters_final_states(&spec, &latest, &s->err), ST_OK);
+        assert_int_equal(all[i].groups.n, 13 * COUNTERS);
+        assert_true(latest == EPOCH + 149 * 50);
+        key_set_close(&all[i].groups);
+    }
+    assert_int_equal(all[0].digest, all[1].digest);
+}
+
 static void test_one_members_failure_ends_all(void **state)
 {
     struct raw_sample *s = *state;
@@ -224,6 +264,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(test_any_team_counts_alike),
                                        TEST(test_in_little_memory),
+                                       TEST(test_final_states_come_once_in_any_memory),
                                        TEST(test_a_file_listed_twice_counts_once),
                                        TEST(test_one_members_failure_ends_all),
                                        TEST(test_all_members_learn_of_a_cut_file)};
