@@ -7,7 +7,8 @@
 
 bool schema_column_is_list(const struct schema *s, size_t column)
 {
-    const struct counter_cfg *c = counter_named(&s->settings->data, s->plan->columns[column].name);
+    const struct counter_cfg *c =
+        counter_named(&s->settings->data, s->plan->columns[column].name);
     return c && c->kind == COUNTER_LIST;
 }
 
@@ -15,7 +16,8 @@ bool schema_computes(const struct schema *s, const char *counter)
 {
     const struct schema_plan *p = s->plan;
     bool is_read = false;
-    for (size_t i = 0; i < p->n_columns; i++) is_read |= !strcmp(p->columns[i].name, counter);
+    for (size_t i = 0; i < p->n_columns; i++)
+        is_read |= !strcmp(p->columns[i].name, counter);
     for (size_t i = 0; is_read && i < p->n_known; i++)
         if (!strcmp(p->known[i], counter)) return p->known_owner[i] == COLUMN_OF_COUNTER;
     return false;
@@ -24,7 +26,8 @@ bool schema_computes(const struct schema *s, const char *counter)
 static bool counts_events(const struct schema *s, size_t counter, size_t join)
 {
     const struct raw_columns known = schema_columns(s);
-    const struct counter_reader_spec spec = {&s->settings->data, &counter, 1, &known, true};
+    const struct counter_reader_spec spec = {&s->settings->data, &counter, 1, &known,
+                                             true};
     struct counter_reader *reader;
     struct error ignored; /* computing the counter reports it */
     if (counter_reader_create(&spec, &reader, &ignored) != ST_OK) return true;
@@ -37,26 +40,33 @@ bool schema_counts_events(const struct schema *s, size_t join)
 {
     const struct data_cfg *data = &s->settings->data;
     for (size_t i = 0; i < data->n_counters; i++)
-        if (schema_computes(s, data->counters[i].name) && counts_events(s, i, join)) return true;
+        if (schema_computes(s, data->counters[i].name) && counts_events(s, i, join))
+            return true;
     return false;
 }
 
 /* ---- lists ---- */
 
-static enum status check_list_feature(const struct schema *s, size_t feature, struct error *err)
+static enum status check_list_feature(const struct schema *s, size_t feature,
+                                      struct error *err)
 {
     const struct schema_feature *f = &s->features[feature];
     const struct feature_plan *p = &s->plan->features[feature];
     const size_t *columns = p->from == FROM_COLUMN ? &p->column : p->expr.inputs;
     size_t n = p->from == FROM_COLUMN ? 1 : p->from == FROM_EXPR ? p->expr.n : 0;
-    if (p->from == FROM_COLUMN && f->multi && !f->weighted) return ST_OK;
+    bool takes_list = f->multi && !f->weighted && !f->cfg->has_missing;
+    if (p->from == FROM_COLUMN && takes_list) return ST_OK;
     for (size_t i = 0; i < n; i++) {
         if (!schema_column_is_list(s, columns[i])) continue;
         config_fail(err, f->cfg->at,
-                    "feature %s: the counter %s is a list of ids, so it can only be the column of "
-                    "an id feature, without `bucketize` or `weight_split`",
+                    "feature %s: the counter %s is a list of ids, so it can only be the "
+                    "column of "
+                    "an id feature, without `bucketize`, `weight_split` or `missing`",
                     f->name, s->plan->columns[columns[i]].name);
-        return error_hint(err, ST_USAGE, "for a number, add a counter without `last`");
+        return error_hint(
+            err, ST_USAGE,
+            "to leave ids out, give the counter a `where`; for a number, add a counter "
+            "without `last`");
     }
     return ST_OK;
 }
@@ -78,8 +88,9 @@ static bool is_known_when_scoring(const struct schema *s, const char *column)
     const char *time = s->settings->data.time.text;
     for (size_t i = 0; i < s->n_features; i++) {
         const struct feature_plan *p = &s->plan->features[i];
-        bool is_read = p->from == FROM_COLUMN ? !strcmp(s->plan->columns[p->column].name, column)
-                                              : reads(p->expr.expr, column);
+        bool is_read = p->from == FROM_COLUMN
+                           ? !strcmp(s->plan->columns[p->column].name, column)
+                           : reads(p->expr.expr, column);
         if (is_read && !s->features[i].cfg->training_only) return true;
     }
     for (size_t k = 0; k < s->settings->n_tasks; k++)
@@ -108,14 +119,16 @@ static enum status check_query(const struct schema *s, const struct counter_cfg 
     struct error ignored;
     struct expr *e;
     enum status st = ST_OK;
-    if (expr_parse(&text, s->plan->known, s->plan->n_known, &e, &ignored) != ST_OK) return ST_OK;
+    if (expr_parse(&text, s->plan->known, s->plan->n_known, &e, &ignored) != ST_OK)
+        return ST_OK;
     for (size_t i = 0; st == ST_OK && i < expr_n_columns(e); i++) {
         const char *task = task_of_outcome(s, expr_column(e, i));
         if (!task) continue;
-        config_fail(err, c->at,
-                    "data.counters, %s: `%s` reads %s, which the label of task %s also reads, so "
-                    "the counter would leak a row's own outcome",
-                    c->name, key, expr_column(e, i), task);
+        config_fail(
+            err, c->at,
+            "data.counters, %s: `%s` reads %s, which the label of task %s also reads, so "
+            "the counter would leak a row's own outcome",
+            c->name, key, expr_column(e, i), task);
         st = error_hint(err, ST_USAGE, "to count earlier outcomes, write where: %s",
                         expr_column(e, i));
     }
@@ -128,10 +141,13 @@ enum status schema_check_counters(const struct schema *s, struct error *err)
     const struct data_cfg *data = &s->settings->data;
     for (size_t i = 0; data->n_counters && i < s->n_features; i++)
         TRY(check_list_feature(s, i, err));
-    for (const struct counter_cfg *c = data->counters; c < data->counters + data->n_counters; c++) {
+    for (const struct counter_cfg *c = data->counters;
+         c < data->counters + data->n_counters; c++) {
         /* For a plain counter this is a warning, as in the releases that have only those. */
-        if (counter_is_plain(c) || !s->plan->has_features || !schema_computes(s, c->name)) continue;
-        for (size_t k = 0; k < c->of.n; k++) TRY(check_query(s, c, "of", c->of.v[k], err));
+        if (counter_is_plain(c) || !s->plan->has_features || !schema_computes(s, c->name))
+            continue;
+        for (size_t k = 0; k < c->of.n; k++)
+            TRY(check_query(s, c, "of", c->of.v[k], err));
         TRY(check_query(s, c, "time", c->time.text, err));
     }
     return ST_OK;

@@ -30,7 +30,9 @@ static void use_state(const struct counter_cfg *cfg, struct text state)
     read_value(&value);
     FUZZ_CHECK(counter_state_add(&walk, cfg, state, &add, &next, NULL) == ST_OK);
     /* Sums may overflow, but a list has nothing that could. */
-    if (cfg->last) FUZZ_CHECK(isinf(walk.sum) || counter_state_is_valid(cfg, KEY, (struct text){next.text, next.n}));
+    if (cfg->last)
+        FUZZ_CHECK(isinf(walk.sum) ||
+                   counter_state_is_valid(cfg, KEY, (struct text){next.text, next.n}));
     buffer_close(&next);
     counter_walk_close(&walk);
 }
@@ -47,7 +49,8 @@ static void use_prior(struct text state)
 }
 
 static enum status take_values(UNUSED void *arg, UNUSED const struct counter_record *row,
-                               const struct counter_value *values, UNUSED struct error *err)
+                               const struct counter_value *values,
+                               UNUSED struct error *err)
 {
     read_value(values);
     return ST_OK;
@@ -59,7 +62,8 @@ static void use_bytes(const struct counter_cfg *cfg, struct text bytes)
     const struct counter_rows_spec spec = {
         .family = {&cfg, 1}, .priors = &no_prior, .take_values = take_values};
     if (counter_state_is_valid(cfg, KEY, bytes)) use_state(cfg, bytes);
-    if (counter_learns_prior(cfg) && counter_state_is_valid(cfg, counter_prior_key(cfg), bytes)) {
+    if (counter_learns_prior(cfg) &&
+        counter_state_is_valid(cfg, counter_prior_key(cfg), bytes)) {
         FUZZ_CHECK(!isinf(counter_prior(cfg, bytes, NOW)));
         use_prior(bytes);
     }

@@ -76,7 +76,8 @@ static enum status check_counter(const struct data_cfg *d, struct counter_cfg *c
     if (!c->time.text) c->time = d->time;
     if (!c->time.text)
         return refuse(c, "the time of a row is not known",
-                      "set data.time, or the counter's 'time', to the column that has it", err);
+                      "set data.time, or the counter's 'time', to the column that has it",
+                      err);
     c->settles = c->delay + longest_wait(d);
     TRY(choose_kind(c, err));
     return check_periods(c, err);

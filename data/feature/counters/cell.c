@@ -16,23 +16,27 @@ static enum status set_list(struct counter_cell *cell, const struct counter_valu
                             struct raw_field *out, struct error *err)
 {
     struct text rest = value->items;
-    TRY(ARRAY_NEED(cell->items, cell->max_items, value->n_items, "a counter's list", err));
-    for (size_t i = 0; i < value->n_items; i++) cell->items[i] = counter_items_next(&rest);
+    TRY(ARRAY_NEED(cell->items, cell->max_items, value->n_items, "a counter's list",
+                   err));
+    for (size_t i = 0; i < value->n_items; i++)
+        cell->items[i] = counter_items_next(&rest);
     cell->typed = (struct raw_typed){.items = cell->items, .n = value->n_items};
-    *out = (struct raw_field){.v = cell->items, .n = value->n_items, .typed = &cell->typed};
+    *out =
+        (struct raw_field){.v = cell->items, .n = value->n_items, .typed = &cell->typed};
     return ST_OK;
 }
 
 enum status counter_cell_set(struct counter_cell *cell, const struct counter_value *value,
-                             enum column_use use, struct raw_field *out, struct error *err)
+                             enum column_use use, struct raw_field *out,
+                             struct error *err)
 {
     if (value->n_items) return set_list(cell, value, out, err);
     *out = (struct raw_field){.v = &cell->text, .n = isfinite(value->number) ? 1 : 0};
     if (!out->n) return ST_OK;
     cell->typed.number = (struct value){.kind = VALUE_FLOAT, .f = value->number};
     if (use == COLUMN_FLOAT) out->typed = &cell->typed;
-    cell->text =
-        out->typed ? (struct text){"", 0} : value_id_text(&cell->typed.number, cell->digits);
+    cell->text = out->typed ? (struct text){"", 0}
+                            : value_id_text(&cell->typed.number, cell->digits);
     return ST_OK;
 }
 

@@ -23,8 +23,9 @@ uint64_t counter_definition(const struct counter_cfg *cfg)
     if (counter_is_plain(cfg)) return h;
     const char *const texts[] = {cfg->where.text, cfg->sum.text, cfg->mean.text,
                                  cfg->value.text};
-    const double numbers[] = {(double)cfg->last, cfg->smooth,    cfg->prior, cfg->prior_from_log,
-                              cfg->window,       cfg->half_life, cfg->delay};
+    const double numbers[] = {(double)cfg->last,   cfg->smooth, cfg->prior,
+                              cfg->prior_from_log, cfg->window, cfg->half_life,
+                              cfg->delay};
     for (size_t k = 0; k < sizeof texts / sizeof *texts; k++) h = hash_text(texts[k], h);
     return hash_bytes(numbers, sizeof numbers, h);
 }

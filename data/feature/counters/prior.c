@@ -53,7 +53,8 @@ double counter_prior(const struct counter_cfg *cfg, struct text state, double ti
 double counter_prior_settled(const struct counter_cfg *cfg, struct text state)
 {
     size_t n = 0;
-    const struct counter_moment *m = counter_learns_prior(cfg) ? moments_of(state, &n) : NULL;
+    const struct counter_moment *m =
+        counter_learns_prior(cfg) ? moments_of(state, &n) : NULL;
     return n ? m[n - 1].time + cfg->settles : -(double)INFINITY;
 }
 
@@ -119,7 +120,8 @@ void counter_first_events_add(struct counter_first_events *f, double time, doubl
 {
     if (f->is_full && time > f->until) return;
     double bounded = fmax(-LARGEST_NUMBER, fmin(number, LARGEST_NUMBER));
-    add_moment(f, make_moment(time, 1, (unsigned __int128)(__int128)round(bounded * UNITS)));
+    add_moment(f,
+               make_moment(time, 1, (unsigned __int128)(__int128)round(bounded * UNITS)));
 }
 
 void counter_first_events_merge(struct counter_first_events *f, struct text state)
@@ -128,7 +130,8 @@ void counter_first_events_merge(struct counter_first_events *f, struct text stat
     const struct counter_moment *m = moments_of(state, &n);
     struct counter_moment before = {0};
     for (size_t i = 0; i < n; before = m[i++])
-        add_moment(f, make_moment(m[i].time, m[i].n - before.n, sum_of(&m[i]) - sum_of(&before)));
+        add_moment(f, make_moment(m[i].time, m[i].n - before.n,
+                                  sum_of(&m[i]) - sum_of(&before)));
     compact(f);
 }
 

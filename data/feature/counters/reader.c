@@ -67,8 +67,8 @@ static enum status add_column(struct counter_reader *r, const char *name, size_t
 }
 
 static enum status add_term(struct counter_reader *r, const struct raw_columns *known,
-                            enum term_type type, const struct text_cfg *text, size_t *index,
-                            struct error *err)
+                            enum term_type type, const struct text_cfg *text,
+                            size_t *index, struct error *err)
 {
     *index = NO_TERM;
     if (!text->text) return ST_OK;
@@ -138,7 +138,8 @@ static bool lacks_columns(const struct text_cfg *text, const struct raw_columns 
     return lacks;
 }
 
-static enum status add_terms(struct counter_reader *r, const struct counter_reader_spec *spec,
+static enum status add_terms(struct counter_reader *r,
+                             const struct counter_reader_spec *spec,
                              struct read_counter *c, struct error *err)
 {
     const struct counter_cfg *cfg = c->cfg;
@@ -180,7 +181,8 @@ static enum status add_log(struct counter_reader *r, size_t i, size_t column, si
         return error_hint(err, ST_USAGE, "read it in `where`, `sum`, `mean` or `value`");
     }
     if (strcmp(c->cfg->time.text, r->data->time.text) != 0) {
-        config_fail(err, c->cfg->at, "a counter that reads an event log must use data.time");
+        config_fail(err, c->cfg->at,
+                    "a counter that reads an event log must use data.time");
         return error_hint(err, ST_USAGE, "remove the counter's `time`");
     }
     if (!counter_reader_reads_log(r, i, join)) c->logs[c->n_logs++] = join;
@@ -196,15 +198,16 @@ static enum status check_owners(struct counter_reader *r, const struct raw_colum
         if (owner >= 0 && r->data->joins[owner].events.given)
             TRY(add_log(r, i, column, (size_t)owner, err));
         if (owner != COLUMN_OF_COUNTER) continue;
-        config_fail(err, r->counters[i].cfg->at, "it reads '%s', which is a counter itself",
-                    r->columns[column]);
+        config_fail(err, r->counters[i].cfg->at,
+                    "it reads '%s', which is a counter itself", r->columns[column]);
         return error_hint(err, ST_USAGE, "combine counters in the `expr` of a feature");
     }
     return ST_OK;
 }
 
-static enum status add_counter(struct counter_reader *r, const struct counter_reader_spec *spec,
-                               size_t i, struct error *err)
+static enum status add_counter(struct counter_reader *r,
+                               const struct counter_reader_spec *spec, size_t i,
+                               struct error *err)
 {
     const struct counter_cfg *cfg = &r->data->counters[spec->which ? spec->which[i] : i];
     struct read_counter *c = &r->counters[i];
@@ -216,10 +219,11 @@ static enum status add_counter(struct counter_reader *r, const struct counter_re
     TRY(arena_status(&r->arena, "counters", err));
     enum status st = add_terms(r, spec, c, err);
     if (st == ST_USAGE)
-        error_hint(err, st,
-                   "alternatively, provide the counter's values as a column named %s in the "
-                   "data",
-                   cfg->name);
+        error_hint(
+            err, st,
+            "alternatively, provide the counter's values as a column named %s in the "
+            "data",
+            cfg->name);
     if (st == ST_OK) st = check_owners(r, spec->known, i, err);
     return st == ST_OK ? st : error_wrap(err, st, "data.counters, %s", cfg->name);
 }
@@ -273,8 +277,8 @@ void counter_reading_destroy(struct counter_reading *x)
     mem_free(x);
 }
 
-enum status counter_reading_create(const struct counter_reader *r, struct counter_reading **out,
-                                   struct error *err)
+enum status counter_reading_create(const struct counter_reader *r,
+                                   struct counter_reading **out, struct error *err)
 {
     struct counter_reading *x = mem_zeroed(1, sizeof *x);
     if (!x) return mem_error(err, "counters", sizeof *x);
@@ -337,7 +341,8 @@ static enum status to_id(const struct values_cfg *values, const struct value *v,
 }
 
 static enum status convert(const struct values_cfg *values, enum term_type type,
-                           const struct value *v, struct term_result *out, struct error *err)
+                           const struct value *v, struct term_result *out,
+                           struct error *err)
 {
     out->is_present = v->kind != VALUE_MISSING;
     if (!out->is_present) return ST_OK;
@@ -346,10 +351,15 @@ static enum status convert(const struct values_cfg *values, enum term_type type,
         TRY(counter_time(values, v, &out->number, err));
         out->is_present = !isnan(out->number);
         return ST_OK;
-    case TERM_PART: out->part = counter_part(values, v); return ST_OK;
-    case TERM_CONDITION: return values_condition(values, v, &out->is_present, err);
-    case TERM_NUMBER: return to_number(values, *v, out, err);
-    case TERM_ID: break;
+    case TERM_PART:
+        out->part = counter_part(values, v);
+        return ST_OK;
+    case TERM_CONDITION:
+        return values_condition(values, v, &out->is_present, err);
+    case TERM_NUMBER:
+        return to_number(values, *v, out, err);
+    case TERM_ID:
+        break;
     }
     return to_id(values, v, out, err);
 }
@@ -362,18 +372,25 @@ static bool convert_digits(const struct term *t, const struct raw_field *fields,
     int64_t number;
     if (!t->is_column || !fields[t->columns[0]].n) return false;
     const struct text digits = fields[t->columns[0]].v[0];
-    if (!values_digits(digits, &number) || (digits.n > 1 && digits.s[0] == '0')) return false;
+    if (!values_digits(digits, &number) || (digits.n > 1 && digits.s[0] == '0'))
+        return false;
     out->is_present = true;
     out->number = (double)number;
     switch (t->type) {
-    case TERM_PART: out->part = counter_part_of_id(digits); return true;
-    case TERM_CONDITION: out->is_present = number != 0; return number <= 1;
-    case TERM_NUMBER: return true;
+    case TERM_PART:
+        out->part = counter_part_of_id(digits);
+        return true;
+    case TERM_CONDITION:
+        out->is_present = number != 0;
+        return number <= 1;
+    case TERM_NUMBER:
+        return true;
     case TERM_ID:
         buffer_clear(&out->id);
         buffer_add(&out->id, digits.s, digits.n);
         return !out->id.failed;
-    case TERM_TIME: break;
+    case TERM_TIME:
+        break;
     }
     return false;
 }
@@ -392,15 +409,17 @@ static enum status evaluate_anew(struct counter_reading *x, const struct read_co
         x->inputs[i] = f->n ? f->v[0] : (struct text){NULL, 0};
     }
     enum status st = expr_eval(t->expr, x->inputs, x->scratch, &v, err);
-    if (st == ST_OK) st = convert(c->cfg->time.values, t->type, &v, &x->results[term], err);
+    if (st == ST_OK)
+        st = convert(c->cfg->time.values, t->type, &v, &x->results[term], err);
     if (st != ST_OK) return error_wrap(err, st, "data.counters, %s", c->cfg->name);
     x->results[term].row = x->row;
     return ST_OK;
 }
 
 /* Makes x->results[term] that of the current row. */
-static inline enum status evaluate(struct counter_reading *x, const struct read_counter *c,
-                                   size_t term, struct error *err)
+static inline enum status evaluate(struct counter_reading *x,
+                                   const struct read_counter *c, size_t term,
+                                   struct error *err)
 {
     return x->results[term].row == x->row ? ST_OK : evaluate_anew(x, c, term, err);
 }
@@ -423,8 +442,8 @@ enum status counter_read_key(struct counter_reading *x, size_t i, uint64_t *out,
     return ST_OK;
 }
 
-enum status counter_read_query(struct counter_reading *x, size_t i, struct counter_row *out,
-                               struct error *err)
+enum status counter_read_query(struct counter_reading *x, size_t i,
+                               struct counter_row *out, struct error *err)
 {
     const struct read_counter *c = &x->reader->counters[i];
     uint64_t key;
@@ -441,7 +460,8 @@ enum status counter_read_query(struct counter_reading *x, size_t i, struct count
 /* A late event is known when it happens, and its absence when `wait` has passed. An event also
  * belongs to rows up to `early` after it, so it is hidden for that long: such a row would see its
  * own outcome as that of an earlier row. Returns NaN if a log does not cover the row. */
-static double known_at(const struct counter_reading *x, const struct read_counter *c, double time)
+static double known_at(const struct counter_reading *x, const struct read_counter *c,
+                       double time)
 {
     double known = time;
     for (size_t k = 0; x->happened && k < c->n_logs; k++) {
@@ -453,8 +473,8 @@ static double known_at(const struct counter_reading *x, const struct read_counte
     return known + c->cfg->delay;
 }
 
-enum status counter_read_event(struct counter_reading *x, size_t i, struct counter_row *row,
-                               struct error *err)
+enum status counter_read_event(struct counter_reading *x, size_t i,
+                               struct counter_row *row, struct error *err)
 {
     const struct read_counter *c = &x->reader->counters[i];
     if (!row->key || c->lacks_events) return ST_OK;

@@ -24,7 +24,8 @@ struct counter_reader_spec {
 struct counter_reader;
 /* Parses the expressions; ST_USAGE names the counter. `data` is borrowed. */
 enum status counter_reader_create(const struct counter_reader_spec *spec,
-                                  struct counter_reader **out, struct error *err) MUST_USE;
+                                  struct counter_reader **out,
+                                  struct error *err) MUST_USE;
 void counter_reader_destroy(struct counter_reader *r);
 
 /* The columns that the counters read, each once. */
@@ -32,13 +33,18 @@ const char *const *counter_reader_columns(const struct counter_reader *r, size_t
 
 /* Counter i is the i-th of the spec. These tell whether it reads one of the reader's columns: in
  * `of`, in `time`, or for its event. */
-enum counter_role { COUNTER_READS_OF = 1, COUNTER_READS_TIME = 2, COUNTER_READS_EVENT = 4 };
+enum counter_role {
+    COUNTER_READS_OF = 1,
+    COUNTER_READS_TIME = 2,
+    COUNTER_READS_EVENT = 4
+};
 unsigned counter_reader_roles(const struct counter_reader *r, size_t i, size_t column);
 /* Whether its event reads a column of the event log data->joins[join]. */
 bool counter_reader_reads_log(const struct counter_reader *r, size_t i, size_t join);
 
 struct counter_reading;
-enum status counter_reading_create(const struct counter_reader *r, struct counter_reading **out,
+enum status counter_reading_create(const struct counter_reader *r,
+                                   struct counter_reading **out,
                                    struct error *err) MUST_USE;
 void counter_reading_destroy(struct counter_reading *x);
 
@@ -50,16 +56,17 @@ void counter_reading_begin(struct counter_reading *x, const struct raw_field *fi
 
 /* What it points to is valid until the next row begins. */
 struct counter_row {
-    uint64_t key;          /* 0: the row lacks its time or a value of `of`, and has no value */
+    uint64_t key; /* 0: the row lacks its time or a value of `of`, and has no value */
     const uint64_t *parts; /* [of.n] of the key */
-    struct counter_event event; /* `time` is the row's; `known` is NaN if it gives no event */
+    struct counter_event
+        event; /* `time` is the row's; `known` is NaN if it gives no event */
 };
 /* These return ST_DATA for a bad row. The first reads the key and the time, and leaves no event.
  * The second adds the event to such a row. */
-enum status counter_read_query(struct counter_reading *x, size_t i, struct counter_row *out,
-                               struct error *err) MUST_USE;
-enum status counter_read_event(struct counter_reading *x, size_t i, struct counter_row *row,
-                               struct error *err) MUST_USE;
+enum status counter_read_query(struct counter_reading *x, size_t i,
+                               struct counter_row *out, struct error *err) MUST_USE;
+enum status counter_read_event(struct counter_reading *x, size_t i,
+                               struct counter_row *row, struct error *err) MUST_USE;
 /* Reads the key alone, which a row has even without its time. It is 0 without a value of `of`. */
 enum status counter_read_key(struct counter_reading *x, size_t i, uint64_t *key,
                              struct error *err) MUST_USE;

@@ -17,9 +17,9 @@
 enum {
     RECORD_ALIGNMENT = 8,
     KEYS_AT_ONCE = 256,
-    ROWS_AHEAD = 12,      /* whose records are fetched into the cache */
-    SHORT_RUN = 16,       /* rows that are sorted by insertion */
-    MOVES_PER_EVENT = 8   /* before sorting by insertion gives up */
+    ROWS_AHEAD = 12,    /* whose records are fetched into the cache */
+    SHORT_RUN = 16,     /* rows that are sorted by insertion */
+    MOVES_PER_EVENT = 8 /* before sorting by insertion gives up */
 };
 
 struct stored_event {
@@ -120,8 +120,8 @@ bool counter_rows_are_valid(struct counter_family family, struct text set)
     return true;
 }
 
-void counter_rows_first_events(struct counter_family family, size_t counter, struct text set,
-                               struct counter_first_events *first)
+void counter_rows_first_events(struct counter_family family, size_t counter,
+                               struct text set, struct counter_first_events *first)
 {
     assert(family.counters[counter]->kind == COUNTER_MEAN);
     for (size_t at = 0; at < set.n; at += record_at(set, at)->size) {
@@ -196,7 +196,8 @@ static enum status find_groups(struct rows_run *run, struct text set, uint32_t *
 static enum status sort_by_group(struct rows_run *run, struct text set, struct error *err)
 {
     uint32_t *groups;
-    ARENA_WITH(mem_array, &run->arena, groups, set.n / bytes_before_ids(run->spec->family));
+    ARENA_WITH(mem_array, &run->arena, groups,
+               set.n / bytes_before_ids(run->spec->family));
     TRY(arena_status(&run->arena, "the rows of counters", err));
     TRY(find_groups(run, set, groups, err));
     ARENA_WITH(mem_array, &run->arena, run->rows, run->n_rows);
@@ -234,7 +235,8 @@ static void sort_by_time(struct timed_row *v, size_t n, struct timed_row *spare)
     if (v[half - 1].time <= v[half].time) return;
     memcpy(spare, v, half * sizeof *v);
     for (size_t left = 0, right = half, to = 0; left < half; to++)
-        v[to] = right < n && v[right].time < spare[left].time ? v[right++] : spare[left++];
+        v[to] =
+            right < n && v[right].time < spare[left].time ? v[right++] : spare[left++];
 }
 
 /* In the order of their rows, events are out of place only by ties and late events. */
@@ -245,7 +247,8 @@ static void sort_events(struct counter_event *v, size_t n)
         if (v[i - 1].known < v[i].known) continue;
         const struct counter_event e = v[i];
         size_t k = i;
-        for (; k && counter_events_compare(&v[k - 1], &e) > 0; k--, moves++) v[k] = v[k - 1];
+        for (; k && counter_events_compare(&v[k - 1], &e) > 0; k--, moves++)
+            v[k] = v[k - 1];
         v[k] = e;
     }
     if (i < n) qsort(v, n, sizeof *v, counter_events_compare);
@@ -280,15 +283,16 @@ static void fetch_ahead(const struct rows_run *run, const struct timed_row *row)
     __builtin_prefetch(bytes + bytes_before_ids(run->spec->family) - 1);
 }
 
-static enum status gather_events(struct rows_run *run, const struct timed_row *rows, size_t n,
-                                 struct error *err)
+static enum status gather_events(struct rows_run *run, const struct timed_row *rows,
+                                 size_t n, struct error *err)
 {
     const struct counter_family family = run->spec->family;
     for (size_t i = 0; i < family.n; i++) {
         struct counter_lane *lane = &run->lanes[i];
         TRY(ARRAY_NEED(lane->events, lane->capacity, n, "the events of a group", err));
         lane->n_events = 0;
-        lane->group = (struct counter_group){i, lane->seed, counter_record_parts(rows->record)};
+        lane->group =
+            (struct counter_group){i, lane->seed, counter_record_parts(rows->record)};
         for (size_t k = 0; k < n_parts(family); k++)
             lane->group.key = counter_key_add_part(lane->group.key, lane->group.parts[k]);
     }
@@ -301,10 +305,12 @@ static enum status gather_events(struct rows_run *run, const struct timed_row *r
     return ST_OK;
 }
 
-static struct text state_before(const struct rows_run *run, const struct counter_lane *lane)
+static struct text state_before(const struct rows_run *run,
+                                const struct counter_lane *lane)
 {
     const struct counter_rows_spec *spec = run->spec;
-    return spec->find_state ? spec->find_state(spec->arg, &lane->group) : (struct text){0};
+    return spec->find_state ? spec->find_state(spec->arg, &lane->group)
+                            : (struct text){0};
 }
 
 static enum status find_values(struct rows_run *run, double time, struct error *err)
@@ -312,15 +318,16 @@ static enum status find_values(struct rows_run *run, double time, struct error *
     const struct counter_rows_spec *spec = run->spec;
     for (size_t i = 0; i < spec->family.n; i++) {
         const struct counter_cfg *cfg = spec->family.counters[i];
-        double prior =
-            counter_learns_prior(cfg) ? counter_prior(cfg, spec->priors[i], time) : cfg->prior;
+        double prior = counter_learns_prior(cfg)
+                           ? counter_prior(cfg, spec->priors[i], time)
+                           : cfg->prior;
         TRY(counter_walk_value(&run->lanes[i].walk, time, prior, &run->values[i], err));
     }
     return ST_OK;
 }
 
-static enum status give_values(struct rows_run *run, const struct timed_row *rows, size_t n,
-                               struct error *err)
+static enum status give_values(struct rows_run *run, const struct timed_row *rows,
+                               size_t n, struct error *err)
 {
     const struct counter_rows_spec *spec = run->spec;
     double valued = NAN; /* the time that run->values are for */
@@ -343,12 +350,12 @@ static enum status give_states(struct rows_run *run, struct error *err)
     const struct counter_rows_spec *spec = run->spec;
     for (size_t i = 0; i < spec->family.n; i++) {
         struct counter_lane *lane = &run->lanes[i];
-        const struct counter_addition add = {lane->events, lane->n_events, lane->group.parts,
-                                             spec->horizon};
+        const struct counter_addition add = {lane->events, lane->n_events,
+                                             lane->group.parts, spec->horizon};
         if (!add.n) continue;
         buffer_clear(&run->state);
-        TRY(counter_state_add(&lane->walk, spec->family.counters[i], state_before(run, lane),
-                              &add, &run->state, err));
+        TRY(counter_state_add(&lane->walk, spec->family.counters[i],
+                              state_before(run, lane), &add, &run->state, err));
         TRY(spec->take_state(spec->arg, &lane->group,
                              (struct text){run->state.text, run->state.n}, err));
     }

@@ -62,8 +62,8 @@ struct counter_rows_spec {
     /* Takes the new state of a group that has events in the set, valid during the call. It comes
      * after the group's values, and find_state() is asked again before it. NULL: no states are
      * worked out. */
-    enum status (*take_state)(void *arg, const struct counter_group *group, struct text state,
-                              struct error *err);
+    enum status (*take_state)(void *arg, const struct counter_group *group,
+                              struct text state, struct error *err);
     double horizon; /* of struct counter_addition */
     void *arg;
 };
@@ -76,8 +76,8 @@ enum status counter_rows_run(const struct counter_rows_spec *spec, struct text s
 
 /* Adds the events that a set has for one counter to the first events of its prior. */
 struct counter_first_events;
-void counter_rows_first_events(struct counter_family family, size_t counter, struct text set,
-                               struct counter_first_events *first);
+void counter_rows_first_events(struct counter_family family, size_t counter,
+                               struct text set, struct counter_first_events *first);
 
 /* Whether untrusted bytes are a set of this family. */
 bool counter_rows_are_valid(struct counter_family family, struct text set);

@@ -25,7 +25,8 @@ static size_t n_buckets(const struct counter_cfg *cfg, const struct counter_head
     return cfg->window > 0 ? head->n_folded : 0;
 }
 
-static uint64_t bytes_before_ids(const struct counter_cfg *cfg, const struct counter_head *head)
+static uint64_t bytes_before_ids(const struct counter_cfg *cfg,
+                                 const struct counter_head *head)
 {
     return sizeof *head + counter_n_parts(cfg) * sizeof(uint64_t) +
            n_buckets(cfg, head) * sizeof(struct counter_bucket) +
@@ -47,7 +48,8 @@ struct counter_layout counter_layout_of(const struct counter_cfg *cfg, struct te
 
 /* ---- making states ---- */
 
-static void add_parts(const struct counter_cfg *cfg, const uint64_t *parts, struct buffer *out)
+static void add_parts(const struct counter_cfg *cfg, const uint64_t *parts,
+                      struct buffer *out)
 {
     for (size_t k = 0; k < counter_n_parts(cfg); k++) {
         uint64_t part = parts ? parts[k] : 0;
@@ -84,7 +86,8 @@ enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *
         if (add->events[i].time > latest) latest = add->events[i].time;
     double before = fmin(latest, add->horizon);
     counter_walk_begin(w, cfg, state, add->events, add->n);
-    counter_walk_fold(w, counter_remembers_value(cfg) ? nextafter(before, INFINITY) : before);
+    counter_walk_fold(w, counter_remembers_value(cfg) ? nextafter(before, INFINITY)
+                                                      : before);
 
     size_t n_pending = (size_t)(w->events_end - w->events);
     if (w->pending) n_pending += (size_t)(w->pending_end - w->pending);
@@ -100,15 +103,18 @@ enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *
     buffer_add(out, w->buckets, n_buckets(cfg, &head) * sizeof *w->buckets);
     add_pending(w, out);
     add_ids(w, out);
-    return out->failed || w->ids.failed ? mem_error(err, "a counter's state", out->n) : ST_OK;
+    return out->failed || w->ids.failed ? mem_error(err, "a counter's state", out->n)
+                                        : ST_OK;
 }
 
-void counter_state_of_released(const struct counter_cfg *cfg, struct counter_released group,
-                               struct buffer *out)
+void counter_state_of_released(const struct counter_cfg *cfg,
+                               struct counter_released group, struct buffer *out)
 {
     assert(counter_is_plain(cfg) && group.n > 0);
-    const struct counter_head head = {
-        .latest = group.last, .last = group.last, .n = (double)group.n, .sum = group.value};
+    const struct counter_head head = {.latest = group.last,
+                                      .last = group.last,
+                                      .n = (double)group.n,
+                                      .sum = group.value};
     buffer_add(out, &head, sizeof head);
     add_parts(cfg, NULL, out);
 }
@@ -168,10 +174,12 @@ static bool is_head_valid(const struct counter_cfg *cfg, const struct counter_he
     bool is_sum_valid =
         isfinite(head->sum) || (cfg->gives == COUNTER_SECONDS && isnan(head->sum));
     return head->n_folded <= most_folded && isfinite(head->latest) &&
-           head->last < (double)INFINITY && isfinite(head->n) && head->n >= 0 && is_sum_valid;
+           head->last < (double)INFINITY && isfinite(head->n) && head->n >= 0 &&
+           is_sum_valid;
 }
 
-bool counter_state_is_valid(const struct counter_cfg *cfg, uint64_t key, struct text state)
+bool counter_state_is_valid(const struct counter_cfg *cfg, uint64_t key,
+                            struct text state)
 {
     if (!state.n) return true;
     if ((uintptr_t)state.s % STATE_ALIGNMENT || state.n % STATE_ALIGNMENT) return false;
@@ -182,7 +190,8 @@ bool counter_state_is_valid(const struct counter_cfg *cfg, uint64_t key, struct 
     if (head->is_prior || !is_head_valid(cfg, head)) return false;
     if (bytes_before_ids(cfg, head) > state.n) return false;
     const struct counter_layout l = counter_layout_of(cfg, state);
-    uint64_t n_ids = cfg->kind == COUNTER_LIST ? (uint64_t)head->n_folded + head->n_pending : 0;
+    uint64_t n_ids =
+        cfg->kind == COUNTER_LIST ? (uint64_t)head->n_folded + head->n_pending : 0;
     return are_buckets_valid(l.buckets, n_buckets(cfg, head)) &&
            are_pending_valid(l.pending, head->n_pending) && are_ids_valid(l.ids, n_ids);
 }

@@ -38,8 +38,9 @@ int counter_events_compare(const void *a, const void *b);
 /* ---- values ---- */
 
 struct counter_value {
-    double number;     /* NaN: missing, or a list */
-    struct text items; /* of a list, the oldest first; read them with counter_items_next() */
+    double number; /* NaN: missing, or a list */
+    struct text
+        items; /* of a list, the oldest first; read them with counter_items_next() */
     size_t n_items;
     /* The lists of one walk are stretches of one series of ids. These tell the byte at which this
      * list ends in that series, and whether the walk has given a list before. */
@@ -111,15 +112,16 @@ struct counter_released {
 };
 /* Appends its state. The counter is plain. The parts of the key are not known, so such a group
  * with several `of` has no part until it gets a row. */
-void counter_state_of_released(const struct counter_cfg *cfg, struct counter_released group,
-                               struct buffer *out);
+void counter_state_of_released(const struct counter_cfg *cfg,
+                               struct counter_released group, struct buffer *out);
 /* Adds `seconds` to all times of a state, in place. A window moves by whole steps. */
 void counter_state_move(const struct counter_cfg *cfg, void *state, double seconds);
 
 /* ---- looking at states ---- */
 
 /* Whether untrusted bytes are safe for all functions here and in prior.h. */
-bool counter_state_is_valid(const struct counter_cfg *cfg, uint64_t key, struct text state);
+bool counter_state_is_valid(const struct counter_cfg *cfg, uint64_t key,
+                            struct text state);
 
 /* The time of the latest row that gave an event, and the time at which the latest folded event
  * became known. They are -INFINITY if there is none. */

@@ -103,7 +103,8 @@ static void fold_in_window(struct counter_walk *w, const struct counter_event *e
     while (i && w->buckets[i - 1].step > step) i--;
     if (!i || w->buckets[i - 1].step < step) {
         assert(w->n_folded <= COUNTER_WINDOW_STEPS);
-        memmove(w->buckets + i + 1, w->buckets + i, (w->n_folded++ - i) * sizeof *w->buckets);
+        memmove(w->buckets + i + 1, w->buckets + i,
+                (w->n_folded++ - i) * sizeof *w->buckets);
         w->buckets[i++] = (struct counter_bucket){.step = step};
     }
     w->buckets[i - 1].n += 1;
@@ -129,7 +130,8 @@ static void fold_with_half_life(struct counter_walk *w, const struct counter_eve
     double kept = decay(w, e->known - w->last);
     double weight = decay(w, w->last - e->known);
     w->n = w->n * kept + weight;
-    w->sum = w->sum * kept + weight * e->number + 0.0; /* never -0, as in an empty state */
+    w->sum =
+        w->sum * kept + weight * e->number + 0.0; /* never -0, as in an empty state */
 }
 
 /* ---- counts, seconds and sessions ---- */
@@ -188,7 +190,8 @@ bool counter_walk_next(struct counter_walk *w, double before, struct counter_eve
     bool has_event = w->events != w->events_end && w->events->known < before;
     if (w->pending != w->pending_end && w->pending->known < before) {
         struct text rest = w->pending_ids;
-        *out = (struct counter_event){.known = w->pending->known, .number = w->pending->number};
+        *out = (struct counter_event){.known = w->pending->known,
+                                      .number = w->pending->number};
         if (w->cfg->kind == COUNTER_LIST) out->id = counter_items_next(&rest);
         if (!has_event || counter_events_compare(out, w->events) <= 0) {
             w->pending++;
@@ -202,7 +205,8 @@ bool counter_walk_next(struct counter_walk *w, double before, struct counter_eve
 
 void counter_walk_fold(struct counter_walk *w, double before)
 {
-    for (struct counter_event e; w->pending != w->pending_end && counter_walk_next(w, before, &e);)
+    for (struct counter_event e;
+         w->pending != w->pending_end && counter_walk_next(w, before, &e);)
         fold(w, &e);
     while (w->events != w->events_end && w->events->known < before) fold(w, w->events++);
 }

@@ -16,14 +16,16 @@ static bool lists_same_files(const struct source_cfg *a, const struct source_cfg
     return a->files.n == b->files.n && (!is_stream || a->command.v == b->command.v);
 }
 
-size_t counter_earlier_sources(const struct data_cfg *data, const struct source_cfg *source,
+size_t counter_earlier_sources(const struct data_cfg *data,
+                               const struct source_cfg *source,
                                const struct source_cfg *out[COUNTER_MOST_EARLIER])
 {
     const struct source_cfg *const order[COUNTER_MOST_EARLIER] = {&data->train,
                                                                   &data->valid.source};
     size_t n = 0;
     if (!data->n_counters || data->eval_counters != EVAL_COUNTERS_CONTINUED) return 0;
-    for (size_t i = 0; i < COUNTER_MOST_EARLIER && !lists_same_files(source, order[i]); i++)
+    for (size_t i = 0; i < COUNTER_MOST_EARLIER && !lists_same_files(source, order[i]);
+         i++)
         if (order[i]->files.n) out[n++] = order[i];
     return n;
 }
@@ -39,7 +41,8 @@ static enum status note_file(struct text_set *seen, const char *path, bool *is_n
     *is_new = true;
     if (!strcmp(path, SOURCE_STREAM) || stat(path, &info) != 0) return ST_OK;
     const uint64_t identity[] = {(uint64_t)info.st_dev, (uint64_t)info.st_ino};
-    if (text_set_add(seen, (struct text){(const char *)identity, sizeof identity}) == SET_NONE)
+    if (text_set_add(seen, (struct text){(const char *)identity, sizeof identity}) ==
+        SET_NONE)
         return mem_error(err, "input files", sizeof identity);
     *is_new = seen->n > before;
     return ST_OK;
@@ -47,25 +50,28 @@ static enum status note_file(struct text_set *seen, const char *path, bool *is_n
 
 /* The list has the numbers of files and of ranges, the ranges of the new files, and the path of
  * every file with its zero. */
-static enum status pack_ranges(struct raw_ranges *r, struct text_set *seen, struct buffer *out,
-                               struct error *err)
+static enum status pack_ranges(struct raw_ranges *r, struct text_set *seen,
+                               struct buffer *out, struct error *err)
 {
     uint64_t counts[] = {r->n_files, 0}, file = UINT64_MAX;
     bool is_new = false;
     for (size_t i = 0; i < r->n; i++) {
-        if (r->v[i].file != file) TRY(note_file(seen, r->files[r->v[i].file], &is_new, err));
+        if (r->v[i].file != file)
+            TRY(note_file(seen, r->files[r->v[i].file], &is_new, err));
         file = r->v[i].file;
         r->v[i].unhashed = true;
         if (is_new) r->v[counts[1]++] = r->v[i];
     }
     buffer_add(out, counts, sizeof counts);
     buffer_add(out, r->v, counts[1] * sizeof *r->v);
-    for (size_t i = 0; i < r->n_files; i++) buffer_add(out, r->files[i], strlen(r->files[i]) + 1);
+    for (size_t i = 0; i < r->n_files; i++)
+        buffer_add(out, r->files[i], strlen(r->files[i]) + 1);
     return ST_OK;
 }
 
-static enum status make_list(const struct counter_history *h, const struct source_cfg *source,
-                             struct text_set *seen, struct buffer *out, struct error *err)
+static enum status make_list(const struct counter_history *h,
+                             const struct source_cfg *source, struct text_set *seen,
+                             struct buffer *out, struct error *err)
 {
     struct raw_ranges ranges;
     TRY(raw_ranges_list(source, h->whole_files ? UINT64_MAX : 0, &ranges, err));
@@ -98,7 +104,8 @@ static enum status take_list(struct source_scan *s, const struct raw_assignment 
     uint64_t *counts = (void *)s->list.text;
     struct raw_ranges *r = &s->ranges;
     size_t *own, n_own = 0;
-    *r = (struct raw_ranges){.n_files = counts[0], .v = (void *)(counts + 2), .n = counts[1]};
+    *r = (struct raw_ranges){
+        .n_files = counts[0], .v = (void *)(counts + 2), .n = counts[1]};
     ARENA_ARRAY(&s->arena, r->files, r->n_files + 1);
     ARENA_ARRAY(&s->arena, s->cut, r->n_files + 1);
     ARENA_ARRAY(&s->arena, own, r->n + 1);
@@ -106,14 +113,17 @@ static enum status take_list(struct source_scan *s, const struct raw_assignment 
     const char *path = (const char *)(r->v + r->n);
     for (size_t i = 0; i < r->n_files; i++, path += strlen(path) + 1) r->files[i] = path;
     for (size_t i = 0; i < r->n; i++)
-        if ((r->v[i].one_process ? 0 : i % team_size(team)) == team_self(team)) own[n_own++] = i;
-    s->assignment = (struct raw_assignment){team, r, own, n_own, tell_progress, (void *)counted};
+        if ((r->v[i].one_process ? 0 : i % team_size(team)) == team_self(team))
+            own[n_own++] = i;
+    s->assignment =
+        (struct raw_assignment){team, r, own, n_own, tell_progress, (void *)counted};
     return ST_OK;
 }
 
-static enum status scan_source(const struct counter_history *h, const struct source_cfg *source,
-                               struct text_set *seen, struct counter_records *records,
-                               bool *is_cut, struct error *err)
+static enum status scan_source(const struct counter_history *h,
+                               const struct source_cfg *source, struct text_set *seen,
+                               struct counter_records *records, bool *is_cut,
+                               struct error *err)
 {
     const struct team *team = h->counted->team;
     struct source_scan s = {0};
@@ -133,8 +143,9 @@ static enum status scan_source(const struct counter_history *h, const struct sou
     return st;
 }
 
-enum status counter_history_scan(const struct counter_history *h, struct counter_records *records,
-                                 bool *is_cut, struct error *err)
+enum status counter_history_scan(const struct counter_history *h,
+                                 struct counter_records *records, bool *is_cut,
+                                 struct error *err)
 {
     const struct raw_ranges *counted = h->counted->all;
     struct text_set seen = {0};

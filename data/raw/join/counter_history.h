@@ -7,7 +7,8 @@
 
 enum { COUNTER_MOST_EARLIER = 2 };
 /* Gives the sources from which the counters of a source go on, and returns their number. */
-size_t counter_earlier_sources(const struct data_cfg *data, const struct source_cfg *source,
+size_t counter_earlier_sources(const struct data_cfg *data,
+                               const struct source_cfg *source,
                                const struct source_cfg *out[COUNTER_MOST_EARLIER]);
 
 struct counter_history {
@@ -22,7 +23,8 @@ struct counter_history {
 };
 /* Scans each file of the sources that is not counted already, under whatever name. Collective.
  * *is_cut tells all members that a file was cut (raw_range_end), so that the records are wrong. */
-enum status counter_history_scan(const struct counter_history *h, struct counter_records *records,
-                                 bool *is_cut, struct error *err) MUST_USE;
+enum status counter_history_scan(const struct counter_history *h,
+                                 struct counter_records *records, bool *is_cut,
+                                 struct error *err) MUST_USE;
 
 #endif

@@ -41,12 +41,13 @@ enum status counter_lines_begin_range(struct counter_lines *l, const char *file,
     return ST_OK;
 }
 
-enum status counter_lines_add(struct counter_lines *l, uint64_t line, const struct error *fault,
-                              struct error *err)
+enum status counter_lines_add(struct counter_lines *l, uint64_t line,
+                              const struct error *fault, struct error *err)
 {
     struct stored_line stored = {line & (UINT64_MAX >> 8), 0};
     if (fault && l->n_faults < BAD_ROWS_SHOWN) l->faults[l->n_faults] = *fault;
-    if (fault) stored.fault = (uint8_t)(++l->n_faults < OTHER_FAULT ? l->n_faults : OTHER_FAULT);
+    if (fault)
+        stored.fault = (uint8_t)(++l->n_faults < OTHER_FAULT ? l->n_faults : OTHER_FAULT);
     TRY(spool_add(&l->spool, l->n_rows / PAGE_ROWS, &stored, sizeof stored, err));
     l->ranges[l->n_ranges - 1].to = ++l->n_rows;
     return ST_OK;
@@ -66,15 +67,17 @@ void counter_lines_finish(struct counter_lines *l)
 
 /* ---- finding ---- */
 
-static enum status find_range(const struct counter_lines *l, struct counter_lines_cursor *c,
-                              const struct raw_row *row, struct error *err)
+static enum status find_range(const struct counter_lines *l,
+                              struct counter_lines_cursor *c, const struct raw_row *row,
+                              struct error *err)
 {
     const struct range_rows key = {.file = row->file, .begin = row->range->begin};
     const struct range_rows *found =
-        l->n_ranges ? bsearch(&key, l->ranges, l->n_ranges, sizeof key, compare_ranges) : NULL;
+        l->n_ranges ? bsearch(&key, l->ranges, l->n_ranges, sizeof key, compare_ranges)
+                    : NULL;
     if (!found) {
-        error_set(err, ST_NOINPUT, "%s: the file appeared after the counters were computed",
-                  row->file);
+        error_set(err, ST_NOINPUT,
+                  "%s: the file appeared after the counters were computed", row->file);
         return error_hint(err, ST_NOINPUT, "run the command again");
     }
     c->file = row->file;
@@ -108,7 +111,8 @@ static const char *fault_of(const struct counter_lines *l, struct stored_line st
 }
 
 /* A binary search that first tries the row after the previous hit. */
-enum status counter_lines_find(const struct counter_lines *l, struct counter_lines_cursor *cursor,
+enum status counter_lines_find(const struct counter_lines *l,
+                               struct counter_lines_cursor *cursor,
                                const struct raw_row *row, struct counted_line *out,
                                struct error *err)
 {

@@ -68,14 +68,15 @@ static enum status take_values(void *arg, const struct counter_record *row,
     return spec->take_values(spec->arg, row, values, err);
 }
 
-static enum status take_state(void *arg, const struct counter_group *group, struct text state,
-                              struct error *err)
+static enum status take_state(void *arg, const struct counter_group *group,
+                              struct text state, struct error *err)
 {
     struct pieces *p = arg;
     struct buffer *kept = &p->after.states[group->counter];
     if (is_carried(p, &p->before, group)) buffer_clear(&p->before.states[group->counter]);
     if (!is_carried(p, &p->after, group))
-        return p->spec->take_state ? p->spec->take_state(p->spec->arg, group, state, err) : ST_OK;
+        return p->spec->take_state ? p->spec->take_state(p->spec->arg, group, state, err)
+                                   : ST_OK;
     p->after.keys[group->counter] = group->key;
     buffer_add(kept, state.s, state.n);
     return kept->failed ? mem_error(err, "a counter's state", state.n) : ST_OK;
@@ -94,7 +95,8 @@ static enum status settle(struct pieces *p, struct error *err)
             p->after.states[i] = left;
             p->after.keys[i] = group.key;
         } else if (left.n && spec->take_state) {
-            TRY(spec->take_state(spec->arg, &group, (struct text){left.text, left.n}, err));
+            TRY(spec->take_state(spec->arg, &group, (struct text){left.text, left.n},
+                                 err));
         }
         buffer_clear(&p->before.states[i]);
     }
@@ -130,7 +132,8 @@ static enum status run_equal_rows(struct pieces *p, const struct spool *spool, s
         struct text set;
         TRY(spool_read_chunk(spool, bin, chunk, &p->room, &set, err));
         for (size_t first = 0, end = 0; first < set.n; first = end) {
-            while (end < set.n && end - first < p->piece_bytes) end += record_at(set, end)->size;
+            while (end < set.n && end - first < p->piece_bytes)
+                end += record_at(set, end)->size;
             TRY(run_piece(p, (struct text){set.s + first, end - first}, err));
         }
     }
@@ -209,8 +212,8 @@ static enum status divide(struct pieces *p, const struct spool *spool, size_t bi
 }
 
 /* Each level of division has half the memory of the one above it. */
-static enum status run_bin(struct pieces *p, struct spool *spool, size_t bin, uint64_t memory,
-                           struct error *err)
+static enum status run_bin(struct pieces *p, struct spool *spool, size_t bin,
+                           uint64_t memory, struct error *err)
 {
     struct text set;
     if (spool_bytes(spool, bin) <= p->piece_bytes) {
@@ -265,8 +268,9 @@ enum status counter_pieces_run(const struct counter_rows_spec *spec, struct spoo
     assert(!spec->find_state && isinf(spec->horizon));
     struct pieces p = {.spec = spec, .piece_bytes = memory / MEMORY_PARTS};
     if (p.piece_bytes < LEAST_PIECE_BYTES) p.piece_bytes = LEAST_PIECE_BYTES;
-    enum status st = spool_bytes(spool, bin) <= p.piece_bytes ? run_whole(&p, spool, bin, err)
-                                                              : run_divided(&p, spool, bin, err);
+    enum status st = spool_bytes(spool, bin) <= p.piece_bytes
+                         ? run_whole(&p, spool, bin, err)
+                         : run_divided(&p, spool, bin, err);
     spool_drop(spool, bin);
     buffer_close(&p.room);
     arena_close(&p.arena);

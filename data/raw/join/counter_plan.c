@@ -39,8 +39,8 @@ enum status counter_plan_open(const struct data_cfg *data, const size_t *which, 
             out->which[out->n] = which[k];
             out->asked[out->n++] = k;
         }
-        out->families[out->n_families++] =
-            (struct planned_family){{out->counters + first, out->n - first}, first, n_lists};
+        out->families[out->n_families++] = (struct planned_family){
+            {out->counters + first, out->n - first}, first, n_lists};
     }
     return ST_OK;
 }

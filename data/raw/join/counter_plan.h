@@ -30,14 +30,15 @@ void counter_plan_close(struct counter_plan *plan);
 
 /* The shares of data.join_memory, in 16ths. */
 enum counter_memory {
-    MEMORY_OF_RECORDS = 4,  /* of the rows whose groups this member has */
-    MEMORY_OF_PIECES = 4,   /* the records that are being worked on */
-    MEMORY_OF_VALUES = 4,   /* of the rows that this member has read */
-    MEMORY_OF_ITEMS = 2,    /* the ids that their lists share */
-    MEMORY_OF_LINES = 1,    /* the numbers of their lines */
+    MEMORY_OF_RECORDS = 4, /* of the rows whose groups this member has */
+    MEMORY_OF_PIECES = 4,  /* the records that are being worked on */
+    MEMORY_OF_VALUES = 4,  /* of the rows that this member has read */
+    MEMORY_OF_ITEMS = 2,   /* the ids that their lists share */
+    MEMORY_OF_LINES = 1,   /* the numbers of their lines */
     MEMORY_OF_MESSAGES = 1
 };
-static inline uint64_t counter_memory(const struct counter_plan *plan, enum counter_memory share)
+static inline uint64_t counter_memory(const struct counter_plan *plan,
+                                      enum counter_memory share)
 {
     return plan->data->join_memory / 16 * share;
 }

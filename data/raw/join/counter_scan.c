@@ -27,8 +27,8 @@ struct scan {
     double range_done;
 };
 
-enum status counter_records_open(const struct counter_plan *plan, struct counter_records *out,
-                                 struct error *err)
+enum status counter_records_open(const struct counter_plan *plan,
+                                 struct counter_records *out, struct error *err)
 {
     *out = (struct counter_records){
         .plan = plan,
@@ -40,7 +40,8 @@ enum status counter_records_open(const struct counter_plan *plan, struct counter
 
 void counter_records_close(struct counter_records *r)
 {
-    for (size_t i = 0; r->first && i < r->plan->n; i++) counter_first_events_close(&r->first[i]);
+    for (size_t i = 0; r->first && i < r->plan->n; i++)
+        counter_first_events_close(&r->first[i]);
     mem_free(r->first);
     r->first = NULL;
     spool_close(&r->spool);
@@ -51,7 +52,8 @@ void counter_records_close(struct counter_records *r)
 static bool is_skipped(const struct scan *s, size_t i)
 {
     for (size_t k = 0; s->spec->skips && k < s->plan->counters[i]->of.n; k++)
-        if (s->spec->skips(s->spec->arg, s->plan->which[i], k, s->rows[i].parts[k])) return true;
+        if (s->spec->skips(s->spec->arg, s->plan->which[i], k, s->rows[i].parts[k]))
+            return true;
     return false;
 }
 
@@ -61,7 +63,8 @@ static enum status read_row(struct scan *s, const struct raw_row *row, struct er
     counter_reading_begin(s->reading, row->fields, row->happened);
     for (size_t k = 0; k < s->plan->n_families; k++) {
         const struct planned_family *f = &s->plan->families[k];
-        struct counter_row query; /* a record has the key of the family's first counter alone */
+        struct counter_row
+            query; /* a record has the key of the family's first counter alone */
         TRY(counter_read_query(s->reading, f->first, &query, err));
         for (size_t i = f->first; i < f->first + f->family.n; i++) {
             s->rows[i] = query;
@@ -73,7 +76,8 @@ static enum status read_row(struct scan *s, const struct raw_row *row, struct er
 
 /* Removes the events that must not count, and notes the others for the priors. Returns whether the
  * family has any left. */
-static bool choose_events(struct scan *s, const struct planned_family *f, bool is_repeated)
+static bool choose_events(struct scan *s, const struct planned_family *f,
+                          bool is_repeated)
 {
     bool has_events = false;
     for (size_t i = f->first; i < f->first + f->family.n; i++) {
@@ -100,7 +104,8 @@ static enum status send_records(struct scan *s, uint64_t tag, bool is_repeated,
         if (!choose_events(s, f, is_repeated) && tag == COUNTER_NO_TAG) continue;
         /* The upper half of the key chooses the member, and the middle of it the bin. */
         uint64_t bin = k * COUNTER_BINS + (rows->key >> 24) % COUNTER_BINS;
-        struct buffer *out = record_exchange_to(&s->exchange, (rows->key >> 32) * n_members >> 32);
+        struct buffer *out =
+            record_exchange_to(&s->exchange, (rows->key >> 32) * n_members >> 32);
         buffer_add(out, &bin, sizeof bin);
         counter_record_add(f->family, rows, tag, out);
         TRY(record_exchange_sent(&s->exchange, err));
@@ -138,7 +143,8 @@ static enum status take_records(void *arg, UNUSED size_t from, struct text bytes
 
 /* The first file decides which counters are computed. A later file with a column of
  * such a name is an error, because its values would be silently replaced. */
-static enum status check_later_file(const struct scan *s, const char *file, struct error *err)
+static enum status check_later_file(const struct scan *s, const char *file,
+                                    struct error *err)
 {
     struct source_cfg one = *s->spec->source;
     one.files = (struct list_cfg){&file, 1, one.files.at};
@@ -148,10 +154,11 @@ static enum status check_later_file(const struct scan *s, const char *file, stru
     for (size_t i = 0; st == ST_OK && i < s->plan->n; i++) {
         const char *name = s->plan->counters[i]->name;
         if (raw_names_find(&names, raw_text_of(name)) == SIZE_MAX) continue;
-        error_set(err, ST_DATA,
-                  "%s: has a column '%s', which clashes with the counter of that name; mtps "
-                  "computes the counter because the first file, %s, has no such column",
-                  file, name, s->spec->assignment->all->files[0]);
+        error_set(
+            err, ST_DATA,
+            "%s: has a column '%s', which clashes with the counter of that name; mtps "
+            "computes the counter because the first file, %s, has no such column",
+            file, name, s->spec->assignment->all->files[0]);
         st = error_hint(err, ST_DATA,
                         "either all files must have the counter's column, or none");
     }
@@ -159,8 +166,8 @@ static enum status check_later_file(const struct scan *s, const char *file, stru
     return st;
 }
 
-static enum status tell_progress(struct scan *s, const struct raw_range *range, double done,
-                                 uint64_t rows, struct error *err)
+static enum status tell_progress(struct scan *s, const struct raw_range *range,
+                                 double done, uint64_t rows, struct error *err)
 {
     const struct raw_assignment *a = s->spec->assignment;
     double bytes = (done - s->range_done) * (double)range->bytes;
@@ -168,7 +175,8 @@ static enum status tell_progress(struct scan *s, const struct raw_range *range, 
     return a->progress ? a->progress(a->arg, bytes, rows, err) : ST_OK;
 }
 
-static enum status scan_range(struct scan *s, const struct raw_range *range, struct error *err)
+static enum status scan_range(struct scan *s, const struct raw_range *range,
+                              struct error *err)
 {
     const char *path = s->spec->assignment->all->files[range->file];
     struct counter_lines *lines = s->spec->lines;
@@ -179,11 +187,13 @@ static enum status scan_range(struct scan *s, const struct raw_range *range, str
     for (const struct raw_row *row;;) {
         TRY(raw_next(s->range_reader, &row, err));
         if (!row) break;
-        if (lines && range->file != s->checked_file) TRY(check_later_file(s, row->file, err));
+        if (lines && range->file != s->checked_file)
+            TRY(check_later_file(s, row->file, err));
         s->checked_file = range->file;
         TRY(add_row(s, row, s->repeated[range->file], err));
         if (++s->n_rows % PROGRESS_ROWS == 0)
-            TRY(tell_progress(s, range, raw_range_done(s->range_reader), PROGRESS_ROWS, err));
+            TRY(tell_progress(s, range, raw_range_done(s->range_reader), PROGRESS_ROWS,
+                              err));
     }
     TRY(raw_range_finish(s->range_reader, &end, err));
     s->cut[range->file] |= end.cut;
@@ -196,8 +206,8 @@ static enum status parse_counters(struct scan *s, struct error *err)
 {
     struct raw_columns known;
     TRY(raw_columns_read(s->plan->data, s->spec->source, &known, err));
-    const struct counter_reader_spec spec = {s->plan->data, s->plan->which, s->plan->n, &known,
-                                             s->spec->events_optional};
+    const struct counter_reader_spec spec = {s->plan->data, s->plan->which, s->plan->n,
+                                             &known, s->spec->events_optional};
     enum status st = counter_reader_create(&spec, &s->reader, err);
     raw_columns_close(&known);
     return st == ST_OK ? counter_reading_create(s->reader, &s->reading, err) : st;
@@ -230,7 +240,8 @@ static enum status scan_own_ranges(struct scan *s, struct error *err)
     if (!a->n_own) return ST_OK;
     TRY(find_repeated_files(s, err));
     const char *const *columns = counter_reader_columns(s->reader, &n_columns);
-    TRY(raw_open(&s->data, s->spec->source, columns, NULL, n_columns, &s->ignored, &s->raw, err));
+    TRY(raw_open(&s->data, s->spec->source, columns, NULL, n_columns, &s->ignored,
+                 &s->raw, err));
     TRY(raw_share(s->raw, &s->ignored, &s->range_reader, err));
     for (size_t i = 0; i < a->n_own; i++) TRY(scan_range(s, &a->all->v[a->own[i]], err));
     return ST_OK;
@@ -243,8 +254,8 @@ static void add_cut_files(void *arg, void *state)
     for (size_t i = 0; i < s->spec->assignment->all->n_files; i++) cut[i] |= s->cut[i];
 }
 
-enum status counter_scan(const struct counter_scan_spec *spec, struct counter_records *records,
-                         bool *cut, struct error *err)
+enum status counter_scan(const struct counter_scan_spec *spec,
+                         struct counter_records *records, bool *cut, struct error *err)
 {
     const struct team *team = spec->assignment->team;
     size_t cut_bytes = spec->assignment->all->n_files * sizeof *cut;

@@ -17,12 +17,13 @@ typedef bool counter_skips(void *arg, size_t counter, size_t k, uint64_t part);
 /* What the scans of one or more sources have brought to this member. */
 struct counter_records {
     const struct counter_plan *plan;
-    struct spool spool;                 /* family f has the bins from f * COUNTER_BINS on */
-    struct counter_first_events *first; /* [plan->n] of the rows that this member has read */
-    double latest;                      /* the time of the latest of those, or -INFINITY */
+    struct spool spool; /* family f has the bins from f * COUNTER_BINS on */
+    struct counter_first_events
+        *first;    /* [plan->n] of the rows that this member has read */
+    double latest; /* the time of the latest of those, or -INFINITY */
 };
-enum status counter_records_open(const struct counter_plan *plan, struct counter_records *out,
-                                 struct error *err) MUST_USE;
+enum status counter_records_open(const struct counter_plan *plan,
+                                 struct counter_records *out, struct error *err) MUST_USE;
 void counter_records_close(struct counter_records *r);
 
 struct counter_scan_spec {
@@ -36,7 +37,8 @@ struct counter_scan_spec {
     const double *before; /* without `lines`: only rows before this time count; or NULL */
 };
 /* Collective; `cut` is as in raw_count(). A file that is listed twice gives its events once. */
-enum status counter_scan(const struct counter_scan_spec *spec, struct counter_records *records,
-                         bool *cut, struct error *err) MUST_USE;
+enum status counter_scan(const struct counter_scan_spec *spec,
+                         struct counter_records *records, bool *cut,
+                         struct error *err) MUST_USE;
 
 #endif

@@ -11,7 +11,7 @@
 #include "data/raw/join/spool.h"
 
 enum {
-    MOST_BINS = 1024,     /* that are filled at the same time */
+    MOST_BINS = 1024, /* that are filled at the same time */
     RECORDS_AHEAD = 8,
     LISTS_AHEAD = 3,
     CACHE_LINE_BYTES = 64,
@@ -41,9 +41,9 @@ enum { LIST_CELLS = 3 };
 
 /* The ids of one list counter, between this member and another. */
 struct shared_ids {
-    uint64_t sent;      /* items_end of the last list that went to that member */
-    struct buffer ids;  /* that came from it: packed, or their hashes */
-    size_t n_referred;  /* bytes to which stored lists refer */
+    uint64_t sent;     /* items_end of the last list that went to that member */
+    struct buffer ids; /* that came from it: packed, or their hashes */
+    size_t n_referred; /* bytes to which stored lists refer */
 };
 
 struct counter_values {
@@ -101,7 +101,8 @@ enum status counter_values_create(const struct counter_values_spec *spec,
 void counter_values_destroy(struct counter_values *v)
 {
     if (!v) return;
-    for (size_t i = 0; i < v->spec.plan->n * v->n_members; i++) buffer_close(&v->shared[i].ids);
+    for (size_t i = 0; i < v->spec.plan->n * v->n_members; i++)
+        buffer_close(&v->shared[i].ids);
     mem_free(v->shared);
     spool_close(&v->store);
     buffer_close(&v->record);
@@ -118,8 +119,8 @@ static size_t new_bytes(const struct shared_ids *shared, const struct counter_va
 }
 
 enum status counter_values_send(struct counter_values *v, struct record_exchange *x,
-                                size_t family, uint64_t tag, const struct counter_value *values,
-                                struct error *err)
+                                size_t family, uint64_t tag,
+                                const struct counter_value *values, struct error *err)
 {
     const struct planned_family *f = &v->spec.plan->families[family];
     size_t member = tag >> COUNTER_TAG_ROW_BITS;
@@ -137,7 +138,8 @@ enum status counter_values_send(struct counter_values *v, struct record_exchange
     struct value_record *r = (void *)bytes;
     union value_cell *cell = (void *)(r + 1);
     char *ids = bytes + fixed;
-    *r = (struct value_record){tag & ROW_MASK, family & (UINT64_MAX >> COUNTER_TAG_ROW_BITS), size};
+    *r = (struct value_record){tag & ROW_MASK,
+                               family & (UINT64_MAX >> COUNTER_TAG_ROW_BITS), size};
     memset(ids, 0, size - fixed);
     for (size_t i = 0; i < f->family.n; i++) {
         const struct counter_value *value = &values[i];
@@ -238,7 +240,8 @@ static const struct value_record *record_at(struct text records, size_t at)
     return (const void *)(records.s + at);
 }
 
-enum status counter_values_take(void *arg, size_t from, struct text bytes, struct error *err)
+enum status counter_values_take(void *arg, size_t from, struct text bytes,
+                                struct error *err)
 {
     struct counter_values *v = arg;
     for (size_t at = 0; at < bytes.n; at += record_at(bytes, at)->size) {
@@ -253,8 +256,8 @@ enum status counter_values_take(void *arg, size_t from, struct text bytes, struc
     return ST_OK;
 }
 
-static enum status move_to_blocks(struct counter_values *v, size_t bin, struct spool *blocks,
-                                  struct error *err)
+static enum status move_to_blocks(struct counter_values *v, size_t bin,
+                                  struct spool *blocks, struct error *err)
 {
     for (size_t chunk = 0; chunk < spool_n_chunks(&v->store, bin); chunk++) {
         struct text records;
@@ -303,7 +306,8 @@ static enum status read_block(const struct counter_values *v, size_t index,
     TRY(spool_read(&v->store, index, &b->room, &records, err));
     for (size_t at = 0; at < records.n; at += record_at(records, at)->size) {
         const struct value_record *r = record_at(records, at);
-        if (at + BYTES_AHEAD < records.n) __builtin_prefetch(records.s + at + BYTES_AHEAD);
+        if (at + BYTES_AHEAD < records.n)
+            __builtin_prefetch(records.s + at + BYTES_AHEAD);
         b->records[(size_t)r->row % COUNTER_BLOCK_ROWS * n_families + r->family] = r;
     }
     b->index = index;
@@ -312,7 +316,8 @@ static enum status read_block(const struct counter_values *v, size_t index,
 
 /* *in_record is where the next list that is stored in full begins. */
 static struct counter_value stored_list(const struct counter_values *v, size_t counter,
-                                        const union value_cell *cell, const char **in_record)
+                                        const union value_cell *cell,
+                                        const char **in_record)
 {
     struct counter_value list = {
         .number = NAN, .items = {*in_record, cell[1].bytes}, .n_items = cell->n_items};
@@ -323,7 +328,8 @@ static struct counter_value stored_list(const struct counter_values *v, size_t c
     return list;
 }
 
-static enum status set_fields(const struct counter_values *v, const struct planned_family *f,
+static enum status set_fields(const struct counter_values *v,
+                              const struct planned_family *f,
                               const struct value_record *r, struct counter_cell *cells,
                               struct raw_field *fields, struct error *err)
 {
@@ -332,35 +338,40 @@ static enum status set_fields(const struct counter_values *v, const struct plann
     for (size_t i = f->first; i < f->first + f->family.n; i++) {
         size_t asked = v->spec.plan->asked[i];
         bool is_list = v->spec.plan->counters[i]->kind == COUNTER_LIST;
-        const struct counter_value value = is_list
-                                               ? stored_list(v, i, cell, &in_record)
-                                               : (struct counter_value){.number = cell->number};
+        const struct counter_value value =
+            is_list ? stored_list(v, i, cell, &in_record)
+                    : (struct counter_value){.number = cell->number};
         cell += is_list ? LIST_CELLS : 1;
         if (value.n_items && use_of(v, i) == COLUMN_KEYS)
-            counter_cell_set_keys(&cells[asked], (const void *)value.items.s, value.n_items,
-                                  &fields[asked]);
+            counter_cell_set_keys(&cells[asked], (const void *)value.items.s,
+                                  value.n_items, &fields[asked]);
         else
-            TRY(counter_cell_set(&cells[asked], &value, use_of(v, i), &fields[asked], err));
+            TRY(counter_cell_set(&cells[asked], &value, use_of(v, i), &fields[asked],
+                                 err));
     }
     return ST_OK;
 }
 
 static void fetch(struct text bytes)
 {
-    for (size_t at = 0; at < bytes.n; at += CACHE_LINE_BYTES) __builtin_prefetch(bytes.s + at);
+    for (size_t at = 0; at < bytes.n; at += CACHE_LINE_BYTES)
+        __builtin_prefetch(bytes.s + at);
     if (bytes.n) __builtin_prefetch(bytes.s + bytes.n - 1);
 }
 
 /* The records of a block and the ids of their lists lie anywhere in memory. So the records of a
  * later row are fetched into the cache, and the lists of a nearer one. */
-static void fetch_ahead(const struct counter_values *v, const struct counter_block *b, size_t row)
+static void fetch_ahead(const struct counter_values *v, const struct counter_block *b,
+                        size_t row)
 {
     const struct counter_plan *plan = v->spec.plan;
     if (row + RECORDS_AHEAD >= COUNTER_BLOCK_ROWS) return;
     for (size_t k = 0; k < plan->n_families; k++) {
         const struct planned_family *f = &plan->families[k];
-        const struct value_record *far = b->records[(row + RECORDS_AHEAD) * plan->n_families + k];
-        const struct value_record *near = b->records[(row + LISTS_AHEAD) * plan->n_families + k];
+        const struct value_record *far =
+            b->records[(row + RECORDS_AHEAD) * plan->n_families + k];
+        const struct value_record *near =
+            b->records[(row + LISTS_AHEAD) * plan->n_families + k];
         if (far) fetch((struct text){(const char *)far, fixed_bytes(f)});
         if (!near || !f->n_lists) continue;
         const union value_cell *cell = (const void *)(near + 1);
@@ -382,7 +393,8 @@ enum status counter_values_get(const struct counter_values *v, uint64_t row,
     if (!b->records || b->index != row / COUNTER_BLOCK_ROWS)
         TRY(read_block(v, row / COUNTER_BLOCK_ROWS, b, err));
     fetch_ahead(v, b, row % COUNTER_BLOCK_ROWS);
-    const struct value_record **records = b->records + row % COUNTER_BLOCK_ROWS * plan->n_families;
+    const struct value_record **records =
+        b->records + row % COUNTER_BLOCK_ROWS * plan->n_families;
     for (size_t k = 0; k < plan->n_families; k++) {
         const struct planned_family *f = &plan->families[k];
         if (records[k]) TRY(set_fields(v, f, records[k], cells, fields, err));

@@ -23,13 +23,15 @@ struct counter_values_spec {
 struct counter_values;
 /* All is borrowed, and the team only until counter_values_finish(). */
 enum status counter_values_create(const struct counter_values_spec *spec,
-                                  struct counter_values **out, struct error *err) MUST_USE;
+                                  struct counter_values **out,
+                                  struct error *err) MUST_USE;
 void counter_values_destroy(struct counter_values *v);
 
 /* Sends the values of one family to the member in the row's tag. The exchange gives what it
  * receives to counter_values_take(), with `v` as its argument. */
 enum status counter_values_send(struct counter_values *v, struct record_exchange *x,
-                                size_t family, uint64_t tag, const struct counter_value *values,
+                                size_t family, uint64_t tag,
+                                const struct counter_value *values,
                                 struct error *err) MUST_USE;
 team_take counter_values_take;
 /* Makes the values readable once the exchange has ended. */
@@ -38,7 +40,8 @@ enum status counter_values_finish(struct counter_values *v, struct error *err) M
 /* One reader's block, zeroed at first. */
 struct counter_block {
     size_t index;
-    const struct value_record **records; /* [COUNTER_BLOCK_ROWS][n_families]; NULL: none yet */
+    const struct value_record *
+        *records; /* [COUNTER_BLOCK_ROWS][n_families]; NULL: none yet */
     struct buffer room;
 };
 void counter_block_close(struct counter_block *b);

@@ -46,7 +46,8 @@ struct counting {
 
 static void close_counting(struct counting *g)
 {
-    for (size_t i = 0; g->prior_bytes && i < g->plan->n; i++) buffer_close(&g->prior_bytes[i]);
+    for (size_t i = 0; g->prior_bytes && i < g->plan->n; i++)
+        buffer_close(&g->prior_bytes[i]);
     mem_free(g->prior_bytes);
     mem_free(g->priors);
     counter_records_close(&g->records);
@@ -101,8 +102,8 @@ static enum status send_values(void *arg, const struct counter_record *row,
     return counter_values_send(g->values, &g->exchange, g->family, row->tag, values, err);
 }
 
-static enum status give_state(void *arg, const struct counter_group *group, struct text state,
-                              struct error *err)
+static enum status give_state(void *arg, const struct counter_group *group,
+                              struct text state, struct error *err)
 {
     const struct counting *g = arg;
     size_t counter = g->plan->which[g->plan->families[g->family].first + group->counter];
@@ -114,14 +115,16 @@ static enum status run_families(struct counting *g, struct error *err)
     const struct raw_assignment *a = g->assignment;
     for (g->family = 0; g->family < g->plan->n_families; g->family++) {
         const struct planned_family *f = &g->plan->families[g->family];
-        const struct counter_rows_spec spec = {.family = f->family,
-                                               .priors = g->priors + f->first,
-                                               .take_values = g->values ? send_values : NULL,
-                                               .take_state = g->states ? give_state : NULL,
-                                               .horizon = INFINITY,
-                                               .arg = g};
+        const struct counter_rows_spec spec = {
+            .family = f->family,
+            .priors = g->priors + f->first,
+            .take_values = g->values ? send_values : NULL,
+            .take_state = g->states ? give_state : NULL,
+            .horizon = INFINITY,
+            .arg = g};
         for (size_t bin = 0; bin < COUNTER_BINS; bin++) {
-            TRY(counter_pieces_run(&spec, &g->records.spool, g->family * COUNTER_BINS + bin,
+            TRY(counter_pieces_run(&spec, &g->records.spool,
+                                   g->family * COUNTER_BINS + bin,
                                    counter_memory(g->plan, MEMORY_OF_PIECES), err));
             if (a->progress) TRY(a->progress(a->arg, 0, 0, err));
         }
@@ -146,7 +149,8 @@ static enum status scan_earlier(struct counting *g, struct counter_history *hist
     }
     if (st == ST_NOINPUT)
         error_hint(err, st,
-                   "counters go on from the training files, so those must be there; a bundle that "
+                   "counters go on from the training files, so those must be there; a "
+                   "bundle that "
                    "is exported with --with-counters does not need them");
     return st == ST_OK ? st : error_wrap(err, st, "data.eval_counters: continued");
 }
@@ -171,7 +175,8 @@ static enum status scan_all(struct counting *g, const struct raw_counters_spec *
     return ST_OK;
 }
 
-static enum status compute_values(struct counting *g, const struct raw_counters_spec *spec,
+static enum status compute_values(struct counting *g,
+                                  const struct raw_counters_spec *spec,
                                   struct raw_counters *c, bool *cut, struct error *err)
 {
     const struct team *team = g->assignment->team;
@@ -182,7 +187,8 @@ static enum status compute_values(struct counting *g, const struct raw_counters_
     TRY(scan_all(g, spec, &c->lines, cut, err));
     TRY(find_priors(g, err));
 
-    const struct counter_values_spec values = {&c->plan, team, c->lines.n_rows, spec->uses};
+    const struct counter_values_spec values = {&c->plan, team, c->lines.n_rows,
+                                               spec->uses};
     TRY(team_agree(team, counter_values_create(&values, &c->values, err), err));
     g->values = c->values;
     g->exchange = (struct record_exchange){.team = team,
@@ -201,7 +207,8 @@ enum status raw_counters_create(const struct raw_counters_spec *spec,
 {
     assert(spec->n > 0);
     struct raw_counters *c = mem_zeroed(1, sizeof *c);
-    if (!c) return team_agree(assignment->team, mem_error(err, "counters", sizeof *c), err);
+    if (!c)
+        return team_agree(assignment->team, mem_error(err, "counters", sizeof *c), err);
     struct counting g = {.plan = &c->plan, .assignment = assignment};
     enum status st = compute_values(&g, spec, c, cut, err);
     close_counting(&g);
@@ -235,7 +242,8 @@ void raw_counters_cursor_close(struct raw_counters_cursor *cursor)
     counter_block_close(&cursor->block);
 }
 
-enum status raw_counters_get(const struct raw_counters *c, struct raw_counters_cursor *cursor,
+enum status raw_counters_get(const struct raw_counters *c,
+                             struct raw_counters_cursor *cursor,
                              const struct raw_row *row, struct raw_counters_row *out,
                              struct error *err)
 {
@@ -243,8 +251,8 @@ enum status raw_counters_get(const struct raw_counters *c, struct raw_counters_c
     TRY(counter_lines_find(&c->lines, &cursor->lines, row, &found, err));
     out->fault = found.fault;
     if (found.row != UINT64_MAX)
-        return counter_values_get(c->values, found.row, &cursor->block, out->cells, out->fields,
-                                  err);
+        return counter_values_get(c->values, found.row, &cursor->block, out->cells,
+                                  out->fields, err);
     memset(out->fields, 0, c->plan.n * sizeof *out->fields);
     return ST_OK;
 }
@@ -268,13 +276,13 @@ static enum status compute_states(struct counting *g, struct error *err)
     TRY(find_priors(g, err));
     for (size_t i = 0; i < g->plan->n; i++)
         if (g->priors[i].n)
-            TRY(spec->take(spec->arg, g->plan->which[i], counter_prior_key(g->plan->counters[i]),
-                           g->priors[i], err));
+            TRY(spec->take(spec->arg, g->plan->which[i],
+                           counter_prior_key(g->plan->counters[i]), g->priors[i], err));
     return run_families(g, err);
 }
 
-enum status raw_counters_final_states(const struct raw_counters_states *spec, double *latest,
-                                      struct error *err)
+enum status raw_counters_final_states(const struct raw_counters_states *spec,
+                                      double *latest, struct error *err)
 {
     const struct raw_ranges no_files = {0};
     const struct raw_assignment alone = {.all = &no_files};

@@ -40,12 +40,14 @@ struct raw_counters_cursor {
 void raw_counters_cursor_close(struct raw_counters_cursor *cursor);
 
 struct raw_counters_row {
-    struct counter_cell *cells; /* [n] the caller allocates these two, and closes the cells */
+    struct counter_cell
+        *cells; /* [n] the caller allocates these two, and closes the cells */
     struct raw_field *fields;
     const char *fault; /* why the row is bad, or NULL */
 };
 /* Gives the counters of the row at row->file, row->range and row->line. */
-enum status raw_counters_get(const struct raw_counters *c, struct raw_counters_cursor *cursor,
+enum status raw_counters_get(const struct raw_counters *c,
+                             struct raw_counters_cursor *cursor,
                              const struct raw_row *row, struct raw_counters_row *out,
                              struct error *err) MUST_USE;
 
@@ -67,7 +69,7 @@ struct raw_counters_states {
 };
 /* Works out the states after all rows of the sources, in one process. *latest is the time of the
  * latest row, or NaN if there is none. */
-enum status raw_counters_final_states(const struct raw_counters_states *spec, double *latest,
-                                      struct error *err) MUST_USE;
+enum status raw_counters_final_states(const struct raw_counters_states *spec,
+                                      double *latest, struct error *err) MUST_USE;
 
 #endif

@@ -48,8 +48,8 @@ static enum status write_tail(struct spool *s, struct spool_bin *b, struct error
 {
     TRY(ARRAY_NEED(b->extents, b->max_extents, b->n_extents + 1, "counters", err));
     for (size_t done = 0; done < b->tail.n;) {
-        ssize_t n =
-            pwrite(s->fd, b->tail.text + done, b->tail.n - done, (off_t)(s->file_bytes + done));
+        ssize_t n = pwrite(s->fd, b->tail.text + done, b->tail.n - done,
+                           (off_t)(s->file_bytes + done));
         if (n < 0 && errno == EINTR) continue;
         if (n < 0)
             return error_set(err, ST_IO, "%s: cannot write a temporary file: %s", s->dir,
@@ -83,7 +83,8 @@ enum status spool_add(struct spool *s, size_t bin, const void *bytes, size_t n,
     size_t before = tail->capacity;
     if (tail->n + n < before) {
         /* Many bins are filled in turn, which the processor does not foresee. */
-        if (tail->n + n + BYTES_AHEAD < before) __builtin_prefetch(tail->text + tail->n + n + BYTES_AHEAD, 1);
+        if (tail->n + n + BYTES_AHEAD < before)
+            __builtin_prefetch(tail->text + tail->n + n + BYTES_AHEAD, 1);
         memcpy(tail->text + tail->n, bytes, n);
         tail->n += n;
         return ST_OK;
@@ -112,8 +113,8 @@ size_t spool_n_chunks(const struct spool *s, size_t bin)
     return bin_at(s, bin)->n_extents + (bin_at(s, bin)->tail.n > 0);
 }
 
-static enum status read_extent(const struct spool *s, struct extent e, struct buffer *room,
-                               struct error *err)
+static enum status read_extent(const struct spool *s, struct extent e,
+                               struct buffer *room, struct error *err)
 {
     char *to = buffer_extend(room, e.n);
     if (!to) return mem_error(err, "counters", e.n);
@@ -141,14 +142,15 @@ enum status spool_read_chunk(const struct spool *s, size_t bin, size_t chunk,
     return ST_OK;
 }
 
-enum status spool_read(const struct spool *s, size_t bin, struct buffer *room, struct text *out,
-                       struct error *err)
+enum status spool_read(const struct spool *s, size_t bin, struct buffer *room,
+                       struct text *out, struct error *err)
 {
     const struct spool_bin *b = bin_at(s, bin);
     *out = (struct text){b->tail.text, b->tail.n};
     if (!b->n_extents) return ST_OK;
     buffer_clear(room);
-    for (size_t i = 0; i < b->n_extents; i++) TRY(read_extent(s, b->extents[i], room, err));
+    for (size_t i = 0; i < b->n_extents; i++)
+        TRY(read_extent(s, b->extents[i], room, err));
     buffer_add(room, b->tail.text, b->tail.n);
     *out = (struct text){room->text, room->n};
     return room->failed ? mem_error(err, "counters", spool_bytes(s, bin)) : ST_OK;

@@ -35,8 +35,9 @@ size_t spool_n_chunks(const struct spool *s, size_t bin);
 /* These give one chunk, or the whole bin. The bytes lie in the spool or in `room`, and are aligned
  * to 8. */
 enum status spool_read_chunk(const struct spool *s, size_t bin, size_t chunk,
-                             struct buffer *room, struct text *out, struct error *err) MUST_USE;
-enum status spool_read(const struct spool *s, size_t bin, struct buffer *room, struct text *out,
-                       struct error *err) MUST_USE;
+                             struct buffer *room, struct text *out,
+                             struct error *err) MUST_USE;
+enum status spool_read(const struct spool *s, size_t bin, struct buffer *room,
+                       struct text *out, struct error *err) MUST_USE;
 
 #endif

@@ -494,7 +494,7 @@ def repair_features(c, _):
     for f in c["features"]:
         if "split" not in f:
             drop(f, "pool", "max_len", "keep")
-        if "cross" in f:
+        if "cross" in f or name_of(f) == "latest":
             drop(f, "missing")
         meets_item = "attention" in f.get("pool", {}) or f.get("table", name_of(f)) == "item"
         if meets_item or c["model"]["type"] in ("fm", "deepfm") or "*" in name_of(f):

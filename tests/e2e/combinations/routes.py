@@ -137,7 +137,8 @@ class Trial:
         """The scores of the asked rows, and the values of their counters."""
         keep = ["--keep", ",".join(self.counters)] if self.counters else []
         rows = list(csv.DictReader(io.StringIO(self.mtps("predict", *model, "-i", "asked.txt", *keep, *self.trust))))
-        return rows, [{name: row.pop(name) for name in self.counters} for row in rows]
+        kept = [{name: row.pop(name) for name in self.counters} for row in rows]
+        return rows, [{name: json.loads(v) if v.startswith("[") else v for name, v in row.items()} for row in kept]
 
     def export(self, folder, *options, may_refuse=False):
         self.mtps("export", "whole", "-o", folder, *options, may_refuse=may_refuse)

@@ -39,6 +39,7 @@ refused "time of a row is not known" "of: user" --set data.time=null
 refused "no column 'clik'" "of: user, where: clik"
 refused "is a counter itself" "of: user, sum: x"
 refused "is a list of ids" "of: user, last: 3, value: item"
+refused "without .bucketize" "of: user, last: 3, value: item" --set "features=[{name: x, missing: [i1]}]"
 refused "reads click, which the label of task click" "of: [user, click], window: 1 d"
 refused "reads play, which the label of task finish" "of: user, time: t + play, delay: 1"
 refused "column of an event log" "of: [user, liked], sum: play" "${likes[@]}"

@@ -22,7 +22,8 @@ static struct text text_of(const struct buffer *b)
 }
 
 /* The rows are in the order of time, with ties and pauses. Some outcomes are known late. */
-static void draw_events(const struct counter_cfg *cfg, uint64_t seed, struct counter_event *out)
+static void draw_events(const struct counter_cfg *cfg, uint64_t seed,
+                        struct counter_event *out)
 {
     static const char letters[300] = "abcdefg";
     static const double pauses[] = {0, 0, 0, 1, 1, 2, 5, 25};
@@ -40,8 +41,8 @@ static void draw_events(const struct counter_cfg *cfg, uint64_t seed, struct cou
     }
 }
 
-static void add_events(const struct counter_cfg *cfg, const struct counter_event *events, size_t n,
-                       struct buffer *state)
+static void add_events(const struct counter_cfg *cfg, const struct counter_event *events,
+                       size_t n, struct buffer *state)
 {
     struct counter_event sorted[ROWS];
     struct counter_walk walk = {0};
@@ -49,7 +50,8 @@ static void add_events(const struct counter_cfg *cfg, const struct counter_event
     memcpy(sorted, events, n * sizeof *events);
     qsort(sorted, n, sizeof *sorted, counter_events_compare);
     const struct counter_addition add = {sorted, n, parts, INFINITY};
-    assert_int_equal(counter_state_add(&walk, cfg, text_of(state), &add, &next, NULL), ST_OK);
+    assert_int_equal(counter_state_add(&walk, cfg, text_of(state), &add, &next, NULL),
+                     ST_OK);
     assert_true(counter_state_is_valid(cfg, KEY, text_of(&next)));
     counter_walk_close(&walk);
     buffer_close(state);
@@ -62,8 +64,8 @@ struct history {
     size_t n;
 };
 
-static void expect_same_value(const struct counter_cfg *cfg, double time, struct history a,
-                              struct history b)
+static void expect_same_value(const struct counter_cfg *cfg, double time,
+                              struct history a, struct history b)
 {
     const struct history both[] = {a, b};
     struct counter_walk walks[2] = {0};
@@ -90,7 +92,8 @@ static void test_any_division_gives_the_same_bits(UNUSED void **unused)
         qsort(sorted, ROWS, sizeof *sorted, counter_events_compare);
         for (size_t at = 0, n = 1; at < ROWS; at += n, n = 1 + at % 5) {
             if (n > ROWS - at) n = ROWS - at;
-            expect_same_value(&cfg, events[at].time, (struct history){.state = text_of(&divided)},
+            expect_same_value(&cfg, events[at].time,
+                              (struct history){.state = text_of(&divided)},
                               (struct history){.events = sorted, .n = ROWS});
             add_events(&cfg, events + at, n, &divided);
         }
@@ -116,7 +119,8 @@ static void test_an_expired_state_is_like_none(UNUSED void **unused)
         later.time = later.known = time;
         n_expiring += isfinite(time) != 0;
         for (size_t n = 0; isfinite(time) && n < 2; n++)
-            expect_same_value(&cfg, time + (double)n, (struct history){text_of(&state), &later, n},
+            expect_same_value(&cfg, time + (double)n,
+                              (struct history){text_of(&state), &later, n},
                               (struct history){.events = &later, .n = n});
         buffer_close(&state);
     }
@@ -149,8 +153,11 @@ static void save_prior(struct counter_first_events *first, struct buffer *out)
 static void test_a_prior_is_the_mean_of_the_first_rows_in_any_order(UNUSED void **unused)
 {
     enum { N = 9000, PRIME = 7919 };
-    struct counter_cfg cfg = {
-        .name = "rate", .kind = COUNTER_MEAN, .smooth = 1, .prior_from_log = true, .settles = 60};
+    struct counter_cfg cfg = {.name = "rate",
+                              .kind = COUNTER_MEAN,
+                              .smooth = 1,
+                              .prior_from_log = true,
+                              .settles = 60};
     struct counter_first_events ordered = {0}, halves[2] = {0};
     struct buffer whole = {0}, half = {0}, merged = {0};
     for (size_t i = 0; i < N; i++) {
@@ -167,8 +174,10 @@ static void test_a_prior_is_the_mean_of_the_first_rows_in_any_order(UNUSED void 
     assert_true(counter_state_is_valid(&cfg, counter_prior_key(&cfg), text_of(&whole)));
     assert_false(counter_state_is_valid(&cfg, KEY, text_of(&whole)));
     assert_true(isnan(counter_prior(&cfg, text_of(&whole), 60)));
-    assert_true(fabs(counter_prior(&cfg, text_of(&whole), 62) - 0.25) < 1e-9);   /* 6 rows */
-    assert_true(fabs(counter_prior(&cfg, text_of(&whole), 1e9) - 50.05) < 1e-9); /* 1,002 */
+    assert_true(fabs(counter_prior(&cfg, text_of(&whole), 62) - 0.25) <
+                1e-9); /* 6 rows */
+    assert_true(fabs(counter_prior(&cfg, text_of(&whole), 1e9) - 50.05) <
+                1e-9); /* 1,002 */
     buffer_close(&whole);
     buffer_close(&half);
     buffer_close(&merged);
