@@ -15,9 +15,9 @@ mtps_library(model
     layers/matrix.c layers/mix.c layers/norm.c layers/row_grads.c layers/sums.c layers/weights.c
     metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_parts.c metrics/metric_rank.c
     metrics/metric_top.c metrics/progressive.c metrics/watch.c
-    ops/op_cross.c ops/op_fm.c ops/op_joint.c ops/op_match.c ops/op_sum.c ops/op_transfer.c
-    plan/plan.c plan/plan_bias.c plan/plan_block.c plan/plan_funnel.c plan/plan_level.c plan/plan_two_tower.c
-    plan/tensors.c
+    ops/op.c ops/own_ops.c
+    plan/compile.c plan/flow.c plan/layout.c plan/nodes.c plan/outputs.c plan/schedule.c plan/sharing.c
+    plan/tensors.c plan/values.c
     train/balance.c train/bias_tower.c train/chunk_loss.c train/loss.c train/step.c train/surgery.c train/work.c
   PUBLIC mtps::base mtps::config_core mtps::math)
 # The meeting point of data and model: features and statistics -> a model.

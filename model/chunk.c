@@ -11,6 +11,15 @@ static size_t most_experts(const struct net *net)
     return n;
 }
 
+/* A mix may read one expert several times. */
+static size_t most_uses(const struct net *net)
+{
+    size_t n = 1;
+    for (size_t i = 0; i < net->n_experts; i++)
+        if (net->experts[i].n_seen > n) n = net->experts[i].n_seen;
+    return n;
+}
+
 /* Hands out the next floats of a block; while that is NULL, it only counts them. */
 static float *carve(float *block, size_t *used, size_t n)
 {
@@ -51,7 +60,7 @@ enum status level_chunk_create(const struct net *net, bool backward, size_t rows
     ARENA_ARRAY(&c->arena, c->pre, net->n_buffers);
     ARENA_ARRAY(&c->arena, c->norm, net->n_norms);
     ARENA_ARRAY(&c->arena, c->rows, most_experts(net));
-    ARENA_ARRAY(&c->arena, c->uses, net->n_mixes);
+    ARENA_ARRAY(&c->arena, c->uses, most_uses(net));
     if (rows > 0 && arena_status(&c->arena, "activations", err) == ST_OK) {
         size_t floats = place_buffers(net, backward, NULL, c);
         float *block;

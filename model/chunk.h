@@ -20,7 +20,7 @@ struct level_chunk {
     const uint64_t *keys;  /* [n] the rows' keys of dropout; NULL: none, as in scoring */
     float **norm;          /* [n_norms] memory of norm.h; NULL without a backward pass */
     struct mix_rows *rows; /* scratch: [most experts of a mix] */
-    struct mix_use *uses;  /* scratch: [most mixes of a level] */
+    struct mix_use *uses;  /* scratch: [most uses of an expert] */
     const struct weights *weights; /* the caller's packed weights; NULL: none */
     struct surgery *surgery;       /* the caller's, for pcgrad and mgda; NULL: none */
 };

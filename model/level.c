@@ -162,7 +162,7 @@ static struct layers_dense block_dense(const struct net *net, const struct net_b
 {
     return (struct layers_dense){
         .rows = c->n, .w = weights_of_block(c->weights, net, (size_t)(b - net->blocks)),
-        .x = c->act[b->src], .ldx = net->buffers[b->src].width,
+        .x = c->act[b->src] + b->src_col, .ldx = net->buffers[b->src].width,
         .params = params, .b = params + b->b,
         .y16 = c->act16[b->dst]};
 }
@@ -200,14 +200,15 @@ static void block_backward(const struct net *net, const struct net_block *b,
         activate_backward(net, &b->runs[i], b->dst, c);
     for (size_t i = 0; i < b->n_units; i++)
         layer_norm_backward(net, first_layer(net, b, i), params, c);
-    if (b->src == NET_X) return;
+    if (b->src == NET_X || b->learns.end == 0) return;
     if (c->surgery != NULL && b->meeting) {
         surgery_towers(net, b, params, c);
         return;
     }
     struct layers_dense d = block_dense(net, b, params, c);
+    d.w = weights_of_block_backward(c->weights, net, (size_t)(b - net->blocks));
     struct layers_grads g = {.dy = c->grad[b->dst], .ldy = net->buffers[b->dst].width,
-                             .dx = c->grad[b->src], .lddx = d.ldx,
+                             .dx = c->grad[b->src] + b->src_col + b->learns.first, .lddx = d.ldx,
                              .add = b->add, .dy16 = c->grad16[b->dst]};
     layers_dense_backward(&d, &g);
 }
@@ -256,8 +257,7 @@ static struct mix_rows rows_of(const struct net *net, float *const *base, size_t
     return (struct mix_rows){base[buf] + row * ld + col, ld};
 }
 
-static void mix_rows_forward(const struct net *net, const struct net_level *level,
-                             const struct net_mix *m, size_t row, size_t n,
+static void mix_rows_forward(const struct net *net, const struct net_mix *m, size_t row, size_t n,
                              struct level_chunk *c)
 {
     struct mix_rows g = rows_of(net, c->act, m->gate_buf, m->gate_col, row);
@@ -266,7 +266,7 @@ static void mix_rows_forward(const struct net *net, const struct net_level *leve
         const struct net_expert *e = &net->experts[m->expert[i]];
         c->rows[i] = rows_of(net, c->act, e->buf, e->col, row);
     }
-    mix_forward(n, m->n, level->width, g, c->rows, rows_of(net, c->act, m->dst, 0, row));
+    mix_forward(n, m->n, net_round(m->width, NET_PAD), g, c->rows, rows_of(net, c->act, m->dst, 0, row));
 }
 
 /* w = softmax(gate); branch = sum of w_i * expert_i. The gate's output becomes w. */
@@ -276,12 +276,11 @@ static void mixes_forward(const struct net *net, const struct net_level *level,
     for (size_t row = 0; row < c->n; row += MIX_ROWS) {
         size_t n = c->n - row < MIX_ROWS ? c->n - row : MIX_ROWS;
         for (size_t j = 0; j < level->n_mixes; j++)
-            mix_rows_forward(net, level, &net->mixes[level->first_mix + j], row, n, c);
+            mix_rows_forward(net, &net->mixes[level->first_mix + j], row, n, c);
     }
 }
 
-static void expert_backward(const struct net *net, const struct net_level *level,
-                            const struct net_expert *e, size_t row, size_t n,
+static void expert_backward(const struct net *net, const struct net_expert *e, size_t row, size_t n,
                             struct level_chunk *c)
 {
     for (size_t i = 0; i < e->n_seen; i++) {
@@ -294,8 +293,8 @@ static void expert_backward(const struct net *net, const struct net_level *level
                                 ? (float)c->surgery->coef[m->task]
                                 : 1;
     }
-    mix_backward(n, e->n_seen, level->width, rows_of(net, c->act, e->buf, e->col, row),
-                 c->uses, rows_of(net, c->grad, e->buf, e->col, row));
+    mix_backward(n, e->n_seen, net_round(e->width, NET_PAD), rows_of(net, c->act, e->buf, e->col, row),
+                 c->uses, rows_of(net, c->grad, e->buf, e->col, row), e->add);
 }
 
 static void mixes_backward(const struct net *net, const struct net_level *level,
@@ -305,8 +304,7 @@ static void mixes_backward(const struct net *net, const struct net_level *level,
     for (size_t row = 0; row < c->n; row += MIX_ROWS) {
         size_t n = c->n - row < MIX_ROWS ? c->n - row : MIX_ROWS;
         for (size_t i = 0; i < level->n_experts; i++)
-            expert_backward(net, level, &net->experts[level->first_expert + i], row, n,
-                            c);
+            expert_backward(net, &net->experts[level->first_expert + i], row, n, c);
     }
     for (size_t j = 0; j < level->n_mixes; j++) {
         const struct net_mix *m = &net->mixes[level->first_mix + j];
@@ -352,6 +350,14 @@ void level_backward(const struct net *net, const struct net_level *level,
         block_backward(net, &net->blocks[level->first_block + i], params, c);
 }
 
+void level_backward_from(const struct net *net, size_t first, const float *params, struct level_chunk *c)
+{
+    for (const struct net_columns *z = net->cleared; z < net->cleared + net->n_cleared; z++)
+        for (size_t r = 0; r < c->n; r++)
+            memset(rows_of(net, c->grad, z->buf, z->col, r).p, 0, z->width * sizeof(float));
+    for (size_t i = net->n_levels; i-- > first;) level_backward(net, &net->levels[i], params, c);
+}
+
 /* ---- gradients of parameters ---- */
 
 static void block_sums(const struct net *net, size_t i, const struct level_chunk *c,
@@ -361,7 +367,7 @@ static void block_sums(const struct net *net, size_t i, const struct level_chunk
     if (b->src == NET_X) return;
     struct matrix w = weights_of_block(c->weights, net, i);
     sums_product(s, &w, b->b, c->n,
-                 (struct sums_rows){c->act[b->src], NULL, net->buffers[b->src].width},
+                 (struct sums_rows){c->act[b->src] + b->src_col, NULL, net->buffers[b->src].width},
                  (struct sums_rows){c->grad[b->dst], c->grad16[b->dst], net->buffers[b->dst].width});
 }
 

@@ -17,6 +17,9 @@ void level_forward(const struct net *net, const struct net_level *level,
 void level_backward(const struct net *net, const struct net_level *level,
                     const float *params, struct level_chunk *c);
 
+/* The way back from the gradients of the logits, through all levels from number `first` on. */
+void level_backward_from(const struct net *net, size_t first, const float *params, struct level_chunk *c);
+
 /* The gradients of the level's parameters, except layer 1's. The chunk holds all rows of a
  * round after their backward pass. */
 void level_sums(const struct net *net, const struct net_level *level,

@@ -1,7 +1,9 @@
 /* A model's creation from its specification, and small questions about it. */
 #include "model/layers/attention.h"
+#include "model/blocks/graph.h"
 #include "model/ensemble.h"
 #include "model/layers/weights.h"
+#include "model/plan/compile.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -10,154 +12,18 @@
 #include "common/base/containers/name_index.h"
 #include "common/math/target.h"
 
-size_t model_row_dim(enum model_type type, size_t cfg_dim, size_t n_tasks)
-{
-    return type == MODEL_LR ? n_tasks : cfg_dim;
-}
+/* Most blocks have tensors, so a limit on those is one on blocks, with so many to spare. */
+enum { BLOCKS_WITHOUT_TENSORS = 4096 };
 
 /* ---- checks ---- */
 
-static enum status check_sizes(const char *what, const struct mlp_cfg *mlp,
-                               struct error *err)
+static enum status check_tasks(const struct model_spec *s, struct error *err)
 {
-    for (size_t i = 0; i < mlp->layers.n; i++)
-        if (mlp->layers.v[i] == 0)
-            return error_set(err, ST_USAGE, "%s.layers: layer %zu has no units", what, i);
-    return ST_OK;
-}
-
-static enum status missing(const char *type, const char *key, struct error *err)
-{
-    error_set(err, ST_USAGE, "model.type %s needs %s", type, key);
-    return error_hint(err, ST_USAGE, "set %s in the configuration", key);
-}
-
-static enum status check_sides(const struct model_spec *s, struct error *err)
-{
-    const struct sizes_cfg *user = &s->cfg.user.mlp.layers, *item = &s->cfg.item.mlp.layers;
-    if (user->n == 0) return missing("two_tower", "model.user.layers", err);
-    if (item->n == 0) return missing("two_tower", "model.item.layers", err);
-    for (int side = 0; side < N_SIDES; side++) {
-        size_t n = 0;
-        for (size_t i = 0; i < s->n_inputs && s->side != NULL; i++)
-            n += s->side[i] == (enum model_side)side && !s->inputs[i].direct;
-        if (n == 0)
-            return error_set(err, ST_USAGE, "model type two_tower: the %s tower has no input feature",
-                             side == SIDE_USER ? "user" : "item");
-    }
-    if (user->v[user->n - 1] != item->v[item->n - 1])
-        return error_set(err, ST_USAGE, "model type two_tower: the last layers of the user and item towers must have "
-                                        "the same size, but have %zu and %zu units",
-                         user->v[user->n - 1], item->v[item->n - 1]);
-    if (!(s->cfg.temperature > 0))
-        return error_set(err, ST_USAGE, "model.temperature: must be greater than 0, but is %g",
-                         s->cfg.temperature);
-    return ST_OK;
-}
-
-static enum status check_experts(const struct model_spec *s, struct error *err)
-{
-    const struct model_cfg *c = &s->cfg;
-    const char *type = model_type_name(c->type);
-    if (c->experts.layers.n == 0) return missing(type, "model.experts.layers", err);
-    if (c->type == MODEL_OMOE || c->type == MODEL_MMOE)
-        return c->expert_count > 0 ? ST_OK : missing(type, "model.experts.count", err);
-    if (c->type == MODEL_PLE && c->expert_levels == 0)
-        return missing(type, "model.experts.levels", err);
-    for (size_t k = 0; k < s->n_tasks; k++) {
-        if (s->tasks[k].own + c->expert_shared > 0) continue;
-        return error_set(err, ST_USAGE,
-                         "task %s has no expert: its numbers of task-specific (own) and shared experts are both 0",
-                         s->tasks[k].name);
-    }
-    return ST_OK;
-}
-
-/* The steps are tasks, once each, with the one loss that a probability has. */
-static enum status check_steps(const struct model_spec *s, struct error *err)
-{
-    const struct sizes_cfg *steps = &s->cfg.steps;
-    if (steps->n < 2) return missing("esmm or aitm", "model.funnel", err);
-    for (size_t i = 0; i < steps->n; i++) {
-        size_t k = steps->v[i];
-        if (k >= s->n_tasks)
-            return error_set(err, ST_USAGE, "model.funnel: task index %zu is out of range; there are %zu tasks",
-                                            k, s->n_tasks);
-        if (s->tasks[k].loss != LOSS_BCE)
-            return error_set(err, ST_USAGE, "model.funnel: task %s must use the loss bce",
-                             s->tasks[k].name);
-        for (size_t j = 0; j < i; j++)
-            if (steps->v[j] == k)
-                return error_set(err, ST_USAGE, "model.funnel: task %s is listed twice",
-                                 s->tasks[k].name);
-    }
-    for (size_t i = 0; i < s->n_inputs; i++)
-        if (s->inputs[i].direct)
-            return error_set(err, ST_USAGE,
-                             "feature %s: the model types esmm and aitm do not support wide (linear) inputs",
-                             s->inputs[i].name);
-    enum balance_kind balance = s->cfg.balance.kind;
-    if (balance == BALANCE_PCGRAD || balance == BALANCE_MGDA)
-        return error_set(err, ST_USAGE,
-                         "model.balance: pcgrad and mgda cannot be used with esmm or aitm, because there one task's "
-                         "loss also trains other tasks' towers");
-    return ST_OK;
-}
-
-static enum status check_aitm(const struct model_spec *s, struct error *err)
-{
-    TRY(check_steps(s, err));
     for (size_t k = 0; k < s->n_tasks; k++)
-        if (s->tasks[k].tower.layers.n == 0)
-            return error_set(err, ST_USAGE, "task %s: in model type aitm every tower needs at least one hidden layer",
-                             s->tasks[k].name);
-    const struct sizes_cfg *steps = &s->cfg.steps;
-    const struct sizes_cfg *first = &s->tasks[steps->v[0]].tower.layers;
-    for (size_t i = 1; i < steps->n; i++) {
-        const struct sizes_cfg *t = &s->tasks[steps->v[i]].tower.layers;
-        if (t->v[t->n - 1] != first->v[first->n - 1])
-            return error_set(err, ST_USAGE,
-                             "model type aitm: the last layers of all funnel towers must have the same size, but "
-                             "have %zu and %zu units",
-                             first->v[first->n - 1], t->v[t->n - 1]);
-    }
-    return ST_OK;
-}
-
-static enum status check_parts(const struct model_spec *s, struct error *err)
-{
-    const struct model_cfg *c = &s->cfg;
-    if (s->n_tasks == 0)
-        return error_set(err, ST_USAGE, "tasks: the model needs at least one task");
-    TRY(check_sizes("model.bottom", &c->bottom, err));
-    TRY(check_sizes("model.experts", &c->experts, err));
-    TRY(check_sizes("model.gates", &c->gates, err));
-    TRY(check_sizes("model.user", &c->user.mlp, err));
-    TRY(check_sizes("model.item", &c->item.mlp, err));
-    for (size_t k = 0; k < s->n_tasks; k++) {
-        TRY(check_sizes("tower", &s->tasks[k].tower, err));
-        TRY(check_sizes("gate", &s->tasks[k].gate, err));
         for (size_t j = 0; j < k; j++)
             if (strcmp(s->tasks[j].name, s->tasks[k].name) == 0)
                 return error_set(err, ST_USAGE, "task %s is defined twice", s->tasks[k].name);
-    }
-    switch (c->type) {
-    case MODEL_LR:
-    case MODEL_FM:
-    case MODEL_DNN:
-    case MODEL_WIDE_DEEP:
-    case MODEL_DEEPFM:
-    case MODEL_SHARE_BOTTOM:
-        return ST_OK;
-    case MODEL_TWO_TOWER:
-        return check_sides(s, err);
-    case MODEL_ESMM:
-        return check_steps(s, err);
-    case MODEL_AITM:
-        return check_aitm(s, err);
-    default:
-        return check_experts(s, err);
-    }
+    return ST_OK;
 }
 
 static enum status check_input(const struct model_spec *s, const struct model_input *in,
@@ -178,16 +44,6 @@ static enum status check_input(const struct model_spec *s, const struct model_in
     if (in->width != dim)
         return error_set(err, ST_USAGE, "feature %s has width %zu, but its table has dim %zu",
                          in->name, in->width, dim);
-    if ((s->cfg.type == MODEL_LR || in->direct) && dim != s->n_tasks)
-        return error_set(
-            err, ST_USAGE,
-            "feature %s: a wide (linear) input needs one weight per task (%zu), but its table has dim %zu", in->name,
-            s->n_tasks, dim);
-    bool pairs = s->cfg.type == MODEL_FM || s->cfg.type == MODEL_DEEPFM;
-    if (pairs && !in->direct && dim != s->vector)
-        return error_set(err, ST_USAGE, "feature %s has dim %zu, but the factorization machine needs dim %zu for "
-                                        "every feature",
-                         in->name, dim, s->vector);
     return ST_OK;
 }
 
@@ -204,10 +60,6 @@ static enum status check_attention(const struct model_spec *s, struct error *err
             s->inputs[a->target].width != in->width)
             return error_set(err, ST_USAGE,
                              "feature %s: attention pooling needs a target that is an id feature of the same dim",
-                             in->name);
-        if (s->cfg.type == MODEL_TWO_TOWER && s->side[i] != s->side[a->target])
-            return error_set(err, ST_USAGE, "feature %s: the target of its attention pooling must be in the same "
-                                            "tower (user or item)",
                              in->name);
     }
     return ST_OK;
@@ -273,9 +125,6 @@ static void copy_inputs(struct model *m, const struct model_spec *s)
         struct model_input *in = &m->inputs[i];
         *in = s->inputs[i];
         in->name = arena_strdup(m->arena, in->name);
-        m->part[i] = s->cfg.type == MODEL_TWO_TOWER ? s->side[i] : 0;
-        in->direct |= m->cfg.type == MODEL_LR && in->kind == INPUT_ID;
-        if (in->direct && in->pool == POOL_ATTENTION) in->pool = POOL_SUM;
         note_place(m, in);
     }
     for (size_t i = 0; i < s->n_bias_inputs; i++) {
@@ -297,14 +146,12 @@ static enum status copy_spec(struct model *m, const struct model_spec *s,
     m->n_dense = s->n_dense;
     m->seed = s->seed;
     m->bf16 = s->bf16;
-    m->n_parts = s->cfg.type == MODEL_TWO_TOWER ? N_SIDES : 1;
-    m->vector = s->vector;
     m->most_tensors = s->most_tensors ? s->most_tensors : SIZE_MAX;
     m->inputs = arena_take(m->arena, s->n_inputs, sizeof *m->inputs);
     m->n_bias_inputs = s->n_bias_inputs;
     m->bias_inputs = arena_take(m->arena, s->n_bias_inputs + 1, sizeof *m->bias_inputs);
     m->x_offset = arena_take(m->arena, s->n_inputs, sizeof *m->x_offset);
-    m->part = arena_take(m->arena, s->n_inputs, sizeof *m->part);
+    m->x_inputs = arena_take(m->arena, s->n_inputs, sizeof *m->x_inputs);
     m->by_name = arena_take(m->arena, s->n_inputs, sizeof *m->by_name);
     m->direct = arena_take(m->arena, s->n_inputs, sizeof *m->direct);
     m->direct_row = arena_take(m->arena, s->n_inputs, sizeof *m->direct_row);
@@ -314,8 +161,7 @@ static enum status copy_spec(struct model *m, const struct model_spec *s,
     TRY(arena_status(m->arena, "the model", err));
     copy_tasks(m, s);
     copy_inputs(m, s);
-    TRY(arena_status(m->arena, "the model", err));
-    return attention_inputs(m, s, err);
+    return arena_status(m->arena, "the model", err);
 }
 
 static int compare_names(const void *a, const void *b, void *model)
@@ -332,51 +178,78 @@ static void sort_by_name(struct model *m)
     qsort_r(m->by_name, m->n_inputs, sizeof *m->by_name, compare_names, m);
 }
 
-static void place_direct(struct model *m, size_t input)
+static enum status build_graph(struct model *m, const struct model_spec *s, struct error *err)
 {
-    m->x_offset[input] = NET_NONE;
-    m->direct[m->n_direct++] = input;
-    if (m->inputs[input].kind == INPUT_ID) return;
-    m->direct_row[input] = m->net.direct.n;
-    m->net.direct.n += m->inputs[input].width;
+    struct task_cfg *tasks = arena_take(m->arena, s->n_tasks + 1, sizeof *tasks);
+    if (tasks == NULL) return mem_error(err, "the model", 0);
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        const struct model_task *t = &s->tasks[k];
+        tasks[k] = (struct task_cfg){.name = t->name, .tower = t->tower, .gate = t->gate, .own = t->own, .output = t->output};
+    }
+    const struct graph_spec spec = {.model = &s->cfg,
+                                    .tasks = tasks,
+                                    .n_tasks = s->n_tasks,
+                                    .features = s->features,
+                                    .n_features = s->n_features,
+                                    .default_dim = s->default_dim,
+                                    .most_blocks = s->most_tensors > 0 ? s->most_tensors + BLOCKS_WITHOUT_TENSORS : 0};
+    return graph_build(&spec, &m->graph, err);
 }
 
-/* Inputs of x and their places, by name for an input stage; direct ones bypass it. */
-static enum status place_inputs(struct model *m, struct model_input **in_x, size_t *n,
-                                struct error *err)
+/* The rows of the ids that a linear block reads are weights. */
+static void mark_own_weights(struct model *m)
 {
-    *n = 0;
-    *in_x = arena_take(m->arena, m->n_inputs, sizeof **in_x);
-    if (*in_x == NULL) return mem_error(err, "model", 0);
-    sort_by_name(m);
-    for (size_t j = 0; j < m->n_inputs; j++)
-        if (m->inputs[j].direct) place_direct(m, j);
-    for (size_t j = 0; j < m->n_inputs; j++) {
-        size_t i = plan_has_input_stage(&m->cfg) ? m->by_name[j] : j;
-        if (m->inputs[i].direct) continue;
-        size_t *end = &m->x_width[m->part[i]];
-        m->x_offset[i] = *end;
-        *end += m->inputs[i].width;
-        m->n_x += m->inputs[i].width;
-        (*in_x)[(*n)++] = m->inputs[i];
+    const struct graph *g = m->graph;
+    for (size_t i = 0; i < g->n_features; i++) {
+        if (g->features[i].kind != FEATURE_ID || !(g->uses[i] & USE_OWN_WEIGHTS)) continue;
+        size_t input = model_find_input(m, g->features[i].name);
+        assert(input < m->n_inputs);
+        m->inputs[input].direct = true;
+    }
+}
+
+static enum status place_direct(struct model *m, size_t input, struct error *err)
+{
+    struct model_input *in = &m->inputs[input];
+    m->direct[m->n_direct++] = input;
+    if (in->pool == POOL_ATTENTION) in->pool = POOL_SUM;
+    if (in->kind != INPUT_ID) {
+        m->direct_row[input] = m->net.direct.n;
+        m->net.direct.n += in->width;
+    } else if (in->width != m->n_tasks) {
+        return error_set(err, ST_USAGE,
+                         "feature %s: a wide (linear) input needs one weight per task (%zu), but its table has dim %zu",
+                         in->name, m->n_tasks, in->width);
     }
     return ST_OK;
+}
+
+static enum status make_layer1(struct model *m, struct error *err)
+{
+    if (m->n_x_inputs == 0) return ST_OK;
+    struct model_input *inputs = arena_take(m->arena, m->n_x_inputs, sizeof *inputs);
+    if (inputs == NULL) return mem_error(err, "the model", 0);
+    for (size_t i = 0; i < m->n_x_inputs; i++) inputs[i] = m->inputs[m->x_inputs[i]];
+    const struct net_block *x = &m->net.blocks[m->net.x_block];
+    const struct layer1_spec layer1 = {.inputs = inputs, .n_inputs = m->n_x_inputs, .n_out = x->n, .w = x->w, .b = x->b,
+                                       .bf16 = weights_allow_bf16(&m->net, m->net.x_block) ? m->bf16 : NULL};
+    return layer1_create(&layer1, &m->layer1, err);
 }
 
 static enum status model_build(struct model *m, const struct model_spec *s,
                                struct error *err)
 {
-    struct model_input *in_x;
-    size_t n;
+    TRY(build_graph(m, s, err));
     TRY(copy_spec(m, s, err));
-    TRY(place_inputs(m, &in_x, &n, err));
-    TRY(plan_build(m, err));
-    TRY(tensors_build(m, err));
-    if (n == 0 || m->net.x_block == NET_NONE) return ST_OK;
-    const struct net_block *x = &m->net.blocks[m->net.x_block];
-    const struct layer1_spec layer1 = {.inputs = in_x, .n_inputs = n, .n_out = x->n, .w = x->w, .b = x->b,
-                                       .bf16 = weights_allow_bf16(&m->net, m->net.x_block) ? m->bf16 : NULL};
-    return layer1_create(&layer1, &m->layer1, err);
+    sort_by_name(m);
+    mark_own_weights(m);
+    for (size_t i = 0; i < m->n_inputs; i++) {
+        m->x_offset[i] = NET_NONE;
+        if (m->inputs[i].direct) TRY(place_direct(m, i, err));
+    }
+    TRY(attention_inputs(m, s, err));
+    TRY(compile_model(m, err));
+    return make_layer1(m, err);
 }
 
 enum status model_create(const struct model_spec *spec, struct model **out,
@@ -384,7 +257,7 @@ enum status model_create(const struct model_spec *spec, struct model **out,
 {
     *out = NULL;
     if (spec->cfg.members > 1) return ensemble_create(spec, out, err);
-    TRY(check_parts(spec, err));
+    TRY(check_tasks(spec, err));
     TRY(check_inputs(spec, err));
     struct model *m = mem_zeroed(1, sizeof *m);
     if (m == NULL) return mem_error(err, "model", sizeof *m);
@@ -403,9 +276,15 @@ void model_destroy(struct model *m)
     if (m == NULL) return;
     ensemble_destroy(m->ensemble);
     layer1_destroy(m->layer1);
+    graph_destroy(m->graph);
     arena_destroy(m->arena);
     mem_free(m->tensors);
     mem_free(m);
+}
+
+const struct graph *model_graph(const struct model *m)
+{
+    return m->graph;
 }
 
 size_t model_n_params(const struct model *m)
@@ -451,8 +330,7 @@ size_t model_layer1_width(const struct model *m)
 
 size_t model_vector_width(const struct model *m)
 {
-    const struct sizes_cfg *s = &m->cfg.user.mlp.layers;
-    return m->cfg.type == MODEL_TWO_TOWER ? s->v[s->n - 1] : 0;
+    return m->net.vectors.width;
 }
 
 bool model_has_dropout(const struct model *m)

@@ -5,26 +5,11 @@
  * Letters: B rows, D width of the layer-1 input, N width of the fused layer 1,
  * K tasks, P floats in the parameter vector.
  *
- *   lr            z_k = x . w_k + b_k              (ids are direct inputs)
- *   fm            z_k = b_k + weighted pairs of inputs, op_fm.c (+ direct inputs)
- *   dnn           one tower per task over x, no sharing but the embeddings
- *   wide_deep     dnn (+ direct inputs)
- *   deepfm        dnn + fm over the same vectors (+ direct inputs)
- *   share_bottom  bottom MLP, tower per task
- *   omoe, mmoe    experts, one gate or one per task, towers
- *   cgc, ple      own and shared experts, gates per task (and shared), levels
- *   two_tower     z_k = <u_k, v_k> / temperature + b_k: vectors of unit length of the
- *                 user's and of the item's inputs, hidden layers shared by the tasks
- *   esmm          a tower per task; those of a funnel's steps are conditional logits
- *   aitm          the same, and every step hands on what its tower knows
- *
- * z_k of a step of model.steps is the joint logit of all steps up to it, for every type,
+ * A graph of blocks (blocks/graph.h) says what the logits z_k are, and plan/ compiles it into a net
+ * (net.h). z_k of a step of model.steps is the joint logit of all steps up to it, for every graph,
  * and its label says whether all of them happened (data/feature/funnel.h).
  *
- * Of any type but lr, the layers above may read what cross layers (cross_layers of the
- * configuration) make of x.
- *
- * A direct input of any type bypasses x: its weights, one per task, are added to the
+ * A direct input bypasses the net: its weights, one per task, are added to the
  * logits (the rows of an id feature's table; "wide/..." tensors of other features).
  *
  * With several members (cfg.members) there are so many of these side by side, which differ by
@@ -53,7 +38,7 @@ struct model_input {
     enum pool pool; /* INPUT_ID */
     bool project;   /* INPUT_ID: training uses project -> gather for it */
     bool
-        direct; /* bypasses x; an id's rows have a weight per task. Ids of lr always do */
+        direct; /* bypasses x; an id's rows have a weight per task. Ids of a linear block always do */
 };
 
 /* An input with pool: attention: the list, what it is pooled against, and the network that
@@ -71,12 +56,20 @@ struct model_task {
     double weight;
     struct mlp_cfg tower, gate;
     size_t own;
+    struct list_cfg output; /* as in struct task_cfg */
     double base; /* last bias: logit of the base rate (bce; of a later step of esmm the
                     rate after the step before) or mean label */
 };
 
+struct graph;
+struct graph_feature;
 struct model_spec {
-    struct model_cfg cfg;             /* type and parts */
+    struct model_cfg cfg;             /* the blocks, or a type and its keys */
+    /* What blocks can name (blocks/graph.h). Each that the graph reads must be among the inputs: under
+     * its name, and as "wide/NAME" for a wide block. */
+    const struct graph_feature *features;
+    size_t n_features;
+    size_t default_dim; /* of tables */
     const struct model_input *inputs; /* borrowed during create, copied */
     size_t n_inputs;
     /* Numbers and levels that only training has. They feed the bias tower (train/bias_tower.h). */
@@ -91,27 +84,20 @@ struct model_spec {
     const struct bf16_kernels *bf16; /* model_step multiplies on bf16 by these (bf16.h); NULL: f32 */
     const struct model_attention *attention; /* inputs with POOL_ATTENTION, in order */
     size_t n_attention;
-    const enum model_side *side; /* [n_inputs] of two_tower */
-    size_t vector;  /* fm, deepfm: floats of a field's vector, so the width of every id
-                       input that is not direct */
     /* Building ends with ST_DATA once the model has more tensors. It keeps a few untrusted words
      * from taking much time and memory. 0: no limit. */
     size_t most_tensors;
 };
 
-/* Width of the embedding rows that a model of this type reads: cfg_dim, but for lr
- * the number of tasks. A row of lr is the weights of its id, one per task, so
- * z_k = sum over id features of pooled row[k] + dense and one_hot inputs . w_k + b_k:
- * a true logistic regression (a small vector times a small matrix would start
- * with next to no gradient). Callers size tables and model_spec.table_dim by it. */
-size_t model_row_dim(enum model_type type, size_t cfg_dim, size_t n_tasks);
-
 struct model; /* read-only after creation; any thread may use it */
 
-/* ST_USAGE when the type lacks a part or widths do not fit. */
+/* ST_USAGE when the graph is wrong or an input does not fit its table. */
 enum status model_create(const struct model_spec *spec, struct model **out,
                          struct error *err) MUST_USE;
 void model_destroy(struct model *m);
+
+/* Its graph, with all widths known. */
+const struct graph *model_graph(const struct model *m);
 
 /* P. The vector's layout (which tensors are fused, in which order) is the
  * model's own business and the same on every rank. */
@@ -145,14 +131,17 @@ size_t model_layer1_width(const struct model *m);
  * .../layer0/w/FEATURE with shape [width, out]. Weights are stored [in, out]: y = x w +
  * b. Biases are [1, out], and so are .../layer0/norm/gain and .../norm/bias of a layer
  * norm. */
-enum tensor_init { TENSOR_GLOROT, TENSOR_ZERO, TENSOR_CONSTANT, TENSOR_UNIFORM };
+enum tensor_init { TENSOR_GLOROT, TENSOR_ZERO, TENSOR_CONSTANT, TENSOR_UNIFORM, TENSOR_DIAGONAL };
 struct model_tensor {
     const char *name;
     size_t offset, rows, cols, stride;
     enum tensor_init init;
     size_t fan_in, fan_out; /* of the whole layer, for Glorot */
-    double constant; /* CONSTANT: the value; UNIFORM: the bound */
+    double constant; /* CONSTANT: the value; UNIFORM: the bound; DIAGONAL: the column of row 0's 1 */
     bool decay; /* weight decay applies (weights, not biases) */
+    /* The name of the graph's block that has it; NULL for direct inputs, attention pooling, the bias
+     * tower and balancing. */
+    const char *block;
 };
 const struct model_tensor *model_tensors(const struct model *m, size_t *n);
 
@@ -245,10 +234,10 @@ void infer_forward(const struct infer *f, const struct batch *b,
 /* Of several members (number: 0 when there is one): logits[B, K] of each, of the last forward. */
 size_t model_n_members(const struct model *m);
 const float *infer_member(const struct infer_work *w, size_t member);
-/* two_tower: the vectors of one side, of unit length, vectors[B, K, width]; the logits of
+/* Of a graph_has_vectors(): the vectors of one side, of unit length, vectors[B, K, width]; the logits of
  * infer_forward are <user, item> / temperature + match/TASK/b, in the same chains of
  * sums. */
-size_t model_vector_width(const struct model *m); /* 0: another type */
+size_t model_vector_width(const struct model *m); /* 0: it has no such vectors */
 void infer_vectors(const struct infer *f, const struct batch *b,
                    const struct model_rows *rows, enum model_side side, struct infer_work *w,
                    float *vectors);
@@ -258,7 +247,7 @@ void infer_vectors(const struct infer *f, const struct batch *b,
  * are others than those of infer_forward: logits agree within 1e-6 of their size.
  *
  * Floats of a projected row; 0: the model has no layer 1 that reads rows as they are
- * (lr, cross layers, attention pooling), or several members. */
+ * (every id is gathered, or attention pools), or several members. */
 size_t infer_projected_width(const struct infer *f);
 /* Is this input one whose rows may be projected? */
 bool infer_projects(const struct infer *f, size_t input);
@@ -281,8 +270,8 @@ float model_link(const struct model *m, size_t task, float z);
 
 /* The matrix products of a forward pass, each in [n, in] x [in, out]: what the bound of
  * `mtps bench step` computes. n is B, or where `list` is given the occurrences of that
- * input, which attention weighs. The first layers of all units are one product, every
- * other layer is one of its own. Writes at most max of them; gives their number. */
+ * input, which attention weighs. The first layers of the units that read one value are
+ * one product, and every other layer is one of its own. Writes at most max of them; gives their number. */
 struct model_product {
     size_t in, out;
     const struct model_input *list; /* of the model */

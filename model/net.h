@@ -1,11 +1,11 @@
-/* The plan of a model: which units exist, what each reads and writes, where its
- * parameters are. Built once by plan.c from the configuration, walked by level.c,
- * named by tensors.c. All architectures are the same few kinds of node:
+/* The net of a model: which nodes exist, what each reads and writes, and where its parameters are.
+ * The compiler (model/plan/) makes it from a graph of blocks, and level.c walks it.
  *
  *   buffer   activations [rows, width] of a chunk of rows
+ *   part     a buffer into which a list of features is gathered
  *   unit     a stack of layers with one name (an expert, a gate, a tower, a bottom)
- *   block    the first layers of all units that read one buffer, side by side in
- *            one matrix [in, n]; the block that reads x is computed by layer1
+ *   block    the first layers of all units that read one value, side by side in one matrix [in, n].
+ *            It is not a block of the graph.
  *   mix      softmax of one gate's output over a list of experts -> a buffer
  *   op       anything else that goes from buffers to buffers: op.h
  *   level    blocks, then the rest of their units, then mixes, then ops; levels run
@@ -13,17 +13,13 @@
  *
  *        x -- block --> experts, gates -- mix --> branch -- block --> ... towers --> z
  *
- * Two ways for x: the block that reads NET_X is computed by layer1,
- * without x itself; where something else than a block reads x, the input stage gathers
- * a chunk's rows of x into buffer net.x_buf, and its gradient is scattered to the
- * embedding rows. One model may have both. With an input stage features stand in x in
- * order of name, else in config order. The x of two_tower has two parts that never meet,
- * a buffer each: the user's and the item's inputs.
+ * Features enter in two ways. At most one block reads NET_X: layer 1 computes it from a list of
+ * features, x, without gathering them. Every other list that is read is a part, whose gradient is
+ * scattered to the embedding rows. A feature may be in x and in any number of parts.
  *
- * Gradients of buffers: an expert is read by several mixes, whose gradients mix.c adds
- * up, and by nothing else. Any other buffer may be read by several blocks and ops: the
- * one that comes first on the way back overwrites its gradient, the others add to it
- * (net_block.add, net_op.add; plan_build finds out). */
+ * A column may have many readers. The one that comes first on the way back overwrites its gradient,
+ * and the others add to it. Where that cannot be, as for a column that nobody reads, the gradient
+ * is cleared before the way back begins. */
 #ifndef MTPS_MODEL_NET_H
 #define MTPS_MODEL_NET_H
 
@@ -39,13 +35,32 @@ enum {
                         thread's where the tasks' gradients are compared (surgery.h) */
     /* Losses and other sums of few values are added up within each block of so many rows, and
      * then over the blocks. */
-    NET_BLOCK = MODEL_THREAD_ROWS,
-    NET_PARTS = N_SIDES /* of x at most */
+    NET_BLOCK = MODEL_THREAD_ROWS
 };
 #define NET_X ((size_t)-1)    /* "reads x" in place of a buffer */
 #define NET_NONE ((size_t)-1) /* no task, no gate */
 
+/* A tower's output is a task's logit or a term of it. Mixes read experts and gates. */
 enum unit_role { UNIT_BOTTOM, UNIT_EXPERT, UNIT_GATE, UNIT_TOWER };
+
+/* Columns [col, col + width) of a buffer. */
+struct net_columns {
+    size_t buf, col, width;
+    bool add;   /* of a reader: the gradient has been written, so it adds to it */
+    bool stops; /* of a reader: it gives no gradient */
+};
+
+/* A feature in a part. */
+struct net_gathered {
+    size_t input, col;
+    bool stops; /* its embedding rows get no gradient from here */
+};
+
+struct net_part {
+    size_t buf;
+    const struct net_gathered *inputs;
+    size_t n_inputs;
+};
 
 /* What an activation's derivative reads besides its output: `pre` keeps it. Dropout changes
  * the output of a tanh; what it does to relu's sign does not matter. */
@@ -59,8 +74,6 @@ struct net_layer {
     size_t gain, bias; /* [out] of the norm */
     size_t src, src_col; /* src NET_X: computed by layer1 */
     size_t dst, dst_col;
-    bool of_x;   /* rows of w are columns of x: one tensor per feature ... */
-    size_t part; /* ... of this part of x */
     bool linear; /* no activation */
     enum activation act;
     enum net_keep keep;
@@ -70,7 +83,7 @@ struct net_layer {
 struct net_unit {
     const char *name; /* "expert/level0/shared/2" */
     enum unit_role role;
-    size_t task;            /* a tower's */
+    size_t task;            /* NET_NONE: it is shared */
     size_t first, n_layers; /* in net.layers */
 };
 
@@ -82,13 +95,14 @@ struct net_run {
 };
 
 struct net_block {
-    size_t src, dst, in, n; /* in: as in the layers; n: padded */
+    size_t src, src_col, dst, in, n; /* in: as in the layers; n: padded */
+    struct range learns;             /* those of its `in` columns that get a gradient */
     size_t w, b;
     size_t first_unit, n_units;
     const struct net_run *runs;
     size_t n_runs;
     bool add; /* src's gradient has been written: add to it */
-    bool meeting; /* towers of several tasks read src, which is not x: surgery.h */
+    bool meeting; /* each unit is another task's, and src is not features: surgery.h */
 };
 
 struct net_mix {
@@ -96,15 +110,16 @@ struct net_mix {
     size_t task;      /* NET_NONE: the gate is shared */
     size_t gate_buf, gate_col, n;
     const size_t *expert; /* [n] in net.experts */
-    size_t dst;
+    size_t dst, width;    /* the width has no padding */
 };
 
 /* An expert's output, and the mixes of its level in which it takes part. */
 struct net_expert {
-    size_t buf, col;
+    size_t buf, col, width; /* zeros follow, up to a multiple of NET_PAD */
+    bool add;               /* its gradient has been written: add to it */
     bool meeting; /* the gates of several tasks mix it: surgery.h */
     size_t n_seen;
-    const struct net_seen {
+    struct net_seen {
         size_t mix, pos; /* place in net.mixes, place among that mix's experts */
     } * seen;
 };
@@ -113,14 +128,18 @@ struct net_expert {
 struct op_kind;
 struct net_op {
     const struct op_kind *kind;
-    const char *text;  /* for model_describe, "cross [592] x2" */
-    const size_t *src; /* [n_src] buffers that it reads */
-    bool *add;         /* [n_src] the gradient has been written: add to it */
-    const size_t *dst; /* [n_dst] buffers that it alone writes: results, then memory */
-    size_t n_src, n_dst;
-    const void *spec; /* shape and places of parameters, of the kind */
-    const struct model_product *products; /* [n_products] its matrix products */
-    size_t n_products;
+    const char *block; /* the name of the graph's block that made it */
+    const char *text;  /* for model_describe, or NULL */
+    struct net_columns *in;        /* [n_in] */
+    const struct net_columns *out; /* [n_out] each is a buffer of its own */
+    size_t n_in, n_out;
+    const void *spec; /* the kind's: shapes and places of parameters */
+};
+
+/* The weights of an op's product. */
+struct net_matrix {
+    size_t in, out, w, ldw;
+    bool f32; /* it never runs on bf16 */
 };
 
 struct net_level {
@@ -129,13 +148,13 @@ struct net_level {
     size_t first_mix, n_mixes;
     size_t first_op, n_ops;
     size_t first_expert, n_experts;
-    size_t width; /* padded width of an expert's output */
     bool meeting; /* it has experts where tasks meet */
 };
 
 struct net_buffer {
     size_t width;
     bool pre; /* something of it is kept for derivatives */
+    uint64_t *inputs; /* a bit for each of model.inputs: net_depends_on() */
 };
 
 struct net {
@@ -147,15 +166,22 @@ struct net {
     struct net_expert *experts;
     struct net_op *ops;
     struct net_level *levels;
+    struct net_part *parts;
+    struct net_matrix *matrices;
+    struct net_columns *cleared; /* gradients that are set to 0 before the way back */
+    size_t n_parts, n_matrices, n_cleared;
     size_t n_buffers, n_layers, n_units, n_blocks, n_mixes, n_experts, n_ops, n_levels;
     size_t n_norms;   /* layers with a norm */
     bool dropout;     /* some layer has it */
     size_t n_params;
     size_t log_variance; /* [K] parameters of balance uncertainty; NET_NONE: none */
     size_t x_block; /* the block that reads NET_X; NET_NONE: none */
-    size_t x_buf[NET_PARTS]; /* buffers [rows, x_width] of the input stage; NET_NONE: none */
-    size_t match;  /* two_tower: the op that matches vectors; NET_NONE: none */
-    size_t logits;  /* buffer of the towers whose last layer is not in a block */
+    /* The vectors of two towers (infer_vectors): buffers in which those of the tasks stand side by
+     * side, each padded to a multiple of NET_PAD. The width is 0 in a model without them. */
+    struct net_vectors {
+        size_t buf[N_SIDES], width;
+    } vectors;
+    size_t logits; /* the buffer of the logits that deep towers write */
     struct net_head {
         size_t buf, col; /* where the task's logit stands */
     } * heads;           /* [K] side by side when there are direct inputs */
@@ -181,11 +207,11 @@ struct attention {
 struct model {
     struct arena *arena; /* owns everything below but layer1, tensors and ensemble */
     struct model_cfg cfg;
+    struct graph *graph;
     struct model_input *inputs; /* in config order */
     size_t n_inputs;
     size_t *by_name;    /* [n_inputs] inputs in order of name */
-    size_t *x_offset;   /* [n_inputs] first column of its part of x; NET_NONE: direct */
-    size_t *part;       /* [n_inputs] which part that is */
+    size_t *x_offset;   /* [n_inputs] its first row of layer 1's weights; NET_NONE: it is not in x */
     size_t *direct;     /* [n_direct] inputs that bypass x, in config order */
     size_t *direct_row; /* [n_inputs] first row of net.direct; ids have none */
     size_t n_direct;
@@ -195,13 +221,13 @@ struct model {
     size_t n_tasks;
     size_t *table_dim;
     size_t n_tables, n_ids, n_one_hot, n_dense;
-    size_t n_x; /* D, of all parts */
-    size_t n_parts, x_width[NET_PARTS]; /* parts of x: 1, or N_SIDES of two_tower */
+    size_t *x_inputs; /* [n_x_inputs] the inputs of x, in their order there */
+    size_t n_x_inputs;
+    size_t n_x; /* D */
     struct attention *attention;
     size_t n_attention; /* their results are tables n_tables, n_tables + 1, ... */
     uint64_t seed;
     const struct bf16_kernels *bf16; /* of training; NULL: f32 */
-    size_t vector; /* fm, deepfm: floats of a field's vector */
     struct layer1 *layer1;
     struct net net;
     struct model_tensor *tensors;
@@ -223,16 +249,18 @@ static inline size_t net_blocks(size_t rows)
     return (rows + NET_BLOCK - 1) / NET_BLOCK;
 }
 
-/* Some part of the model reads x itself. */
-bool plan_has_input_stage(const struct model_cfg *cfg);
-/* Fill m->net from m's configuration, tasks and n_x. */
-enum status plan_build(struct model *m, struct error *err) MUST_USE;
-/* The error for a model that has more than most_tensors. */
-enum status tensors_too_many(struct error *err);
-/* Fill m->tensors from m->net. */
-enum status tensors_build(struct model *m, struct error *err) MUST_USE;
-/* Adds one; name NULL: out of memory, as arena_printf says. */
-enum status tensors_add(struct model *m, const char *name, struct model_tensor t,
-                        struct error *err) MUST_USE;
+/* Tells whether training compares the tasks' gradients (model/train/surgery.h). */
+static inline bool model_has_surgery(const struct model *m)
+{
+    enum balance_kind kind = m->cfg.balance.kind;
+    return (kind == BALANCE_PCGRAD || kind == BALANCE_MGDA) && m->n_tasks > 1;
+}
+
+/* Tells whether a buffer is computed from an input, at once or through other buffers. The input of
+ * a list that attention pools stands for the list and its target. */
+static inline bool net_depends_on(const struct net *net, size_t buf, size_t input)
+{
+    return (net->buffers[buf].inputs[input / 64] >> input % 64 & 1) != 0;
+}
 
 #endif

@@ -3,6 +3,7 @@
 #include "common/base/mem.h"
 #include "common/math/bf16/bf16.h"
 #include "common/math/target.h"
+#include "model/assemble/describe.h"
 
 static struct model_input make_input(const struct assembly *a, size_t feature,
                                      const size_t *table)
@@ -64,14 +65,14 @@ static const char **make_wide_names(struct arena *arena, const struct assembly *
     return names;
 }
 
-/* Last bias of a task. A later step of esmm says how many of those who got to the step
+/* Last bias of a task. A later step of a joint block says how many of those who got to the step
  * before go on: the ratio of the rates, kept below 1 where all of them did. */
 static double task_base(const struct assembly *a, size_t task)
 {
     const struct settings *settings = a->settings;
     const struct sizes_cfg *steps = &settings->model.steps;
     double rate = fit_base(a->fit, task);
-    for (size_t i = 1; settings->model.type == MODEL_ESMM && i < steps->n; i++) {
+    for (size_t i = 1; graph_is_conditional(a->tables->graph, task) && i < steps->n; i++) {
         if (steps->v[i] != task) continue;
         rate /= fit_base(a->fit, steps->v[i - 1]);
         if (rate > 0.999) rate = 0.999;
@@ -90,22 +91,9 @@ static void fill_tasks(const struct assembly *a, struct model_task *tasks)
                                        .tower = t->tower,
                                        .gate = t->gate,
                                        .own = t->own,
+                                       .output = t->output,
                                        .base = task_base(a, k)};
     }
-}
-
-/* Of two_tower: the side on which the lists name each feature. */
-static enum status fill_sides(const struct assembly *a, enum model_side *sides, struct error *err)
-{
-    size_t all = a->schema->n_features, n = 0;
-    if (a->settings->model.type != MODEL_TWO_TOWER) return ST_OK;
-    const char **names = mem_array(all, sizeof *names);
-    if (!names) return mem_error(err, "model", all * sizeof *names);
-    for (size_t i = 0; i < all; i++)
-        if (a->tables->deep[i]) names[n++] = a->schema->features[i].name;
-    enum status st = settings_sides(a->settings, names, n, sides, err);
-    mem_free(names);
-    return st;
 }
 
 /* The input of a feature's embedding: its number among the features that have one. */
@@ -140,13 +128,16 @@ static enum status assemble(const struct assembly *a, struct arena *arena,
     struct model_task *tasks = arena_take(arena, a->settings->n_tasks, sizeof *tasks);
     const char **names = make_wide_names(arena, a);
     struct model_attention *attention = arena_take(arena, n, sizeof *attention);
-    enum model_side *sides = arena_take(arena, n, sizeof *sides);
-    if (!inputs || !bias_inputs || !tasks || !names || !attention || !sides)
+    if (!inputs || !bias_inputs || !tasks || !names || !attention)
         return mem_error(err, "model", n * sizeof *inputs);
-    TRY(fill_sides(a, sides, err));
+    struct graph_spec graph;
+    TRY(assemble_graph_spec(arena, a->settings, a->schema, a->fit, &graph, err));
     fill_tasks(a, tasks);
     size_t n_inputs = fill_inputs(a, inputs, names);
     struct model_spec spec = {.cfg = a->settings->model,
+                              .features = graph.features,
+                              .n_features = graph.n_features,
+                              .default_dim = graph.default_dim,
                               .inputs = inputs,
                               .n_inputs = n_inputs,
                               .bias_inputs = bias_inputs,
@@ -156,12 +147,10 @@ static enum status assemble(const struct assembly *a, struct arena *arena,
                               .table_dim = a->tables->dim,
                               .n_tables = a->tables->n,
                               .n_dense = a->schema->n_dense,
-                              .vector = a->tables->vector,
                               .seed = a->settings->seed,
                               .bf16 = a->settings->train.precision == PRECISION_BF16 ? bf16_pick(NULL) : NULL,
                               .attention = attention,
                               .n_attention = fill_attention(a, attention),
-                              .side = sides,
                               .most_tensors = a->most_tensors};
     return model_create(&spec, out, err);
 }

@@ -115,7 +115,6 @@ static enum status make(const struct settings *s, const struct schema *schema,
     TRY(assemble_graph(s, schema, &t->graph, err));
     choose_readers(schema, t);
     TRY(add_tables(s, schema, t, err));
-    t->vector = schema->n_tables ? schema->tables[0]->dim : s->tables[0].dim;
     for (size_t i = 0; i < t->n && s->model.members > 1; i++) t->dim[i] *= s->model.members;
     return ST_OK;
 }

@@ -22,7 +22,6 @@ struct model_tables {
     struct graph *graph; /* the model's, without the numbers of levels */
     size_t *deep_table;  /* [n tables of the schema] place among these; SIZE_MAX: none */
     size_t *wide_table;
-    size_t vector;       /* fm, deepfm: floats of a field's vector */
     struct arena *arena; /* owns it all */
 };
 

@@ -10,7 +10,6 @@
 #include "model/layers/attention.h"
 #include "model/layers/gather.h"
 #include "model/infer/infer_impl.h"
-#include "model/ops/op.h"
 
 enum { PACKED_FROM = 8 }; /* rows of a product that reads packed weights */
 
@@ -24,7 +23,7 @@ static void sort_inputs(struct infer *f)
         size_t input = f->m->by_name[i];
         if (f->m->inputs[input].direct)
             f->direct[n_direct++] = input;
-        else
+        else if (f->m->x_offset[input] != NET_NONE)
             f->order[f->n_order++] = input;
     }
 }
@@ -284,6 +283,7 @@ static void levels_forward(const struct infer *f, const struct batch *b,
                          struct infer_work *w)
 {
     const struct net *net = &f->m->net;
+    gather_parts(f->m, b, rows, first, w->chunk);
     for (size_t i = 0; i < net->n_levels; i++)
         level_forward(net, &net->levels[i], f->params, PRODUCT_SCORING, w->chunk);
     gather_direct_forward(f->m, f->direct, f->m->n_direct, f->params, b, rows, first,
@@ -304,7 +304,6 @@ static void chunk_forward(const struct infer *f, const struct batch *b,
 {
     const struct net *net = &f->m->net;
     if (net->x_block != NET_NONE) layer1_chain(f, b, rows, first, w->chunk->n, w);
-    if (net->x_buf[0] != NET_NONE) gather_x_forward(f->m, b, rows, first, w->chunk);
     levels_forward(f, b, rows, first, w);
 }
 
@@ -345,7 +344,7 @@ void infer_vectors(const struct infer *f, const struct batch *b,
 {
     const struct net *net = &f->m->net;
     size_t K = f->m->n_tasks, width = model_vector_width(f->m);
-    size_t buf = net->ops[net->match].dst[side == SIDE_USER ? MATCH_USER : MATCH_ITEM];
+    size_t buf = net->vectors.buf[side];
     size_t ld = net->buffers[buf].width;
     for (size_t first = 0; first < b->n_rows; first += NET_CHUNK) {
         next_chunk(f, b, rows, first, w);

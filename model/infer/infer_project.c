@@ -25,17 +25,26 @@ struct infer_lists *infer_lists_create(struct arena *arena)
     return ARENA_ARRAY(arena, p, 1);
 }
 
+/* A part needs the rows themselves. */
+static bool only_layer1_reads(const struct model *m, size_t input)
+{
+    for (size_t i = 0; i < m->net.n_parts; i++)
+        if (net_depends_on(&m->net, m->net.parts[i].buf, input)) return false;
+    return m->x_offset[input] != NET_NONE;
+}
+
 size_t infer_projected_width(const struct infer *f)
 {
-    bool plain = f->m->net.x_block != NET_NONE && f->m->net.x_buf[0] == NET_NONE &&
-                 f->m->n_attention == 0 && f->m->ensemble == NULL;
-    return plain ? f->m->net.buffers[NET_Y].width : 0;
+    const struct model *m = f->m;
+    if (m->net.x_block == NET_NONE || m->n_attention > 0 || m->ensemble != NULL) return 0;
+    bool any = m->net.n_parts == 0;
+    for (size_t i = 0; i < m->n_inputs && !any; i++) any = m->inputs[i].kind == INPUT_ID && only_layer1_reads(m, i);
+    return any ? m->net.buffers[NET_Y].width : 0;
 }
 
 bool infer_projects(const struct infer *f, size_t input)
 {
-    const struct model_input *in = &f->m->inputs[input];
-    return infer_projected_width(f) > 0 && in->kind == INPUT_ID && !in->direct;
+    return f->m->inputs[input].kind == INPUT_ID && only_layer1_reads(f->m, input) && infer_projected_width(f) > 0;
 }
 
 /* First row of the input's weights. */

@@ -91,42 +91,12 @@ static struct pass begin_pass(const struct infer_split *s, enum infer_role role,
     return p;
 }
 
-/* An input's columns of x. */
-static void gather_input(const struct pass *p, size_t input, struct columns to)
-{
-    const struct model_input *in = &p->f->m->inputs[input];
-    const struct batch *b = &p->batch;
-    if (in->kind == INPUT_ID) {
-        gather_pooled_rows(&b->ids[in->place], in, &p->rows, p->first, p->n, to.v, to.ld);
-        return;
-    }
-    for (size_t r = p->first; r < p->first + p->n; r++, to.v += to.ld) {
-        if (in->kind == INPUT_DENSE) {
-            memcpy(to.v, b->dense + r * b->n_dense + in->place, in->width * sizeof *to.v);
-            continue;
-        }
-        memset(to.v, 0, in->width * sizeof *to.v);
-        if (b->one_hot[in->place][r] != ONE_HOT_NONE) to.v[b->one_hot[in->place][r]] = 1;
-    }
-}
-
 static void gather_side_by_side(const struct pass *p, const struct input_list *inputs,
                                 struct columns to)
 {
     for (size_t i = 0; i < inputs->n; i++) {
-        gather_input(p, inputs->v[i], to);
+        gather_input(&p->f->m->inputs[inputs->v[i]], &p->batch, &p->rows, p->first, p->n, to.v, to.ld);
         to.v += p->f->m->inputs[inputs->v[i]].width;
-    }
-}
-
-/* The role's columns of one part of the input stage. */
-static void gather_in_place(const struct pass *p, size_t side)
-{
-    const struct model *m = p->f->m;
-    for (size_t i = 0; i < p->role->x[side].n; i++) {
-        size_t input = p->role->x[side].v[i];
-        struct columns x = buffer_of(p, m->net.x_buf[side]);
-        gather_input(p, input, from_column(x, m->x_offset[input]));
     }
 }
 
@@ -188,13 +158,6 @@ static void add_layer1(const struct pass *p, struct columns y)
     for (size_t i = 0; i < role->levels.n; i++) add_levels(p, role->levels.v[i], y);
 }
 
-static void run_nodes(const struct pass *p, const struct node_list *nodes)
-{
-    for (size_t i = 0; i < nodes->n; i++)
-        level_forward(&p->f->m->net, &nodes->v[i], p->f->params, PRODUCT_SCORING,
-                      p->w->chunk);
-}
-
 static void add_direct(const struct pass *p)
 {
     gather_direct_forward(p->f->m, p->role->direct.v, p->role->direct.n, p->f->params,
@@ -202,14 +165,6 @@ static void add_direct(const struct pass *p)
 }
 
 /* ---- partials ---- */
-
-static void store_tower(const struct pass *p, size_t side, struct columns to)
-{
-    struct columns output = buffer_of(p, split_tower_output(&p->f->m->net, side));
-    gather_in_place(p, side);
-    run_nodes(p, &p->s->towers[side]);
-    copy_rows(p->n, output.ld, output, to);
-}
 
 static void store_direct(const struct pass *p, struct columns to)
 {
@@ -225,13 +180,7 @@ static void store_partials(const struct pass *p, enum infer_role role, struct co
     add_layer1(p, to);
     for (size_t r = 0; role == ROLE_USER && p->s->n_sums > 0 && r < p->n; r++)
         vec_add(p->s->n_sums, p->f->bias, to.v + r * to.ld);
-    for (size_t side = 0; side < NET_PARTS; side++) {
-        struct columns x = from_column(to, p->role->at_x[side]);
-        if (p->s->tower_role[side] == role)
-            store_tower(p, side, x);
-        else
-            gather_side_by_side(p, &p->role->x[side], x);
-    }
+    gather_side_by_side(p, &p->role->gathered, from_column(to, p->role->at_gathered));
     if (p->role->direct.n > 0) store_direct(p, from_column(to, p->role->at_logits));
 }
 
@@ -295,34 +244,23 @@ static void load_columns(const struct pass *p, const struct infer_partials *part
                width * sizeof *to.v);
 }
 
-static void load_x(const struct pass *p, const struct infer_partials *partials,
-                   enum infer_role role, size_t side)
+/* Fills a role's columns of one part. */
+static void load_part(const struct pass *p, const struct infer_partials *partials, enum infer_role role,
+                      const struct net_part *part)
 {
-    const struct model *m = p->f->m;
     const struct role_plan *from = &p->s->roles[role];
-    size_t at = from->at_x[side];
-    for (size_t i = 0; i < from->x[side].n; i++) {
-        size_t input = from->x[side].v[i], width = m->inputs[input].width;
-        struct columns x = buffer_of(p, m->net.x_buf[side]);
-        load_columns(p, partials, role, at, width, from_column(x, m->x_offset[input]));
-        at += width;
+    for (size_t i = 0, at = from->at_gathered; i < from->gathered.n; i++) {
+        const struct model_input *in = &p->f->m->inputs[from->gathered.v[i]];
+        for (const struct net_gathered *g = part->inputs; g < part->inputs + part->n_inputs; g++) {
+            if (g->input != from->gathered.v[i]) continue;
+            struct columns to = from_column(buffer_of(p, part->buf), g->col);
+            if (role == ROLE_PAIR)
+                gather_input(in, &p->batch, &p->rows, p->first, p->n, to.v, to.ld);
+            else
+                load_columns(p, partials, role, at, in->width, to);
+        }
+        at += in->width;
     }
-}
-
-/* Fills one part of the input stage, or for two_tower the output of its tower. */
-static void load_side(const struct pass *p, const struct infer_partials *partials,
-                      size_t side)
-{
-    enum infer_role role = p->s->tower_role[side];
-    if (role != ROLE_PAIR) {
-        struct columns output = buffer_of(p, split_tower_output(&p->f->m->net, side));
-        load_columns(p, partials, role, p->s->roles[role].at_x[side], output.ld, output);
-        return;
-    }
-    load_x(p, partials, ROLE_USER, side);
-    load_x(p, partials, ROLE_ITEM, side);
-    gather_in_place(p, side);
-    run_nodes(p, &p->s->towers[side]);
 }
 
 static void load_direct(const struct pass *p, const struct infer_partials *partials,
@@ -340,8 +278,11 @@ static void finish_member(const struct pass *p, const struct infer_partials *par
 {
     if (p->s->n_sums > 0) load_sums(p, partials);
     add_layer1(p, buffer_of(p, NET_Y));
-    for (size_t side = 0; side < NET_PARTS; side++) load_side(p, partials, side);
-    run_nodes(p, &p->s->rest);
+    const struct net *net = &p->f->m->net;
+    for (size_t i = 0; i < net->n_parts; i++)
+        for (enum infer_role role = 0; role < N_ROLES; role++) load_part(p, partials, role, &net->parts[i]);
+    for (size_t i = 0; i < net->n_levels; i++)
+        level_forward(net, &net->levels[i], p->f->params, PRODUCT_SCORING, p->w->chunk);
     load_direct(p, partials, ROLE_USER);
     load_direct(p, partials, ROLE_ITEM);
     add_direct(p);

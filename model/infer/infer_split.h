@@ -4,8 +4,7 @@
  * *partial*, which is computed once and used for any number of rows. It holds, for each member:
  *
  *   - their terms of layer 1's sums;
- *   - their columns of x, if the model reads x itself (fm, cross layers), or the output of a tower
- *     of two_tower, if they are all of its inputs;
+ *   - their values, if they are in a part of the net;
  *   - their terms of the logits, if some are direct inputs.
  *
  * A row's bits depend on the row, the parameters and the roles alone. Its sums have another

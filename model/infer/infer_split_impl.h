@@ -21,16 +21,10 @@ struct role_plan {
     /* The inputs of layer 1, by the way in which they enter its sums. */
     struct input_list multiplied, projected, levels;
     struct role_weights *weights;       /* [members] of `multiplied` */
-    struct input_list x[NET_PARTS];     /* the inputs of each part of the input stage */
+    struct input_list gathered;         /* the inputs that are in some part */
     struct input_list direct, attended; /* `attended` indexes model.attention */
     /* Where things begin in a member's partial. The sums of layer 1 come first. */
-    size_t at_x[NET_PARTS], at_logits, width;
-};
-
-/* Nodes of the net, as levels in the order in which they run. */
-struct node_list {
-    struct net_level *v;
-    size_t n;
+    size_t at_gathered, at_logits, width;
 };
 
 struct infer_split {
@@ -39,17 +33,7 @@ struct infer_split {
     struct role_plan roles[N_ROLES];
     size_t n_members; /* 1 without an ensemble */
     size_t n_sums;    /* N; 0 without layer 1 */
-    /* Of two_tower: the nodes of each tower, and the role that runs them. */
-    struct node_list towers[NET_PARTS];
-    enum infer_role tower_role[NET_PARTS];
-    struct node_list rest; /* all other nodes */
 };
-
-/* The buffer that holds the output of a tower of two_tower. */
-static inline size_t split_tower_output(const struct net *net, size_t side)
-{
-    return net->ops[net->match].src[side];
-}
 
 /* The first of an input's rows of layer 1's weights, which have N columns. */
 static inline const float *split_weights(const struct infer *f, size_t input)

@@ -11,8 +11,7 @@ enum { PARTIAL_PAD = 16 }; /* floats of a cache line */
 static void make_lists(struct infer_split *s, struct role_plan *p)
 {
     struct input_list *lists[] = {&p->multiplied,  &p->projected, &p->levels,
-                                  &p->direct,      &p->attended,  &p->x[SIDE_USER],
-                                  &p->x[SIDE_ITEM]};
+                                  &p->direct,      &p->attended,  &p->gathered};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         ARENA_WITH(mem_array, &s->arena, lists[i]->v, s->f->m->n_inputs);
     ARENA_ARRAY(&s->arena, p->weights, s->n_members);
@@ -22,6 +21,13 @@ static void list_add(struct input_list *l, size_t input, size_t width)
 {
     l->v[l->n++] = input;
     l->width += width;
+}
+
+static bool is_gathered(const struct net *net, size_t input)
+{
+    for (size_t i = 0; i < net->n_parts; i++)
+        if (net_depends_on(net, net->parts[i].buf, input)) return true;
+    return false;
 }
 
 static void add_input(const struct model *m, size_t input, bool projected,
@@ -34,8 +40,8 @@ static void add_input(const struct model *m, size_t input, bool projected,
     }
     if (in->kind == INPUT_ID && in->place >= m->n_ids)
         list_add(&p->attended, in->place - m->n_ids, in->width);
-    if (m->net.x_buf[0] != NET_NONE) list_add(&p->x[m->part[input]], input, in->width);
-    if (m->net.x_block == NET_NONE) return;
+    if (is_gathered(&m->net, input)) list_add(&p->gathered, input, in->width);
+    if (m->x_offset[input] == NET_NONE) return;
     if (in->kind == INPUT_ONE_HOT)
         list_add(&p->levels, input, in->width);
     else
@@ -79,75 +85,14 @@ static enum status pack_role(struct infer_split *s, struct role_plan *p,
     return arena_status(&s->arena, "weights for ranking", err);
 }
 
-/* ---- the towers of two_tower ---- */
-
-/* tower[buffer]: the list of the nodes that read it, or NULL for s->rest. */
-static void sort_block(struct infer_split *s, size_t block, struct node_list **tower)
-{
-    const struct net *net = &s->f->m->net;
-    const struct net_block *b = &net->blocks[block];
-    struct node_list *to = tower[b->src] != NULL ? tower[b->src] : &s->rest;
-    to->v[to->n++] = (struct net_level){.first_block = block,
-                                        .n_blocks = 1,
-                                        .first_unit = b->first_unit,
-                                        .n_units = b->n_units};
-    for (size_t i = b->first_unit; i < b->first_unit + b->n_units; i++)
-        for (size_t j = 0; j < net->units[i].n_layers; j++)
-            tower[net->layers[net->units[i].first + j].dst] = tower[b->src];
-}
-
-static void sort_op(struct infer_split *s, size_t index, struct node_list **tower)
-{
-    const struct net_op *op = &s->f->m->net.ops[index];
-    struct node_list *own = tower[op->src[0]];
-    for (size_t i = 1; i < op->n_src; i++)
-        if (tower[op->src[i]] != own) own = NULL;
-    struct node_list *to = own != NULL ? own : &s->rest;
-    to->v[to->n++] = (struct net_level){.first_op = index, .n_ops = 1};
-    for (size_t i = 0; i < op->n_dst; i++) tower[op->dst[i]] = own;
-}
-
-/* A node belongs to a tower if all that it reads comes from that tower's part of x. */
-static enum status sort_nodes(struct infer_split *s, struct error *err)
-{
-    const struct net *net = &s->f->m->net;
-    struct node_list **tower;
-    ARENA_ARRAY(&s->arena, tower, net->n_buffers);
-    ARENA_ARRAY(&s->arena, s->rest.v, net->n_blocks + net->n_ops);
-    for (size_t side = 0; side < N_SIDES; side++)
-        ARENA_ARRAY(&s->arena, s->towers[side].v, net->n_blocks + net->n_ops);
-    TRY(arena_status(&s->arena, "the plan for ranking", err));
-    for (size_t side = 0; side < N_SIDES; side++)
-        tower[net->x_buf[side]] = &s->towers[side];
-    for (size_t i = 0; i < net->n_levels; i++) {
-        const struct net_level *l = &net->levels[i];
-        for (size_t j = 0; j < l->n_blocks; j++) sort_block(s, l->first_block + j, tower);
-        for (size_t j = 0; j < l->n_ops; j++) sort_op(s, l->first_op + j, tower);
-    }
-    return ST_OK;
-}
-
-static enum infer_role tower_role(const struct infer_split *s, size_t side)
-{
-    const struct model *m = s->f->m;
-    if (m->net.match == NET_NONE) return ROLE_PAIR;
-    if (s->roles[ROLE_USER].x[side].width == m->x_width[side]) return ROLE_USER;
-    return s->roles[ROLE_ITEM].x[side].width == m->x_width[side] ? ROLE_ITEM : ROLE_PAIR;
-}
-
 /* ---- the whole ---- */
 
 static void lay_out(struct infer_split *s, enum infer_role role)
 {
     const struct model *m = s->f->m;
     struct role_plan *p = &s->roles[role];
-    size_t at = s->n_sums;
-    for (size_t side = 0; side < NET_PARTS; side++) {
-        p->at_x[side] = at;
-        bool whole = role != ROLE_PAIR && s->tower_role[side] == role;
-        at += whole ? m->net.buffers[split_tower_output(&m->net, side)].width
-                    : p->x[side].width;
-    }
+    p->at_gathered = s->n_sums;
+    size_t at = s->n_sums + p->gathered.width;
     p->at_logits = at;
     p->width = net_round(at + (p->direct.n > 0 ? m->n_tasks : 0), PARTIAL_PAD);
 }
@@ -164,16 +109,12 @@ static enum status plan(struct infer_split *s, const struct infer_split_spec *sp
         size_t input = m->by_name[i];
         add_input(m, input, spec->projected[input], &s->roles[spec->role[input]]);
     }
-    for (size_t side = 0; side < NET_PARTS; side++)
-        s->tower_role[side] = tower_role(s, side);
     for (enum infer_role role = 0; role < N_ROLES; role++) {
         lay_out(s, role);
         /* One row reads weights as fast in place, where all threads share them. */
         bool in_place = role == ROLE_USER && !spec->many_users && s->f->rounded_w == NULL;
         if (!in_place) TRY(pack_role(s, &s->roles[role], err));
     }
-    if (m->net.match != NET_NONE) return sort_nodes(s, err);
-    s->rest = (struct node_list){m->net.levels, m->net.n_levels};
     return ST_OK;
 }
 

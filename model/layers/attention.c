@@ -4,7 +4,7 @@
 
 #include "common/math/vec.h"
 #include "model/layers/gather.h"
-#include "model/plan/plan.h"
+#include "model/plan/compile.h"
 
 enum { PIECE = 128 /* occurrences that go through the MLP together */ };
 

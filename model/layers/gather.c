@@ -62,40 +62,39 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
     }
 }
 
-/* ---- input stage ---- */
+/* ---- parts ---- */
 
-/* Where a row of the chunk has the columns of an input. */
-static float *columns_of(const struct model *m, float *const *base, size_t input, size_t r)
+void gather_input(const struct model_input *in, const struct batch *b, const struct model_rows *rows,
+                  size_t first, size_t n, float *out, size_t ld)
 {
-    size_t buf = m->net.x_buf[m->part[input]];
-    return base[buf] + r * m->net.buffers[buf].width + m->x_offset[input];
+    if (in->kind == INPUT_ID) {
+        gather_pooled_rows(&b->ids[in->place], in, rows, first, n, out, ld);
+        return;
+    }
+    for (size_t r = first; r < first + n; r++, out += ld) {
+        if (in->kind == INPUT_DENSE) {
+            memcpy(out, b->dense + r * b->n_dense + in->place, in->width * sizeof *out);
+            continue;
+        }
+        uint32_t level = b->one_hot[in->place][r];
+        memset(out, 0, in->width * sizeof *out);
+        if (level != ONE_HOT_NONE) out[level] = 1;
+    }
 }
 
-void gather_x_forward(const struct model *m, const struct batch *b,
-                      const struct model_rows *rows, size_t first, struct level_chunk *c)
+void gather_parts(const struct model *m, const struct batch *b, const struct model_rows *rows,
+                  size_t first, struct level_chunk *c)
 {
-    for (size_t r = 0; r < c->n; r++) {
-        for (size_t i = 0; i < m->n_inputs; i++) {
-            const struct model_input *in = &m->inputs[i];
-            if (m->x_offset[i] == NET_NONE) continue;
-            float *to = columns_of(m, c->act, i, r);
-            if (in->kind == INPUT_ID) {
-                gather_pooled(&b->ids[in->place], in, rows, first + r, to);
-            } else if (in->kind == INPUT_ONE_HOT) {
-                uint32_t level = b->one_hot[in->place][first + r];
-                memset(to, 0, in->width * sizeof *to);
-                if (level != ONE_HOT_NONE) to[level] = 1;
-            } else {
-                memcpy(to, b->dense + (first + r) * b->n_dense + in->place,
-                       in->width * sizeof *to);
-            }
-        }
-    }
+    const struct net *net = &m->net;
+    for (const struct net_part *part = net->parts; part < net->parts + net->n_parts; part++)
+        for (const struct net_gathered *g = part->inputs; g < part->inputs + part->n_inputs; g++)
+            gather_input(&m->inputs[g->input], b, rows, first, c->n, c->act[part->buf] + g->col,
+                         net->buffers[part->buf].width);
 }
 
 /* ---- direct inputs ---- */
 
-/* The tasks' logits stand side by side (plan_build sees to it). */
+/* The tasks' logits stand side by side (model/plan/outputs.c sees to it). */
 static float *logits_of(const struct net *net, float *const *base)
 {
     return base[net->heads[0].buf] + net->heads[0].col;
@@ -187,18 +186,28 @@ void gather_direct_forward(const struct model *m, const size_t *input, size_t n_
 
 /* ---- backward ---- */
 
+/* A source for each place where a part has the input. */
+static enum status add_part_sources(const struct model *m, const struct net_part *part, size_t input,
+                                    const struct level_chunk *lane, struct row_grads *row_grads, struct error *err)
+{
+    size_t ld = m->net.buffers[part->buf].width;
+    if (!net_depends_on(&m->net, part->buf, input)) return ST_OK;
+    for (const struct net_gathered *g = part->inputs; g < part->inputs + part->n_inputs; g++)
+        if (g->input == input && !g->stops)
+            TRY(row_grads_add(row_grads, row_source_pooled(&m->inputs[input], lane->grad[part->buf] + g->col, ld), err));
+    return ST_OK;
+}
+
 enum status gather_add_sources(const struct model *m, const struct level_chunk *lane,
                                struct row_grads *row_grads, struct error *err)
 {
     const struct net *net = &m->net;
     for (size_t i = 0; i < m->n_inputs; i++) {
         const struct model_input *in = &m->inputs[i];
-        if (in->kind != INPUT_ID || (!in->direct && net->x_buf[0] == NET_NONE)) continue;
-        struct row_source source =
-            in->direct ? row_source_pooled(in, logits_of(net, lane->grad), logits_ld(net))
-                       : row_source_pooled(in, columns_of(m, lane->grad, i, 0),
-                                           net->buffers[net->x_buf[m->part[i]]].width);
-        TRY(row_grads_add(row_grads, source, err));
+        if (in->kind != INPUT_ID) continue;
+        if (in->direct)
+            TRY(row_grads_add(row_grads, row_source_pooled(in, logits_of(net, lane->grad), logits_ld(net)), err));
+        for (size_t j = 0; j < net->n_parts; j++) TRY(add_part_sources(m, &net->parts[j], i, lane, row_grads, err));
     }
     return ST_OK;
 }

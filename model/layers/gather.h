@@ -1,5 +1,5 @@
-/* Pooled embedding rows, one example at a time, occurrences in order: the input stage,
- * which gathers x; and the direct inputs, whose values are weights, one per task, that go
+/* Pooled embedding rows, one example at a time, occurrences in order: the parts of a net,
+ * which hold lists of features; and the direct inputs, whose values are weights, one per task, that go
  * straight into the logits. */
 #ifndef MTPS_MODEL_LAYERS_GATHER_H
 #define MTPS_MODEL_LAYERS_GATHER_H
@@ -43,10 +43,14 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
                         const struct model_rows *rows, size_t first, size_t n, float *out,
                         size_t ld);
 
-/* The input stage of rows [first, first + c->n): x into the buffers net.x_buf of its
- * parts, features at m->x_offset. */
-void gather_x_forward(const struct model *m, const struct batch *b,
-                      const struct model_rows *rows, size_t first, struct level_chunk *c);
+/* An input's values for examples [first, first + n), into rows with stride ld. A level is one
+ * column of 1 among zeros. */
+void gather_input(const struct model_input *in, const struct batch *b, const struct model_rows *rows,
+                  size_t first, size_t n, float *out, size_t ld);
+
+/* Fills all parts of the net with rows [first, first + c->n). */
+void gather_parts(const struct model *m, const struct batch *b, const struct model_rows *rows,
+                  size_t first, struct level_chunk *c);
 
 /* Direct inputs of rows [first, first + c->n) of the batch, in the order of
  * input[n_inputs]: added to the logits that the levels left in the chunk. */
@@ -55,7 +59,7 @@ void gather_direct_forward(const struct model *m, const size_t *input, size_t n_
                            const struct model_rows *rows, size_t first,
                            struct level_chunk *c);
 
-/* Backward, for both: `lane` has the gradients of x and of the logits for all rows of a lane.
+/* Backward, for both: `lane` has the gradients of the parts and of the logits for all rows of a lane.
  * Ids become sources of row gradients, and other direct inputs have parameters. */
 enum status gather_add_sources(const struct model *m, const struct level_chunk *lane,
                                struct row_grads *row_grads, struct error *err) MUST_USE;

@@ -1,6 +1,5 @@
 #include "model/layers/mix.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "common/base/compiler.h"
@@ -87,23 +86,23 @@ ALWAYS_INLINE void backward_rows(const size_t n, size_t rows, size_t width, stru
 
 VECTOR_CLONES
 void mix_backward(size_t rows, size_t n, size_t width, struct mix_rows f,
-                  const struct mix_use *use, struct mix_rows df)
+                  const struct mix_use *use, struct mix_rows df, bool add)
 {
-    for (size_t r = 0; r < rows && n == 0; r++)
+    for (size_t r = 0; r < rows && n == 0 && !add; r++)
         memset(df.p + r * df.ld, 0, width * sizeof *df.p);
     for (size_t j = 0; j < n; j += USES) {
         switch (n - j) {
         case 1:
-            backward_rows(1, rows, width, f, use + j, df, j > 0);
+            backward_rows(1, rows, width, f, use + j, df, add || j > 0);
             break;
         case 2:
-            backward_rows(2, rows, width, f, use + j, df, j > 0);
+            backward_rows(2, rows, width, f, use + j, df, add || j > 0);
             break;
         case 3:
-            backward_rows(3, rows, width, f, use + j, df, j > 0);
+            backward_rows(3, rows, width, f, use + j, df, add || j > 0);
             break;
         default:
-            backward_rows(USES, rows, width, f, use + j, df, j > 0);
+            backward_rows(USES, rows, width, f, use + j, df, add || j > 0);
             break;
         }
     }

@@ -5,6 +5,7 @@
 #ifndef MTPS_MODEL_LAYERS_MIX_H
 #define MTPS_MODEL_LAYERS_MIX_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* Rows of something: row r is at p + r * ld. */
@@ -25,9 +26,9 @@ struct mix_use {
     float factor;      /* of d in df */
 };
 
-/* df = sum_j factor_j g_j d_j (overwritten), q_j = <d_j, f>, over the n uses in order. */
+/* df = sum_j factor_j g_j d_j (with `add`, +=), q_j = <d_j, f>, over the n uses in order. */
 void mix_backward(size_t rows, size_t n, size_t width, struct mix_rows f,
-                  const struct mix_use *use, struct mix_rows df);
+                  const struct mix_use *use, struct mix_rows df, bool add);
 
 /* q -> gradient of the gate's output: g_i (q_i - sum_j g_j q_j), in place. */
 void mix_softmax_backward(size_t rows, size_t n, struct mix_rows g, struct mix_rows q);

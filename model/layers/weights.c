@@ -5,8 +5,9 @@
 
 struct weights {
     struct arena arena;
-    size_t n, n_blocks;
-    struct matrix *matrices; /* [n] blocks, then layers; `in` is 0 where none is needed */
+    size_t n;
+    struct matrix *matrices; /* [n] all that follow; `in` is 0 where none is needed */
+    struct matrix *blocks, *blocks_backward, *layers, *ops;
     bool *narrow;            /* [n_layers] the layer's output is stored as bf16 */
 };
 
@@ -26,6 +27,17 @@ static struct matrix block_matrix(const struct net_block *b)
     return (struct matrix){.in = b->in, .out = b->n, .w = b->w, .ldw = b->n};
 }
 
+static struct matrix block_backward_matrix(const struct net_block *b)
+{
+    return (struct matrix){
+        .in = b->learns.end - b->learns.first, .out = b->n, .w = b->w + b->learns.first * b->n, .ldw = b->n};
+}
+
+static struct matrix op_matrix(const struct net_matrix *m)
+{
+    return (struct matrix){.in = m->in, .out = m->out, .w = m->w, .ldw = m->ldw};
+}
+
 static struct matrix layer_matrix(const struct net_layer *l)
 {
     return (struct matrix){.in = l->in, .out = l->out, .w = l->w, .ldw = l->ldw};
@@ -37,13 +49,18 @@ static void choose_products(const struct net *net, const struct bf16_kernels *bf
 {
     for (size_t i = 0; i < net->n_blocks; i++) {
         if (net->blocks[i].src == NET_X) continue;
-        r->matrices[i] = block_matrix(&net->blocks[i]);
-        if (weights_allow_bf16(net, i)) r->matrices[i].bf16 = bf16;
+        r->blocks[i] = block_matrix(&net->blocks[i]);
+        r->blocks_backward[i] = block_backward_matrix(&net->blocks[i]);
+        if (weights_allow_bf16(net, i)) r->blocks[i].bf16 = r->blocks_backward[i].bf16 = bf16;
+    }
+    for (size_t i = 0; i < net->n_matrices; i++) {
+        r->ops[i] = op_matrix(&net->matrices[i]);
+        if (!net->matrices[i].f32) r->ops[i].bf16 = bf16;
     }
     for (size_t i = 0; i < net->n_units; i++) {
         const struct net_unit *u = &net->units[i];
         for (size_t j = u->first + 1; j < u->first + u->n_layers; j++) {
-            struct matrix *m = &r->matrices[net->n_blocks + j];
+            struct matrix *m = &r->layers[j];
             *m = layer_matrix(&net->layers[j]);
             if (!net->layers[j].linear || u->role != UNIT_TOWER) m->bf16 = bf16;
         }
@@ -58,7 +75,7 @@ static void choose_narrow_layers(const struct net *net, struct weights *r)
             const struct net_layer *l = &net->layers[j];
             r->narrow[j] = !l->linear && l->act == ACT_RELU && l->norm == NET_NONE &&
                            l->dropout.below == 0 &&
-                           r->matrices[r->n_blocks + j + 1].bf16 != NULL;
+                           r->layers[j + 1].bf16 != NULL;
         }
     }
 }
@@ -81,19 +98,23 @@ static void choose_narrow_blocks(const struct net *net, struct weights *r)
 static enum status allocate(const struct net *net, const struct bf16_kernels *bf16,
                             bool backward, struct weights *r, struct error *err)
 {
-    r->n_blocks = net->n_blocks;
-    r->n = net->n_blocks + net->n_layers;
+    r->n = 2 * net->n_blocks + net->n_layers + net->n_matrices;
     ARENA_ARRAY(&r->arena, r->matrices, r->n);
     ARENA_ARRAY(&r->arena, r->narrow, net->n_layers);
     TRY(arena_status(&r->arena, "packed weights", err));
+    r->blocks = r->matrices;
+    r->blocks_backward = r->blocks + net->n_blocks;
+    r->layers = r->blocks_backward + net->n_blocks;
+    r->ops = r->layers + net->n_layers;
     choose_products(net, bf16, r);
     choose_narrow_layers(net, r);
     choose_narrow_blocks(net, r);
     for (size_t i = 0; i < r->n; i++) {
         struct matrix *m = &r->matrices[i];
         if (m->bf16 == NULL && (!backward || m->ldw <= 1)) continue;
-        matrix_keep_forward(m, &r->arena);
-        if (backward) matrix_keep_backward(m, &r->arena);
+        bool is_block = m < r->blocks_backward, is_backward = !is_block && m < r->layers;
+        if (!is_backward) matrix_keep_forward(m, &r->arena);
+        if (backward && !is_block) matrix_keep_backward(m, &r->arena);
     }
     return arena_status(&r->arena, "packed weights", err);
 }
@@ -125,13 +146,25 @@ void weights_pack(const struct weights *r, const float *params, struct share *sh
 struct matrix weights_of_block(const struct weights *r, const struct net *net, size_t i)
 {
     assert(i < net->n_blocks);
-    return r ? r->matrices[i] : block_matrix(&net->blocks[i]);
+    return r ? r->blocks[i] : block_matrix(&net->blocks[i]);
 }
 
 struct matrix weights_of_layer(const struct weights *r, const struct net *net, size_t i)
 {
     assert(i < net->n_layers);
-    return r ? r->matrices[r->n_blocks + i] : layer_matrix(&net->layers[i]);
+    return r ? r->layers[i] : layer_matrix(&net->layers[i]);
+}
+
+struct matrix weights_of_block_backward(const struct weights *r, const struct net *net, size_t i)
+{
+    assert(i < net->n_blocks);
+    return r ? r->blocks_backward[i] : block_backward_matrix(&net->blocks[i]);
+}
+
+struct matrix weights_of_op(const struct weights *r, const struct net *net, size_t i)
+{
+    assert(i < net->n_matrices);
+    return r ? r->ops[i] : op_matrix(&net->matrices[i]);
 }
 
 bool weights_narrow_output(const struct weights *r, size_t i)

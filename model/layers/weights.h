@@ -1,6 +1,6 @@
-/* The weight matrices of a net's blocks and layers (matrix.h), and which of them are in bf16.
+/* The weight matrices of a net's blocks, layers and ops (matrix.h), and which of them are in bf16.
  * They are packed once per training step, or once when a model is opened for scoring in bf16.
- * The last layer of each tower and the ops stay in f32, and layer 1 has its own matrices. */
+ * The last layer of each tower stays in f32, as do ops that ask for it, and layer 1 has its own matrices. */
 #ifndef MTPS_MODEL_LAYERS_WEIGHTS_H
 #define MTPS_MODEL_LAYERS_WEIGHTS_H
 
@@ -20,11 +20,15 @@ void weights_destroy(struct weights *r);
 /* Packs a thread's share of the matrices. Do it whenever the parameters have changed. */
 void weights_pack(const struct weights *r, const float *params, struct share *share);
 
-/* The three functions below accept r == NULL, which means f32 without packing. */
+/* The functions below accept r == NULL, which means f32 without packing. */
 
 /* The matrix of net->blocks[i] or net->layers[i]. */
 struct matrix weights_of_block(const struct weights *r, const struct net *net, size_t i);
 struct matrix weights_of_layer(const struct weights *r, const struct net *net, size_t i);
+/* The rows of a block's matrix that belong to net_block.learns. */
+struct matrix weights_of_block_backward(const struct weights *r, const struct net *net, size_t i);
+/* net->matrices[i]. */
+struct matrix weights_of_op(const struct weights *r, const struct net *net, size_t i);
 /* Tells whether the output of net->layers[i] and its gradient are stored as bf16 only. That
  * holds for a ReLU layer without norm and dropout between two bf16 products. */
 bool weights_narrow_output(const struct weights *r, size_t i);

@@ -30,13 +30,19 @@ static size_t stride(const struct health *h)
 
 /* ---- making ---- */
 
+/* The gate "gate/level0/click" is called "0/click". Any other keeps the name of its block. */
+static const char *gate_label(const char *name)
+{
+    static const char prefix[] = "gate/level";
+    return strncmp(name, prefix, strlen(prefix)) == 0 ? name + strlen(prefix) : name;
+}
+
 static void name_gates(struct health *h)
 {
     const struct net *net = &h->m->net;
     for (size_t i = 0; i < net->n_mixes; i++) {
         double *load = arena_take(&h->arena, net->mixes[i].n, sizeof *load);
-        const char *name = net->mixes[i].name; /* gate/levelL/TASK */
-        h->gates[i] = (struct health_gate){name + strlen("gate/level"), net->mixes[i].n, load, NAN};
+        h->gates[i] = (struct health_gate){gate_label(net->mixes[i].name), net->mixes[i].n, load, NAN};
     }
 }
 

@@ -126,8 +126,7 @@ static void watch_gradients(struct watch *w, const float *params, const struct b
     if (at.level == NET_NONE) return;
     c->grad[NET_Y] = w->dy;
     chunk_losses(m, b, first, w->ones, w->ones, c, w->loss);
-    for (size_t i = net->n_levels; i-- > at.level + (at.block == NULL);)
-        level_backward(net, &net->levels[i], params, c);
+    level_backward_from(net, at.level + (at.block == NULL), params, c);
     if (at.block != NULL)
         surgery_gram_towers(net, at.block, params, c, m->n_tasks, w->d, gram, 0);
     else

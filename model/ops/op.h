@@ -1,25 +1,17 @@
-/* Nodes of a kind of their own: from buffers of a chunk to buffers of the chunk. To add
- * one:
+/* Nodes that a kind of block computes with functions of its own (plan_op() in model/plan/plan.h).
+ * model/blocks/kinds/add.c is a short example, and cross.c one with parameters.
  *
- *   1. a file op_KIND.c with the functions below, its struct op_kind declared here;
- *   2. in it, or beside it, a function that makes the node for a plan: buffers by
- *      plan_buffer (results first, then whatever backward needs of forward: every buffer
- *      has activations and gradients for the chunk's rows), parameters by plan_params,
- *      shape in a spec of the plan's arena, then plan_op(); it joins the level begun
- * last;
- *   3. a place in plan.c that calls it, and its equation in reference.c's architecture;
- *   4. tests: golden tensors (tests/golden/generate.py), ONNX (tests/e2e/export/onnx.sh), finite differences
- *      (test_model_gradient.c, test_option_gradient.c), a row's bits (test_infer.c).
- *
- * Rules for forward and backward: chunk->n rows, possibly none; never allocate; a row's
- * bits depend on the row and the parameters alone. Padding columns of results stay 0. */
+ * Rules for forward and backward:
+ *   - They work on op_n_rows() rows, possibly none, and never allocate.
+ *   - A row's bits depend on the row and the parameters alone, and not on the processor.
+ *   - They touch only the `width` columns of an input, whose neighbours belong to others. Rows of
+ *     inputs have no alignment.
+ *   - Outputs are padded with zeros to a multiple of NET_PAD floats, which must stay zero. */
 #ifndef MTPS_MODEL_OPS_OP_H
 #define MTPS_MODEL_OPS_OP_H
 
 #include "model/level.h"
 #include "model/ops/op_trace.h"
-
-struct plan;
 
 struct op_run {
     const struct net *net;
@@ -31,90 +23,97 @@ struct op_run {
 
 struct op_kind {
     const char *name;
-    /* act of sources -> act of dst. */
+    /* From `act` of the inputs to `act` of the outputs. */
     void (*forward)(const struct op_run *r);
-    /* grad of the results -> grad of sources (overwritten, or added to where op->add
-     * says so). grad of its memory is free to use. */
+    /* From `grad` of the results to every column of `grad` of every input, which it overwrites, or
+     * adds to where `add` says so. Two inputs may be the same columns, so it takes them in order.
+     * `grad` of all outputs is its to overwrite. */
     void (*backward)(const struct op_run *r);
-    /* The gradients of its parameters (sums.h), from what backward has left in the buffers
-     * of a whole round; NULL when there are none. */
+    /* The gradients of its parameters (sums.h), from what backward has left for all rows of a
+     * round. NULL: it has none. */
     void (*sums)(const struct op_run *r, struct sums *s);
-    /* Adds the logical tensors (tensors_add); NULL when there are none. */
-    enum status (*tensors)(struct model *m, const struct net_op *op, struct error *err);
-    /* One row once more, plain loops in double: sources and results without padding. For
-     * tests, and here because it reads the private spec; NULL if tests/lib/reference.c needs none. */
-    void (*reference)(const struct model *m, const struct net_op *op, const float *params,
-                      const double *const *src, double *const *dst);
-    /* Tells how the results come from the sources, as forward does it. */
+    /* Tells how the results come from the inputs. NULL: ONNX export refuses the block. */
     void (*trace)(const struct net_op *op, const struct op_trace *t);
 };
 
-/* Activations, gradients and row stride of a buffer. */
-static inline float *op_act(const struct op_run *r, size_t buf)
+/* Some columns of the chunk's rows. Row i begins at act + i * ld, and its gradient at grad + i * ld. */
+struct op_rows {
+    float *act, *grad; /* grad is NULL in scoring */
+    size_t ld, width;
+    bool add; /* another reader has written grad */
+};
+
+static inline size_t op_n_rows(const struct op_run *r)
 {
-    return r->chunk->act[buf];
-}
-static inline float *op_grad(const struct op_run *r, size_t buf)
-{
-    return r->chunk->grad[buf];
-}
-static inline size_t op_ld(const struct op_run *r, size_t buf)
-{
-    return r->net->buffers[buf].width;
+    return r->chunk->n;
 }
 
-/* Columns of a buffer from `col` on, for sums.h. */
-static inline struct sums_rows op_act_rows(const struct op_run *r, size_t buf, size_t col)
+/* Input i and output i, in the order of struct plan_op. */
+struct op_rows op_in(const struct op_run *r, size_t i);
+struct op_rows op_out(const struct op_run *r, size_t i);
+
+static inline struct op_rows op_columns(struct op_rows x, size_t col, size_t width)
 {
-    return (struct sums_rows){op_act(r, buf) + col, NULL, op_ld(r, buf)};
+    return (struct op_rows){x.act + col, x.grad != NULL ? x.grad + col : NULL, x.ld, width, x.add};
 }
-static inline struct sums_rows op_grad_rows(const struct op_run *r, size_t buf, size_t col)
+
+/* to.act = from.act, and the way back: from.grad = to.grad, or += with from.add. */
+void op_copy(size_t rows, struct op_rows from, struct op_rows to);
+void op_copy_backward(size_t rows, struct op_rows from, struct op_rows to);
+
+/* For sums.h. */
+static inline struct sums_rows op_act_rows(struct op_rows x)
 {
-    return (struct sums_rows){op_grad(r, buf) + col, NULL, op_ld(r, buf)};
+    return (struct sums_rows){x.act, NULL, x.ld};
+}
+static inline struct sums_rows op_grad_rows(struct op_rows x)
+{
+    return (struct sums_rows){x.grad, NULL, x.ld};
 }
 
-/* z_k = the sum of n logits of task k, in order: terms[n][K]. Nothing else reads them.
- * Points net->heads at the sums, which stand side by side. */
-extern const struct op_kind op_sum;
-enum status op_sum_add(struct plan *p, const struct net_head *terms, size_t n) MUST_USE;
+/* ---- matrix products ---- */
 
-/* The cross layers of the configuration, a level of their own, over buffer x0, whose D
- * columns are those of p->part of x. *out: the buffer of the last, in which a column still belongs
- * to the feature that it has in x0. */
-extern const struct op_kind op_cross;
-enum status op_cross_add(struct plan *p, size_t D, size_t x0, size_t *out) MUST_USE;
+/* From plan_matrix(): w[in, out] at params + w with row stride ldw, and b[out] at params + b. */
+struct op_matrix {
+    size_t index; /* in net.matrices */
+    size_t in, out;
+    size_t w, ldw, b; /* b NET_NONE: no bias */
+};
 
-/* z_k = <u_k, v_k> / (|u_k| |v_k| temperature) + b_k: u_k is the output of unit `user` + k,
- * v_k that of unit `item` + k, `width` floats each. Points net->heads at the logits.
- * Leaves the vectors of unit length in buffers dst[MATCH_USER] and dst[MATCH_ITEM], those
- * of the tasks side by side. */
-enum { MATCH_Z, MATCH_USER, MATCH_ITEM, MATCH_SUMS, MATCH_DST };
-extern const struct op_kind op_match;
-enum status op_match_add(struct plan *p, size_t user, size_t item,
-                         size_t width) MUST_USE;
+/* y.act = x.act w + b. `rows` may be a multiple of the chunk's, where each holds several vectors. */
+void op_product(const struct op_run *r, const struct op_matrix *m, size_t rows, struct op_rows x,
+                struct op_rows y);
+/* x.grad = y.grad w^T, or += with x.add. */
+void op_product_backward(const struct op_run *r, const struct op_matrix *m, size_t rows,
+                         struct op_rows x, struct op_rows y);
+/* The gradients of w and b. */
+void op_product_sums(const struct op_run *r, const struct op_matrix *m, size_t rows,
+                     struct op_rows x, struct op_rows y, struct sums *s);
 
-/* The interactions of a factorisation machine over the input stage's x; bias: and the
- * bias of each task. Points heads[K] at its results. */
-extern const struct op_kind op_fm;
-enum status op_fm_add(struct plan *p, bool bias, struct net_head *heads) MUST_USE;
+/* ---- traces ---- */
 
-/* ESMM: joint logits of the funnel's steps from conditional ones, common/math/funnel.h;
- * other tasks' logits stay. Nothing else reads the heads, which then point at the
- * results, side by side. */
-extern const struct op_kind op_joint;
-enum status op_joint_add(struct plan *p) MUST_USE;
-
-/* AITM sec. 3.2: what every step's tower makes of x, and what it is told by the step
- * before. In order of the funnel, for the steps after the first:
- *
- *   u = relu(g'_{k-1} info_k + b_k)                         handed on
- *   g'_k = sum of a_v (v value_k) over v in {u, g_k},
- *   a = softmax of <v query_k, v key_k> / sqrt(dim)
- *
- * The first step's g' is its g, and so is that of tasks outside of the funnel. from:
- * [K] where the towers leave g; nothing else reads them. Points p->branch at the
- * buffers of g'. */
-extern const struct op_kind op_transfer;
-enum status op_transfer_add(struct plan *p, const struct net_head *from) MUST_USE;
+static inline op_value trace_in(const struct op_trace *t, const struct net_op *op, size_t i)
+{
+    return t->read(t->arg, op->in[i].buf, op->in[i].col, op->in[i].width);
+}
+static inline op_value trace_in_columns(const struct op_trace *t, const struct net_op *op, size_t i,
+                                        size_t col, size_t width)
+{
+    return t->read(t->arg, op->in[i].buf, op->in[i].col + col, width);
+}
+/* Gives columns [col, col + width) of result i their value. */
+static inline void trace_out_columns(const struct op_trace *t, const struct net_op *op, size_t i,
+                                     size_t col, size_t width, op_value v)
+{
+    t->write(t->arg, op->out[i].buf, col, width, v);
+}
+static inline void trace_out(const struct op_trace *t, const struct net_op *op, size_t i, op_value v)
+{
+    trace_out_columns(t, op, i, 0, op->out[i].width, v);
+}
+static inline op_value trace_product(const struct op_trace *t, const struct op_matrix *m, op_value x)
+{
+    return t->product(t->arg, x, m->in, m->out, m->w, m->ldw, m->b);
+}
 
 #endif

@@ -15,6 +15,10 @@ enum op_step {
     STEP_SIGMOID,
     STEP_SQRT,
     STEP_LOG,
+    STEP_TANH,
+    STEP_GELU,
+    STEP_SILU,
+    STEP_SOFTMAX, /* over the columns */
     STEP_ROW_SUM /* [rows, n] -> [rows, 1] */
 };
 

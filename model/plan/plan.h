@@ -1,85 +1,132 @@
-/* The parts from which plan.c puts a net together: nodes (plan_block.c) and levels of
- * experts and gates (plan_level.c). For the plan_*.c files alone. */
+/* What a kind of block (model/blocks/kinds/) tells the compiler. A kind's plan function turns the
+ * values of a block's inputs into the value of the block, by adding three sorts of nodes:
+ *
+ *   stack   dense layers
+ *   mix     a softmax over experts
+ *   op      anything else, computed by the kind's own functions (model/ops/op.h)
+ *
+ * Kinds know nothing of buffers, levels, fused layers or layer 1, and need not care who else reads
+ * a value. The compiler (compile.c) decides all that once the last block is planned.
+ *
+ * A failed allocation is remembered, and the compiler looks after each block. Until then the
+ * functions below give empty values, so a kind checks only the pointers that it gets. */
 #ifndef MTPS_MODEL_PLAN_PLAN_H
 #define MTPS_MODEL_PLAN_PLAN_H
 
-#include "model/net.h"
+#include "model/blocks/block.h"
+#include "model/ops/op.h"
 
-struct plan {
-    struct model *m;
-    struct net *net;
-    size_t part; /* of x, that blocks and cross layers are made for; 0 but for two_tower */
-    size_t x[NET_PARTS]; /* what stands for it: NET_X, or the buffer that the input stage or
-                            an op over it leaves */
-    size_t *branch; /* [K + 1] buffer that carries task k's path; [K]: the shared path */
-    size_t *width;  /* [K + 1] its width without padding */
-    struct error *err;
+/* The model's inputs, tasks and configuration. */
+const struct model *plan_model(const struct plan *p);
+/* Zeroed memory and text that live as long as the model. The first gives NULL on failure, and the
+ * second an empty text. */
+void *plan_take(struct plan *p, size_t n, size_t size) MUST_USE;
+const char *plan_text(struct plan *p, const char *format, ...) PRINTF_LIKE(2, 3);
+/* The first failure so far, or ST_OK. */
+enum status plan_status(const struct plan *p) MUST_USE;
+
+/* ---- values ---- */
+
+/* Some columns of a value that belong together. Weights are named after them. */
+struct plan_field {
+    const char *name; /* of a feature, or of the block that made it */
+    size_t col, width;
+    size_t input; /* a feature's place in model.inputs; NET_NONE: it is no feature */
 };
 
-/* The sizes of a stack: hidden layers, then a linear one of `last` units unless
- * last is 0 (then every layer is activated). */
+/* A vector for each row. It is a list of pieces of features and of nodes' results, so joining and
+ * cutting values computes nothing. */
+struct plan_value {
+    size_t width;
+    const struct plan_field *fields; /* [n_fields] they cover the columns in order */
+    size_t n_fields;
+    const struct plan_piece *pieces; /* the compiler's */
+    size_t n_pieces;
+};
+
+/* The value of a feature or of an earlier block, and those of a list side by side. */
+struct plan_value plan_of(struct plan *p, const struct block *b);
+struct plan_value plan_joined(struct plan *p, const struct block_list *list);
+/* Makes v the block's value, with the fields of its shape, and returns plan_status(). A kind that
+ * is BLOCK_ALL_TASKS is planned once, and gives a value to each sibling. A block whose value is
+ * empty adds nothing to a logit. */
+enum status plan_give(struct plan *p, const struct block *b, struct plan_value v) MUST_USE;
+/* The same for all siblings of a block: that of task k gets column k. */
+enum status plan_give_columns(struct plan *p, const struct block *b, struct plan_value v) MUST_USE;
+/* Where the block's last bias starts: at the base rate of block.base_task, or at 0. */
+double plan_base(const struct plan *p, const struct block *b);
+
+struct plan_value plan_concat(struct plan *p, const struct plan_value *values, size_t n);
+/* Columns [col, col + width), with the parts of the fields that they have. */
+struct plan_value plan_slice(struct plan *p, struct plan_value v, size_t col, size_t width);
+/* The same numbers, through which no gradient goes back. */
+struct plan_value plan_stop_gradient(struct plan *p, struct plan_value v);
+
+/* ---- stacks and mixes ---- */
+
+/* The initial values of a stack's last layer. */
+enum plan_start {
+    START_RANDOM,
+    START_ZERO,    /* its output is its bias */
+    START_IDENTITY /* it copies the first columns of its input */
+};
+
 struct plan_stack {
-    const struct mlp_cfg *mlp;
-    size_t last;
+    const char *name;      /* the prefix of its tensors */
+    struct mlp_cfg hidden; /* activated layers */
+    size_t out;            /* the units of a linear layer after them; 0: there is none */
+    enum plan_start start;
+    double bias; /* where that of its last layer starts */
 };
 
-/* ---- nodes, plan_block.c ---- */
+/* A stack has at least one layer. */
+struct plan_value plan_stack(struct plan *p, const struct plan_stack *s, struct plan_value in);
 
-enum status plan_nomem(struct plan *p);
-size_t plan_buffer(struct plan *p, size_t width);
-/* Floats of the parameter vector, aligned; gives the first. */
+/* The sum of softmax(gate)[i] * experts[i]. The gate has n columns, and all experts one width.
+ * Diagnostics call it `name`. */
+struct plan_value plan_mix(struct plan *p, const char *name, struct plan_value gate,
+                           const struct plan_value *experts, size_t n);
+
+/* ---- parameters of ops ---- */
+
+/* Reserves n floats of the parameter vector, and gives the offset of the first. */
 size_t plan_params(struct plan *p, size_t n);
-/* Starts a level; blocks, units, mixes and ops belong to the level begun last. */
-void plan_level_begin(struct plan *p);
-/* A block of units that read buffer src (or NET_X) of width `in`: begin, add units,
- * end. The end places columns and parameters. */
-void plan_block_begin(struct plan *p, size_t src, size_t in);
-/* name must live as long as the model. */
-void plan_unit(struct plan *p, const char *name, enum unit_role role, size_t task,
-               struct plan_stack s, size_t in);
-enum status plan_block_end(struct plan *p) MUST_USE;
-/* A node of op.h, in the level begun last. */
-enum status plan_op(struct plan *p, struct net_op op) MUST_USE;
 
-/* ---- towers, plan.c ---- */
+/* Reserves w[in, out], and b[out] with MATRIX_BIAS, for op_product(). The weights are packed once
+ * per step. They follow train.precision unless the flags have MATRIX_F32. */
+enum { MATRIX_BIAS = 1, MATRIX_F32 = 2 };
+struct op_matrix plan_matrix(struct plan *p, size_t in, size_t out, unsigned flags);
 
-/* A level of units PREFIX/TASK over the tasks' branches; those that read one buffer
- * share a block. mlp NULL: each task's tower. UNIT_TOWER: they end with a logit, which
- * net->heads points at; UNIT_BOTTOM: with their last hidden layer. */
-enum status plan_towers(struct plan *p, const char *prefix, const struct mlp_cfg *mlp,
-                        enum unit_role role) MUST_USE;
-/* The bottom becomes every task's branch; one without a layer is its input. */
-enum status plan_bottom(struct plan *p) MUST_USE;
+/* Names some reserved floats, and says how they start. Every float that is trained must be in one
+ * tensor. */
+void plan_tensor(struct plan *p, struct model_tensor t, const char *format, ...) PRINTF_LIKE(3, 4);
+/* A matrix's usual tensors: NAME/w, and NAME/b if it has a bias. */
+void plan_matrix_tensors(struct plan *p, const struct op_matrix *m, const char *name);
 
-/* ---- funnels, plan_funnel.c ---- */
+/* The two usual tensors: some rows and columns of a matrix, with Glorot's start and with weight
+ * decay; and n floats that start at `value`, without decay. */
+struct model_tensor tensor_of_weights(const struct op_matrix *m, size_t row, size_t rows,
+                                      size_t col, size_t cols);
+struct model_tensor tensor_of_vector(size_t offset, size_t n, double value);
 
-enum status plan_esmm(struct plan *p) MUST_USE;
-enum status plan_aitm(struct plan *p) MUST_USE;
+/* ---- ops ---- */
 
-/* ---- levels, plan_level.c ---- */
-
-/* Group g is task g for g < K, and the shared group for g = K. */
-struct plan_level {
-    size_t index;      /* of the level, in names */
-    const size_t *own; /* [K] experts of each task */
-    size_t shared;
-    bool task_gates;  /* false: one gate for all tasks (omoe) */
-    bool shared_gate; /* a gate over all experts feeds the shared path */
+struct plan_op {
+    const struct op_kind *kind;
+    const void *spec; /* from plan_take(); the kind's functions find it in net_op.spec */
+    const char *text; /* a line of model_describe(), or NULL */
+    const struct plan_value *in; /* [n_in] op_in() */
+    size_t n_in;
+    const size_t *widths; /* [n_out] op_out(): the results, then what backward needs of forward */
+    size_t n_out;
 };
 
-/* Adds the level: reads p->branch, then points it at the level's outputs. */
-enum status plan_extraction(struct plan *p, const struct plan_level *x) MUST_USE;
+/* Gives the first result, which is one field with the block's name. */
+struct plan_value plan_op(struct plan *p, const struct plan_op *op);
+/* Result i of the op that was added last. */
+struct plan_value plan_result(struct plan *p, size_t i);
 
-/* ---- the bias tower, plan_bias.c ---- */
-
-/* Comes last, and does nothing without inputs for training only. */
-enum status plan_bias(struct plan *p) MUST_USE;
-/* Its units are those from this one on. */
-size_t plan_first_bias_unit(const struct net *net);
-enum status plan_bias_tensors(struct model *m, struct error *err) MUST_USE;
-
-/* ---- an architecture of its own, plan_two_tower.c ---- */
-
-enum status plan_two_tower(struct plan *p) MUST_USE;
+/* Says that two outputs of the op that was added last are net.vectors. */
+void plan_vectors(struct plan *p, size_t user, size_t item, size_t width);
 
 #endif

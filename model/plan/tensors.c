@@ -3,8 +3,7 @@
 #include "common/base/containers/array.h"
 #include "model/layers/attention.h"
 #include "model/ensemble.h"
-#include "model/ops/op.h"
-#include "model/plan/plan.h"
+#include "model/plan/compile.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,65 +29,108 @@ enum status tensors_add(struct model *m, const char *name, struct model_tensor t
     return ST_OK;
 }
 
-static struct model_tensor weights(const struct model *m, const struct net_layer *l,
-                                   size_t row, size_t rows)
+struct model_tensor tensor_of_weights(const struct op_matrix *m, size_t row, size_t rows, size_t col,
+                                      size_t cols)
+{
+    return (struct model_tensor){.offset = m->w + row * m->ldw + col,
+                                 .rows = rows,
+                                 .cols = cols,
+                                 .stride = m->ldw,
+                                 .init = TENSOR_GLOROT,
+                                 .fan_in = m->in,
+                                 .fan_out = m->out,
+                                 .decay = true};
+}
+
+struct model_tensor tensor_of_vector(size_t offset, size_t n, double value)
 {
     return (struct model_tensor){
-        .offset = l->w + row * l->ldw,
-        .rows = rows,
-        .cols = l->out,
-        .stride = l->ldw,
-        .init = m->cfg.type == MODEL_LR ? TENSOR_ZERO : TENSOR_GLOROT,
-        .fan_in = l->in,
-        .fan_out = l->out,
-        .decay = true,
-    };
+        .offset = offset, .rows = 1, .cols = n, .stride = n, .init = TENSOR_CONSTANT, .constant = value};
 }
 
-/* Gain and bias of a layer's norm. */
-static enum status norm_tensors(struct model *m, const char *unit, size_t i,
-                                const struct net_layer *l, struct error *err)
+/* Layer i of a stack that has its place in the net. */
+struct placed_layer {
+    const struct plan_node *node;
+    const struct net_layer *l;
+    size_t i;
+    bool is_last;
+    const char *name; /* "tower/click/layer0" */
+};
+
+/* The weights of some columns of the layer's input, which begin at `row` of its matrix. */
+static struct model_tensor layer_weights(const struct placed_layer *at, size_t row, size_t col, size_t width)
 {
+    const struct net_layer *l = at->l;
+    const struct op_matrix all = {.in = l->in, .out = l->out, .w = l->w, .ldw = l->ldw};
+    struct model_tensor t = tensor_of_weights(&all, row, width, 0, l->out);
+    enum plan_start start = at->is_last ? at->node->stack.start : START_RANDOM;
+    if (start == START_ZERO) {
+        t.init = TENSOR_ZERO;
+    } else if (start == START_IDENTITY) {
+        t.init = TENSOR_DIAGONAL;
+        t.constant = (double)col;
+    } else if (at->node->is_bias && at->i == 0) {
+        /* The bias tower starts large, like embeddings of unit size: it must explain an effect
+         * sooner than the items' rows do. */
+        t.init = TENSOR_UNIFORM;
+        t.constant = 1;
+    }
+    return t;
+}
+
+/* Each field has a tensor, so adding or reordering inputs renames nothing. The first that is no
+ * feature is plain "w". */
+static enum status first_layer_weights(struct plan *p, const struct placed_layer *at)
+{
+    const struct plan_value source = at->node->source;
+    bool has_plain = false;
+    for (size_t i = 0; i < source.n_fields; i++) {
+        const struct plan_field *f = &source.fields[i];
+        bool is_plain = f->input == NET_NONE && !has_plain;
+        const char *name = is_plain ? arena_printf(p->m->arena, "%s/w", at->name)
+                                    : arena_printf(p->m->arena, "%s/w/%s", at->name, f->name);
+        size_t row = at->node->reads_x ? p->m->x_offset[f->input] : f->col;
+        TRY(tensors_add(p->m, name, layer_weights(at, row, f->col, f->width), p->err));
+        has_plain |= is_plain;
+    }
+    return p->status;
+}
+
+static enum status layer_tensors(struct plan *p, const struct placed_layer *at)
+{
+    struct model *m = p->m;
+    const struct net_layer *l = at->l;
+    if (at->i == 0)
+        TRY(first_layer_weights(p, at));
+    else
+        TRY(tensors_add(m, arena_printf(m->arena, "%s/w", at->name), layer_weights(at, 0, 0, l->in), p->err));
+    double bias = at->is_last ? at->node->stack.bias : 0;
+    TRY(tensors_add(m, arena_printf(m->arena, "%s/b", at->name), tensor_of_vector(l->b, l->out, bias), p->err));
     if (l->norm == NET_NONE) return ST_OK;
-    struct model_tensor gain = {.offset = l->gain,
-                                .rows = 1,
-                                .cols = l->out,
-                                .stride = l->out,
-                                .init = TENSOR_CONSTANT,
-                                .constant = 1};
-    struct model_tensor bias = gain;
-    bias.offset = l->bias;
-    bias.init = TENSOR_ZERO;
-    TRY(tensors_add(m, arena_printf(m->arena, "%s/layer%zu/norm/gain", unit, i), gain,
-                    err));
-    return tensors_add(m, arena_printf(m->arena, "%s/layer%zu/norm/bias", unit, i), bias,
-                       err);
+    TRY(tensors_add(m, arena_printf(m->arena, "%s/norm/gain", at->name), tensor_of_vector(l->gain, l->out, 1), p->err));
+    return tensors_add(m, arena_printf(m->arena, "%s/norm/bias", at->name), tensor_of_vector(l->bias, l->out, 0), p->err);
 }
 
-static enum status layer_tensors(struct model *m, const struct net_unit *u, size_t i,
-                                 struct error *err)
+/* The tensors of the bias tower's units, or of all others, in the order of the net. */
+static enum status unit_tensors(struct plan *p, bool of_bias_tower)
 {
-    const struct net_layer *l = &m->net.layers[u->first + i];
-    struct arena *a = m->arena;
-    if (!l->of_x) {
-        const char *name = arena_printf(a, "%s/layer%zu/w", u->name, i);
-        TRY(tensors_add(m, name, weights(m, l, 0, l->in), err));
+    const struct net *net = &p->m->net;
+    size_t *node_of_unit = plan_scratch(p, net->n_units, sizeof *node_of_unit);
+    TRY(p->status);
+    for (size_t i = 0; i < p->n_nodes; i++)
+        if (p->nodes[i].sort == NODE_STACK) node_of_unit[p->nodes[i].unit] = i;
+    for (size_t i = 0; i < net->n_units; i++) {
+        const struct net_unit *u = &net->units[i];
+        const struct plan_node *node = &p->nodes[node_of_unit[i]];
+        for (size_t j = 0; j < u->n_layers && node->is_bias == of_bias_tower; j++) {
+            const struct placed_layer at = {node, &net->layers[u->first + j], j, j + 1 == u->n_layers,
+                                            plan_text(p, "%s/layer%zu", u->name, j)};
+            size_t first = p->m->n_tensors;
+            TRY(layer_tensors(p, &at));
+            for (; first < p->m->n_tensors; first++) p->m->tensors[first].block = node->block;
+        }
     }
-    for (size_t f = 0; f < m->n_inputs && l->of_x; f++) {
-        if (m->x_offset[f] == NET_NONE || m->part[f] != l->part) continue;
-        const char *name =
-            arena_printf(a, "%s/layer%zu/w/%s", u->name, i, m->inputs[f].name);
-        TRY(tensors_add(m, name, weights(m, l, m->x_offset[f], m->inputs[f].width), err));
-    }
-    bool last = u->role == UNIT_TOWER && i + 1 == u->n_layers;
-    struct model_tensor bias = {.offset = l->b,
-                                .rows = 1,
-                                .cols = l->out,
-                                .stride = l->out,
-                                .init = last ? TENSOR_CONSTANT : TENSOR_ZERO,
-                                .constant = last ? m->tasks[u->task].base : 0};
-    TRY(tensors_add(m, arena_printf(a, "%s/layer%zu/b", u->name, i), bias, err));
-    return norm_tensors(m, u->name, i, l, err);
+    return p->status;
 }
 
 /* Weights of a direct input that is no id, a column per task. */
@@ -127,20 +169,15 @@ static enum status balance_tensors(struct model *m, struct error *err)
     return ST_OK;
 }
 
-enum status tensors_build(struct model *m, struct error *err)
+enum status tensors_build(struct plan *p)
 {
-    for (size_t i = 0; i < plan_first_bias_unit(&m->net); i++) {
-        const struct net_unit *u = &m->net.units[i];
-        for (size_t j = 0; j < u->n_layers; j++) TRY(layer_tensors(m, u, j, err));
-    }
-    for (size_t i = 0; i < m->net.n_ops; i++) {
-        const struct net_op *op = &m->net.ops[i];
-        if (op->kind->tensors != NULL) TRY(op->kind->tensors(m, op, err));
-    }
-    for (size_t i = 0; i < m->n_direct; i++) TRY(direct_tensors(m, m->direct[i], err));
-    TRY(attention_tensors(m, err));
-    TRY(plan_bias_tensors(m, err));
-    return balance_tensors(m, err);
+    struct model *m = p->m;
+    TRY(unit_tensors(p, false));
+    for (size_t i = 0; i < p->n_tensors; i++) TRY(tensors_add(m, p->tensors[i].name, p->tensors[i], p->err));
+    for (size_t i = 0; i < m->n_direct; i++) TRY(direct_tensors(m, m->direct[i], p->err));
+    TRY(attention_tensors(m, p->err));
+    TRY(unit_tensors(p, true));
+    return balance_tensors(m, p->err);
 }
 
 const struct model_tensor *model_tensors(const struct model *m, size_t *n)
@@ -178,6 +215,10 @@ void model_init_params(const struct model *m, uint64_t seed, float *params)
         for (size_t j = 0; j < t->rows * t->cols && t->init == TENSOR_CONSTANT; j++)
             params[t->offset + j / t->cols * t->stride + j % t->cols] =
                 (float)t->constant;
+        for (size_t i = 0; i < t->rows && t->init == TENSOR_DIAGONAL; i++) {
+            size_t col = i + (size_t)t->constant;
+            if (col < t->cols) params[t->offset + i * t->stride + col] = 1;
+        }
     }
 }
 
@@ -214,12 +255,19 @@ static bool same_shape(const struct net *net, const struct net_unit *a,
     return true;
 }
 
+static bool ends_with_number(const char *name)
+{
+    const char *last = strrchr(name, '/');
+    return last != NULL && last[1 + strspn(last + 1, "0123456789")] == '\0';
+}
+
 /* Experts of one group follow one another: "expert level0 shared x8 [592 64]". */
 static size_t print_unit(FILE *f, const struct net *net, size_t i)
 {
     const struct net_unit *u = &net->units[i];
     size_t stem = strlen(u->name), n = 1;
-    if (u->role == UNIT_EXPERT) {
+    bool is_numbered = u->role == UNIT_EXPERT && ends_with_number(u->name);
+    if (is_numbered) {
         while (u->name[stem - 1] != '/') stem--;
         while (i + n < net->n_units && net->units[i + n].role == UNIT_EXPERT &&
                strncmp(net->units[i + n].name, u->name, stem) == 0 &&
@@ -230,7 +278,7 @@ static size_t print_unit(FILE *f, const struct net *net, size_t i)
         stem--;
     }
     for (size_t c = 0; c < stem; c++) fputc(u->name[c] == '/' ? ' ' : u->name[c], f);
-    if (u->role == UNIT_EXPERT) fprintf(f, " x%zu", n);
+    if (is_numbered) fprintf(f, " x%zu", n);
     print_shape(f, net, u);
     fputc('\n', f);
     return n;
@@ -240,6 +288,13 @@ static size_t count_params(const struct model *m)
 {
     size_t n, sum = 0;
     for (const struct model_tensor *t = model_tensors(m, &n); n > 0; n--, t++) sum += t->rows * t->cols;
+    return sum;
+}
+
+static size_t input_width(const struct model *m)
+{
+    size_t sum = 0;
+    for (size_t i = 0; i < m->n_inputs; i++) sum += m->inputs[i].direct ? 0 : m->inputs[i].width;
     return sum;
 }
 
@@ -256,7 +311,7 @@ enum status model_describe(const struct model *m, char **out, struct error *err)
     for (size_t i = 0; i < m->n_attention; i++) attention_print(f, &m->attention[i]);
     if (m->ensemble != NULL) fprintf(f, "ensemble of %zu such models with different seeds\n", m->ensemble->n);
     fprintf(f, "inputs %zu, total input width %zu, tasks %zu, dense parameters %zu", m->n_inputs,
-            m->n_x, m->n_tasks, count_params(m));
+            input_width(m), m->n_tasks, count_params(m));
     if (fclose(f) == 0) *out = mem_strdup(text);
     free(text);
     return *out != NULL ? ST_OK : mem_error(err, "description of the model", size);
@@ -273,27 +328,23 @@ static void put_product(struct model_product p, struct model_product *out, size_
 static size_t member_products(const struct model *m, struct model_product *out, size_t max)
 {
     const struct net *net = &m->net;
-    struct model_product first[NET_PARTS] = {{0}};
     size_t n = 0;
-    for (size_t i = 0; i < m->n_parts; i++) first[i].in = m->x_width[i];
-    for (size_t i = 0; i < net->n_layers; i++) {
-        const struct net_layer *l = &net->layers[i];
-        if (l->of_x)
-            first[l->part].out += l->out;
-        else
-            put_product((struct model_product){.in = l->in, .out = l->out}, out, max, &n);
+    for (const struct net_block *b = net->blocks; b < net->blocks + net->n_blocks; b++) {
+        struct model_product fused = {.in = b->in};
+        for (size_t i = 0; i < b->n_units; i++) fused.out += net->layers[net->units[b->first_unit + i].first].out;
+        if (fused.in > 0) put_product(fused, out, max, &n);
     }
-    for (size_t i = 0; i < net->n_ops; i++)
-        for (size_t j = 0; j < net->ops[i].n_products; j++)
-            put_product(net->ops[i].products[j], out, max, &n);
+    for (const struct net_unit *u = net->units; u < net->units + net->n_units; u++)
+        for (size_t i = u->first + 1; i < u->first + u->n_layers; i++)
+            put_product((struct model_product){.in = net->layers[i].in, .out = net->layers[i].out}, out, max, &n);
+    for (size_t i = 0; i < net->n_matrices; i++)
+        put_product((struct model_product){.in = net->matrices[i].in, .out = net->matrices[i].out}, out, max, &n);
     for (size_t i = 0; i < m->n_attention; i++)
         for (size_t j = 0; j < m->attention[i].n_layers; j++) {
             const struct net_layer *l = &m->attention[i].layers[j];
             put_product((struct model_product){l->in, l->out, &m->attention[i].list}, out,
                         max, &n);
         }
-    for (size_t i = 0; i < m->n_parts; i++)
-        if (first[i].in > 0 && first[i].out > 0) put_product(first[i], out, max, &n);
     return n;
 }
 

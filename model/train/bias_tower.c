@@ -1,9 +1,8 @@
 /* The training pass of the bias tower. Its layers are an ordinary level of the net. */
 #include "model/train/bias_tower.h"
 
-#include <string.h>
-
 #include "common/base/smaller.h"
+#include "model/layers/gather.h"
 
 /* One task's outputs or their gradients: that of row r is v[r * ld]. */
 struct head_column {
@@ -17,29 +16,13 @@ static struct head_column column_of(const struct net *net, float *const *base,
     return (struct head_column){base[h.buf] + h.col, net->buffers[h.buf].width};
 }
 
-static void gather_inputs(const struct model *m, const struct batch *b, size_t row,
-                          float *x)
-{
-    for (size_t i = 0; i < m->n_bias_inputs; i++) {
-        const struct model_input *in = &m->bias_inputs[i];
-        if (in->kind == INPUT_DENSE) {
-            memcpy(x, b->dense + row * b->n_dense + in->place, in->width * sizeof *x);
-        } else {
-            uint32_t level = b->one_hot[in->place][row];
-            memset(x, 0, in->width * sizeof *x);
-            if (level != ONE_HOT_NONE) x[level] = 1;
-        }
-        x += in->width;
-    }
-}
-
 void bias_tower_forward(const struct model *m, const float *params, const struct batch *b,
                         size_t first, struct level_chunk *c)
 {
     const struct net *net = &m->net;
     size_t ld = net->buffers[net->bias.x].width;
-    for (size_t r = 0; r < c->n; r++)
-        gather_inputs(m, b, first + r, c->act[net->bias.x] + r * ld);
+    for (size_t i = 0, col = 0; i < m->n_bias_inputs; col += m->bias_inputs[i++].width)
+        gather_input(&m->bias_inputs[i], b, NULL, first, c->n, c->act[net->bias.x] + col, ld);
     level_forward(net, &net->levels[net->n_levels], params, PRODUCT_TRAINING, c);
     for (size_t k = 0; k < m->n_tasks; k++) {
         struct head_column z = column_of(net, c->act, net->heads[k]),

@@ -1,6 +1,7 @@
 /* The losses of all tasks on one chunk of rows (chunk_loss.h). */
 #include "model/train/chunk_loss.h"
 
+#include "model/blocks/graph.h"
 #include "model/train/loss.h"
 
 /* Some rows of a chunk, whose first row is row `first` of the batch. */
@@ -30,16 +31,17 @@ static struct loss_rows task_rows(const struct loss_block *k, size_t task)
                               .ld = m->n_tasks};
 }
 
-/* A step of aitm is not more likely than the one before. */
+/* With a transfer block, a step is not more likely than the one before. */
 static void add_constraints(const struct loss_block *k, const double *scale,
                             const double *factor, double *loss)
 {
     const struct model_cfg *cfg = &k->m->cfg;
-    if (cfg->type != MODEL_AITM || !(cfg->aitm_constraint > 0)) return;
+    double constraint = k->m->graph->funnel_constraint;
+    if (!(constraint > 0)) return;
     for (size_t i = 1; i < cfg->steps.n; i++) {
         size_t task = cfg->steps.v[i], before = cfg->steps.v[i - 1];
         struct loss_rows rows = task_rows(k, task), above = task_rows(k, before);
-        loss_constraint(cfg->aitm_constraint, &rows, above.z, above.ldz, scale[task],
+        loss_constraint(constraint, &rows, above.z, above.ldz, scale[task],
                         factor[task], &loss[task], head_of(k, k->c->grad, task),
                         head_of(k, k->c->grad, before));
     }

@@ -86,7 +86,7 @@ static void input_forward(const struct member_step *s, struct range examples,
         for (size_t r = 0; r < c->n; r++)
             memcpy(c->act[NET_Y] + r * x->n, s->params + x->b, x->n * sizeof(float));
     }
-    if (net->x_buf[0] != NET_NONE) gather_x_forward(s->m, s->b, s->rows, examples.first, c);
+    gather_parts(s->m, s->b, s->rows, examples.first, c);
 }
 
 /* The last member of an ensemble combines the logits of all. */
@@ -141,8 +141,7 @@ static void chunk_step(const struct member_step *s, size_t thread, size_t round,
     gather_direct_forward(m, m->direct, m->n_direct, s->params, b, s->rows, first, c);
     keep_logits(s, first, c);
     chunk_gradients(s, thread, first, c);
-    for (size_t i = net->n_levels; i-- > 0;)
-        level_backward(net, &net->levels[i], s->params, c);
+    level_backward_from(net, 0, s->params, c);
     if (w->layer1 != NULL) layer1_backward(w->layer1, examples, dy_of(s));
     if (w->attention != NULL) attention_backward(w->attention, first, c->n, scratch);
 }

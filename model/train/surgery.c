@@ -124,20 +124,19 @@ static double weights_product(const struct net *net, const struct level_chunk *c
     const float *ga = c->act[a->gate_buf] + row * net->buffers[a->gate_buf].width,
                 *gb = c->act[b->gate_buf] + row * net->buffers[b->gate_buf].width;
     double sum = 0;
-    for (size_t i = 0, j = 0; i < a->n; i++) {
-        size_t e = a->expert[i];
-        while (j < b->n && b->expert[j] < e) j++; /* both lists rise */
-        if (j < b->n && b->expert[j] == e && net->experts[e].meeting)
-            sum += (double)ga[a->gate_col + i] * (double)gb[b->gate_col + j];
+    for (size_t i = 0; i < a->n; i++) {
+        const struct net_expert *e = &net->experts[a->expert[i]];
+        for (size_t j = 0; e->meeting && j < e->n_seen; j++)
+            if (&net->mixes[e->seen[j].mix] == b)
+                sum += (double)ga[a->gate_col + i] * (double)gb[b->gate_col + e->seen[j].pos];
     }
     return sum;
 }
 
-static double mixes_product(const struct net *net, const struct net_level *level,
-                            const struct level_chunk *c, size_t r, const struct net_mix *a,
-                            const struct net_mix *b)
+static double mixes_product(const struct net *net, const struct level_chunk *c, size_t r,
+                            const struct net_mix *a, const struct net_mix *b)
 {
-    size_t ld = level->width;
+    size_t ld = net->buffers[a->dst].width;
     const float *da = c->grad[a->dst], *db = c->grad[b->dst];
     return weights_product(net, c, r, a, b) * (double)vec_dot(ld, da + r * ld, db + r * ld);
 }
@@ -149,10 +148,11 @@ void surgery_gram_mixes(const struct net *net, const struct net_level *level,
     for (size_t i = 0; i < level->n_mixes; i++)
         for (size_t j = i; j < level->n_mixes; j++) {
             size_t k = mixes[i].task, l = mixes[j].task;
-            if (k == NET_NONE || l == NET_NONE) continue;
+            if (k == NET_NONE || l == NET_NONE || mixes[i].width != mixes[j].width) continue;
+            double times = k == l && i != j ? 2 : 1; /* the square of a task's sum has such a pair twice */
             for (size_t r = 0; r < c->n; r++)
                 add_product(gram + r / NET_BLOCK * step, K, k, l,
-                            mixes_product(net, level, c, r, &mixes[i], &mixes[j]));
+                            times * mixes_product(net, c, r, &mixes[i], &mixes[j]));
         }
 }
 
@@ -194,7 +194,7 @@ void surgery_towers(const struct net *net, const struct net_block *b, const floa
     surgery_gram_towers(net, b, params, c, K, s->d, cleared_grams(s, c->n), K * K);
     operate(s);
     for (size_t r = 0; r < c->n; r++) {
-        float *dz = c->grad[b->src] + r * ldz;
+        float *dz = c->grad[b->src] + b->src_col + r * ldz;
         if (!b->add) memset(dz, 0, b->in * sizeof *dz);
         for (size_t i = 0; i < b->n_units; i++) {
             size_t k = net->units[b->first_unit + i].task;
@@ -209,4 +209,21 @@ void surgery_mixes(const struct net *net, const struct net_level *level,
     size_t K = c->surgery->lane->spec.n_tasks;
     surgery_gram_mixes(net, level, c, K, cleared_grams(c->surgery, c->n), K * K);
     operate(c->surgery);
+}
+
+void surgery_fork(const struct net *net, const struct net_op *fork, const struct level_chunk *c)
+{
+    struct surgery *s = c->surgery;
+    const size_t *task = fork->spec;
+    size_t K = s->lane->spec.n_tasks, ld = net->buffers[fork->out[0].buf].width;
+    double *gram = cleared_grams(s, c->n);
+    for (size_t i = 0; i < fork->n_out; i++)
+        for (size_t j = i; j < fork->n_out; j++) {
+            const float *a = c->grad[fork->out[i].buf], *b = c->grad[fork->out[j].buf];
+            for (size_t r = 0; r < c->n; r++)
+                add_product(gram + r / NET_BLOCK * K * K, K, task[i], task[j],
+                            (double)vec_dot(fork->out[i].width, a + r * ld, b + r * ld));
+        }
+    operate(s);
+    for (size_t i = 0; i < fork->n_out; i++) vec_scale(c->n * ld, (float)s->coef[task[i]], c->grad[fork->out[i].buf]);
 }

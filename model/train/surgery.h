@@ -6,6 +6,8 @@
  *   mixes    the outputs of the experts that the gates of several tasks mix (mmoe; the
  *            shared experts of cgc and of every level of ple): what the gate of task k
  *            sends to expert e, g_k = gate weight_ke * dL/d(mixture of k)
+ *   forks    any other computed value that only blocks of single tasks read: each task reads a
+ *            copy of its own (model/plan/sharing.c), and g_k is the gradient of that
  *
  * With L the sum of the tasks' weighted losses of a lane, and z of all its rows one long
  * vector, the gradient sum_k g_k of z becomes sum_k coef_k g_k, coef from the inner
@@ -69,5 +71,7 @@ void surgery_towers(const struct net *net, const struct net_block *b, const floa
 /* c->surgery->coef for the experts of a meeting level. */
 void surgery_mixes(const struct net *net, const struct net_level *level,
                    struct level_chunk *c);
+/* Multiplies the gradient of each of a fork's copies by its task's coefficient. */
+void surgery_fork(const struct net *net, const struct net_op *fork, const struct level_chunk *c);
 
 #endif

@@ -14,17 +14,11 @@ enum { THREAD_ROWS = 2 * SUMS_ROUND };
 /* Every chunk reads more weights than these from beyond the second-level cache, so it is long. */
 enum { CACHED_WEIGHTS = 128 * 1024, LONG_CHUNK = 2 * NET_CHUNK };
 
-static bool has_surgery(const struct model *m)
-{
-    enum balance_kind kind = m->cfg.balance.kind;
-    return (kind == BALANCE_PCGRAD || kind == BALANCE_MGDA) && m->n_tasks > 1;
-}
-
 /* Surgery compares the gradients of a whole lane, so it has one round. */
 static size_t round_rows(const struct model *m, size_t max_rows, size_t threads)
 {
     size_t all = net_blocks(max_rows > 0 ? max_rows : 1) * NET_BLOCK;
-    return has_surgery(m) || all < threads * THREAD_ROWS ? all : threads * THREAD_ROWS;
+    return model_has_surgery(m) || all < threads * THREAD_ROWS ? all : threads * THREAD_ROWS;
 }
 
 /* With surgery, each thread has one chunk of that round. */
@@ -36,7 +30,7 @@ static void choose_rows(struct lane_work *w)
     size_t weights = net->n_params;
     if (w->m->layer1 != NULL) weights -= w->m->n_x * net->buffers[NET_Y].width;
     w->chunk_rows = weights > CACHED_WEIGHTS ? LONG_CHUNK : NET_CHUNK;
-    if (has_surgery(w->m)) w->chunk_rows = blocks * NET_BLOCK;
+    if (model_has_surgery(w->m)) w->chunk_rows = blocks * NET_BLOCK;
 }
 
 static bool y_has_norm(const struct net *net)
@@ -65,7 +59,7 @@ static void make_y(struct lane_work *w)
 
 static void keep_for_lane(struct lane_work *w, size_t buf)
 {
-    if (buf == NET_NONE || w->lane->grad[buf] != NULL) return;
+    if (w->lane->grad[buf] != NULL) return;
     ARENA_WITH(mem_hot, &w->arena, w->lane->grad[buf],
                w->max_rows * w->m->net.buffers[buf].width);
 }
@@ -78,7 +72,7 @@ static enum status make_chunks(struct lane_work *w, struct error *err)
     TRY(level_chunk_use(w->round, net, w->weights, err));
     TRY(level_chunk_create(net, true, 0, &w->lane, err));
     make_y(w);
-    for (size_t i = 0; i < w->m->n_parts; i++) keep_for_lane(w, net->x_buf[i]);
+    for (size_t i = 0; i < net->n_parts; i++) keep_for_lane(w, net->parts[i].buf);
     if (w->m->n_direct > 0) keep_for_lane(w, net->heads[0].buf);
     return arena_status(&w->arena, WHAT, err);
 }
@@ -86,7 +80,7 @@ static enum status make_chunks(struct lane_work *w, struct error *err)
 static enum status make_threads(struct lane_work *w, struct error *err)
 {
     const struct model *m = w->m;
-    if (has_surgery(m)) {
+    if (model_has_surgery(m)) {
         const struct surgery_spec spec = {.kind = m->cfg.balance.kind,
                                           .n_tasks = m->n_tasks,
                                           .lane_rows = w->max_rows,

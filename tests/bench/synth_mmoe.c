@@ -21,6 +21,7 @@
 #include "common/math/optim.h"
 #include "data/synth/synth.h"
 #include "model/model.h"
+#include "tests/lib/features_of.h"
 
 enum {
     D = 100,
@@ -78,6 +79,8 @@ static struct model *make_model(int which)
                               .tasks = tasks,
                               .n_tasks = K,
                               .n_dense = D};
+    struct graph_feature feature;
+    spec_set_features(&spec, &feature);
     struct model *m;
     struct error err;
     if (model_create(&spec, &m, &err) != ST_OK) {

@@ -13,6 +13,7 @@
 #include "common/math/bf16/bf16.h"
 #include "common/math/gemm/blas.h"
 #include "common/math/optim.h"
+#include "tests/lib/features_of.h"
 #include "tests/golden/golden_file.h"
 #include "model/train/balance.h"
 #include "model/layers/dropout.h"
@@ -292,20 +293,20 @@ static void make_model(struct golden_case *c)
                    gate = sizes(c, "gates", memory[1]);
     size_t own = number(c, "own");
     struct model_task tasks[K] = {
-        {"click", LOSS_BCE, 0, 1, tower, gate, own, 0},
-        {"finish", LOSS_BCE, 0, 0.5, tower, gate, own, 0},
-        {"time", LOSS_HUBER, 0.8, 1.5, tower, gate, own, 0},
+        {.name = "click", .loss = LOSS_BCE, .huber_delta = 0, .weight = 1, .tower = tower, .gate = gate, .own = own},
+        {.name = "finish", .loss = LOSS_BCE, .huber_delta = 0, .weight = 0.5, .tower = tower, .gate = gate, .own = own},
+        {.name = "time", .loss = LOSS_HUBER, .huber_delta = 0.8, .weight = 1.5, .tower = tower, .gate = gate, .own = own},
     };
     size_t own_sizes[K][3 * 4];
     for (size_t k = 0; k < K; k++) own_parts(c, &tasks[k], own_sizes[k]);
     bool pairs = type == MODEL_FM || type == MODEL_DEEPFM;
-    c->dim[0] = model_row_dim(type, pairs ? 3 : 2, K);
-    c->dim[1] = model_row_dim(type, 3, K);
+    c->dim[0] = type == MODEL_LR ? K : pairs ? 3 : 2;
+    c->dim[1] = type == MODEL_LR ? K : 3;
     c->dim[2] = c->dim[3] = K;
     struct model_input inputs[2 * N_INPUTS];
     size_t n_inputs = make_inputs(c, inputs);
-    static const enum model_side side[] = {SIDE_USER, SIDE_USER, SIDE_USER,
-                                           SIDE_ITEM, SIDE_ITEM, SIDE_ITEM};
+    const char *names[N_INPUTS];
+    for (size_t i = 0; i < N_INPUTS; i++) names[i] = inputs[i].name;
     struct model_cfg cfg = {.type = type,
                             .bottom = sizes(c, "bottom", memory[2]),
                             .expert_count = number(c, "count"),
@@ -314,6 +315,9 @@ static void make_model(struct golden_case *c)
                             .expert_levels = number(c, "levels"),
                             .cross_layers = number(c, "cross"),
                             .cross_rank = number(c, "rank"),
+                            .user.features = {names, 3},
+                            .item.features = {names + 3, 3},
+                            .wide_features = {names, 1},
                             .user.mlp = sizes(c, "user", memory[5]),
                             .item.mlp = sizes(c, "item", memory[6]),
                             .temperature = line(c, "number", "temperature")->v[0],
@@ -334,12 +338,13 @@ static void make_model(struct golden_case *c)
                               .table_dim = c->dim,
                               .n_tables = c->n_tables,
                               .n_dense = 2,
-                              .vector = 3,
+                              .default_dim = 3,
                               .seed = SEED,
                               .bf16 = c->bf16,
                               .attention = &seen,
-                              .n_attention = attention.layers.n > 0,
-                              .side = side};
+                              .n_attention = attention.layers.n > 0};
+    struct graph_feature features[2 * N_INPUTS];
+    spec_set_features(&spec, features);
     if (spec.n_attention > 0) inputs[2].pool = POOL_ATTENTION;
     if (model_create(&spec, &c->model, &err) != ST_OK) fail_msg("%s", err.text);
 }

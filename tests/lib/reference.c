@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "model/blocks/graph.h"
 #include "model/layers/gather.h"
 #include "model/layers/layers.h"
 #include "model/ensemble.h"
 #include "model/layers/norm.h"
-#include "model/ops/op.h"
 #include "tests/lib/reference.h"
 
 enum { NAME = 512, MOST_LAYERS = 16 };
@@ -22,6 +22,9 @@ struct ref {
     size_t width;        /* of the widest layer */
     size_t *last;        /* tensor found last: they are asked for nearly in order */
     const uint64_t *key; /* of this row's dropout; NULL: none */
+    const size_t *col;   /* [n_inputs + 1] where each input begins in x, and D */
+    const bool *is_item; /* [n_inputs] it is on the item's side of two_tower */
+    bool of_item;        /* the layers at hand are on that side */
 };
 
 /* printf of %s and %zu. Names are made for every row and layer, and printf would take most
@@ -78,26 +81,20 @@ static void multiply(const struct ref *r, const struct model_tensor *t, const do
             out[j] += in[i] * (double)r->params[t->offset + i * t->stride + j];
 }
 
-/* Where a part of x begins in r->x. */
-static const double *part_of_x(const struct ref *r, size_t part)
-{
-    return r->x + (part > 0 ? r->m->x_width[0] : 0);
-}
-
-/* One layer of a unit: in -> out; gives the number of outputs. Where in is x, or a part
- * of it, weights are one tensor per feature. */
+/* One layer of a unit: in -> out; gives the number of outputs. Where in is x,
+ * weights are one tensor per feature. */
 static size_t layer(const struct ref *r, const char *unit, size_t index, const double *in,
                     double *out)
 {
     char name[NAME];
     memset(out, 0, r->width * sizeof *out);
-    bool of_x = in == r->x || (r->m->n_parts > 1 && in == part_of_x(r, SIDE_ITEM));
+    bool of_x = in == r->x;
     for (size_t f = 0; f < r->m->n_inputs && of_x; f++) {
-        if (r->m->inputs[f].direct || in != part_of_x(r, r->m->part[f])) continue;
+        if (r->m->inputs[f].direct || r->is_item[f] != r->of_item) continue;
         print_name(name, "%s/layer%zu/w/%s", unit, index,
                  r->m->inputs[f].name);
         const struct model_tensor *t = find(r, name);
-        multiply(r, t, in + r->m->x_offset[f], out);
+        multiply(r, t, in + r->col[f], out);
     }
     if (!of_x) {
         print_name(name, "%s/layer%zu/w", unit, index);
@@ -293,13 +290,13 @@ static void separate(const struct ref *r, const char *prefix, const struct mlp_c
 }
 
 /* The vectors of all tasks on one side. */
-static void side(const struct ref *r, const char *name, size_t part,
+static void side(const struct ref *r, const char *name,
                  const struct mlp_cfg *mlp, double *vectors)
 {
     char unit[NAME];
     struct mlp_cfg hidden = *mlp, none = {0};
     size_t width = hidden.layers.v[--hidden.layers.n];
-    const double *x = part_of_x(r, part);
+    const double *x = r->x;
     double *h = take(r->width), *v = take(r->width);
     if (hidden.layers.n > 0) stack(r, name, &hidden, false, x, h);
     for (size_t k = 0; k < r->m->n_tasks; k++) {
@@ -311,14 +308,29 @@ static void side(const struct ref *r, const char *name, size_t part,
     mem_free(h);
 }
 
+static double dot(size_t n, const double *a, const double *b)
+{
+    double sum = 0;
+    for (size_t i = 0; i < n; i++) sum += a[i] * b[i];
+    return sum;
+}
+
 static void two_tower(const struct ref *r, double *z)
 {
-    size_t n = r->m->n_tasks * model_vector_width(r->m);
+    char name[NAME];
+    size_t width = model_vector_width(r->m), n = r->m->n_tasks * width;
     double *user = take(n), *item = take(n);
-    const struct net_op *op = &r->m->net.ops[r->m->net.match];
-    side(r, "user", SIDE_USER, &r->m->cfg.user.mlp, user);
-    side(r, "item", SIDE_ITEM, &r->m->cfg.item.mlp, item);
-    op->kind->reference(r->m, op, r->params, (const double *const[]){user, item}, &z);
+    struct ref of_item = *r;
+    of_item.of_item = true;
+    side(r, "user", &r->m->cfg.user.mlp, user);
+    side(&of_item, "item", &r->m->cfg.item.mlp, item);
+    for (size_t k = 0; k < r->m->n_tasks; k++) {
+        const double *u = user + k * width, *v = item + k * width, epsilon = (double)1e-12f;
+        print_name(name, "match/%s/b", r->m->tasks[k].name);
+        z[k] = dot(width, u, v) / sqrt((dot(width, u, u) + epsilon) * (dot(width, v, v) + epsilon)) /
+                   r->m->cfg.temperature +
+               (double)r->params[find(r, name)->offset];
+    }
     mem_free(user);
     mem_free(item);
 }
@@ -329,7 +341,7 @@ static void field_vector(const struct ref *r, size_t f, double *out)
 {
     char name[NAME];
     const struct model_input *in = &r->m->inputs[f];
-    const double *x = r->x0 + r->m->x_offset[f];
+    const double *x = r->x0 + r->col[f];
     print_name(name, "vector/%s", in->name);
     if (in->kind != INPUT_ID)
         multiply(r, find(r, name), x, out);
@@ -343,7 +355,9 @@ static void pairs(const struct ref *r, double *z)
 {
     char name[NAME];
     const struct model *m = r->m;
-    size_t d = m->vector;
+    size_t d = m->graph->default_dim;
+    for (size_t f = 0; f < m->n_inputs; f++)
+        if (!m->inputs[f].direct && m->inputs[f].kind == INPUT_ID) d = m->inputs[f].width;
     double *v = take(m->n_inputs * d);
     for (size_t f = 0; f < m->n_inputs; f++)
         if (!m->inputs[f].direct) field_vector(r, f, v + f * d);
@@ -369,21 +383,39 @@ static void fm(const struct ref *r, double *z)
     pairs(r, z);
 }
 
-/* The op of that kind. */
-static const struct net_op *op_of(const struct model *m, const struct op_kind *kind)
-{
-    size_t i = 0;
-    while (m->net.ops[i].kind != kind) i++;
-    return &m->net.ops[i];
-}
-
+/* p / (1 - p) as it is written, good for logits that are not large. */
 static void esmm(const struct ref *r, double *z)
 {
-    double *a = take(r->m->n_tasks);
-    share_bottom(r, a);
-    op_joint.reference(r->m, op_of(r->m, &op_joint), r->params,
-                       (const double *const[]){a}, &z);
-    mem_free(a);
+    const struct sizes_cfg *steps = &r->m->cfg.steps;
+    double p = 1;
+    share_bottom(r, z);
+    for (size_t i = 0; i < steps->n; i++) {
+        p /= 1 + exp(-z[steps->v[i]]);
+        z[steps->v[i]] = log(p / (1 - p));
+    }
+}
+
+/* g, the tower's output, becomes its mixture with what the step before hands on. */
+static void transfer(const struct ref *r, const char *task, const double *before, double *g)
+{
+    static const char *const parts[] = {"value", "query", "key"};
+    char name[NAME];
+    print_name(name, "transfer/%s/info/b", task);
+    const struct model_tensor *bias = find(r, name);
+    size_t dim = bias->cols;
+    double *u = take(7 * dim), *of[2] = {u + dim, u + 4 * dim}, e[2];
+    print_name(name, "transfer/%s/info/w", task);
+    multiply(r, find(r, name), before, u);
+    for (size_t j = 0; j < dim; j++) u[j] = fmax(0, u[j] + (double)r->params[bias->offset + j]);
+    for (size_t v = 0; v < 2; v++) {
+        for (size_t i = 0; i < 3; i++) {
+            print_name(name, "transfer/%s/%s/w", task, parts[i]);
+            multiply(r, find(r, name), v == 0 ? u : g, of[v] + i * dim);
+        }
+        e[v] = exp(dot(dim, of[v] + dim, of[v] + 2 * dim) / sqrt((double)dim));
+    }
+    for (size_t j = 0; j < dim; j++) g[j] = (e[0] * of[0][j] + e[1] * of[1][j]) / (e[0] + e[1]);
+    mem_free(u);
 }
 
 /* Hidden layers of the towers, the transfer, linear heads. */
@@ -393,29 +425,24 @@ static void aitm(const struct ref *r, double *z)
     const struct model *m = r->m;
     char name[NAME];
     size_t K = m->n_tasks;
-    double *s = take(r->width), *memory = take(2 * K * r->width), *t = take(r->width);
-    const double **g = mem_array(K, sizeof *g);
-    double **told = mem_array(K, sizeof *told);
-    if (g == NULL || told == NULL) abort();
+    double *s = take(r->width), *g = take(K * r->width), *t = take(r->width);
     bool none = m->cfg.bottom.layers.n == 0;
     if (!none) stack(r, "bottom", &m->cfg.bottom, false, r->x, s);
     for (size_t k = 0; k < K; k++) {
-        double *to = memory + k * r->width;
         print_name(name, "tower/%s", m->tasks[k].name);
-        stack(r, name, &m->tasks[k].tower, false, none ? r->x : s, to);
-        g[k] = to;
-        told[k] = memory + (K + k) * r->width;
+        stack(r, name, &m->tasks[k].tower, false, none ? r->x : s, g + k * r->width);
     }
-    op_transfer.reference(m, op_of(m, &op_transfer), r->params, g, told);
+    for (size_t i = 1; i < m->cfg.steps.n; i++) {
+        size_t k = m->cfg.steps.v[i];
+        transfer(r, m->tasks[k].name, g + m->cfg.steps.v[i - 1] * r->width, g + k * r->width);
+    }
     for (size_t k = 0; k < K; k++) {
         print_name(name, "head/%s", m->tasks[k].name);
-        stack(r, name, &linear, true, told[k], t);
+        stack(r, name, &linear, true, g + k * r->width, t);
         z[k] = t[0];
     }
-    mem_free(told);
     mem_free(g);
     mem_free(t);
-    mem_free(memory);
     mem_free(s);
 }
 
@@ -461,6 +488,8 @@ static void forward_row(const struct ref *r, double *z)
     case MODEL_AITM:
         aitm(r, z);
         break;
+    case MODEL_BLOCKS:
+        abort();
     }
 }
 
@@ -554,11 +583,11 @@ static void input_row(const struct ref *ref, const struct batch *b,
                       const struct model_rows *rows, size_t r, double *x)
 {
     const struct model *m = ref->m;
-    memset(x, 0, m->n_x * sizeof *x);
+    memset(x, 0, ref->col[m->n_inputs] * sizeof *x);
     for (size_t i = 0; i < m->n_inputs; i++) {
         const struct model_input *in = &m->inputs[i];
         if (in->direct) continue;
-        double *at = x + (m->part[i] > 0 ? m->x_width[0] : 0) + m->x_offset[i];
+        double *at = x + ref->col[i];
         const struct attention *a = attention_of(m, in);
         if (a != NULL) attention(ref, a, b, rows, r, at);
         if (in->kind == INPUT_ID && a == NULL) add_pooled(in, b, rows, r, at);
@@ -569,28 +598,69 @@ static void input_row(const struct ref *ref, const struct batch *b,
     }
 }
 
-/* x, equal to x0, after the cross layers: those of each part follow one another. */
-static void cross_row(const struct model *m, const float *params, const double *x0,
-                      double *x)
+/* u[width of feature `to`] += x W of a cross layer, over the features of its side. */
+static void cross_product(const struct ref *r, size_t layer, size_t to, const double *x, double *u)
 {
-    double *y = take(m->n_x + 1);
-    for (size_t i = 0, l = 0; i < m->net.n_ops; i++) {
-        const struct net_op *op = &m->net.ops[i];
-        if (op->kind != &op_cross) continue;
-        size_t part = l++ / m->cfg.cross_layers, at = part > 0 ? m->x_width[0] : 0;
-        op->kind->reference(m, op, params, (const double *const[]){x + at, x0 + at}, &y);
-        memcpy(x + at, y, m->x_width[part] * sizeof *x);
+    const struct model *m = r->m;
+    char name[NAME];
+    double *v = take(m->cfg.cross_rank + 1);
+    for (size_t f = 0; f < m->n_inputs; f++) {
+        if (m->inputs[f].direct || r->is_item[f] != r->is_item[to]) continue;
+        if (m->cfg.cross_rank > 0)
+            print_name(name, "cross/layer%zu/v/%s", layer, m->inputs[f].name);
+        else
+            print_name(name, "cross/layer%zu/w/%s/%s", layer, m->inputs[f].name, m->inputs[to].name);
+        multiply(r, find(r, name), x + r->col[f], m->cfg.cross_rank > 0 ? v : u);
     }
-    mem_free(y);
+    print_name(name, "cross/layer%zu/u/%s", layer, m->inputs[to].name);
+    if (m->cfg.cross_rank > 0) multiply(r, find(r, name), v, u);
+    mem_free(v);
+}
+
+/* x, equal to x0, after the cross layers. */
+static void cross_row(const struct ref *r, double *x)
+{
+    const struct model *m = r->m;
+    char name[NAME];
+    size_t D = r->col[m->n_inputs];
+    for (size_t l = 0; l < m->cfg.cross_layers && graph_first(m->graph, &block_cross) != NULL; l++) {
+        double *u = take(D);
+        for (size_t f = 0; f < m->n_inputs; f++) {
+            if (m->inputs[f].direct) continue;
+            cross_product(r, l, f, x, u + r->col[f]);
+            print_name(name, "cross/layer%zu/b/%s", l, m->inputs[f].name);
+            const float *bias = r->params + find(r, name)->offset;
+            for (size_t j = 0; j < m->inputs[f].width; j++) u[r->col[f] + j] += (double)bias[j];
+        }
+        for (size_t j = 0; j < D; j++) x[j] += r->x0[j] * u[j];
+        mem_free(u);
+    }
+}
+
+static bool is_item(const struct model *m, const char *feature)
+{
+    for (size_t i = m->graph->n_features; i < m->graph->n_blocks; i++) {
+        const struct block *b = m->graph->blocks[i];
+        for (size_t j = 0; j < b->of.n && strcmp(b->name, "input/item") == 0; j++)
+            if (strcmp(b->of.v[j]->name, feature) == 0) return true;
+    }
+    return false;
 }
 
 void reference_logits(const struct model *m, const float *params, const struct batch *b,
                       const struct model_rows *rows, bool training, double *logits)
 {
-    double *x = take(m->n_x + 1), *x0 = take(m->n_x + 1), *z = take(m->n_tasks);
-    size_t last = 0;
+    size_t *col = mem_zeroed(m->n_inputs + 1, sizeof *col), last = 0;
+    bool *items = mem_zeroed(m->n_inputs, sizeof *items);
+    if (col == NULL || items == NULL) abort();
+    for (size_t i = 0; i < m->n_inputs; i++) {
+        col[i + 1] = col[i] + (m->inputs[i].direct ? 0 : m->inputs[i].width);
+        items[i] = is_item(m, m->inputs[i].name);
+    }
+    size_t D = col[m->n_inputs];
+    double *x = take(D + 1), *x0 = take(D + 1), *z = take(m->n_tasks);
     uint64_t key;
-    struct ref ref = {m, params, x, x0, 1, &last, training && m->net.dropout ? &key : NULL};
+    struct ref ref = {m, params, x, x0, 1, &last, training && m->net.dropout ? &key : NULL, col, items, false};
     for (size_t i = 0; i < m->net.n_layers; i++)
         if (m->net.layers[i].out > ref.width) ref.width = m->net.layers[i].out;
     for (size_t i = 0; i < m->n_attention; i++)
@@ -600,14 +670,16 @@ void reference_logits(const struct model *m, const float *params, const struct b
     for (size_t r = 0; r < b->n_rows; r++) {
         input_row(&ref, b, rows, r, x);
         if (ref.key != NULL) dropout_keys(m->seed, b->step, 1, b->row + r, &key);
-        memcpy(x0, x, m->n_x * sizeof *x);
-        cross_row(m, params, x0, x);
+        memcpy(x0, x, D * sizeof *x);
+        cross_row(&ref, x);
         forward_row(&ref, z);
         for (size_t i = 0; i < m->n_inputs; i++)
             if (m->inputs[i].direct) add_direct(&ref, &m->inputs[i], b, rows, r, z);
         for (size_t k = 0; k < m->n_tasks; k++) logits[r * m->n_tasks + k] = z[k];
     }
     mem_free(z);
+    mem_free(items);
+    mem_free(col);
     mem_free(x0);
     mem_free(x);
 }

@@ -1,5 +1,6 @@
 /* The kind concat: vectors side by side. */
 #include "model/blocks/graph.h"
+#include "model/plan/plan.h"
 
 static enum status shape(struct shaping *s)
 {
@@ -7,9 +8,15 @@ static enum status shape(struct shaping *s)
     return ST_OK;
 }
 
+static enum status plan(struct plan *p, const struct block *b)
+{
+    return plan_give(p, b, plan_joined(p, &b->of));
+}
+
 const struct block_kind block_concat = {
     .name = "concat",
     .help = "The inputs side by side, as one vector with the fields of all of them.",
     .example = "{name: x, concat: [\"*\"]}",
     .flags = BLOCK_JOINS,
-    .shape = shape};
+    .shape = shape,
+    .plan = plan};

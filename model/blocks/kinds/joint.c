@@ -1,11 +1,87 @@
 /* The kind joint: ESMM's joint logits from conditional ones. */
+#include "common/math/funnel.h"
 #include "model/blocks/graph.h"
+#include "model/plan/plan.h"
 
 static enum status shape(struct shaping *s)
 {
     if (s->graph->steps.n < 2) return shape_fail(s, "it needs model.funnel");
     TRY(shape_need_width(s, s->block->of.v[0], 1));
     return shape_set_vector(s, 1, false);
+}
+
+/* ---- the op ---- */
+
+/* Its spec is the funnel's steps, as struct sizes_cfg, and input k is the logit of task k. Its memory
+ * holds the slopes of the steps, and then their carries. */
+enum { OUT_Z, OUT_SLOPES, N_OUT };
+
+static void forward(const struct op_run *r)
+{
+    const struct sizes_cfg *steps = r->op->spec;
+    const struct op_rows out = op_out(r, OUT_Z), slopes = op_out(r, OUT_SLOPES);
+    for (size_t k = 0; k < out.width; k++) op_copy(op_n_rows(r), op_in(r, k), op_columns(out, k, 1));
+    for (size_t row = 0; row < op_n_rows(r); row++) {
+        float *z = out.act + row * out.ld, *slope = slopes.act + row * slopes.ld;
+        struct funnel f = funnel_start();
+        for (size_t i = 0; i < steps->n; i++) {
+            size_t k = steps->v[i];
+            f = funnel_next(f, (double)z[k]);
+            if (i > 0) z[k] = (float)funnel_logit(f); /* the first keeps its bits */
+            slope[i] = (float)f.slope;
+            slope[steps->n + i] = (float)f.carry;
+        }
+    }
+}
+
+/* dL/da_i = slope_i (dz_i + carry_{i+1} (dz_{i+1} + carry_{i+2} (...))) */
+static void backward(const struct op_run *r)
+{
+    const struct sizes_cfg *steps = r->op->spec;
+    const struct op_rows out = op_out(r, OUT_Z), slopes = op_out(r, OUT_SLOPES);
+    for (size_t row = 0; row < op_n_rows(r); row++) {
+        const float *slope = slopes.act + row * slopes.ld;
+        float *dz = out.grad + row * out.ld, later = 0;
+        for (size_t i = steps->n; i-- > 0;) {
+            float d = dz[steps->v[i]] + later;
+            dz[steps->v[i]] = slope[i] * d;
+            later = slope[steps->n + i] * d;
+        }
+    }
+    for (size_t k = 0; k < out.width; k++) op_copy_backward(op_n_rows(r), op_in(r, k), op_columns(out, k, 1));
+}
+
+/* log P - log(1 - P): where P is near 0 or 1 as a float, so is what users see of it. */
+static void trace(const struct net_op *op, const struct op_trace *t)
+{
+    const struct sizes_cfg *steps = op->spec;
+    op_value reach = NULL, one = trace_number(t, 1);
+    for (size_t k = 0; k < op->n_in; k++) {
+        bool is_later_step = false;
+        for (size_t i = 1; i < steps->n; i++) is_later_step |= steps->v[i] == k;
+        if (!is_later_step) trace_out_columns(t, op, OUT_Z, k, 1, trace_in(t, op, k));
+    }
+    for (size_t i = 0; i < steps->n; i++) {
+        op_value p = trace_step(t, STEP_SIGMOID, trace_in(t, op, steps->v[i]), NULL);
+        reach = i > 0 ? trace_step(t, STEP_MUL, reach, p) : p;
+        if (i == 0) continue;
+        op_value fail = trace_step(t, STEP_SUB, one, reach);
+        trace_out_columns(t, op, OUT_Z, steps->v[i], 1,
+                          trace_step(t, STEP_SUB, trace_step(t, STEP_LOG, reach, NULL), trace_step(t, STEP_LOG, fail, NULL)));
+    }
+}
+
+static const struct op_kind op_joint = {"joint", forward, backward, NULL, trace};
+
+static enum status plan(struct plan *p, const struct block *b)
+{
+    const struct sizes_cfg *steps = &plan_model(p)->cfg.steps;
+    const size_t K = plan_model(p)->n_tasks, widths[N_OUT] = {K, 2 * steps->n};
+    struct plan_value *in = plan_take(p, K, sizeof *in);
+    if (in == NULL) return plan_status(p);
+    for (size_t k = 0; k < K; k++) in[k] = plan_joined(p, &b->siblings[k]->of);
+    const char *text = plan_text(p, "joint logits of %zu steps", steps->n);
+    return plan_give_columns(p, b, plan_op(p, &(struct plan_op){&op_joint, steps, text, in, K, widths, N_OUT}));
 }
 
 const struct block_kind block_joint = {
@@ -16,4 +92,5 @@ const struct block_kind block_joint = {
     .example = "{name: joint, joint: [logit], for: tasks}",
     .max_inputs = 1,
     .flags = BLOCK_ALL_TASKS | BLOCK_PASSES_BASE | BLOCK_COUPLES_TASKS,
-    .shape = shape};
+    .shape = shape,
+    .plan = plan};

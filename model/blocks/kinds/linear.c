@@ -1,5 +1,6 @@
 /* The kind linear: logistic regression. */
 #include "model/blocks/graph.h"
+#include "model/plan/plan.h"
 
 static enum status shape(struct shaping *s)
 {
@@ -9,6 +10,24 @@ static enum status shape(struct shaping *s)
     return shape_set_vector(s, 1, false);
 }
 
+/* Its ids are direct inputs (model/layers/gather.h). Numbers and levels go through one layer. */
+static enum status plan(struct plan *p, const struct block *b)
+{
+    const struct model *m = plan_model(p);
+    struct plan_value *numbers = plan_take(p, b->of.n, sizeof *numbers);
+    size_t n = 0;
+    if (numbers == NULL) return plan_status(p);
+    for (size_t i = 0; i < b->of.n; i++)
+        if (m->graph->features[b->of.v[i]->index].kind != FEATURE_ID) numbers[n++] = plan_of(p, b->of.v[i]);
+    const struct plan_value in = plan_concat(p, numbers, n);
+    for (size_t k = 0; k < m->n_tasks; k++) {
+        const struct block *own = b->siblings[k];
+        const struct plan_stack layer = {.name = own->name, .out = 1, .start = START_ZERO, .bias = plan_base(p, own)};
+        TRY(plan_give(p, own, plan_stack(p, &layer, in)));
+    }
+    return ST_OK;
+}
+
 const struct block_kind block_linear = {
     .name = "linear",
     .help = "A weight for each id, level and number of its features, plus a bias, as a term of each "
@@ -16,4 +35,5 @@ const struct block_kind block_linear = {
             "read that table.",
     .example = "{name: lr, linear: [\"*\"], for: tasks}",
     .flags = BLOCK_JOINS | BLOCK_ALL_TASKS | BLOCK_OUTPUT_ONLY | BLOCK_OWN_WEIGHTS,
-    .shape = shape};
+    .shape = shape,
+    .plan = plan};

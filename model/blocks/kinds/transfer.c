@@ -1,5 +1,16 @@
-/* The kind transfer: AITM's attention along a funnel. */
+/* The kind transfer: AITM's attention along a funnel (KDD'21, sec. 3.2). With g_k the input of step
+ * k, each step after the first is one op:
+ *
+ *   u = relu(g'_{k-1} info_k + b_k)                         handed on
+ *   g'_k = sum of a_v (v value_k) over v in {u, g_k},
+ *   a = softmax of <v query_k, v key_k> / sqrt(dim)
+ *
+ * The first step's g' is its g, and so is that of a task outside the funnel. */
+#include "common/base/compiler.h"
+#include "common/math/fmath.h"
+#include "common/math/vec.h"
 #include "model/blocks/graph.h"
+#include "model/plan/plan.h"
 
 struct transfer_options {
     double constraint;
@@ -26,6 +37,175 @@ static enum status shape(struct shaping *s)
     return shape_set_vector(s, input->shape.width, input->shape.is_open);
 }
 
+/* ---- attention over the pair {u, g} ---- */
+
+/* out = a_u value_u + a_g value_g; u [n, 6 ld] is value, query, key of u, then of g. */
+VECTOR_CLONES
+static void attend(size_t n, size_t dim, size_t ld, const float *u,
+                   float *out, float *a, size_t lda)
+{
+    double root = __builtin_sqrt((double)dim);
+    for (size_t row = 0; row < n; row++, u += 6 * ld, out += ld, a += lda) {
+        const float *g = u + 3 * ld;
+        double su = (double)vec_dot(dim, u + ld, u + 2 * ld);
+        double sg = (double)vec_dot(dim, g + ld, g + 2 * ld);
+        double d = (su - sg) / root;
+        a[0] = (float)fmath_sigmoid(d);
+        a[1] = (float)fmath_sigmoid(-d);
+        for (size_t j = 0; j < ld; j++) out[j] = a[0] * u[j] + a[1] * g[j];
+    }
+}
+
+/* d: gradient of out -> du: gradients of the parts. */
+VECTOR_CLONES
+static void attend_backward(size_t n, size_t dim, size_t ld, const float *u,
+                            const float *a, size_t lda, const float *d, float *du)
+{
+    float root = (float)__builtin_sqrt((double)dim);
+    for (size_t row = 0; row < n; row++) {
+        const float *g = u + 3 * ld;
+        float *dg = du + 3 * ld;
+        float change = vec_dot(dim, d, u) - vec_dot(dim, d, g);
+        float s = a[0] * a[1] * change / root; /* of <query, key> of u; of g: -s */
+        for (size_t j = 0; j < ld; j++) {
+            du[j] = a[0] * d[j];
+            dg[j] = a[1] * d[j];
+            du[ld + j] = s * u[2 * ld + j];
+            dg[ld + j] = -s * g[2 * ld + j];
+            du[2 * ld + j] = s * u[ld + j];
+            dg[2 * ld + j] = -s * g[ld + j];
+        }
+        u += 6 * ld, du += 6 * ld;
+        d += ld, a += lda;
+    }
+}
+
+/* ---- one step ---- */
+
+struct transfer_step {
+    size_t dim, ld;        /* floats of a vector, without and with padding */
+    struct op_matrix info; /* [dim, ld] */
+    struct op_matrix vqk;  /* [dim, 3 ld]: value, query and key side by side */
+};
+
+enum { IN_OWN, IN_BEFORE, N_IN };
+/* The result; u beside g; value, query and key of u beside those of g; the two weights. */
+enum { OUT_TOLD, OUT_PAIR, OUT_PARTS, OUT_WEIGHTS, N_OUT };
+
+/* u and g share their weights, so they are multiplied as 2 n rows of one matrix. */
+static struct op_rows halves(struct op_rows x)
+{
+    x.width = x.ld /= 2;
+    return x;
+}
+
+static void forward(const struct op_run *r)
+{
+    const struct transfer_step *s = r->op->spec;
+    const struct op_rows pair = op_out(r, OUT_PAIR), parts = op_out(r, OUT_PARTS), a = op_out(r, OUT_WEIGHTS);
+    size_t n = op_n_rows(r);
+    op_product(r, &s->info, n, op_in(r, IN_BEFORE), pair);
+    layers_activate(ACT_RELU, n, s->ld, pair.act, NULL, pair.ld);
+    op_copy(n, op_in(r, IN_OWN), op_columns(pair, s->ld, s->dim));
+    op_product(r, &s->vqk, 2 * n, halves(pair), halves(parts));
+    attend(n, s->dim, s->ld, parts.act, op_out(r, OUT_TOLD).act, a.act, a.ld);
+}
+
+static void backward(const struct op_run *r)
+{
+    const struct transfer_step *s = r->op->spec;
+    const struct op_rows pair = op_out(r, OUT_PAIR), parts = op_out(r, OUT_PARTS), a = op_out(r, OUT_WEIGHTS);
+    size_t n = op_n_rows(r);
+    attend_backward(n, s->dim, s->ld, parts.act, a.act, a.ld, op_out(r, OUT_TOLD).grad, parts.grad);
+    op_product_backward(r, &s->vqk, 2 * n, halves(pair), halves(parts));
+    op_copy_backward(n, op_in(r, IN_OWN), op_columns(pair, s->ld, s->dim));
+    layers_activate_backward(ACT_RELU, n, s->ld, pair.act, NULL, pair.grad, pair.ld);
+    op_product_backward(r, &s->info, n, op_in(r, IN_BEFORE), pair);
+}
+
+static void sums(const struct op_run *r, struct sums *to)
+{
+    const struct transfer_step *s = r->op->spec;
+    const struct op_rows pair = op_out(r, OUT_PAIR);
+    op_product_sums(r, &s->info, op_n_rows(r), op_in(r, IN_BEFORE), pair, to);
+    op_product_sums(r, &s->vqk, 2 * op_n_rows(r), halves(pair), halves(op_out(r, OUT_PARTS)), to);
+}
+
+/* ---- the trace ---- */
+
+enum projection { VALUE, QUERY, KEY, N_PROJECTIONS };
+
+/* The columns of a padded matrix from `col` on, as a matrix [dim, dim] of their own. */
+static struct op_matrix square_of(struct op_matrix m, size_t col)
+{
+    m.w += col;
+    m.out = m.in;
+    return m;
+}
+
+static op_value project(const struct transfer_step *s, const struct op_trace *t, op_value x, enum projection which)
+{
+    const struct op_matrix w = square_of(s->vqk, which * s->ld);
+    return trace_product(t, &w, x);
+}
+
+static void trace(const struct net_op *op, const struct op_trace *t)
+{
+    const struct transfer_step *s = op->spec;
+    const struct op_matrix info = square_of(s->info, 0);
+    op_value g = trace_in(t, op, IN_OWN);
+    op_value u = trace_step(t, STEP_RELU, trace_product(t, &info, trace_in(t, op, IN_BEFORE)), NULL);
+    op_value of_u = trace_dot(t, project(s, t, u, QUERY), project(s, t, u, KEY));
+    op_value of_g = trace_dot(t, project(s, t, g, QUERY), project(s, t, g, KEY));
+    float root = (float)__builtin_sqrt((double)s->dim);
+    op_value d = trace_step(t, STEP_DIV, trace_step(t, STEP_SUB, of_u, of_g), trace_number(t, root));
+    op_value a = trace_step(t, STEP_SIGMOID, d, NULL);
+    op_value rest = trace_step(t, STEP_SIGMOID, trace_step(t, STEP_MUL, d, trace_number(t, -1)), NULL);
+    trace_out(t, op, OUT_TOLD,
+              trace_step(t, STEP_ADD, trace_step(t, STEP_MUL, project(s, t, u, VALUE), a),
+                         trace_step(t, STEP_MUL, project(s, t, g, VALUE), rest)));
+}
+
+static const struct op_kind op_transfer = {"transfer", forward, backward, sums, trace};
+
+/* ---- the plan ---- */
+
+static struct plan_value plan_step(struct plan *p, const struct block *b, struct plan_value before, const char *text)
+{
+    static const char *const names[N_PROJECTIONS] = {"value", "query", "key"};
+    const struct plan_value in[N_IN] = {plan_joined(p, &b->of), before};
+    struct transfer_step *s = plan_take(p, 1, sizeof *s);
+    if (s == NULL) return before;
+    s->dim = before.width;
+    s->ld = net_round(s->dim, NET_PAD);
+    s->info = plan_matrix(p, s->dim, s->ld, MATRIX_F32 | MATRIX_BIAS);
+    s->vqk = plan_matrix(p, s->dim, N_PROJECTIONS * s->ld, MATRIX_F32);
+    const struct op_matrix info = square_of(s->info, 0);
+    plan_matrix_tensors(p, &info, plan_text(p, "%s/info", b->name));
+    for (size_t i = 0; i < N_PROJECTIONS; i++) {
+        const struct op_matrix w = square_of(s->vqk, i * s->ld);
+        plan_matrix_tensors(p, &w, plan_text(p, "%s/%s", b->name, names[i]));
+    }
+    const size_t widths[N_OUT] = {s->dim, 2 * s->ld, 6 * s->ld, 2};
+    return plan_op(p, &(struct plan_op){&op_transfer, s, text, in, N_IN, widths, N_OUT});
+}
+
+static enum status plan(struct plan *p, const struct block *b)
+{
+    const struct transfer_options *o = b->options;
+    const struct sizes_cfg *steps = &plan_model(p)->cfg.steps;
+    for (size_t k = 0; k < plan_model(p)->n_tasks; k++)
+        TRY(plan_give(p, b->siblings[k], plan_joined(p, &b->siblings[k]->of)));
+    for (size_t i = 1; i < steps->n; i++) {
+        const struct block *step = b->siblings[steps->v[i]];
+        struct plan_value before = plan_of(p, b->siblings[steps->v[i - 1]]);
+        const char *text = i == 1 ? plan_text(p, "%s x%zu [%zu]", b->stem, steps->n - 1, before.width) : NULL;
+        if (o->stop_gradient) before = plan_stop_gradient(p, before);
+        TRY(plan_give(p, step, plan_step(p, step, before, text)));
+    }
+    return ST_OK;
+}
+
 const struct block_kind block_transfer = {
     .name = "transfer",
     .help = "Each later step of model.funnel mixes its input, by attention, with what the step "
@@ -35,4 +215,5 @@ const struct block_kind block_transfer = {
     .options = &options,
     .max_inputs = 1,
     .flags = BLOCK_ALL_TASKS | BLOCK_COUPLES_TASKS,
-    .shape = shape};
+    .shape = shape,
+    .plan = plan};

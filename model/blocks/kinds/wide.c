@@ -1,5 +1,6 @@
 /* The kind wide: the linear part of Wide & Deep, with tables of its own. */
 #include "model/blocks/graph.h"
+#include "model/plan/plan.h"
 
 static enum status shape(struct shaping *s)
 {
@@ -9,6 +10,13 @@ static enum status shape(struct shaping *s)
     return shape_set_vector(s, 1, false);
 }
 
+/* Its features are the model's direct inputs, which are added to the logits outside the nodes
+ * (model/layers/gather.h). So its own value is empty. */
+static enum status plan(struct plan *p, UNUSED const struct block *b)
+{
+    return plan_status(p);
+}
+
 const struct block_kind block_wide = {
     .name = "wide",
     .help = "A weight for each id, level and number of its features, as a term of each task's "
@@ -16,4 +24,5 @@ const struct block_kind block_wide = {
             "of them.",
     .example = "{name: wide, wide: [\"*\"], for: tasks}",
     .flags = BLOCK_JOINS | BLOCK_ALL_TASKS | BLOCK_OUTPUT_ONLY | BLOCK_WIDE_WEIGHTS,
-    .shape = shape};
+    .shape = shape,
+    .plan = plan};

@@ -112,7 +112,7 @@ static const char *product_of_x(struct onnx_graph *g, const struct net_block *b)
     const char *y = NULL;
     for (size_t j = 0; j < m->n_inputs; j++) {
         size_t i = m->by_name[j];
-        if (m->inputs[i].direct) continue;
+        if (m->x_offset[i] == NET_NONE) continue;
         const char *share = onnx_product_of(g, i, g->params + b->w + m->x_offset[i] * b->n, b->n, b->n);
         y = y ? add(g, y, share) : share;
     }
@@ -129,8 +129,11 @@ static const char *product(struct onnx_graph *g, const char *x, size_t in, size_
 static void put_block(struct onnx_graph *g, const struct net_block *b)
 {
     const struct net *net = &g->model->net;
-    const char *y = b->src == NET_X ? product_of_x(g, b)
-                                    : product(g, read_columns(g, b->src, 0, b->in), b->in, b->n, b->w, b->n, b->b);
+    const char *y = NULL;
+    if (b->src == NET_X)
+        y = product_of_x(g, b);
+    else if (b->in > 0)
+        y = product(g, read_columns(g, b->src, b->src_col, b->in), b->in, b->n, b->w, b->n, b->b);
     for (size_t i = 0; i < b->n_units; i++) {
         const struct net_layer *l = &net->layers[net->units[b->first_unit + i].first];
         /* Without an input the layer is its bias, [out], which later sums spread. */
@@ -147,27 +150,26 @@ static void put_layer(struct onnx_graph *g, const struct net_layer *l)
 
 /* ---- mixtures ---- */
 
+static const char *softmax(struct onnx_graph *g, const char *x)
+{
+    struct buffer a = {0};
+    onnx_attribute_int(&a, "axis", 1);
+    return onnx_node(g->o, "Softmax", NULL, &a, x, NULL);
+}
+
 /* w = softmax(gate), branch = sum of w_i expert_i. */
 static void put_mix(struct onnx_graph *g, const struct net_mix *mix)
 {
     const struct net *net = &g->model->net;
-    struct buffer a = {0};
-    onnx_attribute_int(&a, "axis", 1);
-    const char *w = onnx_node(g->o, "Softmax", NULL, &a, read_columns(g, mix->gate_buf, mix->gate_col, mix->n), NULL);
+    const char *w = softmax(g, read_columns(g, mix->gate_buf, mix->gate_col, mix->n));
     const char *sum = NULL;
-    size_t width = 0;
     for (size_t i = 0; i < mix->n; i++) {
         const struct net_expert *e = &net->experts[mix->expert[i]];
-        const struct onnx_piece *p = find_piece(g, e->buf, e->col);
-        if (!p) {
-            g->o->failed = true;
-            return;
-        }
-        width = p->n;
-        const char *term = onnx_node(g->o, "Mul", NULL, NULL, p->value, onnx_columns(g, w, i, i + 1), NULL);
+        const char *expert = read_columns(g, e->buf, e->col, e->width);
+        const char *term = onnx_node(g->o, "Mul", NULL, NULL, expert, onnx_columns(g, w, i, i + 1), NULL);
         sum = sum ? add(g, sum, term) : term;
     }
-    if (sum) add_piece(g, mix->dst, 0, width, sum);
+    if (sum) add_piece(g, mix->dst, 0, mix->width, sum);
 }
 
 /* ---- other ops, as they tell of themselves (model/ops/op_trace.h) ---- */
@@ -182,7 +184,7 @@ static void trace_write(void *arg, size_t buf, size_t col, size_t n, op_value va
     add_piece(arg, buf, col, n, value);
 }
 
-static op_value trace_product(void *arg, op_value x, size_t in, size_t out, size_t w, size_t ldw, size_t b)
+static op_value trace_matrix(void *arg, op_value x, size_t in, size_t out, size_t w, size_t ldw, size_t b)
 {
     return product(arg, x, in, out, w, ldw, b);
 }
@@ -195,10 +197,13 @@ static op_value trace_constant(void *arg, size_t n, const float *v)
 
 static op_value trace_one(void *arg, enum op_step step, op_value a, op_value b)
 {
-    static const char *const names[] = {"Add", "Sub", "Mul", "Div", "Relu", "Sigmoid", "Sqrt", "Log"};
+    static const char *const names[] = {"Add", "Sub", "Mul", "Div", "Relu", "Sigmoid", "Sqrt", "Log", "Tanh"};
     struct onnx_graph *g = arg;
     struct buffer keep = {0};
     if (step == STEP_SIGMOID) return onnx_probability(g, a);
+    if (step == STEP_GELU) return activate(g, ACT_GELU, a);
+    if (step == STEP_SILU) return activate(g, ACT_SILU, a);
+    if (step == STEP_SOFTMAX) return softmax(g, a);
     if (step != STEP_ROW_SUM) return onnx_node(g->o, names[step], NULL, NULL, a, b, NULL);
     onnx_attribute_int(&keep, "keepdims", 1);
     return onnx_node(g->o, "ReduceSum", NULL, &keep, a, g->axis1, NULL);
@@ -210,21 +215,19 @@ static void put_op(struct onnx_graph *g, const struct net_op *op)
                          .arg = g,
                          .read = trace_read,
                          .write = trace_write,
-                         .product = trace_product,
+                         .product = trace_matrix,
                          .step = trace_one,
                          .constant = trace_constant};
     op->kind->trace(op, &t);
 }
 
-/* The input stage: every input's columns of x, levels as one of their columns. */
-static void put_x(struct onnx_graph *g)
+/* A level is one column of 1 among zeros. */
+static void put_part(struct onnx_graph *g, const struct net_part *part)
 {
-    const struct model *m = g->model;
-    for (size_t i = 0; i < m->n_inputs; i++) {
-        size_t width = m->inputs[i].width;
-        if (m->x_offset[i] == NET_NONE || m->net.x_buf[m->part[i]] == NET_NONE) continue;
-        const char *x = m->inputs[i].kind == INPUT_ONE_HOT ? onnx_one_hot(g, g->x[i], width) : g->x[i];
-        add_piece(g, m->net.x_buf[m->part[i]], m->x_offset[i], width, x);
+    for (const struct net_gathered *at = part->inputs; at < part->inputs + part->n_inputs; at++) {
+        const struct model_input *in = &g->model->inputs[at->input];
+        const char *x = g->x[at->input];
+        add_piece(g, part->buf, at->col, in->width, in->kind == INPUT_ONE_HOT ? onnx_one_hot(g, x, in->width) : x);
     }
 }
 
@@ -308,6 +311,12 @@ static enum status check(const struct mtps_model *m, struct error *err)
         error_set(err, ST_USAGE, "attention pooling cannot be exported to ONNX");
         return error_hint(err, ST_USAGE, "export a bundle instead, or train a model without attention pooling");
     }
+    for (size_t i = 0; i < m->model->net.n_ops; i++) {
+        const struct net_op *op = &m->model->net.ops[i];
+        if (op->kind->trace != NULL) continue;
+        error_set(err, ST_USAGE, "block '%s' (%s) cannot be exported to ONNX", op->block, op->kind->name);
+        return error_hint(err, ST_USAGE, "export a bundle instead, or train a model without this block");
+    }
     if (m->parts.n) return error_set(err, ST_USAGE, "a published version cannot be exported to ONNX");
     if (m->base) return error_set(err, ST_USAGE, "a delta cannot be exported to ONNX, because it contains only some "
                                                  "of the embedding rows");
@@ -344,7 +353,7 @@ static void choose(struct onnx_graph *g, size_t member, const float *params)
 static void put_levels(struct onnx_graph *g)
 {
     const struct net *net = &g->model->net;
-    put_x(g);
+    for (size_t i = 0; i < net->n_parts; i++) put_part(g, &net->parts[i]);
     for (size_t i = 0; i < net->n_levels; i++) {
         const struct net_level *level = &net->levels[i];
         for (size_t j = 0; j < level->n_blocks; j++) put_block(g, &net->blocks[level->first_block + j]);

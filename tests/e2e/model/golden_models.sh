@@ -128,8 +128,8 @@ YAML
 model_file two_tower <<'YAML'
 model:
   type: two_tower
-  user: {features: [user, town, hour, recent, shown, change], layers: [12, 6]}
-  item: {features: [item, pair, tags, bucket, level, price, formula], layers: [12, 6]}
+  user: {features: [change, hour, recent, shown, town, user], layers: [12, 6]}
+  item: {features: [bucket, formula, item, level, pair, price, tags], layers: [12, 6]}
 YAML
 model_file aitm <<'YAML'
 model: {type: aitm, funnel: [click, like], towers: {layers: [12, 6]}}

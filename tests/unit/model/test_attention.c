@@ -10,6 +10,7 @@
 #include "common/base/rng.h"
 #include "model/layers/attention_train.h"
 #include "model/layers/gather.h"
+#include "tests/lib/features_of.h"
 #include "tests/lib/random_batch.h"
 
 enum { ROWS = 53, TARGET = 0, LIST = 1, WIDEST = 96 };
@@ -55,7 +56,7 @@ static void open_fixture(struct fixture *f, struct shape shape)
     const struct model_attention attention = {
         LIST, TARGET, {f->shape.layers, shape.n_layers}, shape.activation};
     const struct model_task task = {.name = "click", .weight = 1};
-    const struct model_spec spec = {.cfg.type = MODEL_DNN,
+    struct model_spec spec = {.cfg.type = MODEL_DNN,
                                     .inputs = inputs,
                                     .n_inputs = 2,
                                     .tasks = &task,
@@ -64,6 +65,8 @@ static void open_fixture(struct fixture *f, struct shape shape)
                                     .n_tables = 1,
                                     .attention = &attention,
                                     .n_attention = 1};
+    struct graph_feature features[2];
+    spec_set_features(&spec, features);
     struct error err;
     assert_int_equal(model_create(&spec, &f->m, &err), ST_OK);
     f->n_params = f->m->net.n_params;

@@ -10,6 +10,7 @@
 
 #include "common/base/mem.h"
 #include "model/model.h"
+#include "tests/lib/features_of.h"
 
 /* The last block of rows is short. */
 enum { ROWS = MODEL_THREAD_ROWS + 5, LEVELS = 3, HIDDEN = 4, INPUTS = LEVELS + 1 };
@@ -45,7 +46,7 @@ static void make_model(struct toy *t)
         {.name = "position", .kind = INPUT_ONE_HOT, .width = LEVELS},
         {.name = "depth", .kind = INPUT_DENSE, .place = 1, .width = 1}};
     const struct model_task task = {.name = "click", .loss = LOSS_BCE, .weight = 1};
-    const struct model_spec spec = {
+    struct model_spec spec = {
         .cfg = {.type = MODEL_LR, .bias_tower.layers = {&hidden, 1}},
         .inputs = &price,
         .n_inputs = 1,
@@ -54,6 +55,8 @@ static void make_model(struct toy *t)
         .tasks = &task,
         .n_tasks = 1,
         .n_dense = 2};
+    struct graph_feature feature;
+    spec_set_features(&spec, &feature);
     assert_int_equal(model_create(&spec, &t->model, NULL), ST_OK);
     t->params = mem_zeroed(model_n_params(t->model), sizeof(float));
     t->grad = mem_zeroed(model_n_params(t->model), sizeof(float));

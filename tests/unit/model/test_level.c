@@ -81,7 +81,7 @@ static void check_mix_backward(size_t n, size_t width)
             {g + j, n}, {d[j], width}, {q + j, n}, 1 - 0.25f * (float)j};
     }
     mix_backward(ROWS, n, width, (struct mix_rows){f, ld}, use,
-                 (struct mix_rows){df, ld});
+                 (struct mix_rows){df, ld}, false);
     for (size_t r = 0; r < ROWS; r++) {
         double dot[MOST] = {0};
         for (size_t c = 0; c < width; c++) {

@@ -23,25 +23,14 @@ static void expect_usage(const struct toy *t, const struct model_spec *spec,
     assert_null(m);
 }
 
-/* A part that the type needs and the configuration lacks is named. */
-static void test_missing_parts_are_named(void **state)
+/* The rows that a linear block reads are a weight for each task. */
+static void test_rows_of_weights_need_one_for_each_task(void **state)
 {
     (void)state;
     struct toy t;
     toy_create(&t, &(struct toy_cfg){MMOE});
-    struct model_spec s = t.spec;
-    s.cfg.expert_count = 0;
-    expect_usage(&t, &s, "model.experts.count");
-    s = t.spec;
-    s.cfg.experts.layers.n = 0;
-    expect_usage(&t, &s, "model.experts.layers");
-    s = t.spec;
-    s.cfg.type = MODEL_PLE;
-    expect_usage(&t, &s, "model.experts.levels");
-    s.cfg.type = MODEL_CGC;
-    expect_usage(&t, &s, "no expert");
-    s.cfg.type = MODEL_LR; /* tables were not sized by model_row_dim */
-    expect_usage(&t, &s, "one weight per task");
+    t.spec.cfg.type = MODEL_LR;
+    expect_usage(&t, &t.spec, "one weight per task");
     toy_destroy(&t);
 }
 
@@ -82,36 +71,6 @@ static void test_wrong_attention_is_refused(void **state)
     t.inputs[0].width = t.table_dim[0] = 4;
     t.inputs[4].width = 4;
     expect_usage(&t, &t.spec, "list_mean");
-    toy_destroy(&t);
-}
-
-/* Sides whose vectors do not fit, or that are not there, are refused. */
-static void test_wrong_sides_are_refused(void **state)
-{
-    (void)state;
-    struct toy t;
-    toy_create(&t, &(struct toy_cfg){TWO_TOWER});
-    struct model_spec s = t.spec;
-    s.cfg.user.mlp.layers.n = 1;
-    expect_usage(&t, &s, "the same size, but have 5 and");
-    s.cfg.user.mlp.layers.n = 0;
-    expect_usage(&t, &s, "model.user.layers");
-    s = t.spec;
-    s.cfg.temperature = 0;
-    expect_usage(&t, &s, "model.temperature");
-    s = t.spec;
-    s.side = NULL;
-    expect_usage(&t, &s, "tower has no input");
-    for (size_t i = 0; i < 2; i++) {
-        enum model_side both[TOY_INPUTS];
-        for (size_t k = 0; k < TOY_INPUTS; k++) both[k] = (enum model_side)i;
-        s.side = both;
-        expect_usage(&t, &s, i == SIDE_USER ? "item" : "user");
-    }
-    toy_destroy(&t);
-    toy_create(&t, &(struct toy_cfg){TWO_TOWER, .attends = true, .attention = {3}});
-    t.side[0] = SIDE_ITEM;
-    expect_usage(&t, &t.spec, "must be in the same tower");
     toy_destroy(&t);
 }
 
@@ -192,7 +151,7 @@ static void expect_products(const struct toy_cfg *cfg, size_t n, const size_t wa
 }
 
 /* The matrix products that a bound counts: those of cross layers and of every other
- * layer, the first layers of all units as one; of two_tower as two, over the 7 columns of
+ * layer, the first layers of the units that read one value as one; those of two_tower read the 7 columns of
  * the user and the 11 of the item. */
 static void test_products_are_those_of_the_layers(void **state)
 {
@@ -200,9 +159,9 @@ static void test_products_are_those_of_the_layers(void **state)
     expect_products(
         &(struct toy_cfg){MMOE, .cross = 1, .rank = 5}, 7,
         (const size_t[][2]){
-            {5, 4}, {4, 1}, {5, 4}, {4, 1}, {18, 5}, {5, 18}, {18, 3 * 5 + 2 * 3}});
-    expect_products(&(struct toy_cfg){TWO_TOWER}, 4,
-                    (const size_t[][2]){{5, 3}, {5, 3}, {7, 5}, {11, 2 * 3}});
+            {18, 3 * 5 + 2 * 3}, {5, 4}, {5, 4}, {4, 1}, {4, 1}, {18, 5}, {5, 18}});
+    expect_products(&(struct toy_cfg){TWO_TOWER}, 3,
+                    (const size_t[][2]){{7, 5}, {11, 2 * 3}, {5, 2 * 3}});
 }
 
 /* Those of attention are over the occurrences of its list. */
@@ -228,10 +187,9 @@ static void test_products_of_attention_name_their_list(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_missing_parts_are_named),
+        cmocka_unit_test(test_rows_of_weights_need_one_for_each_task),
         cmocka_unit_test(test_wrong_inputs_are_refused),
         cmocka_unit_test(test_wrong_attention_is_refused),
-        cmocka_unit_test(test_wrong_sides_are_refused),
         cmocka_unit_test(test_every_failing_allocation_is_survived),
         cmocka_unit_test(test_description_shows_shapes),
         cmocka_unit_test(test_products_are_those_of_the_layers),

@@ -77,7 +77,6 @@ static void test_fm_has_vectors_and_weights(void **state)
                      ST_OK);
     assert_false(t->same);
     assert_int_equal(t->n, 6);
-    assert_int_equal(t->vector, 16);
     expect_table(t, 2, "user_item", 16, 2);
     expect_table(t, 3, "wide/item", 2, 0);
     expect_table(t, 5, "wide/user_item", 2, 2);

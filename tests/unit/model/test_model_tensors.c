@@ -146,14 +146,6 @@ static void test_omoe_has_one_gate(void **state)
     toy_destroy(&t);
 }
 
-/* Rows of lr hold one weight per task; other types keep the configured width. */
-static void test_row_width_follows_from_the_type(void **state)
-{
-    (void)state;
-    assert_int_equal(model_row_dim(MODEL_LR, 16, 4), 4);
-    assert_int_equal(model_row_dim(MODEL_DNN, 16, 4), 16);
-}
-
 /* Constant initialisation (a reference library) or one seed for every expert
  * (another): here no two units, and no two columns of a unit, start alike. */
 static void test_every_unit_starts_differently(void **state)
@@ -277,7 +269,6 @@ int main(void)
         cmocka_unit_test(test_units_consist_of_their_layers_alone),
         cmocka_unit_test(test_shared_experts_are_as_many_as_asked),
         cmocka_unit_test(test_omoe_has_one_gate),
-        cmocka_unit_test(test_row_width_follows_from_the_type),
         cmocka_unit_test(test_every_unit_starts_differently),
         cmocka_unit_test(test_initial_values_fill_the_glorot_range),
         cmocka_unit_test(test_biases_start_at_zero_or_base),

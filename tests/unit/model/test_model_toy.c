@@ -1,3 +1,4 @@
+#include "tests/lib/features_of.h"
 #include "tests/unit/model/test_model_toy.h"
 
 #include <math.h>
@@ -242,9 +243,8 @@ static bool has_pairs(enum model_type type)
 
 static void make_inputs(struct toy *t)
 {
-    size_t d0 = model_row_dim(t->cfg.type, 3, t->cfg.n_tasks);
-    size_t d1 = model_row_dim(t->cfg.type, t->cfg.attends || has_pairs(t->cfg.type) ? 3 : 2,
-                              t->cfg.n_tasks);
+    size_t d0 = 3, d1 = t->cfg.attends || has_pairs(t->cfg.type) ? 3 : 2;
+    if (t->cfg.type == MODEL_LR) d0 = d1 = t->cfg.n_tasks;
     const struct model_input in[TOY_INPUTS] = {
         {"z_user", INPUT_ID, 0, d0, 0, POOL_SUM, false, false},
         {"list_sum", INPUT_ID, 1, d1, 1, POOL_SUM, true, false},
@@ -263,7 +263,10 @@ static void make_inputs(struct toy *t)
     };
     for (size_t i = 0; i < n; i++) {
         t->inputs[i] = in[(i + t->cfg.rotate) % TOY_INPUTS];
-        t->side[i] = side_of(t->inputs[i].name);
+    }
+    for (size_t i = 0; i < TOY_INPUTS; i++) {
+        enum model_side side = side_of(in[i].name);
+        if (input_of(t, n, in[i].name) < n) t->sides[side][t->n_side[side]++] = in[i].name;
     }
     if (t->cfg.attends) make_attention(t, n);
     for (size_t i = 0; i < TOY_WIDE; i++)
@@ -282,6 +285,9 @@ static void make_spec(struct toy *t)
                           .expert_levels = c->levels,
                           .cross_layers = c->cross,
                           .cross_rank = c->rank,
+                          .wide_features = {t->sides[SIDE_USER], 1},
+                          .user.features = {t->sides[SIDE_USER], t->n_side[SIDE_USER]},
+                          .item.features = {t->sides[SIDE_ITEM], t->n_side[SIDE_ITEM]},
                           .user.mlp = mlp_of(t, c->user),
                           .item.mlp = mlp_of(t, c->item),
                           .temperature = 0.3,
@@ -322,12 +328,12 @@ static void make_spec(struct toy *t)
                                   .table_dim = t->table_dim,
                                   .n_tables = c->wide ? TOY_TABLES : 2,
                                   .n_dense = 2,
-                                  .vector = 3,
+                                  .default_dim = 3,
                                   .seed = c->seed,
                                   .bf16 = c->bf16 ? bf16_pick(NULL) : NULL,
                                   .attention = t->attention,
-                                  .n_attention = t->n_attention,
-                                  .side = t->side};
+                                  .n_attention = t->n_attention};
+    spec_set_features(&t->spec, t->features);
 }
 
 static void make_work(struct toy *t)

@@ -19,6 +19,7 @@
 #ifndef MTPS_TESTS_UNIT_MODEL_TEST_MODEL_TOY_H
 #define MTPS_TESTS_UNIT_MODEL_TEST_MODEL_TOY_H
 
+#include "model/blocks/graph.h"
 #include "model/model.h"
 
 enum {
@@ -65,7 +66,9 @@ struct toy {
     struct model_task tasks[TOY_TASKS];
     struct model_attention attention[2];
     size_t n_attention;
-    enum model_side side[TOY_INPUTS + TOY_WIDE];
+    struct graph_feature features[TOY_INPUTS + TOY_WIDE];
+    const char *sides[N_SIDES][TOY_INPUTS];
+    size_t n_side[N_SIDES];
     char names[TOY_TASKS][16];
     size_t table_dim[TOY_TABLES];
     struct model *model;

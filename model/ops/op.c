@@ -1,0 +1,82 @@
+/* What the ops of all kinds use: their rows, copies and matrix products (op.h). */
+#include "model/ops/op.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "common/math/vec.h"
+
+static struct op_rows rows_of(const struct op_run *r, const struct net_columns *c)
+{
+    const struct op_rows all = {r->chunk->act[c->buf], r->chunk->grad[c->buf], r->net->buffers[c->buf].width, 0, c->add};
+    return op_columns(all, c->col, c->width);
+}
+
+struct op_rows op_in(const struct op_run *r, size_t i)
+{
+    assert(i < r->op->n_in);
+    return rows_of(r, &r->op->in[i]);
+}
+
+struct op_rows op_out(const struct op_run *r, size_t i)
+{
+    assert(i < r->op->n_out);
+    return rows_of(r, &r->op->out[i]);
+}
+
+/* ---- copies ---- */
+
+void op_copy(size_t rows, struct op_rows from, struct op_rows to)
+{
+    if (from.width == 1) { /* a logit is not worth a call */
+        for (size_t i = 0; i < rows; i++) to.act[i * to.ld] = from.act[i * from.ld];
+        return;
+    }
+    for (size_t i = 0; i < rows; i++) memcpy(to.act + i * to.ld, from.act + i * from.ld, from.width * sizeof *to.act);
+}
+
+void op_copy_backward(size_t rows, struct op_rows from, struct op_rows to)
+{
+    for (size_t i = 0; i < rows; i++) {
+        const float *dy = to.grad + i * to.ld;
+        float *dx = from.grad + i * from.ld;
+        if (from.width == 1)
+            *dx = from.add ? *dx + *dy : *dy;
+        else if (from.add)
+            vec_add(from.width, dy, dx);
+        else
+            memcpy(dx, dy, from.width * sizeof *dx);
+    }
+}
+
+/* ---- products ---- */
+
+static struct layers_dense dense_of(const struct op_run *r, const struct op_matrix *m, size_t rows, struct op_rows x)
+{
+    return (struct layers_dense){.rows = rows,
+                                 .w = weights_of_op(r->chunk->weights, r->net, m->index),
+                                 .params = r->params,
+                                 .b = m->b != NET_NONE ? r->params + m->b : NULL,
+                                 .x = x.act,
+                                 .ldx = x.ld};
+}
+
+void op_product(const struct op_run *r, const struct op_matrix *m, size_t rows, struct op_rows x, struct op_rows y)
+{
+    const struct layers_dense d = dense_of(r, m, rows, x);
+    layers_dense_forward(&d, r->product, false, y.act, y.ld);
+}
+
+void op_product_backward(const struct op_run *r, const struct op_matrix *m, size_t rows, struct op_rows x,
+                         struct op_rows y)
+{
+    const struct layers_dense d = dense_of(r, m, rows, x);
+    layers_dense_backward(&d, &(struct layers_grads){.dy = y.grad, .dx = x.grad, .ldy = y.ld, .lddx = x.ld, .add = x.add});
+}
+
+void op_product_sums(const struct op_run *r, const struct op_matrix *m, size_t rows, struct op_rows x,
+                     struct op_rows y, struct sums *s)
+{
+    const struct matrix w = weights_of_op(r->chunk->weights, r->net, m->index);
+    sums_product(s, &w, m->b != NET_NONE ? m->b : SUMS_NO_BIAS, rows, op_act_rows(x), op_grad_rows(y));
+}

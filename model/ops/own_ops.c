@@ -1,0 +1,88 @@
+/* Joins, sums of logits and forks (own_ops.h). */
+#include "model/ops/own_ops.h"
+
+#include "model/train/surgery.h"
+
+/* ---- join ---- */
+
+static void join_forward(const struct op_run *r)
+{
+    for (size_t i = 0, col = 0; i < r->op->n_in; col += r->op->in[i++].width) {
+        struct op_rows x = op_in(r, i);
+        op_copy(op_n_rows(r), x, op_columns(op_out(r, 0), col, x.width));
+    }
+}
+
+static void join_backward(const struct op_run *r)
+{
+    for (size_t i = 0, col = 0; i < r->op->n_in; col += r->op->in[i++].width) {
+        struct op_rows x = op_in(r, i);
+        if (!r->op->in[i].stops) op_copy_backward(op_n_rows(r), x, op_columns(op_out(r, 0), col, x.width));
+    }
+}
+
+static void join_trace(const struct net_op *op, const struct op_trace *t)
+{
+    for (size_t i = 0, col = 0; i < op->n_in; col += op->in[i++].width)
+        trace_out_columns(t, op, 0, col, op->in[i].width, trace_in(t, op, i));
+}
+
+const struct op_kind op_join = {"join", join_forward, join_backward, NULL, join_trace};
+
+/* ---- logits ---- */
+
+static void logits_forward(const struct op_run *r)
+{
+    const size_t *task = r->op->spec, n = op_n_rows(r);
+    struct op_rows z = op_out(r, 0);
+    for (size_t k = 0; k < z.width; k++)
+        for (size_t row = 0; row < n; row++) z.act[row * z.ld + k] = 0;
+    for (size_t i = 0; i < r->op->n_in; i++) {
+        struct op_rows term = op_in(r, i);
+        for (size_t row = 0; row < n; row++) z.act[row * z.ld + task[i]] += term.act[row * term.ld];
+    }
+}
+
+static void logits_backward(const struct op_run *r)
+{
+    const size_t *task = r->op->spec;
+    for (size_t i = 0; i < r->op->n_in; i++)
+        if (!r->op->in[i].stops) op_copy_backward(op_n_rows(r), op_in(r, i), op_columns(op_out(r, 0), task[i], 1));
+}
+
+/* A task without a term has only direct inputs, and gets no value here. */
+static void logits_trace(const struct net_op *op, const struct op_trace *t)
+{
+    const size_t *task = op->spec;
+    for (size_t k = 0; k < op->out[0].width; k++) {
+        op_value z = NULL;
+        for (size_t i = 0; i < op->n_in; i++) {
+            if (task[i] != k) continue;
+            z = z != NULL ? trace_step(t, STEP_ADD, z, trace_in(t, op, i)) : trace_in(t, op, i);
+        }
+        if (z != NULL) trace_out_columns(t, op, 0, k, 1, z);
+    }
+}
+
+const struct op_kind op_logits = {"logits", logits_forward, logits_backward, NULL, logits_trace};
+
+/* ---- fork ---- */
+
+static void fork_forward(const struct op_run *r)
+{
+    for (size_t i = 0; i < r->op->n_out; i++) op_copy(op_n_rows(r), op_in(r, 0), op_out(r, i));
+}
+
+static void fork_backward(const struct op_run *r)
+{
+    struct op_rows x = op_in(r, 0);
+    if (r->chunk->surgery != NULL) surgery_fork(r->net, r->op, r->chunk);
+    for (size_t i = 0; i < r->op->n_out; i++, x.add = true) op_copy_backward(op_n_rows(r), x, op_out(r, i));
+}
+
+static void fork_trace(const struct net_op *op, const struct op_trace *t)
+{
+    for (size_t i = 0; i < op->n_out; i++) trace_out(t, op, i, trace_in(t, op, 0));
+}
+
+const struct op_kind op_fork = {"fork", fork_forward, fork_backward, NULL, fork_trace};

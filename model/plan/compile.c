@@ -1,0 +1,98 @@
+/* Runs the passes of the compiler (compile.h). */
+#include "model/plan/compile.h"
+
+#include "model/blocks/graph.h"
+#include "model/layers/attention.h"
+
+static enum status plan_blocks(struct plan *p)
+{
+    const struct graph *g = p->m->graph;
+    p->values = plan_scratch(p, g->n_blocks, sizeof *p->values);
+    TRY(p->status);
+    for (size_t i = g->n_features; i < g->n_blocks; i++) {
+        const struct block *b = p->block = g->blocks[i];
+        if ((b->kind->flags & BLOCK_ALL_TASKS) && b != b->siblings[0]) continue;
+        TRY(b->kind->plan(p, b));
+        TRY(p->status);
+    }
+    p->block = NULL;
+    return ST_OK;
+}
+
+/* A mix turns its gate into weights in place, which only a linear layer that nobody else reads can
+ * bear. Any other gate is copied. */
+static void separate_gates(struct plan *p)
+{
+    for (size_t i = 0; i < p->n_nodes && p->status == ST_OK; i++) {
+        if (p->nodes[i].sort != NODE_MIX) continue;
+        struct plan_piece gate = p->nodes[i].in[0];
+        struct plan_node *maker = node_of(p, gate);
+        bool is_linear = maker->sort == NODE_STACK && maker->stack.out > 0;
+        if (is_linear && p->outputs[gate.output].n_reads == 1)
+            maker->role = UNIT_GATE;
+        else
+            node_reread(p, i, 0, node_join(p, &gate, 1));
+    }
+}
+
+static void schedule(struct plan *p)
+{
+    outputs_add_logits(p);
+    separate_gates(p);
+    outputs_add_bias_tower(p);
+    schedule_levels(p);
+    sharing_find_tasks(p);
+    if (model_has_surgery(p->m)) {
+        sharing_add_forks(p);
+        schedule_levels(p);
+    }
+    schedule_layer1(p);
+}
+
+/* The parameters that belong to no node. */
+static void place_other_params(struct plan *p)
+{
+    const struct model *m = p->m;
+    struct net *net = &p->m->net;
+    attention_plan(p);
+    if (m->n_direct > 0) {
+        net->direct.ld = net_round(m->n_tasks, NET_PAD);
+        net->direct.w = plan_params(p, net->direct.n * net->direct.ld);
+    }
+    net->log_variance = m->cfg.balance.kind == BALANCE_UNCERTAINTY ? plan_params(p, m->n_tasks) : NET_NONE;
+}
+
+static enum status find_meetings(struct plan *p)
+{
+    if (sharing_mark_meetings(p) || !model_has_surgery(p->m)) return ST_OK;
+    return error_set(p->err, ST_USAGE,
+                     "model.balance: %s needs a layer that the tasks share (a bottom network, a gate or experts), "
+                     "but this model has none",
+                     p->m->cfg.balance.kind == BALANCE_MGDA ? "mgda" : "pcgrad");
+}
+
+static enum status compile(struct plan *p)
+{
+    TRY(plan_blocks(p));
+    schedule(p);
+    layout_net(p);
+    TRY(p->status);
+    place_other_params(p);
+    TRY(find_meetings(p));
+    flow_gradients(p);
+    flow_dependencies(p);
+    TRY(p->status);
+    return tensors_build(p);
+}
+
+enum status compile_model(struct model *m, struct error *err)
+{
+    struct plan p = {.m = m, .err = err};
+    enum status st = compile(&p);
+    arena_close(&p.scratch);
+    mem_free(p.nodes);
+    mem_free(p.outputs);
+    mem_free(p.tensors);
+    mem_free(p.matrices);
+    return st;
+}

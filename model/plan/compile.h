@@ -1,0 +1,160 @@
+/* The compiler from a graph of blocks to a net, as its own files see it. Its passes, in order:
+ *
+ *   values.c, nodes.c   the kinds' plan functions add nodes, each of which reads runs of columns
+ *   outputs.c           the tasks' logits, and the bias tower
+ *   sharing.c           which task each node works for, and where tasks meet
+ *   schedule.c          the level of each node, and the list of features that gets layer 1
+ *   layout.c            fused blocks, buffers and the parameters of stacks
+ *   flow.c              who overwrites a gradient and who adds; what each buffer depends on
+ *   tensors.c           the names and the initial values of the parameters
+ *
+ * The net follows from the graph and the inputs alone, so it is the same on every rank. */
+#ifndef MTPS_MODEL_PLAN_COMPILE_H
+#define MTPS_MODEL_PLAN_COMPILE_H
+
+#include "model/plan/plan.h"
+
+/* Fills m->net, m->tensors and the inputs of x from m->graph. */
+enum status compile_model(struct model *m, struct error *err) MUST_USE;
+
+/* Columns [col, col + width) of a feature or of a node's output. */
+struct plan_piece {
+    size_t input;  /* NET_NONE: it is of an output, as are all pieces that nodes read */
+    size_t output; /* in plan.outputs */
+    size_t col, width;
+    bool stops; /* no gradient goes back through it */
+};
+
+struct plan_output {
+    size_t node, width;
+    struct range learns; /* the columns whose gradient its node needs */
+    size_t n_reads;
+    bool is_given; /* plan_result() has made a value of it */
+    struct net_head at; /* from layout.c on */
+};
+
+enum node_sort { NODE_PART, NODE_STACK, NODE_MIX, NODE_OP };
+
+struct plan_node {
+    enum node_sort sort;
+    const char *name;
+    const char *block; /* as in struct model_tensor */
+    size_t task; /* NET_NONE: it works for several */
+    /* What it reads. A part reads features, and a mix its gate and then its experts. */
+    struct plan_piece *in;
+    size_t n_in;
+    const size_t *in_task; /* [n_in] where each is read for another task; else NULL */
+    size_t first_out, n_out;
+    size_t level;
+    bool is_bias; /* it belongs to the bias tower */
+
+    /* Of a stack. */
+    struct plan_stack stack;
+    struct plan_value source; /* its fields name the first layer's tensors */
+    enum unit_role role;
+    bool reads_x;   /* layer 1 computes its first layer */
+    bool is_logit;  /* its output is the logit of task `logit` as it stands */
+    size_t logit;
+    size_t unit; /* in net.units; NET_NONE until it is placed */
+
+    /* Of an op. */
+    const struct op_kind *kind;
+    const void *spec;
+    const char *text;
+};
+
+struct plan {
+    struct model *m;
+    struct error *err;
+    enum status status;   /* the first failure */
+    struct arena scratch; /* lives until the net is complete */
+    const struct block *block; /* the one that is being planned, or NULL */
+    struct plan_value *values; /* [graph.n_blocks] */
+    struct plan_node *nodes;
+    struct plan_output *outputs;
+    struct model_tensor *tensors; /* of ops */
+    struct net_matrix *matrices;
+    size_t n_nodes, n_outputs, n_tensors, n_matrices;
+    size_t max_nodes, max_outputs, max_tensors, max_matrices;
+    size_t n_layers;
+    size_t *order;             /* [n_nodes] each node after those that it reads */
+    struct plan_piece *logits; /* [K] */
+    size_t *bias_outputs;      /* [K] in outputs; NULL: there is no bias tower */
+    size_t vectors[N_SIDES];   /* in outputs, if net.vectors.width is not 0 */
+};
+
+static inline struct plan_node *node_of(const struct plan *p, struct plan_piece piece)
+{
+    return &p->nodes[p->outputs[piece.output].node];
+}
+
+static inline bool piece_is_whole(const struct plan *p, struct plan_piece piece)
+{
+    return piece.col == 0 && piece.width == p->outputs[piece.output].width;
+}
+
+static inline bool pieces_are_equal(struct plan_piece a, struct plan_piece b)
+{
+    return a.input == b.input && a.output == b.output && a.col == b.col && a.width == b.width &&
+           a.stops == b.stops;
+}
+
+static inline size_t stack_n_layers(const struct plan_stack *s)
+{
+    return s->hidden.layers.n + (s->out > 0);
+}
+
+static inline size_t stack_width(const struct plan_stack *s, size_t layer)
+{
+    return layer < s->hidden.layers.n ? s->hidden.layers.v[layer] : s->out;
+}
+
+/* ---- nodes.c ---- */
+
+void plan_fail_memory(struct plan *p);
+/* As plan_take(), but it lives only as long as the plan. */
+void *plan_scratch(struct plan *p, size_t n, size_t size) MUST_USE;
+/* Adds a node that reads a copy of node.in, and has outputs of these widths. It gives NULL after a
+ * failure, and otherwise a pointer that holds until the next node is added. */
+struct plan_node *node_add(struct plan *p, struct plan_node node, const size_t *widths);
+/* All columns of output i of a node, or of none after a failure. */
+struct plan_piece node_piece(const struct plan *p, const struct plan_node *node, size_t i);
+/* Makes a node read something else in the place of its input i. */
+void node_reread(struct plan *p, size_t node, size_t i, struct plan_piece piece);
+/* A new copy of some pieces side by side. */
+struct plan_piece node_join(struct plan *p, struct plan_piece *pieces, size_t n);
+/* A value as one run of columns, which is gathered or copied if it must be. */
+struct plan_piece node_source(struct plan *p, struct plan_value v);
+
+/* ---- values.c ---- */
+
+/* A value of one piece and one field. */
+struct plan_value value_of_piece(struct plan *p, struct plan_piece piece, const char *name);
+
+/* ---- the passes ---- */
+
+void outputs_add_logits(struct plan *p);
+void outputs_add_bias_tower(struct plan *p);
+
+void sharing_find_tasks(struct plan *p);
+/* Adds a fork where tasks read one value in a way that no block and no level of mixes balances. */
+void sharing_add_forks(struct plan *p);
+/* Sets `meeting` in the net. Tells whether tasks meet anywhere. */
+bool sharing_mark_meetings(struct plan *p);
+
+void schedule_levels(struct plan *p);
+void schedule_layer1(struct plan *p);
+
+void layout_net(struct plan *p);
+
+void flow_gradients(struct plan *p);
+void flow_dependencies(struct plan *p);
+
+enum status tensors_build(struct plan *p) MUST_USE;
+/* The error for a model that has more than most_tensors. */
+enum status tensors_too_many(struct error *err);
+/* Adds one to the model; name NULL: out of memory, as arena_printf says. */
+enum status tensors_add(struct model *m, const char *name, struct model_tensor t,
+                        struct error *err) MUST_USE;
+
+#endif

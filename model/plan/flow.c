@@ -1,0 +1,135 @@
+/* Follows a finished net in both directions: backwards for who writes each gradient, and forwards
+ * for the inputs that each buffer depends on. */
+#include "model/plan/compile.h"
+
+/* ---- gradients ---- */
+
+/* The gradient of a column, at some point of the way back. */
+enum column_state { UNWRITTEN, WRITTEN, CLEARED };
+
+/* Notes a reader, and tells whether it must add. If only some of its columns have been written,
+ * the others are cleared beforehand. */
+static bool write_gradient(uint8_t *const *state, size_t buf, size_t col, size_t width)
+{
+    uint8_t *own = state[buf] + col;
+    bool add = false;
+    for (size_t j = 0; j < width; j++) add |= own[j] != UNWRITTEN;
+    for (size_t j = 0; j < width; j++)
+        if (own[j] == UNWRITTEN) own[j] = add ? CLEARED : WRITTEN;
+    return add;
+}
+
+/* The order is that of level_backward(). */
+static void follow_level(struct net *net, const struct net_level *level, uint8_t *const *state)
+{
+    for (size_t i = level->n_ops; i-- > 0;) {
+        const struct net_op *op = &net->ops[level->first_op + i];
+        for (struct net_columns *in = op->in; in < op->in + op->n_in; in++)
+            if (!in->stops) in->add = write_gradient(state, in->buf, in->col, in->width);
+    }
+    for (size_t i = 0; i < level->n_experts; i++) {
+        struct net_expert *e = &net->experts[level->first_expert + i];
+        e->add = write_gradient(state, e->buf, e->col, e->width);
+    }
+    for (size_t i = 0; i < level->n_mixes; i++) {
+        const struct net_mix *m = &net->mixes[level->first_mix + i];
+        write_gradient(state, m->gate_buf, m->gate_col, m->n);
+    }
+    for (size_t i = level->n_blocks; i-- > 0;) {
+        struct net_block *b = &net->blocks[level->first_block + i];
+        if (b->src == NET_X) continue;
+        b->add = write_gradient(state, b->src, b->src_col + b->learns.first, b->learns.end - b->learns.first);
+    }
+}
+
+/* A node reads the gradient of its result even if nobody has written it. An op's further outputs
+ * are its own memory unless another node reads them, or it gave them to a block. */
+static void clear_unread(const struct plan *p, uint8_t *const *state)
+{
+    for (size_t i = 0; i < p->n_outputs; i++) {
+        const struct plan_output *o = &p->outputs[i];
+        const struct plan_node *node = &p->nodes[o->node];
+        bool is_result = o->n_reads > 0 || o->is_given || (node->sort != NODE_PART && i == node->first_out);
+        if (node->is_bias || !is_result) continue;
+        uint8_t *own = state[o->at.buf] + o->at.col;
+        for (size_t j = o->learns.first; j < o->learns.end; j++)
+            if (own[j] == UNWRITTEN) own[j] = CLEARED;
+    }
+}
+
+/* Counts the runs of cleared columns, and lists them if `out` is not NULL. */
+static size_t list_cleared(const struct net *net, uint8_t *const *state, struct net_columns *out)
+{
+    size_t n = 0;
+    for (size_t buf = 0; buf < net->n_buffers; buf++)
+        for (size_t j = 0; j < net->buffers[buf].width; j++) {
+            size_t first = j;
+            while (j < net->buffers[buf].width && state[buf][j] == CLEARED) j++;
+            if (j > first && out != NULL) out[n] = (struct net_columns){.buf = buf, .col = first, .width = j - first};
+            n += j > first;
+        }
+    return n;
+}
+
+void flow_gradients(struct plan *p)
+{
+    struct net *net = &p->m->net;
+    uint8_t **state = plan_scratch(p, net->n_buffers, sizeof *state);
+    for (size_t i = 0; state != NULL && i < net->n_buffers; i++)
+        state[i] = plan_scratch(p, net->buffers[i].width, 1);
+    if (p->status != ST_OK) return;
+    for (size_t k = 0; k < p->m->n_tasks; k++) write_gradient(state, net->heads[k].buf, net->heads[k].col, 1);
+    for (size_t i = net->n_levels; i-- > 0;) follow_level(net, &net->levels[i], state);
+    clear_unread(p, state);
+    net->cleared = plan_take(p, list_cleared(net, state, NULL), sizeof *net->cleared);
+    if (net->cleared != NULL) net->n_cleared = list_cleared(net, state, net->cleared);
+}
+
+/* ---- dependencies ---- */
+
+static size_t n_words(const struct model *m)
+{
+    return m->n_inputs / 64 + 1;
+}
+
+static void depend_on_input(const struct model *m, size_t buf, size_t input)
+{
+    m->net.buffers[buf].inputs[input / 64] |= (uint64_t)1 << input % 64;
+}
+
+static void depend_on_buffer(const struct model *m, size_t buf, size_t source)
+{
+    for (size_t i = 0; i < n_words(m); i++) m->net.buffers[buf].inputs[i] |= m->net.buffers[source].inputs[i];
+}
+
+static void spread_level(const struct model *m, const struct net_level *level)
+{
+    const struct net *net = &m->net;
+    for (size_t i = 0; i < level->n_units; i++) {
+        const struct net_unit *u = &net->units[level->first_unit + i];
+        for (const struct net_layer *l = &net->layers[u->first]; l < &net->layers[u->first + u->n_layers]; l++)
+            if (l->src != NET_X) depend_on_buffer(m, l->dst, l->src);
+    }
+    for (size_t i = 0; i < level->n_mixes; i++) {
+        const struct net_mix *mix = &net->mixes[level->first_mix + i];
+        depend_on_buffer(m, mix->dst, mix->gate_buf);
+        for (size_t j = 0; j < mix->n; j++) depend_on_buffer(m, mix->dst, net->experts[mix->expert[j]].buf);
+    }
+    for (size_t i = 0; i < level->n_ops; i++) {
+        const struct net_op *op = &net->ops[level->first_op + i];
+        for (size_t j = 0; j < op->n_in; j++) depend_on_buffer(m, op->out[0].buf, op->in[j].buf);
+        for (size_t j = 1; j < op->n_out; j++) depend_on_buffer(m, op->out[j].buf, op->out[0].buf);
+    }
+}
+
+void flow_dependencies(struct plan *p)
+{
+    const struct model *m = p->m;
+    const struct net *net = &m->net;
+    for (size_t i = 0; i < net->n_buffers; i++) net->buffers[i].inputs = plan_take(p, n_words(m), sizeof(uint64_t));
+    if (p->status != ST_OK) return;
+    for (size_t i = 0; i < m->n_x_inputs; i++) depend_on_input(m, NET_Y, m->x_inputs[i]);
+    for (const struct net_part *part = net->parts; part < net->parts + net->n_parts; part++)
+        for (size_t i = 0; i < part->n_inputs; i++) depend_on_input(m, part->buf, part->inputs[i].input);
+    for (size_t i = 0; i < net->n_levels; i++) spread_level(m, &net->levels[i]);
+}

@@ -1,0 +1,341 @@
+/* Writes scheduled nodes into the net. It fuses the first layers of the stacks that read one value,
+ * and gives every output its columns and every layer its parameters. */
+#include <assert.h>
+#include <string.h>
+
+#include "common/base/smaller.h"
+#include "model/plan/compile.h"
+
+static size_t add_buffer(struct net *net, size_t width)
+{
+    net->buffers[net->n_buffers].width = net_round(width > 0 ? width : 1, NET_PAD);
+    return net->n_buffers++;
+}
+
+/* Gives an output a buffer of its own. */
+static size_t place_alone(struct plan *p, size_t output)
+{
+    struct plan_output *o = &p->outputs[output];
+    o->at = (struct net_head){add_buffer(&p->m->net, o->width), 0};
+    return o->at.buf;
+}
+
+static struct net_columns columns_of(const struct plan *p, struct plan_piece piece)
+{
+    const struct net_head *at = &p->outputs[piece.output].at;
+    return (struct net_columns){.buf = at->buf, .col = at->col + piece.col, .width = piece.width, .stops = piece.stops};
+}
+
+/* ---- parts ---- */
+
+static void place_part(struct plan *p, const struct plan_node *node)
+{
+    struct net *net = &p->m->net;
+    if (p->outputs[node->first_out].n_reads == 0) return; /* layer 1 took all of its readers */
+    size_t buf = place_alone(p, node->first_out);
+    if (node->is_bias) {
+        net->bias.x = buf;
+        return;
+    }
+    struct net_gathered *inputs = plan_take(p, node->n_in, sizeof *inputs);
+    for (size_t i = 0, col = 0; inputs != NULL && i < node->n_in; col += node->in[i++].width)
+        inputs[i] = (struct net_gathered){node->in[i].input, col, node->in[i].stops};
+    net->parts[net->n_parts++] = (struct net_part){buf, inputs, node->n_in};
+}
+
+/* ---- units ---- */
+
+static enum net_keep keep_of(enum activation act, double dropout)
+{
+    if (act == ACT_GELU || act == ACT_SILU) return KEEP_INPUT;
+    return act == ACT_TANH && dropout > 0 ? KEEP_OUTPUT : KEEP_NOTHING;
+}
+
+/* An activated layer of a stack, norm and dropout with it. */
+static struct net_layer hidden_layer(struct net *net, const struct mlp_cfg *mlp, const char *unit, size_t i)
+{
+    struct net_layer l = {.out = mlp->layers.v[i],
+                          .act = mlp->activation,
+                          .keep = keep_of(mlp->activation, mlp->dropout),
+                          .norm = NET_NONE};
+    if (mlp->norm == NORM_LAYER) l.norm = net->n_norms++;
+    if (mlp->dropout > 0) l.dropout = dropout_make(mlp->dropout, unit, i);
+    net->dropout |= mlp->dropout > 0;
+    return l;
+}
+
+/* Adds a stack's unit and the shapes of its layers. */
+static struct net_unit *add_unit(struct net *net, struct plan_node *node)
+{
+    const struct plan_stack *s = &node->stack;
+    struct net_unit *u = &net->units[node->unit = net->n_units++];
+    *u = (struct net_unit){node->name, node->role, node->task, net->n_layers, stack_n_layers(s)};
+    for (size_t i = 0, in = node->in[0].width; i < u->n_layers; i++) {
+        struct net_layer *l = &net->layers[net->n_layers++];
+        if (i < s->hidden.layers.n)
+            *l = hidden_layer(net, &s->hidden, u->name, i);
+        else
+            *l = (struct net_layer){.out = s->out, .linear = true, .norm = NET_NONE};
+        l->in = in;
+        in = l->out;
+    }
+    return u;
+}
+
+/* Layers after a unit's first have weights and a buffer of their own. A logit goes into the
+ * buffer that has those of all tasks. */
+static void place_later_layers(struct plan *p, const struct plan_node *node)
+{
+    struct net *net = &p->m->net;
+    const struct net_unit *u = &net->units[node->unit];
+    for (size_t i = 1; i < u->n_layers; i++) {
+        struct net_layer *l = &net->layers[u->first + i];
+        l->src = l[-1].dst;
+        l->src_col = l[-1].dst_col;
+        l->ldw = net_round(l->out, l->out == 1 ? 1 : NET_PAD);
+        l->w = plan_params(p, l->in * l->ldw);
+        l->b = plan_params(p, l->out);
+        if (node->is_logit && i + 1 == u->n_layers) {
+            l->dst = net->logits;
+            l->dst_col = node->logit;
+        } else {
+            l->dst = add_buffer(net, l->out);
+            net->buffers[l->dst].pre = l->keep != KEEP_NOTHING;
+        }
+    }
+}
+
+static void place_unit(struct plan *p, const struct net_block *b, const struct plan_node *node)
+{
+    struct net *net = &p->m->net;
+    const struct net_unit *u = &net->units[node->unit];
+    struct net_layer *layers = &net->layers[u->first], *last = &layers[u->n_layers - 1];
+    layers->src = b->src;
+    layers->src_col = b->src_col;
+    layers->dst = b->dst;
+    layers->w = b->w + layers->dst_col;
+    layers->ldw = b->n;
+    layers->b = b->b + layers->dst_col;
+    place_later_layers(p, node);
+    for (struct net_layer *l = layers; l <= last; l++) {
+        if (l->norm == NET_NONE) continue;
+        l->gain = plan_params(p, l->out);
+        l->bias = plan_params(p, l->out);
+    }
+    p->outputs[node->first_out].at = (struct net_head){last->dst, last->dst_col};
+}
+
+/* ---- blocks ---- */
+
+/* Gates and towers stand close together. Other units are aligned and padded, as mixes need it. */
+static size_t slot_pad(const struct net_unit *u)
+{
+    return u->role == UNIT_EXPERT || u->role == UNIT_BOTTOM ? NET_PAD : 1;
+}
+
+/* Activated columns of the block, neighbours that do the same joined. */
+static void find_runs(struct plan *p, struct net_block *b)
+{
+    struct net *net = &p->m->net;
+    struct net_run *runs = plan_take(p, b->n_units, sizeof *runs);
+    for (size_t i = 0; runs != NULL && i < b->n_units; i++) {
+        const struct net_unit *u = &net->units[b->first_unit + i];
+        const struct net_layer *l = &net->layers[u->first];
+        size_t n = net_round(l->out, slot_pad(u));
+        if (l->linear) continue;
+        struct net_run *r = b->n_runs > 0 ? &runs[b->n_runs - 1] : NULL;
+        if (r != NULL && r->act == l->act && r->keep == l->keep && r->col + r->n == l->dst_col)
+            r->n += n;
+        else
+            runs[b->n_runs++] = (struct net_run){l->dst_col, n, l->act, l->keep};
+        if (l->keep != KEEP_NOTHING) net->buffers[b->dst].pre = true;
+    }
+    b->runs = runs;
+}
+
+/* Those of the columns of a piece whose gradient something needs. */
+static struct range learning_columns(const struct plan *p, struct plan_piece piece)
+{
+    struct range needed = p->outputs[piece.output].learns;
+    size_t first = needed.first > piece.col ? needed.first : piece.col;
+    size_t end = smaller(needed.end, piece.col + piece.width);
+    if (piece.stops || first >= end) return (struct range){0, 0};
+    return (struct range){first - piece.col, end - piece.col};
+}
+
+static bool shares_block(const struct plan_node *node, const struct plan_node *first)
+{
+    return node->sort == NODE_STACK && node->reads_x == first->reads_x && pieces_are_equal(node->in[0], first->in[0]);
+}
+
+static struct net_block empty_block(const struct plan *p, const struct plan_node *first)
+{
+    struct net_columns src = columns_of(p, first->in[0]);
+    return (struct net_block){.src = first->reads_x ? NET_X : src.buf,
+                              .src_col = first->reads_x ? 0 : src.col,
+                              .in = src.width,
+                              .learns = learning_columns(p, first->in[0]),
+                              .first_unit = p->m->net.n_units};
+}
+
+/* The block of all stacks that read what this one reads. */
+static void place_block(struct plan *p, const struct plan_node *first)
+{
+    struct net *net = &p->m->net;
+    struct net_block *b = &net->blocks[net->n_blocks++];
+    *b = empty_block(p, first);
+    for (struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++) {
+        if (!shares_block(node, first)) continue;
+        const struct net_unit *u = add_unit(net, node);
+        struct net_layer *l = &net->layers[u->first];
+        l->dst_col = net_round(b->n, slot_pad(u));
+        b->n = l->dst_col + net_round(l->out, slot_pad(u));
+        b->n_units++;
+    }
+    b->n = net_round(b->n, first->reads_x ? NET_PAD_X : NET_PAD);
+    b->dst = first->reads_x ? NET_Y : add_buffer(net, b->n);
+    net->buffers[b->dst].width = b->n;
+    if (first->reads_x) net->x_block = net->n_blocks - 1;
+    b->w = plan_params(p, b->in * b->n);
+    b->b = plan_params(p, b->n);
+    for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++)
+        if (shares_block(node, first)) place_unit(p, b, node);
+    find_runs(p, b);
+}
+
+/* ---- mixes ---- */
+
+static bool is_mix_of(const struct plan_node *node, size_t level)
+{
+    return node->sort == NODE_MIX && node->level == level;
+}
+
+/* Lists the outputs that a level's mixes read, in the order in which they were made. place[output]
+ * becomes the number of the expert. */
+static void list_experts(struct plan *p, size_t level, size_t *place)
+{
+    struct net *net = &p->m->net;
+    memset(place, 0, p->n_outputs * sizeof *place);
+    for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++)
+        for (size_t i = 1; is_mix_of(node, level) && i < node->n_in; i++) place[node->in[i].output]++;
+    for (size_t i = 0; i < p->n_outputs; i++) {
+        const struct plan_output *o = &p->outputs[i];
+        if (place[i] == 0) continue;
+        assert(o->at.col % NET_PAD == 0);
+        net->experts[net->n_experts] = (struct net_expert){
+            .buf = o->at.buf, .col = o->at.col, .width = o->width,
+            .seen = plan_take(p, place[i], sizeof(struct net_seen))};
+        place[i] = net->n_experts++;
+    }
+}
+
+static void place_mix(struct plan *p, const struct plan_node *node, const size_t *place)
+{
+    struct net *net = &p->m->net;
+    size_t n = node->n_in - 1, *expert = plan_take(p, n, sizeof *expert);
+    if (expert == NULL) return;
+    for (size_t i = 0; i < n; i++) {
+        struct net_expert *e = &net->experts[expert[i] = place[node->in[i + 1].output]];
+        e->seen[e->n_seen++] = (struct net_seen){net->n_mixes, i};
+    }
+    struct net_columns gate = columns_of(p, node->in[0]);
+    net->mixes[net->n_mixes++] = (struct net_mix){.name = node->name, .task = node->task,
+                                                  .gate_buf = gate.buf, .gate_col = gate.col,
+                                                  .n = n, .expert = expert,
+                                                  .dst = place_alone(p, node->first_out),
+                                                  .width = p->outputs[node->first_out].width};
+}
+
+/* ---- ops ---- */
+
+static void place_op(struct plan *p, const struct plan_node *node)
+{
+    struct net *net = &p->m->net;
+    struct net_columns *in = plan_take(p, node->n_in, sizeof *in);
+    struct net_columns *out = plan_take(p, node->n_out, sizeof *out);
+    if (in == NULL || out == NULL) return;
+    for (size_t i = 0; i < node->n_in; i++) in[i] = columns_of(p, node->in[i]);
+    for (size_t i = 0; i < node->n_out; i++) {
+        place_alone(p, node->first_out + i);
+        out[i] = columns_of(p, node_piece(p, node, i));
+    }
+    net->ops[net->n_ops++] = (struct net_op){.kind = node->kind, .block = node->name, .text = node->text,
+                                             .in = in, .out = out, .n_in = node->n_in, .n_out = node->n_out,
+                                             .spec = node->spec};
+}
+
+/* ---- the net ---- */
+
+/* `place` is scratch for [n_outputs]. */
+static void place_level(struct plan *p, size_t level, size_t *place)
+{
+    struct net *net = &p->m->net;
+    struct net_level *l = &net->levels[level];
+    *l = (struct net_level){.first_block = net->n_blocks, .first_unit = net->n_units, .first_mix = net->n_mixes,
+                            .first_op = net->n_ops, .first_expert = net->n_experts};
+    for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++)
+        if (node->sort == NODE_STACK && node->level == level && node->unit == NET_NONE) place_block(p, node);
+    list_experts(p, level, place);
+    for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++)
+        if (is_mix_of(node, level)) place_mix(p, node, place);
+    for (size_t i = 0; i < p->n_nodes; i++) {
+        const struct plan_node *node = &p->nodes[p->order[i]];
+        if (node->sort == NODE_OP && node->level == level) place_op(p, node);
+    }
+    l->n_blocks = net->n_blocks - l->first_block;
+    l->n_units = net->n_units - l->first_unit;
+    l->n_mixes = net->n_mixes - l->first_mix;
+    l->n_ops = net->n_ops - l->first_op;
+    l->n_experts = net->n_experts - l->first_expert;
+}
+
+static void reserve(struct plan *p)
+{
+    struct net *net = &p->m->net;
+    size_t n[NODE_OP + 1] = {0}, mixed = 0;
+    for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++) {
+        n[node->sort]++;
+        if (node->sort == NODE_MIX) mixed += node->n_in;
+    }
+    net->buffers = plan_take(p, 2 + p->n_outputs + p->n_layers, sizeof *net->buffers);
+    net->layers = plan_take(p, p->n_layers, sizeof *net->layers);
+    net->parts = plan_take(p, n[NODE_PART], sizeof *net->parts);
+    net->units = plan_take(p, n[NODE_STACK], sizeof *net->units);
+    net->blocks = plan_take(p, n[NODE_STACK], sizeof *net->blocks);
+    net->mixes = plan_take(p, n[NODE_MIX], sizeof *net->mixes);
+    net->experts = plan_take(p, mixed, sizeof *net->experts);
+    net->ops = plan_take(p, n[NODE_OP], sizeof *net->ops);
+    net->levels = plan_take(p, net->n_levels + 1, sizeof *net->levels);
+    net->matrices = plan_take(p, p->n_matrices, sizeof *net->matrices);
+    net->heads = plan_take(p, p->m->n_tasks, sizeof *net->heads);
+    if (p->bias_outputs != NULL) net->bias.heads = plan_take(p, p->m->n_tasks, sizeof *net->bias.heads);
+}
+
+static void place_results(struct plan *p)
+{
+    struct net *net = &p->m->net;
+    for (size_t k = 0; k < p->m->n_tasks; k++) {
+        struct net_columns z = columns_of(p, p->logits[k]);
+        net->heads[k] = (struct net_head){z.buf, z.col};
+        if (p->bias_outputs != NULL) net->bias.heads[k] = p->outputs[p->bias_outputs[k]].at;
+    }
+    for (size_t side = 0; side < N_SIDES && net->vectors.width > 0; side++)
+        net->vectors.buf[side] = p->outputs[p->vectors[side]].at.buf;
+}
+
+void layout_net(struct plan *p)
+{
+    struct net *net = &p->m->net;
+    size_t *place = plan_scratch(p, p->n_outputs, sizeof *place);
+    reserve(p);
+    if (p->status != ST_OK) return;
+    for (; net->n_matrices < p->n_matrices; net->n_matrices++)
+        net->matrices[net->n_matrices] = p->matrices[net->n_matrices];
+    add_buffer(net, NET_PAD); /* NET_Y, sized by its block */
+    net->x_block = NET_NONE;
+    net->logits = add_buffer(net, p->m->n_tasks);
+    for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++)
+        if (node->sort == NODE_PART) place_part(p, node);
+    for (size_t level = 0; level <= net->n_levels && p->status == ST_OK; level++) place_level(p, level, place);
+    if (p->status == ST_OK) place_results(p);
+}

@@ -1,0 +1,132 @@
+/* The tasks' logits, and the bias tower (model/train/bias_tower.h) that training adds to them.
+ *
+ * The loss overwrites the gradient of a logit, and direct inputs and the bias tower are added to it
+ * in place. So a logit is a column of its own that nothing else needs. Where the graph leaves it
+ * anywhere else, one op sums the terms of all tasks into a new buffer. */
+#include "model/blocks/graph.h"
+#include "model/ops/own_ops.h"
+#include "model/plan/compile.h"
+
+/* The terms of all logits, in order of task. */
+struct terms {
+    struct plan_piece *piece;
+    size_t *task, n;
+};
+
+static struct terms list_terms(struct plan *p)
+{
+    const struct graph *g = p->m->graph;
+    size_t most = 0;
+    for (size_t k = 0; k < g->n_tasks; k++) most += g->tasks[k].output.n;
+    struct terms t = {plan_scratch(p, most, sizeof *t.piece), plan_take(p, most, sizeof *t.task), 0};
+    for (size_t k = 0; k < g->n_tasks && p->status == ST_OK; k++)
+        for (size_t i = 0; i < g->tasks[k].output.n; i++) {
+            struct plan_value v = plan_of(p, g->tasks[k].output.v[i]);
+            if (v.width == 0) continue;
+            t.piece[t.n] = node_source(p, v);
+            t.task[t.n++] = k;
+        }
+    return t;
+}
+
+/* A linear layer's backward pass does not read its output, but an op's may. */
+static bool can_be_logit(const struct plan *p, struct plan_piece piece)
+{
+    const struct plan_node *node = node_of(p, piece);
+    bool is_added_to = p->m->n_direct > 0 || p->m->n_bias_inputs > 0;
+    if (piece.stops || p->outputs[piece.output].n_reads > 0) return false;
+    if (node->sort == NODE_STACK) return node->role == UNIT_TOWER;
+    return node->sort == NODE_OP && !is_added_to;
+}
+
+/* Deep towers write into one buffer, and so do single layers that follow each other in a block. */
+static bool are_side_by_side(const struct plan_node *a, const struct plan_node *b)
+{
+    if (stack_n_layers(&a->stack) > 1) return stack_n_layers(&b->stack) > 1;
+    return stack_n_layers(&b->stack) == 1 && b == a + 1 && pieces_are_equal(a->in[0], b->in[0]);
+}
+
+static bool need_no_sum(const struct plan *p, const struct terms *t)
+{
+    if (t->n != p->m->n_tasks) return false;
+    for (size_t k = 0; k < t->n; k++) {
+        if (t->task[k] != k || !can_be_logit(p, t->piece[k])) return false;
+        for (size_t j = 0; j < k; j++)
+            if (pieces_are_equal(t->piece[j], t->piece[k])) return false;
+    }
+    /* Direct inputs are added to the logits of all tasks at once. */
+    for (size_t k = 1; k < t->n && p->m->n_direct > 0; k++)
+        if (!are_side_by_side(node_of(p, t->piece[k - 1]), node_of(p, t->piece[k]))) return false;
+    return true;
+}
+
+static void add_sum(struct plan *p, const struct terms *t)
+{
+    const struct plan_node sum = {.sort = NODE_OP,
+                                  .name = "logits",
+                                  .task = NET_NONE,
+                                  .in = t->piece,
+                                  .n_in = t->n,
+                                  .in_task = t->task,
+                                  .n_out = 1,
+                                  .kind = &op_logits,
+                                  .spec = t->task};
+    struct plan_piece all = node_piece(p, node_add(p, sum, &p->m->n_tasks), 0);
+    for (size_t k = 0; k < p->m->n_tasks; k++)
+        p->logits[k] = (struct plan_piece){.input = NET_NONE, .output = all.output, .col = k, .width = 1};
+}
+
+void outputs_add_logits(struct plan *p)
+{
+    p->logits = plan_scratch(p, p->m->n_tasks, sizeof *p->logits);
+    const struct terms t = list_terms(p);
+    if (p->status != ST_OK) return;
+    if (!need_no_sum(p, &t)) {
+        add_sum(p, &t);
+        return;
+    }
+    for (size_t k = 0; k < t.n; k++) {
+        struct plan_node *node = node_of(p, t.piece[k]);
+        p->logits[k] = t.piece[k];
+        node->is_logit = node->sort == NODE_STACK;
+        node->logit = k;
+    }
+}
+
+/* ---- the bias tower ---- */
+
+/* Its inputs are in no list of the model's, so the tower gathers them itself. */
+static struct plan_value bias_inputs(struct plan *p)
+{
+    const struct model *m = p->m;
+    struct plan_field *fields = plan_scratch(p, m->n_bias_inputs, sizeof *fields);
+    size_t width = 0;
+    for (size_t i = 0; fields != NULL && i < m->n_bias_inputs; width += fields[i++].width)
+        fields[i] = (struct plan_field){m->bias_inputs[i].name, width, m->bias_inputs[i].width, m->n_inputs + i};
+    const struct plan_node part = {.sort = NODE_PART, .task = NET_NONE, .n_out = 1, .is_bias = true};
+    struct plan_value v = value_of_piece(p, node_piece(p, node_add(p, part, &width), 0), "bias");
+    v.fields = fields;
+    v.n_fields = m->n_bias_inputs;
+    return plan_stop_gradient(p, v);
+}
+
+void outputs_add_bias_tower(struct plan *p)
+{
+    const struct model *m = p->m;
+    if (m->n_bias_inputs == 0) return;
+    p->bias_outputs = plan_scratch(p, m->n_tasks, sizeof *p->bias_outputs);
+    const struct plan_value in = bias_inputs(p);
+    for (size_t k = 0; k < m->n_tasks; k++) {
+        /* A tanh has a slope from the start for every input, however few the inputs are. The last
+         * layer starts at 0, so a new tower changes no output. */
+        const struct plan_stack tower = {.name = plan_text(p, "bias/%s", m->tasks[k].name),
+                                         .hidden = {.layers = m->cfg.bias_tower.layers, .activation = ACT_TANH},
+                                         .out = 1,
+                                         .start = START_ZERO};
+        struct plan_value out = plan_stack(p, &tower, in);
+        if (p->status != ST_OK) return;
+        p->bias_outputs[k] = out.pieces[0].output;
+        node_of(p, out.pieces[0])->is_bias = true;
+        node_of(p, out.pieces[0])->task = k;
+    }
+}

@@ -1,0 +1,120 @@
+/* When each node runs, and which list of features layer 1 reads. */
+#include <stdlib.h>
+
+#include "model/plan/compile.h"
+
+/* ---- levels ---- */
+
+/* A level runs stacks, then mixes, then ops one by one. An op still waits for the level after a
+ * mix, so that the gradients of a level's mixes are complete before its backward pass begins. */
+static size_t earliest_level(const struct plan_node *reader, const struct plan_node *maker)
+{
+    if (maker->sort == NODE_PART) return 0;
+    bool after_stack = maker->sort == NODE_STACK && reader->sort != NODE_STACK;
+    bool both_ops = maker->sort == NODE_OP && reader->sort == NODE_OP;
+    return after_stack || both_ops ? maker->level : maker->level + 1;
+}
+
+/* Only nodes that a pass has put in between come before their inputs, so this is never deep. */
+// NOLINTNEXTLINE(misc-no-recursion)
+static void visit(struct plan *p, size_t i, size_t *n_ordered)
+{
+    struct plan_node *node = &p->nodes[i];
+    if (node->level != NET_NONE) return;
+    node->level = 0;
+    for (size_t j = 0; node->sort != NODE_PART && j < node->n_in; j++) {
+        visit(p, p->outputs[node->in[j].output].node, n_ordered);
+        size_t level = earliest_level(node, node_of(p, node->in[j]));
+        if (level > node->level) node->level = level;
+    }
+    p->order[(*n_ordered)++] = i;
+}
+
+/* Each node runs as early as it can, so all stacks that read one value share a level. */
+void schedule_levels(struct plan *p)
+{
+    size_t n_ordered = 0, last = 0;
+    p->order = plan_scratch(p, p->n_nodes, sizeof *p->order);
+    if (p->order == NULL) return;
+    for (size_t i = 0; i < p->n_nodes; i++) p->nodes[i].level = NET_NONE;
+    for (size_t i = 0; i < p->n_nodes; i++) {
+        visit(p, i, &n_ordered);
+        if (p->nodes[i].level > last) last = p->nodes[i].level;
+    }
+    p->m->net.n_levels = last + 1;
+    for (size_t i = 0; i < p->n_nodes; i++)
+        if (p->nodes[i].is_bias) p->nodes[i].level = last + 1;
+}
+
+/* ---- layer 1 ---- */
+
+/* Layer 1 has one place for each feature, and trains all of them. A stack can use it if the
+ * features are its fields, too, because they then find their weights in any order. */
+static bool can_read_x(const struct plan *p, const struct plan_node *node)
+{
+    if (node->sort != NODE_STACK || node->is_bias) return false;
+    const struct plan_node *part = node_of(p, node->in[0]);
+    if (part->sort != NODE_PART || node->source.n_fields != part->n_in) return false;
+    for (size_t i = 0; i < part->n_in; i++) {
+        const struct plan_field *field = &node->source.fields[i];
+        if (part->in[i].stops || field->input != part->in[i].input || field->width != part->in[i].width) return false;
+    }
+    return true;
+}
+
+static bool repeats_a_feature(const struct plan_node *part)
+{
+    for (size_t i = 0; i < part->n_in; i++)
+        for (size_t j = 0; j < i; j++)
+            if (part->in[i].input == part->in[j].input) return true;
+    return false;
+}
+
+/* The part whose stacks have the most weights in their first layers, or NULL. */
+static const struct plan_node *best_part(struct plan *p)
+{
+    uint64_t *weights = plan_scratch(p, p->n_nodes, sizeof *weights);
+    size_t best = NET_NONE;
+    if (weights == NULL) return NULL;
+    for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++)
+        if (can_read_x(p, node))
+            weights[p->outputs[node->in[0].output].node] += (node->in[0].width + 1) * stack_width(&node->stack, 0);
+    for (size_t i = 0; i < p->n_nodes; i++) {
+        uint64_t so_far = best != NET_NONE ? weights[best] : 0;
+        if (weights[i] > so_far && !repeats_a_feature(&p->nodes[i])) best = i;
+    }
+    return best != NET_NONE ? &p->nodes[best] : NULL;
+}
+
+static int compare_sizes(const void *a, const void *b)
+{
+    size_t x = *(const size_t *)a, y = *(const size_t *)b;
+    return (x > y) - (x < y);
+}
+
+/* In the order of the configuration, numbers that are neighbours in a batch are copied together. A
+ * list that is a part as well keeps its order. */
+static void place_x(struct plan *p, const struct plan_node *part)
+{
+    struct model *m = p->m;
+    m->n_x_inputs = part->n_in;
+    for (size_t i = 0; i < part->n_in; i++) m->x_inputs[i] = part->in[i].input;
+    if (p->outputs[part->first_out].n_reads == 0)
+        qsort(m->x_inputs, m->n_x_inputs, sizeof *m->x_inputs, compare_sizes);
+    for (size_t i = 0; i < m->n_x_inputs; i++) {
+        m->x_offset[m->x_inputs[i]] = m->n_x;
+        m->n_x += m->inputs[m->x_inputs[i]].width;
+    }
+}
+
+/* Each of two towers runs alone for its vectors, so neither gets layer 1. */
+void schedule_layer1(struct plan *p)
+{
+    const struct plan_node *part = p->m->net.vectors.width == 0 ? best_part(p) : NULL;
+    if (part == NULL) return;
+    for (struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++) {
+        node->reads_x = can_read_x(p, node) && node_of(p, node->in[0]) == part;
+        p->outputs[part->first_out].n_reads -= node->reads_x;
+    }
+    place_x(p, part);
+}
