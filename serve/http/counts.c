@@ -24,7 +24,7 @@ static uint64_t get(_Atomic uint64_t *counter)
     return atomic_load_explicit(counter, memory_order_relaxed);
 }
 
-void counts_add(struct counts *c, int code, int64_t ns)
+void counts_add(struct answer_counts *c, int code, int64_t ns)
 {
     size_t k = 0, b = 0;
     while (codes[k] && codes[k] != code) k++;
@@ -45,7 +45,7 @@ void counts_print(struct jsonout *out, const char *fmt, ...)
     jsonout_raw(out, text, n < (int)sizeof text ? (size_t)n : sizeof text - 1);
 }
 
-void counts_write_answers(struct counts *c, const char *name, const char *labels,
+void counts_write_answers(struct answer_counts *c, const char *name, const char *labels,
                           struct jsonout *out)
 {
     for (size_t k = 0; k < COUNTS_CODES; k++) {
@@ -57,7 +57,7 @@ void counts_write_answers(struct counts *c, const char *name, const char *labels
     }
 }
 
-void counts_write_seconds(struct counts *c, const char *name, const char *labels,
+void counts_write_seconds(struct answer_counts *c, const char *name, const char *labels,
                           struct jsonout *out)
 {
     uint64_t n = 0;

@@ -9,20 +9,20 @@
 
 enum { COUNTS_CODES = 16, COUNTS_BUCKETS = 16 };
 
-struct counts {
+struct answer_counts {
     _Atomic uint64_t answers[COUNTS_CODES];
     _Atomic uint64_t within[COUNTS_BUCKETS + 1]; /* the last bucket is +Inf */
     _Atomic uint64_t nanoseconds;
 };
 
 /* Counts one response. `ns` runs from the end of the request to the end of the response. */
-void counts_add(struct counts *c, int code, int64_t ns);
+void counts_add(struct answer_counts *c, int code, int64_t ns);
 
 /* Write the Prometheus series of the counters and of the histogram. Each series has
  * `labels`, such as form="infer", and its own label `code` or `le`. */
-void counts_write_answers(struct counts *c, const char *name, const char *labels,
+void counts_write_answers(struct answer_counts *c, const char *name, const char *labels,
                           struct jsonout *out);
-void counts_write_seconds(struct counts *c, const char *name, const char *labels,
+void counts_write_seconds(struct answer_counts *c, const char *name, const char *labels,
                           struct jsonout *out);
 
 /* Appends formatted text, truncated to 767 bytes. */

@@ -13,7 +13,7 @@ enum metrics_form { METRICS_INFER, METRICS_PREDICT, METRICS_RANK, METRICS_OTHER,
 enum metrics_limit { METRICS_HEADER, METRICS_BODY, METRICS_IDLE, METRICS_WRITE, METRICS_LIMITS };
 
 struct metrics {
-    struct counts forms[METRICS_FORMS]; /* those of each model's versions are served.h's */
+    struct answer_counts forms[METRICS_FORMS]; /* those of each model's versions are served.h's */
     _Atomic uint64_t cut[METRICS_LIMITS];
     _Atomic int64_t connections;
 };

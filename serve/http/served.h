@@ -37,7 +37,7 @@ struct served {
     struct names names;
     uint64_t version;
     struct served_stamp file; /* when it was opened; for models.c */
-    struct counts answers;    /* to requests for its scores */
+    struct answer_counts answers;    /* to requests for its scores */
     _Atomic uint64_t rows;    /* scored */
     struct skew_sampler sampler;
     struct skew_watch *watch; /* of its model, which models.c sets; or NULL */
