@@ -54,9 +54,9 @@ serves() { # VERSION
     [[ $(http GET /v1/models/video) == *"\"version\":\"$1\""* ]]
 }
 
-# score VERSION: scores one request, once the server has that version.
+# score VERSION [MEMBERS]: scores one request, once the server has that version.
 score() {
-    local body='{"instances": [{"user_id": 0, "video_id": 0, "tab": 1, "hourmin": 900}]}'
+    local body='{"instances": [{"user_id": 0, "video_id": 0, "tab": 1, "time_ms": 1651800000000}]'"${2:-}}"
     await "$server" serves "$1"
     printf '$ curl -H '\''Content-Type: application/json'\'' 127.0.0.1:%s/v1/models/video:predict -d '\''%s'\''\n' "$port" "$body"
     printf '%s\n' "$(http POST /v1/models/video:predict "$body")"
@@ -74,6 +74,15 @@ include: $top/configs/kuairand-w2.yaml
 data:
   train: {files: $dir/logs, where: null}
   eval: null
+  time: time_ms
+  counters:
+    - {name: video_rate, of: video_id, mean: is_click, delay: 1 min}
+    - {name: long_viewed, of: user_id, last: 20, value: video_id, where: long_view, delay: 1 min}
+features:
+  - {name: video_rate, kind: dense, default: mean, transform: [standardize]}
+  - {name: long_viewed, table: video_id, pool: mean}
+  - {name: hour, expr: "hour(time_ms / 1000, 8)"}
+publish: {with_counters: true}
 tasks:
   like: null    # this task is added in step 5
 YAML
@@ -95,6 +104,7 @@ server=$!
 await "$server" test -s "$dir/serve.json"
 port=$(grep -oE ':[0-9]+"' "$dir/serve.json" | head -n 1 | tr -d ':"')
 score 5
+score 5 ', "events": [{"user_id": 0, "video_id": 7, "long_view": 1, "time_ms": 1651799880000}]'
 
 step "4/7 let a day arrive, and then a broken one"
 mv "$dir/days/20220430.csv" "$dir/logs"

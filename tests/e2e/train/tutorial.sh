@@ -10,8 +10,8 @@ check "in less than 15 minutes" test $(($(date +%s) - start)) -lt 900
 same "in seven steps" 7 "$(grep -c '^== [1-7]/7' log)"
 check "it shows what is in the data" grep -q '^task finish: label on' log
 grep '^{"predictions"' log >scores
-same "each of three requests has other scores" 3 "$(sort -u scores | wc -l)"
-same "the last has the new task" 3 "$(grep -n '"like"' scores | cut -d: -f1)"
+same "each of four requests has other scores" 4 "$(sort -u scores | wc -l)"
+same "the last has the new task" 4 "$(grep -n '"like"' scores | cut -d: -f1)"
 check "the broken day is set aside" grep -q 'set aside.*click' log
 same "and no other" 1 "$(cat t/runs/video/journal/*.jsonl | grep -c '"aside":')"
 check "a page compares the replay" test -s t/replay.html
