@@ -86,6 +86,16 @@ histories() {
     compare histories auc -c configs/kuairand-histories.yaml "$four" "$shuffled" "$once" "$cold" \
         configs/kuairand-best.yaml --set 'metrics.top_k=[1, 5]'
 }
+# With `frozen`, all test rows have the time at which the last training day ends, and so see one state.
+rates() {
+    local frozen visits by_visit
+    frozen=$(overlay frozen kuairand-rates <<<'data: {time: "if(date > 20220503, 1651593600000, time_ms)"}')
+    compare rates gauc -c configs/kuairand-best.yaml configs/kuairand-rates.yaml "$frozen"
+    table auc eval <"$out/rates.json"
+    visits='data: {time: time_ms, counters: [{name: visit, of: user_id, gap: 30 min, gives: session}], group: [user_id, visit]}'
+    by_visit=("$(overlay best-by-session kuairand-best <<<"$visits")" "$(overlay rates-by-session kuairand-rates <<<"$visits")")
+    compare rates_by_session gauc -c "${by_visit[@]}"
+}
 members_census() { compare members_census auc -c configs/census-best.yaml --vary model.members=1,4; }
 
 # ---- multi-task against single-task models ----
