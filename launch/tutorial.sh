@@ -74,10 +74,9 @@ include: $top/configs/kuairand-w2.yaml
 data:
   train: {files: $dir/logs, where: null}
   eval: null
-  time: time_ms
   counters:
-    - {name: video_rate, of: video_id, mean: is_click, delay: 1 min}
-    - {name: long_viewed, of: user_id, last: 20, value: video_id, where: long_view, delay: 1 min}
+    - {name: video_rate, of: video_id, mean: is_click, time: time_ms, delay: 1 min}
+    - {name: long_viewed, of: user_id, last: 20, value: video_id, where: long_view, time: time_ms, delay: 1 min}
 features:
   - {name: video_rate, kind: dense, default: mean, transform: [standardize]}
   - {name: long_viewed, table: video_id, pool: mean}
@@ -104,7 +103,7 @@ server=$!
 await "$server" test -s "$dir/serve.json"
 port=$(grep -oE ':[0-9]+"' "$dir/serve.json" | head -n 1 | tr -d ':"')
 score 5
-score 5 ', "events": [{"user_id": 0, "video_id": 7, "long_view": 1, "time_ms": 1651799880000}]'
+score 5 ', "events": [{"user_id": 0, "video_id": 2630, "long_view": 1, "time_ms": 1651799880000}]'
 
 step "4/7 let a day arrive, and then a broken one"
 mv "$dir/days/20220430.csv" "$dir/logs"
