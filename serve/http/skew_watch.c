@@ -12,7 +12,7 @@
 
 enum {
     HALF_LIFE_REQUESTS = 256,
-    /* A value costs about 50 ns, so sampling takes a quarter of a percent of one core. */
+    /* Parsing so many values takes a few milliseconds, however busy the server is. */
     VALUES_PER_SECOND = 50000,
     SAVED_SECONDS = 5, /* of that allowance, which a quiet server may use at once */
     MOST_NAMED = 8     /* subjects in one warning */

@@ -224,13 +224,13 @@ expect_error 64 "join key 'user_id' is not a column of the main rows.*; calls.cs
 expect_error 64 'users.csv has no column .nobody' "a key that is not there" "$MTPS" init --data spread.csv --join users.csv:nobody --label click
 
 # ---- a log
-awk -F, '{ print (NR == 1 ? "timestamp" : 1700000000 + 60 * NR) "," $0 }' train.csv >timed.csv
-drafts "a log with a time, a user and an item" timed --data timed.csv --label click
+awk -F, '{ print (NR == 1 ? "timestamp" : 1700000000 + 60 * NR) "," $0 }' train.csv >stamped.csv
+drafts "a log with a time, a user and an item" stamped --data stamped.csv --label click
 lacks "only a log gets counters suggested" made 'counters'
 sed -i -E 's/^  # (time:|counters:|  - )/  \1/
-    s/^features:$/&\n  - {name: item_rate, kind: dense, default: mean}\n  - {name: latest_items, pool: mean}/' timed.yaml
-has "its suggestion can be taken" timed '^    - \{name: latest_items, of: user, '
-trains timed
+    s/^features:$/&\n  - {name: item_rate, kind: dense, default: mean}\n  - {name: latest_items, pool: mean}/' stamped.yaml
+has "its suggestion can be taken" stamped '^    - \{name: latest_items, of: user, '
+trains stamped
 
 # ---- the shipped Census data
 census=$TOP/datasets/census-income
