@@ -238,7 +238,7 @@ static enum status forget_followed(struct forgetting *f, struct error *err)
     const struct pass_request *request = &f->args->request;
     const struct request body = {.kind = REQUEST_FORGET,
                                  .erasure = {f->args->column, {f->hashes, f->n}}};
-    struct ckpt *c;
+    struct ckpt *c = NULL;
     TRY(pass_request_send(request, body, err));
     if (request->queues) return ST_OK;
     TRY(journal_read(request->run_dir, note_outcome, f, err));
@@ -302,7 +302,7 @@ static void warn_of_pretraining(const char *run_dir)
 static enum status run(struct forgetting *f, struct error *err)
 {
     const char *run_dir = f->args->request.run_dir;
-    struct ckpt *c;
+    struct ckpt *c = NULL;
     TRY(open_newest(run_dir, &c, err));
     enum status st = erasure_model_open(c, &f->model, err);
     if (st == ST_OK) f->done = ckpt_last_erasure(c);

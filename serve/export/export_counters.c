@@ -92,8 +92,8 @@ enum status export_make_counters(struct export *e, struct error *err)
     c->before = INFINITY;
     if (e->spec->counters_before) TRY(read_before(e, err));
     c->which = mem_array(most + 1, sizeof *c->which);
-    c->v = mem_array(most + 1, sizeof *c->v);
-    if (!c->which || !c->v) return mem_error(err, "counters", most * sizeof *c->v);
+    c->v = mem_array(most + 1, sizeof(const struct counter_cfg *));
+    if (!c->which || !c->v) return mem_error(err, "counters", most * sizeof *c->which);
     choose_counters(e);
     /* Release 0.3.0 does not read `needs`, and would score without the states. It refuses a key of
      * the settings that it does not know. */

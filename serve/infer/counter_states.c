@@ -195,7 +195,7 @@ enum status counter_states_load(struct mtps_model *m, bool check, struct error *
     const struct node *names = node_get(m->bundle->header, COUNTERS_MEMBER);
     m->counters.until = -INFINITY;
     m->counters.states =
-        arena_take(m->arena, data->n_counters + 1, sizeof *m->counters.states);
+        arena_take(m->arena, data->n_counters + 1, sizeof(const struct counter_states *));
     if (!m->counters.states) return loaded_no_memory(err);
     if (!names) return ST_OK;
     const char *expected =

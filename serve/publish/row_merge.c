@@ -131,7 +131,7 @@ static enum status decide(struct merging *m, const struct keyed_input *in,
 static enum status decide_table(struct merging *m, size_t table, struct error *err)
 {
     const struct lookup *l = &m->inputs[table * m->spec->n_inputs];
-    struct keyed_input in[PARTS_MAX_OF_ROWS];
+    struct keyed_input in[PARTS_MAX_OF_ROWS] = {0};
     struct state_size kept;
     for (size_t i = 0; i < m->spec->n_inputs; i++)
         in[i] = (struct keyed_input){.keys = l[i].keys, .removed = l[i].removed};
@@ -143,7 +143,7 @@ static enum status decide_table(struct merging *m, size_t table, struct error *e
 static enum status decide_counter(struct merging *m, size_t counter, struct error *err)
 {
     const struct counter_states *l = &m->states[counter * m->spec->n_inputs];
-    struct keyed_input in[PARTS_MAX_OF_ROWS];
+    struct keyed_input in[PARTS_MAX_OF_ROWS] = {0};
     for (size_t i = 0; i < m->spec->n_inputs; i++)
         in[i] = (struct keyed_input){.keys = l[i].keys, .states = &l[i]};
     return decide(m, in, &m->of_counters[counter], &m->sizes[counter], err);

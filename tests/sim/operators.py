@@ -7,17 +7,17 @@ _LEARNT = ("learnt", "accepted", "not published")
 
 
 def request(w, *arguments):
-    """Accepts or rolls back. A running job takes the request from its queue."""
+    """Accepts, rolls back or erases. A running job takes the request from its queue."""
     if not w.job.is_running:
-        return w.job.command("passes", *arguments)
-    code = w.job.command("passes", *arguments, "--queue")
+        return w.job.command(*arguments)
+    code = w.job.command(*arguments, "--queue")
     w.job.look()
     return code
 
 
 def roll_back(w, passes, first, last):
     served = max(w.job.versions(), default=0)
-    request(w, "rollback", "run", str(first), "--last", str(last))
+    request(w, "passes", "rollback", "run", str(first), "--last", str(last))
     stays = [p["version"] for p in passes if p["pass"] < first and p.get("version")]
     if stays:
         w.rollbacks += [(max(stays), version) for version in w.job.versions() if version > served][:1]
@@ -37,7 +37,7 @@ def rollback(w, rng):
     if rng.random() < 0.4:
         yield tick + 1
         w.accepted.add(first)
-        request(w, "accept", "run", str(first))
+        request(w, "passes", "accept", "run", str(first))
 
 
 @fault(has_side, weight=3, claims="side data run operator")
@@ -65,7 +65,16 @@ def accept(w, rng):
     for p in [p for p in w.job.passes() if p["outcome"] == "set aside" and spoilt >= set(p["files"])][-1:]:
         w.accepted.add(p["pass"])
         w.harms.append(len(w.job.looks))
-        request(w, "accept", "run", str(p["pass"]))
+        request(w, "passes", "accept", "run", str(p["pass"]))
+
+
+@fault(weight=1.5, claims="run")
+def erasure(w, rng):
+    """A user without rows is erased. The job goes through all its steps, and must then go on as before."""
+    tick, _ = span(w, rng, earliest=4)
+    yield tick
+    if w.job.passes() and not w.obstacles:
+        request(w, "forget", "run", "--id", f"user={10**12}")
 
 
 @fault(weight=2, claims="operator slot")

@@ -162,6 +162,6 @@ def configuration(s, folders, complete):
             "checkpoint_passes": s.checkpoint_passes,
         },
         "checkpoint": {"every": "never"},
-        "publish": {"keep": 10000},
+        "publish": {"keep": 10000, "with_counters": s.counter is not None},
         "cluster": {"threads": 1, "deadline": 7 * DAY, "storage_deadline": 7 * DAY},
     }

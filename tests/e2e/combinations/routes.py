@@ -153,6 +153,8 @@ class Trial:
             options += ["--shared", ",".join(keys["shared"])]
         if keys.get("project"):
             options.append("--project")
+        if keys.get("with_counters"):
+            options.append("--with-counters")
         if set(options) - {"--rows=f32"}:
             want = self.predict("--bundle", self.export("as-published", "--with-joins", *options))[0]
         compare("the published version", self.predict("--bundle", "published")[0], want)

@@ -12,7 +12,7 @@ guard: {passes: "off", models: "off"}
 publish: {keep: 100, with_counters: true}
 YAML
 mkdir log
-user=user-with-a-name
+user="user-with-a-name"
 deliver() { # FIRST LAST: files of 100 rows; the first five have rows of the user
     local n
     for n in $(seq "$1" "$2"); do
@@ -89,7 +89,7 @@ expect_exit 0 "nor does one of all passes since" "$MTPS" passes rollback runs/st
 same "  (their version)" none "$(has_keys stopped 3)"
 
 # ---- a job that has done all its steps
-expect_exit 0 "a job with train.max_steps" catch_up done --set train.max_steps=5
-expect_exit 0 "forgets too" "$MTPS" forget runs/done --id "user=$user"
-same "and publishes that" "$(cat after)" "$(keys list done/6)"
+expect_exit 0 "a job with train.max_steps" catch_up ended --set train.max_steps=5
+expect_exit 0 "forgets too" "$MTPS" forget runs/ended --id "user=$user"
+same "and publishes that" "$(cat after)" "$(keys list ended/6)"
 finish
