@@ -8,7 +8,7 @@ counted_config m log >m.yaml
 cat >>m.yaml <<YAML
 follow: {complete: rename, checkpoint_passes: 2}
 checkpoint: {keep: 20, increments: 8, increments_share: 10}
-guard: {passes: "off", models: "off"}
+guard: {passes: warn, models: warn}
 publish: {keep: 100, with_counters: true}
 YAML
 mkdir log
