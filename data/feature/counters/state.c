@@ -190,6 +190,7 @@ bool counter_state_is_valid(const struct counter_cfg *cfg, uint64_t key,
     if (head->is_prior || !is_head_valid(cfg, head)) return false;
     if (bytes_before_ids(cfg, head) > state.n) return false;
     const struct counter_layout l = counter_layout_of(cfg, state);
+    assert(l.buckets && l.pending);
     uint64_t n_ids =
         cfg->kind == COUNTER_LIST ? (uint64_t)head->n_folded + head->n_pending : 0;
     return are_buckets_valid(l.buckets, n_buckets(cfg, head)) &&

@@ -81,14 +81,9 @@ enum status spool_add(struct spool *s, size_t bin, const void *bytes, size_t n,
     while (s->n_bins <= bin) s->bins[s->n_bins++] = (struct spool_bin){0};
     struct buffer *tail = &s->bins[bin].tail;
     size_t before = tail->capacity;
-    if (tail->n + n < before) {
-        /* Many bins are filled in turn, which the processor does not foresee. */
-        if (tail->n + n + BYTES_AHEAD < before)
-            __builtin_prefetch(tail->text + tail->n + n + BYTES_AHEAD, 1);
-        memcpy(tail->text + tail->n, bytes, n);
-        tail->n += n;
-        return ST_OK;
-    }
+    /* Many bins are filled in turn, which the processor does not foresee. */
+    if (tail->n + n + BYTES_AHEAD < before)
+        __builtin_prefetch(tail->text + tail->n + n + BYTES_AHEAD, 1);
     buffer_add(tail, bytes, n);
     if (tail->failed) return mem_error(err, "counters", tail->n + n);
     s->used += tail->capacity - before;

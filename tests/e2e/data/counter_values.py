@@ -144,7 +144,7 @@ def head(mtps, *arguments):
 def compare(what, got, expected):
     assert len(got) == len(expected), f"{what}: {len(got)} rows, expected {len(expected)}"
     for name, counter in COUNTERS.items():
-        for row, value, wanted in zip(expected.index, got[name], expected[name]):
+        for row, value, wanted in zip(expected.index, got[name], expected[name], strict=True):
             if "last" in counter:
                 equal = list(value or []) == wanted[-30:]
             else:
