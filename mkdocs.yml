@@ -48,7 +48,7 @@ nav:
       - Serving: [ranking.md, deployment.md, erasing.md]
       - Keep a model learning: [follow.md, publishing.md, guard.md]
   - Reference:
-      - The program: [commands.md, configuration.md, configs.md, packages.md]
+      - The program: [commands.md, configuration.md, block-kinds.md, configs.md, packages.md]
       - Data: [formats.md, values.md, expressions.md, synth.md]
       - Training: [metrics.md, hot-start-rules.md, processors.md, mpi.md]
       - Following: [follow-rules.md, guard-rules.md, alerts.md]

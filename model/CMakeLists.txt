@@ -23,7 +23,7 @@ mtps_library(model
 # The meeting point of data and model: features and statistics -> a model.
 mtps_library(assemble
   SOURCES
-    assemble/assemble.c assemble/calibration.c assemble/describe.c assemble/tables.c
+    assemble/assemble.c assemble/calibration.c assemble/count.c assemble/describe.c assemble/tables.c
   PUBLIC mtps::model mtps::feature PRIVATE mtps::math_core)
 mtps_vector_file(layer1/layer1_kernels_avx2.c -mavx2 -mfma)
 mtps_vector_file(layer1/layer1_kernels_avx512.c -mavx512f -mfma)

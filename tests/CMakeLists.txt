@@ -42,6 +42,9 @@ mtps_test_folder(fuzz)
 add_test(NAME lint.includes
          COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckIncludes.cmake)
 mtps_test_properties(lint.includes LABELS lint)
+add_test(NAME lint.model_type
+         COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckModelType.cmake)
+mtps_test_properties(lint.model_type LABELS lint)
 add_test(NAME lint.paths
          COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckPaths.cmake)
 mtps_test_properties(lint.paths LABELS lint docs)

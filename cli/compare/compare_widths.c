@@ -6,33 +6,59 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/config/config.h"
+#include "common/config/presets/presets.h"
 
 /* ---- which widths ---- */
 
-static bool is_used(const char *key, enum model_type type)
+static bool is_used(const char *key, const struct model_cfg *model)
 {
     const struct option_group *group;
     char bad[64];
     const struct option *o = option_path(key, &group, bad, sizeof bad);
-    return o && (!o->models || o->models & FOR(type));
+    return o && preset_uses(model, o);
 }
 
-/* A part that the type uses and that has layers. */
-static enum status add_part(const struct settings *s, const char *part, const char *layers,
-                            struct widths *out, struct error *err)
+/* The widths of a key, if it has any. */
+static enum status add_layers(const char *layers, const struct node *list, struct widths *out,
+                              struct error *err)
 {
-    const struct node *list = config_node(s, layers);
-    if (!is_used(part, s->model.type) || !list || list->kind != NODE_LIST || !list->n)
-        return ST_OK;
+    if (!list || list->kind != NODE_LIST || !list->n) return ST_OK;
+    if (out->n == WIDTHS_MAX_PARTS)
+        return error_set(err, ST_USAGE, "--equal-params: the model has more than %d parts with layers",
+                         WIDTHS_MAX_PARTS);
     if (list->n > WIDTHS_MAX_LAYERS)
         return error_set(err, ST_USAGE, "--equal-params: %s has more than %d layers", layers,
                          WIDTHS_MAX_LAYERS);
     size_t k = out->n++;
-    out->part[k].key = layers;
+    snprintf(out->part[k].key, sizeof out->part[k].key, "%s", layers);
     out->part[k].n = list->n;
     for (size_t l = 0; l < list->n; l++)
         out->part[k].v[l] = strtoul(list->items[l]->text, NULL, 10);
+    return ST_OK;
+}
+
+static enum status add_part(const struct settings *s, const char *part, const char *layers,
+                            struct widths *out, struct error *err)
+{
+    return is_used(part, &s->model) ? add_layers(layers, config_node(s, layers), out, err) : ST_OK;
+}
+
+/* The hidden layers of the blocks of kind mlp. A block goes by its index if its name is ambiguous. */
+static enum status add_blocks(const struct settings *s, struct widths *out, struct error *err)
+{
+    const struct model_cfg *m = &s->model;
+    for (size_t i = 0; i < m->n_blocks && preset_reads_blocks(m, s->tasks, s->n_tasks); i++) {
+        const struct block_cfg *b = &m->blocks[i];
+        char key[WIDTHS_MAX_KEY];
+        size_t first = 0;
+        if (strcmp(b->kind.key, "mlp") != 0) continue;
+        while (strcmp(m->blocks[first].name, b->name) != 0) first++;
+        if (first == i)
+            snprintf(key, sizeof key, "model.blocks.%.100s.mlp.layers", b->name);
+        else
+            snprintf(key, sizeof key, "model.blocks.%zu.mlp.layers", i);
+        TRY(add_layers(key, node_get(b->kind.value, "layers"), out, err));
+    }
     return ST_OK;
 }
 
@@ -42,10 +68,10 @@ enum status widths_of(const struct settings *s, struct widths *out, struct error
                                            {"model.bottom", "model.bottom.layers"},
                                            {"model.user", "model.user.layers"},
                                            {"model.item", "model.item.layers"}};
-    _Static_assert(sizeof parts / sizeof *parts == WIDTHS_MAX_PARTS, "a place for each");
     *out = (struct widths){0};
-    for (size_t i = 0; i < WIDTHS_MAX_PARTS; i++)
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
         TRY(add_part(s, parts[i][0], parts[i][1], out, err));
+    TRY(add_blocks(s, out, err));
     return out->n ? ST_OK : add_part(s, "model.towers", "model.towers.layers", out, err);
 }
 

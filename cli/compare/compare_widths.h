@@ -8,17 +8,17 @@
 #include "common/config/settings.h"
 
 /* The hidden widths of one part of the model. */
-enum { WIDTHS_MAX_PARTS = 4, WIDTHS_MAX_LAYERS = 16, WIDTHS_MAX = 65536 };
+enum { WIDTHS_MAX_PARTS = 32, WIDTHS_MAX_KEY = 128, WIDTHS_MAX_LAYERS = 16, WIDTHS_MAX = 65536 };
 struct widths {
     size_t n; /* parts */
     struct {
-        const char *key; /* "model.experts.layers" */
+        char key[WIDTHS_MAX_KEY]; /* "model.experts.layers" */
         size_t v[WIDTHS_MAX_LAYERS], n;
     } part[WIDTHS_MAX_PARTS];
 };
 
 /* The parts that these settings' model type uses and that may be scaled: experts,
- * bottom, the two towers of user and item; the tasks' towers (model.towers) where there
+ * bottom, the two towers of user and item, blocks of kind mlp; the tasks' towers (model.towers) where there
  * is nothing else. ST_USAGE with too many layers. */
 enum status widths_of(const struct settings *s, struct widths *out,
                       struct error *err) MUST_USE;

@@ -129,11 +129,11 @@ static enum status check_output(const struct args *a, const struct settings *s,
     return ST_OK;
 }
 
-static enum status check_vectors(const struct args *a, const struct settings *s, struct error *err)
+static enum status check_vectors(const struct args *a, const struct model *m, struct error *err)
 {
-    if (a->vectors == N_SIDES || s->model.type == MODEL_TWO_TOWER) return ST_OK;
+    if (a->vectors == N_SIDES || model_vector_width(m) > 0) return ST_OK;
     error_set(err, ST_USAGE, "--vectors: this model has no user or item vectors");
-    return error_hint(err, ST_USAGE, "only two_tower models have vectors; omit --vectors to "
+    return error_hint(err, ST_USAGE, "only two_tower models and blocks of kind match have vectors; omit --vectors to "
                                      "get scores");
 }
 
@@ -151,7 +151,6 @@ static enum status plan_file(struct args *a, const struct settings *s, const str
                                      .n_keep = a->n_keep,
                                      .vectors = a->vectors == N_SIDES ? NULL : &a->vectors,
                                      .every_row = !selects};
-    TRY(check_vectors(a, s, err));
     TRY(score_file_name_kept(file, &a->arena, err));
     return writes ? check_output(a, s, input, model, err) : ST_OK;
 }
@@ -185,9 +184,10 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
     struct score_file_spec file;
     enum status st = plan_file(a, j->settings, &input, path, j->leader, &file, err);
     if (st == ST_OK && !file.vectors) st = named_scores_keep_in(&data, &a->arena, err);
-    TRY(job_agree(j, st, "checking --keep, --vectors and -o", err));
+    TRY(job_agree(j, st, "checking --keep and -o", err));
     TRY(scoring_open(j, &data, path, a->scoring.ckpt, err));
     if (j->is_server) return ST_OK;
+    TRY(check_vectors(a, j->session->model, err));
     struct scorer_spec scorer = {j->session, j->session->eval, j->client, &j->crew, j->threads,
                                  .vectors = file.vectors};
     TRY(unseen_create(j->session, &scorer.unseen, err));
@@ -220,6 +220,7 @@ static enum status run_bundle(struct args *a, struct error *err)
     enum status st = ST_OK;
     if (!spec.source->files.n)
         st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"), "name the files to score with --input");
+    if (st == ST_OK) st = check_vectors(a, model->model, err);
     if (st == ST_OK) st = plan_file(a, settings, &input, model->bundle->path, true, &file, err);
     if (st == ST_OK) st = from_bundle_score(&spec, &rows, &metrics, err);
     if (st == ST_OK) print_result(a, settings, rows, metrics);

@@ -57,6 +57,7 @@ struct graph {
     size_t default_dim;
     /* Weight of the penalty on a funnel step that is likelier than the step before it. */
     double funnel_constraint;
+    bool *is_entry_used; /* by entry of the definition: whether any of its blocks remain */
     size_t n_links; /* inputs and fields, at most GRAPH_MOST_LINKS */
     struct arena *arena;
 };

@@ -61,6 +61,7 @@ static enum status check_used(const struct builder *b, size_t entry, const bool 
         n_used += is_used[i];
         if (!is_used[i] && !unused) unused = b->blocks[i];
     }
+    b->graph->is_entry_used[entry] = n_used > 0;
     if (!unused) return ST_OK;
     if (n_used == 0 && entry < b->definition.n_needed) {
         config_fail(b->err, unused->at, "block '%s' (%s): its value %s leads to no task's output",
@@ -129,7 +130,8 @@ enum status outputs_finish(struct builder *b)
 {
     struct graph *g = b->graph;
     bool *is_used = arena_take(b->scratch, g->n_blocks, sizeof *is_used);
-    if (!is_used) return config_no_memory(b->err);
+    g->is_entry_used = arena_take(g->arena, b->definition.n_blocks + 1, sizeof *g->is_entry_used);
+    if (!is_used || !g->is_entry_used) return config_no_memory(b->err);
     for (size_t k = 0; k < g->n_tasks; k++) TRY(add_output(b, k, is_used));
     graph_mark_sources(g, is_used);
     /* The last unused entry is the cause of those before it. */

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/config/presets/presets.h"
 #include "data/feature/schema_index.h"
 #include "common/config/tree/flow.h"
 #include "common/store/ckpt/ckpt_erasure.h"
@@ -98,8 +99,11 @@ static enum status check_shared(const struct export *e, struct error *err)
 {
     const struct list_cfg *all = &e->spec->shared;
     const char *option = e->ckpt ? "--shared" : "publish.shared";
-    if (all->n && (e->settings->model.type == MODEL_LR || e->settings->model.type == MODEL_TWO_TOWER)) {
-        error_set(err, ST_USAGE, "%s is not supported for model type %s", option, model_type_name(e->settings->model.type));
+    const struct graph *g = e->kinds->graph;
+    const struct block *obstacle = graph_has_vectors(g) ? graph_first(g, &block_match) : graph_first(g, &block_linear);
+    if (all->n && obstacle) {
+        error_set(err, ST_USAGE, "%s is not supported for model type %s, because of its block '%s' (%s)", option,
+                  settings_model_name(e->settings), obstacle->stem, obstacle->kind->name);
         return error_hint(err, ST_USAGE, "remove %s", option);
     }
     for (size_t i = 0; i < all->n; i++) {
@@ -241,7 +245,9 @@ void export_put_member(struct buffer *b, const char *key, const char *text)
 /* What a reader must know beyond release 0.3.0 to score the bundle rightly. */
 static void put_needs(const struct export *e, struct buffer *b)
 {
-    const char *needs[] = {export_needs_counters(e) ? BUNDLE_NEEDS_COUNTERS : NULL,
+    const struct settings *s = e->settings;
+    const char *needs[] = {preset_reads_blocks(&s->model, s->tasks, s->n_tasks) ? BUNDLE_NEEDS_BLOCKS : NULL,
+                           export_needs_counters(e) ? BUNDLE_NEEDS_COUNTERS : NULL,
                            export_has_dated_join(e) ? BUNDLE_NEEDS_DATED_TABLES : NULL};
     size_t n = 0;
     for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)
@@ -514,9 +520,9 @@ static enum status check_spec(const struct export_spec *s, struct error *err)
 
 static enum status check_vectors(const struct export *e, struct error *err)
 {
-    if (!e->spec->n_item_files || e->settings->model.type == MODEL_TWO_TOWER) return ST_OK;
+    if (!e->spec->n_item_files || graph_has_vectors(e->kinds->graph)) return ST_OK;
     error_set(err, ST_USAGE, "--item-vectors: this model does not compute item vectors");
-    return error_hint(err, ST_USAGE, "remove --item-vectors, which needs model type two_tower");
+    return error_hint(err, ST_USAGE, "remove --item-vectors, which needs model type two_tower or a block of kind match");
 }
 
 struct request {

@@ -22,6 +22,7 @@
 
 #define BUNDLE_FILE "model.mtps"
 /* Names under `needs` in the header. */
+#define BUNDLE_NEEDS_BLOCKS "blocks"
 #define BUNDLE_NEEDS_COUNTERS "counters"
 #define BUNDLE_NEEDS_DATED_TABLES "dated_side_tables"
 

@@ -22,6 +22,7 @@ function(mtps_fuzz name room)
 endfunction()
 
 mtps_fuzz(batch data/raw LINK mtps::raw)
+mtps_fuzz(blocks model LINK mtps::assemble mtps::config)
 mtps_fuzz(body serve LINK mtps::http mtps::math)
 target_compile_definitions(fuzz_body PRIVATE FUZZ_BUNDLE="${CMAKE_CURRENT_SOURCE_DIR}/corpus/bundle/whole")
 mtps_fuzz(bundle serve LINK mtps::infer_core mtps::math)

@@ -10,6 +10,7 @@
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/join/counter_warnings.h"
 #include "data/raw/schema_check.h"
+#include "model/assemble/describe.h"
 #include "worker/session/data_warnings.h"
 #include "worker/session/session.h"
 #include "worker/session/signals.h"
@@ -228,6 +229,11 @@ static enum status build_schema(struct session *s, struct error *err)
             use_name(s, uses & (SESSION_TRAIN | SESSION_VALID) ? USE_TRAIN : USE_EVAL));
     TRY(session_schema(s->spec.settings, source, use == USE_INPUT, s->team, &s->schema,
                        err));
+    /* Features that come from patterns are known now, and no row has been read yet. */
+    struct graph *graph;
+    enum status st = assemble_graph(s->spec.settings, s->schema, &graph, err);
+    graph_destroy(graph);
+    TRY(team_agree(s->team, st, err));
     return team_agree(s->team, leads(s) ? schema_check_pretrain(s->schema, err) : ST_OK,
                       err);
 }

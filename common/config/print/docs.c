@@ -40,6 +40,11 @@ static const char *value_text(const struct option *o, char *out, size_t size)
         snprintf(out, size, "%s", choices);
         return out;
     }
+    if (o->role != OPTION_ROLE_VALUE) {
+        snprintf(out, size, "%s", o->role == OPTION_ROLE_WIDTH ? "whole number, or like NAME"
+                                                               : "list of blocks or features");
+        return out;
+    }
     int n = snprintf(out, size, "%s", option_type_text(o));
     if (*choices) n += snprintf(out + n, size - (size_t)n, ": %s", choices);
     if (*range) n += snprintf(out + n, size - (size_t)n, ", %s", range);
@@ -111,9 +116,9 @@ static void put_facts(struct buffer *out, const struct option *o, bool inherits,
                       set_text(o->kinds, "features.kind", text, sizeof text));
 }
 
-static void put_keys(struct buffer *out, const struct option_group *group)
+static void put_keys(struct buffer *out, const char *title, const struct option_group *group)
 {
-    buffer_puts(out, "\n  keys:\n");
+    buffer_printf(out, "\n  %s:\n", title);
     for (size_t i = 0; i < option_count(group); i++) {
         struct option_row row = option_row(group, i);
         char text[MAX_TEXT];
@@ -127,12 +132,56 @@ static void put_keys(struct buffer *out, const struct option_group *group)
     }
 }
 
-enum status docs_explain(const char *key, char **out, struct error *err)
+/* The kind in "model.blocks.KIND" or "model.blocks.NAME.KIND", or NULL. *rest: what follows it. */
+static const struct option *kind_in(const char *key, const struct option_group *kinds,
+                                    const char **rest)
+{
+    static const char prefix[] = "model.blocks";
+    const struct option *found = NULL;
+    if (strncmp(key, prefix, strlen(prefix)) != 0) return NULL;
+    const char *dot = strchr(key + strlen(prefix), '.');
+    for (size_t depth = 0; dot && depth < 2; depth++, dot = strchr(dot + 1, '.')) {
+        char part[KEY_PATH];
+        snprintf(part, sizeof part, "%.*s", (int)strcspn(dot + 1, "."), dot + 1);
+        const struct option *kind = option_find(kinds, part);
+        if (!kind || (found && option_find(found->group, part))) continue;
+        found = kind;
+        *rest = dot + 1 + strlen(part);
+    }
+    return found;
+}
+
+static enum status explain_kind(const char *key, const struct option *kind, const char *rest,
+                                char **out, struct error *err)
 {
     struct buffer b = {0};
+    const struct option *o = *rest ? option_find(kind->group, rest + 1) : NULL;
+    if (*rest && !o) {
+        error_set(err, ST_USAGE, "there is no key '%s': '%s' is unknown", key, rest + 1);
+        return error_hint(err, ST_USAGE, "'mtps config explain model.blocks.%s' lists the options",
+                          kind->key);
+    }
+    buffer_printf(&b, "%s\n", key);
+    if (o) {
+        put_facts(&b, o, false, option_path_effect("model.blocks"));
+        return buffer_take(&b, out, err);
+    }
+    put_wrapped(&b, kind->help, "  ");
+    buffer_printf(&b, "  example:  %s\n", kind->def_text);
+    if (option_count(kind->group)) put_keys(&b, "options", kind->group);
+    return buffer_take(&b, out, err);
+}
+
+enum status docs_explain(const char *key, const struct option_group *kinds, char **out,
+                         struct error *err)
+{
+    struct buffer b = {0};
+    const char *rest = "";
+    const struct option *kind = key ? kind_in(key, kinds, &rest) : NULL;
+    if (kind) return explain_kind(key, kind, rest, out, err);
     if (!key || !*key) {
         buffer_puts(&b, "Keys at the top level of a configuration:\n");
-        put_keys(&b, &option_root);
+        put_keys(&b, "keys", &option_root);
         return buffer_take(&b, out, err);
     }
     const struct option_group *group;
@@ -154,7 +203,8 @@ enum status docs_explain(const char *key, char **out, struct error *err)
     }
     buffer_printf(&b, "%s\n", key);
     put_facts(&b, o, (o->flags & OPTION_INHERITS) != 0, option_path_effect(key));
-    if (o->group) put_keys(&b, o->group);
+    if (o->group) put_keys(&b, "keys", o->group);
+    if (o->group && o->group->open) put_keys(&b, "kinds", kinds);
     return buffer_take(&b, out, err);
 }
 
@@ -228,7 +278,7 @@ enum status docs_markdown(char **out, struct error *err)
         "| `mtps config explain KEY` | Prints this page's entry for a key. |\n\n"
         "`--set` overrides any value on the command line: `--set train.batch_size=2048`, `--set\n"
         "tasks.like.weight=0.5`, `--set 'data.train={files: [a.csv], where: \"x == 1\"}'`. Elements\n"
-        "of `features` are addressed by name, and elements of `joins` by their index from 0.\n"
+        "of `features` and `model.blocks` are addressed by name, and elements of `joins` by their index from 0.\n"
         "`--set KEY=null` removes a key.\n\n"
         "Whole numbers may end in k, M or G (powers of 1000). Sizes in bytes may end in KiB, MiB, GiB,\n"
         "or k, M, G (all powers of 1024). Durations are written `500 ms`, `120 s`, `10 min`, `2 h` or\n"
@@ -246,5 +296,49 @@ enum status docs_markdown(char **out, struct error *err)
         "`mtps train` resumes from a checkpoint only if all keys match, except those marked *may change*\n"
         "in the column *on resume*.\n\n");
     option_walk(visit_markdown, &b);
+    return buffer_take(&b, out, err);
+}
+
+/* ---- kinds of blocks ---- */
+
+static void put_kind(struct buffer *out, const struct option *kind)
+{
+    buffer_printf(out, "\n## %s\n\n%s\n\n```yaml\n- %s\n```\n", kind->key, kind->help, kind->def_text);
+    for (size_t i = 0; i < option_count(kind->group); i++) {
+        const struct option *o = option_row(kind->group, i).o;
+        char text[MAX_TEXT];
+        if (i == 0)
+            buffer_puts(out, "\n| option | value | default | description |\n| --- | --- | --- | --- |\n");
+        buffer_printf(out, "| `%s` | ", o->key);
+        put_cell(out, value_text(o, text, sizeof text), false);
+        buffer_puts(out, " | ");
+        put_cell(out, default_text(o, false, text, sizeof text), o->def != NULL);
+        buffer_puts(out, " | ");
+        put_cell(out, o->help, false);
+        buffer_puts(out, " |\n");
+    }
+}
+
+enum status docs_kinds(const struct option_group *kinds, char **out, struct error *err)
+{
+    struct buffer b = {0};
+    buffer_puts(
+        &b,
+        "<!-- Generated by `mtps config kinds` from the table of kinds; do not edit. -->\n"
+        "# Kinds of blocks\n\n"
+        "Each entry of [`model.blocks`](configuration.md#model) has a name, a kind with its options, and\n"
+        "inputs. `mtps config explain model.blocks.KIND` prints a section of this page.\n\n"
+        "A block's value is a vector or a sequence of vectors. A vector consists of *fields*, such as the\n"
+        "embeddings of single features. These rules hold for all kinds:\n\n"
+        "- A name among the inputs is an earlier block if there is one, and otherwise a feature.\n"
+        "- A block with `for` reads its own task's copy of an input. A reader without such a copy gets the\n"
+        "  shared block of that name, or else the copies of all tasks. `NAME/TASK` names a single copy.\n"
+        "- Two entries can have the same name if they are for different tasks.\n"
+        "- Every entry must lead to a task's output. A feature that no block reads gives a warning.\n"
+        "- Only the bias tower reads features with `training_only`.\n"
+        "- `--set model.blocks.NAME.KIND.OPTION=VALUE` changes one option. A file that includes another\n"
+        "  overrides blocks by name in the same way. Its new blocks go in front of the next block that it\n"
+        "  overrides, or to the end.\n");
+    for (size_t i = 0; i < kinds->n; i++) put_kind(&b, &kinds->options[i]);
     return buffer_take(&b, out, err);
 }

@@ -156,14 +156,35 @@ static json_t *schema_group(const struct option_group *group)
         json_object_set_new(keys, o->key, value);
     }
     return json_pack("{s:s, s:o, s:b}", "type", "object", "properties", keys,
-                     "additionalProperties", group->open != 0);
+                     "additionalProperties", 0);
 }
 
-enum status docs_schema(char **out, struct error *err)
+/* The mapping behind a key of a mapping: the first choice beside null. */
+static json_t *value_of(json_t *mapping, const char *key)
+{
+    json_t *choices = json_object_get(json_object_get(mapping, "properties"), key);
+    return json_array_get(json_object_get(choices, "anyOf"), 0);
+}
+
+/* A kind is a further key of a block, with its options or its inputs. */
+static bool add_kinds(json_t *root, const struct option_group *kinds)
+{
+    json_t *block = json_object_get(value_of(value_of(root, "model"), "blocks"), "items");
+    for (const struct option *kind = kinds->options; kind < kinds->options + kinds->n; kind++) {
+        json_t *value = json_pack("{s:[o, o, o, o], s:s}", "anyOf", schema_group(kind->group),
+                                  schema_text(), list_of(schema_text(), true), typed("null"),
+                                  "description", kind->help);
+        if (json_object_set_new(json_object_get(block, "properties"), kind->key, value)) return false;
+    }
+    return true;
+}
+
+enum status docs_schema(const struct option_group *kinds, char **out, struct error *err)
 {
     json_t *schema = schema_group(&option_root);
     char *text = NULL;
-    if (schema && !json_object_set_new(schema, "$schema",
+    if (schema && add_kinds(schema, kinds) &&
+        !json_object_set_new(schema, "$schema",
                                        json_string("https://json-schema.org/draft/2020-12/schema")) &&
         !json_object_set_new(schema, "title", json_string("mtps configuration")))
         text = json_dumps(schema, JSON_INDENT(2));

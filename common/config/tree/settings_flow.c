@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
-#include "common/config/config.h"
+#include "common/config/presets/presets.h"
 #include "common/config/tree/flow.h"
 
 /* ---- keys that older readers lack ---- */
@@ -94,11 +94,22 @@ enum status config_drop_new_keys(struct arena *a, const struct option_group *gro
 
 /* ---- writing and reading ---- */
 
+/* A file may keep blocks that its type ignores, and older readers know neither of these keys. */
+static void drop_unread_blocks(const struct settings *s, struct node *root)
+{
+    if (preset_reads_blocks(&s->model, s->tasks, s->n_tasks)) return;
+    struct node *model = node_get(root, "model"), *tasks = node_get(root, "tasks");
+    node_take(model, "blocks");
+    node_take(model, "output");
+    for (size_t k = 0; k < tasks->n; k++) node_take(tasks->items[k], "output");
+}
+
 enum status settings_print_flow(const struct settings *s, char **out, struct error *err)
 {
     struct arena a = {0};
     struct buffer b = {0};
     struct node *root = node_copy(&a, s->tree->root);
+    if (root) drop_unread_blocks(s, root);
     enum status st =
         root ? config_drop_new_keys(&a, &option_root, root, err) : config_no_memory(err);
     if (st == ST_OK) flow_put(&b, root);

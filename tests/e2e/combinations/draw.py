@@ -144,6 +144,11 @@ VALUES = {
     "tables.evict.unseen_days": [1],
     "tables.evict.unseen": [600],
     "tables.evict.max_rows": [1024],
+    "model.blocks": [],  # `add_blocks` writes these
+    "model.blocks.*": [],
+    "*.output": [],
+    "model.*.of": [["user", "item"], ["*"]],
+    "tasks.*.of": [["user", "item"], ["*"]],
     "model.wide.features": [["user", "item"], ["item"], ["*"]],
     "model.wide.only": [[]],
     "model.cross.layers": [1, 2],
@@ -282,6 +287,17 @@ ELEMENTS = {
     "hot_start.freeze": [(1, {"names": ["table/item"]})],
 }
 
+# Graphs for the type blocks, each with its output. Without one, the tasks get towers.
+GRAPHS = [
+    ([{"name": "x", "concat": {}, "of": ["*"]},
+      {"name": "expert", "mlp": {"layers": [5], "dropout": 0.25}, "count": 2},
+      {"name": "mixed", "mixture": {"experts": ["expert"]}, "of": ["user"], "for": "tasks"}], None),
+    ([{"name": "crossed", "cross": {"rank": 2}, "of": ["*"], "except": ["item"]},
+      {"name": "deep", "mlp": {"layers": [7], "norm": "layer"}, "of": ["user", "item"]},
+      {"name": "logit", "mlp": {"layers": [4], "out": 1}, "of": ["crossed", "deep", "user"], "for": "tasks"},
+      {"name": "wide", "wide": {}, "of": ["item"], "for": "tasks"}], ["logit", "wide"]),
+]
+
 # The chance that a key is written, if its mapping is. 1 is for what most configurations need.
 CHANCES = {
     "follow": 0.15, "follow.enabled": 1, "follow.stop_when_idle": 1, "follow.settle": 1, "follow.poll": 1,
@@ -292,6 +308,7 @@ CHANCES = {
     "data.joins": 0.6, "data.counters": 0.35, "data.negatives": 0.5, "data.negatives.keep": 0.8,
     "data.one_pass": 0.5, "data.group": 0.6,
     "*.format": 0.15, "*.columns": 0.1, "*.header": 0.1, "*.command": 0.05, "*.encoding": 0.1,
+    "model.*.of": 0.1, "tasks.*.of": 0.1,
     "model.bottom": 1, "model.experts": 1, "model.towers": 1, "model.user": 1, "model.item": 1,
     "model.wide": 1, "model.wide.features": 1, "model.cross": 0.4, "model.members": 0.35, "model.balance": 0.6,
     "model.experts.count": 1, "model.experts.own": 1, "model.experts.shared": 1, "*.layers": 1,
@@ -506,6 +523,23 @@ def repair_features(c, _):
         drop(tables.get("user", {}), "dim")
 
 
+def add_blocks(c, dice):
+    """The blocks must all be read, so a tower keeps its usual input."""
+    model = c["model"]
+    model["blocks"], output = copy.deepcopy(dice.choice(GRAPHS))
+    for tower in [model["towers"], *(task.get("tower", {}) for task in c["tasks"].values())]:
+        drop(tower, "of")
+    if output:
+        model["output"] = output
+        c["tasks"]["click"]["output"] = list(output)
+
+
+def own_inputs(c):
+    """The parts of a model that have `of`."""
+    parts = [*c["model"].values(), *(part for task in c["tasks"].values() for part in task.values())]
+    return [part for part in parts if isinstance(part, dict) and "of" in part]
+
+
 def repair_model(c, _):
     model, kind = c["model"], c["model"]["type"]
     if kind in ("esmm", "aitm"):
@@ -520,6 +554,9 @@ def repair_model(c, _):
         model["bottom"]["layers"] = model["bottom"]["layers"] or [4]
     if kind not in ("share_bottom", "omoe", "mmoe", "cgc", "ple") and model.get("balance", {}).keys() & {"pcgrad", "mgda"}:
         del model["balance"]
+    if model.get("balance", {}).keys() & {"pcgrad", "mgda"}:  # towers with inputs of their own share no layer
+        for part in own_inputs(c):
+            drop(part, "of")
     if kind == "two_tower":
         c["features"] = [f for f in c["features"] if "cross" not in f]
         scored = [name_of(f) for f in c["features"] if not f.get("training_only")]
@@ -532,7 +569,8 @@ def repair_model(c, _):
 def repair_publish(c, _):
     """Only f32 rows that go straight into the first dense layer of a single model can be projected."""
     model, publish = c["model"], c.get("publish", {})
-    is_plain = model["type"] not in ("lr", "fm", "deepfm", "two_tower", "dcn") and "cross" not in model
+    is_plain = model["type"] not in ("lr", "fm", "deepfm", "two_tower", "blocks") and "cross" not in model
+    is_plain = is_plain and not own_inputs(c)
     has_attention = any("attention" in f.get("pool", {}) for f in c["features"])
     if not is_plain or has_attention or model.get("members", 1) != 1 or publish.get("rows", "f32") != "f32":
         drop(publish, "project")
@@ -550,6 +588,8 @@ def draw(seed, to_train):
     drawing = Drawing(seed, to_train)
     config = drawing.group(ROOT, "")
     config["model"]["type"] = drawing.model
+    if drawing.model == "blocks":
+        add_blocks(config, drawing.dice("blocks"))
     repair_valid(config, drawing.dice("valid"))
     for rule in RULES:
         dice = drawing.dice(rule.__name__)
@@ -570,6 +610,8 @@ def keys_of(value, row=ROOT):
         return
     for mapping in value if row.type == "list" else value.values() if row.type == "named" else [value]:
         for key, inside in mapping.items():
+            if row.path == "model.blocks" and key not in row.rows:
+                continue  # the block's kind
             yield row.rows[key].path
             yield from keys_of(inside, row.rows[key])
 
@@ -582,6 +624,8 @@ def undrawn(to_train):
         for _, element in elements:
             given |= {path, *keys_of([element] if row.type == "list" else element, row)}
     given |= {"model.user.features", "model.item.features"}  # repair_model
+    given |= {"model.blocks", "model.output", "tasks.output"}  # add_blocks
+    given |= {key for blocks, _ in GRAPHS for key in keys_of(blocks, ROOT.rows["model"].rows["blocks"])}
     for row in ROOT.walk():
         values = VALUES[LISTED[row.path]] if LISTED[row.path] else derived_values(row)
         if row.path in EXEMPT or to_train and not is_trained(row.path):

@@ -222,6 +222,19 @@ for name in eval_every early_stop.task early_stop.metric early_stop.patience; do
     elsewhere "train.$name" # e2e.validation
 done
 
+# ---- blocks
+on
+for name in model.experts model.gates model.towers tasks.like.tower tasks.like.gate; do key "$name.of" '[user, item]'; done
+on model.type=share_bottom
+key model.bottom.of '[user, item]'
+on model.type=blocks 'model.blocks=[{name: x, mlp: {layers: [4]}, of: "*"}, {name: a, mlp: {out: 1}}, {name: b, mlp: {out: 1}, of: x}]' \
+    'model.output=[a, b]'
+key tasks.like.output '[a]'
+key model.output '[a, b, b]'
+for name in name of except for count; do
+    elsewhere "model.blocks[].$name" # unit.graph, e2e.definitions
+done
+
 # ---- nothing is left out
 general() { sed -E 's/^features\.[a-z_]+/features[]/; s/^tables\.[a-z]+/tables.TABLE/; s/^tasks\.[a-z]+/tasks.TASK/'; }
 printf '%s\n' "${tried[@]}" | general | sort -u >tried.txt

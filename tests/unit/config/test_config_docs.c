@@ -13,11 +13,13 @@
 #include "common/config/print/docs.h"
 #include "common/config/table/options.h"
 
+static const struct option_group no_kinds = {0};
+
 static void explains(const char *key, const char *part)
 {
     char *text;
     struct error err;
-    if (docs_explain(key, &text, &err) != ST_OK) fail_msg("%s", err.text);
+    if (docs_explain(key, &no_kinds, &text, &err) != ST_OK) fail_msg("%s", err.text);
     if (!strstr(text, part)) fail_msg("'%s' is not in: %s", part, text);
     mem_free(text);
 }
@@ -61,17 +63,17 @@ static void an_unknown_key_is_an_error(void **state)
     (void)state;
     char *text;
     struct error err;
-    assert_int_equal(docs_explain("train.lane", &text, &err), ST_USAGE);
+    assert_int_equal(docs_explain("train.lane", &no_kinds, &text, &err), ST_USAGE);
     assert_string_equal(err.text, "there is no key 'train.lane': 'lane' is unknown");
     assert_string_equal(err.hint, "did you mean 'lanes'?");
-    assert_int_equal(docs_explain("lr", &text, &err), ST_USAGE);
+    assert_int_equal(docs_explain("lr", &no_kinds, &text, &err), ST_USAGE);
     assert_string_equal(err.hint,
                         "did you mean 'train.optimizer.adam.lr', "
                         "'tables.default.optimizer.adagrad.lr' or 'model.wide.optimizer.ftrl.lr'?");
-    assert_int_equal(docs_explain("train.lr", &text, &err), ST_USAGE);
+    assert_int_equal(docs_explain("train.lr", &no_kinds, &text, &err), ST_USAGE);
     assert_string_equal(err.hint, "did you mean 'train.optimizer.adam.lr'?");
-    assert_int_equal(docs_explain("train.lanes.x", &text, &err), ST_USAGE);
-    assert_int_equal(docs_explain("model.type.x", &text, &err), ST_USAGE);
+    assert_int_equal(docs_explain("train.lanes.x", &no_kinds, &text, &err), ST_USAGE);
+    assert_int_equal(docs_explain("model.type.x", &no_kinds, &text, &err), ST_USAGE);
 }
 
 /* docs/configuration.md is what the table gives. */
@@ -97,7 +99,7 @@ static void the_schema_is_json(void **state)
     (void)state;
     char *text;
     struct error err;
-    assert_int_equal(docs_schema(&text, &err), ST_OK);
+    assert_int_equal(docs_schema(&no_kinds, &text, &err), ST_OK);
     json_t *schema = json_loads(text, 0, NULL);
     assert_non_null(schema);
     json_t *train = json_object_get(json_object_get(schema, "properties"), "train");

@@ -13,6 +13,8 @@
 
 #include "tests/unit/config/config_text.h"
 
+static const struct option_group no_kinds = {0};
+
 enum { MAX_CALLS = 2000 };
 
 /* A text that needs every stage and, with many features, many allocations. */
@@ -65,7 +67,7 @@ static enum status describe(struct error *err)
     char *out;
     TRY(docs_markdown(&out, err));
     mem_free(out);
-    TRY(docs_schema(&out, err));
+    TRY(docs_schema(&no_kinds, &out, err));
     mem_free(out);
     return ST_OK;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/config/model_views.h"
 #include "common/base/mem.h"
 #include "common/config/print/docs.h"
 #include "data/raw/schema_check.h"
@@ -12,6 +13,7 @@
 struct args {
     struct common_args common;
     const char *verb, *key;
+    struct option_group kinds; /* of blocks */
 };
 
 static enum status check_options(struct cli_parser *p)
@@ -25,15 +27,18 @@ static const struct cli_syntax command_line = {
     .words = WORDS({AS_TEXT(verb)}, {CONFIG_WORD}, {AS_TEXT(key)}),
     .common = WITH_CONFIG,
     .check = check_options,
-    .usage = "check -c FILE\nshow -c FILE\nexplain [KEY]\nschema",
+    .usage = "check -c FILE\nshow -c FILE\nblocks -c FILE\ndefinition -c FILE\nexplain [KEY]\nschema",
     .about = "Check, show and explain configurations.\v"
-             "check    check FILE, the files it includes and the header lines of its data, and report any "
+             "check       check FILE, the files it includes and the header lines of its data, and report any "
              "errors\n"
-             "show     print every value and where it was set: FILE:LINE, --set or default\n"
-             "explain  describe a key, its allowed values and its default\n"
-             "schema   print a JSON Schema of the configuration, for editors\n\n"
+             "show        print every value and where it was set: FILE:LINE, --set or default\n"
+             "blocks      list the model's blocks with their inputs, shapes and parameters\n"
+             "definition  print the model, of any type, as YAML in blocks, to paste and edit\n"
+             "explain     describe a key, its allowed values and its default\n"
+             "schema      print a JSON Schema of the configuration, for editors\n\n"
              "Examples:\n"
              "  mtps config check my.yaml\n"
+             "  mtps config definition my.yaml --set model.type=ple\n"
              "  mtps config explain train.batch_size"};
 
 static enum status print_text(char *text, bool json, struct error *err)
@@ -79,6 +84,7 @@ static enum status check(const struct args *a, struct error *err)
     char *unread = NULL;
     TRY(cli_settings(&a->common, &s, err));
     enum status st = schema_check(s, &unread, err);
+    if (st == ST_OK && !unread) st = model_view_check(s, err);
     if (st == ST_OK) st = print_check(a, s, unread, err);
     mem_free(unread);
     settings_destroy(s);
@@ -96,18 +102,37 @@ static enum status show(const struct args *a, struct error *err)
     return st;
 }
 
+static enum status blocks(const struct args *a, struct error *err)
+{
+    struct settings *s;
+    TRY(cli_settings(&a->common, &s, err));
+    enum status st = model_view_blocks(s, a->common.json, err);
+    settings_destroy(s);
+    return st;
+}
+
+static enum status definition(const struct args *a, struct error *err)
+{
+    struct settings *s;
+    TRY(cli_settings(&a->common, &s, err));
+    char *text;
+    enum status st = model_view_definition(s, &text, err);
+    if (st == ST_OK) st = print_text(text, a->common.json, err);
+    settings_destroy(s);
+    return st;
+}
+
 static enum status explain(const struct args *a, struct error *err)
 {
     char *text;
-    TRY(docs_explain(a->key, &text, err));
+    TRY(docs_explain(a->key, &a->kinds, &text, err));
     return print_text(text, a->common.json, err);
 }
 
 static enum status schema(const struct args *a, struct error *err)
 {
-    (void)a;
     char *text;
-    TRY(docs_schema(&text, err));
+    TRY(docs_schema(&a->kinds, &text, err));
     TRY(print_text(text, false, err));
     putchar('\n');
     return ST_OK;
@@ -122,6 +147,14 @@ static enum status docs(const struct args *a, struct error *err)
     return print_text(text, false, err);
 }
 
+/* docs/block-kinds.md, likewise. */
+static enum status kinds(const struct args *a, struct error *err)
+{
+    char *text;
+    TRY(docs_kinds(&a->kinds, &text, err));
+    return print_text(text, false, err);
+}
+
 struct verb {
     const char *name;
     enum status (*run)(const struct args *a, struct error *err);
@@ -130,8 +163,9 @@ struct verb {
 static enum status run(const struct args *a, struct error *err)
 {
     static const struct verb verbs[] = {
-        {"check", check}, {"show", show}, {"explain", explain}, {"schema", schema}, {"docs", docs}};
-    static const char *const known[] = {"check", "show", "explain", "schema"};
+        {"check", check}, {"show", show}, {"blocks", blocks}, {"definition", definition},
+        {"explain", explain}, {"schema", schema}, {"docs", docs}, {"kinds", kinds}};
+    static const char *const known[] = {"check", "show", "blocks", "definition", "explain", "schema"};
     for (size_t i = 0; a->verb && i < sizeof verbs / sizeof *verbs; i++)
         if (!strcmp(verbs[i].name, a->verb)) return verbs[i].run(a, err);
     return cli_subcommand("config", a->verb, known, sizeof known / sizeof *known, err);
@@ -140,9 +174,12 @@ static enum status run(const struct args *a, struct error *err)
 int cmd_config(int argc, char **argv)
 {
     struct args a = {0};
+    struct arena arena = {0};
     struct error err = {0};
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
+    if (st == ST_OK) st = model_view_kinds(&arena, &a.kinds, &err);
     if (st == ST_OK) st = run(&a, &err);
+    arena_close(&arena);
     mem_free(a.common.sets);
     return cli_finish(st, &err);
 }

@@ -1,0 +1,118 @@
+/* Only the plan of a net knows a block's tensors, so a model is built for the count. It has a table
+ * for each id, one member, and nothing that lies outside the graph. */
+#include "model/assemble/count.h"
+
+#include "common/base/containers/name_index.h"
+#include "model/model.h"
+
+struct stand_in {
+    struct model_spec spec;
+    struct graph_feature *features;
+    struct model_input *inputs;
+    struct model_task *tasks;
+    size_t *table_dim;
+    size_t n_ids, n_one_hot;
+};
+
+static void add_input(struct stand_in *m, const struct graph_feature *f, const char *name,
+                      bool is_weights, bool is_wide)
+{
+    struct model_input in = {.name = name, .width = f->width, .direct = is_wide};
+    if (f->kind == FEATURE_ID) {
+        in.kind = INPUT_ID;
+        in.place = m->n_ids++;
+        in.table = m->spec.n_tables++;
+        if (is_weights) in.width = m->spec.n_tasks;
+        m->table_dim[in.table] = in.width;
+    } else if (f->kind == FEATURE_ONE_HOT) {
+        in.kind = INPUT_ONE_HOT;
+        in.place = m->n_one_hot++;
+    } else {
+        in.kind = INPUT_DENSE;
+        in.place = m->spec.n_dense;
+        m->spec.n_dense += in.width;
+    }
+    m->inputs[m->spec.n_inputs++] = in;
+}
+
+static enum status describe(struct arena *a, const struct graph_spec *spec, const struct graph *g,
+                            struct stand_in *m, struct error *err)
+{
+    m->features = arena_take(a, g->n_features, sizeof *m->features);
+    m->inputs = arena_take(a, 2 * g->n_features, sizeof *m->inputs);
+    m->table_dim = arena_take(a, 2 * g->n_features, sizeof *m->table_dim);
+    m->tasks = arena_take(a, g->n_tasks, sizeof *m->tasks);
+    TRY(arena_status(a, "the count of parameters", err));
+    m->spec = (struct model_spec){.cfg = *spec->model,
+                                  .features = m->features,
+                                  .n_features = g->n_features,
+                                  .default_dim = g->default_dim,
+                                  .inputs = m->inputs,
+                                  .tasks = m->tasks,
+                                  .n_tasks = g->n_tasks,
+                                  .table_dim = m->table_dim};
+    m->spec.cfg.members = 1;
+    m->spec.cfg.balance.kind = BALANCE_FIXED;
+    for (size_t k = 0; k < g->n_tasks; k++) {
+        const struct task_cfg *t = &spec->tasks[k];
+        m->tasks[k] = (struct model_task){.name = t->name, .loss = t->loss, .weight = t->weight,
+                                          .tower = t->tower, .gate = t->gate, .own = t->own,
+                                          .output = t->output};
+    }
+    for (size_t i = 0; i < g->n_features; i++) {
+        struct graph_feature *f = &m->features[i];
+        *f = g->features[i];
+        f->width = g->blocks[i]->shape.width;
+        f->target = NULL;
+        if (g->uses[i] & (USE_VALUE | USE_OWN_WEIGHTS))
+            add_input(m, f, f->name, g->uses[i] & USE_OWN_WEIGHTS, false);
+        if (g->uses[i] & USE_WIDE_WEIGHTS)
+            add_input(m, f, arena_printf(a, "wide/%s", f->name), true, true);
+    }
+    return arena_status(a, "the count of parameters", err);
+}
+
+static enum status count_tensors(const struct graph *g, const struct model *model,
+                                 struct name_index *blocks, size_t *of_block, struct error *err)
+{
+    size_t n;
+    for (size_t i = g->n_features; i < g->n_blocks; i++)
+        TRY(name_index_add(blocks, g->blocks[i]->name, i, err));
+    for (const struct model_tensor *t = model_tensors(model, &n); n > 0; n--, t++)
+        if (t->block) of_block[name_index_find(blocks, t->block)] += t->rows * t->cols;
+    return ST_OK;
+}
+
+/* The tensors of a wide block belong to the inputs. The weights of its ids are rows of tables. */
+static size_t count_wide(const struct graph *g, const struct block *wide)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < wide->of.n; i++)
+        if (g->features[wide->of.v[i]->index].kind != FEATURE_ID) n += wide->of.v[i]->shape.width;
+    return n;
+}
+
+enum status assemble_count_params(struct arena *a, const struct graph_spec *spec,
+                                  const struct graph *g, struct param_counts *out, struct error *err)
+{
+    struct stand_in m = {0};
+    struct model *model;
+    struct name_index blocks = {0};
+    *out = (struct param_counts){.of_block = arena_take(a, g->n_blocks, sizeof *out->of_block)};
+    TRY(describe(a, spec, g, &m, err));
+    enum status st = model_create(&m.spec, &model, err);
+    if (st == ST_USAGE)
+        return error_hint(err, st, "one_hot features are counted with one level here; `out: like NAME` "
+                                   "gives a width that fits any number of levels");
+    TRY(st);
+    st = count_tensors(g, model, &blocks, out->of_block, err);
+    name_index_close(&blocks);
+    model_destroy(model);
+    for (size_t i = 0; i < g->n_blocks; i++) {
+        const struct block *b = g->blocks[i];
+        if (b->kind == &block_wide) out->of_block[i] = count_wide(g, b);
+        if (!b->kind) out->is_open |= g->uses[i] && b->shape.is_open;
+        out->total += out->of_block[i];
+    }
+    return st;
+}

@@ -1,0 +1,19 @@
+/* The numbers of dense parameters of a model's blocks, before any rows are read. */
+#ifndef MTPS_MODEL_ASSEMBLE_COUNT_H
+#define MTPS_MODEL_ASSEMBLE_COUNT_H
+
+#include "common/base/mem.h"
+#include "model/blocks/graph.h"
+
+struct param_counts {
+    size_t *of_block; /* [graph.n_blocks] */
+    size_t total;     /* of all blocks of one member */
+    bool is_open;     /* one_hot features were counted with one level each */
+};
+
+/* g is the graph of the specification. The result is in the arena. */
+enum status assemble_count_params(struct arena *a, const struct graph_spec *spec,
+                         const struct graph *g, struct param_counts *out,
+                         struct error *err) MUST_USE;
+
+#endif

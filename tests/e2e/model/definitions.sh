@@ -1,0 +1,90 @@
+#!/usr/bin/env bash
+# Each type's printed definition trains to the same bits as the type, and a model in blocks goes
+# through checkpoints, bundles, comparisons and the commands of `mtps config`.
+. "${TOP:?}/tests/e2e/lib.sh"
+small_data
+cat >all.yaml <<'YAML'
+name: all
+include: small.yaml
+data: {cache: cache}
+features:
+  - {name: pair, cross: [user, item]}
+  - {name: level, kind: one_hot, column: length}
+tasks:
+  like: {tower: {layers: [5, 8], activation: gelu, dropout: 0.1}, own: 0}
+model:
+  funnel: [click, like]
+  experts: {levels: 2}
+  wide: {features: [user, pair, price]}
+  user: {features: [user, "tags*", day, price], layers: [8, 6]}
+  item: {features: [item, pair, level], layers: [6]}
+train: {max_steps: 4}
+cluster: {threads: 1}
+YAML
+
+trained() { # RUN option...: the digest of a training
+    local name=$1
+    shift
+    "$MTPS" train -q --run-dir "runs/$name" "$@" >/dev/null 2>"$err" && digest "runs/$name"
+}
+pasted() { # NAME assignment...
+    local name=$1 sets=() one
+    shift
+    for one in "$@"; do sets+=(--set "$one"); done
+    { echo "include: all.yaml" && "$MTPS" config definition all.yaml "${sets[@]}" 2>"$err"; } >"$name.yaml"
+    same "the definition of $name gives the same digest" "$(trained "$name" -c all.yaml "${sets[@]}")" \
+        "$(trained "$name-pasted" -c "$name.yaml")"
+}
+for type in lr fm dnn wide_deep deepfm share_bottom omoe mmoe cgc ple two_tower esmm aitm; do
+    pasted "$type" "model.type=$type"
+done
+pasted crossed_towers model.type=two_tower 'model.cross={layers: 1, rank: 2}'
+pasted own_inputs 'model.gates.of=[day]' 'tasks.like.tower.of=[gate/level0, price]'
+
+# ---- a model in blocks
+cat >graph.yaml <<'YAML'
+include: small.yaml
+vars: {width: 12}
+data: {cache: cache}
+model:
+  type: null
+  blocks:
+    - {name: x, concat: ["*"]}
+    - {name: hidden, mlp: {layers: ["${width}"]}}
+train: {max_steps: 4}
+cluster: {threads: 1}
+YAML
+# x is five embeddings of 8 and one number. hidden: 41 * 12 + 12; a tower: 12 * 8 + 8 + 8 + 1.
+run "$MTPS" config blocks graph.yaml
+check "the table has a block's shape and parameters" grep -qE '^hidden +mlp +\[12\] +504 +x$' "$out"
+check "  and the total" grep -q ": $((504 + 3 * 113))$" "$out"
+run "$MTPS" config blocks graph.yaml --json
+check "  and so has its JSON" grep -qE '"name": ?"tower/like".*"parameters": ?113' "$out"
+expect_error 64 "block 'hidden' \(mlp\): there is no block or feature 'y'" "a wrong graph is refused before the data is looked for" \
+    "$MTPS" train -c graph.yaml --set model.blocks.hidden.of=y --set data.train.files=absent.csv
+expect_error 64 "block 'x' \(concat\): there is no block or feature 'y'" "  and from the header, if features are patterns" \
+    "$MTPS" config check graph.yaml --set 'features=[{names: ["u*"]}]' --set model.blocks.x.of=y
+
+check "it trains" trained graph -c graph.yaml
+expect_exit 0 "it resumes with a default spelt out" \
+    "$MTPS" train -q -c graph.yaml --run-dir runs/graph --set model.blocks.hidden.mlp.activation=relu
+expect_error 78 'model.blocks.hidden.mlp.layers: \[12\] \(checkpoint\) != \[6\]' "  but not with another block" \
+    "$MTPS" train -q -c graph.yaml --run-dir runs/graph --set vars.width=6
+expect_exit 0 "it is exported" "$MTPS" export --ckpt runs/graph -o bundle
+check "  as a bundle that needs blocks" grep -rqa '"needs": \["blocks"\]' bundle
+expect_exit 0 "  which scores" "$MTPS" predict --bundle bundle --input eval.csv -o bundle.csv
+expect_exit 0 "a type ignores the blocks" "$MTPS" train -q -c graph.yaml --run-dir runs/typed --set model.type=mmoe
+expect_exit 0 "  and is exported" "$MTPS" export --ckpt runs/typed -o typed
+check "  without them" bash -c '! grep -qa blocks typed/*/model.mtps && test -s typed/*/model.mtps'
+expect_exit 0 "a comparison varies an option, with equal parameters" "$MTPS" compare -c graph.yaml --seeds 1 --equal-params \
+    --vary 'model.blocks.x.of=["*"],[user, item]' --json
+# With 16 inputs, w hidden units make 17 w + 3 (8 w + 17) parameters, which is nearest to 843 at 19.
+check "  by scaling the block" grep -qE '"model.blocks.hidden.mlp.layers": ?\[ ?19' <(tr -d ' \n' <"$out")
+
+# ---- the reference
+run "$MTPS" config explain model.blocks.hidden.mlp.out
+check "an option of a kind is explained" grep -q 'like NAME' "$out"
+run "$MTPS" config schema
+check "the schema has the kinds" grep -q '"mixture"' "$out"
+same "docs/block-kinds.md is what 'mtps config kinds' prints" "$("$MTPS" config kinds | checksum)" "$(checksum <"$TOP/docs/block-kinds.md")"
+finish
