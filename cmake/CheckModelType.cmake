@@ -10,7 +10,7 @@ set(allowed
     cli/init/import/                    # other tools' models become types
     common/config/settings.h            # the enum
     common/config/settings.c            # settings_model_name()
-    common/config/table/option_model.c) # the names, and which keys each type reads
+    common/config/table/)               # the names, and which keys each type reads
 set(types "LR|FM|DNN|WIDE_DEEP|DEEPFM|SHARE_BOTTOM|OMOE|MMOE|CGC|PLE|TWO_TOWER|ESMM|AITM")
 set(branch "(^|[^A-Z_])MODEL_(${types})($|[^A-Z_])|enum model_type|[.>](model|cfg)\\.type|model->type")
 

@@ -35,8 +35,8 @@ static void add_input(struct stand_in *m, const struct graph_feature *f, const c
     m->inputs[m->spec.n_inputs++] = in;
 }
 
-static enum status describe(struct arena *a, const struct graph_spec *spec, const struct graph *g,
-                            struct stand_in *m, struct error *err)
+static enum status describe(struct arena *a, const struct graph_spec *spec,
+                            const struct graph *g, struct stand_in *m, struct error *err)
 {
     m->features = arena_take(a, g->n_features, sizeof *m->features);
     m->inputs = arena_take(a, 2 * g->n_features, sizeof *m->inputs);
@@ -55,8 +55,12 @@ static enum status describe(struct arena *a, const struct graph_spec *spec, cons
     m->spec.cfg.balance.kind = BALANCE_FIXED;
     for (size_t k = 0; k < g->n_tasks; k++) {
         const struct task_cfg *t = &spec->tasks[k];
-        m->tasks[k] = (struct model_task){.name = t->name, .loss = t->loss, .weight = t->weight,
-                                          .tower = t->tower, .gate = t->gate, .own = t->own,
+        m->tasks[k] = (struct model_task){.name = t->name,
+                                          .loss = t->loss,
+                                          .weight = t->weight,
+                                          .tower = t->tower,
+                                          .gate = t->gate,
+                                          .own = t->own,
                                           .output = t->output};
     }
     for (size_t i = 0; i < g->n_features; i++) {
@@ -73,7 +77,8 @@ static enum status describe(struct arena *a, const struct graph_spec *spec, cons
 }
 
 static enum status count_tensors(const struct graph *g, const struct model *model,
-                                 struct name_index *blocks, size_t *of_block, struct error *err)
+                                 struct name_index *blocks, size_t *of_block,
+                                 struct error *err)
 {
     size_t n;
     for (size_t i = g->n_features; i < g->n_blocks; i++)
@@ -88,22 +93,27 @@ static size_t count_wide(const struct graph *g, const struct block *wide)
 {
     size_t n = 0;
     for (size_t i = 0; i < wide->of.n; i++)
-        if (g->features[wide->of.v[i]->index].kind != FEATURE_ID) n += wide->of.v[i]->shape.width;
+        if (g->features[wide->of.v[i]->index].kind != FEATURE_ID)
+            n += wide->of.v[i]->shape.width;
     return n;
 }
 
 enum status assemble_count_params(struct arena *a, const struct graph_spec *spec,
-                                  const struct graph *g, struct param_counts *out, struct error *err)
+                                  const struct graph *g, struct param_counts *out,
+                                  struct error *err)
 {
     struct stand_in m = {0};
     struct model *model;
     struct name_index blocks = {0};
-    *out = (struct param_counts){.of_block = arena_take(a, g->n_blocks, sizeof *out->of_block)};
+    *out = (struct param_counts){.of_block =
+                                     arena_take(a, g->n_blocks, sizeof *out->of_block)};
     TRY(describe(a, spec, g, &m, err));
     enum status st = model_create(&m.spec, &model, err);
     if (st == ST_USAGE)
-        return error_hint(err, st, "one_hot features are counted with one level here; `out: like NAME` "
-                                   "gives a width that fits any number of levels");
+        return error_hint(
+            err, st,
+            "one_hot features are counted with one level here; `out: like NAME` "
+            "gives a width that fits any number of levels");
     TRY(st);
     st = count_tensors(g, model, &blocks, out->of_block, err);
     name_index_close(&blocks);

@@ -13,7 +13,7 @@ struct param_counts {
 
 /* g is the graph of the specification. The result is in the arena. */
 enum status assemble_count_params(struct arena *a, const struct graph_spec *spec,
-                         const struct graph *g, struct param_counts *out,
-                         struct error *err) MUST_USE;
+                                  const struct graph *g, struct param_counts *out,
+                                  struct error *err) MUST_USE;
 
 #endif

@@ -12,7 +12,8 @@ static struct graph_feature feature_of(const char *name, const struct feature_cf
     return (struct graph_feature){.name = name,
                                   .kind = cfg->kind,
                                   .width = cfg->kind == FEATURE_DENSE ? cfg->width : 0,
-                                  .is_list = cfg->kind == FEATURE_ID && (cfg->split || cfg->multi),
+                                  .is_list = cfg->kind == FEATURE_ID &&
+                                             (cfg->split || cfg->multi),
                                   .max_len = cfg->max_len,
                                   .target = attends ? cfg->attention.target : NULL,
                                   .is_cross = cfg->cross.n > 0,
@@ -26,8 +27,9 @@ static enum status take_features(struct arena *a, size_t n, struct graph_feature
     return *v ? ST_OK : config_no_memory(err);
 }
 
-static enum status from_schema(struct arena *a, const struct schema *schema, const struct fit *fit,
-                               struct graph_spec *out, struct error *err)
+static enum status from_schema(struct arena *a, const struct schema *schema,
+                               const struct fit *fit, struct graph_spec *out,
+                               struct error *err)
 {
     struct graph_feature *v;
     TRY(take_features(a, schema->n_features, &v, out, err));
@@ -47,10 +49,12 @@ static enum status from_schema(struct arena *a, const struct schema *schema, con
     return ST_OK;
 }
 
-static enum status add_named(const struct settings *s, const struct named_feature *named, size_t n,
-                             struct name_index *tables, struct graph_feature *v, struct error *err)
+static enum status add_named(const struct settings *s, const struct named_feature *named,
+                             size_t n, struct name_index *tables, struct graph_feature *v,
+                             struct error *err)
 {
-    for (size_t t = 1; t < s->n_tables; t++) TRY(name_index_add(tables, s->tables[t].name, t, err));
+    for (size_t t = 1; t < s->n_tables; t++)
+        TRY(name_index_add(tables, s->tables[t].name, t, err));
     for (size_t i = 0; i < n; i++) {
         const struct feature_cfg *cfg = named[i].cfg;
         v[i] = feature_of(named[i].name, cfg);
@@ -64,8 +68,8 @@ static enum status add_named(const struct settings *s, const struct named_featur
     return ST_OK;
 }
 
-static enum status from_settings(struct arena *a, const struct settings *s, struct graph_spec *out,
-                                 struct error *err)
+static enum status from_settings(struct arena *a, const struct settings *s,
+                                 struct graph_spec *out, struct error *err)
 {
     struct named_feature *named;
     struct graph_feature *v;
@@ -82,25 +86,31 @@ enum status assemble_graph_spec(struct arena *a, const struct settings *s,
                                 const struct schema *schema, const struct fit *fit,
                                 struct graph_spec *out, struct error *err)
 {
-    *out = (struct graph_spec){
-        .model = &s->model, .tasks = s->tasks, .n_tasks = s->n_tasks, .default_dim = s->tables[0].dim};
+    *out = (struct graph_spec){.model = &s->model,
+                               .tasks = s->tasks,
+                               .n_tasks = s->n_tasks,
+                               .default_dim = s->tables[0].dim};
     return schema ? from_schema(a, schema, fit, out, err) : from_settings(a, s, out, err);
 }
 
 /* ---- rules between the graph and other keys ---- */
 
-static enum status check_members(const struct settings *s, const struct graph *g, struct error *err)
+static enum status check_members(const struct settings *s, const struct graph *g,
+                                 struct error *err)
 {
     bool is_default;
     if (s->model.members <= 1 || !graph_has_vectors(g)) return ST_OK;
     config_fail(err, config_origin(s, "model.members", &is_default),
-                "model.members: block '%s' (match) gives vectors, and those of several members have "
-                "no mean", graph_first(g, &block_match)->stem);
+                "model.members: block '%s' (match) gives vectors, and those of several "
+                "members have "
+                "no mean",
+                graph_first(g, &block_match)->stem);
     return error_hint(err, ST_USAGE, "set model.members: 1");
 }
 
 /* pcgrad and mgda compare the gradients that single tasks send into a shared block. */
-static enum status check_balance(const struct settings *s, const struct graph *g, struct error *err)
+static enum status check_balance(const struct settings *s, const struct graph *g,
+                                 struct error *err)
 {
     enum balance_kind kind = s->model.balance.kind;
     bool is_default;
@@ -109,16 +119,19 @@ static enum status check_balance(const struct settings *s, const struct graph *g
         const struct block *b = g->blocks[i];
         if (!(b->kind->flags & BLOCK_COUPLES_TASKS)) continue;
         config_fail(err, config_origin(s, "model.balance", &is_default),
-                    "model.balance: %s needs each task's own gradient, but through block '%s' (%s) "
+                    "model.balance: %s needs each task's own gradient, but through block "
+                    "'%s' (%s) "
                     "a task's gradient also flows into the blocks of other tasks",
                     kind == BALANCE_MGDA ? "mgda" : "pcgrad", b->stem, b->kind->name);
-        return error_hint(err, ST_USAGE, "use fixed, uncertainty or dwa, which work with every model");
+        return error_hint(err, ST_USAGE,
+                          "use fixed, uncertainty or dwa, which work with every model");
     }
     return ST_OK;
 }
 
 static enum status build_checked(struct arena *a, const struct settings *s,
-                                 const struct schema *schema, struct graph **out, struct error *err)
+                                 const struct schema *schema, struct graph **out,
+                                 struct error *err)
 {
     struct graph_spec spec;
     struct preset_features features;
@@ -131,8 +144,8 @@ static enum status build_checked(struct arena *a, const struct settings *s,
     return check_balance(s, *out, err);
 }
 
-enum status assemble_graph(const struct settings *s, const struct schema *schema, struct graph **out,
-                           struct error *err)
+enum status assemble_graph(const struct settings *s, const struct schema *schema,
+                           struct graph **out, struct error *err)
 {
     struct arena a = {0};
     *out = NULL;
@@ -157,23 +170,27 @@ static enum status complete_options(struct settings *s, struct error *err)
         void *options;
         TRY(block_read_options(s->arena, entry, &kind, &options, &effective, err));
         entry->kind.value = effective;
-        if (!node_put(s->arena, config_node(s, "model.blocks")->items[i], kind->name, entry->kind.at,
-                      effective))
+        if (!node_put(s->arena, config_node(s, "model.blocks")->items[i], kind->name,
+                      entry->kind.at, effective))
             return config_no_memory(err);
     }
     return ST_OK;
 }
 
-static enum status warn_unread(struct settings *s, const struct graph *g, struct error *err)
+static enum status warn_unread(struct settings *s, const struct graph *g,
+                               struct error *err)
 {
     size_t n = 0, first = 0;
     for (size_t i = g->n_features; i-- > 0;)
         if (!g->uses[i]) n++, first = i;
     if (n == 0) return ST_OK;
     const struct graph_feature *f = &g->features[first];
-    if (n == 1) return config_warn(s, err, f->at, "features.%s: no block reads this feature", f->name);
-    return config_warn(s, err, f->at, "features.%s: no block reads this feature, nor %zu more",
-                       f->name, n - 1);
+    if (n == 1)
+        return config_warn(s, err, f->at, "features.%s: no block reads this feature",
+                           f->name);
+    return config_warn(s, err, f->at,
+                       "features.%s: no block reads this feature, nor %zu more", f->name,
+                       n - 1);
 }
 
 enum status assemble_check(struct settings *s, struct error *err)

@@ -17,8 +17,8 @@ enum status assemble_graph_spec(struct arena *a, const struct settings *s,
 
 /* The graph without the numbers of levels, after all checks of the model against its features.
  * *out is NULL if the schema is NULL and the features have patterns. */
-enum status assemble_graph(const struct settings *s, const struct schema *schema, struct graph **out,
-                           struct error *err) MUST_USE;
+enum status assemble_graph(const struct settings *s, const struct schema *schema,
+                           struct graph **out, struct error *err) MUST_USE;
 
 /* Every command calls this on a configuration that it has loaded from a user's file. It checks
  * the blocks as far as the file alone allows, warns about features that no block reads, and writes

@@ -42,6 +42,20 @@ static enum status check_own(const struct schema *schema, const struct model_tab
     return ST_OK;
 }
 
+/* The segment of a calibration is an id's key, which batches have only for the model's tables. */
+static enum status check_segments(const struct schema *schema, const struct model_tables *t,
+                                  struct error *err)
+{
+    const struct text_cfg *by = &schema->settings->calibration.by;
+    for (size_t i = 0; by->text && i < schema->n_features; i++) {
+        const struct schema_feature *f = &schema->features[i];
+        if (f->kind != FEATURE_ID || t->deep[i] || t->wide[i] || strcmp(f->name, by->text) != 0) continue;
+        config_fail(err, by->at, "calibration.by: no block reads the id feature '%s'", f->name);
+        return error_hint(err, ST_USAGE, "give it kind: one_hot, or add it to a block's inputs");
+    }
+    return ST_OK;
+}
+
 /* ---- tables ---- */
 
 /* Has a table of the schema a feature of this kind? */
@@ -114,6 +128,7 @@ static enum status make(const struct settings *s, const struct schema *schema,
         return no_memory(err);
     TRY(assemble_graph(s, schema, &t->graph, err));
     choose_readers(schema, t);
+    TRY(check_segments(schema, t, err));
     TRY(add_tables(s, schema, t, err));
     for (size_t i = 0; i < t->n && s->model.members > 1; i++) t->dim[i] *= s->model.members;
     return ST_OK;
@@ -141,6 +156,13 @@ void model_tables_destroy(struct model_tables *t)
     graph_destroy(t->graph);
     if (t->arena != NULL) arena_destroy(t->arena);
     mem_free(t);
+}
+
+size_t model_tables_of(const struct model_tables *t, const struct schema *schema, size_t feature)
+{
+    size_t table = schema->features[feature].table;
+    if (t->deep[feature]) return t->deep_table[table];
+    return t->wide[feature] ? t->wide_table[table] : SIZE_MAX;
 }
 
 /* ---- how rows start and learn ---- */

@@ -33,6 +33,9 @@ void model_tables_destroy(struct model_tables *t);
 /* The schema's table whose keys the model's table of this name has: "user_id" of
  * "wide/user_id". */
 const char *model_tables_source(const char *name);
+/* The table of an id feature's embeddings, or else of its wide weights. SIZE_MAX if the model does
+ * not read the feature. */
+size_t model_tables_of(const struct model_tables *t, const struct schema *schema, size_t feature);
 /* How the rows of the model's table of this name start and learn. */
 struct table_cfg model_tables_cfg(const struct settings *s, const char *name);
 

@@ -18,8 +18,9 @@
 struct shape_field {
     const char *name;
     size_t width;
-    size_t feature; /* in graph.features, if the columns stand for a feature; or BLOCK_NONE */
-    bool is_open;   /* as in struct shape */
+    size_t
+        feature; /* in graph.features, if the columns stand for a feature; or BLOCK_NONE */
+    bool is_open; /* as in struct shape */
 };
 
 /* A vector of `width` floats, which its fields cover in order. A sequence is up to max_len such
@@ -61,12 +62,12 @@ struct block_width {
 /* One entry of model.blocks gives one block for each of its tasks and each of its `count`.
  * Features are blocks, too: they have no kind and one field, and read only their attention target. */
 struct block {
-    const char *name; /* NAME[/TASK][/NUMBER], the prefix of its tensors */
-    const char *stem; /* NAME */
+    const char *name;              /* NAME[/TASK][/NUMBER], the prefix of its tensors */
+    const char *stem;              /* NAME */
     const struct block_kind *kind; /* NULL: a feature */
-    size_t index;                  /* in graph.blocks; that of a feature also in graph.features */
-    size_t task;                   /* BLOCK_NONE unless the entry has `for` */
-    const void *options;           /* the kind's struct, with this block's inputs and widths */
+    size_t index;        /* in graph.blocks; that of a feature also in graph.features */
+    size_t task;         /* BLOCK_NONE unless the entry has `for` */
+    const void *options; /* the kind's struct, with this block's inputs and widths */
     struct block_list of;
     struct block_list reads; /* `of`, followed by the inputs in its options */
     struct shape in;         /* of a kind that BLOCK_JOINS: `of` side by side */
@@ -109,8 +110,8 @@ struct plan;
 
 struct block_kind {
     const char *name;
-    const char *help;    /* whole sentences, with the formula and the names of its tensors */
-    const char *example; /* an entry of model.blocks, in flow style */
+    const char *help; /* whole sentences, with the formula and the names of its tensors */
+    const char *example;                /* an entry of model.blocks, in flow style */
     const struct option_group *options; /* with .size; NULL: it has none */
     size_t min_inputs, max_inputs;      /* of `of`; max_inputs 0: any number */
     unsigned flags;                     /* enum block_flags */

@@ -42,7 +42,8 @@ struct reader {
 
 /* build.c: the features of a specification as the presets take them. */
 enum status graph_preset_features(struct arena *a, const struct graph_spec *spec,
-                                  struct preset_features *out, struct error *err) MUST_USE;
+                                  struct preset_features *out,
+                                  struct error *err) MUST_USE;
 
 /* scope.c */
 enum status scope_open(struct builder *b) MUST_USE;
@@ -50,7 +51,8 @@ void scope_close(struct builder *b);
 /* Lets later entries read the blocks from `first` on, which all come from one entry. */
 enum status scope_publish(struct builder *b, size_t first) MUST_USE;
 /* Replaces list->written by the blocks that it names. */
-enum status scope_resolve(struct builder *b, struct reader *reader, struct block_list *list) MUST_USE;
+enum status scope_resolve(struct builder *b, struct reader *reader,
+                          struct block_list *list) MUST_USE;
 
 /* outputs.c */
 enum status outputs_finish(struct builder *b) MUST_USE;

@@ -23,7 +23,9 @@ const struct block *graph_owner(const struct graph *g, const char *tensor)
     size_t longest = 0;
     for (size_t i = g->n_features; i < g->n_blocks; i++) {
         size_t n = strlen(g->blocks[i]->name);
-        if (n <= longest || strncmp(tensor, g->blocks[i]->name, n) != 0 || tensor[n] != '/') continue;
+        if (n <= longest || strncmp(tensor, g->blocks[i]->name, n) != 0 ||
+            tensor[n] != '/')
+            continue;
         owner = g->blocks[i];
         longest = n;
     }
@@ -36,7 +38,8 @@ void graph_mark_sources(const struct graph *g, bool *reached)
      * matter. */
     for (size_t i = g->n_blocks; i-- > 0;) {
         const struct block_list *reads = &g->blocks[i]->reads;
-        for (size_t j = 0; reached[i] && j < reads->n; j++) reached[reads->v[j]->index] = true;
+        for (size_t j = 0; reached[i] && j < reads->n; j++)
+            reached[reads->v[j]->index] = true;
     }
 }
 

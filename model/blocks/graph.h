@@ -13,7 +13,8 @@
 struct graph_feature {
     const char *name;
     enum feature_kind kind;
-    size_t width; /* dim of one member, levels, or numbers; 0: levels that are not known yet */
+    size_t
+        width; /* dim of one member, levels, or numbers; 0: levels that are not known yet */
     bool is_list;
     size_t max_len;     /* of a list; 0: no limit */
     const char *target; /* of pool: attention; else NULL */
@@ -27,10 +28,12 @@ struct graph_spec {
     const struct model_cfg *model;
     const struct task_cfg *tasks; /* name, tower, gate, own and output are read */
     size_t n_tasks;
-    const struct graph_feature *features; /* in config order, without those for training only */
+    const struct graph_feature
+        *features; /* in config order, without those for training only */
     size_t n_features;
     size_t default_dim; /* of tables */
-    size_t most_blocks; /* ST_DATA if there are more, for untrusted settings; 0: the usual limit */
+    size_t
+        most_blocks; /* ST_DATA if there are more, for untrusted settings; 0: the usual limit */
 };
 
 /* How the model reads a feature; none of them if it does not. */
@@ -49,7 +52,8 @@ struct graph {
     struct graph_feature *features; /* as in the specification */
     unsigned *uses;                 /* [n_features] enum feature_use */
     size_t n_features;
-    const struct block **blocks; /* the features, then the other blocks in written order */
+    const struct block *
+        *blocks; /* the features, then the other blocks in written order */
     size_t n_blocks;
     struct graph_task *tasks;
     size_t n_tasks;
@@ -57,8 +61,9 @@ struct graph {
     size_t default_dim;
     /* Weight of the penalty on a funnel step that is likelier than the step before it. */
     double funnel_constraint;
-    bool *is_entry_used; /* by entry of the definition: whether any of its blocks remain */
-    size_t n_links; /* inputs and fields, at most GRAPH_MOST_LINKS */
+    bool
+        *is_entry_used; /* by entry of the definition: whether any of its blocks remain */
+    size_t n_links;     /* inputs and fields, at most GRAPH_MOST_LINKS */
     struct arena *arena;
 };
 enum { GRAPH_MOST_LINKS = 1 << 22 };

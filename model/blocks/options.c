@@ -16,7 +16,8 @@ static enum status unknown_kind(const struct block_cfg *entry, struct error *err
                 entry->kind.key);
     const char *nearest = nearest_word(entry->kind.key, known, n);
     if (nearest) return error_hint(err, ST_USAGE, "did you mean '%s'?", nearest);
-    return error_hint(err, ST_USAGE, "'mtps config explain model.blocks' lists the kinds");
+    return error_hint(err, ST_USAGE,
+                      "'mtps config explain model.blocks' lists the kinds");
 }
 
 enum status block_read_options(struct arena *a, const struct block_cfg *entry,
@@ -29,8 +30,9 @@ enum status block_read_options(struct arena *a, const struct block_cfg *entry,
     static const struct option_group none = {0};
     const struct option_group *rows = (*kind)->options ? (*kind)->options : &none;
     if (written->n && rows == &none)
-        return config_fail(err, written->keys[0]->at, "block '%s' (%s): this kind has no options, "
-                                                      "but '%.60s' is given",
+        return config_fail(err, written->keys[0]->at,
+                           "block '%s' (%s): this kind has no options, "
+                           "but '%.60s' is given",
                            entry->name, (*kind)->name, written->keys[0]->text);
     char path[256];
     snprintf(path, sizeof path, "model.blocks.%s.%s", entry->name, (*kind)->name);

@@ -4,16 +4,16 @@
 
 #include "model/blocks/build.h"
 
-static enum status check_output(const struct builder *b, const char *what, struct origin at,
-                                const struct block *block)
+static enum status check_output(const struct builder *b, const char *what,
+                                struct origin at, const struct block *block)
 {
     if (block->kind && !block->shape.is_sequence && block->shape.width == 1) return ST_OK;
     if (block->kind)
-        config_fail(b->err, at, "%s: block '%s' is %s, but a logit is [1]", what, block->name,
-                    shape_text(&block->shape).text);
+        config_fail(b->err, at, "%s: block '%s' is %s, but a logit is [1]", what,
+                    block->name, shape_text(&block->shape).text);
     else
-        config_fail(b->err, at, "%s: '%s' is a feature, but a logit comes from a block", what,
-                    block->name);
+        config_fail(b->err, at, "%s: '%s' is a feature, but a logit comes from a block",
+                    what, block->name);
     return error_hint(b->err, ST_USAGE, "end the model with mlp: {out: 1}, for: tasks");
 }
 
@@ -41,9 +41,11 @@ static enum status add_output(struct builder *b, size_t task, bool *is_used)
     for (size_t i = 0; i < t->output.n; i++) {
         const struct block *block = t->output.v[i];
         TRY(check_output(b, what, written->at, block));
-        if (block->siblings && block->kind->flags & BLOCK_OUTPUT_ONLY && block->task != task)
-            return config_fail(b->err, written->at, "%s: block '%s' (%s) belongs to another task",
-                               what, block->name, block->kind->name);
+        if (block->siblings && block->kind->flags & BLOCK_OUTPUT_ONLY &&
+            block->task != task)
+            return config_fail(b->err, written->at,
+                               "%s: block '%s' (%s) belongs to another task", what,
+                               block->name, block->kind->name);
         is_used[block->index] = true;
         b->blocks[block->index]->n_readers++;
     }
@@ -64,13 +66,16 @@ static enum status check_used(const struct builder *b, size_t entry, const bool 
     b->graph->is_entry_used[entry] = n_used > 0;
     if (!unused) return ST_OK;
     if (n_used == 0 && entry < b->definition.n_needed) {
-        config_fail(b->err, unused->at, "block '%s' (%s): its value %s leads to no task's output",
+        config_fail(b->err, unused->at,
+                    "block '%s' (%s): its value %s leads to no task's output",
                     unused->stem, unused->kind->name, shape_text(&unused->shape).text);
-        return error_hint(b->err, ST_USAGE, "name it in the `of` of a later block, or remove it");
+        return error_hint(b->err, ST_USAGE,
+                          "name it in the `of` of a later block, or remove it");
     }
     if (n_used == 0 || !unused->siblings) return ST_OK;
-    config_fail(b->err, unused->at, "block '%s' (%s): nothing reads it, but the other tasks' "
-                                    "blocks of this entry are read",
+    config_fail(b->err, unused->at,
+                "block '%s' (%s): nothing reads it, but the other tasks' "
+                "blocks of this entry are read",
                 unused->name, unused->kind->name);
     return error_hint(b->err, ST_USAGE, "a block of this kind serves all tasks or none");
 }
@@ -117,11 +122,15 @@ static enum status check_uses(const struct builder *b)
     const struct graph *g = b->graph;
     for (size_t i = 0; i < g->n_features; i++) {
         const struct graph_feature *f = &g->features[i];
-        if (f->kind != FEATURE_ID || !(g->uses[i] & USE_VALUE) || !(g->uses[i] & USE_OWN_WEIGHTS))
+        if (f->kind != FEATURE_ID || !(g->uses[i] & USE_VALUE) ||
+            !(g->uses[i] & USE_OWN_WEIGHTS))
             continue;
-        config_fail(b->err, f->at, "features.%s: a linear block takes its rows as weights, but "
-                                   "another block reads them as embeddings", f->name);
-        return error_hint(b->err, ST_USAGE, "use the kind wide, which has tables of its own");
+        config_fail(b->err, f->at,
+                    "features.%s: a linear block takes its rows as weights, but "
+                    "another block reads them as embeddings",
+                    f->name);
+        return error_hint(b->err, ST_USAGE,
+                          "use the kind wide, which has tables of its own");
     }
     return ST_OK;
 }
@@ -130,7 +139,8 @@ enum status outputs_finish(struct builder *b)
 {
     struct graph *g = b->graph;
     bool *is_used = arena_take(b->scratch, g->n_blocks, sizeof *is_used);
-    g->is_entry_used = arena_take(g->arena, b->definition.n_blocks + 1, sizeof *g->is_entry_used);
+    g->is_entry_used =
+        arena_take(g->arena, b->definition.n_blocks + 1, sizeof *g->is_entry_used);
     if (!is_used || !g->is_entry_used) return config_no_memory(b->err);
     for (size_t k = 0; k < g->n_tasks; k++) TRY(add_output(b, k, is_used));
     graph_mark_sources(g, is_used);

@@ -25,9 +25,10 @@ struct shape_text shape_text(const struct shape *shape)
     if (shape->is_sequence && shape->max_len)
         snprintf(items, sizeof items, "%u x ", (unsigned)shape->max_len);
     if (shape->is_sequence && !shape->max_len) snprintf(items, sizeof items, "n x ");
-    if (shape->n_fields > 1) snprintf(fields, sizeof fields, " in %u fields", (unsigned)shape->n_fields);
-    snprintf(out.text, sizeof out.text, "[%.16s%s%zu%.24s]", items, shape->is_open ? "at least " : "",
-             shape->width, fields);
+    if (shape->n_fields > 1)
+        snprintf(fields, sizeof fields, " in %u fields", (unsigned)shape->n_fields);
+    snprintf(out.text, sizeof out.text, "[%.16s%s%zu%.24s]", items,
+             shape->is_open ? "at least " : "", shape->width, fields);
     return out;
 }
 
@@ -36,7 +37,8 @@ enum status shape_set_vector(struct shaping *s, size_t width, bool is_open)
     struct shape_field *field = arena_take(s->arena, 1, sizeof *field);
     if (!field) return config_no_memory(s->err);
     *field = (struct shape_field){s->block->name, width, BLOCK_NONE, is_open};
-    s->block->shape = (struct shape){.width = width, .is_open = is_open, .fields = field, .n_fields = 1};
+    s->block->shape = (struct shape){
+        .width = width, .is_open = is_open, .fields = field, .n_fields = 1};
     return ST_OK;
 }
 
@@ -44,15 +46,17 @@ enum status shape_set_width(struct shaping *s, const struct block_width *width)
 {
     if (!width->like) return shape_set_vector(s, width->n, false);
     const struct shape *like = &width->like->shape;
-    s->block->shape = (struct shape){
-        .width = like->width, .is_open = like->is_open, .fields = like->fields, .n_fields = like->n_fields};
+    s->block->shape = (struct shape){.width = like->width,
+                                     .is_open = like->is_open,
+                                     .fields = like->fields,
+                                     .n_fields = like->n_fields};
     return ST_OK;
 }
 
 /* Fields name the tensors of a first layer, so no two may have the same name. A field whose name
  * is taken gets that of its input in front: INPUT/FIELD. */
-static enum status name_field(struct shaping *s, const struct block *input, struct text_set *taken,
-                              struct shape_field *field)
+static enum status name_field(struct shaping *s, const struct block *input,
+                              struct text_set *taken, struct shape_field *field)
 {
     if (text_set_find(taken, raw_text_of(field->name)) != SET_NONE)
         field->name = arena_printf(s->arena, "%s/%s", input->name, field->name);
@@ -80,7 +84,8 @@ static enum status append_fields(struct shaping *s, const struct block *input,
     return ST_OK;
 }
 
-enum status shape_join(struct shaping *s, const struct block_list *list, struct shape *out)
+enum status shape_join(struct shaping *s, const struct block_list *list,
+                       struct shape *out)
 {
     if (list->n == 1) {
         *out = list->v[0]->shape;
@@ -104,18 +109,22 @@ enum status shape_spend(struct shaping *s, size_t n)
 {
     s->graph->n_links += n;
     if (s->graph->n_links <= GRAPH_MOST_LINKS) return ST_OK;
-    shape_fail(s, "the blocks have more than %d inputs and fields in all", GRAPH_MOST_LINKS);
-    return error_hint(s->err, ST_USAGE, "join the inputs that many blocks read in one concat block");
+    shape_fail(s, "the blocks have more than %d inputs and fields in all",
+               GRAPH_MOST_LINKS);
+    return error_hint(s->err, ST_USAGE,
+                      "join the inputs that many blocks read in one concat block");
 }
 
-enum status shape_as_sequence(struct shaping *s, const struct block *input, struct shape *out)
+enum status shape_as_sequence(struct shaping *s, const struct block *input,
+                              struct shape *out)
 {
     *out = input->shape;
     if (out->is_sequence) return ST_OK;
     if (input->kind || !s->graph->features[input->index].is_list) {
         shape_fail(s, "it needs a sequence, but '%s' is the vector %s", input->name,
                    shape_text(out).text);
-        return error_hint(s->err, ST_USAGE, "name a list feature, which is an id feature with `split`");
+        return error_hint(s->err, ST_USAGE,
+                          "name a list feature, which is an id feature with `split`");
     }
     out->is_sequence = true;
     out->max_len = s->graph->features[input->index].max_len;
@@ -134,10 +143,12 @@ enum status shape_need_same_width(const struct shaping *s, const struct block *a
     if (shape_widths_fit(&a->shape, &b->shape)) return ST_OK;
     shape_fail(s, "'%s' is %s and '%s' is %s, but their widths must be equal", a->name,
                shape_text(&a->shape).text, b->name, shape_text(&b->shape).text);
-    return error_hint(s->err, ST_USAGE, "an mlp with `out: like %s` has that width", a->name);
+    return error_hint(s->err, ST_USAGE, "an mlp with `out: like %s` has that width",
+                      a->name);
 }
 
-enum status shape_need_width(const struct shaping *s, const struct block *input, size_t width)
+enum status shape_need_width(const struct shaping *s, const struct block *input,
+                             size_t width)
 {
     if (shape_widths_fit(&input->shape, &(struct shape){.width = width})) return ST_OK;
     return shape_fail(s, "'%s' is %s, but it must be [%zu]", input->name,

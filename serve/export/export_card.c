@@ -219,6 +219,7 @@ static void put_onnx(struct buffer *b, const struct export *e)
                    "key that never occurred in training gets an embedding of zeros.\n\n| input | shape | contents |\n"
                    "| --- | --- | --- |\n");
     for (size_t i = 0; i < e->schema->n_features; i++) {
+        if (!e->kinds->deep[i] && !e->kinds->wide[i]) continue;
         bool by_vector = e->schema->features[i].kind == FEATURE_ID &&
                        e->schema->plan->features[i].store != STORE_NUMBER && !export_onnx_has_tables(e);
         if (!by_vector || e->kinds->deep[i]) put_onnx_input(b, e, i, false);

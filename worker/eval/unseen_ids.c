@@ -50,21 +50,14 @@ static bool can_tell(const struct table_cfg *cfg)
     return cfg->init.kind != INIT_ZERO || cfg->optimizer.kind != OPT_FTRL;
 }
 
-/* A feature's deep table, or its wide one if it has no other. */
-static size_t table_of(const struct session *s, size_t feature)
-{
-    const struct model_tables *t = s->tables;
-    return (t->deep[feature] ? t->deep_table
-                             : t->wide_table)[s->schema->features[feature].table];
-}
-
 static void add_feature(struct unseen *u, size_t feature, const struct batch *b,
                         const float *const *rows)
 {
     const struct session *s = u->session;
     const struct schema_feature *f = &s->schema->features[feature];
     const struct model_tables *tables = s->tables;
-    size_t t = table_of(s, feature);
+    size_t t = model_tables_of(tables, s->schema, feature);
+    if (t == SIZE_MAX) return;
     const struct table_cfg cfg = model_tables_cfg(s->spec.settings, tables->name[t]);
     if (!can_tell(&cfg)) return;
     struct rng rng = row_init_rng(s->spec.settings->seed, tables->name[t]);
@@ -100,7 +93,7 @@ static const char *limit_of(const struct session *s, size_t feature)
 {
     const struct settings *settings = s->spec.settings;
     const struct table_cfg cfg =
-        model_tables_cfg(settings, s->tables->name[table_of(s, feature)]);
+        model_tables_cfg(settings, s->tables->name[model_tables_of(s->tables, s->schema, feature)]);
     if (cfg.evict.max_rows) return "evict.max_rows";
     if (settings->train.table_memory) return "train.table_memory";
     if (cfg.admit.min_count > 1) return "admit.min_count";

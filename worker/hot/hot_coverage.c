@@ -197,8 +197,7 @@ static enum status create(const struct session *s, struct hot_coverage **out, st
         const struct schema_feature *f = &schema->features[i];
         if (f->kind != FEATURE_ID) continue;
         c->features[f->place].name = f->name;
-        c->features[f->place].table =
-            s->tables->deep[i] ? s->tables->deep_table[f->table] : s->tables->wide_table[f->table];
+        c->features[f->place].table = model_tables_of(s->tables, schema, i);
     }
     for (size_t t = 0; t < c->n_tables; t++) c->tables[t].name = s->tables->name[t];
     return ST_OK;

@@ -46,6 +46,7 @@ static json_t *coverage_json(const struct hot_coverage *c)
 {
     json_t *features = json_object(), *tables = json_object();
     for (size_t i = 0; i < c->n_features; i++) {
+        if (c->features[i].table == SIZE_MAX) continue; /* no block reads it */
         json_t *o = share_json(&c->features[i]);
         json_object_set_new(o, "table", json_string(c->tables[c->features[i].table].name));
         json_object_set_new(features, c->features[i].name, o);
@@ -149,7 +150,8 @@ static void put_coverage(FILE *f, const struct hot_coverage *c)
     fputs("share of the training data's ids that have a loaded embedding", f);
     if (c->sampled) fprintf(f, ", in a sample of %llu examples", (unsigned long long)c->sampled);
     fputs(":\n", f);
-    for (size_t i = 0; i < c->n_features; i++) put_share(f, "feature", &c->features[i]);
+    for (size_t i = 0; i < c->n_features; i++)
+        if (c->features[i].table != SIZE_MAX) put_share(f, "feature", &c->features[i]);
     for (size_t i = 0; i < c->n_tables; i++) put_share(f, "table", &c->tables[i]);
 }
 

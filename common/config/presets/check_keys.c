@@ -1,8 +1,8 @@
 /* The keys that each model type needs, and those that it would ignore without a word. */
 #include "common/config/presets/presets.h"
 
-static enum status missing_part(const struct settings *s, const char *key, const char *example,
-                                struct error *err)
+static enum status missing_part(const struct settings *s, const char *key,
+                                const char *example, struct error *err)
 {
     bool is_default;
     struct origin at = config_origin(s, "model", &is_default);
@@ -22,17 +22,20 @@ static enum status check_own(const struct settings *s, struct error *err)
 {
     for (size_t k = 0; k < s->n_tasks; k++)
         if (!s->tasks[k].has_own)
-            return missing_part(s, "model.experts.own", "experts: {own: 2, shared: 2, layers: [64]}",
-                                err);
+            return missing_part(s, "model.experts.own",
+                                "experts: {own: 2, shared: 2, layers: [64]}", err);
     if (!s->model.has_expert_shared)
-        return missing_part(s, "model.experts.shared", "experts: {own: 2, shared: 2, layers: [64]}",
-                            err);
+        return missing_part(s, "model.experts.shared",
+                            "experts: {own: 2, shared: 2, layers: [64]}", err);
     for (size_t k = 0; k < s->n_tasks; k++) {
         if (s->tasks[k].own + s->model.expert_shared > 0) continue;
-        config_fail(err, s->tasks[k].at, "tasks.%s: the task has no experts, because its 'own' "
-                                         "and model.experts.shared are both 0", s->tasks[k].name);
-        return error_hint(err, ST_USAGE, "set model.experts.shared or model.experts.own to at "
-                                         "least 1");
+        config_fail(err, s->tasks[k].at,
+                    "tasks.%s: the task has no experts, because its 'own' "
+                    "and model.experts.shared are both 0",
+                    s->tasks[k].name);
+        return error_hint(err, ST_USAGE,
+                          "set model.experts.shared or model.experts.own to at "
+                          "least 1");
     }
     return ST_OK;
 }
@@ -55,7 +58,8 @@ static const char *apart(enum model_type type)
 static enum status check_balance(const struct settings *s, struct error *err)
 {
     const struct model_cfg *m = &s->model;
-    if (m->balance.kind != BALANCE_PCGRAD && m->balance.kind != BALANCE_MGDA) return ST_OK;
+    if (m->balance.kind != BALANCE_PCGRAD && m->balance.kind != BALANCE_MGDA)
+        return ST_OK;
     bool meet = false;
     switch (m->type) {
     case MODEL_SHARE_BOTTOM:
@@ -74,13 +78,15 @@ static enum status check_balance(const struct settings *s, struct error *err)
     }
     if (meet || s->n_tasks == 1) return ST_OK;
     bool is_default;
-    config_fail(err, config_origin(s, "model.balance", &is_default),
-                "model.balance: %s needs one layer at which the gradients of all tasks meet, but "
-                "in this %s model %s",
-                m->balance.kind == BALANCE_MGDA ? "mgda" : "pcgrad",
-                model_type_name(m->type), apart(m->type));
-    return error_hint(err, ST_USAGE, "use fixed, uncertainty or dwa, which work with every "
-                                     "model, or a type with shared experts, such as mmoe");
+    config_fail(
+        err, config_origin(s, "model.balance", &is_default),
+        "model.balance: %s needs one layer at which the gradients of all tasks meet, but "
+        "in this %s model %s",
+        m->balance.kind == BALANCE_MGDA ? "mgda" : "pcgrad", model_type_name(m->type),
+        apart(m->type));
+    return error_hint(err, ST_USAGE,
+                      "use fixed, uncertainty or dwa, which work with every "
+                      "model, or a type with shared experts, such as mmoe");
 }
 
 /* Experts that are their input are all equal, and so is every mixture of them. */
@@ -88,9 +94,12 @@ static enum status empty_expert(const struct settings *s, struct error *err)
 {
     bool is_default;
     struct origin at = config_origin(s, "model.experts.layers", &is_default);
-    config_fail(err, at, "model.experts.layers: the list is empty, but an expert needs at least "
-                         "one layer");
-    return error_hint(err, ST_USAGE, "for example experts: {layers: [64]}; for a model without experts use type share_bottom");
+    config_fail(err, at,
+                "model.experts.layers: the list is empty, but an expert needs at least "
+                "one layer");
+    return error_hint(err, ST_USAGE,
+                      "for example experts: {layers: [64]}; for a model without experts "
+                      "use type share_bottom");
 }
 
 /* What aitm hands on is as wide as what the next step's tower makes of it. */
@@ -100,7 +109,9 @@ static enum status check_widths(const struct settings *s, struct error *err)
     for (size_t k = 0; k < s->n_tasks; k++) {
         const struct task_cfg *t = &s->tasks[k];
         if (t->tower.layers.n) continue;
-        config_fail(err, t->at, "tasks.%s: model type aitm needs at least one layer in each tower", t->name);
+        config_fail(err, t->at,
+                    "tasks.%s: model type aitm needs at least one layer in each tower",
+                    t->name);
         return error_hint(err, ST_USAGE, "for example towers: {layers: [64, 32]}");
     }
     for (size_t i = 0; i < s->model.steps.n; i++) {
@@ -108,10 +119,13 @@ static enum status check_widths(const struct settings *s, struct error *err)
         size_t last = t->tower.layers.v[t->tower.layers.n - 1];
         if (i == 0) width = last;
         if (last == width) continue;
-        config_fail(err, t->at, "tasks.%s: its tower ends with %zu units, but the tower of the "
-                                "funnel's first task ends with %zu", t->name, last, width);
-        return error_hint(err, ST_USAGE, "in aitm, the last layers of the funnel's towers must "
-                                         "have the same width");
+        config_fail(err, t->at,
+                    "tasks.%s: its tower ends with %zu units, but the tower of the "
+                    "funnel's first task ends with %zu",
+                    t->name, last, width);
+        return error_hint(err, ST_USAGE,
+                          "in aitm, the last layers of the funnel's towers must "
+                          "have the same width");
     }
     return ST_OK;
 }
@@ -120,14 +134,16 @@ static enum status check_widths(const struct settings *s, struct error *err)
 static enum status check_outputs(const struct settings *s, struct error *err)
 {
     if (!s->model.n_blocks)
-        return missing_part(s, "model.blocks", "blocks: [{name: x, mlp: {layers: [64]}, of: \"*\"}]",
-                            err);
+        return missing_part(s, "model.blocks",
+                            "blocks: [{name: x, mlp: {layers: [64]}, of: \"*\"}]", err);
     for (size_t k = 0; k < s->n_tasks; k++) {
         const struct task_cfg *t = &s->tasks[k];
         if (t->output.n || t->tower.given || t->tower.of.n) continue;
-        config_fail(err, t->at, "tasks.%s: the task has neither an output nor a tower", t->name);
-        return error_hint(err, ST_USAGE, "set model.output to the block that is its logit, or add "
-                                         "model.towers: {layers: [32]}");
+        config_fail(err, t->at, "tasks.%s: the task has neither an output nor a tower",
+                    t->name);
+        return error_hint(err, ST_USAGE,
+                          "set model.output to the block that is its logit, or add "
+                          "model.towers: {layers: [32]}");
     }
     return ST_OK;
 }
@@ -144,15 +160,17 @@ static enum status check_keys(struct settings *s, struct error *err)
     if ((type & bottom) && !m->bottom.given)
         return missing_part(s, "model.bottom.layers", "bottom: {layers: [128]}", err);
     if (m->type == MODEL_WIDE_DEEP && !m->wide_features.n)
-        return missing_part(s, "model.wide.features", "wide: {features: [user_id, video_id]}",
-                            err);
+        return missing_part(s, "model.wide.features",
+                            "wide: {features: [user_id, video_id]}", err);
     if ((type & one_pool) && !m->expert_count)
-        return missing_part(s, "model.experts.count", "experts: {count: 8, layers: [64]}", err);
+        return missing_part(s, "model.experts.count", "experts: {count: 8, layers: [64]}",
+                            err);
     if (type & own) TRY(check_own(s, err));
     if ((type & (one_pool | own)) && !m->experts.given)
         return missing_part(s, "model.experts.layers", "experts: {layers: [64]}", err);
     if ((type & (one_pool | own)) && !m->experts.layers.n) return empty_expert(s, err);
-    if (type & (one_pool | own | funnels | FOR(MODEL_SHARE_BOTTOM))) TRY(check_towers(s, err));
+    if (type & (one_pool | own | funnels | FOR(MODEL_SHARE_BOTTOM)))
+        TRY(check_towers(s, err));
     if ((type & funnels) && !m->funnel.n)
         return missing_part(s, "model.funnel", "funnel: [click, buy]", err);
     if (m->type == MODEL_AITM) TRY(check_widths(s, err));
@@ -163,21 +181,25 @@ static enum status check_keys(struct settings *s, struct error *err)
 
 /* ---- keys without effect ---- */
 
-static enum status warn(struct settings *s, const char *path, const char *reason, struct error *err)
+static enum status warn(struct settings *s, const char *path, const char *reason,
+                        struct error *err)
 {
     bool is_default;
-    return config_warn(s, err, config_origin(s, path, &is_default), "%s has no effect %s", path,
-                       reason);
+    return config_warn(s, err, config_origin(s, path, &is_default), "%s has no effect %s",
+                       path, reason);
 }
 
 /* These keys add a part to the model, unlike the sizes that a file keeps for other types. */
 static enum status check_parts(struct settings *s, struct error *err)
 {
     struct model_cfg *m = &s->model;
-    const char *reason = arena_printf(s->arena, "with model type %s", model_type_name(m->type));
+    const char *reason =
+        arena_printf(s->arena, "with model type %s", model_type_name(m->type));
     if (!reason) return config_no_memory(err);
-    const struct option *cross = option_find(option_find(&option_root, "model")->group, "cross");
-    if (m->cross_layers && !preset_uses(m, cross)) TRY(warn(s, "model.cross.layers", reason, err));
+    const struct option *cross =
+        option_find(option_find(&option_root, "model")->group, "cross");
+    if (m->cross_layers && !preset_uses(m, cross))
+        TRY(warn(s, "model.cross.layers", reason, err));
     if (m->cross_rank && !m->cross_layers && m->type != MODEL_LR)
         TRY(warn(s, "model.cross.rank", "without model.cross.layers", err));
     if (m->n_blocks && !preset_reads_blocks(m, s->tasks, s->n_tasks))
@@ -189,11 +211,13 @@ static enum status check_parts(struct settings *s, struct error *err)
 
 /* ---- lists of features ---- */
 
-enum status preset_check_features(const struct settings *s, const struct preset_features *features,
+enum status preset_check_features(const struct settings *s,
+                                  const struct preset_features *features,
                                   struct error *err)
 {
     if (s->model.type == MODEL_WIDE_DEEP) return preset_check_wide(s, features, err);
-    if (s->model.type == MODEL_TWO_TOWER) return preset_check_side_features(s, features, err);
+    if (s->model.type == MODEL_TWO_TOWER)
+        return preset_check_side_features(s, features, err);
     return ST_OK;
 }
 

@@ -8,7 +8,8 @@ static enum status match(struct arena *a, const struct list_cfg *list,
                          const struct preset_features *f, bool **out, struct error *err)
 {
     *out = arena_take(a, f->n + 1, sizeof **out);
-    return *out ? name_match_each(list, f->names, f->n, *out, err) : config_no_memory(err);
+    return *out ? name_match_each(list, f->names, f->n, *out, err)
+                : config_no_memory(err);
 }
 
 enum status preset_wide_only(struct arena *a, const struct model_cfg *model,
@@ -19,7 +20,8 @@ enum status preset_wide_only(struct arena *a, const struct model_cfg *model,
     TRY(match(a, &model->wide_features, features, &wide, err));
     TRY(match(a, &model->wide_only, features, only, err));
     for (size_t i = 0; i < features->n; i++)
-        (*only)[i] = wide[i] && (model->has_wide_only ? (*only)[i] : features->is_cross[i]);
+        (*only)[i] =
+            wide[i] && (model->has_wide_only ? (*only)[i] : features->is_cross[i]);
     return ST_OK;
 }
 
@@ -28,7 +30,8 @@ static enum status check_names(struct arena *a, const struct model_cfg *m,
 {
     struct name_list names = {0};
     bool *wide;
-    TRY(name_match_all_known(&m->wide_features, "model.wide.features", f->names, f->n, err));
+    TRY(name_match_all_known(&m->wide_features, "model.wide.features", f->names, f->n,
+                             err));
     TRY(match(a, &m->wide_features, f, &wide, err));
     for (size_t i = 0; i < f->n; i++)
         if (wide[i]) TRY(names_add(a, &names, f->names[i], err));
@@ -36,13 +39,14 @@ static enum status check_names(struct arena *a, const struct model_cfg *m,
 }
 
 /* A list that the deep part pools by attention needs the embedding of its target. */
-static enum status check_target(const struct preset_features *f, const bool *only, size_t list,
-                                struct error *err)
+static enum status check_target(const struct preset_features *f, const bool *only,
+                                size_t list, struct error *err)
 {
     for (size_t i = 0; i < f->n; i++) {
         if (!only[i] || strcmp(f->names[i], f->targets[list]) != 0) continue;
         error_set(err, ST_USAGE,
-                  "model.wide.only: feature %s is used only by the wide part, but the attention "
+                  "model.wide.only: feature %s is used only by the wide part, but the "
+                  "attention "
                   "pooling of %s needs it as its target",
                   f->names[i], f->names[list]);
         return error_hint(err, ST_USAGE, "remove the feature from model.wide.only");
@@ -60,13 +64,14 @@ static enum status check_deep_part(struct arena *a, const struct model_cfg *m,
         has_input |= !only[i];
     }
     if (has_input) return ST_OK;
-    error_set(err, ST_USAGE, "model.wide.only lists every feature, so the deep part has no input");
+    error_set(err, ST_USAGE,
+              "model.wide.only lists every feature, so the deep part has no input");
     return error_hint(err, ST_USAGE,
                       "remove some features from model.wide.only, or set model.type=lr");
 }
 
-enum status preset_check_wide(const struct settings *s, const struct preset_features *features,
-                              struct error *err)
+enum status preset_check_wide(const struct settings *s,
+                              const struct preset_features *features, struct error *err)
 {
     struct arena a = {0};
     enum status st = check_names(&a, &s->model, features, err);

@@ -54,7 +54,8 @@ static struct list_cfg names(const struct writer *w, const char *const *words)
 static enum status without_repeats(const struct writer *w, const struct list_cfg *list,
                                    struct list_cfg *out)
 {
-    *out = (struct list_cfg){arena_take(w->arena, list->n + 1, sizeof *out->v), 0, list->at};
+    *out =
+        (struct list_cfg){arena_take(w->arena, list->n + 1, sizeof *out->v), 0, list->at};
     struct text_set seen = {0};
     bool ok = out->v != NULL;
     for (size_t i = 0; ok && i < list->n; i++) {
@@ -73,7 +74,8 @@ static const char *real(const struct writer *w, double x)
 }
 
 /* The options of a stack of layers, followed by `rest`. Defaults are left out. */
-static const char *stack(const struct writer *w, const struct mlp_cfg *mlp, const char *rest)
+static const char *stack(const struct writer *w, const struct mlp_cfg *mlp,
+                         const char *rest)
 {
     struct buffer b = {0};
     buffer_puts(&b, "layers: [");
@@ -114,14 +116,15 @@ static enum status add_to(const struct writer *w, struct entry e, const char *ta
     struct node *options;
     TRY(arena_status(w->arena, "the model's blocks", w->err));
     TRY(flow_parse(w->arena, text, strlen(text), w->at.file, &options, w->err));
-    return push(w, (struct block_cfg){.name = e.name,
-                                      .kind = {e.kind, options, w->at},
-                                      .of = e.of,
-                                      .except = e.except,
-                                      .tasks = task ? NAMES(w, task) : (struct list_cfg){0},
-                                      .for_all_tasks = e.for_tasks && !task,
-                                      .count = e.count,
-                                      .at = e.of.at});
+    return push(w,
+                (struct block_cfg){.name = e.name,
+                                   .kind = {e.kind, options, w->at},
+                                   .of = e.of,
+                                   .except = e.except,
+                                   .tasks = task ? NAMES(w, task) : (struct list_cfg){0},
+                                   .for_all_tasks = e.for_tasks && !task,
+                                   .count = e.count,
+                                   .at = e.of.at});
 }
 
 static enum status add(const struct writer *w, struct entry e)
@@ -131,7 +134,8 @@ static enum status add(const struct writer *w, struct entry e)
 
 static bool is_same(const struct entry *a, const struct entry *b)
 {
-    if (a->is_absent != b->is_absent || a->count != b->count || a->of.n != b->of.n) return false;
+    if (a->is_absent != b->is_absent || a->count != b->count || a->of.n != b->of.n)
+        return false;
     for (size_t i = 0; i < a->of.n; i++)
         if (strcmp(a->of.v[i], b->of.v[i]) != 0) return false;
     return strcmp(a->options, b->options) == 0;
@@ -164,13 +168,15 @@ static enum status set_outputs(const struct writer *w, struct list_cfg output)
 /* ---- parts that several types have ---- */
 
 /* The features side by side, with the cross layers over them. *x names the result. */
-static enum status add_input(const struct writer *w, struct list_cfg except, const char **x)
+static enum status add_input(const struct writer *w, struct list_cfg except,
+                             const char **x)
 {
     const struct model_cfg *m = w->model;
     *x = m->cross_layers ? "cross" : "input";
     TRY(add(w, (struct entry){"input", "concat", .of = NAMES(w, "*"), .except = except}));
     if (!m->cross_layers) return ST_OK;
-    const char *options = TEXT(w, "layers: %zu, rank: %zu", m->cross_layers, m->cross_rank);
+    const char *options =
+        TEXT(w, "layers: %zu, rank: %zu", m->cross_layers, m->cross_rank);
     return add(w, (struct entry){"cross", "cross", options, .of = NAMES(w, "input")});
 }
 
@@ -181,7 +187,8 @@ static enum status add_bottom(const struct writer *w, const char **x)
     TRY(add_input(w, (struct list_cfg){0}, x));
     if (!mlp->layers.n && !mlp->of.n) return ST_OK;
     struct entry bottom = {"bottom", "concat", .of = inputs_of(w, mlp, *x)};
-    if (mlp->layers.n) bottom = (struct entry){"bottom", "mlp", stack(w, mlp, NULL), .of = bottom.of};
+    if (mlp->layers.n)
+        bottom = (struct entry){"bottom", "mlp", stack(w, mlp, NULL), .of = bottom.of};
     *x = "bottom";
     return add(w, bottom);
 }
@@ -205,8 +212,8 @@ static enum status add_dnn(const struct writer *w, struct list_cfg except)
     const struct mlp_cfg *mlp = &w->model->bottom;
     const char *x;
     TRY(add_input(w, except, &x));
-    return add(w, (struct entry){"dnn", "mlp", stack(w, mlp, "out: 1"), inputs_of(w, mlp, x),
-                                 .for_tasks = true});
+    return add(w, (struct entry){"dnn", "mlp", stack(w, mlp, "out: 1"),
+                                 inputs_of(w, mlp, x), .for_tasks = true});
 }
 
 static enum status add_wide(const struct writer *w, struct list_cfg features)
@@ -235,23 +242,27 @@ static const char *gate_options(const struct writer *w, const struct mlp_cfg *ml
                                 const struct level *l, bool with_own)
 {
     const char *own = with_own ? TEXT(w, "\"expert/level%zu\"", l->index) : "";
-    const char *shared = l->n_shared ? TEXT(w, "\"expert/level%zu/shared\"", l->index) : "";
-    return stack(w, mlp, TEXT(w, "experts: [%s%s%s]", own, *own && *shared ? ", " : "", shared));
+    const char *shared =
+        l->n_shared ? TEXT(w, "\"expert/level%zu/shared\"", l->index) : "";
+    return stack(w, mlp,
+                 TEXT(w, "experts: [%s%s%s]", own, *own && *shared ? ", " : "", shared));
 }
 
-static struct entry experts(const struct writer *w, const struct level *l, const char *name,
-                            const char *input, size_t count)
+static struct entry experts(const struct writer *w, const struct level *l,
+                            const char *name, const char *input, size_t count)
 {
     const struct mlp_cfg *mlp = &w->model->experts;
     struct list_cfg of = l->index == 0 ? inputs_of(w, mlp, input) : NAMES(w, input);
-    return (struct entry){name, "mlp", stack(w, mlp, NULL), of, .count = count, .is_absent = !count};
+    return (struct entry){name, "mlp",          stack(w, mlp, NULL),
+                          of,   .count = count, .is_absent = !count};
 }
 
 /* Afterwards the level's inputs name its outputs. */
 static enum status add_level(const struct writer *w, struct level *l)
 {
     const char *expert = TEXT(w, "expert/level%zu", l->index);
-    const char *gate = TEXT(w, "gate/level%zu", l->index), *shared_gate = TEXT(w, "%s/shared", gate);
+    const char *gate = TEXT(w, "gate/level%zu", l->index),
+               *shared_gate = TEXT(w, "%s/shared", gate);
     struct entry *own, *gates;
     bool any_own = false;
     TRY(take_each(w, &own));
@@ -259,18 +270,21 @@ static enum status add_level(const struct writer *w, struct level *l)
     for (size_t k = 0; k < w->n_tasks; k++) {
         const struct mlp_cfg *mlp = &w->tasks[k].gate;
         own[k] = experts(w, l, expert, l->task_input, l->has_own ? w->tasks[k].own : 0);
-        gates[k] = (struct entry){gate, "mixture", gate_options(w, mlp, l, own[k].count > 0),
-                                  inputs_of(w, mlp, l->task_input), .is_absent = !l->task_gates};
+        gates[k] =
+            (struct entry){gate, "mixture", gate_options(w, mlp, l, own[k].count > 0),
+                           inputs_of(w, mlp, l->task_input), .is_absent = !l->task_gates};
         any_own |= own[k].count > 0;
     }
     TRY(add_each(w, own));
     if (l->n_shared)
-        TRY(add(w, experts(w, l, TEXT(w, "%s/shared", expert), l->shared_input, l->n_shared)));
+        TRY(add(w, experts(w, l, TEXT(w, "%s/shared", expert), l->shared_input,
+                           l->n_shared)));
     TRY(add_each(w, gates));
     const struct mlp_cfg *mlp = &w->model->gates;
     if (l->shared_gate)
-        TRY(add(w, (struct entry){shared_gate, "mixture", gate_options(w, mlp, l, any_own),
-                                  .of = inputs_of(w, mlp, l->shared_input)}));
+        TRY(add(w,
+                (struct entry){shared_gate, "mixture", gate_options(w, mlp, l, any_own),
+                               .of = inputs_of(w, mlp, l->shared_input)}));
     l->task_input = l->task_gates ? gate : shared_gate;
     l->shared_input = shared_gate;
     return ST_OK;
@@ -313,7 +327,8 @@ static enum status define_dnn(const struct writer *w)
 static enum status define_wide_deep(const struct writer *w)
 {
     const struct preset_features *f = w->features;
-    struct list_cfg wide, except = {arena_take(w->arena, f->n + 1, sizeof *except.v), 0, w->at};
+    struct list_cfg wide,
+        except = {arena_take(w->arena, f->n + 1, sizeof *except.v), 0, w->at};
     bool *only;
     if (!except.v) return config_no_memory(w->err);
     TRY(preset_wide_only(w->arena, w->model, f, &only, w->err));
@@ -349,13 +364,15 @@ static enum status define_omoe(const struct writer *w)
 
 static enum status define_mmoe(const struct writer *w)
 {
-    return add_levels(w, (struct level){.n_shared = w->model->expert_count, .task_gates = true}, 1);
+    return add_levels(
+        w, (struct level){.n_shared = w->model->expert_count, .task_gates = true}, 1);
 }
 
 /* Tang et al. 2020 (PLE), sec. 4.1 to 4.3. CGC is the case of one level. */
 static enum status add_extraction(const struct writer *w, size_t n_levels)
 {
-    struct level l = {.n_shared = w->model->expert_shared, .has_own = true, .task_gates = true};
+    struct level l = {
+        .n_shared = w->model->expert_shared, .has_own = true, .task_gates = true};
     return add_levels(w, l, n_levels);
 }
 
@@ -370,21 +387,23 @@ static enum status define_ple(const struct writer *w)
 }
 
 /* Tasks share the hidden layers of a side, and each has its own last layer. */
-static enum status add_side(const struct writer *w, const char *name, const struct side_cfg *side)
+static enum status add_side(const struct writer *w, const char *name,
+                            const struct side_cfg *side)
 {
     const struct model_cfg *m = w->model;
     const char *x = TEXT(w, "input/%s", name);
     if (m->cross_layers) {
         const char *cross = TEXT(w, "cross/%s", name);
-        const char *options =
-            TEXT(w, "layers: %zu, rank: %zu, prefix: cross", m->cross_layers, m->cross_rank);
+        const char *options = TEXT(w, "layers: %zu, rank: %zu, prefix: cross",
+                                   m->cross_layers, m->cross_rank);
         TRY(add(w, (struct entry){cross, "cross", options, .of = NAMES(w, x)}));
         x = cross;
     }
     struct mlp_cfg hidden = side->mlp;
     size_t width = hidden.layers.n ? hidden.layers.v[--hidden.layers.n] : 0;
     if (hidden.layers.n) {
-        TRY(add(w, (struct entry){name, "mlp", stack(w, &hidden, NULL), .of = NAMES(w, x)}));
+        TRY(add(w,
+                (struct entry){name, "mlp", stack(w, &hidden, NULL), .of = NAMES(w, x)}));
         x = name;
     }
     return add(w, (struct entry){name, "mlp", TEXT(w, "out: %zu", width), NAMES(w, x),
@@ -402,7 +421,8 @@ static enum status define_two_tower(const struct writer *w)
     TRY(add(w, (struct entry){"input/item", "concat", .of = item}));
     TRY(add_side(w, "user", &m->user));
     TRY(add_side(w, "item", &m->item));
-    TRY(add(w, (struct entry){"match", "match", TEXT(w, "temperature: %s", real(w, m->temperature)),
+    TRY(add(w, (struct entry){"match", "match",
+                              TEXT(w, "temperature: %s", real(w, m->temperature)),
                               NAMES(w, "user", "item"), .for_tasks = true}));
     return set_outputs(w, NAMES(w, "match"));
 }
@@ -411,7 +431,8 @@ static enum status define_two_tower(const struct writer *w)
 static enum status define_esmm(const struct writer *w)
 {
     TRY(define_share_bottom(w));
-    TRY(add(w, (struct entry){"joint", "joint", .of = NAMES(w, "tower"), .for_tasks = true}));
+    TRY(add(
+        w, (struct entry){"joint", "joint", .of = NAMES(w, "tower"), .for_tasks = true}));
     return set_outputs(w, NAMES(w, "joint"));
 }
 
@@ -423,8 +444,10 @@ static enum status define_aitm(const struct writer *w)
                                    w->model->aitm_stop_gradient ? "true" : "false");
     TRY(add_bottom(w, &x));
     TRY(add_towers(w, x, NULL));
-    TRY(add(w, (struct entry){"transfer", "transfer", options, NAMES(w, "tower"), .for_tasks = true}));
-    TRY(add(w, (struct entry){"head", "mlp", "out: 1", NAMES(w, "transfer"), .for_tasks = true}));
+    TRY(add(w, (struct entry){"transfer", "transfer", options, NAMES(w, "tower"),
+                              .for_tasks = true}));
+    TRY(add(w, (struct entry){"head", "mlp", "out: 1", NAMES(w, "transfer"),
+                              .for_tasks = true}));
     return set_outputs(w, NAMES(w, "head"));
 }
 
@@ -457,7 +480,8 @@ bool preset_reads_blocks(const struct model_cfg *model, const struct task_cfg *t
                          size_t n_tasks)
 {
     bool has_of = model->bottom.of.n || model->experts.of.n || model->gates.of.n;
-    for (size_t k = 0; k < n_tasks; k++) has_of |= tasks[k].tower.of.n || tasks[k].gate.of.n;
+    for (size_t k = 0; k < n_tasks; k++)
+        has_of |= tasks[k].tower.of.n || tasks[k].gate.of.n;
     return model->type == MODEL_BLOCKS || has_of;
 }
 

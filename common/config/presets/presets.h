@@ -30,8 +30,8 @@ enum status preset_define(struct arena *a, const struct model_cfg *model,
                           struct error *err) MUST_USE;
 
 /* Appends a definition as YAML that gives the same model (print/print.c). */
-void definition_print(const struct definition *d, const struct task_cfg *tasks, size_t n_tasks,
-                      struct buffer *out);
+void definition_print(const struct definition *d, const struct task_cfg *tasks,
+                      size_t n_tasks, struct buffer *out);
 
 /* Whether the model reads model.blocks: as its type, or through the `of` of one of its parts. */
 bool preset_reads_blocks(const struct model_cfg *model, const struct task_cfg *tasks,
@@ -45,7 +45,8 @@ bool preset_lacks_embeddings(const struct model_cfg *model);
 enum status preset_check(struct settings *s, struct error *err) MUST_USE;
 /* The rules for the type's lists of features. preset_check() has applied them unless `features`
  * has patterns, which only the data's columns expand. */
-enum status preset_check_features(const struct settings *s, const struct preset_features *features,
+enum status preset_check_features(const struct settings *s,
+                                  const struct preset_features *features,
                                   struct error *err) MUST_USE;
 
 /* ---- inside this folder ---- */
@@ -54,7 +55,8 @@ enum status preset_check_features(const struct settings *s, const struct preset_
 enum status preset_wide_only(struct arena *a, const struct model_cfg *model,
                              const struct preset_features *features, bool **only,
                              struct error *err) MUST_USE;
-enum status preset_check_wide(const struct settings *s, const struct preset_features *features,
+enum status preset_check_wide(const struct settings *s,
+                              const struct preset_features *features,
                               struct error *err) MUST_USE;
 /* check_sides.c: both sides of two_tower are there, with vectors of one width. */
 enum status preset_check_sides(struct settings *s, struct error *err) MUST_USE;

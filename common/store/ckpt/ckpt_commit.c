@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <sys/stat.h>
@@ -176,7 +177,8 @@ static enum status add_tensor(void *arg, const char *name, struct error *err)
     }
     struct manifest_tensor *t = &m->tensors[m->n_tensors];
     TRY(h5_describe(l->file, name, &type, &t->rows, &t->cols, err));
-    t->name = arena_strdup(m->arena, name + strlen("tensor/"));
+    const char *own = name + strlen("tensor/");
+    t->name = arena_strndup(m->arena, own, ckpt_tensor_name_length(own));
     if (!t->name) return mem_error(err, name, strlen(name));
     m->n_tensors++;
     return ST_OK;
@@ -207,6 +209,11 @@ static enum status add_slot(void *arg, const char *name, struct error *err)
     return ST_OK;
 }
 
+static int by_tensor_name(const void *a, const void *b)
+{
+    return strcmp(((const struct manifest_tensor *)a)->name, ((const struct manifest_tensor *)b)->name);
+}
+
 static enum status list_tensors(const char *temp, struct manifest *m, struct error *err)
 {
     enum { MOST_SLOTS = 8 };
@@ -218,6 +225,7 @@ static enum status list_tensors(const char *temp, struct manifest *m, struct err
     if (!m->slots) return mem_error(err, path, MOST_SLOTS);
     TRY(h5_open(path, &tensors.file, err));
     enum status st = h5_visit(tensors.file, "tensor", add_tensor, &tensors, err);
+    if (st == ST_OK && m->n_tensors) qsort(m->tensors, m->n_tensors, sizeof *m->tensors, by_tensor_name);
     if (st == ST_OK) st = h5_visit(tensors.file, "slot", add_slot, &slots, err);
     enum status closed = h5_close(tensors.file, st == ST_OK ? err : NULL);
     return st != ST_OK ? st : closed;

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/containers/sets.h"
+
 static size_t width_of(const struct named_array *a)
 {
     return a->cols ? a->cols : 1;
@@ -43,34 +45,57 @@ static enum status write_array(struct h5 *f, const char *name,
     return h5_write(f, name, a->type, a->rows, a->cols, a->data, err);
 }
 
-static enum status write_tensor(struct h5 *f, const char *group,
+size_t ckpt_tensor_name_length(const char *dataset)
+{
+    size_t n = strlen(dataset), ending = strlen(CKPT_IN_GROUP);
+    return n > ending && !strcmp(dataset + n - ending, CKPT_IN_GROUP) ? n - ending : n;
+}
+
+/* Everything that stands in front of a '/' in the name of a tensor. */
+static enum status find_groups(const struct named_array *tensors, size_t n,
+                               struct text_set *groups, struct error *err)
+{
+    for (size_t i = 0; i < n; i++) {
+        const char *name = tensors[i].name;
+        for (const char *end = strchr(name, '/'); end; end = strchr(end + 1, '/'))
+            if (text_set_add(groups, (struct text){name, (size_t)(end - name)}) == SET_NONE)
+                return mem_error(err, "names of tensors", 0);
+    }
+    return ST_OK;
+}
+
+static enum status write_tensor(struct h5 *f, const char *group, const struct text_set *groups,
                                 const struct named_array *a, struct digest *digest,
                                 struct error *err)
 {
     char name[CKPT_NAME];
-    if ((size_t)snprintf(name, sizeof name, "%s/%s", group, a->name) >= sizeof name)
+    bool is_group = text_set_find(groups, (struct text){a->name, strlen(a->name)}) != SET_NONE;
+    size_t n = (size_t)snprintf(name, sizeof name, "%s/%s", group, a->name);
+    if (n + (is_group ? strlen(CKPT_IN_GROUP) : 0) >= sizeof name)
         return error_set(err, ST_CANTCREATE, "tensor %s: the name is too long", a->name);
     if (a->type != DTYPE_F32)
         return error_set(err, ST_INTERNAL, "tensor %s: the data type is not f32", a->name);
     TRY(check_finite(a, name, err));
     digest_tensor(digest, name, a->rows, a->cols, a->data, a->stride);
+    if (is_group) snprintf(name + n, sizeof name - n, "%s", CKPT_IN_GROUP);
     return write_array(f, name, a, err);
 }
 
 static enum status write_dense(struct h5 *f, const struct named_array *tensors, size_t n,
                                const struct ckpt_slot *slots, size_t n_slots,
-                               struct digest *digest, struct error *err)
+                               struct text_set *groups, struct digest *digest, struct error *err)
 {
     char group[CKPT_NAME];
+    TRY(find_groups(tensors, n, groups, err));
     TRY(ckpt_mark_file(f, "mtps-dense", err));
     for (size_t i = 0; i < n; i++)
-        TRY(write_tensor(f, "tensor", &tensors[i], digest, err));
+        TRY(write_tensor(f, "tensor", groups, &tensors[i], digest, err));
     for (size_t s = 0; s < n_slots; s++) {
         const char *name = slots[s].name;
         if ((size_t)snprintf(group, sizeof group, "slot/%s", name) >= sizeof group)
             return error_set(err, ST_CANTCREATE, "slot %s: the name is too long", name);
         for (size_t i = 0; i < slots[s].n; i++)
-            TRY(write_tensor(f, group, &slots[s].arrays[i], digest, err));
+            TRY(write_tensor(f, group, groups, &slots[s].arrays[i], digest, err));
     }
     return ST_OK;
 }
@@ -94,8 +119,9 @@ enum status ckpt_dense_write(const char *temp, const struct named_array *tensors
     *info = (struct ckpt_file_info){0};
     TRY(manifest_path(temp, "dense.h5", path, sizeof path, err));
     TRY(h5_create(path, &f, err));
-    enum status st =
-        write_dense(f, tensors, n, slots, n_slots, &info->digest, err);
+    struct text_set groups = {0};
+    enum status st = write_dense(f, tensors, n, slots, n_slots, &groups, &info->digest, err);
+    text_set_close(&groups);
     return close_and_seal(f, st, path, "dense.h5", info, err);
 }
 

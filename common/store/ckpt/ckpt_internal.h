@@ -61,6 +61,12 @@ void ckpt_digest_rows(struct digest *d, const struct ckpt_table *t, const struct
 /* The same of keys that the table has lost. */
 void ckpt_digest_removed(struct digest *d, const struct ckpt_table *t, const uint64_t *keys, size_t n);
 
+/* A name in an HDF5 file is either a dataset or a group. So if there is a tensor NAME/MORE, the
+ * dataset of the tensor NAME is NAME/.., and no tensor's own name has that part. */
+#define CKPT_IN_GROUP "/.."
+/* The length of a dataset's name without that ending. */
+size_t ckpt_tensor_name_length(const char *dataset);
+
 /* Index of the first value that is infinite or not a number, or n. */
 size_t ckpt_find_nonfinite(const float *v, size_t n);
 

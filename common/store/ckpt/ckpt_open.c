@@ -284,13 +284,19 @@ static enum status add_array(void *arg, const char *name, struct error *err)
     struct array_list *l = r->to;
     TRY(ARRAY_NEED(l->v, l->capacity, l->n + 1, name, err));
     struct named_array *a = &l->v[l->n];
-    *a = (struct named_array){.name =
-                                  arena_strdup(r->c->m.arena, name + strlen(r->prefix))};
+    const char *own = name + strlen(r->prefix);
+    size_t n = l == &r->c->state ? strlen(own) : ckpt_tensor_name_length(own);
+    *a = (struct named_array){.name = arena_strndup(r->c->m.arena, own, n)};
     if (!a->name) return mem_error(err, name, strlen(name));
     TRY(h5_read_any(r->file, name, &a->type, &a->rows, &a->cols, &a->data, err));
     a->stride = a->cols;
     l->n++;
     return ST_OK;
+}
+
+static int by_array_name(const void *a, const void *b)
+{
+    return strcmp(((const struct named_array *)a)->name, ((const struct named_array *)b)->name);
 }
 
 static enum status read_group(struct ckpt *c, struct h5 *f, const char *group,
@@ -300,6 +306,7 @@ static enum status read_group(struct ckpt *c, struct h5 *f, const char *group,
     struct array_reader r = {c, f, prefix, to};
     enum status st = h5_visit(f, group, add_array, &r, err);
     if (st != ST_OK) arrays_free(to);
+    if (st == ST_OK && to->n) qsort(to->v, to->n, sizeof *to->v, by_array_name);
     return st;
 }
 
@@ -368,7 +375,7 @@ static int by_name(const void *name, const void *array)
     return strcmp(name, ((const struct named_array *)array)->name);
 }
 
-/* h5_visit has listed them sorted. */
+/* read_group() has sorted them. */
 static const struct named_array *find(const struct array_list *l, const char *name)
 {
     return l->n ? bsearch(name, l->v, l->n, sizeof *l->v, by_name) : NULL;

@@ -40,6 +40,8 @@ for type in lr fm dnn wide_deep deepfm share_bottom omoe mmoe cgc ple two_tower 
 done
 pasted crossed_towers model.type=two_tower 'model.cross={layers: 1, rank: 2}'
 pasted own_inputs 'model.gates.of=[day]' 'tasks.like.tower.of=[gate/level0, price]'
+check "a tensor whose name begins that of another is stored and read" "$MTPS" ckpt verify runs/own_inputs
+check "  and scores" "$MTPS" eval --ckpt runs/own_inputs
 
 # ---- a model in blocks
 cat >graph.yaml <<'YAML'
@@ -80,6 +82,17 @@ expect_exit 0 "a comparison varies an option, with equal parameters" "$MTPS" com
     --vary 'model.blocks.x.of=["*"],[user, item]' --json
 # With 16 inputs, w hidden units make 17 w + 3 (8 w + 17) parameters, which is nearest to 843 at 19.
 check "  by scaling the block" grep -qE '"model.blocks.hidden.mlp.layers": ?\[ ?19' <(tr -d ' \n' <"$out")
+
+# ---- features that no block reads
+unread=(-c graph.yaml --set 'model.blocks.x.of=[user, price]')
+expect_exit 0 "a model need not read every feature" "$MTPS" train "${unread[@]}" --run-dir runs/unread
+check "  but says so" grep -q 'features.item: no block reads this feature, nor 3 more' "$err"
+expect_exit 0 "  and is exported" "$MTPS" export --ckpt runs/unread -o unread
+expect_exit 0 "  and scores" "$MTPS" predict --bundle unread --input eval.csv -o unread.csv
+expect_exit 0 "  and is exported to ONNX" "$MTPS" export --ckpt runs/unread -o unread-onnx --format onnx
+expect_exit 0 "  and starts another" "$MTPS" train "${unread[@]}" --run-dir runs/next --set hot_start.from=runs/unread
+expect_error 64 "calibration.by: no block reads the id feature 'item'" "  but is not calibrated by an id that it lacks" \
+    "$MTPS" train "${unread[@]}" --run-dir runs/by --set calibration.by=item --set data.valid.fraction=0.2
 
 # ---- the reference
 run "$MTPS" config explain model.blocks.hidden.mlp.out

@@ -49,6 +49,7 @@ static const char *const contexts[][3] = {
     {"model.type=wide_deep"},
     {"model.type=two_tower"},
     {"model.type=aitm", "model.funnel=[click, like]"},
+    {"model={blocks: [{name: x, mlp: {out: 1}, of: user}], output: x}"},
     {"features.f={kind: dense}"},
     {"features.f={kind: one_hot}"},
     {"features.f={kind: id}"},

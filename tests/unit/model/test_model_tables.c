@@ -139,7 +139,7 @@ static void test_vectors_have_one_length(void **state)
         expect_error(s, features, (const char *const[]){
                          deep ? "model.type=deepfm" : "model.type=fm",
                          "model.bottom.layers=[4]", "tables={user: {dim: 8}}", NULL},
-                     "feature item has dim 16 and feature user has dim 8", "tables.");
+                     "user has dim 8 and item has dim 16", "tables.");
     assert_non_null(strstr(s->err.text, "test.yaml:"));
 }
 
