@@ -11,13 +11,14 @@ mtps_library(model
     infer/infer.c infer/infer_ensemble.c infer/infer_project.c infer/infer_split.c infer/infer_split_plan.c
     layer1/layer1.c layer1/layer1_kernels_avx2.c layer1/layer1_kernels_avx512.c
     layer1/layer1_kernels_neon.c layer1/layer1_kernels_plain.c layer1/layer1_forms.c layer1/layer1_project.c
-    layers/attention.c layers/attention_train.c layers/dropout.c layers/gather.c layers/layers.c
+    layers/attention.c layers/attention_network.c layers/attention_train.c layers/dropout.c layers/gather.c layers/layers.c
     layers/matrix.c layers/mix.c layers/norm.c layers/row_grads.c layers/sums.c layers/weights.c
     metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_parts.c metrics/metric_rank.c
     metrics/metric_top.c metrics/progressive.c metrics/watch.c
     ops/op.c ops/own_ops.c
     plan/compile.c plan/flow.c plan/layout.c plan/nodes.c plan/outputs.c plan/schedule.c plan/sharing.c
     plan/tensors.c plan/values.c
+    sequence/heads.c sequence/sequence.c sequence/transformer.c
     train/balance.c train/bias_tower.c train/chunk_loss.c train/loss.c train/step.c train/surgery.c train/work.c
   PUBLIC mtps::base mtps::config_core mtps::math)
 # The meeting point of data and model: features and statistics -> a model.

@@ -1,6 +1,7 @@
 /* The memory of activations (chunk.h). */
 #include "model/chunk.h"
 
+#include "model/layers/carver.h"
 #include "model/layers/norm.h"
 
 static size_t most_experts(const struct net *net)
@@ -20,31 +21,23 @@ static size_t most_uses(const struct net *net)
     return n;
 }
 
-/* Hands out the next floats of a block; while that is NULL, it only counts them. */
-static float *carve(float *block, size_t *used, size_t n)
-{
-    size_t at = *used;
-    *used += net_round(n, 16);
-    return block != NULL ? block + at : NULL;
-}
-
 /* Returns the floats that the block needs. */
 static size_t place_buffers(const struct net *net, bool backward, float *block,
                             struct level_chunk *c)
 {
-    size_t used = 0;
+    struct carver carver = {.memory = block};
     for (size_t i = 0; i < net->n_buffers; i++) {
         size_t n = net->buffers[i].width * c->max;
-        if (i != NET_Y) c->act[i] = carve(block, &used, n);
-        if (net->buffers[i].pre) c->pre[i] = carve(block, &used, n);
-        if (i != NET_Y && backward) c->grad[i] = carve(block, &used, n);
+        if (i != NET_Y) c->act[i] = carve(&carver, n);
+        if (net->buffers[i].pre) c->pre[i] = carve(&carver, n);
+        if (i != NET_Y && backward) c->grad[i] = carve(&carver, n);
     }
     for (size_t i = 0; i < net->n_layers && backward; i++) {
         const struct net_layer *l = &net->layers[i];
         if (l->norm != NET_NONE)
-            c->norm[l->norm] = carve(block, &used, c->max * NORM_MEMORY(l->out));
+            c->norm[l->norm] = carve(&carver, c->max * NORM_MEMORY(l->out));
     }
-    return used;
+    return carver.used;
 }
 
 enum status level_chunk_create(const struct net *net, bool backward, size_t rows,
@@ -61,6 +54,7 @@ enum status level_chunk_create(const struct net *net, bool backward, size_t rows
     ARENA_ARRAY(&c->arena, c->norm, net->n_norms);
     ARENA_ARRAY(&c->arena, c->rows, most_experts(net));
     ARENA_ARRAY(&c->arena, c->uses, most_uses(net));
+    ARENA_ARRAY(&c->arena, c->scratch, net->scratch);
     if (rows > 0 && arena_status(&c->arena, "activations", err) == ST_OK) {
         size_t floats = place_buffers(net, backward, NULL, c);
         float *block;

@@ -21,6 +21,7 @@ struct level_chunk {
     float **norm;          /* [n_norms] memory of norm.h; NULL without a backward pass */
     struct mix_rows *rows; /* scratch: [most experts of a mix] */
     struct mix_use *uses;  /* scratch: [most uses of an expert] */
+    float *scratch;        /* [net.scratch] for ops */
     const struct weights *weights; /* the caller's packed weights; NULL: none */
     struct surgery *surgery;       /* the caller's, for pcgrad and mgda; NULL: none */
 };

@@ -56,10 +56,17 @@ struct net_gathered {
     bool stops; /* its embedding rows get no gradient from here */
 };
 
+/* Which items of a list a part holds, as a sequence (model/sequence/sequence.h). */
+struct net_items {
+    size_t max_len;    /* 0: the part holds pooled features */
+    bool newest_first; /* the list begins with its newest item */
+};
+
 struct net_part {
     size_t buf;
     const struct net_gathered *inputs;
     size_t n_inputs;
+    struct net_items items; /* of its only input */
 };
 
 /* What an activation's derivative reads besides its output: `pre` keeps it. Dropout changes
@@ -171,6 +178,7 @@ struct net {
     struct net_columns *cleared; /* gradients that are set to 0 before the way back */
     size_t n_parts, n_matrices, n_cleared;
     size_t n_buffers, n_layers, n_units, n_blocks, n_mixes, n_experts, n_ops, n_levels;
+    size_t scratch;   /* floats of op_scratch() */
     size_t n_norms;   /* layers with a norm */
     bool dropout;     /* some layer has it */
     size_t n_params;
@@ -195,13 +203,19 @@ struct net {
     } bias;
 };
 
+/* The network that weighs an item of `dim` floats for a target: attention.h. */
+struct attention_mlp {
+    size_t dim;
+    enum activation activation;
+    struct net_layer *layers; /* in, out and places of parameters */
+    size_t n_layers;
+};
+
 /* A list pooled by attention: attention.h. */
 struct attention {
     const char *name;
     struct model_input list, target; /* as the specification has them */
-    enum activation activation;
-    struct net_layer *layers; /* in, out and places of parameters */
-    size_t n_layers;
+    struct attention_mlp mlp;
 };
 
 struct model {

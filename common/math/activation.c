@@ -1,5 +1,6 @@
 /* exp and what is made of it: the activations of vec.h and softmax. Products and
  * sums stand apart (no fused ones), so every instruction set gives the same bits. */
+#include <assert.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -11,23 +12,20 @@
 /* 2^n, -126 <= n <= 127. */
 ALWAYS_INLINE float power_of_two(int32_t n)
 {
-    uint32_t bits = (uint32_t)(n + 127) << 23;
+    uint32_t bits = ((uint32_t)n + 127) << 23;
     float x;
     memcpy(&x, &bits, sizeof x);
     return x;
 }
 
-/* x = k ln 2 + r, |r| <= ln 2 / 2; e^r by its Taylor series, whose 8th term is below
- * 2^-27. 2^k in two factors: k = 128 is beyond one float, and a result below 2^-126
- * must be rounded once. The bounds are where e^x is surely inf and surely 0. */
-ALWAYS_INLINE float exp_of(float x)
+/* Gives e^r and k for x = k ln 2 + r, |r| <= ln 2 / 2. It sums the Taylor series, whose 8th term
+ * is below 2^-27. */
+ALWAYS_INLINE float exp_reduced(float x, int32_t *exponent)
 {
-    x = x > 89.0f ? 89.0f : x;
-    x = x < -104.5f ? -104.5f : x;
     float k = x * 1.44269504f + 12582912.0f; /* 1.5 * 2^23: rounds to an integer */
     uint32_t bits;
     memcpy(&bits, &k, sizeof bits);
-    int32_t n = (int32_t)(bits - UINT32_C(0x4b400000)), half = n >> 1;
+    *exponent = (int32_t)(bits - UINT32_C(0x4b400000));
     k -= 12582912.0f;
     float r = (x - k * 0.693145752f) - k * 1.42860677e-6f;
     float p = 1.98412698e-4f;
@@ -36,7 +34,18 @@ ALWAYS_INLINE float exp_of(float x)
     p = p * r + 4.16666667e-2f;
     p = p * r + 0.166666667f;
     p = p * r + 0.5f;
-    p = 1.0f + (r + r * r * p);
+    return 1.0f + (r + r * r * p);
+}
+
+/* 2^k in two factors: k = 128 is beyond one float, and a result below 2^-126
+ * must be rounded once. The bounds are where e^x is surely inf and surely 0. */
+ALWAYS_INLINE float exp_of(float x)
+{
+    x = x > 89.0f ? 89.0f : x;
+    x = x < -104.5f ? -104.5f : x;
+    int32_t n;
+    float p = exp_reduced(x, &n);
+    int32_t half = n >> 1;
     return p * power_of_two(half) * power_of_two(n - half);
 }
 
@@ -217,4 +226,41 @@ VECTOR_CLONES void vec_softmax_rows(size_t rows, size_t n, float *x, size_t ld)
     size_t i = 0;
     for (; i + SIDE <= rows && n <= SHORT; i += SIDE) softmax_side_by_side(n, x + i * ld, ld);
     for (; i < rows; i++) softmax_row(n, x + i * ld);
+}
+
+/* ---- softmax of columns ---- */
+
+/* e^x for x <= 0. It is 0 below e^-40, so that products with it are seldom subnormal. */
+ALWAYS_INLINE float share_of(float x)
+{
+    int32_t n;
+    float p = exp_reduced(x, &n);
+    p *= power_of_two(n);
+    return x < -40.0f ? 0.0f : p;
+}
+
+VECTOR_CLONES void vec_softmax_columns(size_t rows, size_t n, float *x)
+{
+    float top[VEC_SOFTMAX_COLUMNS], sum[VEC_SOFTMAX_COLUMNS] = {0};
+    float *const end = x + rows * n;
+    assert(rows > 0 && n <= VEC_SOFTMAX_COLUMNS);
+    memcpy(top, x, n * sizeof *x);
+    for (const float *row = x + n; row < end; row += n)
+        for (size_t i = 0; i < n; i++) top[i] = row[i] > top[i] ? row[i] : top[i];
+    for (float *row = x; row < end; row += n)
+        for (size_t i = 0; i < n; i++) sum[i] += row[i] = share_of(row[i] - top[i]);
+    for (size_t i = 0; i < n; i++) sum[i] = 1.0f / sum[i];
+    for (float *row = x; row < end; row += n)
+        for (size_t i = 0; i < n; i++) row[i] *= sum[i];
+}
+
+VECTOR_CLONES void vec_softmax_columns_backward(size_t rows, size_t n, const float *restrict y,
+                                                float *restrict d)
+{
+    float mean[VEC_SOFTMAX_COLUMNS] = {0};
+    assert(n <= VEC_SOFTMAX_COLUMNS);
+    for (size_t at = 0; at < rows * n; at += n)
+        for (size_t i = 0; i < n; i++) mean[i] += y[at + i] * d[at + i];
+    for (size_t at = 0; at < rows * n; at += n)
+        for (size_t i = 0; i < n; i++) d[at + i] = y[at + i] * (d[at + i] - mean[i]);
 }

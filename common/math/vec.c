@@ -4,6 +4,7 @@
 
 #include "common/base/compiler.h"
 #include "common/math/vec_impl.h"
+#include "common/math/vec_sums.h"
 
 VECTOR_CLONES void vec_add(size_t n, const float *x, float *y)
 {
@@ -86,38 +87,14 @@ VECTOR_CLONES void vec_mul_add(size_t n, const float *a, const float *b, float *
     for (size_t i = 0; i < n; i++) y[i] += a[i] * b[i];
 }
 
-/* Sixteen running sums, then pairwise: the sequence depends on n alone. */
-enum { SUMS = 16 };
-
-ALWAYS_INLINE float add_up(const float *s)
-{
-    v8 t = *(const v8 *)s + *(const v8 *)(s + V8);
-    return ((t[0] + t[4]) + (t[2] + t[6])) + ((t[1] + t[5]) + (t[3] + t[7]));
-}
-
 VECTOR_CLONES float vec_dot(size_t n, const float *a, const float *b)
 {
-    v8 low = {0}, high = {0};
-    size_t i = 0;
-    for (; i + SUMS <= n; i += SUMS) {
-        low += *(const v8 *)(a + i) * *(const v8 *)(b + i);
-        high += *(const v8 *)(a + i + V8) * *(const v8 *)(b + i + V8);
-    }
-    float s[SUMS];
-    *(v8 *)s = low;
-    *(v8 *)(s + V8) = high;
-    for (size_t j = 0; i + j < n; j++) s[j] += a[i + j] * b[i + j];
-    return add_up(s);
+    return vec_dot_inline(n, a, b);
 }
 
 VECTOR_CLONES float vec_sum(size_t n, const float *x)
 {
-    float s[SUMS] = {0};
-    size_t i = 0;
-    for (; i + SUMS <= n; i += SUMS)
-        for (size_t j = 0; j < SUMS; j++) s[j] += x[i + j];
-    for (size_t j = 0; i + j < n; j++) s[j] += x[i + j];
-    return add_up(s);
+    return vec_sum_inline(n, x);
 }
 
 VECTOR_CLONES double vec_sum_squares(size_t n, const float *x)

@@ -55,4 +55,11 @@ void vec_tanh_backward(size_t n, const float *y, const float *dy, float *dx);
  * the bits of the others as they are without it. */
 void vec_softmax_rows(size_t rows, size_t n, float *x, size_t ld);
 
+/* Softmax of each column of x[rows, n] in place, for at least one row. An entry that is more than
+ * 40 below the largest of its column gets 0, and leaves the bits of the others as they are without
+ * it. Backward turns d, the gradient of the result y, into that of x. */
+enum { VEC_SOFTMAX_COLUMNS = 64 }; /* the largest n */
+void vec_softmax_columns(size_t rows, size_t n, float *x);
+void vec_softmax_columns_backward(size_t rows, size_t n, const float *y, float *d);
+
 #endif

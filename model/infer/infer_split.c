@@ -100,6 +100,11 @@ static void gather_side_by_side(const struct pass *p, const struct input_list *i
     }
 }
 
+static void gather_sequence(const struct pass *p, const struct net_part *part, struct columns to)
+{
+    gather_sequences(&p->f->m->inputs[part->inputs->input], part->items, &p->batch, &p->rows, p->first, p->n, to.v, to.ld);
+}
+
 /* The same chain of sums as with packed weights, an input at a time. It is faster for one row. */
 static void multiply_in_place(const struct pass *p, struct gemm g)
 {
@@ -181,6 +186,11 @@ static void store_partials(const struct pass *p, enum infer_role role, struct co
     for (size_t r = 0; role == ROLE_USER && p->s->n_sums > 0 && r < p->n; r++)
         vec_add(p->s->n_sums, p->f->bias, to.v + r * to.ld);
     gather_side_by_side(p, &p->role->gathered, from_column(to, p->role->at_gathered));
+    for (size_t i = 0, at = p->role->at_sequences; i < p->role->sequences.n; i++) {
+        const struct net_part *part = &p->f->m->net.parts[p->role->sequences.v[i]];
+        gather_sequence(p, part, from_column(to, at));
+        at += p->f->m->net.buffers[part->buf].width;
+    }
     if (p->role->direct.n > 0) store_direct(p, from_column(to, p->role->at_logits));
 }
 
@@ -249,6 +259,7 @@ static void load_part(const struct pass *p, const struct infer_partials *partial
                       const struct net_part *part)
 {
     const struct role_plan *from = &p->s->roles[role];
+    if (part->items.max_len > 0) return;
     for (size_t i = 0, at = from->at_gathered; i < from->gathered.n; i++) {
         const struct model_input *in = &p->f->m->inputs[from->gathered.v[i]];
         for (const struct net_gathered *g = part->inputs; g < part->inputs + part->n_inputs; g++) {
@@ -260,6 +271,20 @@ static void load_part(const struct pass *p, const struct infer_partials *partial
                 load_columns(p, partials, role, at, in->width, to);
         }
         at += in->width;
+    }
+}
+
+static void load_sequences(const struct pass *p, const struct infer_partials *partials, enum infer_role role)
+{
+    const struct role_plan *from = &p->s->roles[role];
+    for (size_t i = 0, at = from->at_sequences; i < from->sequences.n; i++) {
+        const struct net_part *part = &p->f->m->net.parts[from->sequences.v[i]];
+        const struct columns to = buffer_of(p, part->buf);
+        if (role == ROLE_PAIR)
+            gather_sequence(p, part, to);
+        else
+            load_columns(p, partials, role, at, to.ld, to);
+        at += to.ld;
     }
 }
 
@@ -281,6 +306,7 @@ static void finish_member(const struct pass *p, const struct infer_partials *par
     const struct net *net = &p->f->m->net;
     for (size_t i = 0; i < net->n_parts; i++)
         for (enum infer_role role = 0; role < N_ROLES; role++) load_part(p, partials, role, &net->parts[i]);
+    for (enum infer_role role = 0; role < N_ROLES; role++) load_sequences(p, partials, role);
     for (size_t i = 0; i < net->n_levels; i++)
         level_forward(net, &net->levels[i], p->f->params, PRODUCT_SCORING, p->w->chunk);
     load_direct(p, partials, ROLE_USER);

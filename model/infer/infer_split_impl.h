@@ -21,10 +21,11 @@ struct role_plan {
     /* The inputs of layer 1, by the way in which they enter its sums. */
     struct input_list multiplied, projected, levels;
     struct role_weights *weights;       /* [members] of `multiplied` */
-    struct input_list gathered;         /* the inputs that are in some part */
+    struct input_list gathered;         /* the inputs that some part pools */
+    struct input_list sequences;        /* the parts of its lists; it indexes net.parts */
     struct input_list direct, attended; /* `attended` indexes model.attention */
     /* Where things begin in a member's partial. The sums of layer 1 come first. */
-    size_t at_gathered, at_logits, width;
+    size_t at_gathered, at_sequences, at_logits, width;
 };
 
 struct infer_split {

@@ -12,6 +12,7 @@ static void make_lists(struct infer_split *s, struct role_plan *p)
 {
     struct input_list *lists[] = {&p->multiplied,  &p->projected, &p->levels,
                                   &p->direct,      &p->attended,  &p->gathered};
+    ARENA_ARRAY(&s->arena, p->sequences.v, s->f->m->net.n_parts + 1);
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         ARENA_WITH(mem_array, &s->arena, lists[i]->v, s->f->m->n_inputs);
     ARENA_ARRAY(&s->arena, p->weights, s->n_members);
@@ -26,7 +27,7 @@ static void list_add(struct input_list *l, size_t input, size_t width)
 static bool is_gathered(const struct net *net, size_t input)
 {
     for (size_t i = 0; i < net->n_parts; i++)
-        if (net_depends_on(net, net->parts[i].buf, input)) return true;
+        if (net->parts[i].items.max_len == 0 && net_depends_on(net, net->parts[i].buf, input)) return true;
     return false;
 }
 
@@ -92,7 +93,8 @@ static void lay_out(struct infer_split *s, enum infer_role role)
     const struct model *m = s->f->m;
     struct role_plan *p = &s->roles[role];
     p->at_gathered = s->n_sums;
-    size_t at = s->n_sums + p->gathered.width;
+    p->at_sequences = p->at_gathered + p->gathered.width;
+    size_t at = p->at_sequences + p->sequences.width;
     p->at_logits = at;
     p->width = net_round(at + (p->direct.n > 0 ? m->n_tasks : 0), PARTIAL_PAD);
 }
@@ -108,6 +110,11 @@ static enum status plan(struct infer_split *s, const struct infer_split_spec *sp
     for (size_t i = 0; i < m->n_inputs; i++) {
         size_t input = m->by_name[i];
         add_input(m, input, spec->projected[input], &s->roles[spec->role[input]]);
+    }
+    for (size_t i = 0; i < m->net.n_parts; i++) {
+        const struct net_part *part = &m->net.parts[i];
+        if (part->items.max_len == 0) continue;
+        list_add(&s->roles[spec->role[part->inputs->input]].sequences, i, m->net.buffers[part->buf].width);
     }
     for (enum infer_role role = 0; role < N_ROLES; role++) {
         lay_out(s, role);

@@ -15,24 +15,26 @@ static bool takes_part(const struct model *m, const struct model_attention *a)
     return !m->inputs[a->input].direct;
 }
 
+/* The shapes of its layers. They are NULL if memory ran out. */
+static struct attention_mlp mlp_of(struct arena *arena, size_t dim, const struct sizes_cfg *hidden,
+                                   enum activation activation)
+{
+    struct attention_mlp mlp = {.dim = dim, .activation = activation, .n_layers = hidden->n + 1};
+    mlp.layers = arena_take(arena, mlp.n_layers, sizeof *mlp.layers);
+    for (size_t i = 0, width = 4 * dim; mlp.layers != NULL && i < mlp.n_layers; width = mlp.layers[i++].out)
+        mlp.layers[i] = (struct net_layer){.in = width, .out = i < hidden->n ? hidden->v[i] : 1};
+    return mlp;
+}
+
 static enum status make(struct model *m, const struct model_attention *spec,
                         struct attention *a, struct error *err)
 {
     struct model_input *in = &m->inputs[spec->input];
-    const struct model_input *target = &m->inputs[spec->target];
     *a = (struct attention){.name = in->name,
                             .list = *in,
-                            .target = *target,
-                            .activation = spec->activation,
-                            .n_layers = spec->layers.n + 1};
-    a->layers = arena_take(m->arena, a->n_layers, sizeof *a->layers);
-    if (a->layers == NULL) return mem_error(err, "attention", 0);
-    size_t width = 4 * in->width;
-    for (size_t i = 0; i < a->n_layers; i++) {
-        size_t out = i + 1 < a->n_layers ? spec->layers.v[i] : 1;
-        a->layers[i] = (struct net_layer){.in = width, .out = out};
-        width = out;
-    }
+                            .target = m->inputs[spec->target],
+                            .mlp = mlp_of(m->arena, in->width, &spec->layers, spec->activation)};
+    if (a->mlp.layers == NULL) return mem_error(err, "attention", 0);
     in->place = m->n_ids + m->n_attention;
     in->table = m->n_tables + m->n_attention;
     in->pool = POOL_SUM;
@@ -54,55 +56,42 @@ enum status attention_inputs(struct model *m, const struct model_spec *s,
     return ST_OK;
 }
 
-void attention_plan(struct plan *p)
-{
-    for (size_t i = 0; i < p->m->n_attention; i++)
-        for (size_t j = 0; j < p->m->attention[i].n_layers; j++) {
-            struct net_layer *l = &p->m->attention[i].layers[j];
-            l->ldw = l->out == 1 ? 1 : net_round(l->out, NET_PAD);
-            l->w = plan_params(p, l->in * l->ldw);
-            l->b = plan_params(p, l->out);
-        }
-}
-
 /* The last bias starts at 1: with small weights a fresh model pools by sum, which its
  * gradients need, and not by next to nothing. */
-enum status attention_tensors(struct model *m, struct error *err)
+static void place_parameters(struct plan *p, const char *name, const struct attention_mlp *mlp)
 {
-    for (size_t i = 0; i < m->n_attention; i++) {
-        const struct attention *a = &m->attention[i];
-        for (size_t j = 0; j < a->n_layers; j++) {
-            const struct net_layer *l = &a->layers[j];
-            bool last = j + 1 == a->n_layers;
-            struct model_tensor w = {.offset = l->w,
-                                     .rows = l->in,
-                                     .cols = l->out,
-                                     .stride = l->ldw,
-                                     .init = TENSOR_GLOROT,
-                                     .fan_in = l->in,
-                                     .fan_out = l->out,
-                                     .decay = true};
-            struct model_tensor b = {.offset = l->b,
-                                     .rows = 1,
-                                     .cols = l->out,
-                                     .stride = l->out,
-                                     .init = last ? TENSOR_CONSTANT : TENSOR_ZERO,
-                                     .constant = 1};
-            TRY(tensors_add(m,
-                            arena_printf(m->arena, "attention/%s/layer%zu/w", a->name, j),
-                            w, err));
-            TRY(tensors_add(m,
-                            arena_printf(m->arena, "attention/%s/layer%zu/b", a->name, j),
-                            b, err));
-        }
+    for (size_t i = 0; i < mlp->n_layers; i++) {
+        struct net_layer *l = &mlp->layers[i];
+        l->ldw = l->out == 1 ? 1 : net_round(l->out, NET_PAD);
+        l->w = plan_params(p, l->in * l->ldw);
+        l->b = plan_params(p, l->out);
+        const struct op_matrix w = {.in = l->in, .out = l->out, .w = l->w, .ldw = l->ldw};
+        plan_tensor(p, tensor_of_weights(&w, 0, l->in, 0, l->out), "%s/layer%zu/w", name, i);
+        plan_tensor(p, tensor_of_vector(l->b, l->out, i + 1 == mlp->n_layers ? 1 : 0), "%s/layer%zu/b", name, i);
     }
-    return ST_OK;
+}
+
+void attention_plan(struct plan *p)
+{
+    for (const struct attention *a = p->m->attention; a != NULL && a < p->m->attention + p->m->n_attention; a++)
+        place_parameters(p, plan_text(p, "attention/%s", a->name), &a->mlp);
+}
+
+struct attention_mlp attention_plan_mlp(struct plan *p, const char *name, size_t dim,
+                                        const struct sizes_cfg *hidden, enum activation activation)
+{
+    const struct attention_mlp mlp = mlp_of(p->m->arena, dim, hidden, activation);
+    if (mlp.layers != NULL)
+        place_parameters(p, name, &mlp);
+    else
+        plan_fail_memory(p);
+    return mlp;
 }
 
 void attention_print(FILE *f, const struct attention *a)
 {
-    fprintf(f, "attention %s to %s [%zu", a->name, a->target.name, a->layers[0].in);
-    for (size_t j = 0; j < a->n_layers; j++) fprintf(f, " %zu", a->layers[j].out);
+    fprintf(f, "attention %s to %s [%zu", a->name, a->target.name, a->mlp.layers[0].in);
+    for (size_t j = 0; j < a->mlp.n_layers; j++) fprintf(f, " %zu", a->mlp.layers[j].out);
     fputs("]\n", f);
 }
 
@@ -142,7 +131,7 @@ static size_t widest(const struct model *m, size_t layer)
     size_t n = 1;
     for (size_t i = 0; i < m->n_attention; i++) {
         const struct attention *a = &m->attention[i];
-        if (layer < a->n_layers && a->layers[layer].out > n) n = a->layers[layer].out;
+        if (layer < a->mlp.n_layers && a->mlp.layers[layer].out > n) n = a->mlp.layers[layer].out;
     }
     return n;
 }
@@ -158,8 +147,8 @@ static void take_layers(const struct model *m, struct attention_work *w)
 {
     size_t dim = 1;
     for (size_t i = 0; i < m->n_attention; i++) {
-        if (m->attention[i].n_layers > w->n_layers)
-            w->n_layers = m->attention[i].n_layers;
+        if (m->attention[i].mlp.n_layers > w->n_layers)
+            w->n_layers = m->attention[i].mlp.n_layers;
         if (m->attention[i].list.width > dim) dim = m->attention[i].list.width;
     }
     w->layers = arena_take(&w->arena, w->n_layers, sizeof *w->layers);
@@ -303,13 +292,13 @@ static const struct activations *score(const struct attention *a, const float *p
                                        size_t n, struct attention_work *w)
 {
     const struct activations *x = &w->x;
-    for (size_t j = 0; j < a->n_layers; j++) {
-        const struct net_layer *l = &a->layers[j];
+    for (size_t j = 0; j < a->mlp.n_layers; j++) {
+        const struct net_layer *l = &a->mlp.layers[j];
         struct activations *y = &w->layers[j];
         layers_product(PRODUCT_SCORING, n, l->in, l->out, x->y, x->ld, params + l->w, l->ldw,
                        params + l->b, y->y, y->ld);
-        if (j + 1 < a->n_layers)
-            layers_activate(a->activation, n, l->out, y->y, NULL, y->ld);
+        if (j + 1 < a->mlp.n_layers)
+            layers_activate(a->mlp.activation, n, l->out, y->y, NULL, y->ld);
         x = y;
     }
     return x;

@@ -29,9 +29,11 @@ enum status attention_inputs(struct model *m, const struct model_spec *s,
                              struct error *err) MUST_USE;
 /* Places parameters, attention/FEATURE/layer0/w [4 dim, out] and so on. */
 void attention_plan(struct plan *p);
+/* A network of the same form for a block, with the tensors NAME/layer0/w and so on. */
+struct attention_mlp attention_plan_mlp(struct plan *p, const char *name, size_t dim,
+                                        const struct sizes_cfg *hidden, enum activation activation);
 /* A line of model_describe: "attention watched to video_id [64 36 1]". */
 void attention_print(FILE *f, const struct attention *a);
-enum status attention_tensors(struct model *m, struct error *err) MUST_USE;
 
 /* Memory for one caller: results and their gradients. */
 struct attention_work;

@@ -62,6 +62,44 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
     }
 }
 
+/* ---- items ---- */
+
+VECTOR_CLONES
+void gather_occurrences(const struct batch_id *f, const struct model_input *in, const struct model_rows *rows,
+                        struct range occurrences, float *out, ptrdiff_t step)
+{
+    enum { FAR_AHEAD = 64 };
+    typedef float v8 LOOSE_VECTOR_OF(32);
+    const struct batch_id list = *f;
+    const size_t table = in->table, width = in->width;
+    for (size_t o = occurrences.first; o < occurrences.end; o++) {
+        if (o + FAR_AHEAD < list.n) PREFETCH_FAR(gather_row(rows, table, list.row[list.idx[o + FAR_AHEAD]], width));
+        const float *row = gather_row(rows, table, list.row[list.idx[o]], width);
+        float *to = out + (ptrdiff_t)(o - occurrences.first) * step;
+        size_t j = 0;
+        for (; j + 8 <= width; j += 8) *(v8 *)(to + j) = *(const v8 *)(row + j);
+        for (; j < width; j++) to[j] = row[j];
+    }
+}
+
+void gather_sequences(const struct model_input *in, struct net_items items, const struct batch *b,
+                      const struct model_rows *rows, size_t first, size_t n, float *out, size_t ld)
+{
+    const struct batch_id *f = &b->ids[in->place];
+    const size_t width = in->width;
+    const ptrdiff_t step = items.newest_first ? (ptrdiff_t)width : -(ptrdiff_t)width;
+    for (size_t r = first; r < first + n; r++, out += ld) {
+        const struct range kept = gather_kept(f, items, r);
+        const size_t length = kept.end - kept.first;
+        memset(out + length * width, 0, (items.max_len - length) * width * sizeof *out);
+        out[items.max_len * width] = (float)length;
+        if (length == 0) continue;
+        gather_occurrences(f, in, rows, kept, out + gather_position(items, kept, kept.first) * width, step);
+        for (size_t o = kept.first; f->factor != NULL && o < kept.end; o++)
+            vec_scale(width, f->factor[o], out + gather_position(items, kept, o) * width);
+    }
+}
+
 /* ---- parts ---- */
 
 void gather_input(const struct model_input *in, const struct batch *b, const struct model_rows *rows,
@@ -87,9 +125,15 @@ void gather_parts(const struct model *m, const struct batch *b, const struct mod
 {
     const struct net *net = &m->net;
     for (const struct net_part *part = net->parts; part < net->parts + net->n_parts; part++)
-        for (const struct net_gathered *g = part->inputs; g < part->inputs + part->n_inputs; g++)
-            gather_input(&m->inputs[g->input], b, rows, first, c->n, c->act[part->buf] + g->col,
-                         net->buffers[part->buf].width);
+        for (const struct net_gathered *g = part->inputs; g < part->inputs + part->n_inputs; g++) {
+            const struct model_input *in = &m->inputs[g->input];
+            float *out = c->act[part->buf] + g->col;
+            const size_t ld = net->buffers[part->buf].width;
+            if (part->items.max_len > 0)
+                gather_sequences(in, part->items, b, rows, first, c->n, out, ld);
+            else
+                gather_input(in, b, rows, first, c->n, out, ld);
+        }
 }
 
 /* ---- direct inputs ---- */
@@ -192,6 +236,8 @@ static enum status add_part_sources(const struct model *m, const struct net_part
 {
     size_t ld = m->net.buffers[part->buf].width;
     if (!net_depends_on(&m->net, part->buf, input)) return ST_OK;
+    if (part->items.max_len > 0)
+        return row_grads_add(row_grads, row_source_sequence(&m->inputs[input], &part->items, lane->grad[part->buf], ld), err);
     for (const struct net_gathered *g = part->inputs; g < part->inputs + part->n_inputs; g++)
         if (g->input == input && !g->stops)
             TRY(row_grads_add(row_grads, row_source_pooled(&m->inputs[input], lane->grad[part->buf] + g->col, ld), err));

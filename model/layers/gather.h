@@ -43,6 +43,28 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
                         const struct model_rows *rows, size_t first, size_t n, float *out,
                         size_t ld);
 
+/* Copies the rows of some occurrences of a list, in order. `step` may be negative. */
+void gather_occurrences(const struct batch_id *f, const struct model_input *in, const struct model_rows *rows,
+                        struct range occurrences, float *out, ptrdiff_t step);
+
+/* The occurrences of example r that are items of its sequence. */
+static inline struct range gather_kept(const struct batch_id *f, struct net_items items, size_t r)
+{
+    size_t first = gather_first(f, r), end = gather_first(f, r + 1);
+    if (end - first <= items.max_len) return (struct range){first, end};
+    return items.newest_first ? (struct range){first, first + items.max_len} : (struct range){end - items.max_len, end};
+}
+
+/* The place of one of these occurrences in the sequence. */
+static inline size_t gather_position(struct net_items items, struct range kept, size_t o)
+{
+    return items.newest_first ? o - kept.first : kept.end - 1 - o;
+}
+
+/* The sequences (model/sequence/sequence.h) of examples [first, first + n), into rows with stride ld. */
+void gather_sequences(const struct model_input *in, struct net_items items, const struct batch *b,
+                      const struct model_rows *rows, size_t first, size_t n, float *out, size_t ld);
+
 /* An input's values for examples [first, first + n), into rows with stride ld. A level is one
  * column of 1 among zeros. */
 void gather_input(const struct model_input *in, const struct batch *b, const struct model_rows *rows,

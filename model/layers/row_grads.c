@@ -165,6 +165,40 @@ struct row_source row_source_items(const struct model_input *input, const float 
     return s;
 }
 
+/* ---- sequences ---- */
+
+VECTOR_CLONES
+static void add_sequences_clones(const struct row_source *s, const struct batch_id *id,
+                                 struct range distinct, struct row_target to)
+{
+    const struct net_items items = *(const struct net_items *)s->owner;
+    const size_t width = s->input->width;
+    for (size_t r = 0; gather_first(id, r) < id->n; r++) {
+        const struct range kept = gather_kept(id, items, r);
+        for (size_t o = kept.first; o < kept.end; o++) {
+            const size_t u = id->idx[o];
+            if (u < distinct.first || u >= distinct.end) continue;
+            const float *d = s->d + r * s->ld + gather_position(items, kept, o) * width;
+            add_row(width, gather_factor(id, o, 1), d, to.rows + id->row[u] * to.ld);
+        }
+    }
+}
+
+static void add_sequences(const struct row_source *s, const struct batch_id *id,
+                          struct range distinct, struct row_target to)
+{
+    add_sequences_clones(s, id, distinct, to);
+}
+
+struct row_source row_source_sequence(const struct model_input *input, const struct net_items *items,
+                                      const float *d, size_t ld)
+{
+    struct row_source s = row_source_pooled(input, d, ld);
+    s.add = add_sequences;
+    s.owner = items;
+    return s;
+}
+
 /* ---- tables ---- */
 
 struct table_job {

@@ -33,6 +33,11 @@ struct row_source row_source_pooled(const struct model_input *input, const float
 /* The source for a list whose items have the gradients d[occurrences, width]. */
 struct row_source row_source_items(const struct model_input *input, const float *d);
 
+/* The source for a list whose sequences have the gradients d[B, ld]. It borrows `items`. */
+struct net_items;
+struct row_source row_source_sequence(const struct model_input *input, const struct net_items *items,
+                                      const float *d, size_t ld);
+
 struct row_grads;
 enum status row_grads_create(size_t n_tables, struct row_grads **out,
                              struct error *err) MUST_USE;

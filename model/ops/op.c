@@ -49,6 +49,33 @@ void op_copy_backward(size_t rows, struct op_rows from, struct op_rows to)
     }
 }
 
+/* ---- partial sums ---- */
+
+/* In training, chunks begin at a block, and the buffers of a round have whole blocks. */
+size_t op_partials_width(struct range params)
+{
+    return net_round(net_blocks(params.end - params.first), NET_PAD);
+}
+
+void op_clear_partials(const struct op_run *r, size_t output)
+{
+    const struct op_rows partials = op_out(r, output);
+    memset(partials.grad, 0, net_round(op_n_rows(r), NET_BLOCK) * partials.ld * sizeof *partials.grad);
+}
+
+float *op_partial(const struct op_run *r, size_t output, size_t row)
+{
+    const struct op_rows partials = op_out(r, output);
+    return partials.grad + row / NET_BLOCK * NET_BLOCK * partials.ld;
+}
+
+void op_partials_sums(const struct op_run *r, size_t output, struct range params, struct sums *s)
+{
+    const struct op_rows partials = op_out(r, output);
+    sums_columns(s, params.first, net_blocks(op_n_rows(r)), params.end - params.first,
+                 (struct sums_rows){partials.grad, NULL, NET_BLOCK * partials.ld});
+}
+
 /* ---- products ---- */
 
 static struct layers_dense dense_of(const struct op_run *r, const struct op_matrix *m, size_t rows, struct op_rows x)

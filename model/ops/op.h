@@ -71,6 +71,23 @@ static inline struct sums_rows op_grad_rows(struct op_rows x)
     return (struct sums_rows){x.grad, NULL, x.ld};
 }
 
+/* The floats that plan_op_scratch() asked for. All ops of a thread share them. */
+static inline float *op_scratch(const struct op_run *r)
+{
+    return r->chunk->scratch;
+}
+
+/* ---- partial sums ---- */
+
+/* An op that keeps too little for sums.h adds up the gradients of its parameters in backward, within
+ * each block of NET_BLOCK rows. They are kept in the gradient of an output of this width. */
+size_t op_partials_width(struct range params);
+void op_clear_partials(const struct op_run *r, size_t output);
+/* The sums of a row's block, beginning with that of params.first. */
+float *op_partial(const struct op_run *r, size_t output, size_t row);
+/* Adds up the blocks, for op_kind.sums. */
+void op_partials_sums(const struct op_run *r, size_t output, struct range params, struct sums *s);
+
 /* ---- matrix products ---- */
 
 /* From plan_matrix(): w[in, out] at params + w with row stride ldw, and b[out] at params + b. */

@@ -48,6 +48,8 @@ struct plan_node {
     size_t level;
     bool is_bias; /* it belongs to the bias tower */
 
+    struct net_items items; /* of a part */
+
     /* Of a stack. */
     struct plan_stack stack;
     struct plan_value source; /* its fields name the first layer's tensors */

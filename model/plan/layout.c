@@ -40,7 +40,7 @@ static void place_part(struct plan *p, const struct plan_node *node)
     struct net_gathered *inputs = plan_take(p, node->n_in, sizeof *inputs);
     for (size_t i = 0, col = 0; inputs != NULL && i < node->n_in; col += node->in[i++].width)
         inputs[i] = (struct net_gathered){node->in[i].input, col, node->in[i].stops};
-    net->parts[net->n_parts++] = (struct net_part){buf, inputs, node->n_in};
+    net->parts[net->n_parts++] = (struct net_part){buf, inputs, node->n_in, node->items};
 }
 
 /* ---- units ---- */

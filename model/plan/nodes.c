@@ -9,6 +9,7 @@
 #include "model/blocks/graph.h"
 #include "model/ops/own_ops.h"
 #include "model/plan/compile.h"
+#include "model/sequence/sequence.h"
 
 /* ---- memory ---- */
 
@@ -129,6 +130,7 @@ static struct plan_piece find_or_add(struct plan *p, struct plan_node node)
 {
     for (const struct plan_node *n = p->nodes; n != NULL && n < p->nodes + p->n_nodes; n++) {
         bool same = n->sort == node.sort && n->kind == node.kind && n->n_in == node.n_in;
+        same &= n->items.max_len == node.items.max_len && n->items.newest_first == node.items.newest_first;
         for (size_t i = 0; same && i < n->n_in; i++) same = pieces_are_equal(n->in[i], node.in[i]);
         if (same) return node_piece(p, n, 0);
     }
@@ -226,6 +228,16 @@ static struct plan_value add_result(struct plan *p, struct plan_node node, const
     return value_of_piece(p, node_piece(p, node_add(p, node, widths), 0), node.name);
 }
 
+struct plan_value plan_items(struct plan *p, const struct block *list, struct net_items items)
+{
+    const struct plan_value pooled = plan_of(p, list);
+    if (p->status != ST_OK) return (struct plan_value){0};
+    struct plan_piece piece = pooled.pieces[0];
+    piece.width = sequence_columns((struct sequence){items.max_len, pooled.width});
+    const struct plan_node part = {.sort = NODE_PART, .in = &piece, .n_in = 1, .items = items};
+    return value_of_piece(p, find_or_add(p, part), list->name);
+}
+
 struct plan_value plan_stack(struct plan *p, const struct plan_stack *s, struct plan_value in)
 {
     size_t n = stack_n_layers(s);
@@ -284,6 +296,18 @@ struct plan_value plan_op(struct plan *p, const struct plan_op *op)
                                    .spec = op->spec,
                                    .text = op->text};
     return add_result(p, node, op->widths);
+}
+
+void plan_op_scratch(struct plan *p, size_t n)
+{
+    if (n > p->m->net.scratch) p->m->net.scratch = n;
+}
+
+struct dropout plan_dropout(struct plan *p, double rate, const char *name, size_t number)
+{
+    if (rate == 0) return (struct dropout){0};
+    p->m->net.dropout = true;
+    return dropout_make(rate, name, number);
 }
 
 struct plan_value plan_result(struct plan *p, size_t i)

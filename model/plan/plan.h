@@ -47,6 +47,8 @@ struct plan_value {
 /* The value of a feature or of an earlier block, and those of a list side by side. */
 struct plan_value plan_of(struct plan *p, const struct block *b);
 struct plan_value plan_joined(struct plan *p, const struct block_list *list);
+/* The items of a list feature as a sequence (model/sequence/sequence.h). */
+struct plan_value plan_items(struct plan *p, const struct block *list, struct net_items items);
 /* Makes v the block's value, with the fields of its shape, and returns plan_status(). A kind that
  * is BLOCK_ALL_TASKS is planned once, and gives a value to each sibling. A block whose value is
  * empty adds nothing to a logit. */
@@ -120,6 +122,11 @@ struct plan_op {
     const size_t *widths; /* [n_out] op_out(): the results, then what backward needs of forward */
     size_t n_out;
 };
+
+/* Asks for so many floats of op_scratch(). */
+void plan_op_scratch(struct plan *p, size_t n);
+/* Dropout that an op applies with level_chunk.keys. A rate of 0 gives none. */
+struct dropout plan_dropout(struct plan *p, double rate, const char *name, size_t number);
 
 /* Gives the first result, which is one field with the block's name. */
 struct plan_value plan_op(struct plan *p, const struct plan_op *op);

@@ -54,6 +54,7 @@ static bool can_read_x(const struct plan *p, const struct plan_node *node)
 {
     if (node->sort != NODE_STACK || node->is_bias) return false;
     const struct plan_node *part = node_of(p, node->in[0]);
+    if (part->items.max_len > 0) return false;
     if (part->sort != NODE_PART || node->source.n_fields != part->n_in) return false;
     for (size_t i = 0; i < part->n_in; i++) {
         const struct plan_field *field = &node->source.fields[i];

@@ -175,7 +175,6 @@ enum status tensors_build(struct plan *p)
     TRY(unit_tensors(p, false));
     for (size_t i = 0; i < p->n_tensors; i++) TRY(tensors_add(m, p->tensors[i].name, p->tensors[i], p->err));
     for (size_t i = 0; i < m->n_direct; i++) TRY(direct_tensors(m, m->direct[i], p->err));
-    TRY(attention_tensors(m, p->err));
     TRY(unit_tensors(p, true));
     return balance_tensors(m, p->err);
 }
@@ -340,8 +339,8 @@ static size_t member_products(const struct model *m, struct model_product *out, 
     for (size_t i = 0; i < net->n_matrices; i++)
         put_product((struct model_product){.in = net->matrices[i].in, .out = net->matrices[i].out}, out, max, &n);
     for (size_t i = 0; i < m->n_attention; i++)
-        for (size_t j = 0; j < m->attention[i].n_layers; j++) {
-            const struct net_layer *l = &m->attention[i].layers[j];
+        for (size_t j = 0; j < m->attention[i].mlp.n_layers; j++) {
+            const struct net_layer *l = &m->attention[i].mlp.layers[j];
             put_product((struct model_product){l->in, l->out, &m->attention[i].list}, out,
                         max, &n);
         }

@@ -547,10 +547,10 @@ static void attention(const struct ref *ref, const struct attention *a,
     char name[NAME];
     size_t dim = a->list.width, widths[MOST_LAYERS];
     const uint32_t *off = b->ids[a->list.place].off;
-    if (a->n_layers > MOST_LAYERS) abort();
-    struct mlp_cfg mlp = {.layers = {widths, a->n_layers - 1},
-                          .activation = a->activation};
-    for (size_t i = 0; i + 1 < a->n_layers; i++) widths[i] = a->layers[i].out;
+    if (a->mlp.n_layers > MOST_LAYERS) abort();
+    struct mlp_cfg mlp = {.layers = {widths, a->mlp.n_layers - 1},
+                          .activation = a->mlp.activation};
+    for (size_t i = 0; i + 1 < a->mlp.n_layers; i++) widths[i] = a->mlp.layers[i].out;
     print_name(name, "attention/%s", a->name);
     const float *q = row_of(&a->target, b, rows, r);
     double *x = take(4 * dim), *weight = take(ref->width);
@@ -664,9 +664,9 @@ void reference_logits(const struct model *m, const float *params, const struct b
     for (size_t i = 0; i < m->net.n_layers; i++)
         if (m->net.layers[i].out > ref.width) ref.width = m->net.layers[i].out;
     for (size_t i = 0; i < m->n_attention; i++)
-        for (size_t j = 0; j < m->attention[i].n_layers; j++)
-            if (m->attention[i].layers[j].out > ref.width)
-                ref.width = m->attention[i].layers[j].out;
+        for (size_t j = 0; j < m->attention[i].mlp.n_layers; j++)
+            if (m->attention[i].mlp.layers[j].out > ref.width)
+                ref.width = m->attention[i].mlp.layers[j].out;
     for (size_t r = 0; r < b->n_rows; r++) {
         input_row(&ref, b, rows, r, x);
         if (ref.key != NULL) dropout_keys(m->seed, b->step, 1, b->row + r, &key);

@@ -25,3 +25,4 @@ mtps_test(unit model_tables LINK mtps::assemble mtps::prepared SOURCES ../prepar
 mtps_test(unit layer1 LINK mtps::model mtps::math mtps_emulated SOURCES ../../lib/random_batch.c)
 mtps_test(unit bias_tower LINK mtps::model)
 mtps_test(unit graph LINK mtps::assemble mtps::config)
+mtps_test(unit heads LINK mtps::model)

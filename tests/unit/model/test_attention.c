@@ -155,15 +155,15 @@ static double weight_of(const struct fixture *f, struct point p, const float *e,
         x[2 * dim + i] = x[i] - x[dim + i];
         x[3 * dim + i] = x[i] * x[dim + i];
     }
-    for (const struct net_layer *l = a->layers;; l++) {
+    for (const struct net_layer *l = a->mlp.layers;; l++) {
         for (size_t j = 0; j < l->out; j++) {
             y[j] = value(p, f->params + l->b + j);
             for (size_t i = 0; i < l->in; i++)
                 y[j] += x[i] * value(p, f->params + l->w + i * l->ldw + j);
-            if (l + 1 == a->layers + a->n_layers) return y[0];
+            if (l + 1 == a->mlp.layers + a->mlp.n_layers) return y[0];
         }
         for (size_t j = 0; j < l->out; j++)
-            x[j] = a->activation == ACT_RELU ? fmax(y[j], 0) : tanh(y[j]);
+            x[j] = a->mlp.activation == ACT_RELU ? fmax(y[j], 0) : tanh(y[j]);
     }
 }
 
@@ -227,8 +227,8 @@ static void test_results_and_gradients_follow_the_formula(void **state)
         loss_at(&f, (struct point){0}, pooled);
         for (size_t i = 0; i < ROWS * f.shape.dim; i++)
             check_close(r.pooled[i], pooled[i]);
-        for (size_t j = 0; j < f.m->attention->n_layers; j++) {
-            const struct net_layer *l = &f.m->attention->layers[j];
+        for (size_t j = 0; j < f.m->attention->mlp.n_layers; j++) {
+            const struct net_layer *l = &f.m->attention->mlp.layers[j];
             for (size_t i = 0; i < 8; i++) { /* two in each quarter of the first layer */
                 size_t at = l->w + i * l->in / 8 * l->ldw + i * 5 % l->out;
                 check_slope(&f, f.params + at, r.grad[at]);

@@ -1,0 +1,287 @@
+/* The kind attention: the items of a sequence, summed with weights that a target decides. */
+#include <string.h>
+
+#include "common/base/smaller.h"
+#include "common/math/vec.h"
+#include "model/blocks/graph.h"
+#include "model/layers/attention.h"
+#include "model/layers/attention_network.h"
+#include "model/layers/carver.h"
+#include "model/sequence/heads.h"
+#include "model/sequence/sequence.h"
+
+enum attention_score { SCORE_NETWORK, SCORE_DOT };
+
+struct attention_options {
+    struct block_list target;
+    enum attention_score score;
+    struct sizes_cfg layers;
+    enum activation activation;
+    size_t heads;
+};
+
+static const struct option rows[] = {
+    {"target", INPUTS_AT(attention_options, target), .flags = OPTION_REQUIRED,
+     .help = "Features or blocks that form the target side by side. If it is not as wide "
+             "as an item, the "
+             "linear layer NAME/target makes it so."},
+    {"score", OPTION_ENUM, .def = "network", AT(attention_options, score),
+     .names = (const char *const[]){"network", "dot", NULL},
+     .help = "The weight of an item e for the target q. network: an MLP of [e, q, e - q, "
+             "e q] without "
+             "softmax, as in DIN. dot: the softmax of scaled dot products."},
+    {"layers", OPTION_SIZES, .def = "[36]", .min = 1, .max = 65536, .unit = "units",
+     AT(attention_options, layers), .help = "Hidden layer widths of the network."},
+    {"activation", OPTION_ENUM, .def = "relu", AT(attention_options, activation),
+     .names = option_activations, .help = "Activation of the network."},
+    {"heads", OPTION_COUNT, .def = "1", .min = 1, .max = 1024, .unit = "heads",
+     AT(attention_options, heads),
+     .help = "Number of equal parts of an item that have dot products and weights of "
+             "their own."},
+};
+static const struct option_group options = {ROWS(rows),
+                                            .size = sizeof(struct attention_options)};
+
+static enum status shape(struct shaping *s)
+{
+    const struct attention_options *o = s->options;
+    struct shape in, target;
+    TRY(sequence_shape_of(s, s->block->of.v[0], 0, &in));
+    TRY(shape_join(s, &o->target, &target));
+    if (o->target.n == 0) return shape_fail(s, "it needs a `target`");
+    if (target.is_sequence) {
+        shape_fail(s, "its target must be a vector, but it is the sequence %s",
+                   shape_text(&target).text);
+        return error_hint(s->err, ST_USAGE, "a pool block makes a vector of a sequence");
+    }
+    if (o->score == SCORE_NETWORK && o->heads > 1)
+        return shape_fail(s, "`heads` needs `score: dot`");
+    TRY(sequence_check_heads(s, &in, o->heads));
+    return shape_set_vector(s, in.width, false);
+}
+
+enum { ITEMS, TARGET, N_INPUTS };
+enum { RESULT, PARTIALS };
+
+struct attending {
+    struct sequence is;
+    size_t heads;             /* of dot products */
+    struct attention_mlp mlp; /* of the network */
+};
+
+/* The gradients of some targets, which are given after those of the items: a target may be an item. */
+static void give_target_gradients(const struct op_run *r, size_t first, size_t n,
+                                  float *d)
+{
+    struct op_rows target = op_in(r, TARGET);
+    target.grad += first * target.ld;
+    op_copy_backward(
+        n, target,
+        (struct op_rows){.grad = d, .ld = target.width, .width = target.width});
+}
+
+/* ---- dot products ---- */
+
+struct dot_scratch {
+    float *heads, *dq, *dk, *dv;
+};
+
+static struct dot_scratch lay_out_dots(struct sequence is, struct carver *c)
+{
+    struct dot_scratch s;
+    s.heads = carve(c, heads_scratch(is.width, is.max_len));
+    s.dq = carve(c, is.width);
+    s.dk = carve(c, is.max_len * is.width);
+    s.dv = carve(c, is.max_len * is.width);
+    return s;
+}
+
+static struct heads heads_of(const struct op_run *r, size_t row)
+{
+    const struct attending *a = r->op->spec;
+    const struct op_rows target = op_in(r, TARGET);
+    const struct items x = sequence_items(a->is, op_in(r, ITEMS), row);
+    return (struct heads){
+        .width = a->is.width,
+        .n_heads = a->heads,
+        .n_queries = 1,
+        .n_keys = x.n,
+        .q = target.act + row * target.ld,
+        .k = x.act,
+        .v = x.act,
+        .ld = a->is.width,
+        .scratch = lay_out_dots(a->is, &(struct carver){.memory = op_scratch(r)}).heads};
+}
+
+static void dots_forward(const struct op_run *r)
+{
+    const struct op_rows y = op_out(r, RESULT);
+    for (size_t row = 0; row < op_n_rows(r); row++) {
+        const struct heads h = heads_of(r, row);
+        if (h.n_keys > 0)
+            heads_forward(&h, y.act + row * y.ld);
+        else
+            memset(y.act + row * y.ld, 0, y.width * sizeof *y.act);
+    }
+}
+
+static void dots_backward(const struct op_run *r)
+{
+    const struct attending *a = r->op->spec;
+    const struct dot_scratch s =
+        lay_out_dots(a->is, &(struct carver){.memory = op_scratch(r)});
+    const struct op_rows y = op_out(r, RESULT);
+    for (size_t row = 0; row < op_n_rows(r); row++) {
+        const struct heads h = heads_of(r, row);
+        if (h.n_keys > 0)
+            heads_backward(&h,
+                           &(struct heads_grads){y.grad + row * y.ld, s.dq, s.dk, s.dv});
+        else
+            memset(s.dq, 0, h.width * sizeof *s.dq);
+        vec_add(h.n_keys * h.width, s.dv, s.dk);
+        sequence_give_gradient(a->is, op_in(r, ITEMS), row, s.dk);
+        give_target_gradients(r, row, 1, s.dq);
+    }
+}
+
+static const struct op_kind op_dots = {
+    .name = "attention", .forward = dots_forward, .backward = dots_backward};
+
+/* ---- the network: its scratch is followed by the gradients of a block's targets ---- */
+
+static struct attention_network *begin_network(const struct op_run *r, bool backward)
+{
+    const struct attending *a = r->op->spec;
+    float *memory =
+        memset(op_scratch(r), 0, attention_network_floats(&a->mlp) * sizeof *memory);
+    struct attention_network *t = attention_network_in(&a->mlp, memory);
+    attention_network_prepare(t, r->params, r->product, backward);
+    return t;
+}
+
+static void read_items(const void *arg, size_t example, struct range items, float *to,
+                       size_t ld)
+{
+    const struct op_rows *block = arg;
+    float *first = block->act + example * block->ld + items.first * block->width;
+    op_copy(items.end - items.first,
+            (struct op_rows){.act = first, .ld = block->width, .width = block->width},
+            (struct op_rows){.act = to, .ld = ld, .width = block->width});
+}
+
+/* The block of rows from `first` on. The lists point to `items`, which gets the width of an item. */
+static struct attention_lists lists_of(const struct op_run *r, size_t first,
+                                       struct op_rows *items)
+{
+    const struct attending *a = r->op->spec;
+    const struct op_rows in = op_in(r, ITEMS), target = op_in(r, TARGET);
+    *items = (struct op_rows){
+        .act = in.act + first * in.ld, .ld = in.ld, .width = a->is.width};
+    struct attention_lists lists = {
+        .n = smaller(op_n_rows(r) - first, NET_BLOCK), .read = read_items, .arg = items};
+    for (size_t i = 0; i < lists.n; i++) {
+        const struct items x = sequence_items(a->is, in, first + i);
+        lists.of[i] =
+            (struct attention_list){.length = x.n,
+                                    .target = target.act + (first + i) * target.ld,
+                                    .item_grads = x.grad};
+    }
+    return lists;
+}
+
+static void network_forward(const struct op_run *r)
+{
+    struct attention_network *t = begin_network(r, false);
+    const struct op_rows y = op_out(r, RESULT);
+    for (size_t first = 0; first < op_n_rows(r); first += NET_BLOCK) {
+        struct op_rows items;
+        const struct attention_lists lists = lists_of(r, first, &items);
+        attention_network_forward(t, &lists, y.act + first * y.ld, y.ld);
+    }
+}
+
+static void network_backward(const struct op_run *r)
+{
+    const struct attending *a = r->op->spec;
+    struct attention_network *t = begin_network(r, true);
+    const struct op_rows in = op_in(r, ITEMS), y = op_out(r, RESULT);
+    float *targets = op_scratch(r) + attention_network_floats(&a->mlp);
+    for (size_t first = 0; first < op_n_rows(r); first += NET_BLOCK) {
+        struct op_rows items;
+        const struct attention_lists lists = lists_of(r, first, &items);
+        const struct attention_grads d = {.pooled = y.grad + first * y.ld,
+                                          .ld = y.ld,
+                                          .adds_to_items = in.add,
+                                          .targets = targets,
+                                          .params = op_partial(r, PARTIALS, first)};
+        attention_network_backward(t, &lists, &d);
+        for (size_t i = 0; i < lists.n; i++)
+            sequence_clear_gradient(a->is, in, first + i, lists.of[i].length);
+        give_target_gradients(r, first, lists.n, targets);
+    }
+}
+
+static void network_sums(const struct op_run *r, struct sums *s)
+{
+    const struct attending *a = r->op->spec;
+    op_partials_sums(r, PARTIALS, attention_mlp_params(&a->mlp), s);
+}
+
+static const struct op_kind op_network = {.name = "attention",
+                                          .forward = network_forward,
+                                          .backward = network_backward,
+                                          .sums = network_sums};
+
+/* ---- the plan ---- */
+
+static struct plan_value target_value(struct plan *p, const struct block *b)
+{
+    const struct attention_options *o = b->options;
+    const struct plan_value target = plan_joined(p, &o->target);
+    if (target.width == b->shape.width) return target;
+    return plan_stack(p,
+                      &(struct plan_stack){.name = plan_text(p, "%s/target", b->name),
+                                           .out = b->shape.width},
+                      target);
+}
+
+static enum status plan(struct plan *p, const struct block *b)
+{
+    const struct attention_options *o = b->options;
+    const struct sequence_value items = sequence_value_of(p, b->of.v[0]);
+    const struct plan_value in[N_INPUTS] = {
+        [ITEMS] = items.value, [TARGET] = target_value(p, b)};
+    struct attending *a = plan_take(p, 1, sizeof *a);
+    if (a == NULL) return plan_status(p);
+    *a = (struct attending){.is = items.is, .heads = o->heads};
+    size_t widths[] = {[RESULT] = a->is.width, [PARTIALS] = 0};
+    struct plan_op op = {.spec = a, .in = in, .n_in = N_INPUTS, .widths = widths};
+    if (o->score == SCORE_DOT) {
+        struct carver scratch = {0};
+        lay_out_dots(a->is, &scratch);
+        op.kind = &op_dots;
+        op.n_out = 1;
+        plan_op_scratch(p, scratch.used);
+    } else {
+        a->mlp = attention_plan_mlp(p, b->name, a->is.width, &o->layers, o->activation);
+        TRY(plan_status(p));
+        widths[PARTIALS] = op_partials_width(attention_mlp_params(&a->mlp));
+        op.kind = &op_network;
+        op.n_out = 2;
+        plan_op_scratch(p, attention_network_floats(&a->mlp) + NET_BLOCK * a->is.width);
+    }
+    return plan_give(p, b, plan_op(p, &op));
+}
+
+const struct block_kind block_attention = {
+    .name = "attention",
+    .help = "The sum of a sequence's items, each weighted by how well it fits a target. "
+            "An empty sequence "
+            "gives zeros. The network's tensors are NAME/layerI/w and NAME/layerI/b.",
+    .example = "{name: interest, attention: {target: item}, of: watched}",
+    .options = &options,
+    .min_inputs = 1,
+    .max_inputs = 1,
+    .flags = BLOCK_SEQUENCES,
+    .shape = shape,
+    .plan = plan};

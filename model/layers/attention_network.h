@@ -1,0 +1,59 @@
+/* The network of DIN (attention.h has its formula) over a block of examples, forward and backward.
+ * It serves lists with `pool: attention` (attention_train.h) and blocks of the kind attention, which
+ * differ only in where their items come from. An example's bits do not depend on the others. */
+#ifndef MTPS_MODEL_LAYERS_ATTENTION_NETWORK_H
+#define MTPS_MODEL_LAYERS_ATTENTION_NETWORK_H
+
+#include "model/layers/layers.h"
+#include "model/net.h"
+
+/* Its parameters lie together, from the first layer's weights on. */
+static inline struct range attention_mlp_params(const struct attention_mlp *mlp)
+{
+    return (struct range){mlp->layers[0].w, mlp->layers[mlp->n_layers - 1].b + 1};
+}
+
+/* One thread's scratch. It is laid out in attention_network_floats() zeroed floats of the caller. */
+struct attention_network;
+size_t attention_network_floats(const struct attention_mlp *mlp);
+struct attention_network *attention_network_in(const struct attention_mlp *mlp,
+                                               float *memory);
+
+/* Takes the weights for the calls that follow. They must not change in between. */
+void attention_network_prepare(struct attention_network *t, const float *params,
+                               enum product kind, bool backward);
+
+/* Up to NET_BLOCK examples. Items and targets have mlp->dim floats. */
+struct attention_lists {
+    size_t n;
+    struct attention_list {
+        size_t length;
+        const float *target;
+        const float *factors; /* [length] the items' own weights, or NULL */
+        float *item_grads;    /* [length, dim] for backward */
+    } of[NET_BLOCK];
+    /* Copies some items of an example into rows with stride ld. */
+    void (*read)(const void *arg, size_t example, struct range items, float *to,
+                 size_t ld);
+    const void *arg;
+};
+
+/* Computes pooled[n, dim] with row stride ld. */
+void attention_network_forward(struct attention_network *t,
+                               const struct attention_lists *lists, float *pooled,
+                               size_t ld);
+
+struct attention_grads {
+    const float *pooled; /* [n, dim] with row stride ld */
+    size_t ld;
+    bool
+        adds_to_items; /* otherwise item_grads are overwritten, as the next two always are */
+    float *targets;    /* [n, dim] */
+    float *params;     /* those of attention_mlp_params(), summed over the examples */
+};
+
+void attention_network_backward(struct attention_network *t,
+                                const struct attention_lists *lists,
+                                const struct attention_grads *d);
+
+#endif

@@ -1,0 +1,74 @@
+/* Sequences as values of a net, for the kinds of blocks that read and make them.
+ *
+ * A row of a sequence is max_len items of `width` floats, and then their number as a float:
+ *
+ *   newest item | the one before | ... | oldest item | zeros | length
+ *
+ * So an item's place is its position counted from the newest, and the newest item and the
+ * flattened sequence are both plain slices. Ops compute only the items that exist. They keep the
+ * zeros after them, and ignore the gradients that arrive there. */
+#ifndef MTPS_MODEL_SEQUENCE_SEQUENCE_H
+#define MTPS_MODEL_SEQUENCE_SEQUENCE_H
+
+#include "model/plan/plan.h"
+
+/* The most floats of a row's items. It bounds the memory that a few words of settings can ask for. */
+enum { SEQUENCE_MOST_FLOATS = 1 << 22 };
+
+struct sequence {
+    size_t max_len, width;
+};
+
+/* The columns of its value. */
+static inline size_t sequence_columns(struct sequence s)
+{
+    return s.max_len * s.width + 1;
+}
+
+/* ---- for shape functions ---- */
+
+/* An input as a sequence that has a max_len. `max_len` cuts it, unless that is 0. */
+enum status sequence_shape_of(struct shaping *s, const struct block *input,
+                              size_t max_len, struct shape *out) MUST_USE;
+/* ST_USAGE unless its rows have at most SEQUENCE_MOST_FLOATS. */
+enum status sequence_check_size(const struct shaping *s,
+                                const struct shape *shape) MUST_USE;
+/* ST_USAGE unless so many heads divide the items of the block's first input. */
+enum status sequence_check_heads(const struct shaping *s, const struct shape *shape,
+                                 size_t heads) MUST_USE;
+
+/* ---- for plan functions ---- */
+
+struct sequence_value {
+    struct plan_value value;
+    struct sequence is;
+};
+
+/* The value of an input that sequence_shape_of() has accepted with a max_len of 0. */
+struct sequence_value sequence_value_of(struct plan *p, const struct block *input);
+
+/* Whether nothing but the newest item of a block's sequence is read, so that its value may have a
+ * max_len of 1. The kind pool defines it. */
+bool sequence_only_newest_is_read(const struct plan *p, const struct block *b);
+
+/* ---- for ops ---- */
+
+/* The items of one row, and their gradients in training. */
+struct items {
+    float *act, *grad;
+    size_t n;
+};
+
+struct items sequence_items(struct sequence s, struct op_rows x, size_t row);
+/* Gives a row of an op's result n items, which the caller fills. */
+struct items sequence_set_length(struct sequence s, struct op_rows y, size_t row,
+                                 size_t n);
+/* Gives the gradients of all items of a row of an op's input: d[length, width]. */
+void sequence_give_gradient(struct sequence s, struct op_rows x, size_t row,
+                            const float *d);
+/* Unless another reader has written the gradient of a row of an op's input, sets it to 0 from
+ * item `first` on. */
+void sequence_clear_gradient(struct sequence s, struct op_rows x, size_t row,
+                             size_t first);
+
+#endif
