@@ -24,6 +24,9 @@ expect_exit 0 "verify-export agrees" verify out/1
 check "(also about the states)" grep -q 'states of counters; 0 differ' "$out"
 expect_exit 0 "a projected export" export_as projected 1 --project
 same "has the same states" "$(states out/1)" "$(states projected/1)"
+expect_exit 0 "an export from Python" env PATH="${MTPS%/*}:$PATH" PYTHONPATH="$TOP/serve/python" \
+    python3 -B -c 'import mtps; mtps.Run("runs/m").export("python", "--version=1", with_counters=True)'
+same "has them too" "$(states out/1)" "$(states python/1)"
 expect_exit 0 "an export without the option" "$MTPS" export runs/m -o bare --version 1
 same "has no such key" 0 "$(grep -ac with_counters bare/1/model.mtps)"
 same "and no states" 0 "$(keys list bare/1 | grep -c '^counter/')"
