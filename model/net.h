@@ -146,6 +146,7 @@ struct net_op {
 /* The weights of an op's product. */
 struct net_matrix {
     size_t in, out, w, ldw;
+    size_t per_row; /* vectors of one row that it multiplies */
     bool f32; /* it never runs on bf16 */
 };
 

@@ -9,8 +9,5 @@ extern const struct op_kind op_join;
 /* Column k of its result is the sum of task k's terms, in order. Its spec is size_t[n_in]: the task
  * of each term. The gradient of its result stays as the loss wrote it. */
 extern const struct op_kind op_logits;
-/* Gives each task a copy of its input, and balances their gradients (model/train/surgery.h). Its
- * spec is size_t[n_out]: the task of each copy. */
-extern const struct op_kind op_fork;
 
 #endif

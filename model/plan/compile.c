@@ -59,14 +59,17 @@ static void place_other_params(struct plan *p)
         net->direct.ld = net_round(m->n_tasks, NET_PAD);
         net->direct.w = plan_params(p, net->direct.n * net->direct.ld);
     }
-    net->log_variance = m->cfg.balance.kind == BALANCE_UNCERTAINTY ? plan_params(p, m->n_tasks) : NET_NONE;
+    net->log_variance = m->cfg.balance.kind == BALANCE_UNCERTAINTY
+                            ? plan_params(p, m->n_tasks)
+                            : NET_NONE;
 }
 
 static enum status find_meetings(struct plan *p)
 {
     if (sharing_mark_meetings(p) || !model_has_surgery(p->m)) return ST_OK;
     return error_set(p->err, ST_USAGE,
-                     "model.balance: %s needs a layer that the tasks share (a bottom network, a gate or experts), "
+                     "model.balance: %s needs a layer that the tasks share (a bottom "
+                     "network, a gate or experts), "
                      "but this model has none",
                      p->m->cfg.balance.kind == BALANCE_MGDA ? "mgda" : "pcgrad");
 }

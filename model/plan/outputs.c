@@ -18,7 +18,8 @@ static struct terms list_terms(struct plan *p)
     const struct graph *g = p->m->graph;
     size_t most = 0;
     for (size_t k = 0; k < g->n_tasks; k++) most += g->tasks[k].output.n;
-    struct terms t = {plan_scratch(p, most, sizeof *t.piece), plan_take(p, most, sizeof *t.task), 0};
+    struct terms t = {plan_scratch(p, most, sizeof *t.piece),
+                      plan_take(p, most, sizeof *t.task), 0};
     for (size_t k = 0; k < g->n_tasks && p->status == ST_OK; k++)
         for (size_t i = 0; i < g->tasks[k].output.n; i++) {
             struct plan_value v = plan_of(p, g->tasks[k].output.v[i]);
@@ -43,7 +44,8 @@ static bool can_be_logit(const struct plan *p, struct plan_piece piece)
 static bool are_side_by_side(const struct plan_node *a, const struct plan_node *b)
 {
     if (stack_n_layers(&a->stack) > 1) return stack_n_layers(&b->stack) > 1;
-    return stack_n_layers(&b->stack) == 1 && b == a + 1 && pieces_are_equal(a->in[0], b->in[0]);
+    return stack_n_layers(&b->stack) == 1 && b == a + 1 &&
+           pieces_are_equal(a->in[0], b->in[0]);
 }
 
 static bool need_no_sum(const struct plan *p, const struct terms *t)
@@ -56,7 +58,8 @@ static bool need_no_sum(const struct plan *p, const struct terms *t)
     }
     /* Direct inputs are added to the logits of all tasks at once. */
     for (size_t k = 1; k < t->n && p->m->n_direct > 0; k++)
-        if (!are_side_by_side(node_of(p, t->piece[k - 1]), node_of(p, t->piece[k]))) return false;
+        if (!are_side_by_side(node_of(p, t->piece[k - 1]), node_of(p, t->piece[k])))
+            return false;
     return true;
 }
 
@@ -73,7 +76,8 @@ static void add_sum(struct plan *p, const struct terms *t)
                                   .spec = t->task};
     struct plan_piece all = node_piece(p, node_add(p, sum, &p->m->n_tasks), 0);
     for (size_t k = 0; k < p->m->n_tasks; k++)
-        p->logits[k] = (struct plan_piece){.input = NET_NONE, .output = all.output, .col = k, .width = 1};
+        p->logits[k] = (struct plan_piece){
+            .input = NET_NONE, .output = all.output, .col = k, .width = 1};
 }
 
 void outputs_add_logits(struct plan *p)
@@ -102,9 +106,12 @@ static struct plan_value bias_inputs(struct plan *p)
     struct plan_field *fields = plan_scratch(p, m->n_bias_inputs, sizeof *fields);
     size_t width = 0;
     for (size_t i = 0; fields != NULL && i < m->n_bias_inputs; width += fields[i++].width)
-        fields[i] = (struct plan_field){m->bias_inputs[i].name, width, m->bias_inputs[i].width, m->n_inputs + i};
-    const struct plan_node part = {.sort = NODE_PART, .task = NET_NONE, .n_out = 1, .is_bias = true};
-    struct plan_value v = value_of_piece(p, node_piece(p, node_add(p, part, &width), 0), "bias");
+        fields[i] = (struct plan_field){m->bias_inputs[i].name, width,
+                                        m->bias_inputs[i].width, m->n_inputs + i};
+    const struct plan_node part = {
+        .sort = NODE_PART, .task = NET_NONE, .n_out = 1, .is_bias = true};
+    struct plan_value v =
+        value_of_piece(p, node_piece(p, node_add(p, part, &width), 0), "bias");
     v.fields = fields;
     v.n_fields = m->n_bias_inputs;
     return plan_stop_gradient(p, v);
@@ -119,10 +126,11 @@ void outputs_add_bias_tower(struct plan *p)
     for (size_t k = 0; k < m->n_tasks; k++) {
         /* A tanh has a slope from the start for every input, however few the inputs are. The last
          * layer starts at 0, so a new tower changes no output. */
-        const struct plan_stack tower = {.name = plan_text(p, "bias/%s", m->tasks[k].name),
-                                         .hidden = {.layers = m->cfg.bias_tower.layers, .activation = ACT_TANH},
-                                         .out = 1,
-                                         .start = START_ZERO};
+        const struct plan_stack tower = {
+            .name = plan_text(p, "bias/%s", m->tasks[k].name),
+            .hidden = {.layers = m->cfg.bias_tower.layers, .activation = ACT_TANH},
+            .out = 1,
+            .start = START_ZERO};
         struct plan_value out = plan_stack(p, &tower, in);
         if (p->status != ST_OK) return;
         p->bias_outputs[k] = out.pieces[0].output;

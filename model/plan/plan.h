@@ -98,6 +98,8 @@ size_t plan_params(struct plan *p, size_t n);
  * per step. They follow train.precision unless the flags have MATRIX_F32. */
 enum { MATRIX_BIAS = 1, MATRIX_F32 = 2 };
 struct op_matrix plan_matrix(struct plan *p, size_t in, size_t out, unsigned flags);
+/* Tells model_products() that the matrix multiplies so many vectors of each row, not one. */
+void plan_matrix_per_row(struct plan *p, const struct op_matrix *m, size_t vectors);
 
 /* Names some reserved floats, and says how they start. Every float that is trained must be in one
  * tensor. */

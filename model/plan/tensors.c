@@ -337,7 +337,8 @@ static size_t member_products(const struct model *m, struct model_product *out, 
         for (size_t i = u->first + 1; i < u->first + u->n_layers; i++)
             put_product((struct model_product){.in = net->layers[i].in, .out = net->layers[i].out}, out, max, &n);
     for (size_t i = 0; i < net->n_matrices; i++)
-        put_product((struct model_product){.in = net->matrices[i].in, .out = net->matrices[i].out}, out, max, &n);
+        for (size_t j = 0; j < net->matrices[i].per_row; j++)
+            put_product((struct model_product){.in = net->matrices[i].in, .out = net->matrices[i].out}, out, max, &n);
     for (size_t i = 0; i < m->n_attention; i++)
         for (size_t j = 0; j < m->attention[i].mlp.n_layers; j++) {
             const struct net_layer *l = &m->attention[i].mlp.layers[j];

@@ -211,7 +211,10 @@ void surgery_mixes(const struct net *net, const struct net_level *level,
     operate(c->surgery);
 }
 
-void surgery_fork(const struct net *net, const struct net_op *fork, const struct level_chunk *c)
+/* ---- forks ---- */
+
+/* Multiplies the gradient of each copy by its task's coefficient. */
+static void balance_copies(const struct net *net, const struct net_op *fork, const struct level_chunk *c)
 {
     struct surgery *s = c->surgery;
     const size_t *task = fork->spec;
@@ -227,3 +230,24 @@ void surgery_fork(const struct net *net, const struct net_op *fork, const struct
     operate(s);
     for (size_t i = 0; i < fork->n_out; i++) vec_scale(c->n * ld, (float)s->coef[task[i]], c->grad[fork->out[i].buf]);
 }
+
+static void fork_forward(const struct op_run *r)
+{
+    for (size_t i = 0; i < r->op->n_out; i++)
+        op_copy(op_n_rows(r), op_in(r, 0), op_out(r, i));
+}
+
+static void fork_backward(const struct op_run *r)
+{
+    struct op_rows x = op_in(r, 0);
+    if (r->chunk->surgery != NULL) balance_copies(r->net, r->op, r->chunk);
+    for (size_t i = 0; i < r->op->n_out; i++, x.add = true)
+        op_copy_backward(op_n_rows(r), x, op_out(r, i));
+}
+
+static void fork_trace(const struct net_op *op, const struct op_trace *t)
+{
+    for (size_t i = 0; i < op->n_out; i++) trace_out(t, op, i, trace_in(t, op, 0));
+}
+
+const struct op_kind op_fork = {"fork", fork_forward, fork_backward, NULL, fork_trace};

@@ -21,7 +21,7 @@
 #define MTPS_MODEL_TRAIN_SURGERY_H
 
 #include "common/base/threads.h"
-#include "model/level.h"
+#include "model/ops/op.h"
 
 /* What the random order of pcgrad follows from: balance_order(). */
 struct surgery_turn {
@@ -71,7 +71,9 @@ void surgery_towers(const struct net *net, const struct net_block *b, const floa
 /* c->surgery->coef for the experts of a meeting level. */
 void surgery_mixes(const struct net *net, const struct net_level *level,
                    struct level_chunk *c);
-/* Multiplies the gradient of each of a fork's copies by its task's coefficient. */
-void surgery_fork(const struct net *net, const struct net_op *fork, const struct level_chunk *c);
+
+/* Gives each task a copy of its input, and balances their gradients. Its spec is size_t[n_out]: the
+ * task of each copy. */
+extern const struct op_kind op_fork;
 
 #endif

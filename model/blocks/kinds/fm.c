@@ -12,8 +12,9 @@
 
 struct fm_options {
     bool bias;
-    const char *vectors; /* prefix of the vectors of numbers and levels; NULL: NAME/vector */
-    size_t dim;          /* filled in: floats of a field's vector */
+    const char
+        *vectors; /* prefix of the vectors of numbers and levels; NULL: NAME/vector */
+    size_t dim;   /* filled in: floats of a field's vector */
 };
 
 static const struct option rows[] = {
@@ -21,9 +22,11 @@ static const struct option rows[] = {
      .help = "Adds a bias for each task."},
     {"vectors", OPTION_STRING, .def_text = "NAME/vector", AT(fm_options, vectors),
      .flags = OPTION_IDENTIFIER,
-     .help = "What the names of the learned vectors of dense and one_hot features begin with."},
+     .help = "What the names of the learned vectors of dense and one_hot features begin "
+             "with."},
 };
-static const struct option_group options = {ROWS(rows), .size = sizeof(struct fm_options)};
+static const struct option_group options = {ROWS(rows),
+                                            .size = sizeof(struct fm_options)};
 
 /* Numbers and levels get learned vectors, and any other field is a vector itself. */
 static bool is_vector(const struct graph *g, const struct shape_field *field)
@@ -37,11 +40,15 @@ static enum status dims_differ(const struct shaping *s, const struct shape_field
     const struct graph_feature *f =
         other->feature != BLOCK_NONE ? &s->graph->features[other->feature] : NULL;
     if (f && f->at.file && !s->block->at.line) s->block->at = f->at;
-    shape_fail(s, "it needs the same embedding dim for all fields, but %s has dim %zu and %s has dim %zu",
+    shape_fail(s,
+               "it needs the same embedding dim for all fields, but %s has dim %zu and "
+               "%s has dim %zu",
                other->name, other->width, first->name, first->width);
     if (!f || !f->table) return ST_USAGE;
-    return error_hint(s->err, ST_USAGE, "give their tables the same dim, for example --set tables.%s.dim=%zu",
-                      f->table, first->width);
+    return error_hint(
+        s->err, ST_USAGE,
+        "give their tables the same dim, for example --set tables.%s.dim=%zu", f->table,
+        first->width);
 }
 
 static enum status shape(struct shaping *s)
@@ -49,7 +56,8 @@ static enum status shape(struct shaping *s)
     const struct shape *in = &s->block->in;
     const struct shape_field *first = NULL;
     if (s->block->of.v != s->block->siblings[0]->of.v)
-        return shape_fail(s, "all tasks share its pairs, so it cannot read blocks of single tasks");
+        return shape_fail(
+            s, "all tasks share its pairs, so it cannot read blocks of single tasks");
     for (const struct shape_field *f = in->fields; f < in->fields + in->n_fields; f++) {
         if (!is_vector(s->graph, f) || f->is_open) continue;
         if (!first) first = f;
@@ -114,8 +122,7 @@ static void sum_all(const struct fm_spec *f, const float *const base[2],
     }
 }
 
-static void logits(const struct fm_spec *f, const float *params, const float *p,
-                   float *z)
+static void logits(const struct fm_spec *f, const float *params, const float *p, float *z)
 {
     for (size_t k = 0; k < f->K; k++) {
         float sum = f->b != NET_NONE ? params[f->b + k] : 0;
@@ -128,9 +135,11 @@ static void logits(const struct fm_spec *f, const float *params, const float *p,
 static void forward(const struct op_run *r)
 {
     const struct fm_spec *f = r->op->spec;
-    const struct op_rows x = op_in(r, 0), z = op_out(r, OUT_Z), sums = op_out(r, OUT_SUMS), made = op_out(r, OUT_MADE);
+    const struct op_rows x = op_in(r, 0), z = op_out(r, OUT_Z),
+                         sums = op_out(r, OUT_SUMS), made = op_out(r, OUT_MADE);
     for (const struct fm_numbers *u = f->numbers; u < f->numbers + f->n_numbers; u++)
-        op_product(r, &u->v, op_n_rows(r), op_columns(x, u->col, u->v.in), op_columns(made, u->at, f->d));
+        op_product(r, &u->v, op_n_rows(r), op_columns(x, u->col, u->v.in),
+                   op_columns(made, u->at, f->d));
     for (size_t row = 0; row < op_n_rows(r); row++) {
         const float *base[2] = {x.act + row * x.ld, made.act + row * made.ld};
         float *s = sums.act + row * sums.ld;
@@ -140,8 +149,8 @@ static void forward(const struct op_run *r)
 }
 
 /* dp of one row. */
-static void logits_backward(const struct fm_spec *f, const float *params,
-                            const float *dz, float *dp)
+static void logits_backward(const struct fm_spec *f, const float *params, const float *dz,
+                            float *dp)
 {
     for (size_t j = 0; j < f->d; j++) {
         float sum = 0;
@@ -172,7 +181,8 @@ static void vectors_backward(const struct fm_spec *f, const float *const base[2]
 static void backward(const struct op_run *r)
 {
     const struct fm_spec *f = r->op->spec;
-    const struct op_rows x = op_in(r, 0), z = op_out(r, OUT_Z), sums = op_out(r, OUT_SUMS), made = op_out(r, OUT_MADE);
+    const struct op_rows x = op_in(r, 0), z = op_out(r, OUT_Z),
+                         sums = op_out(r, OUT_SUMS), made = op_out(r, OUT_MADE);
     for (size_t row = 0; row < op_n_rows(r); row++) {
         const float *base[2] = {x.act + row * x.ld, made.act + row * made.ld};
         float *to[2] = {x.grad + row * x.ld, made.grad + row * made.ld};
@@ -181,14 +191,16 @@ static void backward(const struct op_run *r)
         vectors_backward(f, base, sums.act + row * sums.ld, dp, x.add, to);
     }
     for (const struct fm_numbers *u = f->numbers; u < f->numbers + f->n_numbers; u++)
-        op_product_backward(r, &u->v, op_n_rows(r), op_columns(x, u->col, u->v.in), op_columns(made, u->at, f->d));
+        op_product_backward(r, &u->v, op_n_rows(r), op_columns(x, u->col, u->v.in),
+                            op_columns(made, u->at, f->d));
 }
 
 static void parameter_sums(const struct op_run *r, struct sums *to)
 {
     const struct fm_spec *f = r->op->spec;
     const struct sums_rows dz = op_grad_rows(op_out(r, OUT_Z));
-    const struct sums_rows pairs = op_act_rows(op_columns(op_out(r, OUT_SUMS), f->ld, f->d));
+    const struct sums_rows pairs =
+        op_act_rows(op_columns(op_out(r, OUT_SUMS), f->ld, f->d));
     const struct matrix h = {.in = f->d, .out = f->K, .w = f->h, .ldw = f->ld_h};
     if (f->b != NET_NONE) sums_columns(to, f->b, op_n_rows(r), f->K, dz);
     if (f->h != NET_NONE) sums_product(to, &h, SUMS_NO_BIAS, op_n_rows(r), pairs, dz);
@@ -199,8 +211,8 @@ static void parameter_sums(const struct op_run *r, struct sums *to)
 
 /* ---- the trace ---- */
 
-static op_value field_trace(const struct fm_spec *f, const struct net_op *op, const struct op_trace *t,
-                            const struct fm_vector *v)
+static op_value field_trace(const struct fm_spec *f, const struct net_op *op,
+                            const struct op_trace *t, const struct fm_vector *v)
 {
     if (!v->made) return trace_in_columns(t, op, 0, v->at, f->d);
     const struct fm_numbers *u = &f->numbers[v->at / f->ld];
@@ -234,19 +246,24 @@ static const struct op_kind op_fm = {"fm", forward, backward, parameter_sums, tr
 /* ---- the plan ---- */
 
 /* Finds where each field's vector stands, and makes the parameters of those that need some. */
-static void plan_fields(struct plan *p, const struct block *b, struct plan_value x, struct fm_spec *f)
+static void plan_fields(struct plan *p, const struct block *b, struct plan_value x,
+                        struct fm_spec *f)
 {
     const struct fm_options *o = b->options;
-    const char *prefix = o->vectors != NULL ? o->vectors : plan_text(p, "%s/vector", b->stem);
+    const char *prefix =
+        o->vectors != NULL ? o->vectors : plan_text(p, "%s/vector", b->stem);
     struct fm_vector *vectors = plan_take(p, x.n_fields, sizeof *vectors);
     struct fm_numbers *numbers = plan_take(p, x.n_fields, sizeof *numbers);
     for (size_t i = 0; i < x.n_fields && plan_status(p) == ST_OK; i++) {
         const struct plan_field *field = &x.fields[i];
         vectors[f->n++] = (struct fm_vector){false, field->col};
-        if (field->input == NET_NONE || plan_model(p)->inputs[field->input].kind == INPUT_ID) continue;
+        if (field->input == NET_NONE ||
+            plan_model(p)->inputs[field->input].kind == INPUT_ID)
+            continue;
         size_t at = f->n_numbers * f->ld;
         struct fm_numbers *u = &numbers[f->n_numbers++];
-        *u = (struct fm_numbers){field->col, plan_matrix(p, field->width, f->d, MATRIX_F32), at};
+        *u = (struct fm_numbers){field->col,
+                                 plan_matrix(p, field->width, f->d, MATRIX_F32), at};
         vectors[i] = (struct fm_vector){true, u->at};
         struct model_tensor v = tensor_of_weights(&u->v, 0, field->width, 0, f->d);
         v.init = TENSOR_UNIFORM;
@@ -265,10 +282,16 @@ static void plan_tasks(struct plan *p, const struct block *b, struct fm_spec *f)
     f->b = o->bias ? plan_params(p, f->K) : NET_NONE;
     for (size_t k = 0; k < f->K; k++) {
         const struct block *own = b->siblings[k];
-        const struct model_tensor h = {
-            .offset = f->h + k, .rows = f->d, .cols = 1, .stride = f->ld_h, .init = TENSOR_CONSTANT, .constant = 1};
+        const struct model_tensor h = {.offset = f->h + k,
+                                       .rows = f->d,
+                                       .cols = 1,
+                                       .stride = f->ld_h,
+                                       .init = TENSOR_CONSTANT,
+                                       .constant = 1};
         if (f->h != NET_NONE) plan_tensor(p, h, "%s/w", own->name);
-        if (f->b != NET_NONE) plan_tensor(p, tensor_of_vector(f->b + k, 1, plan_base(p, own)), "%s/b", own->name);
+        if (f->b != NET_NONE)
+            plan_tensor(p, tensor_of_vector(f->b + k, 1, plan_base(p, own)), "%s/b",
+                        own->name);
     }
 }
 
@@ -278,18 +301,22 @@ static enum status plan(struct plan *p, const struct block *b)
     const struct plan_value x = plan_joined(p, &b->of);
     struct fm_spec *f = plan_take(p, 1, sizeof *f);
     if (f == NULL) return plan_status(p);
-    *f = (struct fm_spec){.d = o->dim, .K = plan_model(p)->n_tasks, .ld = net_round(o->dim, NET_PAD)};
+    *f = (struct fm_spec){
+        .d = o->dim, .K = plan_model(p)->n_tasks, .ld = net_round(o->dim, NET_PAD)};
     plan_fields(p, b, x, f);
     plan_tasks(p, b, f);
     const size_t widths[] = {f->K, 2 * f->ld, f->n_numbers * f->ld};
     const char *text = plan_text(p, "%s %zu fields of %zu", b->stem, f->n, f->d);
-    return plan_give_columns(p, b, plan_op(p, &(struct plan_op){&op_fm, f, text, &x, 1, widths, 3}));
+    return plan_give_columns(
+        p, b, plan_op(p, &(struct plan_op){&op_fm, f, text, &x, 1, widths, 3}));
 }
 
 const struct block_kind block_fm = {
     .name = "fm",
-    .help = "The sum of the dot products of all pairs of fields, as a term of each task's logit. "
-            "Embeddings must have one dim, and dense and one_hot features get learned vectors. With "
+    .help = "The sum of the dot products of all pairs of fields, as a term of each "
+            "task's logit. "
+            "Embeddings must have one dim, and dense and one_hot features get learned "
+            "vectors. With "
             "several tasks, each weighs the factors by its tensor NAME/TASK/w.",
     .example = "{name: pairs, fm: {}, of: \"*\", for: tasks}",
     .options = &options,

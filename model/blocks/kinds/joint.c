@@ -20,7 +20,8 @@ static void forward(const struct op_run *r)
 {
     const struct sizes_cfg *steps = r->op->spec;
     const struct op_rows out = op_out(r, OUT_Z), slopes = op_out(r, OUT_SLOPES);
-    for (size_t k = 0; k < out.width; k++) op_copy(op_n_rows(r), op_in(r, k), op_columns(out, k, 1));
+    for (size_t k = 0; k < out.width; k++)
+        op_copy(op_n_rows(r), op_in(r, k), op_columns(out, k, 1));
     for (size_t row = 0; row < op_n_rows(r); row++) {
         float *z = out.act + row * out.ld, *slope = slopes.act + row * slopes.ld;
         struct funnel f = funnel_start();
@@ -48,7 +49,8 @@ static void backward(const struct op_run *r)
             later = slope[steps->n + i] * d;
         }
     }
-    for (size_t k = 0; k < out.width; k++) op_copy_backward(op_n_rows(r), op_in(r, k), op_columns(out, k, 1));
+    for (size_t k = 0; k < out.width; k++)
+        op_copy_backward(op_n_rows(r), op_in(r, k), op_columns(out, k, 1));
 }
 
 /* log P - log(1 - P): where P is near 0 or 1 as a float, so is what users see of it. */
@@ -67,7 +69,8 @@ static void trace(const struct net_op *op, const struct op_trace *t)
         if (i == 0) continue;
         op_value fail = trace_step(t, STEP_SUB, one, reach);
         trace_out_columns(t, op, OUT_Z, steps->v[i], 1,
-                          trace_step(t, STEP_SUB, trace_step(t, STEP_LOG, reach, NULL), trace_step(t, STEP_LOG, fail, NULL)));
+                          trace_step(t, STEP_SUB, trace_step(t, STEP_LOG, reach, NULL),
+                                     trace_step(t, STEP_LOG, fail, NULL)));
     }
 }
 
@@ -81,14 +84,18 @@ static enum status plan(struct plan *p, const struct block *b)
     if (in == NULL) return plan_status(p);
     for (size_t k = 0; k < K; k++) in[k] = plan_joined(p, &b->siblings[k]->of);
     const char *text = plan_text(p, "joint logits of %zu steps", steps->n);
-    return plan_give_columns(p, b, plan_op(p, &(struct plan_op){&op_joint, steps, text, in, K, widths, N_OUT}));
+    return plan_give_columns(
+        p, b,
+        plan_op(p, &(struct plan_op){&op_joint, steps, text, in, K, widths, N_OUT}));
 }
 
 const struct block_kind block_joint = {
     .name = "joint",
-    .help = "Takes each task's input as the logit of its step of model.funnel given the step "
-            "before, and gives the logit of the product of these probabilities (ESMM). The logit "
-            "of any other task passes through.",
+    .help =
+        "Takes each task's input as the logit of its step of model.funnel given the step "
+        "before, and gives the logit of the product of these probabilities (ESMM). The "
+        "logit "
+        "of any other task passes through.",
     .example = "{name: joint, joint: [logit], for: tasks}",
     .max_inputs = 1,
     .flags = BLOCK_ALL_TASKS | BLOCK_PASSES_BASE | BLOCK_COUPLES_TASKS,

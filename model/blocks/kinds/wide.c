@@ -6,7 +6,9 @@ static enum status shape(struct shaping *s)
 {
     const struct block *first = graph_first(s->graph, &block_wide);
     if (first->siblings != s->block->siblings)
-        return shape_fail(s, "a model can have only one block of this kind, and '%s' is one", first->stem);
+        return shape_fail(s,
+                          "a model can have only one block of this kind, and '%s' is one",
+                          first->stem);
     return shape_set_vector(s, 1, false);
 }
 
@@ -19,8 +21,10 @@ static enum status plan(struct plan *p, UNUSED const struct block *b)
 
 const struct block_kind block_wide = {
     .name = "wide",
-    .help = "A weight for each id, level and number of its features, as a term of each task's "
-            "logit. The weights of ids are the tables wide/TABLE. model.wide.optimizer trains all "
+    .help = "A weight for each id, level and number of its features, as a term of each "
+            "task's "
+            "logit. The weights of ids are the tables wide/TABLE. model.wide.optimizer "
+            "trains all "
             "of them.",
     .example = "{name: wide, wide: [\"*\"], for: tasks}",
     .flags = BLOCK_JOINS | BLOCK_ALL_TASKS | BLOCK_OUTPUT_ONLY | BLOCK_WIDE_WEIGHTS,

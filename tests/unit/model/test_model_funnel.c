@@ -293,7 +293,7 @@ static void test_description_and_products(void **state)
     assert_non_null(strstr(text, "head task0 [4 1]\n"));
     mem_free(text);
     size_t n = model_products(t.model, p, 32), projections = 0;
-    for (size_t i = 0; i < n; i++) projections += p[i].in == 4 && p[i].out == 12;
+    for (size_t i = 0; i < n; i++) projections += p[i].in == 4 && p[i].out == 3 * 8; /* padded */
     assert_int_equal(projections, 2);
     toy_destroy(&t);
     toy_create(&t, &(struct toy_cfg){ESMM});
