@@ -5,7 +5,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS blocks/kinds.def)
 
 mtps_library(model
   SOURCES
-    blocks/build.c blocks/graph.c blocks/kinds.c blocks/options.c blocks/outputs.c blocks/scope.c blocks/shape.c
+    blocks/build.c blocks/elementwise.c blocks/graph.c blocks/kinds.c blocks/options.c blocks/outputs.c blocks/scope.c blocks/shape.c
     ${block_kinds}
     chunk.c ensemble.c level.c model.c
     infer/infer.c infer/infer_ensemble.c infer/infer_project.c infer/infer_split.c infer/infer_split_plan.c

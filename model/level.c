@@ -393,7 +393,7 @@ static void norm_sums(const struct net_layer *l, const struct level_chunk *c, st
     sums_columns(s, l->bias, c->n, l->out, terms);
 }
 
-void level_sums(const struct net *net, const struct net_level *level,
+void level_sums(const struct net *net, const struct net_level *level, const float *params,
                 const struct level_chunk *c, struct sums *s)
 {
     for (size_t i = 0; i < level->n_blocks; i++) block_sums(net, level->first_block + i, c, s);
@@ -407,6 +407,6 @@ void level_sums(const struct net *net, const struct net_level *level,
     for (size_t i = 0; i < level->n_ops; i++) {
         const struct net_op *op = &net->ops[level->first_op + i];
         if (op->kind->sums != NULL)
-            op->kind->sums(&(struct op_run){.net = net, .op = op, .chunk = c}, s);
+            op->kind->sums(&(struct op_run){.net = net, .op = op, .params = params, .chunk = c}, s);
     }
 }

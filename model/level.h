@@ -22,7 +22,7 @@ void level_backward_from(const struct net *net, size_t first, const float *param
 
 /* The gradients of the level's parameters, except layer 1's. The chunk holds all rows of a
  * round after their backward pass. */
-void level_sums(const struct net *net, const struct net_level *level,
+void level_sums(const struct net *net, const struct net_level *level, const float *params,
                 const struct level_chunk *c, struct sums *s);
 
 #endif

@@ -11,6 +11,7 @@ enum op_step {
     STEP_SUB,
     STEP_MUL,
     STEP_DIV,
+    STEP_MATMUL, /* [rows, in] by a matrix [in, out] */
     STEP_RELU, /* from here on of one value */
     STEP_SIGMOID,
     STEP_SQRT,
@@ -35,6 +36,8 @@ struct op_trace {
                         size_t b);
     op_value (*step)(void *arg, enum op_step step, op_value a, op_value b);
     op_value (*constant)(void *arg, size_t n, const float *v);
+    /* The weights of `product` as a value [in, out], for steps that change them. */
+    op_value (*matrix)(void *arg, size_t in, size_t out, size_t w, size_t ldw);
 };
 
 /* One number. */

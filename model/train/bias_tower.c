@@ -64,5 +64,5 @@ void bias_tower_backward(const struct model *m, const float *params,
 void bias_tower_sums(const struct model *m, const struct level_chunk *round,
                      struct sums *s)
 {
-    level_sums(&m->net, &m->net.levels[m->net.n_levels], round, s);
+    level_sums(&m->net, &m->net.levels[m->net.n_levels], NULL /* only ops read them */, round, s);
 }

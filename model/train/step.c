@@ -167,7 +167,7 @@ static void walk_levels(const struct member_step *s, size_t thread, struct sums 
 {
     const struct net *net = &s->m->net;
     const struct level_chunk *round = s->w->thread[thread].view;
-    for (size_t i = 0; i < net->n_levels; i++) level_sums(net, &net->levels[i], round, sums);
+    for (size_t i = 0; i < net->n_levels; i++) level_sums(net, &net->levels[i], s->params, round, sums);
     if (net->bias.heads != NULL) bias_tower_sums(s->m, round, sums);
     if (s->w->attention != NULL) attention_sums(s->w->attention, round->n, sums);
     if (!sums->last) return;

@@ -1,10 +1,6 @@
 /* The kind mlp: a stack of dense layers. */
-#include <assert.h>
-
-#include "common/base/compiler.h"
-#include "common/math/vec.h"
+#include "model/blocks/elementwise.h"
 #include "model/blocks/graph.h"
-#include "model/plan/plan.h"
 
 enum mlp_last { LAST_LINEAR, LAST_SIGMOID };
 enum mlp_init { MLP_GLOROT, MLP_ZERO, MLP_ONE, MLP_IDENTITY };
@@ -58,38 +54,6 @@ static enum status shape(struct shaping *s)
     return shape_set_vector(s, layers->v[layers->n - 1], false);
 }
 
-/* ---- last: sigmoid ---- */
-
-static void sigmoid_forward(const struct op_run *r)
-{
-    const struct op_rows x = op_in(r, 0), y = op_out(r, 0);
-    for (size_t i = 0; i < op_n_rows(r); i++) vec_sigmoid(x.width, x.act + i * x.ld, y.act + i * y.ld);
-}
-
-/* Only this op reads the layer, so it overwrites the gradient. */
-VECTOR_CLONES
-static void sigmoid_row_backward(size_t n, const float *restrict y, const float *restrict dy, float *restrict dx)
-{
-    for (size_t j = 0; j < n; j++) dx[j] = dy[j] * (y[j] * (1 - y[j]));
-}
-
-static void sigmoid_backward(const struct op_run *r)
-{
-    const struct op_rows x = op_in(r, 0), y = op_out(r, 0);
-    assert(!x.add);
-    for (size_t i = 0; i < op_n_rows(r); i++)
-        sigmoid_row_backward(x.width, y.act + i * y.ld, y.grad + i * y.ld, x.grad + i * x.ld);
-}
-
-static void sigmoid_trace(const struct net_op *op, const struct op_trace *t)
-{
-    trace_out(t, op, 0, trace_step(t, STEP_SIGMOID, trace_in(t, op, 0), NULL));
-}
-
-static const struct op_kind op_sigmoid = {"sigmoid", sigmoid_forward, sigmoid_backward, NULL, sigmoid_trace};
-
-/* ---- the plan ---- */
-
 /* A base rate is a logit, which only a linear layer gives. */
 static double first_bias(const struct plan *p, const struct block *b)
 {
@@ -105,8 +69,7 @@ static enum status plan(struct plan *p, const struct block *b)
     const struct mlp_options *o = b->options;
     const struct plan_stack stack = {b->name, o->mlp, o->out.n, starts[o->init], first_bias(p, b)};
     struct plan_value y = plan_stack(p, &stack, plan_joined(p, &b->of));
-    if (o->last == LAST_SIGMOID)
-        y = plan_op(p, &(struct plan_op){.kind = &op_sigmoid, .in = &y, .n_in = 1, .widths = &y.width, .n_out = 1});
+    if (o->last == LAST_SIGMOID) y = plan_function(p, COLUMN_SIGMOID, y);
     return plan_give(p, b, y);
 }
 

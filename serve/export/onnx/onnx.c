@@ -189,6 +189,12 @@ static op_value trace_matrix(void *arg, op_value x, size_t in, size_t out, size_
     return product(arg, x, in, out, w, ldw, b);
 }
 
+static op_value trace_weights(void *arg, size_t in, size_t out, size_t w, size_t ldw)
+{
+    struct onnx_graph *g = arg;
+    return onnx_floats(g->o, in, out, ldw, g->params + w);
+}
+
 static op_value trace_constant(void *arg, size_t n, const float *v)
 {
     struct onnx_graph *g = arg;
@@ -197,7 +203,7 @@ static op_value trace_constant(void *arg, size_t n, const float *v)
 
 static op_value trace_one(void *arg, enum op_step step, op_value a, op_value b)
 {
-    static const char *const names[] = {"Add", "Sub", "Mul", "Div", "Relu", "Sigmoid", "Sqrt", "Log", "Tanh"};
+    static const char *const names[] = {"Add", "Sub", "Mul", "Div", "MatMul", "Relu", "Sigmoid", "Sqrt", "Log", "Tanh"};
     struct onnx_graph *g = arg;
     struct buffer keep = {0};
     if (step == STEP_SIGMOID) return onnx_probability(g, a);
@@ -217,7 +223,8 @@ static void put_op(struct onnx_graph *g, const struct net_op *op)
                          .write = trace_write,
                          .product = trace_matrix,
                          .step = trace_one,
-                         .constant = trace_constant};
+                         .constant = trace_constant,
+                         .matrix = trace_weights};
     op->kind->trace(op, &t);
 }
 

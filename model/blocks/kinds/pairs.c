@@ -1,0 +1,107 @@
+/* The kind pairs: the dot product of every pair of fields, which is the interaction of DLRM (Naumov et
+ * al. 2019). The pair (i, j) with j < i is column i (i - 1) / 2 + j. */
+#include <string.h>
+
+#include "common/math/vec.h"
+#include "model/blocks/graph.h"
+#include "model/plan/plan.h"
+
+enum { MOST_FIELDS = 362 }; /* whose pairs are as many as the units of the widest layer */
+
+static size_t count_pairs(size_t n_fields)
+{
+    return n_fields * (n_fields - 1) / 2;
+}
+
+static enum status shape(struct shaping *s)
+{
+    const struct shape *in = &s->block->in;
+    if (in->n_fields < 2 || in->n_fields > MOST_FIELDS)
+        return shape_fail(s, "it needs 2 to %d fields, but its input is %s", MOST_FIELDS,
+                          shape_text(in).text);
+    const struct shape_field *first = &in->fields[0];
+    for (const struct shape_field *f = first; f < in->fields + in->n_fields; f++) {
+        if (f->is_open)
+            shape_fail(
+                s,
+                "it needs fields of one width, but the width of %s depends on the data",
+                f->name);
+        else if (f->width != first->width)
+            shape_fail(s, "it needs fields of one width, but %s is [%zu] and %s is [%zu]",
+                       first->name, first->width, f->name, f->width);
+        else
+            continue;
+        return error_hint(s->err, ST_USAGE,
+                          "give the tables one dim, and pass other features through an "
+                          "mlp with that width");
+    }
+    return shape_set_vector(s, count_pairs(in->n_fields), false);
+}
+
+/* ---- the op; its spec is the width of a field ---- */
+
+static void forward(const struct op_run *r)
+{
+    const size_t d = *(const size_t *)r->op->spec;
+    const struct op_rows x = op_in(r, 0), y = op_out(r, 0);
+    for (size_t row = 0; row < op_n_rows(r); row++) {
+        const float *v = x.act + row * x.ld;
+        float *pair = y.act + row * y.ld;
+        for (size_t i = d; i < x.width; i += d)
+            for (size_t j = 0; j < i; j += d) *pair++ = vec_dot(d, v + i, v + j);
+    }
+}
+
+static void backward(const struct op_run *r)
+{
+    const size_t d = *(const size_t *)r->op->spec;
+    const struct op_rows x = op_in(r, 0), y = op_out(r, 0);
+    for (size_t row = 0; row < op_n_rows(r); row++) {
+        const float *v = x.act + row * x.ld, *pair = y.grad + row * y.ld;
+        float *dv = x.grad + row * x.ld;
+        if (!x.add) memset(dv, 0, x.width * sizeof *dv);
+        for (size_t i = d; i < x.width; i += d)
+            for (size_t j = 0; j < i; j += d, pair++) {
+                vec_axpy(d, *pair, v + j, dv + i);
+                vec_axpy(d, *pair, v + i, dv + j);
+            }
+    }
+}
+
+static void trace(const struct net_op *op, const struct op_trace *t)
+{
+    const size_t d = *(const size_t *)op->spec;
+    op_value fields[MOST_FIELDS];
+    for (size_t i = 0, pair = 0; i < op->in[0].width / d; i++) {
+        fields[i] = trace_in_columns(t, op, 0, i * d, d);
+        for (size_t j = 0; j < i; j++)
+            trace_out_columns(t, op, 0, pair++, 1, trace_dot(t, fields[i], fields[j]));
+    }
+}
+
+static const struct op_kind op_pairs = {"pairs", forward, backward, NULL, trace};
+
+static enum status plan(struct plan *p, const struct block *b)
+{
+    const struct plan_value x = plan_joined(p, &b->of);
+    size_t *d = plan_take(p, 1, sizeof *d);
+    TRY(plan_status(p));
+    *d = b->in.fields[0].width;
+    const struct plan_op op = {.kind = &op_pairs,
+                               .spec = d,
+                               .in = &x,
+                               .n_in = 1,
+                               .widths = &b->shape.width,
+                               .n_out = 1};
+    return plan_give(p, b, plan_op(p, &op));
+}
+
+const struct block_kind block_pairs = {
+    .name = "pairs",
+    .help = "The dot products of all pairs of fields, side by side: (1, 0), (2, 0), (2, "
+            "1) and so on. All fields "
+            "must have one width.",
+    .example = "{name: products, pairs: [user_id, video_id]}",
+    .flags = BLOCK_JOINS,
+    .shape = shape,
+    .plan = plan};
