@@ -292,7 +292,8 @@ static enum status open_counters(struct mtps_model *m, struct error *err)
     TRY(open_reader(m, err));
     for (size_t i = 0; i < h->n_counters; i++) TRY(describe_counter(m, i, err));
     find_user(m);
-    for (size_t i = 0; i < h->n_counters; i++) h->counters[i].is_steady = is_steady(&h->counters[i]);
+    for (size_t i = 0; i < h->n_counters; i++)
+        h->counters[i].is_steady = is_steady(&h->counters[i]);
     return find_logs(m, err);
 }
 

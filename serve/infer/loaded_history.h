@@ -52,11 +52,12 @@ struct loaded_history {
     struct loaded_clock *clocks; /* dated side tables use the first */
     size_t n_clocks;
     bool has_dated_table;
-    struct counter_reader *reader; /* of `counters`, in their order; NULL if there is none */
+    struct counter_reader
+        *reader; /* of `counters`, in their order; NULL if there is none */
     size_t *reader_columns, n_reader_columns; /* their places among the schema's */
     struct loaded_counter *counters;
     size_t n_counters;
-    size_t user;      /* the column that identifies the user; SIZE_MAX: it is not known */
+    size_t user; /* the column that identifies the user; SIZE_MAX: it is not known */
     struct loaded_events events;
     struct raw_columns log_columns;
 };

@@ -15,13 +15,13 @@
 
 /* A raw column as the schema reads it, and the input or side table that fills it. */
 struct loaded_column {
-    size_t input;             /* SIZE_MAX: none, because the bundle fills it */
-    size_t sent;              /* its place in a row; SIZE_MAX: it is not read */
-    struct mtps_input form;   /* the values that its readers take */
+    size_t input;           /* SIZE_MAX: none, because the bundle fills it */
+    size_t sent;            /* its place in a row; SIZE_MAX: it is not read */
+    struct mtps_input form; /* the values that its readers take */
     const struct loaded_counter *counter; /* NULL: none */
-    struct loaded_join *join; /* NULL: none */
-    const char *side;         /* the side table's column ... */
-    size_t cell;              /* ... and its place in a row */
+    struct loaded_join *join;             /* NULL: none */
+    const char *side;                     /* the side table's column ... */
+    size_t cell;                          /* ... and its place in a row */
     const struct values_cfg *values;
     const struct list_cfg *missing; /* texts that mean missing */
     bool alone;                     /* ... and no others */

@@ -8,7 +8,8 @@
 
 /* ---- into a chunk ---- */
 
-static enum status add_ids(struct row_parser *s, size_t feature, struct chunk *to, struct error *err)
+static enum status add_ids(struct row_parser *s, size_t feature, struct chunk *to,
+                           struct error *err)
 {
     const struct schema *schema = s->model->schema;
     const struct schema_feature *f = &schema->features[feature];
@@ -30,7 +31,8 @@ static enum status add_ids(struct row_parser *s, size_t feature, struct chunk *t
     return ST_OK;
 }
 
-static enum status add_feature(struct row_parser *s, size_t feature, struct chunk *to, struct error *err)
+static enum status add_feature(struct row_parser *s, size_t feature, struct chunk *to,
+                               struct error *err)
 {
     const struct schema *schema = s->model->schema;
     const struct schema_feature *f = &schema->features[feature];
@@ -42,7 +44,8 @@ static enum status add_feature(struct row_parser *s, size_t feature, struct chun
         uint64_t key;
         bool present;
         TRY(feature_level(schema, feature, s->fields, s->scratch, &key, &present, err));
-        to->one_hot[f->place][to->n_rows] = present ? chunk_level(s->model, f->place, key) : ONE_HOT_NONE;
+        to->one_hot[f->place][to->n_rows] =
+            present ? chunk_level(s->model, f->place, key) : ONE_HOT_NONE;
         return ST_OK;
     }
     case STORE_NUMBER:
@@ -56,7 +59,8 @@ static enum status add_feature(struct row_parser *s, size_t feature, struct chun
 }
 
 static enum status add_row(struct row_parser *s, const struct mtps_value *values,
-                           const struct row_part *part, struct chunk *to, struct error *err)
+                           const struct row_part *part, struct chunk *to,
+                           struct error *err)
 {
     const struct mtps_model *m = s->model;
     size_t tasks = m->settings->n_tasks;
@@ -66,12 +70,14 @@ static enum status add_row(struct row_parser *s, const struct mtps_value *values
     if (part->features_only) return ST_OK;
     for (size_t k = 0; m->has_durations && k < tasks; k++)
         if (m->settings->tasks[k].loss == LOSS_COMPLETION)
-            TRY(feature_duration(m->schema, k, s->fields, s->scratch, &to->durations[to->n_rows * tasks + k], err));
+            TRY(feature_duration(m->schema, k, s->fields, s->scratch,
+                                 &to->durations[to->n_rows * tasks + k], err));
     return ST_OK;
 }
 
 enum status row_parser_add(struct row_parser *s, const struct mtps_value *values,
-                           const struct row_part *part, struct chunk *to, struct error *err)
+                           const struct row_part *part, struct chunk *to,
+                           struct error *err)
 {
     static const struct row_part whole = {0};
     assert(to->model == s->model);
@@ -81,7 +87,8 @@ enum status row_parser_add(struct row_parser *s, const struct mtps_value *values
 
 /* ---- showing ---- */
 
-static enum status see_feature(struct row_parser *s, size_t i, row_see *see, void *arg, struct error *err)
+static enum status see_feature(struct row_parser *s, size_t i, row_see *see, void *arg,
+                               struct error *err)
 {
     const struct schema *schema = s->model->schema;
     uint64_t key;
@@ -107,16 +114,18 @@ static enum status see_feature(struct row_parser *s, size_t i, row_see *see, voi
     return ST_OK;
 }
 
-enum status row_parser_show(struct row_parser *s, const struct mtps_value *values, row_see *see,
-                             void *arg, float *durations, struct error *err)
+enum status row_parser_show(struct row_parser *s, const struct mtps_value *values,
+                            row_see *see, void *arg, float *durations, struct error *err)
 {
     const struct mtps_model *m = s->model;
     TRY(row_parser_read(s, values, NULL, err));
-    for (size_t i = 0; i < m->schema->n_features; i++) TRY(see_feature(s, i, see, arg, err));
+    for (size_t i = 0; i < m->schema->n_features; i++)
+        TRY(see_feature(s, i, see, arg, err));
     for (size_t k = 0; k < m->settings->n_tasks; k++) {
         durations[k] = 0;
         if (m->settings->tasks[k].loss == LOSS_COMPLETION)
-            TRY(feature_duration(m->schema, k, s->fields, s->scratch, &durations[k], err));
+            TRY(feature_duration(m->schema, k, s->fields, s->scratch, &durations[k],
+                                 err));
     }
     return ST_OK;
 }

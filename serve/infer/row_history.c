@@ -66,10 +66,12 @@ static double time_of(const struct row_history *h, const struct loaded_counter *
 
 /* A steady counter has one value at all times after its group's latest row, once its prior is
  * settled too. Before that, a value is only known to hold for its own time. */
-static struct time_span span_of(const struct row_history *h, const struct loaded_counter *c,
-                                struct text state, struct text prior, double time)
+static struct time_span span_of(const struct row_history *h,
+                                const struct loaded_counter *c, struct text state,
+                                struct text prior, double time)
 {
-    double settled = fmax(counter_state_latest(state), counter_prior_settled(c->cfg, prior));
+    double settled =
+        fmax(counter_state_latest(state), counter_prior_settled(c->cfg, prior));
     double asked = h->times[c->clock];
     if (time > settled && settled <= h->model->counters.until)
         return (struct time_span){settled, INFINITY};
@@ -143,7 +145,8 @@ static const char *name_of(const struct row_history *h, size_t column)
 
 static struct value value_of(const struct raw_field *f)
 {
-    return (struct value){.kind = f->n ? VALUE_STRING : VALUE_MISSING, .s = first_text(f)};
+    return (struct value){.kind = f->n ? VALUE_STRING : VALUE_MISSING,
+                          .s = first_text(f)};
 }
 
 /* Without its flag, a row has a late event if it has a column of that event. */
@@ -162,7 +165,8 @@ static enum status has_late_event(const struct row_history *h,
 
 /* A late event happened at FLAG_time, or else at the time of its row. Counters that read an event
  * log use data.time, which is `row_time`. */
-static enum status read_late_event(struct row_history *h, const struct loaded_event_log *log,
+static enum status read_late_event(struct row_history *h,
+                                   const struct loaded_event_log *log,
                                    const struct raw_field *fields, double row_time,
                                    struct error *err)
 {
@@ -217,8 +221,11 @@ enum status row_history_settle_events(struct row_history *h, struct error *err)
     for (size_t i = 0; i < h->events.n_groups; i++) {
         struct event_group *g = &h->events.groups[i];
         const struct loaded_counter *c = &history->counters[g->counter];
-        const struct counter_holding holding = {c->cfg, counter_states_find(c->states, g->key), h->model->counters.until, c->reads_event_log};
-        g->n = counter_drop_held(&h->remembered[g->counter].walk, &holding, g->events, g->n);
+        const struct counter_holding holding = {
+            c->cfg, counter_states_find(c->states, g->key), h->model->counters.until,
+            c->reads_event_log};
+        g->n =
+            counter_drop_held(&h->remembered[g->counter].walk, &holding, g->events, g->n);
     }
     for (size_t i = 0; i < history->n_counters; i++) h->remembered[i].key = 0;
     return ST_OK;
@@ -243,7 +250,8 @@ enum status row_history_open(struct row_history *h, const struct mtps_model *m,
     for (size_t i = 0; i < history->n_counters; i++) {
         const struct loaded_counter *c = &history->counters[i];
         if (counter_learns_prior(c->cfg))
-            h->remembered[i].prior = counter_states_find(c->states, counter_prior_key(c->cfg));
+            h->remembered[i].prior =
+                counter_states_find(c->states, counter_prior_key(c->cfg));
     }
     return history->reader ? counter_reading_create(history->reader, &h->reading, err)
                            : ST_OK;

@@ -33,7 +33,7 @@ struct row_parser {
     struct arena row_arena;     /* the copy of a row that has bytes */
     char *digits;               /* texts of numbers, and joined lists */
     size_t n_digits, max_digits;
-    struct mtps_value *event;   /* [inputs.n_places] the current event as a row */
+    struct mtps_value *event; /* [inputs.n_places] the current event as a row */
     /* The current feature. */
     struct feature_keys list;
     float *numbers;
@@ -56,7 +56,7 @@ struct row_part {
     const bool *columns;  /* [n_columns] all that the chosen work reads */
     const bool *features; /* [n_features] the others get no keys */
     bool features_only;   /* skips what is read after the logits, such as durations */
-    bool keeps_times;     /* the row has the times of the one before, and needs no clock */
+    bool keeps_times; /* the row has the times of the one before, and needs no clock */
 };
 /* row_parser_read() for the columns of a part. */
 enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *values,

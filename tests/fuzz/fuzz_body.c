@@ -1,5 +1,5 @@
-/* Bodies of requests for scores. The first byte says which form and whether tensors follow
- * the JSON, whose length the next two bytes then are. A body is refused in one line, or its
+/* Bodies of requests for scores. The first byte says which form, which model, and whether tensors
+ * follow the JSON, whose length the next two bytes then are. A body is refused in one line, or its
  * rows are scored and the answer is JSON. */
 #include <stdlib.h>
 #include <string.h>
@@ -10,16 +10,17 @@
 #include "serve/http/served.h"
 #include "tests/fuzz/fuzz.h"
 
-enum { TENSORS = 1, BEHIND = 2, RANK = 4 };
+enum { TENSORS = 1, BEHIND = 2, RANK = 4, COUNTED = 8 };
 
-/* Opened once: the bundle of another target's corpus. */
-static struct served *model(void)
+/* Opened once: two bundles of another target's corpus. */
+static struct served *model(bool counted)
 {
-    static struct served *v;
+    static struct served *v[2];
     static const struct served_spec spec = {.n_scorers = 1, .rank_cache = 4096};
+    const char *path = counted ? FUZZ_BUNDLES "/counted" : FUZZ_BUNDLES "/whole";
     struct error err;
-    if (!v) FUZZ_CHECK(served_open(FUZZ_BUNDLE, 0, &spec, &v, &err) == ST_OK);
-    return v;
+    if (!v[counted]) FUZZ_CHECK(served_open(path, 0, &spec, &v[counted], &err) == ST_OK);
+    return v[counted];
 }
 
 static void check_answer(struct ask *a, bool tensors)
@@ -40,7 +41,7 @@ static void check_answer(struct ask *a, bool tensors)
 static void take(const struct ask_body *body, uint8_t form)
 {
     static const struct ask_limits limits = {64, 4096};
-    struct served *v = model();
+    struct served *v = model(form & COUNTED);
     struct budget budget = {0, 4 << 20};
     struct pad pad;
     struct error err = {.text = ""};

@@ -11,7 +11,7 @@
 #include "serve/infer/include/mtps.h"
 #include "tests/fuzz/fuzz.h"
 
-enum { INPUTS = 64, TASKS = 64 };
+enum { INPUTS = 64, TASKS = 64, FEATURES = 64 };
 
 /* The checksum of each `["name", "type", rows, cols, "checksum"]` whose section lies in the
  * file, then the id, and then the header's checksum. */
@@ -68,15 +68,28 @@ static void score_with_events(struct mtps_model *m, struct mtps_scorer *s)
     }
 }
 
+/* The first input is the candidates', and the others are the user's. */
+static void rank(struct mtps_scorer *s, struct mtps_value *row)
+{
+    const size_t input = 0;
+    const struct mtps_value candidate = row[input];
+    const struct mtps_request request = {row, &input, 1, &candidate, 1, NULL};
+    size_t order;
+    row[input] = mtps_text(NULL);
+    mtps_scorer_set_cache(s, 4096);
+    (void)mtps_rank(s, &request, 0, 1, &order, NULL, NULL);
+}
+
 static void score(struct mtps_model *m)
 {
     static const char *const texts[] = {"1", "", "7 8 9 10", "green", "nan", "21.5"};
     struct mtps_value row[INPUTS];
     struct mtps_scorer *s;
     struct mtps_error err;
+    struct mtps_shown shown[FEATURES];
     float scores[TASKS];
     size_t n = mtps_n_inputs(m);
-    if (n > INPUTS || mtps_n_tasks(m) > TASKS) return;
+    if (n > INPUTS || mtps_n_tasks(m) > TASKS || mtps_n_features(m) > FEATURES) return;
     if (mtps_scorer_create(m, &s, &err) != MTPS_OK) return;
     for (size_t r = 0; r < 6; r++) {
         for (size_t i = 0; i < n; i++)
@@ -84,6 +97,9 @@ static void score(struct mtps_model *m)
         (void)mtps_score(s, row, 1, scores, &err);
     }
     score_with_events(m, s);
+    for (size_t i = 0; i < n; i++) row[i] = mtps_is_time_input(m, i) ? mtps_text(NULL) : mtps_integer(1);
+    (void)mtps_show_features(s, row, shown, &err);
+    if (n) rank(s, row);
     mtps_scorer_destroy(s);
 }
 

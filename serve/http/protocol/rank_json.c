@@ -13,7 +13,18 @@
 
 /* ---- members ---- */
 
-enum member { USER, CANDIDATES, EVENTS, ITEM, TOP_K, BY, PARAMS, FEATURES, SIGNATURE, N_MEMBERS };
+enum member {
+    USER,
+    CANDIDATES,
+    EVENTS,
+    ITEM,
+    TOP_K,
+    BY,
+    PARAMS,
+    FEATURES,
+    SIGNATURE,
+    N_MEMBERS
+};
 
 static const struct {
     const char *name;
@@ -51,8 +62,9 @@ static enum ask_status note_member(struct members *m, struct text key,
         m->at[member] = *r;
         return ASK_OK;
     }
-    return ask_unknown_member(key, "a request to rank",
-                              "user, candidates, events, item, top_k, by, params and with_features", err);
+    return ask_unknown_member(
+        key, "a request to rank",
+        "user, candidates, events, item, top_k, by, params and with_features", err);
 }
 
 static enum ask_status find_members(const struct ask_body *body, struct members *m,

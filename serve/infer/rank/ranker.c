@@ -165,7 +165,8 @@ static enum status compute_user(struct job *j)
         r->row[i] = j->request->user ? j->request->user[i] : (struct mtps_value){0};
     enum status st = add_row(j, ROLE_USER);
     if (st != ST_OK) return error_wrap(j->err, st, "user");
-    j->time = j->s->model->history.n_clocks ? j->s->parser.history.times[0] : (double)INFINITY;
+    j->time =
+        j->s->model->history.n_clocks ? j->s->parser.history.times[0] : (double)INFINITY;
     for (size_t i = 0; i < r->roles.n_lists; i++)
         TRY(chunk_copy_list(&j->s->chunk, r->roles.lists[i], &r->lists[r->roles.lists[i]],
                             j->err));
@@ -252,7 +253,7 @@ static enum status find_items(struct job *j)
         if (cached[i] && is_usual) continue;
         TRY(blame(j, ROLE_ITEM, add_candidate(j, j->first + i, ROLE_ITEM)));
         r->partials[i].item = r->fresh + r->n_missed * width;
-        r->missed[r->n_missed++] = 
+        r->missed[r->n_missed++] =
             (struct fresh_item){j->first + i, is_usual, j->s->parser.history.span};
     }
     j->at = SIZE_MAX;
@@ -265,8 +266,8 @@ static void cache_partials(const struct job *j)
     struct ranker *r = j->r;
     for (size_t i = 0; i < r->n_missed; i++)
         if (r->missed[i].is_usual)
-            item_cache_add(&r->cache, item_id(j, r->missed[i].candidate), r->missed[i].span,
-                           r->fresh + i * r->cache.width);
+            item_cache_add(&r->cache, item_id(j, r->missed[i].candidate),
+                           r->missed[i].span, r->fresh + i * r->cache.width);
 }
 
 static enum status add_pairs(struct job *j)

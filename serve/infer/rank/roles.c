@@ -124,7 +124,8 @@ static enum infer_role role_of(const struct roles *r, const struct mtps_model *m
     return is_item ? ROLE_ITEM : ROLE_PAIR;
 }
 
-static enum status find_time(struct roles *r, const struct mtps_model *m, struct error *err)
+static enum status find_time(struct roles *r, const struct mtps_model *m,
+                             struct error *err)
 {
     bool *columns, *is_read;
     ARENA_ARRAY(&r->arena, columns, m->schema->plan->n_columns);
@@ -132,7 +133,8 @@ static enum status find_time(struct roles *r, const struct mtps_model *m, struct
     TRY(arena_status(&r->arena, "the plan for ranking", err));
     loaded_choose_clocks(m, columns);
     loaded_find_places(m, columns, is_read);
-    for (size_t i = 0; i < m->inputs.n_wide; i++) r->time_varies |= is_read[i] && r->varies[i];
+    for (size_t i = 0; i < m->inputs.n_wide; i++)
+        r->time_varies |= is_read[i] && r->varies[i];
     return ST_OK;
 }
 
@@ -180,8 +182,8 @@ static void choose_last_steps(const struct mtps_model *m, struct choice *c)
 }
 
 /* A time that all candidates have is read once, with the user's part. */
-static void complete_part(struct roles *r, const struct mtps_model *m, enum infer_role role,
-                          bool *columns)
+static void complete_part(struct roles *r, const struct mtps_model *m,
+                          enum infer_role role, bool *columns)
 {
     r->parts[role].keeps_times = role != ROLE_USER && !r->time_varies;
     if (!r->parts[role].keeps_times) loaded_choose_clocks(m, columns);

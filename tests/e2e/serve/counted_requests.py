@@ -145,7 +145,7 @@ def weight(counter, known, time):
 
 def value(counter, asked, sent):
     if any(asked.get(name) is None for name in counter["of"]):
-        return None
+        return [] if "last" in counter else None
     events, time = seen_events(counter, asked, sent), asked["t"]
     if "gap" in counter:
         times = [known for known, _ in events] + [time]

@@ -27,3 +27,6 @@ mtps_test(unit infer_named LINK mtps::export m SOURCES bundle_sample.c)
 mtps_test(unit compactor LINK mtps::publish)
 mtps_test(unit infer_published LINK mtps::export SOURCES bundle_sample.c)
 mtps_test(unit counter_states LINK mtps::export)
+mtps_test(unit infer_requests LINK mtps::infer_core mtps::math)
+target_compile_definitions(test_unit_infer_requests PRIVATE
+  COUNTED_BUNDLE="${CMAKE_SOURCE_DIR}/tests/fuzz/corpus/bundle/counted")
