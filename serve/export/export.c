@@ -258,7 +258,7 @@ static void put_needs(const struct export *e, struct buffer *b)
 /* Events and times are read by the names of the training rows' columns. */
 static void put_log_columns(const struct export *e, struct buffer *b)
 {
-    if (!e->settings->data.n_counters && !export_has_dated_join(e)) return;
+    if (!e->counters.n && !export_has_dated_join(e)) return;
     buffer_puts(b, "\"" HISTORY_COLUMNS_MEMBER "\": [");
     for (size_t i = 0; i < e->columns.n && i < LOADED_MAX_FEATURES; i++) {
         buffer_puts(b, i ? ", [" : "[");

@@ -64,7 +64,8 @@ static enum status add_row(struct row_parser *s, const struct mtps_value *values
 {
     const struct mtps_model *m = s->model;
     size_t tasks = m->settings->n_tasks;
-    TRY(row_parser_read_part(s, values, part, err));
+    TRY(part->columns ? row_parser_read_part(s, values, part, err)
+                      : row_parser_read(s, values, NULL, err));
     for (size_t i = 0; i < m->schema->n_features; i++)
         if (!part->features || part->features[i]) TRY(add_feature(s, i, to, err));
     if (part->features_only) return ST_OK;

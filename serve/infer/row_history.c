@@ -2,8 +2,11 @@
  * (data/feature/counters), so that both give the same bits. */
 #include "serve/infer/row_history.h"
 
+#include <assert.h>
 #include <math.h>
 
+#include "common/base/compiler.h"
+#include "common/base/smaller.h"
 #include "data/feature/counters/held.h"
 #include "data/feature/counters/key.h"
 #include "data/feature/counters/prior.h"
@@ -18,6 +21,7 @@ struct remembered_value {
     struct counter_walk walk;
     struct counter_cell cell;
     struct text prior; /* its state */
+    double prior_value, prior_time;
 };
 
 /* The key of the prior is that of no group, but a chosen id could collide with it. */
@@ -79,19 +83,33 @@ static struct time_span span_of(const struct row_history *h,
     return (struct time_span){isinf(asked) ? asked : nextafter(asked, -INFINITY), asked};
 }
 
+/* An expression gets a typed number, because printing its shortest text costs more than all the
+ * rest. A whole one is an integer, as its text would be. */
+static enum status set_field(struct remembered_value *r, enum column_use use,
+                             const struct counter_value *value, struct error *err)
+{
+    double number = value->number;
+    bool is_typed = use == COLUMN_NUMBER && fabs(number) < 0x1p53;
+    TRY(counter_cell_set(&r->cell, value, is_typed ? COLUMN_FLOAT : use, &r->field, err));
+    if (is_typed && number == floor(number))
+        r->cell.typed.number = (struct value){.kind = VALUE_INT, .i = (int64_t)number};
+    return ST_OK;
+}
+
 static enum status compute(struct row_history *h, const struct loaded_counter *c,
-                           uint64_t key, double time, struct error *err)
+                           uint64_t key, struct text state, struct error *err)
 {
     size_t i = (size_t)(c - h->model->history.counters), n_events;
     struct remembered_value *r = &h->remembered[i];
     const struct counter_event *events = request_events_of(&h->events, i, key, &n_events);
     struct counter_value value;
-    const struct text state = counter_states_find(c->states, key);
+    double time = time_of(h, c);
     r->key = 0;
+    if (time != r->prior_time) r->prior_value = counter_prior(c->cfg, r->prior, time);
+    r->prior_time = time;
     counter_walk_begin(&r->walk, c->cfg, state, events, n_events);
-    TRY(counter_walk_value(&r->walk, time, counter_prior(c->cfg, r->prior, time), &value,
-                           err));
-    TRY(counter_cell_set(&r->cell, &value, c->use, &r->field, err));
+    TRY(counter_walk_value(&r->walk, time, r->prior_value, &value, err));
+    TRY(set_field(r, c->use, &value, err));
     if (c->is_steady) r->span = span_of(h, c, state, r->prior, time);
     h->has_early_row |= time <= h->model->counters.until;
     r->key = key;
@@ -110,7 +128,7 @@ static void begin_reading(struct row_history *h, const struct raw_field *fields,
 
 void row_history_begin_counters(struct row_history *h, const struct raw_field *fields)
 {
-    begin_reading(h, fields, NULL);
+    if (h->batch_row == SIZE_MAX) begin_reading(h, fields, NULL);
 }
 
 enum status row_history_count(struct row_history *h, const struct loaded_counter *c,
@@ -118,15 +136,49 @@ enum status row_history_count(struct row_history *h, const struct loaded_counter
 {
     size_t i = (size_t)(c - h->model->history.counters);
     const struct remembered_value *r = &h->remembered[i];
-    uint64_t key;
+    bool in_batch = h->batch_row != SIZE_MAX;
+    size_t at = in_batch ? i * HISTORY_BATCH + h->batch_row : 0;
+    uint64_t key = h->batch_keys[at];
     *out = (struct raw_field){0};
-    TRY(counter_read_key(h->reading, i, &key, err));
+    if (!in_batch) TRY(counter_read_key(h->reading, i, &key, err));
     if (!is_group(c, key)) return ST_OK;
-    if (key != r->key || h->times[c->clock] != r->time)
-        TRY(compute(h, c, key, time_of(h, c), err));
+    if (key != r->key || h->times[c->clock] != r->time) {
+        const struct text state =
+            in_batch ? h->batch_states[at] : counter_states_find(c->states, key);
+        TRY(compute(h, c, key, state, err));
+    }
     if (c->is_steady) row_history_narrow(h, r->span);
     *out = r->field;
     return ST_OK;
+}
+
+/* ---- a batch of rows ---- */
+
+enum status row_history_note_keys(struct row_history *h, struct counter_choice counters,
+                                  const struct raw_field *fields, size_t row,
+                                  struct error *err)
+{
+    assert(row < HISTORY_BATCH);
+    begin_reading(h, fields, NULL);
+    for (const size_t *i = counters.v; i < counters.v + counters.n; i++)
+        TRY(counter_read_key(h->reading, *i, &h->batch_keys[*i * HISTORY_BATCH + row],
+                             err));
+    return ST_OK;
+}
+
+void row_history_find_states(struct row_history *h, struct counter_choice counters,
+                             size_t n_rows)
+{
+    enum { LINE = 64, MOST_AHEAD = 12 * LINE }; /* enough for the steps of a window */
+    for (const size_t *i = counters.v; i < counters.v + counters.n; i++) {
+        struct text *states = h->batch_states + *i * HISTORY_BATCH;
+        counter_states_find_all(h->model->history.counters[*i].states,
+                                h->batch_keys + *i * HISTORY_BATCH, n_rows, states);
+        for (const struct text *s = states; s < states + n_rows; s++)
+            for (size_t end = smaller(s->n, MOST_AHEAD); end > 0;
+                 end -= smaller(end, LINE))
+                PREFETCH(s->s + end - 1);
+    }
 }
 
 /* ---- events ---- */
@@ -238,17 +290,21 @@ enum status row_history_open(struct row_history *h, const struct mtps_model *m,
 {
     const struct loaded_history *history = &m->history;
     h->model = m;
+    h->batch_row = SIZE_MAX;
     request_events_clear(&h->events);
     if (!history->n_clocks) return ST_OK;
     ARENA_ARRAY(&h->arena, h->times, history->n_clocks);
     ARENA_ARRAY(&h->arena, h->texts, m->schema->plan->n_columns + 1);
     ARENA_ARRAY(&h->arena, h->reader_fields, history->n_reader_columns + 1);
     ARENA_ARRAY(&h->arena, h->remembered, history->n_counters + 1);
+    ARENA_ARRAY(&h->arena, h->batch_keys, history->n_counters * HISTORY_BATCH);
+    ARENA_ARRAY(&h->arena, h->batch_states, history->n_counters * HISTORY_BATCH);
     ARENA_ARRAY(&h->arena, h->happened, m->settings->data.n_joins + 1);
     TRY(arena_status(&h->arena, "scorer", err));
     TRY(expr_scratch_create(&h->scratch, err));
     for (size_t i = 0; i < history->n_counters; i++) {
         const struct loaded_counter *c = &history->counters[i];
+        h->remembered[i].prior_time = NAN;
         if (counter_learns_prior(c->cfg))
             h->remembered[i].prior =
                 counter_states_find(c->states, counter_prior_key(c->cfg));

@@ -17,6 +17,8 @@ static inline bool time_span_has(struct time_span span, double time)
     return span.after < time && time <= span.until;
 }
 
+enum { HISTORY_BATCH = 128 };
+
 struct row_history {
     const struct mtps_model *model;
     double *times; /* [n_clocks] of the current row, in seconds; INFINITY: it has none */
@@ -24,7 +26,10 @@ struct row_history {
     struct time_span span;
     bool has_early_row; /* some row so far was no later than the bundle's latest */
     struct request_events events;
+    size_t batch_row; /* of the batch, whose states the next row takes; SIZE_MAX: none */
     /* Private. */
+    uint64_t *batch_keys;      /* [n_counters, HISTORY_BATCH] */
+    struct text *batch_states; /* the same */
     struct counter_reading *reading;
     struct raw_field *reader_fields;
     struct remembered_value *remembered; /* [n_counters] */
@@ -52,6 +57,20 @@ void row_history_begin_counters(struct row_history *h, const struct raw_field *f
 /* The field is valid until the counter is asked for another row. */
 enum status row_history_count(struct row_history *h, const struct loaded_counter *counter,
                               struct raw_field *out, struct error *err) MUST_USE;
+
+/* ---- a batch of rows ----
+ *
+ * Finding a state waits for memory several times, so ranking finds those of many rows together. It
+ * first notes the keys of each row, for some counters by their places. It then finds all states,
+ * and reads the rows again with h->batch_row set. These no longer need the columns of `of`. */
+struct counter_choice {
+    size_t *v, n;
+};
+enum status row_history_note_keys(struct row_history *h, struct counter_choice counters,
+                                  const struct raw_field *fields, size_t row,
+                                  struct error *err) MUST_USE;
+void row_history_find_states(struct row_history *h, struct counter_choice counters,
+                             size_t n_rows);
 
 /* ---- the events of a request ---- */
 

@@ -233,11 +233,6 @@ static struct text side_text(const struct row_parser *s, const struct loaded_col
     return side_table_cell(&c->join->table, s->side[c->join->index], c->cell);
 }
 
-static bool is_chosen(const bool *chosen, size_t i)
-{
-    return !chosen || chosen[i];
-}
-
 /* Leaves SIZE_MAX in s->side for the side tables that the unsent columns do not need. */
 static void choose_sides(struct row_parser *s, size_t n_unsent)
 {
@@ -289,14 +284,15 @@ static enum status fill_side(struct row_parser *s, size_t column, struct error *
 /* ---- a row ---- */
 
 /* Most bytes that the texts of a row's values take. */
-static size_t row_bytes(const struct row_parser *s, const struct mtps_value *values, const bool *columns)
+static size_t row_bytes(const struct row_parser *s, const struct mtps_value *values, const struct row_part *part)
 {
     const struct loaded_inputs *in = &s->model->inputs;
     const struct mtps_value *v;
     size_t bytes = NUMBER_TEXT;
-    for (size_t c = 0; c < s->model->schema->plan->n_columns; c++)
-        if (is_chosen(columns, c) && (v = sent_value(s, values, &in->columns[c])))
-            bytes += value_bytes(v, between(&in->columns[c]));
+    for (size_t k = 0; k < part->n_columns; k++) {
+        const struct loaded_column *c = &in->columns[part->columns[k]];
+        if ((v = sent_value(s, values, c))) bytes += value_bytes(v, between(c));
+    }
     for (size_t j = 0; in->joins && j < s->model->settings->data.n_joins; j++)
         if (in->joins[j].used && (v = sent_value(s, values, &in->joins[j].key))) bytes += value_bytes(v, 0);
     return bytes;
@@ -304,13 +300,13 @@ static size_t row_bytes(const struct row_parser *s, const struct mtps_value *val
 
 /* Fills the chosen columns for which the row has values. Leaves in s->unsent[*n] the others that
  * the bundle can fill. An empty text says that a counter is missing, whatever its state. */
-static enum status fill_sent(struct row_parser *s, const struct mtps_value *values, const bool *columns, size_t *n,
-                             struct error *err)
+static enum status fill_sent(struct row_parser *s, const struct mtps_value *values, const struct row_part *part,
+                             size_t *n, struct error *err)
 {
-    for (size_t i = 0; i < s->model->schema->plan->n_columns; i++) {
+    for (size_t k = 0; k < part->n_columns; k++) {
+        size_t i = part->columns[k];
         const struct loaded_column *c = &s->model->inputs.columns[i];
         s->fields[i] = (struct raw_field){0};
-        if (!is_chosen(columns, i)) continue;
         const struct mtps_value *sent = sent_value(s, values, c);
         if (sent && c->counter && sent->kind == MTPS_TEXT && !sent->n) continue;
         if (sent)
@@ -350,11 +346,11 @@ enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *
     size_t n_early_clocks = n_clocks && history->has_dated_table;
     TRY(row_bytes_to_texts(s, &values, err));
     /* At once: texts that stand there already must not move. */
-    size_t bytes = row_bytes(s, values, part->columns);
+    size_t bytes = row_bytes(s, values, part);
     if (!ARRAY_RESERVE(s->digits, s->max_digits, bytes)) return mem_error(err, "values", bytes);
     s->n_digits = 0;
     s->history.span = (struct time_span){-(double)INFINITY, INFINITY};
-    TRY(fill_sent(s, values, part->columns, &n_unsent, err));
+    TRY(fill_sent(s, values, part, &n_unsent, err));
     TRY(read_clocks(s, 0, n_early_clocks, err));
     choose_sides(s, n_unsent);
     TRY(find_sides(s, values, err));
@@ -367,7 +363,14 @@ enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *
 enum status row_parser_read(struct row_parser *s, const struct mtps_value *values,
                               const bool *columns, struct error *err)
 {
-    return row_parser_read_part(s, values, &(struct row_part){.columns = columns}, err);
+    struct row_part part = {.columns = s->chosen};
+    for (size_t c = 0; c < s->model->schema->plan->n_columns; c++) {
+        if (!columns || columns[c])
+            s->chosen[part.n_columns++] = c;
+        else
+            s->fields[c] = (struct raw_field){0};
+    }
+    return row_parser_read_part(s, values, &part, err);
 }
 
 /* ---- events ---- */
@@ -409,6 +412,7 @@ enum status row_parser_open(struct row_parser *s, const struct mtps_model *m, st
     ARENA_ARRAY(&s->arena, s->max_texts, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->vectors, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->numbers, loaded_widest_feature(m));
+    ARENA_ARRAY(&s->arena, s->chosen, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->unsent, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->event, m->inputs.n_places + 1);
     TRY(arena_status(&s->arena, "scorer", err));

@@ -25,6 +25,7 @@ struct row_parser {
     struct feature_scratch
         *scratch; /* names the column at fault, and collects warnings */
     struct row_history history;
+    size_t *chosen; /* [n_columns] room for a choice of columns as a list */
     size_t *unsent; /* [n_columns] room for the columns that the bundle must fill */
     /* What the fields point to. */
     struct text **texts; /* [n_columns] texts of each field */
@@ -51,14 +52,15 @@ void row_parser_close(struct row_parser *s);
 enum status row_parser_read(struct row_parser *s, const struct mtps_value *values,
                             const bool *columns, struct error *err) MUST_USE;
 
-/* Some of the work on a row. A NULL array chooses all. */
+/* Some of the work on a row. A NULL array chooses all. The fields of other columns are stale. */
 struct row_part {
-    const bool *columns;  /* [n_columns] all that the chosen work reads */
+    const size_t *columns; /* [n_columns] all that the chosen work reads */
+    size_t n_columns;
     const bool *features; /* [n_features] the others get no keys */
     bool features_only;   /* skips what is read after the logits, such as durations */
     bool keeps_times; /* the row has the times of the one before, and needs no clock */
 };
-/* row_parser_read() for the columns of a part. */
+/* row_parser_read() for the columns of a part, which lists them. */
 enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *values,
                                  const struct row_part *part, struct error *err) MUST_USE;
 /* Reads a row, or a part of it unless that is NULL, and adds it to the chunk. ST_DATA says what

@@ -15,7 +15,8 @@
  * texts of one row for its user, and as candidates the values of INPUT on ROWS neighbouring rows.
  *
  * With BARE, which is the same model without the states of its counters, it measures the same
- * requests with both. Those to BARE bring the values of all counters, as short texts. */
+ * requests with both. Those to BARE bring the values of all counters: as numbers, which is what
+ * JSON and Python give the library, and as texts of 7 digits, which is the cheapest form for it. */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -274,9 +275,9 @@ static int measure_ranking(struct bench *b, const char *name, size_t n)
 
 /* ---- ranking with counters ---- */
 
-/* A request with ids alone, and the same with all values. */
+/* A request with ids alone, and the same with all values as numbers and as texts. */
 struct request_pair {
-    struct mtps_request ids, sent;
+    struct mtps_request ids, sent, texts;
 };
 
 struct sending {
@@ -326,11 +327,21 @@ static struct mtps_value sent_value(struct sending *s, const struct mtps_value *
         struct value number = f->typed ? f->typed->number : (struct value){0};
         double v = NAN;
         if (f->typed || text_number(f->v[0], &number)) (void)value_number(&number, &v);
-        return mtps_text(arena_printf(&s->arena, "%.7g", v));
+        return v == floor(v) ? mtps_integer((int64_t)v) : mtps_real(v);
     }
     struct mtps_value *items = arena_take(&s->arena, f->n, sizeof *items);
     for (size_t i = 0; i < f->n; i++) items[i] = mtps_text(arena_strndup(&s->arena, f->v[i].s, f->v[i].n));
     return mtps_list(items, f->n);
+}
+
+static struct mtps_value *as_texts(struct sending *s, const struct mtps_value *v, size_t n)
+{
+    struct mtps_value *texts = arena_take(&s->arena, n, sizeof *texts);
+    for (size_t i = 0; i < n; i++) {
+        texts[i] = v[i];
+        if (v[i].kind == MTPS_REAL) texts[i] = mtps_text(arena_printf(&s->arena, "%.7g", v[i].u.real));
+    }
+    return texts;
 }
 
 static struct request_pair draw_pair(struct sending *s, size_t n)
@@ -350,19 +361,22 @@ static struct request_pair draw_pair(struct sending *s, size_t n)
     for (size_t i = 0; i < n_bare; i++) user[i] = sent_value(s, row, i);
     for (size_t k = 0; k < s->n_inputs; k++) user[s->inputs[k]] = mtps_text(NULL);
     row[s->item] = mtps_text(NULL);
-    return (struct request_pair){{row, &s->item, 1, ids, n, NULL}, {user, s->inputs, s->n_inputs, candidates, n, NULL}};
+    return (struct request_pair){{row, &s->item, 1, ids, n, NULL},
+                                 {user, s->inputs, s->n_inputs, candidates, n, NULL},
+                                 {as_texts(s, user, n_bare), s->inputs, s->n_inputs,
+                                  as_texts(s, candidates, n * s->n_inputs), n, NULL}};
 }
 
 /* All requests are made first, so that the states are not in the processor's caches when they are
- * timed. The two kinds take turns. */
+ * timed. The kinds take turns, each with its own cache of items. */
 static int compare_ranking(struct bench *b, const char *name, size_t n, const char *bare, unsigned flags)
 {
     static struct request_pair pairs[REQUESTS];
-    static double took[2][REQUESTS];
+    static double took[3][REQUESTS];
     struct sending s = {.b = b, .item = (size_t)mtps_find_input(b->model, name)};
-    struct mtps_scorer *scorer;
+    struct mtps_scorer *scorer, *of_texts;
     if (s.item >= b->n_inputs || !b->values || b->n_rows <= n || mtps_open(bare, flags, &s.bare, NULL) != MTPS_OK ||
-        mtps_scorer_create(s.bare, &scorer, NULL) != MTPS_OK) {
+        mtps_scorer_create(s.bare, &scorer, NULL) != MTPS_OK || mtps_scorer_create(s.bare, &of_texts, NULL) != MTPS_OK) {
         fprintf(stderr, "error: %s must be a bundle, and %s an input with more than %zu rows\n", bare, name, n);
         return status_exit_code(ST_USAGE);
     }
@@ -371,9 +385,11 @@ static int compare_ranking(struct bench *b, const char *name, size_t n, const ch
     for (size_t i = 0; i < REQUESTS; i++) {
         took[0][i] = time_rank(b, b->scorer, &pairs[i].ids);
         took[1][i] = time_rank(b, scorer, &pairs[i].sent);
+        took[2][i] = time_rank(b, of_texts, &pairs[i].texts);
     }
     report("rank_ids", n, took[0], REQUESTS);
     report("rank_sent", n, took[1], REQUESTS);
+    report("rank_texts", n, took[2], REQUESTS);
     return 0;
 }
 
@@ -405,11 +421,14 @@ int main(int argc, char **argv)
         fprintf(stderr, "usage: bench_infer BUNDLE [ROWS [f32|bf16 [INPUT [BARE]]]] [<ROWS.csv]\n");
         return status_exit_code(ST_USAGE);
     }
-    flags |= MTPS_MMAP; /* so that only the pages which scoring touches are resident */
+    /* Mapped, so that only the pages which scoring touches are resident. Counters are compared as a
+     * server opens them: read into memory, and checked once instead of at each look-up. */
+    unsigned skip = argc > 5 ? 0 : MTPS_SKIP_BIG_CHECKS;
+    if (skip) flags |= MTPS_MMAP;
     long before = resident();
     open_often(&b, argv[1], flags, "all_checks");
     mtps_close(b.model);
-    open_often(&b, argv[1], flags | MTPS_SKIP_BIG_CHECKS, "skip_big_checks");
+    open_often(&b, argv[1], flags | skip, skip ? "skip_big_checks" : "again");
     b.n_features = mtps_n_features(b.model);
     b.n_inputs = mtps_n_inputs(b.model);
     b.n_tasks = mtps_n_tasks(b.model);

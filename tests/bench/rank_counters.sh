@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # How long mtps_rank takes for 200 candidates from ids and a time, over the same model without the
-# states of its counters, to which the caller sends all their values. 1 or less is the goal.
+# states of its counters, to which the caller sends all their values: as numbers, and with
+# fractions as short texts.
 #
 #   tests/bench/rank_counters.sh [ROWS]      (of the synthetic log; default: 1000000)
 #
@@ -27,8 +28,8 @@ measure() {
         NR == FNR { n++; if ($t > end) end = $t; next }
         rand() * n < 60000 { $t = sprintf("%.0f", end + 60000 + FNR); print }' "$log" "$log" >"$name/rows.csv"
     "$bench" "$name/ids" 200 f32 video_id "$name/sent" <"$name/rows.csv" | awk -F'[:,"]+' -v name="$name" '
-        /rank_ids/ { ids = $5 } /rank_sent/ { sent = $5 }
-        END { printf "%s: %.0f us from ids, %.0f us with all values sent, ratio %.2f\n", name, ids, sent, ids / sent }'
+        /rank_ids/ { ids = $5 } /rank_sent/ { sent = $5 } /rank_texts/ { texts = $5 }
+        END { printf "%s: %.0f us from ids; ratio %.2f to numbers sent, %.2f to texts sent\n", name, ids, ids / sent, ids / texts }'
 }
 
 cat >counters.yaml <<'YAML'

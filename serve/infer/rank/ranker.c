@@ -223,7 +223,7 @@ static enum status add_terms(const struct job *j)
 /* Items and pairs have values of the user and of a candidate. A missing value is never a fault, so
  * if the row also fails without the candidate's values, one of the user's is wrong. That fault is
  * reported then, because no other candidate would succeed. */
-static enum status blame(struct job *j, enum infer_role role, enum status st)
+static enum status blame(struct job *j, const struct row_part *part, enum status st)
 {
     if (st != ST_DATA) return st;
     struct error of_user;
@@ -232,8 +232,8 @@ static enum status blame(struct job *j, enum infer_role role, enum status st)
     for (size_t i = 0; i < j->request->n_inputs; i++)
         j->r->row[j->request->inputs[i]] = (struct mtps_value){0};
     chunk_empty(&j->s->chunk);
-    st = add_row(&alone, role);
-    if (st == ST_OK && role == ROLE_PAIR) st = add_terms(&alone);
+    st = row_parser_add(&j->s->parser, j->r->row, part, &j->s->chunk, &of_user);
+    if (st == ST_OK && !part->features_only) st = add_terms(&alone);
     if (st != ST_DATA) return ST_DATA;
     j->at = SIZE_MAX;
     *j->err = of_user;
@@ -251,7 +251,8 @@ static enum status find_items(struct job *j)
         bool is_usual = is_usual_item(j, j->first + i);
         r->partials[i].item = cached[i];
         if (cached[i] && is_usual) continue;
-        TRY(blame(j, ROLE_ITEM, add_candidate(j, j->first + i, ROLE_ITEM)));
+        TRY(blame(j, &r->roles.parts[ROLE_ITEM],
+                  add_candidate(j, j->first + i, ROLE_ITEM)));
         r->partials[i].item = r->fresh + r->n_missed * width;
         r->missed[r->n_missed++] =
             (struct fresh_item){j->first + i, is_usual, j->s->parser.history.span};
@@ -270,14 +271,37 @@ static void cache_partials(const struct job *j)
                            r->missed[i].span, r->fresh + i * r->cache.width);
 }
 
+static enum status find_states(struct job *j)
+{
+    _Static_assert((int)CHUNK_ROWS <= (int)HISTORY_BATCH, "a chunk is one batch");
+    const struct roles *roles = &j->r->roles;
+    struct row_parser *parser = &j->s->parser;
+    for (size_t i = 0; i < j->n; i++) {
+        put_candidate(j, j->at = j->first + i);
+        enum status st = row_parser_read_part(parser, j->r->row, &roles->groups, j->err);
+        if (st != ST_OK) return blame(j, &roles->groups, st);
+        TRY(row_history_note_keys(&parser->history, roles->pair_counters, parser->fields,
+                                  i, j->err));
+    }
+    row_history_find_states(&parser->history, roles->pair_counters, j->n);
+    return ST_OK;
+}
+
+static enum status add_pair(struct job *j, size_t i)
+{
+    j->s->parser.history.batch_row = i;
+    enum status st = add_candidate(j, j->first + i, ROLE_PAIR);
+    if (st == ST_OK) st = add_terms(j);
+    st = blame(j, &j->r->roles.parts[ROLE_PAIR], st);
+    j->s->parser.history.batch_row = SIZE_MAX;
+    return st;
+}
+
 static enum status add_pairs(struct job *j)
 {
     const struct roles *roles = &j->r->roles;
-    for (size_t i = 0; roles->has_pairs && i < j->n; i++) {
-        enum status st = add_candidate(j, j->first + i, ROLE_PAIR);
-        if (st == ST_OK) st = add_terms(j);
-        if (st != ST_OK) return blame(j, ROLE_PAIR, st);
-    }
+    if (roles->pair_counters.n) TRY(find_states(j));
+    for (size_t i = 0; roles->has_pairs && i < j->n; i++) TRY(add_pair(j, i));
     j->at = SIZE_MAX;
     if (!roles->has_pairs) chunk_fill_blank(&j->s->chunk, j->n);
     for (size_t i = 0; i < roles->n_lists; i++)

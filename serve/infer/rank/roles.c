@@ -182,20 +182,45 @@ static void choose_last_steps(const struct mtps_model *m, struct choice *c)
 }
 
 /* A time that all candidates have is read once, with the user's part. */
-static void complete_part(struct roles *r, const struct mtps_model *m,
-                          enum infer_role role, bool *columns)
+static enum status make_part(struct roles *r, const struct mtps_model *m,
+                             enum infer_role role, struct choice c, struct row_part *out,
+                             struct error *err)
 {
-    r->parts[role].keeps_times = role != ROLE_USER && !r->time_varies;
-    if (!r->parts[role].keeps_times) loaded_choose_clocks(m, columns);
-    loaded_choose_groups(m, columns);
-    loaded_find_places(m, columns, r->reads[role]);
+    size_t *list;
+    ARENA_ARRAY(&r->arena, list, m->schema->plan->n_columns);
+    TRY(arena_status(&r->arena, "the plan for ranking", err));
+    *out = (struct row_part){.columns = list,
+                             .features = c.features,
+                             .features_only = out != &r->parts[ROLE_PAIR],
+                             .keeps_times = role != ROLE_USER && !r->time_varies};
+    if (!out->keeps_times) loaded_choose_clocks(m, c.columns);
+    loaded_find_places(m, c.columns, r->reads[role]);
+    for (size_t i = 0; i < m->schema->plan->n_columns; i++)
+        if (c.columns[i]) list[out->n_columns++] = i;
+    return ST_OK;
 }
 
-static bool item_reads_time(const struct roles *r, const struct mtps_model *m)
+/* Chooses the counters among the pairs' columns, and for `groups` the columns of their `of`. */
+static void choose_groups(struct roles *r, const struct mtps_model *m,
+                          const bool *of_pairs, struct choice *groups)
+{
+    for (size_t i = 0; i < m->history.n_counters; i++) {
+        const struct loaded_counter *counter = &m->history.counters[i];
+        bool is_read = false;
+        for (size_t c = 0; c < m->schema->plan->n_columns; c++)
+            is_read |= of_pairs[c] && m->inputs.columns[c].counter == counter;
+        if (is_read) r->pair_counters.v[r->pair_counters.n++] = i;
+        for (size_t k = 0; is_read && k < counter->n_of; k++)
+            groups->columns[counter->of[k]] = true;
+    }
+}
+
+static bool reads_time(const struct roles *r, const struct mtps_model *m,
+                       const bool *columns)
 {
     struct sources s = {.roles = r, .first = SIZE_MAX};
     for (size_t c = 0; c < m->schema->plan->n_columns; c++)
-        if (r->parts[ROLE_ITEM].columns[c]) add_source(m, c, &s);
+        if (columns[c]) add_source(m, c, &s);
     return s.reads_time;
 }
 
@@ -213,25 +238,33 @@ static void find_overrides(struct roles *r, const struct mtps_model *m)
         if (r->reads[ROLE_ITEM][i]) r->overrides[r->n_overrides++] = i;
 }
 
+static void open_choice(struct roles *r, const struct mtps_model *m, struct choice *c)
+{
+    ARENA_ARRAY(&r->arena, c->columns, m->schema->plan->n_columns);
+    ARENA_ARRAY(&r->arena, c->features, m->schema->n_features);
+}
+
 static enum status make_parts(struct roles *r, const struct mtps_model *m,
                               const enum infer_role *of_feature, struct error *err)
 {
-    struct choice choices[N_ROLES];
+    struct choice choices[N_ROLES], groups;
     for (size_t role = 0; role < N_ROLES; role++) {
-        ARENA_ARRAY(&r->arena, choices[role].columns, m->schema->plan->n_columns);
-        ARENA_ARRAY(&r->arena, choices[role].features, m->schema->n_features);
+        open_choice(r, m, &choices[role]);
         ARENA_ARRAY(&r->arena, r->reads[role], m->inputs.n_wide);
-        r->parts[role] = (struct row_part){.columns = choices[role].columns,
-                                           .features = choices[role].features,
-                                           .features_only = role != ROLE_PAIR};
     }
+    open_choice(r, m, &groups);
+    ARENA_ARRAY(&r->arena, r->pair_counters.v, m->history.n_counters);
     TRY(arena_status(&r->arena, "the plan for ranking", err));
     for (size_t i = 0; i < m->schema->n_features; i++)
         choose_feature(r, m, i, of_feature[i], choices);
     choose_last_steps(m, &choices[ROLE_PAIR]);
-    r->is_cacheable = !r->time_varies || !item_reads_time(r, m);
+    loaded_choose_groups(m, choices[ROLE_USER].columns);
+    loaded_choose_groups(m, choices[ROLE_ITEM].columns);
+    choose_groups(r, m, choices[ROLE_PAIR].columns, &groups);
+    r->is_cacheable = !r->time_varies || !reads_time(r, m, choices[ROLE_ITEM].columns);
     for (enum infer_role role = 0; role < N_ROLES; role++)
-        complete_part(r, m, role, choices[role].columns);
+        TRY(make_part(r, m, role, choices[role], &r->parts[role], err));
+    TRY(make_part(r, m, ROLE_PAIR, groups, &r->groups, err));
     find_overrides(r, m);
     r->has_pairs = has_pairs(r, m);
     return ST_OK;

@@ -30,6 +30,9 @@ struct roles {
     struct row_part parts[N_ROLES];
     bool *reads[N_ROLES]; /* [n_wide] the inputs that each part reads */
     bool has_pairs;       /* the pairs' part is not empty */
+    /* The counters that the pairs' part reads, and the part that gives their keys before it. */
+    struct counter_choice pair_counters;
+    struct row_part groups;
     /* The inputs beside its id that the item's part reads. A partial that is made with a value of
      * one of them is not the item's usual one. */
     size_t *overrides, n_overrides;
