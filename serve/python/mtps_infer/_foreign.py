@@ -71,7 +71,7 @@ def _shortest(value: Any, kind: Any) -> Any:
     if hasattr(kind, "item_type"):  # a map is a list of pairs
         return [tuple(map(_shortest, pair, inner)) for pair in value]
     if isinstance(value, dict):
-        return dict(zip(value, map(_shortest, value.values(), inner)))
+        return dict(zip(value, map(_shortest, value.values(), inner)))  # noqa: B905 (Python 3.9 lacks strict)
     return [_shortest(item, inner[0]) for item in value] if isinstance(value, list) else _shortest(value, inner[0])
 
 

@@ -44,7 +44,7 @@ def as_columns(rows):
 
 
 def as_rows(columns):
-    return [dict(zip(columns, values)) for values in zip(*columns.values())]
+    return [dict(zip(columns, values, strict=True)) for values in zip(*columns.values(), strict=True)]
 
 
 def tensors(rows, prefix=""):
@@ -65,7 +65,7 @@ def unranked(ranking):
 def assert_scores(got, want, what):
     """A missing score is None in JSON, and NaN in Python. Named scores reach 10, hence rel_tol."""
     assert len(got) == len(want) > 0, (what, len(got), len(want))
-    for row, (scores, expected) in enumerate(zip(got, want)):
+    for row, (scores, expected) in enumerate(zip(got, want, strict=True)):
         for name, value in expected.items():
             a, b = (math.nan if x is None else x for x in (scores[name], value))
             close = math.isclose(a, b, abs_tol=TOLERANCE, rel_tol=4 * TOLERANCE)

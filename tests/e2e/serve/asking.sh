@@ -1,6 +1,6 @@
 # What the tests of requests share; sourced, not run. It skips the test unless Python can use both
 # the server and the library.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154 # out, job: lib.sh
 need_server
 need python3
 lib=${BUILD:?the build folder}/serve/libmtps_infer.so

@@ -180,7 +180,7 @@ class Checker:
         self.model, self.bare, self.server = mtps_infer.Model(bundle), mtps_infer.Model("bare"), Server(url, "m")
 
     def values(self, rows, events, want):
-        for shown, expected in zip(self.model.features(rows, events), want):
+        for shown, expected in zip(self.model.features(rows, events), want, strict=True):
             for counter in COUNTERS:
                 got, should = shown[counter["name"]]["value"], expected[counter["name"]]
                 close = isinstance(got, float) and should is not None and math.isclose(got, should, rel_tol=2e-7, abs_tol=1e-6)

@@ -21,6 +21,7 @@ void library_put(struct fixture *f, size_t row, const char *name, const char *fo
     size_t i = library_input(f, name);
     va_list args;
     va_start(args, format);
+    // NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): it overlooks va_start
     vsnprintf(f->texts[row][i], sizeof f->texts[row][i], format, args);
     va_end(args);
     f->rows[row * INPUTS + i] = mtps_text(f->texts[row][i]);

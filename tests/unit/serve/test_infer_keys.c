@@ -210,10 +210,8 @@ static void prepared_numbers_are_finite(void **state)
 {
     struct fixture *f = *state;
     static struct prepared p;
-    float out[ROWS * TASKS], numbers[ROWS], durations[ROWS * TASKS] = {0};
+    float out[ROWS * TASKS], *numbers = p.price, durations[ROWS * TASKS] = {0};
     make_keys(f, &p);
-    memcpy(numbers, p.columns[4].numbers, sizeof numbers);
-    p.columns[4].numbers = numbers;
     numbers[2] = INFINITY;
     assert_int_equal(mtps_score_keys(f->scorer, p.columns, NULL, 4, out, &f->err),
                      MTPS_DATA);
