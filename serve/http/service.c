@@ -271,6 +271,7 @@ static void tell(struct service *s, struct call *call)
         type = "text/html; charset=utf-8";
         break;
     case ROUTE_METRICS:
+        call->pad->may_exceed = true; /* an overloaded server must still be observed */
         metrics_write(&s->metrics, s->models, s->batcher, &s->memory, &out);
         type = "text/plain; version=0.0.4";
         break;

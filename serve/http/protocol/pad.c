@@ -17,10 +17,11 @@ void pad_open(struct pad *p, struct budget *budget)
     *p = (struct pad){.budget = budget};
 }
 
-static bool charge(struct budget *b, size_t bytes)
+static bool charge(const struct pad *p, size_t bytes)
 {
+    struct budget *b = p->budget;
     size_t used = atomic_fetch_add(&b->used, bytes);
-    if (used <= b->max && bytes <= b->max - used) return true;
+    if (p->may_exceed || (used <= b->max && bytes <= b->max - used)) return true;
     atomic_fetch_sub(&b->used, bytes);
     return false;
 }
@@ -65,7 +66,7 @@ static bool grow(struct pad *p, size_t bytes)
         return true;
     }
     if (bytes < LEAST) bytes = LEAST;
-    if (!charge(p->budget, bytes)) return false;
+    if (!charge(p, bytes)) return false;
     struct pad_block *b = make(bytes);
     if (!b) {
         atomic_fetch_sub(&p->budget->used, bytes);
@@ -95,5 +96,6 @@ void pad_reset(struct pad *p)
     free_more(p);
     p->next = NULL;
     p->left = 0;
+    p->may_exceed = false;
     if (p->kept) use(p, p->kept);
 }

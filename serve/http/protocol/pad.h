@@ -6,6 +6,7 @@
 #define MTPS_SERVE_HTTP_PROTOCOL_PAD_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "common/base/compiler.h"
@@ -23,6 +24,7 @@ struct pad {
     struct pad_block *kept, *more;
     char *next;
     size_t left;
+    bool may_exceed; /* the budget, until the next reset: for answers whose size no client chooses */
 };
 
 void pad_open(struct pad *p, struct budget *budget);
