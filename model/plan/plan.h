@@ -49,6 +49,10 @@ struct plan_value plan_of(struct plan *p, const struct block *b);
 struct plan_value plan_joined(struct plan *p, const struct block_list *list);
 /* The items of a list feature as a sequence (model/sequence/sequence.h). */
 struct plan_value plan_items(struct plan *p, const struct block *list, struct net_items items);
+/* The same for a list among the options, with the fields that shape_join() has named. Weights need
+ * these, because two inputs may have a field of one name. */
+struct plan_value plan_joined_as(struct plan *p, const struct block_list *list,
+                                 const struct shape *joined);
 /* Makes v the block's value, with the fields of its shape, and returns plan_status(). A kind that
  * is BLOCK_ALL_TASKS is planned once, and gives a value to each sibling. A block whose value is
  * empty adds nothing to a logit. */

@@ -98,6 +98,13 @@ struct plan_value plan_joined(struct plan *p, const struct block_list *list)
     return is_own_input ? with_fields(p, v, &p->block->in) : v;
 }
 
+struct plan_value plan_joined_as(struct plan *p, const struct block_list *list,
+                                 const struct shape *joined)
+{
+    const struct plan_value v = plan_joined(p, list);
+    return p->status == ST_OK ? with_fields(p, v, joined) : v;
+}
+
 enum status plan_give(struct plan *p, const struct block *b, struct plan_value v)
 {
     TRY(p->status);

@@ -17,6 +17,7 @@ function(mtps_e2e name script)
     ENVIRONMENT "MTPS=$<TARGET_FILE:mtps>;TOP=${CMAKE_SOURCE_DIR};BUILD=${CMAKE_BINARY_DIR}")
 endfunction()
 
+mtps_test_folder(blocks model)
 mtps_test_folder(calibration worker)
 mtps_test_folder(ckpt common/store worker)
 mtps_test_folder(cluster common/net ps worker)

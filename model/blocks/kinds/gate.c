@@ -7,6 +7,7 @@ struct gate_options {
     struct mlp_cfg mlp;
     struct block_list by;
     enum gate_start init;
+    struct shape joined; /* filled in: `by` side by side */
 };
 
 static const struct option rows[] = {
@@ -20,9 +21,8 @@ static const struct option_group options = {ROWS(rows), .shared = &option_stack,
 
 static enum status shape(struct shaping *s)
 {
-    const struct gate_options *o = s->options;
-    struct shape by;
-    if (o->by.n > 0) TRY(shape_join(s, &o->by, &by));
+    struct gate_options *o = s->options;
+    if (o->by.n > 0) TRY(shape_join(s, &o->by, &o->joined));
     s->block->shape = s->block->in;
     return ST_OK;
 }
@@ -32,8 +32,8 @@ static enum status plan(struct plan *p, const struct block *b)
     const struct gate_options *o = b->options;
     const struct gate_plan gate = {b->name, o->mlp, o->init, FACTOR_BY_COLUMN};
     const struct plan_value x = plan_joined(p, &b->of);
-    return plan_give(p, b,
-                     plan_gate(p, &gate, x, o->by.n > 0 ? plan_joined(p, &o->by) : x));
+    const struct plan_value by = o->by.n > 0 ? plan_joined_as(p, &o->by, &o->joined) : x;
+    return plan_give(p, b, plan_gate(p, &gate, x, by));
 }
 
 const struct block_kind block_gate = {
