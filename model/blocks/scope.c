@@ -112,11 +112,10 @@ static enum status take(struct resolving *r, size_t first, size_t n)
     struct graph *g = r->b->graph;
     if ((g->n_links += n) > GRAPH_MOST_LINKS) return too_large(r);
     for (size_t i = first; i < first + n; i++) {
-        /* NOLINTNEXTLINE(bugprone-sizeof-expression) */
-        const struct block **slot =
-            CONFIG_PUSH(g->arena, r->found, r->n_found, r->capacity);
-        if (!slot) return config_no_memory(r->b->err);
-        *slot = r->b->blocks[i];
+        if (!config_reserve(g->arena, &r->found, r->n_found, &r->capacity,
+                            sizeof(struct block *)))
+            return config_no_memory(r->b->err);
+        r->found[r->n_found++] = r->b->blocks[i];
     }
     return ST_OK;
 }

@@ -8,8 +8,9 @@ static enum status match(struct arena *a, const struct list_cfg *list,
                          const struct preset_features *f, bool **out, struct error *err)
 {
     *out = arena_take(a, f->n + 1, sizeof **out);
-    return *out ? name_match_each(list, f->names, f->n, *out, err)
-                : config_no_memory(err);
+    if (*out) return name_match_each(list, f->names, f->n, *out, err);
+    config_no_memory(err);
+    return ST_NOMEM;
 }
 
 enum status preset_wide_only(struct arena *a, const struct model_cfg *model,

@@ -172,6 +172,7 @@ VALUES = {
     "*.floor": [0.1],
     "*.lr": [0.003, 0.02],
     "tasks.loss": [],
+    "tasks.loss_expression": ["(prediction - label) * (prediction - label)"],
     "tasks.present": ["n % 9 != 0"],
     "tasks.row_weight": ["weight"],
     "*.batch_size": [32, 48, 96],

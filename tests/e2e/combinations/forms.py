@@ -50,7 +50,8 @@ class Forms:
         return self.spell_leaf(row, value) if self.maybe() else value
 
     def spell_keys(self, row, mapping, nulls):
-        out = {key: self.spell(row.rows[key], value, nulls) for key, value in mapping.items()}
+        out = {key: value for key, value in mapping.items() if key not in row.rows}  # a block's kind
+        out |= {key: self.spell(row.rows[key], value, nulls) for key, value in mapping.items() if key in row.rows}
         out.update({key: None for key in row.rows if nulls and key not in out and self.maybe(0.1)})
         return dict(self.dice.sample(list(out.items()), len(out)))
 
@@ -134,6 +135,7 @@ class Forms:
         low, high = [], []
         for element in elements[:n_low]:
             identity = {k: element[k] for k in ("name", "names", "files", "items") if k in element}
+            identity |= {k: v for k, v in element.items() if k not in row.rows}  # a block's kind
             if "items" in element:
                 identity["key"] = element["key"]
             other = next((e for e in wrong if all(e.get(k) == v for k, v in identity.items())), {})

@@ -89,7 +89,7 @@ expect_exit 0 "a model need not read every feature" "$MTPS" train "${unread[@]}"
 check "  but says so" grep -q 'features.item: no block reads this feature, nor 3 more' "$err"
 expect_exit 0 "  and is exported" "$MTPS" export --ckpt runs/unread -o unread
 expect_exit 0 "  and scores" "$MTPS" predict --bundle unread --input eval.csv -o unread.csv
-expect_exit 0 "  and is exported to ONNX" "$MTPS" export --ckpt runs/unread -o unread-onnx --format onnx
+expect_exit 0 "  and is exported to ONNX" "$MTPS" export --ckpt runs/unread -o unread-onnx --to onnx
 expect_exit 0 "  and starts another" "$MTPS" train "${unread[@]}" --run-dir runs/next --set hot_start.from=runs/unread
 expect_error 64 "calibration.by: no block reads the id feature 'item'" "  but is not calibrated by an id that it lacks" \
     "$MTPS" train "${unread[@]}" --run-dir runs/by --set calibration.by=item --set data.valid.fraction=0.2

@@ -27,7 +27,6 @@ static enum status build(const char *text, const char *set, struct graph **g,
                          struct error *err)
 {
     struct settings *s;
-    *g = NULL;
     TRY(settings_parse(text, "c.yaml", &set, set != NULL, &s, err));
     enum status st = assemble_check(s, err);
     if (st == ST_OK) st = assemble_graph(s, NULL, g, err);
@@ -53,11 +52,18 @@ static void expect_graph(const struct graph *g, const char *want)
     free(text);
 }
 
+static struct graph *built(const char *text, const char *set)
+{
+    struct graph *g = NULL;
+    struct error err;
+    if (build(text, set, &g, &err) == ST_OK && g) return g;
+    fail_msg("%s", err.text);
+    abort();
+}
+
 static void gives(const char *text, const char *set, const char *want)
 {
-    struct graph *g;
-    struct error err;
-    if (build(text, set, &g, &err) != ST_OK) fail_msg("%s", err.text);
+    struct graph *g = built(text, set);
     expect_graph(g, want);
     graph_destroy(g);
 }
@@ -96,12 +102,8 @@ static void a_name_means_the_own_block_then_the_shared_one_then_all(void **state
 static void a_repeated_field_gets_the_name_of_its_input(void **state)
 {
     (void)state;
-    struct graph *g;
-    struct error err;
-    assert_int_equal(build(HEAD BLOCK("name: c, cross: [user]")
-                               BLOCK("name: x, concat: [user, c]"),
-                           NULL, &g, &err),
-                     ST_OK);
+    struct graph *g = built(
+        HEAD BLOCK("name: c, cross: [user]") BLOCK("name: x, concat: [user, c]"), NULL);
     const struct shape *x = &graph_first(g, &block_concat)->shape;
     assert_string_equal(x->fields[0].name, "user");
     assert_string_equal(x->fields[1].name, "c/user");
