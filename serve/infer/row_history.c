@@ -16,7 +16,7 @@
 struct remembered_value {
     uint64_t key; /* 0: there is none */
     double time;
-    struct time_span span;
+    struct valid_times span;
     struct raw_field field;
     struct counter_walk walk;
     struct counter_cell cell;
@@ -51,7 +51,7 @@ enum status row_history_read_clock(struct row_history *h, size_t clock,
     return ST_OK;
 }
 
-void row_history_narrow(struct row_history *h, struct time_span span)
+void row_history_narrow(struct row_history *h, struct valid_times span)
 {
     if (span.after > h->span.after) h->span.after = span.after;
     if (span.until < h->span.until) h->span.until = span.until;
@@ -70,17 +70,18 @@ static double time_of(const struct row_history *h, const struct loaded_counter *
 
 /* A steady counter has one value at all times after its group's latest row, once its prior is
  * settled too. Before that, a value is only known to hold for its own time. */
-static struct time_span span_of(const struct row_history *h,
-                                const struct loaded_counter *c, struct text state,
-                                struct text prior, double time)
+static struct valid_times span_of(const struct row_history *h,
+                                  const struct loaded_counter *c, struct text state,
+                                  struct text prior, double time)
 {
     double settled =
         fmax(counter_state_latest(state), counter_prior_settled(c->cfg, prior));
     double asked = h->times[c->clock];
     if (time > settled && settled <= h->model->counters.until)
-        return (struct time_span){settled, INFINITY};
+        return (struct valid_times){settled, INFINITY};
     /* The time of a row without one depends on the request's events. */
-    return (struct time_span){isinf(asked) ? asked : nextafter(asked, -INFINITY), asked};
+    return (struct valid_times){isinf(asked) ? asked : nextafter(asked, -INFINITY),
+                                asked};
 }
 
 /* An expression gets a typed number, because printing its shortest text costs more than all the

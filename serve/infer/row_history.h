@@ -8,11 +8,11 @@
 #include "serve/infer/request_events.h"
 
 /* The times t of the first clock with after < t <= until. A row without a time has t = INFINITY. */
-struct time_span {
+struct valid_times {
     double after, until;
 };
 
-static inline bool time_span_has(struct time_span span, double time)
+static inline bool valid_times_has(struct valid_times span, double time)
 {
     return span.after < time && time <= span.until;
 }
@@ -23,7 +23,7 @@ struct row_history {
     const struct mtps_model *model;
     double *times; /* [n_clocks] of the current row, in seconds; INFINITY: it has none */
     /* At these times, the row would get the same from dated tables and steady counters. */
-    struct time_span span;
+    struct valid_times span;
     bool has_early_row; /* some row so far was no later than the bundle's latest */
     struct request_events events;
     size_t batch_row; /* of the batch, whose states the next row takes; SIZE_MAX: none */
@@ -51,7 +51,7 @@ enum status row_history_read_clock(struct row_history *h, size_t clock,
                                    const struct raw_field *fields,
                                    struct error *err) MUST_USE;
 /* Makes h->span a part of this one. */
-void row_history_narrow(struct row_history *h, struct time_span span);
+void row_history_narrow(struct row_history *h, struct valid_times span);
 /* Comes before the counters of a row, once its other fields and its times are there. */
 void row_history_begin_counters(struct row_history *h, const struct raw_field *fields);
 /* The field is valid until the counter is asked for another row. */

@@ -267,7 +267,7 @@ static enum status find_sides(struct row_parser *s, const struct mtps_value *val
         }
         if (is_missing(&join->key, &t)) continue;
         const struct side_match match = side_table_find(&join->table, join->key.values, t, time);
-        row_history_narrow(&s->history, (struct time_span){match.after, match.until});
+        row_history_narrow(&s->history, (struct valid_times){match.after, match.until});
         s->side[j] = match.row;
     }
     return ST_OK;
@@ -349,7 +349,7 @@ enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *
     size_t bytes = row_bytes(s, values, part);
     if (!ARRAY_RESERVE(s->digits, s->max_digits, bytes)) return mem_error(err, "values", bytes);
     s->n_digits = 0;
-    s->history.span = (struct time_span){-(double)INFINITY, INFINITY};
+    s->history.span = (struct valid_times){-(double)INFINITY, INFINITY};
     TRY(fill_sent(s, values, part, &n_unsent, err));
     TRY(read_clocks(s, 0, n_early_clocks, err));
     choose_sides(s, n_unsent);

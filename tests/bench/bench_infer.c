@@ -368,7 +368,8 @@ static struct request_pair draw_pair(struct sending *s, size_t n)
 }
 
 /* All requests are made first, so that the states are not in the processor's caches when they are
- * timed. The kinds take turns, each with its own cache of items. */
+ * timed. The kinds take turns, each with its own cache of items. The bare model gets other
+ * requests for its two, or the first would fetch the embedding rows of the second. */
 static int compare_ranking(struct bench *b, const char *name, size_t n, const char *bare, unsigned flags)
 {
     static struct request_pair pairs[REQUESTS];
@@ -385,7 +386,7 @@ static int compare_ranking(struct bench *b, const char *name, size_t n, const ch
     for (size_t i = 0; i < REQUESTS; i++) {
         took[0][i] = time_rank(b, b->scorer, &pairs[i].ids);
         took[1][i] = time_rank(b, scorer, &pairs[i].sent);
-        took[2][i] = time_rank(b, of_texts, &pairs[i].texts);
+        took[2][i] = time_rank(b, of_texts, &pairs[(i + REQUESTS / 2) % REQUESTS].texts);
     }
     report("rank_ids", n, took[0], REQUESTS);
     report("rank_sent", n, took[1], REQUESTS);

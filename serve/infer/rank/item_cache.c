@@ -17,7 +17,7 @@ struct cached_item {
     uint32_t bucket;            /* of that chain */
     uint8_t kind, n;
     bool found; /* since the hand last passed */
-    struct time_span span;
+    struct valid_times span;
     char id[ITEM_CACHE_ID_BYTES];
 };
 
@@ -96,7 +96,7 @@ void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t 
         size_t place = bucket[i] != SIZE_MAX
                            ? search(c, bucket[i], ids[i * stride].kind, bytes[i])
                            : SIZE_MAX;
-        bool holds = place != SIZE_MAX && time_span_has(c->items[place].span, time);
+        bool holds = place != SIZE_MAX && valid_times_has(c->items[place].span, time);
         partials[i] = holds ? c->partials + place * c->width : NULL;
     }
 }
@@ -128,7 +128,7 @@ static size_t insert(struct item_cache *c, size_t bucket, enum mtps_kind kind,
 }
 
 void item_cache_add(struct item_cache *c, const struct mtps_value *id,
-                    struct time_span span, const float *partial)
+                    struct valid_times span, const float *partial)
 {
     struct text t;
     if (c->capacity == 0 || !bytes_of(id, &t)) return;

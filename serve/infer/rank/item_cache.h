@@ -33,6 +33,6 @@ void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t 
                      size_t n, double time, const float **partials);
 /* Replaces the partial of an item that is there already. */
 void item_cache_add(struct item_cache *c, const struct mtps_value *id,
-                    struct time_span span, const float *partial);
+                    struct valid_times span, const float *partial);
 
 #endif

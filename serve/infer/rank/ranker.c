@@ -12,7 +12,7 @@
 struct fresh_item {
     size_t candidate;
     bool is_usual; /* its id alone has decided its partial, so the cache may keep it */
-    struct time_span span;
+    struct valid_times span;
 };
 
 struct ranker {
