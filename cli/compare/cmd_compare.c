@@ -81,7 +81,7 @@ static const struct cli_option options[] = {
     {"jobs", 0, "N", AS_WHOLE(compare.jobs, 1, 1024),
      .help = "number of runs to train in parallel (default: as many as the cores allow)"},
     {"output", 'o', "DIR", AS_TEXT(compare.out), .help = "output folder (default: runs/NAME-compare)"},
-    {"out", AS_ALIAS},
+    {"out", AS_ALIAS, .help = ""},
     {"dry-run", AS_FLAG(compare.dry_run),
      .help = "print each combination with its parameter count and layer widths, without training"},
     {0}};

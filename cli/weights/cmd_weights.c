@@ -75,7 +75,7 @@ static const struct cli_option options[] = {
     {"output", 'o', "DIR", AS_TEXT(out),
      .help = "folder for the stored scores and the picture (default: weights in the run "
              "directory)"},
-    {"out", AS_ALIAS},
+    {"out", AS_ALIAS, .help = ""},
     {0}};
 
 static const struct cli_syntax command_line = {

@@ -17,7 +17,8 @@ enum {
     PARTS_OF_JUMP = 8,
     LEAST_PROOF_S = 90 * 60,
     MOST_PROOF_S = 6 * HOUR_S,
-    LONGEST_DELIVERY_S = 24 * HOUR_S,
+    /* A daily file has stragglers, and a day can have 25 hours. */
+    LONGEST_DELIVERY_S = 36 * HOUR_S,
     MOST_HOST_JUMP_S = 24 * HOUR_S
 };
 

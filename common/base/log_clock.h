@@ -82,7 +82,7 @@ enum time_verdict log_clock_judge(const struct log_clock *c, double time);
 /* Tells the clock the time of a delivery that is accepted. NaN changes nothing. */
 enum time_verdict log_clock_advance(struct log_clock *c, double time);
 /* The same for a delivery whose period is known. One that begins near the clock is near, even if it
- * lasts much longer than those before it, up to a day. */
+ * lasts much longer than those before it, up to a day and a half. */
 enum time_verdict log_clock_advance_over(struct log_clock *c, struct time_span period);
 /* The same for a log without times, with the time of day of the host. Nothing can tell a job
  * that was stopped from a host whose clock was set, so a jump adds at most a day to `steady`, or

@@ -54,17 +54,27 @@ enum status shape_set_width(struct shaping *s, const struct block_width *width)
 }
 
 /* Fields name the tensors of a first layer, so no two may have the same name. A field whose name
- * is taken gets that of its input in front: INPUT/FIELD. */
+ * is taken gets that of its input in front, INPUT/FIELD, until it is free. */
 static enum status name_field(struct shaping *s, const struct block *input,
                               struct text_set *taken, struct shape_field *field)
 {
-    if (text_set_find(taken, raw_text_of(field->name)) != SET_NONE)
+    while (field->name && text_set_find(taken, raw_text_of(field->name)) != SET_NONE)
         field->name = arena_printf(s->arena, "%s/%s", input->name, field->name);
-    size_t before = taken->n;
     if (!field->name || text_set_add(taken, raw_text_of(field->name)) == SET_NONE)
         return config_no_memory(s->err);
-    if (taken->n > before) return ST_OK;
-    shape_fail(s, "it reads '%s' more than once", input->name);
+    return ST_OK;
+}
+
+static enum status check_read_once(struct shaping *s, const struct block_list *list)
+{
+    bool *is_read = mem_zeroed(s->graph->n_blocks, sizeof *is_read);
+    if (!is_read) return config_no_memory(s->err);
+    size_t i = 0;
+    while (i < list->n && !is_read[list->v[i]->index])
+        is_read[list->v[i++]->index] = true;
+    mem_free(is_read);
+    if (i == list->n) return ST_OK;
+    shape_fail(s, "it reads '%s' more than once", list->v[i]->name);
     return error_hint(s->err, ST_USAGE, "name each input once");
 }
 
@@ -94,6 +104,7 @@ enum status shape_join(struct shaping *s, const struct block_list *list,
     size_t n = 0;
     for (size_t i = 0; i < list->n; i++) n += list->v[i]->shape.n_fields;
     TRY(shape_spend(s, n));
+    TRY(check_read_once(s, list));
     struct shape_field *fields = arena_take(s->arena, n + 1, sizeof *fields);
     if (!fields) return config_no_memory(s->err);
     struct text_set taken = {0};

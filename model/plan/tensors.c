@@ -1,6 +1,7 @@
 /* The directory of logical tensors: names, shapes and initial values, free of how
  * layers are fused; and the description that a log shows. */
 #include "common/base/containers/array.h"
+#include "common/base/containers/name_index.h"
 #include "model/layers/attention.h"
 #include "model/ensemble.h"
 #include "model/plan/compile.h"
@@ -169,6 +170,22 @@ static enum status balance_tensors(struct model *m, struct error *err)
     return ST_OK;
 }
 
+/* Names of blocks may have slashes, and some kinds take a prefix, so two blocks can claim one name. */
+static enum status check_names_differ(const struct model *m, struct error *err)
+{
+    struct name_index names = {0};
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < m->n_tensors; i++) {
+        const char *name = m->tensors[i].name;
+        st = name_index_add(&names, name, i, err);
+        if (st != ST_OK || name_index_find(&names, name) == i) continue;
+        error_set(err, ST_USAGE, "model.blocks: two blocks have a tensor with the name %s", name);
+        st = error_hint(err, ST_USAGE, "give one of them another name or prefix");
+    }
+    name_index_close(&names);
+    return st;
+}
+
 enum status tensors_build(struct plan *p)
 {
     struct model *m = p->m;
@@ -176,7 +193,8 @@ enum status tensors_build(struct plan *p)
     for (size_t i = 0; i < p->n_tensors; i++) TRY(tensors_add(m, p->tensors[i].name, p->tensors[i], p->err));
     for (size_t i = 0; i < m->n_direct; i++) TRY(direct_tensors(m, m->direct[i], p->err));
     TRY(unit_tensors(p, true));
-    return balance_tensors(m, p->err);
+    TRY(balance_tensors(m, p->err));
+    return check_names_differ(m, p->err);
 }
 
 const struct model_tensor *model_tensors(const struct model *m, size_t *n)

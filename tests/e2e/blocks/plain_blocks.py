@@ -63,8 +63,10 @@ class Model:
         fields = []
         for name in names:
             for field in self.get(name).fields:
-                is_taken = any(field.name == other.name for other in fields)
-                fields.append(field._replace(name=f"{self.full_name(name)}/{field.name}") if is_taken else field)
+                free = field.name
+                while any(free == other.name for other in fields):
+                    free = f"{self.full_name(name)}/{free}"
+                fields.append(field._replace(name=free))
         return Value(self.cat(self.get(name).x for name in names), tuple(fields))
 
     # ---- layers ----

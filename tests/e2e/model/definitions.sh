@@ -66,6 +66,10 @@ expect_error 64 "block 'hidden' \(mlp\): there is no block or feature 'y'" "a wr
     "$MTPS" train -c graph.yaml --set model.blocks.hidden.of=y --set data.train.files=absent.csv
 expect_error 64 "block 'x' \(concat\): there is no block or feature 'y'" "  and from the header, if features are patterns" \
     "$MTPS" config check graph.yaml --set 'features=[{names: ["u*"]}]' --set model.blocks.x.of=y
+expect_error 64 "block 'hidden' \(mlp\): it reads 'x' more than once" "an input that is named twice" \
+    "$MTPS" config check graph.yaml --set 'model.blocks.hidden.of=[x, x]'
+expect_error 64 'two blocks have a tensor with the name same/layer0' "tensors of one name" "$MTPS" train -c graph.yaml \
+    --run-dir runs/same --set 'model.blocks=[{name: x, cross: {prefix: same}, of: "*"}, {name: hidden, cross: {prefix: same}}]'
 
 check "it trains" trained graph -c graph.yaml
 expect_exit 0 "it resumes with a default spelt out" \

@@ -124,6 +124,8 @@ static void test_a_long_delivery_that_follows_on_is_near(UNUSED void **state)
     assert_int_equal(log_clock_advance_over(&c, (struct time_span){T0, T0 + 8 * HOUR}),
                      TIME_NEAR);
     assert_true(log_clock_now(&c) == T0 + 8 * HOUR);
+    const struct time_span long_day = {T0 + 8 * HOUR, T0 + 33 * HOUR};
+    assert_int_equal(log_clock_advance_over(&c, long_day), TIME_NEAR);
 }
 
 static void test_a_wrong_first_file_is_soon_forgotten(UNUSED void **state)
