@@ -109,5 +109,5 @@ def join_events(log, events, on, wait, early=0, time="t"):
     pairs = pairs.merge(events[[*on, time]].rename(columns={time: "at_"}), on=on)
     pairs = pairs[pairs["at_"].between(pairs[time] - early, pairs[time] + wait)]
     happened = pairs.groupby("index_")["at_"].min().reindex(keyed.index)
-    known = np.maximum(keyed[time], (happened + early).fillna(keyed[time] + wait))
+    known = np.maximum(keyed[time], (happened + early + 2**-19).fillna(keyed[time] + wait))
     return happened.notna().astype(float).reindex(log.index), known.reindex(log.index)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/late_event.h"
 
 /* Shorter periods could not be told apart in a time that is stored in seconds since 1970. */
 static const double SHORTEST_PERIOD = 1e-3;
@@ -63,8 +64,11 @@ static enum status check_periods(const struct counter_cfg *c, struct error *err)
 static double longest_wait(const struct data_cfg *d)
 {
     double wait = 0;
-    for (const struct join_cfg *j = d->joins; j < d->joins + d->n_joins; j++)
-        if (j->events.given) wait = fmax(wait, j->events.wait + j->events.early);
+    for (const struct join_cfg *j = d->joins; j < d->joins + d->n_joins; j++) {
+        if (!j->events.given) continue;
+        double last = late_event_window(&j->events, 0).last;
+        wait = fmax(wait, late_event_known(&j->events, last));
+    }
     return wait;
 }
 

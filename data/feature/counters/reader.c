@@ -7,6 +7,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/text/raw_text.h"
+#include "common/config/late_event.h"
 #include "data/feature/counters/key.h"
 #include "data/feature/values/values.h"
 
@@ -457,9 +458,8 @@ enum status counter_read_query(struct counter_reading *x, size_t i,
     return ST_OK;
 }
 
-/* A late event is known when it happens, and its absence when `wait` has passed. An event also
- * belongs to rows up to `early` after it, so it is hidden for that long: such a row would see its
- * own outcome as that of an earlier row. Returns NaN if a log does not cover the row. */
+/* A late event is known when it happens, and its absence when `wait` has passed. Returns NaN if a
+ * log does not cover the row. */
 static double known_at(const struct counter_reading *x, const struct read_counter *c,
                        double time)
 {
@@ -468,7 +468,8 @@ static double known_at(const struct counter_reading *x, const struct read_counte
         const struct events_cfg *log = &x->reader->data->joins[c->logs[k]].events;
         double happened = x->happened[c->logs[k]];
         if (isnan(happened)) return NAN;
-        known = fmax(known, isinf(happened) ? time + log->wait : happened + log->early);
+        known = fmax(known, isinf(happened) ? time + log->wait
+                                            : late_event_known(log, happened));
     }
     return known + c->cfg->delay;
 }

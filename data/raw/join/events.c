@@ -12,6 +12,7 @@
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
 #include "common/base/text/raw_text.h"
+#include "common/config/late_event.h"
 #include "data/feature/values/values.h"
 #include "data/raw/raw_reader.h"
 
@@ -221,13 +222,11 @@ static bool is_outside_gaps(const struct events *e, double time)
     return low == e->unknown.n || time <= e->unknown.v[low].first;
 }
 
-static const struct logged_event *earliest(struct events *e, uint64_t key, double from,
-                                           double to)
+static const struct logged_event *earliest(struct events *e, struct moment row)
 {
-    /* Timestamps with fractions are inexact, which must not decide at the window's ends. */
-    const double tolerance = 1e-6;
-    uint32_t first = first_from(e, key, from - tolerance);
-    uint32_t end = first_from(e, key, nextafter(to + tolerance, INFINITY));
+    const struct event_window window = late_event_window(&e->cfg->events, row.time);
+    uint32_t first = first_from(e, row.key, window.first);
+    uint32_t end = first_from(e, row.key, nextafter(window.last, INFINITY));
     mark_used(e, first, end);
     return first < end ? &e->v[first] : NULL;
 }
@@ -246,10 +245,9 @@ bool events_cover(const struct events *e, double time)
 enum event_match events_find(struct events *e, struct moment row, struct text *texts,
                              struct raw_field *fields, double *happened)
 {
-    double from = row.time - e->cfg->events.early, to = row.time + e->cfg->events.wait;
     bool complete = row.key && is_complete(e, row.time);
     bool known = complete && is_outside_gaps(e, row.time);
-    const struct logged_event *found = known ? earliest(e, row.key, from, to) : NULL;
+    const struct logged_event *found = known ? earliest(e, row) : NULL;
     enum event_match match = !known ? EVENT_UNKNOWN : found ? EVENT_FOUND : EVENT_NONE;
     if (isnan(row.time) || (!row.key && events_cover(e, row.time))) e->n_unmatchable++;
     if (!known && complete) e->n_uncovered++;

@@ -46,6 +46,18 @@ refused "column of an event log" "of: [user, liked], sum: play" "${likes[@]}"
 refused "must use data.time" "of: user, time: t + 1, sum: liked" "${likes[@]}"
 expect_exit 0 "a feature that a label compares with is no outcome" with "of: length, mean: play"
 
+# The second row has the like as its label only through the window's tolerance.
+cat >near.csv <<'CSV'
+user,item,t,length,play,click
+1,a,1700000000,5,5,1
+1,b,1700000005.0000007,5,1,0
+1,c,1700000005.001,5,1,0
+CSV
+sed 's/click: {label: click}/like: {label: liked}/; s/sum: click/where: liked/; s/train.csv/near.csv/' c.yaml >near.yaml
+expect_exit 0 "a like just before a row" "$MTPS" train -c near.yaml --run-dir runs/near -q "${likes[@]}"
+same "is its label or in its counter, but not both" "1,0 1,0 0,2" \
+    "$("$MTPS" predict --ckpt runs/near -i near.csv --keep liked,x -q | sed 1d | cut -d, -f1,2 | xargs)"
+
 sed '3s/,[0-9]*$/,often/' train.csv >bad.csv
 expect_error 65 "bad" "a value that is no number makes a bad row" \
     "$MTPS" data prepare -c c.yaml --set data.train=bad.csv --set data.bad_rows.max=0

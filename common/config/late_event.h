@@ -1,0 +1,32 @@
+/* The two rules of a late event (data.joins.events): which rows have it as their outcome, and
+ * which rows see it in their counters. No row may do both. Times are in seconds. */
+#ifndef MTPS_CONFIG_LATE_EVENT_H
+#define MTPS_CONFIG_LATE_EVENT_H
+
+#include "common/config/settings.h"
+
+/* The events that can belong to a row, with both ends. */
+struct event_window {
+    double first, last;
+};
+
+/* Timestamps with fractions are inexact, which must not decide at the window's ends. */
+static inline struct event_window late_event_window(const struct events_cfg *cfg,
+                                                    double row_time)
+{
+    const double tolerance = 1e-6;
+    return (struct event_window){row_time - cfg->early - tolerance,
+                                 row_time + cfg->wait + tolerance};
+}
+
+/* Only rows after the returned time may see the event. It belongs to rows up to `early` after it,
+ * and these would see their own outcome as that of an earlier row. The margin of about two
+ * microseconds covers the window's tolerance and its rounding. As a power of two, it is added
+ * exactly, and so keeps the distances between events. */
+static inline double late_event_known(const struct events_cfg *cfg, double happened)
+{
+    const double margin = 0x1p-19;
+    return happened + cfg->early + margin;
+}
+
+#endif
