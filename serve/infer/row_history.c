@@ -7,6 +7,7 @@
 
 #include "common/base/compiler.h"
 #include "common/base/smaller.h"
+#include "common/config/late_event.h"
 #include "data/feature/counters/held.h"
 #include "data/feature/counters/key.h"
 #include "data/feature/counters/prior.h"
@@ -202,13 +203,13 @@ static struct value value_of(const struct raw_field *f)
                           .s = first_text(f)};
 }
 
-/* Without its flag, a row has a late event if it has a column of that event. */
+/* Without its flag, a row has a late event if it has the time or a column of that event. */
 static enum status has_late_event(const struct row_history *h,
                                   const struct loaded_event_log *log,
                                   const struct raw_field *fields, bool *out,
                                   struct error *err)
 {
-    *out = false;
+    *out = log->time != SIZE_MAX && fields[log->time].n > 0;
     for (size_t k = 0; k < log->n_columns; k++) *out |= fields[log->columns[k]].n > 0;
     if (log->flag == SIZE_MAX || !fields[log->flag].n) return ST_OK;
     const struct value flag = value_of(&fields[log->flag]);
@@ -216,22 +217,57 @@ static enum status has_late_event(const struct row_history *h,
     return st == ST_OK ? st : error_wrap(err, st, "%s", name_of(h, log->flag));
 }
 
-/* A late event happened at FLAG_time, or else at the time of its row. Counters that read an event
- * log use data.time, which is `row_time`. */
-static enum status read_late_event(struct row_history *h,
+/* A late event happened at FLAG_time, or else at the time of its row. *happened is INFINITY if the
+ * row has none. As in training, one outside the row's window does not belong to it. */
+static enum status find_late_event(const struct row_history *h,
                                    const struct loaded_event_log *log,
                                    const struct raw_field *fields, double row_time,
-                                   struct error *err)
+                                   double *happened, struct error *err)
 {
-    double *happened = &h->happened[log->join];
+    const struct data_cfg *data = &h->model->settings->data;
     bool has_event;
     TRY(has_late_event(h, log, fields, &has_event, err));
     *happened = has_event ? row_time : (double)INFINITY;
     if (!has_event || log->time == SIZE_MAX || !fields[log->time].n) return ST_OK;
     const struct value time = value_of(&fields[log->time]);
-    enum status st = counter_time(&h->model->settings->data.values, &time, happened, err);
+    enum status st = counter_time(&data->values, &time, happened, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", name_of(h, log->time));
     if (isnan(*happened)) *happened = row_time;
+    const struct event_window window =
+        late_event_window(&data->joins[log->join].events, row_time);
+    if (*happened < window.first || *happened > window.last) *happened = INFINITY;
+    return ST_OK;
+}
+
+/* Counters read the log's columns as the join of training leaves them: the flag is 1 or 0, and a
+ * row without an event has none of the others. */
+static void set_joined_fields(struct row_history *h, const struct loaded_event_log *log,
+                              bool has_event)
+{
+    static const struct text flags[] = {{"0", 1}, {"1", 1}};
+    const struct loaded_history *history = &h->model->history;
+    for (size_t i = 0; i < history->n_reader_columns; i++) {
+        size_t column = history->reader_columns[i];
+        if (column == log->flag)
+            h->reader_fields[i] = (struct raw_field){.v = &flags[has_event], .n = 1};
+        for (size_t k = 0; !has_event && k < log->n_columns; k++)
+            if (column == log->columns[k]) h->reader_fields[i] = (struct raw_field){0};
+    }
+}
+
+/* Counters that read an event log use data.time, which is `row_time`. A request without a time
+ * comes after the late events that it reports. */
+static enum status read_late_event(struct row_history *h,
+                                   const struct loaded_event_log *log,
+                                   const struct raw_field *fields, double row_time,
+                                   struct error *err)
+{
+    const struct events_cfg *cfg = &h->model->settings->data.joins[log->join].events;
+    double *happened = &h->happened[log->join];
+    TRY(find_late_event(h, log, fields, row_time, happened, err));
+    set_joined_fields(h, log, isfinite(*happened));
+    if (isfinite(*happened))
+        request_events_see_time(&h->events, late_event_known(cfg, *happened));
     return ST_OK;
 }
 

@@ -116,7 +116,7 @@ def is_late(counter):
 
 def known_at(counter, row):
     if is_late(counter):
-        return (row.get("liked_time") or row["t"]) if row["liked"] else row["t"] + WAIT
+        return (row.get("liked_time") or row["t"]) + 2**-19 if row["liked"] else row["t"] + WAIT
     return row["t"] + counter.get("delay", 0)
 
 
@@ -221,13 +221,29 @@ class Checker:
         like = user | {"t": row["t"] - 1, "video": "unseen", "author": "a4", "click": 1, "play": 3, "liked": 1}
         self.request(user, videos, [like], [like])
         self.request(timeless, videos, time=HELD[-1]["t"] + 2e-7)
-        self.request(timeless, videos, [like], [like], time=like["t"] + 2e-7)
+        self.request(timeless, videos, [like], [like], time=like["t"] + 2**-19 + 2e-7)
         self.request(timeless, [video | {"t": row["t"] + 500 * i} for i, video in enumerate(videos)])
         self.request({"video": "v3", "tab": 0, "t": row["t"]}, [{"user": f"u{u}"} for u in range(9)], [like], [like])
         self.request({"t": row["t"]}, videos)
         ids = [video["video"] for video in videos]
         assert self.model.rank(timeless, ids) == self.model.rank(timeless, videos)
         assert self.server.post("rank", user=timeless, candidates=ids) == self.server.post("rank", user=timeless, candidates=videos)
+
+    def late_labels(self):
+        """Whatever a client says of a like, the row counts as the join of training would leave it."""
+        user, videos = user_of(LATER[-1]), [{"video": "v1"}]
+        row = user | {"t": user["t"] - 2 * WAIT - 9, "video": "v2", "click": 1, "play": 3}
+        like, no_like = {"liked": 1, "liked_time": row["t"] + WAIT}, {"liked": 0}
+        for sent, meant in [
+            ({}, no_like),
+            (like, like),
+            ({"liked_time": like["liked_time"]}, like),
+            (like | {"liked_time": row["t"] + WAIT + 1}, no_like),
+            (like | {"liked_time": row["t"] - 1}, no_like),
+        ]:
+            self.request(user, videos, [row | sent], [row | meant])
+        timeless = {"user": user["user"], "tab": 1}
+        self.request(timeless, videos, [row | like], [row | like], time=like["liked_time"] + 2**-19 + 2e-7)
 
     def sent_values(self):
         user, videos = user_of(LATER[-1]), [{"video": "v1"}, {"video": "v2"}]
@@ -275,7 +291,7 @@ class Checker:
 
 def check(bundle, url):
     checker = Checker(bundle, url)
-    for step in checker.names, checker.later_rows, checker.other_forms, checker.sent_values, checker.cache, checker.errors:
+    for step in checker.names, checker.later_rows, checker.other_forms, checker.late_labels, checker.sent_values, checker.cache, checker.errors:
         step()
 
 
