@@ -7,7 +7,6 @@
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
 #include "common/config/tree/flow.h"
-#include "common/store/ckpt/ckpt_erasure.h"
 #include "data/feature/counters/key.h"
 #include "data/feature/counters/reader.h"
 #include "data/prepared/follow/joins/join_state.h"
@@ -198,15 +197,15 @@ static enum status list_final_state(void *file_listing, size_t counter, uint64_t
 
 /* Evaluation files that go on from the training files are the newest part of the same log. */
 enum status export_states_of_files(const struct export *e, const struct data_cfg *data,
-                                   struct state_lists *out, struct error *err)
+                                   struct erased_ids erased, struct state_lists *out,
+                                   struct error *err)
 {
-    struct file_listing listing = {.export = e, .lists = out};
+    struct file_listing listing = {.export = e, .lists = out, .erased = erased};
     const struct source_cfg *sources[3] = {&data->train};
     size_t n = 1;
     bool continues = data->eval_counters == EVAL_COUNTERS_CONTINUED;
     if (continues && data->valid.source.files.n) sources[n++] = &data->valid.source;
     if (continues && data->eval.files.n) sources[n++] = &data->eval;
-    if (e->ckpt) listing.erased = ckpt_erased_ids(e->ckpt);
     const struct raw_counters_states spec = {.data = data,
                                              .which = e->counters.which,
                                              .n = e->counters.n,
@@ -241,7 +240,9 @@ enum status export_read_counters(struct export *e, struct error *err)
     struct state_lists *states = &e->counters.states;
     const struct stored_joins saved = join_state_stored(e->ckpt);
     if (!e->counters.n) return ST_OK;
-    if (!saved.state.n) return export_states_of_files(e, &e->settings->data, states, err);
+    if (!saved.state.n)
+        return export_states_of_files(e, &e->settings->data, ckpt_erased_ids(e->ckpt),
+                                      states, err);
     if (!e->spec->counters_before) return states_of_job(e, saved, states, err);
     error_set(err, ST_USAGE, "--counters-before applies only to a finished run");
     return error_hint(err, ST_USAGE, "export an earlier checkpoint of this followed job");

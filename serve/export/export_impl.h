@@ -2,6 +2,7 @@
 #ifndef MTPS_SERVE_EXPORT_IMPL_H
 #define MTPS_SERVE_EXPORT_IMPL_H
 
+#include "common/store/ckpt/ckpt_erasure.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_plan.h"
 #include "model/assemble/tables.h"
@@ -89,8 +90,8 @@ bool export_needs_counters(const struct export *e);                 /* that rele
 struct counts;
 enum status export_states_of_counts(const struct export *e, const struct counts *counts, bool only_changed,
                                     struct state_lists *out, struct error *err) MUST_USE;
-enum status export_states_of_files(const struct export *e, const struct data_cfg *data, struct state_lists *out,
-                                   struct error *err) MUST_USE;
+enum status export_states_of_files(const struct export *e, const struct data_cfg *data, struct erased_ids erased,
+                                   struct state_lists *out, struct error *err) MUST_USE;
 /* Fills counters.states with those of the checkpoint, and reduces them to their differences from a model's. */
 enum status export_read_counters(struct export *e, struct error *err) MUST_USE;
 enum status export_subtract_counters(struct export *e, const struct mtps_model *base, struct error *err) MUST_USE;

@@ -137,7 +137,8 @@ enum status version_writer_list_counters(const struct version_writer *w,
     const struct export *model = &w->model;
     if (!model->counters.n) return ST_OK;
     assert(all || source.counts);
-    if (!source.counts) return export_states_of_files(model, source.data, out, err);
+    if (!source.counts)
+        return export_states_of_files(model, source.data, source.erased, out, err);
     TRY(export_states_of_counts(model, source.counts, !all, out, err));
     counts_restart_changes(source.counts);
     return ST_OK;

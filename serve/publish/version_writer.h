@@ -9,6 +9,7 @@
 #ifndef MTPS_SERVE_PUBLISH_VERSION_WRITER_H
 #define MTPS_SERVE_PUBLISH_VERSION_WRITER_H
 
+#include "common/store/ckpt/ckpt_erasure.h"
 #include "serve/publish/served.h"
 #include "serve/publish/side_parts.h"
 
@@ -38,7 +39,8 @@ enum status version_writer_prepare(struct version_writer *w,
 /* Where the states of counters come from. */
 struct counter_source {
     struct counts *counts;       /* of a followed job; else NULL, and ... */
-    const struct data_cfg *data; /* ... they are computed from its files */
+    const struct data_cfg *data; /* ... they are computed from its files, */
+    struct erased_ids erased;    /* without these ids */
 };
 /* With publish.with_counters, copies all states or those that have changed since the last call.
  * Close *out also after a failure. */

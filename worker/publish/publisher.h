@@ -11,6 +11,7 @@
 #ifndef MTPS_WORKER_PUBLISH_PUBLISHER_H
 #define MTPS_WORKER_PUBLISH_PUBLISHER_H
 
+#include "common/store/ckpt/ckpt_erasure.h"
 #include "data/feature/skew.h"
 #include "serve/publish/served.h"
 #include "worker/client/client.h"
@@ -51,6 +52,7 @@ struct publish_request {
     const struct data_cfg *side_tables;
     /* The counters of a followed job; NULL: they are computed from the session's files. */
     struct counts *counts;
+    struct erased_ids erased; /* whose rows in those files get no states */
 };
 /* Call it while the servers have no step to do (trainer_settle). It fails only if a server
  * is lost. Any other failure is a notice, which lasts until a version is written. */

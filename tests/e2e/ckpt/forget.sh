@@ -28,6 +28,9 @@ same "and their rows" "table/user table/user table/user table/wide/user table/wi
 same "the old export has their keys" out/1/model.mtps "$(keys search gone out/1/model.mtps)"
 same "the new one and the checkpoints do not" none "$(keys search gone out/2/* runs/m/checkpoints/*/*)"
 same "and nothing is left beside those" 0 "$(find runs/m/checkpoints -mindepth 1 -name '.*' | wc -l)"
+expect_exit 0 "the finished run is published" "$MTPS" train -c runs/m/config.yaml --run-dir runs/m --publish versions \
+    --set publish.with_counters=true
+same "with the states of that export" "$(grep ^counter after)" "$(states versions/1)"
 expect_error 78 "the base still has ids" "a delta must not build on the old export" export_as 3 --delta-from out/1
 expect_exit 0 "but on the new one" export_as 3 --delta-from out/2
 
