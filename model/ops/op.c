@@ -39,6 +39,7 @@ void op_copy(size_t rows, struct op_rows from, struct op_rows to)
 
 void op_copy_backward(size_t rows, struct op_rows from, struct op_rows to)
 {
+    assert(from.grad != NULL && to.grad != NULL);
     for (size_t i = 0; i < rows; i++) {
         const float *dy = to.grad + i * to.ld;
         float *dx = from.grad + i * from.ld;
@@ -62,6 +63,7 @@ size_t op_partials_width(struct range params)
 void op_clear_partials(const struct op_run *r, size_t output)
 {
     const struct op_rows partials = op_out(r, output);
+    assert(partials.grad != NULL);
     memset(partials.grad, 0, net_round(op_n_rows(r), NET_BLOCK) * partials.ld * sizeof *partials.grad);
 }
 

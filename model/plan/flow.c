@@ -83,7 +83,7 @@ void flow_gradients(struct plan *p)
     uint8_t **state = plan_scratch(p, net->n_buffers, sizeof *state);
     for (size_t i = 0; state != NULL && i < net->n_buffers; i++)
         state[i] = plan_scratch(p, net->buffers[i].width, 1);
-    if (p->status != ST_OK) return;
+    if (state == NULL || p->status != ST_OK) return;
     for (size_t k = 0; k < p->m->n_tasks; k++)
         write_gradient(state, net->heads[k].buf, net->heads[k].col, 1);
     for (size_t i = net->n_levels; i-- > 0;) follow_level(net, &net->levels[i], state);

@@ -41,19 +41,23 @@ model_of() {
     esac
 }
 
-# Prints the instructions of training, and those of scoring.
-count() { # PROGRAM
-    rm -rf run cache
-    valgrind --tool=callgrind --callgrind-out-file=calls --compress-strings=no --compress-pos=no \
-        --collect-atstart=no --toggle-collect=model_step --toggle-collect=infer_forward \
-        "$1" train -c model.yaml --run-dir run >log 2>&1 || { cat log >&2 && return 1; }
-    # Each call is three lines: the callee, the number of calls, and their cost.
-    awk '/^cfn=/ { callee = substr($0, 5) }
-        /^calls=/ { getline; cost[callee] += $2 }
-        END {
-            if (!cost["model_step"] || !cost["infer_forward"]) exit 1
-            printf "%.0f %.0f\n", cost["model_step"], cost["infer_forward"]
-        }' calls
+# Prints the instructions that a command spends in a function.
+count() { # FUNCTION COMMAND...
+    local function=$1
+    shift
+    valgrind --tool=callgrind --callgrind-out-file=calls --collect-atstart=no "--toggle-collect=$function" \
+        "$@" >log 2>&1 || { cat log >&2 && return 1; }
+    awk '$1 == "totals:" && $2 > 0 { print $2; found = 1 } END { exit !found }' calls
+}
+
+# Prints the instructions of training, and those of scoring. The rows are prepared at full speed.
+measure() { # PROGRAM
+    local training scoring
+    rm -rf cache first run scores.csv
+    "$1" train -c model.yaml --run-dir first >log 2>&1 || { cat log >&2 && return 1; }
+    training=$(count model_step "$1" train -c model.yaml --run-dir run) || return
+    scoring=$(count infer_forward "$1" predict --ckpt first --set data.eval=rows.csv -o scores.csv) || return
+    echo "$training $scoring"
 }
 
 status=0
@@ -63,7 +67,7 @@ for type in "$@"; do
     cat >model.yaml <<YAML
 version: 2
 name: types
-data: {train: rows.csv, valid: rows.csv, cache: cache}
+data: {train: rows.csv, cache: cache}
 features:
   - {names: [u0, u1, u2, u3, u4, u5, v0, v1, v2, v3, v4, v5]}
   - {names: [n0, n1], kind: dense}
@@ -72,8 +76,8 @@ model: {type: $type${keys:+, $keys}}
 train: {batch_size: 512, lanes: 1, epochs: 1}
 cluster: {threads: 1}
 YAML
-    old=$(count "$before")
-    new=$(count "$after")
+    old=$(measure "$before")
+    new=$(measure "$after")
     echo "$type $old $new" |
         awk '{ printf "%-14s %8.3f %8.3f\n", $1, $4 / $2, $5 / $3; exit ($4 > 1.03 * $2 || $5 > 1.03 * $3) }' ||
         status=1

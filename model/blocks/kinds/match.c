@@ -5,6 +5,8 @@
  *
  * EPSILON keeps a vector of zeros (a row without any known id, say) at zero; the formulas and their
  * gradients hold with it exactly. */
+#include <assert.h>
+
 #include "common/base/compiler.h"
 #include "common/math/vec.h"
 #include "model/blocks/graph.h"
@@ -109,6 +111,7 @@ static void backward(const struct op_run *r)
     const struct match_spec *s = r->op->spec;
     for (size_t k = 0; k < s->K; k++) {
         const struct match_rows t = rows_of(r, k);
+        assert(t.z.grad != NULL);
         for (size_t i = 0; i < op_n_rows(r); i++) {
             const float *a = t.a.act + i * t.a.ld, *b = t.b.act + i * t.b.ld,
                         *sums = t.sums.act + i * t.sums.ld;
