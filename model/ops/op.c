@@ -64,7 +64,8 @@ void op_clear_partials(const struct op_run *r, size_t output)
 {
     const struct op_rows partials = op_out(r, output);
     assert(partials.grad != NULL);
-    memset(partials.grad, 0, net_round(op_n_rows(r), NET_BLOCK) * partials.ld * sizeof *partials.grad);
+    memset(partials.grad, 0,
+           net_round(op_n_rows(r), NET_BLOCK) * partials.ld * sizeof *partials.grad);
 }
 
 float *op_partial(const struct op_run *r, size_t output, size_t row)
@@ -73,7 +74,8 @@ float *op_partial(const struct op_run *r, size_t output, size_t row)
     return partials.grad + row / NET_BLOCK * NET_BLOCK * partials.ld;
 }
 
-void op_partials_sums(const struct op_run *r, size_t output, struct range params, struct sums *s)
+void op_partials_sums(const struct op_run *r, size_t output, struct range params,
+                      struct sums *s)
 {
     const struct op_rows partials = op_out(r, output);
     sums_columns(s, params.first, net_blocks(op_n_rows(r)), params.end - params.first,

@@ -29,7 +29,7 @@ struct plan_output {
     size_t node, width;
     struct range learns; /* the columns whose gradient its node needs */
     size_t n_reads;
-    bool is_given; /* plan_result() has made a value of it */
+    bool is_given;      /* plan_result() has made a value of it */
     struct net_head at; /* from layout.c on */
 };
 
@@ -39,7 +39,7 @@ struct plan_node {
     enum node_sort sort;
     const char *name;
     const char *block; /* as in struct model_tensor */
-    size_t task; /* NET_NONE: it works for several */
+    size_t task;       /* NET_NONE: it works for several */
     /* What it reads. A part reads features, and a mix its gate and then its experts. */
     struct plan_piece *in;
     size_t n_in;
@@ -54,8 +54,8 @@ struct plan_node {
     struct plan_stack stack;
     struct plan_value source; /* its fields name the first layer's tensors */
     enum unit_role role;
-    bool reads_x;   /* layer 1 computes its first layer */
-    bool is_logit;  /* its output is the logit of task `logit` as it stands */
+    bool reads_x;  /* layer 1 computes its first layer */
+    bool is_logit; /* its output is the logit of task `logit` as it stands */
     size_t logit;
     size_t unit; /* in net.units; NET_NONE until it is placed */
 
@@ -68,8 +68,8 @@ struct plan_node {
 struct plan {
     struct model *m;
     struct error *err;
-    enum status status;   /* the first failure */
-    struct arena scratch; /* lives until the net is complete */
+    enum status status;        /* the first failure */
+    struct arena scratch;      /* lives until the net is complete */
     const struct block *block; /* the one that is being planned, or NULL */
     struct plan_value *values; /* [graph.n_blocks] */
     struct plan_node *nodes;
@@ -97,8 +97,8 @@ static inline bool piece_is_whole(const struct plan *p, struct plan_piece piece)
 
 static inline bool pieces_are_equal(struct plan_piece a, struct plan_piece b)
 {
-    return a.input == b.input && a.output == b.output && a.col == b.col && a.width == b.width &&
-           a.stops == b.stops;
+    return a.input == b.input && a.output == b.output && a.col == b.col &&
+           a.width == b.width && a.stops == b.stops;
 }
 
 static inline size_t stack_n_layers(const struct plan_stack *s)
@@ -120,7 +120,8 @@ void *plan_scratch(struct plan *p, size_t n, size_t size) MUST_USE;
  * failure, and otherwise a pointer that holds until the next node is added. */
 struct plan_node *node_add(struct plan *p, struct plan_node node, const size_t *widths);
 /* All columns of output i of a node, or of none after a failure. */
-struct plan_piece node_piece(const struct plan *p, const struct plan_node *node, size_t i);
+struct plan_piece node_piece(const struct plan *p, const struct plan_node *node,
+                             size_t i);
 /* Makes a node read something else in the place of its input i. */
 void node_reread(struct plan *p, size_t node, size_t i, struct plan_piece piece);
 /* A new copy of some pieces side by side. */
@@ -131,7 +132,8 @@ struct plan_piece node_source(struct plan *p, struct plan_value v);
 /* ---- values.c ---- */
 
 /* A value of one piece and one field. */
-struct plan_value value_of_piece(struct plan *p, struct plan_piece piece, const char *name);
+struct plan_value value_of_piece(struct plan *p, struct plan_piece piece,
+                                 const char *name);
 
 /* ---- the passes ---- */
 

@@ -23,7 +23,10 @@ static size_t place_alone(struct plan *p, size_t output)
 static struct net_columns columns_of(const struct plan *p, struct plan_piece piece)
 {
     const struct net_head *at = &p->outputs[piece.output].at;
-    return (struct net_columns){.buf = at->buf, .col = at->col + piece.col, .width = piece.width, .stops = piece.stops};
+    return (struct net_columns){.buf = at->buf,
+                                .col = at->col + piece.col,
+                                .width = piece.width,
+                                .stops = piece.stops};
 }
 
 /* ---- parts ---- */
@@ -31,14 +34,16 @@ static struct net_columns columns_of(const struct plan *p, struct plan_piece pie
 static void place_part(struct plan *p, const struct plan_node *node)
 {
     struct net *net = &p->m->net;
-    if (p->outputs[node->first_out].n_reads == 0) return; /* layer 1 took all of its readers */
+    if (p->outputs[node->first_out].n_reads == 0)
+        return; /* layer 1 took all of its readers */
     size_t buf = place_alone(p, node->first_out);
     if (node->is_bias) {
         net->bias.x = buf;
         return;
     }
     struct net_gathered *inputs = plan_take(p, node->n_in, sizeof *inputs);
-    for (size_t i = 0, col = 0; inputs != NULL && i < node->n_in; col += node->in[i++].width)
+    for (size_t i = 0, col = 0; inputs != NULL && i < node->n_in;
+         col += node->in[i++].width)
         inputs[i] = (struct net_gathered){node->in[i].input, col, node->in[i].stops};
     net->parts[net->n_parts++] = (struct net_part){buf, inputs, node->n_in, node->items};
 }
@@ -52,7 +57,8 @@ static enum net_keep keep_of(enum activation act, double dropout)
 }
 
 /* An activated layer of a stack, norm and dropout with it. */
-static struct net_layer hidden_layer(struct net *net, const struct mlp_cfg *mlp, const char *unit, size_t i)
+static struct net_layer hidden_layer(struct net *net, const struct mlp_cfg *mlp,
+                                     const char *unit, size_t i)
 {
     struct net_layer l = {.out = mlp->layers.v[i],
                           .act = mlp->activation,
@@ -69,7 +75,8 @@ static struct net_unit *add_unit(struct net *net, struct plan_node *node)
 {
     const struct plan_stack *s = &node->stack;
     struct net_unit *u = &net->units[node->unit = net->n_units++];
-    *u = (struct net_unit){node->name, node->role, node->task, net->n_layers, stack_n_layers(s)};
+    *u = (struct net_unit){node->name, node->role, node->task, net->n_layers,
+                           stack_n_layers(s)};
     for (size_t i = 0, in = node->in[0].width; i < u->n_layers; i++) {
         struct net_layer *l = &net->layers[net->n_layers++];
         if (i < s->hidden.layers.n)
@@ -105,7 +112,8 @@ static void place_later_layers(struct plan *p, const struct plan_node *node)
     }
 }
 
-static void place_unit(struct plan *p, const struct net_block *b, const struct plan_node *node)
+static void place_unit(struct plan *p, const struct net_block *b,
+                       const struct plan_node *node)
 {
     struct net *net = &p->m->net;
     const struct net_unit *u = &net->units[node->unit];
@@ -144,7 +152,8 @@ static void find_runs(struct plan *p, struct net_block *b)
         size_t n = net_round(l->out, slot_pad(u));
         if (l->linear) continue;
         struct net_run *r = b->n_runs > 0 ? &runs[b->n_runs - 1] : NULL;
-        if (r != NULL && r->act == l->act && r->keep == l->keep && r->col + r->n == l->dst_col)
+        if (r != NULL && r->act == l->act && r->keep == l->keep &&
+            r->col + r->n == l->dst_col)
             r->n += n;
         else
             runs[b->n_runs++] = (struct net_run){l->dst_col, n, l->act, l->keep};
@@ -165,7 +174,8 @@ static struct range learning_columns(const struct plan *p, struct plan_piece pie
 
 static bool shares_block(const struct plan_node *node, const struct plan_node *first)
 {
-    return node->sort == NODE_STACK && node->reads_x == first->reads_x && pieces_are_equal(node->in[0], first->in[0]);
+    return node->sort == NODE_STACK && node->reads_x == first->reads_x &&
+           pieces_are_equal(node->in[0], first->in[0]);
 }
 
 static struct net_block empty_block(const struct plan *p, const struct plan_node *first)
@@ -217,14 +227,17 @@ static void list_experts(struct plan *p, size_t level, size_t *place)
     struct net *net = &p->m->net;
     memset(place, 0, p->n_outputs * sizeof *place);
     for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++)
-        for (size_t i = 1; is_mix_of(node, level) && i < node->n_in; i++) place[node->in[i].output]++;
+        for (size_t i = 1; is_mix_of(node, level) && i < node->n_in; i++)
+            place[node->in[i].output]++;
     for (size_t i = 0; i < p->n_outputs; i++) {
         const struct plan_output *o = &p->outputs[i];
         if (place[i] == 0) continue;
         assert(o->at.col % NET_PAD == 0);
-        net->experts[net->n_experts] = (struct net_expert){
-            .buf = o->at.buf, .col = o->at.col, .width = o->width,
-            .seen = plan_take(p, place[i], sizeof(struct net_seen))};
+        net->experts[net->n_experts] =
+            (struct net_expert){.buf = o->at.buf,
+                                .col = o->at.col,
+                                .width = o->width,
+                                .seen = plan_take(p, place[i], sizeof(struct net_seen))};
         place[i] = net->n_experts++;
     }
 }
@@ -239,11 +252,15 @@ static void place_mix(struct plan *p, const struct plan_node *node, const size_t
         e->seen[e->n_seen++] = (struct net_seen){net->n_mixes, i};
     }
     struct net_columns gate = columns_of(p, node->in[0]);
-    net->mixes[net->n_mixes++] = (struct net_mix){.name = node->name, .task = node->task,
-                                                  .gate_buf = gate.buf, .gate_col = gate.col,
-                                                  .n = n, .expert = expert,
-                                                  .dst = place_alone(p, node->first_out),
-                                                  .width = p->outputs[node->first_out].width};
+    net->mixes[net->n_mixes++] =
+        (struct net_mix){.name = node->name,
+                         .task = node->task,
+                         .gate_buf = gate.buf,
+                         .gate_col = gate.col,
+                         .n = n,
+                         .expert = expert,
+                         .dst = place_alone(p, node->first_out),
+                         .width = p->outputs[node->first_out].width};
 }
 
 /* ---- ops ---- */
@@ -259,8 +276,13 @@ static void place_op(struct plan *p, const struct plan_node *node)
         place_alone(p, node->first_out + i);
         out[i] = columns_of(p, node_piece(p, node, i));
     }
-    net->ops[net->n_ops++] = (struct net_op){.kind = node->kind, .block = node->name, .text = node->text,
-                                             .in = in, .out = out, .n_in = node->n_in, .n_out = node->n_out,
+    net->ops[net->n_ops++] = (struct net_op){.kind = node->kind,
+                                             .block = node->name,
+                                             .text = node->text,
+                                             .in = in,
+                                             .out = out,
+                                             .n_in = node->n_in,
+                                             .n_out = node->n_out,
                                              .spec = node->spec};
 }
 
@@ -271,10 +293,14 @@ static void place_level(struct plan *p, size_t level, size_t *place)
 {
     struct net *net = &p->m->net;
     struct net_level *l = &net->levels[level];
-    *l = (struct net_level){.first_block = net->n_blocks, .first_unit = net->n_units, .first_mix = net->n_mixes,
-                            .first_op = net->n_ops, .first_expert = net->n_experts};
+    *l = (struct net_level){.first_block = net->n_blocks,
+                            .first_unit = net->n_units,
+                            .first_mix = net->n_mixes,
+                            .first_op = net->n_ops,
+                            .first_expert = net->n_experts};
     for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++)
-        if (node->sort == NODE_STACK && node->level == level && node->unit == NET_NONE) place_block(p, node);
+        if (node->sort == NODE_STACK && node->level == level && node->unit == NET_NONE)
+            place_block(p, node);
     list_experts(p, level, place);
     for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++)
         if (is_mix_of(node, level)) place_mix(p, node, place);
@@ -308,7 +334,8 @@ static void reserve(struct plan *p)
     net->levels = plan_take(p, net->n_levels + 1, sizeof *net->levels);
     net->matrices = plan_take(p, p->n_matrices, sizeof *net->matrices);
     net->heads = plan_take(p, p->m->n_tasks, sizeof *net->heads);
-    if (p->bias_outputs != NULL) net->bias.heads = plan_take(p, p->m->n_tasks, sizeof *net->bias.heads);
+    if (p->bias_outputs != NULL)
+        net->bias.heads = plan_take(p, p->m->n_tasks, sizeof *net->bias.heads);
 }
 
 static void place_results(struct plan *p)
@@ -317,7 +344,8 @@ static void place_results(struct plan *p)
     for (size_t k = 0; k < p->m->n_tasks; k++) {
         struct net_columns z = columns_of(p, p->logits[k]);
         net->heads[k] = (struct net_head){z.buf, z.col};
-        if (p->bias_outputs != NULL) net->bias.heads[k] = p->outputs[p->bias_outputs[k]].at;
+        if (p->bias_outputs != NULL)
+            net->bias.heads[k] = p->outputs[p->bias_outputs[k]].at;
     }
     for (size_t side = 0; side < N_SIDES && net->vectors.width > 0; side++)
         net->vectors.buf[side] = p->outputs[p->vectors[side]].at.buf;
@@ -336,6 +364,7 @@ void layout_net(struct plan *p)
     net->logits = add_buffer(net, p->m->n_tasks);
     for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++)
         if (node->sort == NODE_PART) place_part(p, node);
-    for (size_t level = 0; level <= net->n_levels && p->status == ST_OK; level++) place_level(p, level, place);
+    for (size_t level = 0; level <= net->n_levels && p->status == ST_OK; level++)
+        place_level(p, level, place);
     if (p->status == ST_OK) place_results(p);
 }

@@ -13,16 +13,20 @@ struct mlp_options {
 };
 
 static const struct option rows[] = {
-    {"out", WIDTH_AT(mlp_options, out), .def_text = "none: the last hidden layer is the value",
-     .help = "Width of a last layer without activation, norm or dropout: a number, or `like NAME` "
+    {"out", WIDTH_AT(mlp_options, out),
+     .def_text = "none: the last hidden layer is the value",
+     .help = "Width of a last layer without activation, norm or dropout: a number, or "
+             "`like NAME` "
              "for the width and the fields of a block or feature."},
     {"last", OPTION_ENUM, .def = "linear", AT(mlp_options, last),
      .names = (const char *const[]){"linear", "sigmoid", NULL},
      .help = "Function of the layer `out`."},
     {"init", OPTION_ENUM, .def = "glorot", AT(mlp_options, init),
      .names = (const char *const[]){"glorot", "zero", "one", "identity", NULL},
-     .help = "First weights of the layer `out`. With zero, a new residual block adds nothing and "
-             "a new sigmoid gives 0.5. With one, its bias is 1 as well, so a new factor changes nothing. "
+     .help = "First weights of the layer `out`. With zero, a new residual block adds "
+             "nothing and "
+             "a new sigmoid gives 0.5. With one, its bias is 1 as well, so a new factor "
+             "changes nothing. "
              "With identity, it copies its input, which must be as wide."},
 };
 static const struct option_group options = {ROWS(rows), .shared = &option_stack,
@@ -33,11 +37,15 @@ static enum status check_identity(const struct shaping *s)
     const struct block *b = s->block;
     if (((const struct mlp_options *)s->options)->mlp.layers.n) {
         shape_fail(s, "`init: identity` needs a block without hidden layers");
-        return error_hint(s->err, ST_USAGE, "give it `init: zero`, and add it to its input with a block of the kind add");
+        return error_hint(
+            s->err, ST_USAGE,
+            "give it `init: zero`, and add it to its input with a block of the kind add");
     }
     if (shape_widths_fit(&b->in, &b->shape)) return ST_OK;
-    return shape_fail(s, "`init: identity` needs an output as wide as the input, but they are %s and %s",
-                      shape_text(&b->shape).text, shape_text(&b->in).text);
+    return shape_fail(
+        s,
+        "`init: identity` needs an output as wide as the input, but they are %s and %s",
+        shape_text(&b->shape).text, shape_text(&b->in).text);
 }
 
 static enum status shape(struct shaping *s)
@@ -50,7 +58,8 @@ static enum status shape(struct shaping *s)
     }
     if (!layers->n) return shape_fail(s, "it needs `layers` or `out`");
     if (o->last != LAST_LINEAR || o->init != MLP_GLOROT)
-        return shape_fail(s, "`last` and `init` describe the layer `out`, which is not given");
+        return shape_fail(
+            s, "`last` and `init` describe the layer `out`, which is not given");
     return shape_set_vector(s, layers->v[layers->n - 1], false);
 }
 
@@ -59,15 +68,20 @@ static double first_bias(const struct plan *p, const struct block *b)
 {
     const struct mlp_options *o = b->options;
     if (o->init == MLP_ONE) return 1;
-    return o->out.n > 0 && o->last == LAST_LINEAR && o->init != MLP_IDENTITY ? plan_base(p, b) : 0;
+    return o->out.n > 0 && o->last == LAST_LINEAR && o->init != MLP_IDENTITY
+               ? plan_base(p, b)
+               : 0;
 }
 
 static enum status plan(struct plan *p, const struct block *b)
 {
-    static const enum plan_start starts[] = {
-        [MLP_GLOROT] = START_RANDOM, [MLP_ZERO] = START_ZERO, [MLP_ONE] = START_ZERO, [MLP_IDENTITY] = START_IDENTITY};
+    static const enum plan_start starts[] = {[MLP_GLOROT] = START_RANDOM,
+                                             [MLP_ZERO] = START_ZERO,
+                                             [MLP_ONE] = START_ZERO,
+                                             [MLP_IDENTITY] = START_IDENTITY};
     const struct mlp_options *o = b->options;
-    const struct plan_stack stack = {b->name, o->mlp, o->out.n, starts[o->init], first_bias(p, b)};
+    const struct plan_stack stack = {b->name, o->mlp, o->out.n, starts[o->init],
+                                     first_bias(p, b)};
     struct plan_value y = plan_stack(p, &stack, plan_joined(p, &b->of));
     if (o->last == LAST_SIGMOID) y = plan_function(p, COLUMN_SIGMOID, y);
     return plan_give(p, b, y);
@@ -75,8 +89,10 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_mlp = {
     .name = "mlp",
-    .help = "Dense layers over the inputs side by side. Its tensors are NAME/layerI/w and "
-            "NAME/layerI/b; the first layer has a tensor NAME/layer0/w/FEATURE for each feature.",
+    .help =
+        "Dense layers over the inputs side by side. Its tensors are NAME/layerI/w and "
+        "NAME/layerI/b; the first layer has a tensor NAME/layer0/w/FEATURE for each "
+        "feature.",
     .example = "{name: hidden, mlp: {layers: [128, 64]}, of: \"*\"}",
     .options = &options,
     .flags = BLOCK_JOINS,
