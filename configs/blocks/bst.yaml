@@ -4,15 +4,12 @@
 #
 #   mtps train -c configs/blocks/bst.yaml
 #
-# It differs from the paper in two ways. A position is an item's place in the list and is added to it,
-# where the paper joins an embedding of the item's age. The activation is relu, not leaky relu.
+# It differs from the paper in three ways. A position is an item's place in the list and is added to it,
+# where the paper joins an embedding of the item's age. The activation is relu, not leaky relu. The paper
+# has one task, and here each task has its own last layer.
 version: 2
 name: kuairand-bst
-include: ../kuairand-w2.yaml
-
-data:
-  joins:
-    - {files: ["${dir}/user_sequences*.csv.zst"], key: user_id}
+include: ../kuairand-mmoe.yaml
 
 features:
   - {name: watched, column: watch_seq, split: " ", keep: last, max_len: 50, table: video_id}
@@ -25,4 +22,5 @@ model:
     - {name: positions, pool: {by: flatten}, of: encoded}
     - {name: others, concat: ["*"], except: [watched]}
     - {name: hidden, mlp: {layers: [256, 128, 64]}, of: [others, positions]}
-  towers: {layers: []}
+    - {name: tower, mlp: {out: 1}, of: hidden, for: tasks}
+  output: [tower]

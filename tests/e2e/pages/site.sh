@@ -21,8 +21,8 @@ check "which shows the file" grep -q 'is_click' site/tree/configs/kuairand-w2.ya
 check "no block of code or table is shown as a paragraph" lacks '<p>(```|<code>sh |\| )' site
 check "no page loads a script or a style from another host" lacks '<(script|link)[^>]*(src|href)="(https?:)?//' site
 
-for config in "$TOP"/configs/*.yaml; do
-    check "docs/configs.md lists ${config##*/}" test -f "site/tree/configs/${config##*/}.html"
+for config in "$TOP"/configs/*.yaml "$TOP"/configs/blocks/*.yaml; do
+    check "docs/configs.md lists ${config##*/}" test -f "site/tree/${config#"$TOP"/}.html"
 done
 
 # A manual of one page, with the real settings and hooks, is quick to build.

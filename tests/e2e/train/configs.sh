@@ -2,7 +2,7 @@
 # Every shipped configuration is valid and trains.
 . "${TOP:?}/tests/e2e/lib.sh"
 cd "$TOP" || exit
-for config in configs/*.yaml; do
+for config in configs/*.yaml configs/blocks/*.yaml; do
     expect_exit 0 "$config is valid" "$MTPS" config check -c "$config"
     expect_exit 0 "its effective form is printed" "$MTPS" config show -c "$config"
     cp "$out" "$work/effective.yaml"
@@ -15,6 +15,10 @@ for name in kuairand-mmoe kuairand-w2 kuairand-watch kuairand-rates kuairand-hot
     expect_exit 0 "$name trains some steps" "$MTPS" train -c "configs/$name.yaml" --run-dir "$work/$name" -q \
         --set train.max_steps=4 --set data.eval=null --set data.cache="$work/cache"
     same "$name reads its data without a warning" 0 "$(grep -c 'data.values' "$err" || true)"
+done
+for config in configs/blocks/*.yaml; do
+    expect_exit 0 "$config trains some steps" "$MTPS" train -c "$config" --run-dir "$work/${config##*/}.run" -q \
+        --set train.max_steps=2 --set data.eval=null --set data.cache="$work/cache"
 done
 expect_exit 0 "kuairand-hot goes on from kuairand-hot-base" "$MTPS" train -c configs/kuairand-hot.yaml -q \
     --set hot_start.from="$work/kuairand-hot-base" --run-dir "$work/kuairand-hot" --set train.max_steps=4 \

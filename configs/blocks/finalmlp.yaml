@@ -1,0 +1,23 @@
+# FinalMLP (Mao et al. 2023, "FinalMLP: An Enhanced Two-Stream MLP Model for CTR Prediction"). Two MLPs
+# read the same embeddings through different gates: one is steered by the user and the scenario `tab`, the
+# other by the video. The logit is a linear term of both streams plus a bilinear one with several heads.
+#
+#   mtps train -c configs/blocks/finalmlp.yaml
+#
+# It differs from the paper in two ways. The streams have no batch norm, which mtps lacks, and no dropout.
+# The paper has one task, and here each task fuses the streams with its own weights.
+version: 2
+name: kuairand-finalmlp
+include: ../kuairand-mmoe.yaml
+
+model:
+  type: blocks
+  blocks:
+    - {name: x, concat: ["*"]}
+    - {name: selected1, gate: {by: [user_id, tab], layers: [64]}, of: x}
+    - {name: selected2, gate: {by: [video_id, author_id], layers: [64]}, of: x}
+    - {name: stream1, mlp: {layers: [256, 128, 64]}, of: selected1}
+    - {name: stream2, mlp: {layers: [256, 128, 64]}, of: selected2}
+    - {name: tower, mlp: {out: 1}, of: [stream1, stream2], for: tasks}
+    - {name: fusion, bilinear: {heads: 4}, of: [stream1, stream2], for: tasks}
+  output: [tower, fusion]
