@@ -18,6 +18,7 @@ section() { # TITLE command...: prints the tables and the description of the mac
     "${@:2}" | grep -E '^(\||medians|resident)|^[a-z]+ [0-9]+\.[0-9]'
 }
 section Training tests/bench/peers/training.sh "$rounds" "$dir"
+section "Models from blocks" tests/bench/peers/blocks.sh "$rounds" "$dir"
 section Scoring tests/bench/peers/scoring.sh "$rounds" "$dir"
 section Serving tests/bench/serve_speed.sh 5
 section "Serving with --project" env PROJECT=1 tests/bench/serve_speed.sh 5

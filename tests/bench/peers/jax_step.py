@@ -17,7 +17,8 @@ from jax import Array
 from timing import samples_per_second
 
 DIM, DEEP = 16, (256, 192, 128, 64)
-BATCH = {"w2": 1024, "deep": 2048, "attention": 1024, "click": 1024}
+BATCH = {"w2": 1024, "deep": 2048, "attention": 1024, "click": 1024, "pepnet": 1024, "finalmlp": 1024, "bst": 1024}
+BLOCKS, IDS, HISTORY, TASKS, WIDTHS = ("pepnet", "finalmlp", "bst"), 16, 50, 2, (256, 128, 64)
 Layers = list[tuple[Array, Array]]
 Net = dict[str, Any]
 Batch = dict[str, Array]
@@ -28,7 +29,26 @@ def layers(*widths: int) -> Layers:
     return [(jnp.array(rng.normal(0, n**-0.5, (n, m)), "f4"), jnp.zeros(m)) for n, m in pairwise(widths)]
 
 
+def make_blocks(workload: str) -> Net:
+    """The models of torch_step.py. The name of a model is the key of its parameters."""
+    x = (IDS + 1) * DIM
+    if workload == "pepnet":
+        towers = [layers(x, *WIDTHS, 1) for _ in range(TASKS)]
+        gates = [[layers(64, width) for width in WIDTHS] for _ in range(TASKS)]
+        net = {"epnet": layers(DIM + x, 64, x), "units": layers(3 * DIM + x, 3 * 64), "towers": towers, "gates": gates}
+    elif workload == "finalmlp":
+        net = {"gates": [layers(2 * DIM, 64, x) for _ in range(2)], "streams": [layers(x, *WIDTHS) for _ in range(2)]}
+        net |= {"last": layers(2 * 64, TASKS), "fusion": jnp.array(rng.normal(0, 1 / 16, (4, 16, TASKS, 16)), "f4")}
+    else:
+        net = {"projection": layers(DIM, 3 * DIM), "out": layers(DIM, DIM), "hidden": layers(DIM, 64, DIM)}
+        net |= {"positions": jnp.array(rng.normal(0, 0.03, (1 + HISTORY, DIM)), "f4")}
+        net |= {"norms": [(jnp.ones(DIM), jnp.zeros(DIM)) for _ in range(2)], "network": layers(x + HISTORY * DIM, *WIDTHS, TASKS)}
+    return {workload: net}
+
+
 def make_net(workload: str) -> Net:
+    if workload in BLOCKS:
+        return make_blocks(workload)
     if workload == "w2":  # its 8 experts of one layer are one product
         towers = [layers(64, 32, 1) for _ in range(4)]
         return {"experts": [layers(37 * DIM, 8 * 64)], "gates": layers(37 * DIM, 4 * 8), "towers": towers}
@@ -47,7 +67,51 @@ def mlp(stack: Layers, x: Array) -> Array:
     return x @ stack[-1][0] + stack[-1][1]
 
 
+def pooled(rows: Array) -> Array:
+    return jnp.concatenate([rows[:, :IDS].reshape(len(rows), -1), rows[:, IDS:].mean(1)], 1)
+
+
+def factors(stack: Layers, x: Array) -> Array:
+    return 2 * jax.nn.sigmoid(mlp(stack, x))
+
+
+def pepnet(net: Net, rows: Array) -> Array:
+    x = pooled(rows)
+    personalised = x * factors(net["epnet"], jnp.concatenate([x[:, 3 * DIM : 4 * DIM], jax.lax.stop_gradient(x)], 1))
+    prior = jnp.concatenate([x[:, : 3 * DIM], jax.lax.stop_gradient(personalised)], 1)
+    units, outputs = jnp.split(jax.nn.relu(mlp(net["units"], prior)), len(WIDTHS), 1), []
+    for tower, gates in zip(net["towers"], net["gates"], strict=True):
+        hidden = personalised
+        for layer, gate, unit in zip(tower[:-1], gates, units, strict=True):
+            hidden = jax.nn.relu(mlp([layer], hidden)) * factors(gate, unit)
+        outputs.append(mlp(tower[-1:], hidden))
+    return jnp.concatenate(outputs, 1)
+
+
+def finalmlp(net: Net, rows: Array) -> Array:
+    x, n = pooled(rows), len(rows)
+    parts = zip(net["streams"], net["gates"], jnp.split(x[:, : 4 * DIM], 2, 1), strict=True)
+    a, b = (jax.nn.relu(mlp(stream, x * factors(gate, by))) for stream, gate, by in parts)
+    fused = jnp.einsum("nhi,hitj,nhj->nt", a.reshape(n, 4, -1), net["fusion"], b.reshape(n, 4, -1))
+    return mlp(net["last"], jnp.concatenate([a, b], 1)) + fused
+
+
+def bst(net: Net, rows: Array) -> Array:
+    """All lists are full, so attention needs no mask."""
+    n, heads = len(rows), 8
+    (gain0, bias0), (gain1, bias1) = net["norms"]
+    x = jnp.concatenate([rows[:, :1], rows[:, IDS:]], 1) + net["positions"]
+    query, key, value = mlp(net["projection"], x).reshape(n, -1, 3, heads, DIM // heads).transpose(2, 0, 3, 1, 4)
+    attended = jax.nn.softmax(query * (DIM // heads) ** -0.5 @ key.swapaxes(2, 3)) @ value
+    x = jax.nn.standardize(x + mlp(net["out"], attended.swapaxes(1, 2).reshape(x.shape))) * gain0 + bias0
+    x = jax.nn.standardize(x + mlp(net["hidden"], x)) * gain1 + bias1
+    return mlp(net["network"], jnp.concatenate([rows[:, :IDS].reshape(n, -1), x.reshape(n, -1)], 1))
+
+
 def logits(net: Net, rows: Array, batch: Batch) -> Array:
+    for model in (pepnet, finalmlp, bst):
+        if model.__name__ in net:
+            return model(net[model.__name__], rows)
     n = len(rows)
     if "attention" in net:
         history = rows[:, 8:]
@@ -90,7 +154,8 @@ def main() -> None:
     parser.add_argument("workload", choices=list(BATCH))
     parser.add_argument("--seconds", type=float, default=3)
     args = parser.parse_args()
-    data, size = dict(np.load(args.folder / f"{args.workload}.npz")), BATCH[args.workload]
+    file = "blocks.npz" if args.workload in BLOCKS else f"{args.workload}.npz"
+    data, size = dict(np.load(args.folder / file)), BATCH[args.workload]
     starts = range(0, len(data["ids"]) - size, size)
     batches = [{name: jnp.array(array[i : i + size]) for name, array in data.items()} for i in starts]
     net = make_net(args.workload)

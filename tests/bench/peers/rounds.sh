@@ -1,4 +1,4 @@
-# What training.sh and scoring.sh share; sourced, not run. They take [ROUNDS] [DIR]: 5 rounds, and
+# What training.sh, blocks.sh and scoring.sh share; sourced, not run. They take [ROUNDS] [DIR]: 5 rounds, and
 # build/peers for data and models, which later runs use again. PYTHON has the packages of
 # requirements.txt, of which `modules` may name the script's own peers, and MTPS names the program.
 # Nothing else should run meanwhile.
@@ -24,7 +24,7 @@ if ! "$python" -c "import pandas, pyarrow, torch, zstandard, ${modules:-jax, vow
     printf 'error: %s lacks the peers\nhint: pip install -r tests/bench/peers/requirements.txt\n' "$python" >&2
     exit 69
 fi
-[ -f "$dir/click.npz" ] || "$python" "$peers/workloads.py" "$dir"
+[[ -f $dir/click.npz && -f $dir/blocks.npz ]] || "$python" "$peers/workloads.py" "$dir"
 
 number() { sed -nE "s/.*\"$1\": ?([0-9.e+]+).*/\1/p" | tail -n 1; }
 

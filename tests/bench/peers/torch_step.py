@@ -62,6 +62,85 @@ class DeepMMoE(nn.Module):
         return torch.cat([tower(y) for tower, y in zip(self.tower, mixed, strict=True)], 1)
 
 
+class Blocks(nn.Module):
+    """What the models of the workload `blocks` share. Layers that read the same input are one product."""
+
+    batch, ids, history, tasks, widths, gate = 1024, 16, 50, 2, (256, 128, 64), 64
+    inputs = (ids + 1) * DIM
+
+    def stack(self, *sizes: int) -> nn.Sequential:
+        return nn.Sequential(*(layer for n, m in pairwise(sizes) for layer in (nn.Linear(n, m), nn.ReLU(inplace=True))))
+
+    def gate_unit(self, inputs: int, outputs: int) -> nn.Sequential:
+        return self.stack(inputs, self.gate).extend([nn.Linear(self.gate, outputs), nn.Sigmoid()])
+
+    def pooled(self, rows: Tensor) -> Tensor:
+        single, history = rows.split([self.ids, self.history], 1)
+        return torch.cat([single.flatten(1), history.mean(1)], 1)
+
+
+class PEPNet(Blocks):
+    def __init__(self) -> None:
+        super().__init__()
+        self.epnet = self.gate_unit(DIM + self.inputs, self.inputs)
+        self.units = self.stack(3 * DIM + self.inputs, len(self.widths) * self.gate)
+        sizes = list(pairwise((self.inputs, *self.widths)))
+        self.towers = nn.ModuleList(nn.ModuleList(self.stack(n, m) for n, m in sizes) for _ in range(self.tasks))
+        self.gates = nn.ModuleList(nn.ModuleList(nn.Linear(self.gate, m) for _, m in sizes) for _ in range(self.tasks))
+        self.last = nn.ModuleList(nn.Linear(self.widths[-1], 1) for _ in range(self.tasks))
+
+    def forward(self, rows: Tensor, _pooling: None) -> Tensor:
+        x = self.pooled(rows)
+        personalised = 2 * self.epnet(torch.cat([x[:, 3 * DIM : 4 * DIM], x.detach()], 1)) * x
+        units = self.units(torch.cat([x[:, : 3 * DIM], personalised.detach()], 1)).split(self.gate, 1)
+        logits = []
+        for tower, gates, last in zip(self.towers, self.gates, self.last, strict=True):
+            hidden = personalised
+            for layer, gate, unit in zip(tower, gates, units, strict=True):
+                hidden = 2 * gate(unit).sigmoid() * layer(hidden)
+            logits.append(last(hidden))
+        return torch.cat(logits, 1)
+
+
+class FinalMLP(Blocks):
+    heads = 4
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.gates = nn.ModuleList(self.gate_unit(2 * DIM, self.inputs) for _ in range(2))
+        self.streams = nn.ModuleList(self.stack(self.inputs, *self.widths) for _ in range(2))
+        self.last = nn.Linear(2 * self.widths[-1], self.tasks)
+        piece = self.widths[-1] // self.heads
+        self.fusion = nn.Parameter(torch.randn(self.heads, piece, self.tasks * piece) / piece)
+
+    def forward(self, rows: Tensor, _pooling: None) -> Tensor:
+        x = self.pooled(rows)
+        conditions = x[:, : 4 * DIM].chunk(2, 1)
+        a, b = (stream(2 * gate(by) * x) for stream, gate, by in zip(self.streams, self.gates, conditions, strict=True))
+        left, right = (o.view(self.batch, self.heads, -1).transpose(0, 1) for o in (a, b))
+        products = torch.bmm(left, self.fusion).view(self.heads, self.batch, self.tasks, -1) * right.unsqueeze(2)
+        return self.last(torch.cat([a, b], 1)) + products.sum((0, 3))
+
+
+class BST(Blocks):
+    """All lists are full, so attention needs no mask."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.positions = nn.Parameter(torch.randn(1 + self.history, DIM) * 0.03)
+        self.encoder = nn.TransformerEncoderLayer(DIM, 8, 64, dropout=0, batch_first=True)
+        self.network = self.stack((self.ids + 1 + self.history) * DIM, *self.widths)
+        self.last = nn.Linear(self.widths[-1], self.tasks)
+
+    def forward(self, rows: Tensor, _pooling: None) -> Tensor:
+        single, history = rows.split([self.ids, self.history], 1)
+        encoded = self.encoder(torch.cat([single[:, :1], history], 1) + self.positions)
+        return self.last(self.network(torch.cat([single.flatten(1), encoded.flatten(1)], 1)))
+
+
+MODELS = {"w2": KuaiRandMMoE, "deep": DeepMMoE, "pepnet": PEPNet, "finalmlp": FinalMLP, "bst": BST}
+
+
 @torch.no_grad()
 def adagrad(table: Tensor, squares: Tensor, ids: Tensor, gradients: Tensor) -> None:
     distinct, position = torch.unique(ids, return_inverse=True)
@@ -74,15 +153,16 @@ def adagrad(table: Tensor, squares: Tensor, ids: Tensor, gradients: Tensor) -> N
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path)
-    parser.add_argument("workload", choices=["w2", "deep"])
+    parser.add_argument("workload", choices=list(MODELS))
     parser.add_argument("--threads", type=int, default=1)
     parser.add_argument("--seconds", type=float, default=3)
     parser.add_argument("--precision", choices=["f32", "bf16"], default="f32")
     args = parser.parse_args()
     torch.set_num_threads(args.threads)
     torch.manual_seed(0)
-    data = {name: torch.from_numpy(array) for name, array in np.load(args.folder / f"{args.workload}.npz").items()}
-    net = KuaiRandMMoE() if args.workload == "w2" else DeepMMoE()
+    net = MODELS[args.workload]()
+    arrays = np.load(args.folder / ("blocks.npz" if isinstance(net, Blocks) else f"{args.workload}.npz"))
+    data = {name: torch.from_numpy(array) for name, array in arrays.items()}
     optimizer = torch.optim.Adam(net.parameters(), 1e-3, fused=True)
     table = torch.randn(int(data["ids"].max()) + 1, DIM) * 0.01
     squares = torch.full_like(table, 1e-6)

@@ -7,6 +7,7 @@ writes these into DIR, where mtps finds a configuration for each and the peers a
     w2         the training rows of configs/kuairand-w2.yaml: 36 ids and a list of tags, 4 tasks
     deep       17 ids, 2 tasks; an MMoE of 4 experts and 2 towers of 256-192-128-64
     attention  8 ids and a history of 50 under attention, 1 task; a network of 256-128
+    blocks     16 ids and a history of 50, 2 tasks; pepnet, finalmlp and bst, with layers of 256-128-64
 
 It also writes `click` for the peers: 26 ids and 13 numbers like those of click_log.py, with each feature's
 ids folded into 100,000 embedding rows. mtps trains on the log itself, and makes a row for every new id.
@@ -48,6 +49,50 @@ tasks: {a: {label: y0}}
 model: {type: dnn, bottom: {layers: [256, 128]}, towers: {layers: []}}
 train: {batch_size: 1024}
 """
+BLOCKS = """features:
+  - {names: [i0..15]}
+  - {name: history, split: " ", table: i0, pool: mean, max_len: 50}
+tasks: {a: {label: y0}, b: {label: y1}}
+train: {batch_size: 1024}
+"""
+# The models of configs/blocks. i0 is the item, i1 the author, i2 the user and i3 the scenario.
+GRAPHS = {
+    "pepnet": """
+    - {name: x, concat: ["*"]}
+    - {name: fixed_x, stop_gradient: [x]}
+    - {name: epnet, gate: {by: [i3, fixed_x], layers: [64]}, of: x}
+    - {name: fixed_epnet, stop_gradient: [epnet]}
+    - {name: prior, concat: [i0, i1, i2, fixed_epnet]}
+    - {name: unit1, mlp: {layers: [64]}, of: prior}
+    - {name: hidden1, mlp: {layers: [256]}, of: epnet, for: tasks}
+    - {name: ppnet1, gate: {by: unit1}, of: hidden1, for: tasks}
+    - {name: unit2, mlp: {layers: [64]}, of: prior}
+    - {name: hidden2, mlp: {layers: [128]}, of: ppnet1, for: tasks}
+    - {name: ppnet2, gate: {by: unit2}, of: hidden2, for: tasks}
+    - {name: unit3, mlp: {layers: [64]}, of: prior}
+    - {name: hidden3, mlp: {layers: [64]}, of: ppnet2, for: tasks}
+    - {name: ppnet3, gate: {by: unit3}, of: hidden3, for: tasks}
+  towers: {layers: []}
+""",
+    "finalmlp": """
+    - {name: x, concat: ["*"]}
+    - {name: selected1, gate: {by: [i2, i3], layers: [64]}, of: x}
+    - {name: selected2, gate: {by: [i0, i1], layers: [64]}, of: x}
+    - {name: stream1, mlp: {layers: [256, 128, 64]}, of: selected1}
+    - {name: stream2, mlp: {layers: [256, 128, 64]}, of: selected2}
+    - {name: tower, mlp: {out: 1}, of: [stream1, stream2], for: tasks}
+    - {name: fusion, bilinear: {heads: 4}, of: [stream1, stream2], for: tasks}
+  output: [tower, fusion]
+""",
+    "bst": """
+    - {name: items, sequence: {append: i0}, of: history}
+    - {name: encoded, self_attention: {heads: 8, hidden: 64}, of: items}
+    - {name: positions, pool: {by: flatten}, of: encoded}
+    - {name: others, concat: ["*"], except: [history]}
+    - {name: hidden, mlp: {layers: [256, 128, 64]}, of: [others, positions]}
+  towers: {layers: []}
+""",
+}
 
 
 def read_kuairand() -> pd.DataFrame:
@@ -123,6 +168,9 @@ def main() -> None:
     folder.mkdir(parents=True, exist_ok=True)
     write_generated(folder, "deep", 17, 2, 0, DEEP)
     write_generated(folder, "attention", 8, 1, HISTORY, ATTENTION)
+    write_generated(folder, "blocks", 16, 2, HISTORY, BLOCKS)
+    for name, graph in GRAPHS.items():
+        (folder / f"{name}.yaml").write_text(f"version: 1\ninclude: blocks.yaml\nmodel:\n  blocks:{graph}")
     write_w2(folder)
     write_click(folder)
 
