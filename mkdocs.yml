@@ -43,7 +43,7 @@ nav:
   - Guide:
       - Get started: [tutorial.md, install.md, init.md, python.md]
       - Data: [data.md, joins.md, counters.md, cache.md]
-      - Models: [features.md, models.md, blocks.md, tuning.md, compare.md, importance.md]
+      - Models: [features.md, models.md, blocks.md, sequences.md, tuning.md, compare.md, importance.md]
       - Training: [running.md, hot-start.md, pretraining.md, tables.md, cluster.md, scaling.md]
       - Serving: [ranking.md, deployment.md, erasing.md]
       - Keep a model learning: [follow.md, publishing.md, guard.md]

@@ -67,6 +67,7 @@ struct net_part {
     const struct net_gathered *inputs;
     size_t n_inputs;
     struct net_items items; /* of its only input */
+    const char *block;      /* the first block that reads these items; NULL without them */
 };
 
 /* What an activation's derivative reads besides its output: `pre` keeps it. Dropout changes

@@ -40,7 +40,15 @@ VECTOR_CLONES
 static void apply_row(uint32_t low, uint32_t high, uint32_t below, float scale, size_t n,
                       float *y)
 {
-    for (size_t j = 0; j < n; j++)
+    /* Loops of a fixed length become vector code at -O2. */
+    enum { RUN = 16 };
+    size_t j = 0;
+    for (; j + RUN <= n; j += RUN) {
+        float *run = y + j;
+        for (uint32_t i = 0; i < RUN; i++)
+            run[i] = mix(low, high, (uint32_t)j + i) < below ? 0.0f : run[i] * scale;
+    }
+    for (; j < n; j++)
         y[j] = mix(low, high, (uint32_t)j) < below ? 0.0f : y[j] * scale;
 }
 

@@ -10,6 +10,8 @@
 #ifndef MTPS_MODEL_OPS_OP_H
 #define MTPS_MODEL_OPS_OP_H
 
+#include <assert.h>
+
 #include "model/level.h"
 #include "model/ops/op_trace.h"
 
@@ -74,6 +76,7 @@ static inline struct sums_rows op_grad_rows(struct op_rows x)
 /* The floats that plan_op_scratch() asked for. All ops of a thread share them. */
 static inline float *op_scratch(const struct op_run *r)
 {
+    assert(r->chunk->scratch != NULL);
     return r->chunk->scratch;
 }
 

@@ -45,7 +45,8 @@ static void place_part(struct plan *p, const struct plan_node *node)
     for (size_t i = 0, col = 0; inputs != NULL && i < node->n_in;
          col += node->in[i++].width)
         inputs[i] = (struct net_gathered){node->in[i].input, col, node->in[i].stops};
-    net->parts[net->n_parts++] = (struct net_part){buf, inputs, node->n_in, node->items};
+    net->parts[net->n_parts++] =
+        (struct net_part){buf, inputs, node->n_in, node->items, node->name};
 }
 
 /* ---- units ---- */

@@ -245,8 +245,11 @@ struct plan_value plan_items(struct plan *p, const struct block *list,
     if (p->status != ST_OK) return (struct plan_value){0};
     struct plan_piece piece = pooled.pieces[0];
     piece.width = sequence_columns((struct sequence){items.max_len, pooled.width});
-    const struct plan_node part = {
-        .sort = NODE_PART, .in = &piece, .n_in = 1, .items = items};
+    const struct plan_node part = {.sort = NODE_PART,
+                                   .name = p->block->name,
+                                   .in = &piece,
+                                   .n_in = 1,
+                                   .items = items};
     return value_of_piece(p, find_or_add(p, part), list->name);
 }
 

@@ -89,6 +89,7 @@ void sequence_give_gradient(struct sequence s, struct op_rows x, size_t row,
                             const float *d)
 {
     const struct items items = sequence_items(s, x, row);
+    assert(items.grad != NULL);
     if (x.add)
         vec_add(items.n * s.width, d, items.grad);
     else

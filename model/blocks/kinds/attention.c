@@ -264,7 +264,7 @@ static enum status plan(struct plan *p, const struct block *b)
         plan_op_scratch(p, scratch.used);
     } else {
         a->mlp = attention_plan_mlp(p, b->name, a->is.width, &o->layers, o->activation);
-        TRY(plan_status(p));
+        if (a->mlp.layers == NULL) return plan_status(p);
         widths[PARTIALS] = op_partials_width(attention_mlp_params(&a->mlp));
         op.kind = &op_network;
         op.n_out = 2;

@@ -318,6 +318,12 @@ static enum status check(const struct mtps_model *m, struct error *err)
         error_set(err, ST_USAGE, "attention pooling cannot be exported to ONNX");
         return error_hint(err, ST_USAGE, "export a bundle instead, or train a model without attention pooling");
     }
+    for (size_t i = 0; i < m->model->net.n_parts; i++) {
+        const struct net_part *part = &m->model->net.parts[i];
+        if (part->items.max_len == 0) continue;
+        error_set(err, ST_USAGE, "block '%s' reads a sequence, which cannot be exported to ONNX", part->block);
+        return error_hint(err, ST_USAGE, "export a bundle instead, or train a model without this block");
+    }
     for (size_t i = 0; i < m->model->net.n_ops; i++) {
         const struct net_op *op = &m->model->net.ops[i];
         if (op->kind->trace != NULL) continue;

@@ -297,6 +297,12 @@ GRAPHS = [
       {"name": "deep", "mlp": {"layers": [7], "norm": "layer"}, "of": ["user", "item"]},
       {"name": "logit", "mlp": {"layers": [4], "out": 1}, "of": ["crossed", "deep", "user"], "for": "tasks"},
       {"name": "wide", "wide": {}, "of": ["item"], "for": "tasks"}], ["logit", "wide"]),
+    ([{"name": "history", "sequence": {"max_len": 3, "append": ["item"]}, "of": ["history_items"]},
+      {"name": "encoded", "self_attention": {"hidden": 5, "dropout": 0.25}, "of": ["history"]},
+      {"name": "newest", "pool": {"by": "last"}, "of": ["encoded"]},
+      {"name": "weighed", "attention": {"target": ["user"], "layers": [3]}, "of": ["encoded"]},
+      {"name": "matched", "attention": {"target": ["newest"], "score": "dot"}, "of": ["history"]},
+      {"name": "all", "concat": {}, "of": ["*", "weighed", "matched"]}], None),
 ]
 
 # The chance that a key is written, if its mapping is. 1 is for what most configurations need.
@@ -528,6 +534,8 @@ def add_blocks(c, dice):
     """The blocks must all be read, so a tower keeps its usual input."""
     model = c["model"]
     model["blocks"], output = copy.deepcopy(dice.choice(GRAPHS))
+    if any("history_items" in block.get("of", []) for block in model["blocks"]):
+        c["features"].append({"name": "history_items", "column": "seen", "split": " ", "table": "item"})
     for tower in [model["towers"], *(task.get("tower", {}) for task in c["tasks"].values())]:
         drop(tower, "of")
     if output:

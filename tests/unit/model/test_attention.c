@@ -15,7 +15,7 @@
 
 enum { ROWS = 53, TARGET = 0, LIST = 1, WIDEST = 96 };
 
-struct shape {
+struct lists_cfg {
     size_t dim, longest, n_layers, layers[2];
     enum activation activation;
     bool weighted;
@@ -23,7 +23,7 @@ struct shape {
 
 /* The list and its target share the only table. */
 struct fixture {
-    struct shape shape;
+    struct lists_cfg shape;
     struct random_batch batch;
     struct model *m;
     struct arena arena;
@@ -44,7 +44,7 @@ static float *random_floats(struct fixture *f, size_t n, uint64_t seed)
     return x;
 }
 
-static void open_fixture(struct fixture *f, struct shape shape)
+static void open_fixture(struct fixture *f, struct lists_cfg shape)
 {
     *f = (struct fixture){.shape = shape};
     const struct random_id ids[] = {{0, 40, 2, 0, false},
@@ -210,7 +210,7 @@ static void check_slope(const struct fixture *f, const float *x, float got)
 /* ---- tests ---- */
 
 /* Some lists are empty, several share a piece, or one spans several. */
-static const struct shape shapes[] = {{16, 40, 2, {32, 16}, ACT_RELU, false},
+static const struct lists_cfg shapes[] = {{16, 40, 2, {32, 16}, ACT_RELU, false},
                                       {3, 200, 2, {9, 5}, ACT_TANH, true},
                                       {20, 4, 1, {36}, ACT_RELU, true},
                                       {8, 70, 0, {0}, ACT_RELU, false}};
