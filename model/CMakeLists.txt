@@ -19,12 +19,14 @@ mtps_library(model
     plan/compile.c plan/flow.c plan/layout.c plan/nodes.c plan/outputs.c plan/schedule.c plan/sharing.c
     plan/tensors.c plan/values.c
     sequence/heads.c sequence/sequence.c sequence/transformer.c
-    train/balance.c train/bias_tower.c train/chunk_loss.c train/loss.c train/step.c train/surgery.c train/work.c
+    train/balance.c train/bias_tower.c train/chunk_loss.c train/loss.c train/loss_formula.c
+    train/step.c train/surgery.c train/work.c
   PUBLIC mtps::base mtps::config_core mtps::math)
 # The meeting point of data and model: features and statistics -> a model.
 mtps_library(assemble
   SOURCES
-    assemble/assemble.c assemble/calibration.c assemble/count.c assemble/describe.c assemble/tables.c
+    assemble/assemble.c assemble/calibration.c assemble/count.c assemble/describe.c
+    assemble/loss_expression.c assemble/tables.c
   PUBLIC mtps::model mtps::feature PRIVATE mtps::math_core)
 mtps_vector_file(layer1/layer1_kernels_avx2.c -mavx2 -mfma)
 mtps_vector_file(layer1/layer1_kernels_avx512.c -mavx512f -mfma)

@@ -4,6 +4,7 @@
 #include "model/ensemble.h"
 #include "model/layers/weights.h"
 #include "model/plan/compile.h"
+#include "model/train/loss_formula.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -101,6 +102,7 @@ static void copy_tasks(struct model *m, const struct model_spec *s)
     for (size_t k = 0; k < s->n_tasks; k++) {
         struct model_task *t = &m->tasks[k];
         *t = s->tasks[k];
+        t->formula = loss_formula_copy(m->arena, t->formula);
         t->name = arena_strdup(m->arena, t->name);
         copy_sizes(m->arena, &t->tower.layers);
         copy_sizes(m->arena, &t->gate.layers);

@@ -49,10 +49,12 @@ struct model_attention {
     enum activation activation;
 };
 
+struct loss_formula;
 struct model_task {
     const char *name;
     enum loss_kind loss;
     double huber_delta;
+    const struct loss_formula *formula; /* what training minimises instead, or NULL */
     double weight;
     struct mlp_cfg tower, gate;
     size_t own;

@@ -4,6 +4,7 @@
 #include "common/math/bf16/bf16.h"
 #include "common/math/target.h"
 #include "model/assemble/describe.h"
+#include "model/assemble/loss_expression.h"
 
 static struct model_input make_input(const struct assembly *a, size_t feature,
                                      const size_t *table)
@@ -133,6 +134,8 @@ static enum status assemble(const struct assembly *a, struct arena *arena,
     struct graph_spec graph;
     TRY(assemble_graph_spec(arena, a->settings, a->schema, a->fit, &graph, err));
     fill_tasks(a, tasks);
+    for (size_t k = 0; k < a->settings->n_tasks; k++)
+        TRY(assemble_loss(arena, &a->settings->tasks[k], &tasks[k].formula, err));
     size_t n_inputs = fill_inputs(a, inputs, names);
     struct model_spec spec = {.cfg = a->settings->model,
                               .features = graph.features,

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "model/assemble/loss_expression.h"
 #include "model/blocks/build.h"
 
 /* ---- features ---- */
@@ -135,6 +136,8 @@ static enum status build_checked(struct arena *a, const struct settings *s,
 {
     struct graph_spec spec;
     struct preset_features features;
+    const struct loss_formula *formula;
+    for (size_t k = 0; k < s->n_tasks; k++) TRY(assemble_loss(a, &s->tasks[k], &formula, err));
     TRY(assemble_graph_spec(a, s, schema, NULL, &spec, err));
     if (!spec.features) return ST_OK;
     TRY(graph_preset_features(a, &spec, &features, err));

@@ -58,8 +58,13 @@ void chunk_losses(const struct model *m, const struct batch *b, size_t first,
             const struct model_task *t = &m->tasks[task];
             struct loss_rows rows = task_rows(&k, task);
             loss[task] = 0;
-            loss_forward_backward(t->loss, t->huber_delta, &rows, scale[task],
-                                  factor[task], &loss[task], head_of(&k, c->grad, task));
+            float *dz = head_of(&k, c->grad, task);
+            if (t->formula != NULL)
+                loss_formula_forward_backward(t->formula, t->loss, &rows, scale[task], factor[task],
+                                              &loss[task], dz);
+            else
+                loss_forward_backward(t->loss, t->huber_delta, &rows, scale[task], factor[task],
+                                      &loss[task], dz);
         }
         add_constraints(&k, scale, factor, loss);
     }

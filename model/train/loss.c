@@ -4,6 +4,7 @@
 
 #include "common/math/fmath.h"
 #include "common/math/target.h"
+#include "model/train/loss_formula.h"
 
 /* With e = exp(-|z|): softplus(z) = max(z, 0) + log1p(e), sigmoid(z) = 1/(1+e) or
  * e/(1+e). */
@@ -112,6 +113,23 @@ void loss_forward_backward(enum loss_kind kind, double delta,
             double y = target_of_label(kind, (double)label, duration);
             *sum += w * (share ? bce_of_terms(t.z[i], y, t.e[i], t.log1p_e[i], &d)
                                : loss_value(kind, delta, t.z[i], y, &d));
+            d *= w * task_weight;
+        }
+        dz[r * rows->ldz] = (float)d;
+    }
+}
+
+void loss_formula_forward_backward(const struct loss_formula *f, enum loss_kind kind,
+                                   const struct loss_rows *rows, double scale, double task_weight,
+                                   double *sum, float *dz)
+{
+    for (size_t r = 0; r < rows->n; r++) {
+        double y = (double)rows->label[r * rows->ld], d = 0;
+        double w = (double)rows->weight[r * rows->ld] * scale;
+        if (!isnan(y)) {
+            if (kind == LOSS_COMPLETION)
+                y = target_of_label(kind, y, rows->duration ? (double)rows->duration[r * rows->ld] : 0);
+            *sum += w * loss_formula_value(f, kind, (double)rows->z[r * rows->ldz], y, &d);
             d *= w * task_weight;
         }
         dz[r * rows->ldz] = (float)d;

@@ -31,6 +31,12 @@ void loss_forward_backward(enum loss_kind kind, double delta,
                            const struct loss_rows *rows, double scale, double task_weight,
                            double *sum, float *dz);
 
+/* The same for a loss that is written as a formula (loss_formula.h). */
+struct loss_formula;
+void loss_formula_forward_backward(const struct loss_formula *f, enum loss_kind kind,
+                                   const struct loss_rows *rows, double scale, double task_weight,
+                                   double *sum, float *dz);
+
 /* AITM's label constraint: a step of a funnel is not more likely than the one before.
  * Adds weight * alpha * max(p - p_before, 0) * scale to *sum for the rows that have the
  * later step's label, and its derivatives, with task_weight, to dz and dz_before. z_before

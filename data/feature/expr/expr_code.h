@@ -1,5 +1,5 @@
 /* What an expression is parsed to: postfix instructions for a small stack.
- * Inside data/feature/expr and data/feature/ranking only.
+ * Only data/feature/expr, data/feature/ranking and the formulas of losses read it.
  *
  *   duration_ms > 0 and tab in [1, 2]
  *     COLUMN 0 | CONST 0 | GREATER | TEST_AND -> end | COLUMN 1 | IN list 0 | AND | end

@@ -59,6 +59,17 @@ dense() { echo "train.optimizer=$1"; }
 adam=(--set "$(tables '{adam: {lr: 0.05, eps: 0.01}}')" --set "$(dense '{adam: {lr: 0.03, eps: 0.01}}')")
 by_adam="opt=adam lr=0.05 dense_lr=0.03"
 
+# ---- losses as expressions
+case_of "a cross entropy by hand trains like the built-in one" "" \
+    --set 'tasks.y.loss_expression="-label * log(prediction) - (1 - label) * log(1 - prediction)"'
+case_of "twice that loss is like twice the learning rates" "lr=1 dense_lr=0.4" \
+    --set 'tasks.y.loss_expression="2 * (log1p(exp(logit)) - label * logit)"'
+expect_exit 64 "a loss that names a column is refused before any data is read" train column \
+    --set 'tasks.y.loss_expression=price * logit' --set 'data.train={files: [absent.csv]}'
+check "the message names the column" grep -q "but not 'price'" "${err:?}"
+expect_exit 70 "a loss that is not finite stops the training" train infinite \
+    --set 'tasks.y.loss_expression=logit / label' --set train.epochs=200
+
 # ---- what data stats counts
 awk -F, -v OFS=, 'NR > 1 && NR % 6 == 0 { $1 = "" } 1' few.csv >gaps.csv
 expect_exit 0 "data stats" "$MTPS" data stats -c linear.yaml --json --set 'data.train={files: [gaps.csv]}' \

@@ -1,0 +1,12 @@
+/* From tasks.TASK.loss_expression to the formula that training runs. */
+#ifndef MTPS_MODEL_ASSEMBLE_LOSS_EXPRESSION_H
+#define MTPS_MODEL_ASSEMBLE_LOSS_EXPRESSION_H
+
+#include "model/train/loss_formula.h"
+
+/* The formula, in the arena; NULL if the task has no expression. ST_USAGE, with the place,
+ * if the expression names a column or has no derivative to learn from. */
+enum status assemble_loss(struct arena *a, const struct task_cfg *task,
+                          const struct loss_formula **out, struct error *err) MUST_USE;
+
+#endif
