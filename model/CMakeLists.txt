@@ -9,6 +9,7 @@ mtps_library(model
     ${block_kinds}
     chunk.c ensemble.c level.c model.c
     infer/infer.c infer/infer_ensemble.c infer/infer_project.c infer/infer_split.c infer/infer_split_plan.c
+    infer/infer_split_nodes.c
     layer1/layer1.c layer1/layer1_kernels_avx2.c layer1/layer1_kernels_avx512.c
     layer1/layer1_kernels_neon.c layer1/layer1_kernels_plain.c layer1/layer1_forms.c layer1/layer1_project.c
     layers/attention.c layers/attention_network.c layers/attention_train.c layers/dropout.c layers/gather.c layers/layers.c

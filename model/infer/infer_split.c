@@ -100,9 +100,21 @@ static void gather_side_by_side(const struct pass *p, const struct input_list *i
     }
 }
 
-static void gather_sequence(const struct pass *p, const struct net_part *part, struct columns to)
+/* Gathers the role's inputs into the parts, and runs its nodes. */
+static void run_nodes(const struct pass *p)
 {
-    gather_sequences(&p->f->m->inputs[part->inputs->input], part->items, &p->batch, &p->rows, p->first, p->n, to.v, to.ld);
+    const struct model *m = p->f->m;
+    for (size_t i = 0; i < p->role->n_gathered; i++) {
+        const struct role_gathered *g = &p->role->gathered[i];
+        const struct model_input *in = &m->inputs[g->at->input];
+        const struct columns to = from_column(buffer_of(p, g->part->buf), g->at->col);
+        if (g->part->items.max_len > 0)
+            gather_sequences(in, g->part->items, &p->batch, &p->rows, p->first, p->n, to.v, to.ld);
+        else
+            gather_input(in, &p->batch, &p->rows, p->first, p->n, to.v, to.ld);
+    }
+    for (size_t i = 0; i < p->role->n_steps; i++)
+        level_forward(&m->net, &p->role->steps[i], p->f->params, PRODUCT_SCORING, p->w->chunk);
 }
 
 /* The same chain of sums as with packed weights, an input at a time. It is faster for one row. */
@@ -180,16 +192,25 @@ static void store_direct(const struct pass *p, struct columns to)
     copy_rows(p->n, n_tasks, z, to);
 }
 
+/* The bias goes with the role that has all of layer 1, or else with the user. */
+static void begin_layer1(const struct pass *p, enum infer_role role, struct columns partials)
+{
+    size_t width = p->s->n_sums;
+    bool is_whole = p->s->x_role == role;
+    if (width == 0 || (!is_whole && p->s->x_role != ROLE_PAIR)) return;
+    const struct columns y = is_whole ? buffer_of(p, NET_Y) : partials;
+    if (is_whole) memset(y.v, 0, p->n * y.ld * sizeof *y.v);
+    add_layer1(p, y);
+    for (size_t r = 0; (is_whole || role == ROLE_USER) && r < p->n; r++) vec_add(width, p->f->bias, y.v + r * y.ld);
+}
+
 static void store_partials(const struct pass *p, enum infer_role role, struct columns to)
 {
-    add_layer1(p, to);
-    for (size_t r = 0; role == ROLE_USER && p->s->n_sums > 0 && r < p->n; r++)
-        vec_add(p->s->n_sums, p->f->bias, to.v + r * to.ld);
-    gather_side_by_side(p, &p->role->gathered, from_column(to, p->role->at_gathered));
-    for (size_t i = 0, at = p->role->at_sequences; i < p->role->sequences.n; i++) {
-        const struct net_part *part = &p->f->m->net.parts[p->role->sequences.v[i]];
-        gather_sequence(p, part, from_column(to, at));
-        at += p->f->m->net.buffers[part->buf].width;
+    begin_layer1(p, role, to);
+    run_nodes(p);
+    for (size_t i = 0, at = p->role->at_kept; i < p->role->n_kept; at += p->role->kept[i++].width) {
+        const struct net_columns *c = &p->role->kept[i];
+        copy_rows(p->n, c->width, from_column(buffer_of(p, c->buf), c->col), from_column(to, at));
     }
     if (p->role->direct.n > 0) store_direct(p, from_column(to, p->role->at_logits));
 }
@@ -245,46 +266,14 @@ static void load_sums(const struct pass *p, const struct infer_partials *partial
     }
 }
 
-/* Copies `width` floats from place `at` of the rows' partials. */
-static void load_columns(const struct pass *p, const struct infer_partials *partials,
-                         enum infer_role role, size_t at, size_t width, struct columns to)
-{
-    for (size_t r = 0; r < p->n; r++)
-        memcpy(to.v + r * to.ld, partial_of(p, &partials[r], role) + at,
-               width * sizeof *to.v);
-}
-
-/* Fills a role's columns of one part. */
-static void load_part(const struct pass *p, const struct infer_partials *partials, enum infer_role role,
-                      const struct net_part *part)
+static void load_kept(const struct pass *p, const struct infer_partials *partials, enum infer_role role)
 {
     const struct role_plan *from = &p->s->roles[role];
-    if (part->items.max_len > 0) return;
-    for (size_t i = 0, at = from->at_gathered; i < from->gathered.n; i++) {
-        const struct model_input *in = &p->f->m->inputs[from->gathered.v[i]];
-        for (const struct net_gathered *g = part->inputs; g < part->inputs + part->n_inputs; g++) {
-            if (g->input != from->gathered.v[i]) continue;
-            struct columns to = from_column(buffer_of(p, part->buf), g->col);
-            if (role == ROLE_PAIR)
-                gather_input(in, &p->batch, &p->rows, p->first, p->n, to.v, to.ld);
-            else
-                load_columns(p, partials, role, at, in->width, to);
-        }
-        at += in->width;
-    }
-}
-
-static void load_sequences(const struct pass *p, const struct infer_partials *partials, enum infer_role role)
-{
-    const struct role_plan *from = &p->s->roles[role];
-    for (size_t i = 0, at = from->at_sequences; i < from->sequences.n; i++) {
-        const struct net_part *part = &p->f->m->net.parts[from->sequences.v[i]];
-        const struct columns to = buffer_of(p, part->buf);
-        if (role == ROLE_PAIR)
-            gather_sequence(p, part, to);
-        else
-            load_columns(p, partials, role, at, to.ld, to);
-        at += to.ld;
+    for (size_t i = 0, at = from->at_kept; i < from->n_kept; at += from->kept[i++].width) {
+        const struct net_columns *c = &from->kept[i];
+        const struct columns to = from_column(buffer_of(p, c->buf), c->col);
+        for (size_t r = 0; r < p->n; r++)
+            memcpy(to.v + r * to.ld, partial_of(p, &partials[r], role) + at, c->width * sizeof *to.v);
     }
 }
 
@@ -301,14 +290,13 @@ static void load_direct(const struct pass *p, const struct infer_partials *parti
 static void finish_member(const struct pass *p, const struct infer_partials *partials,
                           float *logits)
 {
-    if (p->s->n_sums > 0) load_sums(p, partials);
-    add_layer1(p, buffer_of(p, NET_Y));
-    const struct net *net = &p->f->m->net;
-    for (size_t i = 0; i < net->n_parts; i++)
-        for (enum infer_role role = 0; role < N_ROLES; role++) load_part(p, partials, role, &net->parts[i]);
-    for (enum infer_role role = 0; role < N_ROLES; role++) load_sequences(p, partials, role);
-    for (size_t i = 0; i < net->n_levels; i++)
-        level_forward(net, &net->levels[i], p->f->params, PRODUCT_SCORING, p->w->chunk);
+    if (p->s->n_sums > 0 && p->s->x_role == ROLE_PAIR) {
+        load_sums(p, partials);
+        add_layer1(p, buffer_of(p, NET_Y));
+    }
+    load_kept(p, partials, ROLE_USER);
+    load_kept(p, partials, ROLE_ITEM);
+    run_nodes(p);
     load_direct(p, partials, ROLE_USER);
     load_direct(p, partials, ROLE_ITEM);
     add_direct(p);

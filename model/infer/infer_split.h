@@ -3,8 +3,9 @@
  * Each input has a role. What the inputs of one role contribute to a row is a vector, its
  * *partial*, which is computed once and used for any number of rows. It holds, for each member:
  *
- *   - their terms of layer 1's sums;
- *   - their values, if they are in a part of the net;
+ *   - their terms of layer 1's sums, if layer 1 has inputs of other roles, too;
+ *   - the values that depend on them alone, where a node with other inputs reads them: features, or
+ *     the results of any nodes, such as a tower or self-attention over a history;
  *   - their terms of the logits, if some are direct inputs.
  *
  * A row's bits depend on the row, the parameters and the roles alone. Its sums have another

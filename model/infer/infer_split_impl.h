@@ -17,15 +17,23 @@ struct role_weights {
     uint32_t *rounded; /* for products on bf16 */
 };
 
+/* An input's place in a part. */
+struct role_gathered {
+    const struct net_part *part;
+    const struct net_gathered *at;
+};
+
 struct role_plan {
     /* The inputs of layer 1, by the way in which they enter its sums. */
     struct input_list multiplied, projected, levels;
     struct role_weights *weights;       /* [members] of `multiplied` */
-    struct input_list gathered;         /* the inputs that some part pools */
-    struct input_list sequences;        /* the parts of its lists; it indexes net.parts */
     struct input_list direct, attended; /* `attended` indexes model.attention */
-    /* Where things begin in a member's partial. The sums of layer 1 come first. */
-    size_t at_gathered, at_sequences, at_logits, width;
+    struct role_gathered *gathered;
+    struct net_level *steps;  /* the nodes that the role runs, in order */
+    struct net_columns *kept; /* its columns that the nodes of pairs read, or that are logits */
+    size_t n_gathered, n_steps, n_kept;
+    /* Where things begin in a member's partial. Sums of layer 1, if any, come first. */
+    size_t at_kept, at_logits, width;
 };
 
 struct infer_split {
@@ -34,7 +42,12 @@ struct infer_split {
     struct role_plan roles[N_ROLES];
     size_t n_members; /* 1 without an ensemble */
     size_t n_sums;    /* N; 0 without layer 1 */
+    /* The role that finishes layer 1. Partials hold its sums only if that is ROLE_PAIR. */
+    enum infer_role x_role;
 };
+
+/* infer_split_nodes.c: fills x_role, and the gathered inputs, steps and kept columns of each role. */
+enum status split_sort_nodes(struct infer_split *s, const enum infer_role *roles, struct error *err) MUST_USE;
 
 /* The first of an input's rows of layer 1's weights, which have N columns. */
 static inline const float *split_weights(const struct infer *f, size_t input)

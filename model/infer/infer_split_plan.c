@@ -1,4 +1,4 @@
-/* Sorts a model's inputs and nodes by role, and lays out the partials. */
+/* Sorts a model's inputs by role, and lays out the partials. */
 #include <string.h>
 
 #include "common/math/gemm/gemm.h"
@@ -11,8 +11,7 @@ enum { PARTIAL_PAD = 16 }; /* floats of a cache line */
 static void make_lists(struct infer_split *s, struct role_plan *p)
 {
     struct input_list *lists[] = {&p->multiplied,  &p->projected, &p->levels,
-                                  &p->direct,      &p->attended,  &p->gathered};
-    ARENA_ARRAY(&s->arena, p->sequences.v, s->f->m->net.n_parts + 1);
+                                  &p->direct,      &p->attended};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         ARENA_WITH(mem_array, &s->arena, lists[i]->v, s->f->m->n_inputs);
     ARENA_ARRAY(&s->arena, p->weights, s->n_members);
@@ -22,13 +21,6 @@ static void list_add(struct input_list *l, size_t input, size_t width)
 {
     l->v[l->n++] = input;
     l->width += width;
-}
-
-static bool is_gathered(const struct net *net, size_t input)
-{
-    for (size_t i = 0; i < net->n_parts; i++)
-        if (net->parts[i].items.max_len == 0 && net_depends_on(net, net->parts[i].buf, input)) return true;
-    return false;
 }
 
 static void add_input(const struct model *m, size_t input, bool projected,
@@ -41,7 +33,6 @@ static void add_input(const struct model *m, size_t input, bool projected,
     }
     if (in->kind == INPUT_ID && in->place >= m->n_ids)
         list_add(&p->attended, in->place - m->n_ids, in->width);
-    if (is_gathered(&m->net, input)) list_add(&p->gathered, input, in->width);
     if (m->x_offset[input] == NET_NONE) return;
     if (in->kind == INPUT_ONE_HOT)
         list_add(&p->levels, input, in->width);
@@ -92,9 +83,8 @@ static void lay_out(struct infer_split *s, enum infer_role role)
 {
     const struct model *m = s->f->m;
     struct role_plan *p = &s->roles[role];
-    p->at_gathered = s->n_sums;
-    p->at_sequences = p->at_gathered + p->gathered.width;
-    size_t at = p->at_sequences + p->sequences.width;
+    size_t at = p->at_kept = s->x_role == ROLE_PAIR ? s->n_sums : 0;
+    for (size_t i = 0; i < p->n_kept; i++) at += p->kept[i].width;
     p->at_logits = at;
     p->width = net_round(at + (p->direct.n > 0 ? m->n_tasks : 0), PARTIAL_PAD);
 }
@@ -111,11 +101,7 @@ static enum status plan(struct infer_split *s, const struct infer_split_spec *sp
         size_t input = m->by_name[i];
         add_input(m, input, spec->projected[input], &s->roles[spec->role[input]]);
     }
-    for (size_t i = 0; i < m->net.n_parts; i++) {
-        const struct net_part *part = &m->net.parts[i];
-        if (part->items.max_len == 0) continue;
-        list_add(&s->roles[spec->role[part->inputs->input]].sequences, i, m->net.buffers[part->buf].width);
-    }
+    TRY(split_sort_nodes(s, spec->role, err));
     for (enum infer_role role = 0; role < N_ROLES; role++) {
         lay_out(s, role);
         /* One row reads weights as fast in place, where all threads share them. */

@@ -441,6 +441,35 @@ static void test_ranking_gives_the_same_logits(void **state)
     }
 }
 
+/* A partial holds what the user's and the item's own nodes have computed, and not their inputs. Its
+ * width is padded to 16. */
+static void test_ranking_runs_nodes_of_one_side_ahead(void **state)
+{
+    (void)state;
+    static const enum infer_role roles[N_FEATURES] = {ROLE_USER, ROLE_ITEM, ROLE_ITEM,
+                                                      ROLE_USER, ROLE_USER, ROLE_USER};
+    const bool projected[N_FEATURES] = {false};
+    struct fixture f;
+    struct infer_split *split;
+    open_fixture(&f,
+                 "[{name: s, sequence: {max_len: 67}, of: liked}, {name: t, "
+                 "self_attention: {}, of: s}, "
+                 "{name: v, pool: {by: mean}, of: t}, {name: e, mlp: {layers: [40]}, of: "
+                 "[item, kind], count: 2}, "
+                 "{name: m, mixture: {experts: [e]}, of: [item, kind]}, {name: z, mlp: "
+                 "{layers: [3], out: 1}, of: [v, m]}]",
+                 1, GOLDEN_ROWS);
+    const struct scorer s = open_scorer(&f);
+    const struct infer_split_spec spec = {.role = roles, .projected = projected};
+    assert_int_equal(infer_split_create(s.infer, &spec, &split, NULL), ST_OK);
+    assert_int_equal(infer_split_width(split, ROLE_USER), 16); /* v */
+    assert_int_equal(infer_split_width(split, ROLE_ITEM), 48); /* m */
+    infer_split_destroy(split);
+    check_split(&f, s, roles);
+    close_scorer(s);
+    close_fixture(&f);
+}
+
 /* ---- wrong graphs ---- */
 
 static void test_wrong_blocks_are_named(void **state)
@@ -498,6 +527,7 @@ int main(void)
         cmocka_unit_test(test_threads_change_no_bit),
         cmocka_unit_test(test_a_row_scores_alike_alone),
         cmocka_unit_test(test_ranking_gives_the_same_logits),
+        cmocka_unit_test(test_ranking_runs_nodes_of_one_side_ahead),
         cmocka_unit_test(test_wrong_blocks_are_named),
     };
     return cmocka_run_group_tests(tests, open_golden, close_golden);
