@@ -134,6 +134,12 @@ size_t model_layer1_width(const struct model *m);
  * b. Biases are [1, out], and so are .../layer0/norm/gain and .../norm/bias of a layer
  * norm. */
 enum tensor_init { TENSOR_GLOROT, TENSOR_ZERO, TENSOR_CONSTANT, TENSOR_UNIFORM, TENSOR_DIAGONAL };
+/* What the rows, or the columns, of a tensor stand for. A hot start follows it. */
+struct model_axis {
+    const char *field;   /* the columns of this field of the block's input, or NULL */
+    const char *feature; /* the feature that the field is, or NULL */
+    size_t repeats;      /* above 0, there is no field, but so many places for each level of the feature */
+};
 struct model_tensor {
     const char *name;
     size_t offset, rows, cols, stride;
@@ -144,6 +150,7 @@ struct model_tensor {
     /* The name of the graph's block that has it; NULL for direct inputs, attention pooling, the bias
      * tower and balancing. */
     const char *block;
+    struct model_axis of_rows, of_cols;
 };
 const struct model_tensor *model_tensors(const struct model *m, size_t *n);
 

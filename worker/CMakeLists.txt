@@ -16,6 +16,7 @@ mtps_library(worker
     hot/hot_coverage.c hot/hot_report.c hot/hot_start.c
     hot/plan/hot_names.c hot/plan/hot_plan.c hot/plan/hot_plan_check.c hot/plan/hot_plan_gate.c
     hot/plan/hot_changes.c hot/plan/hot_plan_changes.c hot/plan/rates.c
+    hot/plan/hot_blocks.c hot/plan/hot_plan_fields.c
     publish/publisher.c publish/row_queue.c
     report/curves.c report/pass_report.c report/prometheus.c report/report.c report/report_health.c report/tensorboard.c
     report/wait_times.c

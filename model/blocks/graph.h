@@ -88,6 +88,10 @@ void graph_mark_sources(const struct graph *g, bool *reached);
 bool graph_is_conditional(const struct graph *g, size_t task);
 /* Whether every logit is the match of a user's and an item's vector, and nothing else. */
 bool graph_has_vectors(const struct graph *g);
+/* The hidden layers of an mlp; NULL for other kinds. */
+const struct mlp_cfg *graph_hidden_layers(const struct block *b);
+/* Whether the block is an mlp whose value is 0 before training. */
+bool graph_starts_at_zero(const struct block *b);
 /* Whether the model reads the embedding of any id. */
 bool graph_has_embeddings(const struct graph *g);
 

@@ -116,6 +116,9 @@ void plan_matrix_tensors(struct plan *p, const struct op_matrix *m, const char *
 struct model_tensor tensor_of_weights(const struct op_matrix *m, size_t row, size_t rows,
                                       size_t col, size_t cols);
 struct model_tensor tensor_of_vector(size_t offset, size_t n, double value);
+/* The tensor, marked as having a row, or a column, for each column of a field. */
+struct model_tensor tensor_with_rows_of(struct plan *p, struct model_tensor t, const struct plan_field *f);
+struct model_tensor tensor_with_cols_of(struct plan *p, struct model_tensor t, const struct plan_field *f);
 
 /* ---- ops ---- */
 

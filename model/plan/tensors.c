@@ -49,6 +49,24 @@ struct model_tensor tensor_of_vector(size_t offset, size_t n, double value)
         .offset = offset, .rows = 1, .cols = n, .stride = n, .init = TENSOR_CONSTANT, .constant = value};
 }
 
+static struct model_axis axis_of(struct plan *p, const struct plan_field *f)
+{
+    return (struct model_axis){.field = plan_text(p, "%s", f->name),
+                               .feature = f->input != NET_NONE ? p->m->inputs[f->input].name : NULL};
+}
+
+struct model_tensor tensor_with_rows_of(struct plan *p, struct model_tensor t, const struct plan_field *f)
+{
+    t.of_rows = axis_of(p, f);
+    return t;
+}
+
+struct model_tensor tensor_with_cols_of(struct plan *p, struct model_tensor t, const struct plan_field *f)
+{
+    t.of_cols = axis_of(p, f);
+    return t;
+}
+
 /* Layer i of a stack that has its place in the net. */
 struct placed_layer {
     const struct plan_node *node;
@@ -91,7 +109,7 @@ static enum status first_layer_weights(struct plan *p, const struct placed_layer
         const char *name = is_plain ? arena_printf(p->m->arena, "%s/w", at->name)
                                     : arena_printf(p->m->arena, "%s/w/%s", at->name, f->name);
         size_t row = at->node->reads_x ? p->m->x_offset[f->input] : f->col;
-        TRY(tensors_add(p->m, name, layer_weights(at, row, f->col, f->width), p->err));
+        TRY(tensors_add(p->m, name, tensor_with_rows_of(p, layer_weights(at, row, f->col, f->width), f), p->err));
         has_plain |= is_plain;
     }
     return p->status;

@@ -6,6 +6,7 @@
 
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "model/blocks/block.h"
 #include "worker/hot/plan/hot_names.h"
 
 static const char *mode_name(const struct hot_start *h)
@@ -25,6 +26,10 @@ static json_t *target_json(const struct hot_target *t, size_t rows)
     json_t *o = json_pack("{s:s, s:s, s:s, s:s}", "name", t->name, "kind",
                           t->is_table ? "table" : "tensor", "action", hot_action_name(t->action),
                           "reason", t->reason);
+    if (t->block) {
+        json_object_set_new(o, "block", json_string(t->block->name));
+        json_object_set_new(o, "block_kind", json_string(t->block->kind->name));
+    }
     if (t->action != HOT_SKIPPED) json_object_set_new(o, "shape", shape_json(rows, t->cols));
     if (t->source) {
         json_object_set_new(o, "source", json_string(t->source));
@@ -90,16 +95,24 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
 
 /* ---- lines ---- */
 
+/* The length of what names a tensor's line: its block, or else all before its layer. */
+static size_t unit_of(const struct hot_target *t)
+{
+    size_t member = hot_member(t->name).n, n = t->block ? strlen(t->block->name) : 0;
+    bool has_block_name = n && !strncmp(t->name + member, t->block->name, n) && t->name[member + n] == '/';
+    return has_block_name ? member + n : hot_unit(t->name);
+}
+
 static bool same_fate(const struct hot_target *a, const struct hot_target *b)
 {
-    size_t n = hot_unit(a->name);
+    size_t n = unit_of(a);
     return !a->is_table && !b->is_table && a->action == b->action && !strcmp(a->reason, b->reason) &&
-           a->keep_state == b->keep_state && hot_unit(b->name) == n && !strncmp(a->name, b->name, n);
+           a->keep_state == b->keep_state && unit_of(b) == n && !strncmp(a->name, b->name, n);
 }
 
 static void put_source(FILE *f, const struct hot_target *t, size_t unit)
 {
-    if (!t->source || t->action == HOT_SKIPPED) return;
+    if (!t->source || t->action == HOT_SKIPPED || !strcmp(t->source, t->name)) return;
     size_t n = t->is_table ? strlen(t->source) : hot_unit(t->source);
     if (n != unit || strncmp(t->source, t->name, n) != 0) fprintf(f, "  from %.*s", (int)n, t->source);
 }
@@ -121,7 +134,7 @@ static size_t put_line(FILE *f, const struct hot_plan *p, const struct hot_cover
     const struct hot_target *t = &p->targets[i];
     size_t n = 1;
     while (i + n < p->n && same_fate(t, &p->targets[i + n])) n++;
-    size_t unit = t->is_table || n == 1 ? strlen(t->name) : hot_unit(t->name);
+    size_t unit = t->is_table || n == 1 ? strlen(t->name) : unit_of(t);
     fprintf(f, "%-12s %-32.*s", hot_action_name(t->action), (int)unit, t->name);
     if (t->is_table)
         put_tables_shape(f, t, c, i);

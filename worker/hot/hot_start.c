@@ -67,6 +67,7 @@ enum status hot_start_plan(struct hot_start *h, const struct session *s, struct 
                           .n_tables = s->tables->n,
                           .tensors = tensors,
                           .n_tensors = n_tensors,
+                          .graph = model_graph(s->model),
                           .changes = s->changes};
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));
     return hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err);

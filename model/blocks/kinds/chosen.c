@@ -224,11 +224,16 @@ static const struct op_kind op_chosen = {"chosen", forward, backward, parameter_
 /* The factors start at 1 and the offsets at 0, so all levels begin as the shared layer. Factors get
  * no weight decay, which would pull them to 0. */
 static void plan_layer_tensors(struct plan *p, const char *name,
-                               const struct chosen_layer *l, struct plan_value x,
-                               double bias)
+                               const struct chosen_layer *l,
+                               const struct plan_value in[2], double bias)
 {
     const struct op_matrix w = {.in = l->in, .out = l->out, .w = l->w, .ldw = l->out};
     const size_t all_levels = l->n_levels * l->out;
+    const struct plan_value x = in[IN_X];
+    const struct model_axis levels = {
+        .feature = plan_text(p, "%s", in[IN_LEVELS].fields->name), .repeats = l->out};
+    struct model_tensor offsets = tensor_of_vector(l->offsets, all_levels, 0);
+    offsets.of_cols = levels;
     bool has_block = false;
     for (const struct plan_field *f = x.fields; f < x.fields + x.n_fields; f++) {
         /* As in an mlp, the first field that is no feature needs no name. */
@@ -240,13 +245,16 @@ static void plan_layer_tensors(struct plan *p, const char *name,
                                              .cols = all_levels,
                                              .stride = all_levels,
                                              .init = TENSOR_CONSTANT,
-                                             .constant = 1};
-        plan_tensor(p, tensor_of_weights(&w, f->col, f->width, 0, l->out), "%s/w%s", name,
-                    suffix);
-        plan_tensor(p, factors, "%s/factors%s", name, suffix);
+                                             .constant = 1,
+                                             .of_cols = levels};
+        plan_tensor(
+            p,
+            tensor_with_rows_of(p, tensor_of_weights(&w, f->col, f->width, 0, l->out), f),
+            "%s/w%s", name, suffix);
+        plan_tensor(p, tensor_with_rows_of(p, factors, f), "%s/factors%s", name, suffix);
     }
     plan_tensor(p, tensor_of_vector(l->b, l->out, bias), "%s/b", name);
-    plan_tensor(p, tensor_of_vector(l->offsets, all_levels, 0), "%s/offsets", name);
+    plan_tensor(p, offsets, "%s/offsets", name);
 }
 
 static struct plan_value plan_layer(struct plan *p, const char *name,
@@ -261,7 +269,7 @@ static struct plan_value plan_layer(struct plan *p, const char *name,
     l->factors = plan_params(p, l->in * l->n_levels * out);
     l->b = plan_params(p, out);
     l->offsets = plan_params(p, l->n_levels * out);
-    plan_layer_tensors(p, name, l, in[IN_X], bias);
+    plan_layer_tensors(p, name, l, in, bias);
     const size_t widths[] = {out, 1, out};
     const char *text =
         plan_text(p, "%s [%zu %zu] for %zu levels", name, l->in, out, l->n_levels);

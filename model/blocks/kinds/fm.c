@@ -268,7 +268,7 @@ static void plan_fields(struct plan *p, const struct block *b, struct plan_value
         struct model_tensor v = tensor_of_weights(&u->v, 0, field->width, 0, f->d);
         v.init = TENSOR_UNIFORM;
         v.constant = 0.01;
-        plan_tensor(p, v, "%s/%s", prefix, field->name);
+        plan_tensor(p, tensor_with_rows_of(p, v, field), "%s/%s", prefix, field->name);
     }
     f->vectors = vectors;
     f->numbers = numbers;

@@ -32,6 +32,17 @@ static const struct option rows[] = {
 static const struct option_group options = {ROWS(rows), .shared = &option_stack,
                                             .size = sizeof(struct mlp_options)};
 
+const struct mlp_cfg *graph_hidden_layers(const struct block *b)
+{
+    return b->kind == &block_mlp ? &((const struct mlp_options *)b->options)->mlp : NULL;
+}
+
+bool graph_starts_at_zero(const struct block *b)
+{
+    const struct mlp_options *o = b->options;
+    return b->kind == &block_mlp && o->init == MLP_ZERO && o->last == LAST_LINEAR && b->base_task == BLOCK_NONE;
+}
+
 static enum status check_identity(const struct shaping *s)
 {
     const struct block *b = s->block;

@@ -130,10 +130,12 @@ static void plan_group_tensors(struct plan *p, const struct block *b,
         const char *suffix =
             is_only_field && f->input == NET_NONE ? "" : plan_text(p, "/%s", f->name);
         size_t at = f->col - g->col;
-        plan_tensor(p, tensor_of_vector(g->gain + at, f->width, 1), "%s/gain%s", b->name,
-                    suffix);
-        plan_tensor(p, tensor_of_vector(g->bias + at, f->width, 0), "%s/bias%s", b->name,
-                    suffix);
+        plan_tensor(
+            p, tensor_with_cols_of(p, tensor_of_vector(g->gain + at, f->width, 1), f),
+            "%s/gain%s", b->name, suffix);
+        plan_tensor(
+            p, tensor_with_cols_of(p, tensor_of_vector(g->bias + at, f->width, 0), f),
+            "%s/bias%s", b->name, suffix);
     }
 }
 

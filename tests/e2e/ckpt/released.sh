@@ -103,6 +103,15 @@ for name in attention ranked stream two_tower; do
     scores "0.3.0: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
         --bundle "bundles/$name" --input counted.csv
 done
+# The experts of a released type get a gate in front, and a tower gets another input.
+{ echo "include: config.yaml" && "$MTPS" config definition config.yaml; } |
+    sed -e '/name: expert/ s/of: \[input\]/of: [gated]/' -e '/name: tower/ s/of: \[/of: [price, /' \
+        -e '/name: input/ a\    - {name: gated, gate: {by: [tab], init: identity}, of: input}' >edited.yaml
+expect_exit 0 "0.3.0: a type's edited definition starts hot" "$MTPS" train -c edited.yaml --run-dir edited \
+    --set 'hot_start={from: runs/mmoe, mode: all}' --set train.max_steps=0 --set data.eval=null
+check "  with its new block and input" test "$(grep -cE '"name": "(gated/layer0/b|tower/buy/layer0/w/price)"' edited/hot_start.json)" = 2
+check "  and all of its old state" test "$(grep -cE '"(skipped|fresh)"' edited/hot_start.json)" = 0
+scores "  and gives the same scores" scores/mmoe.csv --ckpt edited --input test.csv
 expect_exit 0 "0.3.0: a paused pass resumes" "$MTPS" train -c config.yaml --set data.one_pass=true --run-dir runs/one_pass
 check "  from its checkpoint" grep -qE 'resum.*step-0*20\b' "$err"
 

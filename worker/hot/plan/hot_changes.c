@@ -10,6 +10,9 @@
 #include "common/math/target.h"
 #include "data/feature/schema_compare.h"
 #include "data/raw/raw.h"
+#include "model/assemble/assemble.h"
+#include "model/assemble/describe.h"
+#include "worker/hot/plan/hot_blocks.h"
 #include "worker/hot/plan/hot_names.h"
 
 enum {
@@ -22,6 +25,8 @@ struct comparing {
     struct hot_changes *c;
     const struct settings *settings;
     struct fit *fit, *old_fit;
+    struct graph *graph; /* the new model's, without the numbers of levels */
+    struct hot_graph blocks, old_blocks;
     struct text_set old_names; /* of the features of c->then, in order */
     const char *other_reading; /* a key, or NULL */
     struct error *err;
@@ -270,23 +275,35 @@ static size_t step_of(const struct settings *s, size_t task)
     return 0;
 }
 
-static bool is_conditional(const struct settings *s, size_t task)
+/* The option with which a tower of the task computes something else from the same weights. */
+static const char *other_tower(struct comparing *g, size_t k, size_t old)
 {
-    return s->model.type == MODEL_ESMM && step_of(s, task);
+    const struct graph *then = g->old_blocks.graph;
+    for (size_t i = g->graph->n_features; i < g->graph->n_blocks; i++) {
+        const struct block *b = g->graph->blocks[i];
+        if (b->task != k || !hot_graph_is_tower(&g->blocks, b)) continue;
+        char name[HOT_NAME];
+        const char *number = b->name + strlen(b->stem) + 1 + strlen(g->graph->tasks[k].name);
+        snprintf(name, sizeof name, "%s/%s%s", b->stem, then->tasks[old].name, number);
+        const struct block *was = hot_graph_find(&g->old_blocks, name);
+        const struct mlp_cfg *x = graph_hidden_layers(b), *y = was ? graph_hidden_layers(was) : NULL;
+        if (!x || !y || !x->layers.n) continue;
+        if (x->activation != y->activation) return "tower.activation";
+        if (x->norm != y->norm) return "tower.norm";
+    }
+    return NULL;
 }
 
 /* The key, other than the label, that gives the task's output another meaning. */
-static const char *other_output(const struct settings *now, size_t k,
-                                const struct settings *then, size_t old)
+static const char *other_output(struct comparing *g, size_t k, size_t old)
 {
-    const struct task_cfg *a = &now->tasks[k], *b = &then->tasks[old];
+    const struct graph *now = g->graph, *then = g->old_blocks.graph;
+    const struct task_cfg *a = &g->settings->tasks[k], *b = &g->c->old_settings->tasks[old];
     if (a->loss != b->loss && !(predicts_label(a->loss) && predicts_label(b->loss)))
         return "loss";
-    if (is_conditional(now, k) != is_conditional(then, old))
-        return now->model.type != then->model.type ? "model.type" : "model.funnel";
-    bool hidden = now->model.type == then->model.type && a->tower.layers.n;
-    if (hidden && a->tower.activation != b->tower.activation) return "tower.activation";
-    return hidden && a->tower.norm != b->tower.norm ? "tower.norm" : NULL;
+    if (graph_is_conditional(now, k) == graph_is_conditional(then, old)) return other_tower(g, k, old);
+    if (graph_first(now, &block_joint) && graph_first(then, &block_joint)) return "model.funnel";
+    return g->settings->model.n_blocks ? "model.blocks" : "model.type";
 }
 
 /* A mean near 0 of labels with both signs says nothing about their scale. */
@@ -351,7 +368,7 @@ static enum status compare_task(struct comparing *g, size_t k)
     if (old == then->n_tasks) return ST_OK;
 
     const char *label = declared ? NULL : schema_other_label(c->now, k, c->then, old);
-    const char *key = other_output(g->settings, k, then, old);
+    const char *key = other_output(g, k, old);
     t->other_output = label || key;
     t->other_units =
         has_units(then->tasks[old].loss) && (label || same_string(key, "loss"));
@@ -388,14 +405,25 @@ static enum status build_old_schema(struct comparing *g, struct ckpt *ckpt)
     return st;
 }
 
+static enum status build_old_model(struct comparing *g)
+{
+    struct hot_changes *c = g->c;
+    struct model_tables *tables;
+    TRY(model_tables_make(c->old_settings, c->then, &tables, g->err));
+    const struct assembly a = {.settings = c->old_settings, .schema = c->then, .fit = g->old_fit, .tables = tables};
+    enum status st = assemble_model(&a, &c->old_model, g->err);
+    model_tables_destroy(tables);
+    return st;
+}
+
 static enum status read_old(struct comparing *g, struct ckpt *ckpt)
 {
     struct hot_changes *c = g->c;
     TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0,
                        &c->old_settings, g->err));
     TRY(build_old_schema(g, ckpt));
-    return fit_from_arrays(c->then, &(struct fit_source){find_state, ckpt}, &g->old_fit,
-                           g->err);
+    TRY(fit_from_arrays(c->then, &(struct fit_source){find_state, ckpt}, &g->old_fit, g->err));
+    return build_old_model(g);
 }
 
 static bool index_features(const struct schema *s, struct text_set *names)
@@ -413,6 +441,9 @@ static enum status compare_all(struct comparing *g)
     if (c->arena.failed_bytes || !index_features(c->now, &c->names) ||
         !index_features(c->then, &g->old_names))
         return no_memory(g->err);
+    TRY(assemble_graph(g->settings, c->now, &g->graph, g->err));
+    TRY(hot_graph_make(&c->arena, g->graph, &g->blocks, g->err));
+    TRY(hot_graph_make(&c->arena, model_graph(c->old_model), &g->old_blocks, g->err));
     g->other_reading = schema_other_reading(c->now, c->then);
     c->reading.name = "data";
     if (g->other_reading)
@@ -444,6 +475,9 @@ enum status hot_changes_make(const struct schema *now, struct fit *fit, struct c
         st = error_wrap(err, ST_MISMATCH, "hot_start.from");
     if (st == ST_OK) st = compare_all(&g);
     text_set_close(&g.old_names);
+    hot_graph_close(&g.blocks);
+    hot_graph_close(&g.old_blocks);
+    graph_destroy(g.graph);
     fit_destroy(g.old_fit);
     if (st == ST_OK)
         *out = g.c;
@@ -455,6 +489,7 @@ enum status hot_changes_make(const struct schema *now, struct fit *fit, struct c
 void hot_changes_destroy(struct hot_changes *c)
 {
     if (!c) return;
+    model_destroy(c->old_model);
     schema_destroy(c->then);
     settings_destroy(c->old_settings);
     text_set_close(&c->names);

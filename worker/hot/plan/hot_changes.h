@@ -13,6 +13,7 @@
 #include "common/base/mem.h"
 #include "common/store/ckpt/ckpt.h"
 #include "data/feature/fit_carry.h"
+#include "model/model.h"
 
 /* One line of the plan. */
 struct hot_note {
@@ -47,6 +48,7 @@ struct hot_changes {
         informative; /* some feature gives the dense layers what they have learned from */
     bool other_gradients; /* their size has changed, so no optimiser state applies */
     struct settings *old_settings;
+    struct model *old_model; /* the checkpoint's, which tells what its tensors stand for */
     struct text_set names; /* of the features of now, in order */
     struct arena arena;
 };

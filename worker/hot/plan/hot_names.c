@@ -1,6 +1,7 @@
 #include "worker/hot/plan/hot_names.h"
 
 #include <fnmatch.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -27,13 +28,14 @@ static const char member_word[] = "member";
 
 static bool names_member(const char *text)
 {
-    return !strncmp(text, member_word, strlen(member_word));
+    size_t n = strlen(member_word);
+    return !strncmp(text, member_word, n) && strchr("0123456789*?[", text[n]);
 }
 
 struct hot_part hot_member(const char *name)
 {
-    size_t n = component(name).n;
-    return (struct hot_part){name, names_member(name) && name[n] ? n + 1 : 0};
+    struct hot_part p = component(name);
+    return (struct hot_part){name, is_numbered(p, member_word) && name[p.n] ? p.n + 1 : 0};
 }
 
 size_t hot_member_of(const char *name)
@@ -105,6 +107,16 @@ static size_t split_pair(const char *at, const struct text_set *features, struct
     return 2;
 }
 
+static const char cross_bias[] = "/layer0/b/"; /* every field of a cross block has one */
+
+static bool is_cross(const char *name, const struct text_set *features)
+{
+    char key[HOT_NAME];
+    if (hot_part_is(component(name), "cross")) return true;
+    snprintf(key, sizeof key, "%.*s%s", (int)hot_unit(name), name, cross_bias);
+    return features && text_set_find(features, raw_text_of(key)) != SET_NONE;
+}
+
 size_t hot_features(const char *name, const struct text_set *features, struct hot_part out[HOT_FEATURES])
 {
     struct hot_part unit = component(name + hot_member(name).n);
@@ -115,7 +127,7 @@ size_t hot_features(const char *name, const struct text_set *features, struct ho
     }
     const char *at = hot_part_is(unit, "table") ? NULL : feature_text(unit.at);
     if (!at || !*at) return 0;
-    if (hot_part_is(unit, "cross") && at[-2] == 'w') return split_pair(at, features, out);
+    if (at[-2] == 'w' && is_cross(unit.at, features)) return split_pair(at, features, out);
     out[0] = rest_of(at);
     return 1;
 }
@@ -277,6 +289,24 @@ enum status hot_no_memory(struct planning *pl)
     return mem_error(pl->err, "plan of the hot start", 0);
 }
 
+const char *hot_text(struct planning *pl, const char *format, ...)
+{
+    char text[2 * HOT_NAME];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    const char *kept = arena_strdup(pl->p->arena, text);
+    return kept ? kept : "";
+}
+
+const char *hot_old_name(struct planning *pl, const char *name)
+{
+    size_t by, by2;
+    const char *old = hot_renamed(pl->p->arena, &pl->h->rename, name, pl->now.features, &by, &by2);
+    return old ? old : "";
+}
+
 /* ---- finding names ---- */
 
 bool hot_add_prefixes(struct text_set *prefixes, const char *name)
@@ -288,13 +318,15 @@ bool hot_add_prefixes(struct text_set *prefixes, const char *name)
 
 enum status hot_side_index(struct planning *pl, struct hot_side *side)
 {
-    static const char cross_bias[] = "cross/layer0/b/"; /* every feature of a pair has one */
     TRY(name_index_add_all(&side->index, side->names, side->n, pl->err));
     for (size_t i = side->n_tables; i < side->n; i++) {
         const char *name = side->names[i];
         if (!hot_add_prefixes(&side->prefixes, name)) return hot_no_memory(pl);
-        if (strncmp(name, cross_bias, strlen(cross_bias)) != 0) continue;
-        if (text_set_add(side->features, raw_text_of(name + strlen(cross_bias))) == SET_NONE)
+        const char *field = strstr(name, cross_bias);
+        if (!field || field + strlen(cross_bias) != feature_text(name)) continue;
+        field += strlen(cross_bias);
+        if (text_set_add(side->features, raw_text_of(field)) == SET_NONE ||
+            text_set_add(side->features, (struct text){name, (size_t)(field - name)}) == SET_NONE)
             return hot_no_memory(pl);
     }
     return ST_OK;
@@ -304,6 +336,8 @@ void hot_side_close(struct hot_side *side)
 {
     name_index_close(&side->index);
     text_set_close(&side->prefixes);
+    hot_graph_close(&side->graph);
+    name_index_close(&side->by_task);
 }
 
 size_t hot_side_find(const struct hot_side *side, const char *name)

@@ -4,7 +4,8 @@
  * pass over that, unless they begin with "member" themselves.
  * Names alone say what a tensor is of; no type of model is known here. A feature's name may
  * contain slashes, so cross/layer0/w/FROM/TO is split with the help of `features`, the names of
- * the model's features. It may be NULL for the names of other tensors. */
+ * the fields of the model's cross blocks and, for each such block, NAME/layer0/b/. It may be NULL
+ * for the names of other tensors. */
 #ifndef MTPS_WORKER_HOT_PLAN_HOT_NAMES_H
 #define MTPS_WORKER_HOT_PLAN_HOT_NAMES_H
 

@@ -21,6 +21,39 @@ static size_t members_of(const struct hot_side *side)
     return side->settings->model.members > 1 ? side->settings->model.members : 1;
 }
 
+/* One node computes all blocks of a kind over all tasks, and a tensor's name tells whose it is. */
+static const struct block *block_of(const struct hot_side *side, const struct model_tensor *m)
+{
+    const struct block *b = m ? hot_graph_find(&side->graph, m->block) : NULL;
+    if (!b || !(b->kind->flags & BLOCK_ALL_TASKS)) return b;
+    size_t task = hot_task_of(side->settings, m->name);
+    return task == SIZE_MAX ? b : b->siblings[task];
+}
+
+/* Gives a side whose names are indexed its model. Without a graph, it has none. */
+static enum status add_model(struct planning *pl, struct hot_side *side, const struct graph *g,
+                             const struct model_tensor *tensors, size_t n)
+{
+    struct arena *a = pl->p->arena;
+    side->tensors = (const struct model_tensor **)arena_take(a, side->n + 1, sizeof *side->tensors);
+    side->blocks = arena_take(a, g ? g->n_blocks : 1, sizeof *side->blocks);
+    if (!side->tensors || !side->blocks) return hot_no_memory(pl);
+    if (!g) return ST_OK;
+    TRY(hot_graph_make(a, g, &side->graph, pl->err));
+    for (const struct model_tensor *m = tensors; m < tensors + n; m++) {
+        size_t at = hot_side_find(side, m->name);
+        const struct block *b = block_of(side, m);
+        if (at != SIZE_MAX) side->tensors[at] = m;
+        if (!b) continue;
+        side->blocks[b->index].has_tensors = true;
+        side->blocks[b->index].has_fields |= m->of_rows.field || m->of_cols.field;
+    }
+    for (size_t i = 0; i < g->n_features; i++)
+        if (g->features[i].table && (g->uses[i] & USE_OWN_WEIGHTS))
+            TRY(name_index_add(&side->by_task, g->features[i].table, i, pl->err));
+    return ST_OK;
+}
+
 static enum status list_now(struct planning *pl, const struct hot_model *m)
 {
     struct hot_plan *p = pl->p;
@@ -51,7 +84,15 @@ static enum status list_now(struct planning *pl, const struct hot_model *m)
     }
     p->n_tables = m->n_tables;
     p->n_tensors = m->n_tensors;
-    return hot_side_index(pl, side);
+    TRY(hot_side_index(pl, side));
+    TRY(add_model(pl, side, m->graph, m->tensors, m->n_tensors));
+    for (size_t i = 0; i < m->n_tensors; i++) {
+        struct hot_target *t = &p->targets[p->n_tables + i];
+        t->tensor = &m->tensors[i];
+        t->block = block_of(side, t->tensor);
+        if (t->block && !(t->block->kind->flags & BLOCK_ALL_TASKS)) t->task = t->block->task;
+    }
+    return ST_OK;
 }
 
 static enum status list_then(struct planning *pl)
@@ -70,7 +111,10 @@ static enum status list_then(struct planning *pl)
                            : ckpt_tensor_shape(pl->ckpt, i - tables).name;
         if (!side->names[i]) return hot_no_memory(pl);
     }
-    return hot_side_index(pl, side);
+    TRY(hot_side_index(pl, side));
+    if (!pl->changes) return add_model(pl, side, NULL, NULL, 0);
+    const struct model_tensor *tensors = model_tensors(pl->changes->old_model, &n);
+    return add_model(pl, side, model_graph(pl->changes->old_model), tensors, n);
 }
 
 static enum status read_settings(struct planning *pl)
@@ -121,7 +165,7 @@ static enum status find_source(struct planning *pl, struct hot_target *t)
     size_t by, by2;
     const char *name = hot_renamed(pl->p->arena, &pl->h->rename, t->name, pl->now.features, &by, &by2);
     if (!name) return hot_no_memory(pl);
-    size_t at = hot_side_find(&pl->then, name);
+    size_t at = hot_field_source(pl, t, hot_side_find(&pl->then, name));
     if (at != SIZE_MAX && (at < pl->then.n_tables) == t->is_table) set_source(pl, t, at);
     return ST_OK;
 }
@@ -203,7 +247,10 @@ static enum status plan_table(struct planning *pl, struct hot_target *t)
     bool wanted = is_wanted(pl, t->name, true, &reason);
     t->reason = wanted ? "not in the checkpoint" : reason;
     if (!wanted || !t->source) return ST_OK;
-    if (hot_is_by_task(&pl->now, t->name) != hot_is_by_task(&pl->then, t->source)) {
+    /* Rows that were imported without a model can serve a linear block, too. */
+    bool is_linear = name_index_find(&pl->now.by_task, t->name + strlen("table/")) != SIZE_MAX;
+    bool is_open = !pl->changes && is_linear;
+    if (!is_open && hot_is_by_task(&pl->now, t->name) != hot_is_by_task(&pl->then, t->source)) {
         t->reason = "a wide (linear) table in one model, but embeddings in the other";
         return ST_OK;
     }
@@ -250,7 +297,7 @@ static enum status plan_tensor(struct planning *pl, struct hot_target *t)
         t->reason = "new member";
         return ST_OK;
     }
-    if (!t->source) return is_new && hot_is_gate(t->name) ? plan_new_gate(pl, t) : ST_OK;
+    if (!t->source) return is_new && hot_is_gate(t) ? plan_new_gate(pl, t) : ST_OK;
     t->reason = "";
     t->action = HOT_LOADED;
     t->keep_state = pl->h->state_dense == HOT_KEEP;
@@ -300,7 +347,32 @@ static void plan_new_feature(struct planning *pl, struct hot_target *t)
     if (!t->restarted) t->reason = "new feature: its weights in a loaded layer start at zero";
 }
 
-static enum status plan_targets(struct planning *pl, const struct model_tensor *tensors)
+/* Whether the layer of a tensor reads some input with loaded weights. The tensors of a block follow
+ * one another. */
+static bool has_loaded_input(const struct planning *pl, const struct hot_target *t)
+{
+    const struct hot_target *first = t, *end = pl->p->targets + pl->p->n;
+    while (first > pl->p->targets && first[-1].block == t->block) first--;
+    size_t layer = hot_unit(t->name) + strlen("/layer0/");
+    for (const struct hot_target *u = first; u < end && u->block == t->block; u++)
+        if (u->action == HOT_LOADED && u->tensor->of_rows.field && !strncmp(u->name, t->name, layer)) return true;
+    return false;
+}
+
+/* A block that a loaded layer reads anew gets weights of zero there, unless the block itself starts
+ * at zero: neither would ever get a gradient. */
+static void plan_new_input(struct planning *pl, struct hot_target *t)
+{
+    const struct block *input = hot_graph_find(&pl->now.graph, t->tensor->of_rows.field);
+    if (t->action != HOT_INITIALISED || t->source || t->zero || !t->tensor->decay) return;
+    if (!has_loaded_input(pl, t)) return;
+    bool is_new = input && !hot_graph_find(&pl->then.graph, hot_old_name(pl, input->name));
+    if (is_new && graph_starts_at_zero(input)) return;
+    t->zero = true;
+    if (!t->restarted) t->reason = "new input: its weights in a loaded layer start at zero";
+}
+
+static enum status plan_targets(struct planning *pl)
 {
     struct hot_plan *p = pl->p;
     for (size_t i = 0; i < p->n; i++) TRY(find_source(pl, &p->targets[i]));
@@ -312,7 +384,7 @@ static enum status plan_targets(struct planning *pl, const struct model_tensor *
         struct hot_target *t = &p->targets[i];
         TRY(t->is_table ? plan_table(pl, t) : plan_tensor(pl, t));
     }
-    hot_change_tensors(pl, tensors);
+    hot_change_tensors(pl);
     for (size_t i = p->n_tables; i < p->n; i++) {
         dense_state |= p->targets[i].keep_state;
         if (p->targets[i].action != HOT_LOADED) continue;
@@ -320,7 +392,13 @@ static enum status plan_targets(struct planning *pl, const struct model_tensor *
         if (!hot_add_prefixes(&pl->loaded, p->targets[i].name)) return hot_no_memory(pl);
     }
     for (size_t i = p->n_tables; i < p->n; i++) TRY(plan_shape(pl, &p->targets[i]));
-    for (size_t i = p->n_tables; i < p->n && dense; i++) plan_new_feature(pl, &p->targets[i]);
+    for (size_t i = p->n_tables; i < p->n && dense; i++) {
+        struct hot_target *t = &p->targets[i];
+        if (t->tensor->of_rows.field && !t->tensor->of_rows.feature)
+            plan_new_input(pl, t);
+        else
+            plan_new_feature(pl, t);
+    }
     return dense_state ? hot_check_dense(pl) : ST_OK;
 }
 
@@ -335,6 +413,7 @@ static void list_skipped(struct planning *pl)
         struct hot_target *t = &p->targets[p->n++];
         *t = (struct hot_target){.name = pl->then.names[i],
                                  .is_table = table,
+                                 .block = block_of(&pl->then, pl->then.tensors[i]),
                                  .action = HOT_SKIPPED,
                                  .task = SIZE_MAX,
                                  .members = 1,
@@ -396,10 +475,11 @@ static enum status make(struct planning *pl, const struct hot_model *m)
     TRY(list_then(pl));
     TRY(hot_check_patterns(pl));
     TRY(hot_begin_changes(pl));
-    TRY(plan_targets(pl, m->tensors));
+    TRY(plan_targets(pl));
     hot_list_notes(pl);
     TRY(find_min_steps(pl));
     list_skipped(pl);
+    TRY(arena_status(p->arena, "plan of the hot start", pl->err));
     return check_loaded(pl);
 }
 

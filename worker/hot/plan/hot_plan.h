@@ -25,6 +25,8 @@ enum { HOT_CLOSED = -1 }; /* a column for an expert, or a task, that has not bee
 struct hot_target {
     const char *name;   /* "table/user", "tower/click/layer0/w"; of the checkpoint when skipped */
     bool is_table;
+    const struct model_tensor *tensor; /* of the new model, or NULL */
+    const struct block *block;         /* that has the tensor, or NULL; the checkpoint's when skipped */
     size_t rows, cols;  /* of a tensor now; of a table 0 and dim */
     enum hot_action action;
     const char *source; /* its name in the checkpoint; NULL when it has none */
@@ -34,8 +36,7 @@ struct hot_target {
                                         those of one member; else 1 */
     const int *columns; /* [cols] the source's column or HOT_CLOSED: of loaded gates, and of tables
                            with a column per task that are others now; else NULL */
-    const int *inputs, *outputs; /* [rows], [cols]: hot_feature.inputs of the feature that they
-                                    stand for; NULL: in the source's order */
+    const int *inputs, *outputs; /* [rows], [cols]: the source's row and column, or -1; NULL: in the source's order */
     double shift;       /* added to the loaded values */
     bool restarted;     /* initialised because its meaning has changed */
     bool zero;          /* initialised with zeros */
@@ -72,6 +73,7 @@ struct hot_model {
     size_t n_tables;
     const struct model_tensor *tensors;
     size_t n_tensors;
+    const struct graph *graph;
     const struct hot_changes *changes; /* borrowed; NULL: none are known */
 };
 

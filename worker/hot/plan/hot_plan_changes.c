@@ -4,18 +4,28 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/text/raw_text.h"
 #include "data/feature/schema_compare.h"
 #include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 
-/* Makes a target that would be loaded start from initial values instead. */
-static void restart(struct planning *pl, struct hot_target *t, const char *reason)
+void hot_restart(struct planning *pl, struct hot_target *t, const char *reason)
 {
     t->action = HOT_INITIALISED;
     t->source = NULL;
     t->keep_state = false;
     t->restarted = pl->restarted = true;
     t->reason = reason;
+}
+
+void hot_restart_block(struct planning *pl, struct hot_target *t, const char *reason)
+{
+    bool *is_noted = &pl->now.blocks[t->block->index].is_noted;
+    hot_restart(pl, t, reason);
+    if (!*is_noted)
+        pl->p->notes[pl->p->n_notes++] =
+            (struct hot_note){hot_text(pl, "block/%s", t->block->name), "restarted", reason, true};
+    *is_noted = true;
 }
 
 /* The plan tells of a change only if it touches something that would be loaded. */
@@ -80,10 +90,11 @@ static bool is_renamed(const struct planning *pl, const char *name)
 }
 
 /* The pairs of a factorization machine with one task go into its logit unweighted. */
-static bool rows_are_output(const struct settings *s)
+static bool rows_are_output(const struct planning *pl)
 {
-    return s->n_tasks == 1 &&
-           (s->model.type == MODEL_FM || s->model.type == MODEL_DEEPFM);
+    const struct hot_graph *g = &pl->now.graph;
+    const struct block *fm = graph_first(g->graph, &block_fm);
+    return g->graph->n_tasks == 1 && fm && g->blocks[fm->index].output_of == 0;
 }
 
 /* A table is loaded if its rows still apply to at least one feature that reads it. */
@@ -103,9 +114,9 @@ void hot_change_table(struct planning *pl, struct hot_target *t)
     }
     if (c->other_gradients) t->keep_state = false;
     if (!applies)
-        restart(pl, t, "its ids have another meaning in the checkpoint");
-    else if (rows_are_output(pl->now.settings) && hot_change_column(pl, 0))
-        restart(pl, t, "its task has changed");
+        hot_restart(pl, t, "its ids have another meaning in the checkpoint");
+    else if (rows_are_output(pl) && hot_change_column(pl, 0))
+        hot_restart(pl, t, "its task has changed");
 }
 
 bool hot_change_column(struct planning *pl, size_t task)
@@ -117,86 +128,75 @@ bool hot_change_column(struct planning *pl, size_t task)
 
 /* ---- tensors of features ---- */
 
-static const struct hot_feature *feature_of(const struct planning *pl, struct hot_part p)
+static void change_feature(struct planning *pl, struct hot_target *t, struct text name, bool is_column)
 {
-    return hot_changes_feature(pl->changes, (struct text){p.at, p.n});
+    const struct hot_feature *f = hot_changes_feature(pl->changes, name);
+    if (!f || t->action != HOT_LOADED) return;
+    note_feature(pl, f);
+    if (f->other_input)
+        hot_restart(pl, t, "its feature has changed");
+    else if (is_column)
+        t->outputs = f->inputs;
+    else
+        t->inputs = f->inputs;
 }
 
-/* Rows stand for a feature's inputs in w/F, w/F/G, v/F and vector/F. In cross layers,
- * columns do in w/G/F, u/F and b/F. */
+/* A tensor that does not say what it stands for has its features in its name. Rows stand for a
+ * feature's inputs in w/F, w/F/G and v/F. In cross layers, columns do in w/G/F, u/F and b/F. */
 static void change_features(struct planning *pl, struct hot_target *t)
 {
+    const struct model_axis *rows = &t->tensor->of_rows, *cols = &t->tensor->of_cols;
+    if (rows->feature) change_feature(pl, t, raw_text_of(rows->feature), false);
+    if (cols->feature && cols->field) change_feature(pl, t, raw_text_of(cols->feature), true);
+    if (rows->field || cols->field) return;
     struct hot_part p[HOT_FEATURES];
     size_t n = hot_features(t->name, pl->now.features, p);
-    for (size_t i = 0; i < n && t->action == HOT_LOADED; i++) {
-        const struct hot_feature *f = feature_of(pl, p[i]);
-        if (!f) continue;
-        note_feature(pl, f);
-        if (f->other_input) {
-            restart(pl, t, "its feature has changed");
-        } else if (f->inputs) {
-            const char *kind = p[0].at - 3;
-            bool is_column =
-                i == 1 || !strncmp(kind, "/u/", 3) || !strncmp(kind, "/b/", 3);
-            if (is_column)
-                t->outputs = f->inputs;
-            else
-                t->inputs = f->inputs;
-        }
+    for (size_t i = 0; i < n; i++) {
+        const char *kind = p[0].at - 3;
+        bool is_column = i == 1 || !strncmp(kind, "/u/", 3) || !strncmp(kind, "/b/", 3);
+        change_feature(pl, t, (struct text){p[i].at, p[i].n}, is_column);
     }
 }
 
 /* ---- tensors of tasks ---- */
 
-/* Whether the tensor's name begins with this unit, after the prefix of an ensemble's member. */
-static bool is_of(const char *name, const char *unit)
+static bool is_of(const struct hot_target *t, const struct block_kind *kind)
 {
-    name += hot_member(name).n;
-    return !strncmp(name, unit, strlen(unit)) && name[strlen(unit)] == '/';
+    return t->block && t->block->kind == kind;
 }
 
-static bool is_tower(const char *name)
+/* The task that a tensor belongs to or computes the logit of, or SIZE_MAX. */
+static size_t served_task(const struct planning *pl, const struct hot_target *t)
 {
-    return is_of(name, "tower") || is_of(name, "dnn") || is_of(name, "head");
+    if (t->task != SIZE_MAX || !t->block || (t->block->kind->flags & BLOCK_ALL_TASKS)) return t->task;
+    return pl->now.graph.blocks[t->block->index].output_of;
 }
 
-/* Whether the tensor computes its task's output directly. A tower of aitm feeds a head. */
-static bool is_output(const struct planning *pl, const char *name)
+/* Whether a task's tensor computes its output directly. Those outside the graph all do. */
+static bool is_output(const struct planning *pl, const struct hot_target *t)
 {
-    if (is_of(name, "expert") || is_of(name, "gate") || is_of(name, "transfer"))
-        return false;
-    if (!is_tower(name)) return true;
-    char head[HOT_NAME];
-    struct hot_part task = hot_task(name);
-    snprintf(head, sizeof head, "head/%.*s/layer0/b", (int)task.n, task.at);
-    if (is_of(name, "tower") && hot_side_find(&pl->now, head) != SIZE_MAX) return false;
-    return hot_is_last_layer(&pl->now, name);
-}
-
-static bool ends_with(const char *name, const char *end)
-{
-    size_t n = strlen(name), k = strlen(end);
-    return n >= k && !strcmp(name + n - k, end);
+    if (!t->block) return true;
+    return pl->now.graph.blocks[t->block->index].output_of != BLOCK_NONE && hot_is_last_layer(&pl->now, t->name);
 }
 
 /* A restarted output layer has weights of 0, so the task starts at its base rate whatever
  * the loaded layers below it compute. */
-static void change_task(struct planning *pl, struct hot_target *t,
-                        const struct model_tensor *m)
+static void change_task(struct planning *pl, struct hot_target *t, size_t task)
 {
-    const struct hot_task *k = &pl->changes->tasks[t->task];
+    const struct hot_task *k = &pl->changes->tasks[task];
     if (!k->note.reason) return;
-    bool output = is_output(pl, t->name);
+    bool output = is_output(pl, t), is_tower = t->block && hot_graph_is_tower(&pl->now.graph, t->block);
     /* A change of units touches the whole tower, and any other change only its output. */
-    bool is_touched = output || (k->other_units && is_tower(t->name));
+    bool is_touched = output || (k->other_units && is_tower);
     if (!is_touched) return;
-    note_task(pl, t->task);
+    note_task(pl, task);
     if (k->other_output) {
-        restart(pl, t, "its task has changed");
-        t->zero = output && m->decay && is_tower(t->name);
-        t->zero |= is_of(t->name, "fm") && ends_with(t->name, "/w");
-    } else if (m->init == TENSOR_CONSTANT && hot_is_bias(t->name)) {
-        t->shift = k->bias_shift;
+        hot_restart(pl, t, "its task has changed");
+        t->zero = output && t->tensor->decay && is_tower;
+        t->zero |= is_of(t, &block_fm) && !hot_is_bias(t->name);
+    } else if (t->tensor->init == TENSOR_CONSTANT && hot_is_bias(t->name)) {
+        /* Of several terms, one moves. */
+        if (!t->block || t->block->base_task == task) t->shift = k->bias_shift;
     }
 }
 
@@ -213,7 +213,7 @@ static bool all_tasks_have_other_units(const struct planning *pl)
 
 /* Layers that never saw one of today's inputs have learned nothing of use, and their
  * units may be inactive for every example. */
-void hot_change_tensors(struct planning *pl, const struct model_tensor *tensors)
+void hot_change_tensors(struct planning *pl)
 {
     if (!pl->changes) return;
     const char *why_all_restart = NULL;
@@ -226,12 +226,13 @@ void hot_change_tensors(struct planning *pl, const struct model_tensor *tensors)
         if (t->action != HOT_LOADED) continue;
         if (pl->changes->other_gradients) t->keep_state = false;
         change_features(pl, t);
-        if (t->task != SIZE_MAX) change_task(pl, t, &tensors[i]);
-        if (is_of(t->name, "vector") && rows_are_output(pl->now.settings) &&
+        if (t->action == HOT_LOADED) hot_follow_fields(pl, t);
+        if (served_task(pl, t) != SIZE_MAX) change_task(pl, t, served_task(pl, t));
+        if (is_of(t, &block_fm) && t->tensor->of_rows.field && rows_are_output(pl) &&
             hot_change_column(pl, 0))
-            restart(pl, t, "its task has changed");
+            hot_restart(pl, t, "its task has changed");
         if (!why_all_restart) continue;
-        restart(pl, t, why_all_restart);
+        hot_restart(pl, t, why_all_restart);
         t->zero = false;
     }
 }
@@ -262,7 +263,7 @@ enum status hot_begin_changes(struct planning *pl)
     TRY(link_readers(pl));
     size_t n = pl->changes->now->n_features + pl->now.settings->n_tasks;
     pl->noted = arena_take(pl->p->arena, n, sizeof *pl->noted);
-    pl->p->notes = arena_take(pl->p->arena, n + 1, sizeof *pl->p->notes);
+    pl->p->notes = arena_take(pl->p->arena, n + pl->now.graph.graph->n_blocks + 1, sizeof *pl->p->notes);
     return pl->noted && pl->p->notes ? ST_OK : hot_no_memory(pl);
 }
 

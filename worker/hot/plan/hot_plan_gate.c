@@ -1,6 +1,5 @@
-/* Columns that follow names. The last layer of a gate has one per expert: the task's own
- * ones in order, then the shared ones; the shared gate has those of all tasks in order, then
- * the shared ones. Rows of lr and of wide parts have one per task. */
+/* Columns that follow names. The last layer of a mixture's gate has one for each expert. Rows of
+ * linear and wide blocks have one for each task. */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,26 +9,9 @@
 #include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 
-/* gate/level0/GROUP/layer1/w/FEATURE in parts. */
-struct gate_name {
-    struct hot_part member, level, group;
-};
-
-static bool parse(const char *name, struct gate_name *g)
+bool hot_is_gate(const struct hot_target *t)
 {
-    g->member = hot_member(name);
-    name += g->member.n;
-    if (strncmp(name, "gate/level", 10) != 0) return false;
-    g->level = (struct hot_part){name + 5, strcspn(name + 5, "/")};
-    g->group = hot_task(name);
-    const char *layer = name + hot_unit(name);
-    return g->group.n && !strncmp(layer, "/layer", 6);
-}
-
-bool hot_is_gate(const char *name)
-{
-    struct gate_name g;
-    return parse(name, &g);
+    return t->block && t->block->kind == &block_mixture;
 }
 
 /* Whether the name of a tensor begins with the text, which ends with a slash. */
@@ -45,36 +27,6 @@ bool hot_is_last_layer(const struct hot_side *side, const char *name)
     size_t layer = name[unit] ? strtoul(name + unit + strlen("/layer"), NULL, 10) : 0;
     snprintf(next, sizeof next, "%.*s/layer%zu/", (int)unit, name, layer + 1);
     return !begins(side, next);
-}
-
-/* Names of units, expert/level0/GROUP/0 ..., appended to out[max]. */
-static size_t group_experts(const struct hot_side *side, const struct gate_name *g,
-                            struct hot_part group, char (*out)[HOT_NAME], size_t n, size_t max)
-{
-    for (size_t i = 0; n < max; i++) {
-        char slash[HOT_NAME];
-        snprintf(slash, sizeof slash, "%.*sexpert/%.*s/%.*s/%zu/", (int)g->member.n, g->member.at,
-                 (int)g->level.n, g->level.at, (int)group.n, group.at, i);
-        if (!begins(side, slash)) break;
-        slash[strlen(slash) - 1] = '\0';
-        memcpy(out[n++], slash, strlen(slash) + 1);
-    }
-    return n;
-}
-
-static size_t gate_experts(const struct hot_side *side, const struct gate_name *g,
-                           struct hot_part group, char (*out)[HOT_NAME], size_t max)
-{
-    const struct hot_part shared = {"shared", 6};
-    size_t n = 0;
-    if (!hot_part_is(group, "shared"))
-        return group_experts(side, g, shared, out,
-                             group_experts(side, g, group, out, 0, max), max);
-    for (size_t k = 0; k < side->settings->n_tasks; k++) {
-        const char *task = side->settings->tasks[k].name;
-        n = group_experts(side, g, (struct hot_part){task, strlen(task)}, out, n, max);
-    }
-    return group_experts(side, g, shared, out, n, max);
 }
 
 /* ---- the new task's gate ---- */
@@ -109,41 +61,52 @@ enum status hot_no_gate(struct planning *pl, const struct hot_target *t, const c
 /* ---- columns ---- */
 
 /* Any part will do: weights of new features are none of the checkpoint. */
-static bool expert_loaded(const struct planning *pl, const char *expert)
+static bool expert_loaded(struct planning *pl, const struct hot_target *t, const struct block *expert)
 {
-    char prefix[HOT_NAME + 1];
-    snprintf(prefix, sizeof prefix, "%s/", expert);
+    if (!pl->now.blocks[expert->index].has_tensors) return true;
+    const char *prefix = hot_text(pl, "%.*s%s/", (int)hot_member(t->name).n, t->name, expert->name);
     return text_set_find(&pl->loaded, raw_text_of(prefix)) != SET_NONE;
 }
 
-/* The column of the source that stands for what is now this expert. */
-static enum status find_column(struct planning *pl, const struct hot_target *t,
-                               const char *expert, char (*old)[HOT_NAME], size_t n_old, int *out)
+static int place_among(struct block_list experts, const char *name)
 {
-    size_t by, by2;
-    bool copies = t->task != SIZE_MAX && pl->p->new_task[t->task];
-    const char *task = copies ? pl->p->settings->tasks[t->task].name : NULL;
-    const char *name = expert;
-    *out = HOT_CLOSED;
-    if (copies && hot_part_is(hot_task(expert), task))
-        name = with_task(pl, expert, pl->h->new_task.gate);
-    else if (!expert_loaded(pl, expert))
-        return ST_OK;
-    if (name) name = hot_renamed(pl->p->arena, &pl->h->rename, name, pl->now.features, &by, &by2);
-    if (!name) return hot_no_memory(pl);
-    for (size_t i = 0; i < n_old; i++)
-        if (!strcmp(old[i], name)) *out = (int)i;
-    return ST_OK;
+    for (size_t i = 0; i < experts.n; i++)
+        if (!strcmp(experts.v[i]->name, name)) return (int)i;
+    return HOT_CLOSED;
 }
 
-static enum status fill_columns(struct planning *pl, struct hot_target *t,
-                                char (*now)[HOT_NAME], char (*old)[HOT_NAME], size_t n_old)
+/* The column of the source that stands for what is now this expert. */
+static int find_column(struct planning *pl, const struct hot_target *t, const struct block *expert,
+                       struct block_list old)
 {
+    bool copies = t->task != SIZE_MAX && pl->p->new_task[t->task] && expert->task == t->task;
+    const char *name = copies ? with_task(pl, expert->name, pl->h->new_task.gate) : expert->name;
+    if (!name || !(copies || expert_loaded(pl, t, expert))) return HOT_CLOSED;
+    struct hot_part member = hot_member(t->name);
+    name = hot_old_name(pl, hot_text(pl, "%.*s%s", (int)member.n, member.at, name));
+    return place_among(old, name + hot_member(name).n);
+}
+
+/* The input whose fields a block keeps, as a gate or a sum does, unless the mixture has that input as
+ * an expert of its own. Such a block stands in for its input. */
+static const struct block *wrapped(const struct block *b, struct block_list experts)
+{
+    if (!b->kind || b->kind == &block_mlp || b->of.n == 0) return NULL;
+    const struct block *input = b->of.v[0];
+    bool keeps_fields = b->shape.width == input->shape.width && !strcmp(b->shape.fields->name, input->shape.fields->name);
+    return keeps_fields && place_among(experts, input->name) == HOT_CLOSED ? input : NULL;
+}
+
+static enum status fill_columns(struct planning *pl, struct hot_target *t, struct block_list old)
+{
+    const struct block_list now = hot_experts(t->block);
     int *columns = arena_take(pl->p->arena, t->cols, sizeof *columns);
     bool any = false;
     if (!columns) return hot_no_memory(pl);
     for (size_t j = 0; j < t->cols; j++) {
-        TRY(find_column(pl, t, now[j], old, n_old, &columns[j]));
+        columns[j] = HOT_CLOSED;
+        for (const struct block *b = now.v[j]; b && columns[j] == HOT_CLOSED; b = wrapped(b, now))
+            columns[j] = find_column(pl, t, b, old);
         any |= columns[j] != HOT_CLOSED;
     }
     t->columns = columns;
@@ -155,20 +118,13 @@ static enum status fill_columns(struct planning *pl, struct hot_target *t,
 
 enum status hot_gate_columns(struct planning *pl, struct hot_target *t, bool *known)
 {
-    struct gate_name now, then;
+    const struct model_tensor *source = pl->then.tensors[pl->then.n_tables + t->place];
+    const struct block *old = source ? hot_graph_find(&pl->then.graph, source->block) : NULL;
     *known = false;
-    if (!parse(t->name, &now) || !parse(t->source, &then)) return ST_OK;
-    bool last = hot_is_last_layer(&pl->now, t->name);
-    if (!last || !hot_is_last_layer(&pl->then, t->source)) return ST_OK;
-    size_t max = (t->cols > t->source_cols ? t->cols : t->source_cols) + 1;
-    char(*names)[HOT_NAME] = mem_array(2 * max, sizeof *names);
-    if (!names) return hot_no_memory(pl);
-    size_t n = gate_experts(&pl->now, &now, now.group, names, max);
-    size_t n_old = gate_experts(&pl->then, &then, then.group, names + max, max);
-    *known = n == t->cols && n_old == t->source_cols;
-    enum status st = *known ? fill_columns(pl, t, names, names + max, n_old) : ST_OK;
-    mem_free(names);
-    return st;
+    if (!hot_is_gate(t) || !old || old->kind != &block_mixture) return ST_OK;
+    if (!hot_is_last_layer(&pl->now, t->name) || !hot_is_last_layer(&pl->then, t->source)) return ST_OK;
+    *known = hot_experts(t->block).n == t->cols && hot_experts(old).n == t->source_cols;
+    return *known ? fill_columns(pl, t, hot_experts(old)) : ST_OK;
 }
 
 /* ---- tables with a column per task ---- */
@@ -176,7 +132,7 @@ enum status hot_gate_columns(struct planning *pl, struct hot_target *t, bool *kn
 bool hot_is_by_task(const struct hot_side *side, const char *name)
 {
     const char *table = name + strlen("table/");
-    return side->settings->model.type == MODEL_LR || model_tables_source(table) != table;
+    return name_index_find(&side->by_task, table) != SIZE_MAX || model_tables_source(table) != table;
 }
 
 static bool has_all_tasks(const struct hot_side *side, const char *name, size_t cols)

@@ -3,6 +3,7 @@
 #define MTPS_WORKER_HOT_PLAN_HOT_PLAN_IMPL_H
 
 #include "common/base/containers/name_index.h"
+#include "worker/hot/plan/hot_blocks.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/hot_plan.h"
 
@@ -14,6 +15,15 @@ struct hot_side {
     struct name_index index;   /* into names */
     struct text_set prefixes;  /* of the tensors' names, each up to and with a slash */
     struct text_set *features; /* of its cross layers, for hot_names.h */
+    /* The side's model. A checkpoint has none if planning.changes is NULL. */
+    struct hot_graph graph;
+    const struct model_tensor **tensors; /* [n]; NULL for tables */
+    struct hot_side_block {
+        bool has_tensors;
+        bool has_fields; /* some tensor says which field it belongs to */
+        bool is_noted;
+    } *blocks;                  /* [graph's blocks] */
+    struct name_index by_task;  /* the tables of a linear block */
 };
 
 struct planning {
@@ -47,15 +57,25 @@ enum status hot_check_dense(struct planning *pl) MUST_USE;
 /* hot_plan_changes.c: a target that would be loaded is restarted, mapped or shifted. */
 enum status hot_begin_changes(struct planning *pl) MUST_USE;
 void hot_change_table(struct planning *pl, struct hot_target *t);
-void hot_change_tensors(struct planning *pl, const struct model_tensor *tensors);
+void hot_change_tensors(struct planning *pl);
+/* Makes a target that would be loaded start from initial values instead. */
+void hot_restart(struct planning *pl, struct hot_target *t, const char *reason);
+/* The same, with one warning for all tensors of its block. */
+void hot_restart_block(struct planning *pl, struct hot_target *t, const char *reason);
 /* Whether the task's column in tables with one per task is restarted. */
 bool hot_change_column(struct planning *pl, size_t task);
 void hot_list_notes(struct planning *pl);
 
+/* hot_plan_fields.c: the place of a tensor's source among the checkpoint's names, or SIZE_MAX.
+ * `by_name` is the place that its name alone gives. */
+size_t hot_field_source(struct planning *pl, const struct hot_target *t, size_t by_name);
+/* Maps the rows and columns of a tensor that would be loaded, or restarts it. */
+void hot_follow_fields(struct planning *pl, struct hot_target *t);
+
 /* Whether no later layer of the tensor's unit exists on this side. */
 bool hot_is_last_layer(const struct hot_side *side, const char *name);
 /* hot_plan_gate.c: columns of loaded gates, by the experts that they stand for. */
-bool hot_is_gate(const char *name);
+bool hot_is_gate(const struct hot_target *t);
 /* The gate is of a new task and copies that of new_task.gate: the source's name; NULL
  * with the error set when out of memory. */
 const char *hot_gate_copied(struct planning *pl, const char *name);
@@ -64,7 +84,7 @@ enum status hot_no_gate(struct planning *pl, const struct hot_target *t, const c
 /* Fills t->columns when both sides' columns are known to be experts; *known says so. */
 enum status hot_gate_columns(struct planning *pl, struct hot_target *t, bool *known) MUST_USE;
 
-/* Is this a table of lr, or of a wide part? */
+/* Is this a table of a linear block, or of a wide part? */
 bool hot_is_by_task(const struct hot_side *side, const char *name);
 /* Rows of those have a column per task: they follow the tasks' names. Fills
  * t->columns unless all are in their places. */
@@ -78,5 +98,9 @@ void hot_side_close(struct hot_side *side);
 /* Place of a name on a side, or SIZE_MAX. */
 size_t hot_side_find(const struct hot_side *side, const char *name);
 enum status hot_no_memory(struct planning *pl);
+/* A text, and the checkpoint's name for a tensor or block. They are "" if the plan's arena has
+ * failed, which the plan then reports. */
+const char *hot_text(struct planning *pl, const char *format, ...) PRINTF_LIKE(2, 3);
+const char *hot_old_name(struct planning *pl, const char *name);
 
 #endif

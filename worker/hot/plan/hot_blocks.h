@@ -1,0 +1,32 @@
+/* What the blocks of a graph are to its tasks, as far as a hot start must know. */
+#ifndef MTPS_WORKER_HOT_PLAN_HOT_BLOCKS_H
+#define MTPS_WORKER_HOT_PLAN_HOT_BLOCKS_H
+
+#include "common/base/containers/name_index.h"
+#include "common/base/mem.h"
+#include "model/blocks/graph.h"
+
+struct hot_block {
+    size_t output_of; /* the task whose logit its last layer computes, or BLOCK_NONE */
+    bool is_vector;   /* a match reads it, so zeros would be no neutral start */
+    bool is_expert;
+};
+
+struct hot_graph {
+    const struct graph *graph; /* borrowed */
+    struct hot_block *blocks;  /* [graph->n_blocks], in the caller's arena */
+    struct name_index names;   /* of the blocks that are no features */
+};
+
+enum status hot_graph_make(struct arena *a, const struct graph *graph,
+                           struct hot_graph *out, struct error *err) MUST_USE;
+void hot_graph_close(struct hot_graph *g);
+
+/* NULL if there is no such block, or if the name is NULL. */
+const struct block *hot_graph_find(const struct hot_graph *g, const char *name);
+/* Whether the block is dense layers that serve one task alone, after any mixture of experts. */
+bool hot_graph_is_tower(const struct hot_graph *g, const struct block *b);
+/* The experts of a mixture. */
+struct block_list hot_experts(const struct block *mixture);
+
+#endif
