@@ -18,7 +18,7 @@ mtps_library(worker
     hot/plan/hot_changes.c hot/plan/hot_plan_changes.c hot/plan/rates.c
     hot/plan/hot_blocks.c hot/plan/hot_plan_fields.c
     publish/publisher.c publish/row_queue.c
-    report/curves.c report/pass_report.c report/prometheus.c report/report.c report/report_health.c report/tensorboard.c
+    report/curves.c report/pass_report.c report/prometheus.c report/model_file.c report/report.c report/report_health.c report/tensorboard.c
     report/wait_times.c
     session/data_warnings.c session/kernels.c session/session.c session/session_data.c
     session/session_calibration.c session/signals.c

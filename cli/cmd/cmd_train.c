@@ -19,6 +19,7 @@
 #include "common/store/journal.h"
 #include "common/store/lock.h"
 #include "worker/calibrate/calibrator.h"
+#include "worker/report/model_file.h"
 #include "worker/report/report.h"
 #include "worker/run.h"
 #include "worker/session/signals.h"
@@ -302,6 +303,7 @@ static void describe(const struct job *j)
 {
     if (!j->leader) return;
     session_log_model(j->session);
+    model_file_write(j->session->model, j->settings->run_dir);
     const char *about = j->settings->data.one_pass ? "about " : "";
     log_line(LOG_INFO, "data", "%s%llu rows to train on, %s%llu steps", about,
              (unsigned long long)dataset_expected_rows(j->session->train), about,

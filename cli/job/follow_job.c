@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "data/raw/raw.h"
 #include "worker/follow/follow.h"
+#include "worker/report/model_file.h"
 #include "worker/session/signals.h"
 
 /* What all ranks know of a stage from its beginning, ... */
@@ -240,6 +241,7 @@ static enum status work(struct following *g, bool *again, json_t **result,
     const struct resume_spec origin = origin_of(g);
     TRY(resume_load(&origin, &run.start, err));
     if (j->leader && !g->resumed) session_log_model(j->session);
+    if (j->leader) model_file_write(j->session->model, j->settings->run_dir);
     const struct follow_spec spec = {.run = &run,
                                      .own_hot =
                                          g->plan->checkpoint ? g->f->hot->ckpt : NULL,

@@ -83,7 +83,9 @@ static enum status count_tensors(const struct graph *g, const struct model *mode
     size_t n;
     for (size_t i = g->n_features; i < g->n_blocks; i++)
         TRY(name_index_add(blocks, g->blocks[i]->name, i, err));
-    for (const struct model_tensor *t = model_tensors(model, &n); n > 0; n--, t++)
+    const struct model_tensor *tensors = model_tensors(model, &n);
+    if (model_n_members(model) > 0) n /= model_n_members(model);
+    for (const struct model_tensor *t = tensors; t < tensors + n; t++)
         if (t->block) of_block[name_index_find(blocks, t->block)] += t->rows * t->cols;
     return ST_OK;
 }
@@ -98,15 +100,30 @@ static size_t count_wide(const struct graph *g, const struct block *wide)
     return n;
 }
 
+enum status assemble_count_model(struct arena *a, const struct model *m,
+                                 struct param_counts *out, struct error *err)
+{
+    const struct graph *g = model_graph(m);
+    struct name_index blocks = {0};
+    *out = (struct param_counts){.of_block =
+                                     arena_take(a, g->n_blocks, sizeof *out->of_block)};
+    TRY(arena_status(a, "the count of parameters", err));
+    enum status st = count_tensors(g, m, &blocks, out->of_block, err);
+    name_index_close(&blocks);
+    for (size_t i = g->n_features; i < g->n_blocks; i++) {
+        if (g->blocks[i]->kind == &block_wide)
+            out->of_block[i] = count_wide(g, g->blocks[i]);
+        out->total += out->of_block[i];
+    }
+    return st;
+}
+
 enum status assemble_count_params(struct arena *a, const struct graph_spec *spec,
                                   const struct graph *g, struct param_counts *out,
                                   struct error *err)
 {
     struct stand_in m = {0};
     struct model *model;
-    struct name_index blocks = {0};
-    *out = (struct param_counts){.of_block =
-                                     arena_take(a, g->n_blocks, sizeof *out->of_block)};
     TRY(describe(a, spec, g, &m, err));
     enum status st = model_create(&m.spec, &model, err);
     if (st == ST_USAGE)
@@ -115,14 +132,9 @@ enum status assemble_count_params(struct arena *a, const struct graph_spec *spec
             "one_hot features are counted with one level here; `out: like NAME` "
             "gives a width that fits any number of levels");
     TRY(st);
-    st = count_tensors(g, model, &blocks, out->of_block, err);
-    name_index_close(&blocks);
+    st = assemble_count_model(a, model, out, err);
     model_destroy(model);
-    for (size_t i = 0; i < g->n_blocks; i++) {
-        const struct block *b = g->blocks[i];
-        if (b->kind == &block_wide) out->of_block[i] = count_wide(g, b);
-        if (!b->kind) out->is_open |= g->uses[i] && b->shape.is_open;
-        out->total += out->of_block[i];
-    }
+    for (size_t i = 0; i < g->n_features; i++)
+        out->is_open |= g->uses[i] && g->blocks[i]->shape.is_open;
     return st;
 }

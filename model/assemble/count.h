@@ -15,5 +15,9 @@ struct param_counts {
 enum status assemble_count_params(struct arena *a, const struct graph_spec *spec,
                                   const struct graph *g, struct param_counts *out,
                                   struct error *err) MUST_USE;
+/* The exact numbers of a model that has been built. */
+struct model;
+enum status assemble_count_model(struct arena *a, const struct model *m,
+                                 struct param_counts *out, struct error *err) MUST_USE;
 
 #endif

@@ -7,7 +7,7 @@
   const section = (id) => document.getElementById(id);
   const data = JSON.parse(section("data").textContent);
 
-  const parts = ["runs", "results", "curves", "calibration", "time", "gates-and-experts", "embedding-tables", "configuration", "warnings"];
+  const parts = ["runs", "results", "curves", "calibration", "time", "model", "gates-and-experts", "embedding-tables", "configuration", "warnings"];
   fact(parts.every(section), "every part is there", parts.filter((p) => !section(p)));
   fact(document.documentElement.scrollWidth <= window.innerWidth, "the page does not scroll sideways",
        `${document.documentElement.scrollWidth} > ${window.innerWidth}`);
@@ -15,6 +15,12 @@
        "names of tasks and runs stay text", "an element of a name is there");
   fact(all("h3", section("curves")).some((h) => h.textContent === "<b>x<!--<script>"),
        "and are shown as they are", all("h3", section("curves")).map((h) => h.textContent));
+
+  const boxes = all("g", all("svg.model")[0]).map((g) => all("text", g).map((t) => t.textContent));
+  const towers = data.runs[0].model.blocks.filter((b) => b.entry === "tower");
+  fact(boxes.some((lines) => lines[0] === `tower × ${towers.length}` && lines[1] === "mlp [1]" && / parameters$/.test(lines[2])),
+       "the model's blocks are drawn with shapes and parameters", boxes);
+  fact(all("td", section("model")).some((td) => td.textContent === "tower/<b>x<!--<script>"), "and their names stay text", boxes);
 
   // Curves: inside of their drawings, higher values higher up, as many points as lines.
   const charts = all("svg");

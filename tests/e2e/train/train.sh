@@ -19,7 +19,7 @@ check "a learnable task is learnt (AUC $auc)" awk -v a="$auc" 'BEGIN { exit !(a 
 finish_rows=$(awk -F, 'NR > 1 && $9 > 0' eval.csv | wc -l | tr -d ' ')
 check "absent labels are left out of a task's metrics" grep -qE "\"finish\": ?\{[^}]*\"rows\": ?${finish_rows}[,}]" first.json
 
-for file in config.yaml environment.json status.json metrics.jsonl; do
+for file in config.yaml environment.json model.json status.json metrics.jsonl; do
     check "the run directory has $file" test -s runs/small/$file
 done
 check "the run directory has one folder of logs" test -d runs/small/logs
