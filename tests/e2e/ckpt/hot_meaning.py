@@ -193,6 +193,9 @@ HARMLESS = {
     "data.backslash data.short_rows data.skip_empty_rows data.command data.slot*",
     "they choose rows": "data.*.files data.*.where data.valid* data.eval* data.bad_rows*",
     "they choose the events of a row, as `where` chooses the rows of a side table": "data.joins[].events.* data.time",
+    "it chooses the row of a side table by time": "data.joins[].as_of",
+    "it changes what is minimised from here on, and not what an output means": "tasks.TASK.loss_expression",
+    "they connect blocks, which hot_blocks.py tries": "tasks.TASK.output tasks.TASK.*.of",
     "they change no value": "data.group data.join_memory data.dictionary_limit data.shuffle* data.one_pass",
 }
 

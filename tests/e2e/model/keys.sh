@@ -224,6 +224,7 @@ done
 
 # ---- blocks
 on
+key tasks.like.loss_expression '"pow(prediction - label, 2)"'
 for name in model.experts model.gates model.towers tasks.like.tower tasks.like.gate; do key "$name.of" '[user, item]'; done
 on model.type=share_bottom
 key model.bottom.of '[user, item]'
