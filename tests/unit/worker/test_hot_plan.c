@@ -208,7 +208,7 @@ static void columns_follow_in_other_widths(void **state)
     pair_close(&p);
     refused(SETS(ple, levels), SETS(ALL, BUY, ple, levels, "tables.default.dim=6",
                                     "hot_start.exclude=['table/*', 'expert/*/w/*']"),
-            "gate/level0/click/layer0/w/user: shape is [6, 3]", "hot_start.resize");
+            "gate/level0/click/layer0/w/item: shape is [6, 3]", "hot_start.resize");
 }
 
 /* A gate with hidden layers has expert columns in its last layer alone. */
