@@ -215,8 +215,13 @@ static void test_final_states_come_once_in_any_memory(void **state)
     struct final_states all[2] = {0};
     write_files(s);
     for (size_t i = 0; i < 2; i++) {
-        const struct raw_counters_states spec = {&s->data, which, COUNTERS,   sources,
-                                                 1 + i,    NULL,  take_state, &all[i]};
+        const struct raw_counters_states spec = {.data = &s->data,
+                                                 .which = which,
+                                                 .n = COUNTERS,
+                                                 .sources = sources,
+                                                 .n_sources = 1 + i,
+                                                 .take = take_state,
+                                                 .arg = &all[i]};
         double latest;
         s->data.join_memory = i ? 1 : 1 << 30;
         assert_int_equal(raw_counters_final_states(&spec, &latest, &s->err), ST_OK);
