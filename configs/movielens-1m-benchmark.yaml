@@ -27,19 +27,20 @@ tables:
   default:
     dim: 16
     init: {normal: 0.02}
-    l2: 2e-5
+    l2: 1.2e-5
     optimizer: {adam: {lr: 0.01}}       # for attributes, which occur in many rows
   user_id: {optimizer: {adam: {lr: 0.12}}}
   movie_id: {optimizer: {adam: {lr: 0.12}}}
+  zip_code: {l2: 1e-3}                  # most codes have one user, whose id says the same
 
 tasks:
   like: {label: "rating > 3"}
 
 model:
   type: deepfm
+  members: 4                            # an ensemble; each member has its own embeddings
   bottom: {layers: [32]}
   wide: {optimizer: {adagrad: {lr: 0.05}}}
-  towers: {layers: [32]}
 
 train:
   batch_size: 16384
