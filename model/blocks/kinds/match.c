@@ -68,7 +68,10 @@ static struct match_rows rows_of(const struct op_run *r, size_t k)
 VECTOR_CLONES
 static void scaled(size_t n, float scale, const float *x, float *y)
 {
-    for (size_t i = 0; i < n; i++) y[i] = x[i] * scale;
+    typedef float v8 LOOSE_VECTOR_OF(32);
+    size_t i = 0;
+    for (; i + 8 <= n; i += 8) *(v8 *)(y + i) = *(const v8 *)(x + i) * scale;
+    for (; i < n; i++) y[i] = x[i] * scale;
 }
 
 static float inverse_norm(size_t n, const float *x)
