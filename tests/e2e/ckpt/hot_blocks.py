@@ -81,19 +81,24 @@ def train(run, config):
     return scores(run)
 
 
-def edited(edit, source, base):
+def edited(edit):
     """The edited configuration, whose learning rates are too small to move anything."""
-    config = copy.deepcopy(base)
-    config["hot_start"] = {"from": source, "mode": "all", "new_task": {"open": 10**9}}
+    config = copy.deepcopy(BASE)
+    config["hot_start"] = {"from": "base", "mode": "all", "new_task": {"open": 10**9}}
     config["train"]["optimizer"] = {"adam": {"lr": 1e-12}}
     config["tables"]["default"]["optimizer"] = {"adagrad": {"lr": 1e-12}}
     edit(config)
     return config
 
 
-def keeps_scores(edit, source="base", base=BASE):
-    new = train(edit.__name__, edited(edit, source, base))
-    moved = max(abs(a - b) for a, b in zip(new, OLD[source]))
+def distance(a, b):
+    assert len(a) == len(b) > 0
+    return max(abs(a[i] - b[i]) for i in range(len(a)))
+
+
+def keeps_scores(edit):
+    new = train(edit.__name__, edited(edit))
+    moved = distance(new, OLD)
     expect(moved < 1e-5, f"{edit.__name__}: the scores stay ({moved:.1g})")
     targets = json.loads(Path(edit.__name__, "hot_start.json").read_text())["targets"]
     lost = [t["name"] for t in targets if t["action"] == "skipped" or t.get("state") == "fresh"]
@@ -101,7 +106,7 @@ def keeps_scores(edit, source="base", base=BASE):
 
 
 def plan(edit):
-    Path("plan.yaml").write_text(json.dumps(edited(edit, "base", BASE)))
+    Path("plan.yaml").write_text(json.dumps(edited(edit)))
     return json.loads(mtps("hotstart", "plan", "-c", "plan.yaml", "--json"))
 
 
@@ -147,13 +152,22 @@ def other_kind(c):
     block(c, "star")["mlp"] = {"layers": [6]}
 
 
+def shared_alone(c):
+    c["hot_start"]["mode"] = "sparse+shared"
+
+
+def copied_gate(c):
+    c["tasks"]["cheap"] = {"label": "price < 0.5"}
+    c["hot_start"]["new_task"]["gate"] = "click"
+
+
 def other_label(c):
     c["tasks"]["like"]["label"] = "1 - like"
 
 
 write_rows("old.csv", "bbbbccd")
 write_rows("new.csv", "aaaaaaddddccb")
-OLD = {"base": train("base", BASE)}
+OLD = train("base", BASE)
 for case in (identity_blocks, inputs_and_task, new_features, other_levels):
     keeps_scores(case)
 
@@ -171,14 +185,17 @@ def follow(config, delivery):
 
 
 before = follow(copy.deepcopy(BASE), 1)
-after = follow(edited(identity_blocks, "", BASE), 2)
-expect(max(abs(a - b) for a, b in zip(before, after)) < 1e-5, "a following job takes new blocks and keeps its scores")
+after = follow(edited(identity_blocks), 2)
+expect(distance(before, after) < 1e-5, "a following job takes new blocks and keeps its scores")
 expect("more/click" in mtps("ckpt", "show", "job"), "and its checkpoint has them")
 expect("more/click" in Path("job/model.json").read_text(), "and so has its report")
 
 changed = plan(other_kind)
 expect(restarted_blocks(changed) == {"star"}, "a block of another kind restarts")
 expect("block/star" in [c["name"] for c in changed["changes"]], "and is named among the changes")
+sources = {t["name"]: t.get("source") for t in plan(copied_gate)["targets"]}
+expect(sources["mixed/cheap/layer0/b"] == "mixed/click/layer0/b", "a new task's mixture copies another's")
+expect("x" not in restarted_blocks(plan(shared_alone)), "sparse+shared loads the shared blocks")
 changed = plan(other_label)
 fresh = {t["name"] for t in changed["targets"] if t["action"] == "initialised"}
 expect(fresh == {"top/like/layer1/w", "top/like/layer1/b"}, f"another label restarts the output layer {fresh}")

@@ -101,8 +101,8 @@ static void test_derivatives_agree_with_differences(void **state)
         QUANTILE,
         "label * log(label / prediction) + prediction - label",
         "max(0, 1 - (2 * label - 1) * logit) + min(prediction, 0.5, logit)",
-        "pow(2, logit) / (1 + sqrt(label)) + pow(prediction, prediction) - clip(logit, "
-        "-1, prediction)"};
+        "pow(2, logit) / (1 + sqrt(label)) + pow(prediction, prediction)",
+        "prediction - clip(logit, -1, prediction)"};
     const double h = 1e-6;
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         for (int step = 0; step < 26; step++) {
