@@ -130,7 +130,7 @@ static enum status unknown_column(const struct schema *s, const struct origin *a
                                   const char *what, const char *name, const char *column,
                                   struct error *err)
 {
-    config_fail(err, *at, "%s %s: column \"%s\" is not in the data", what, name, column);
+    config_fail(err, *at, "%s%s%s: column \"%s\" is not in the data", what, *name ? " " : "", name, column);
     const char *near = nearest_word(column, s->plan->known, s->plan->n_known);
     if (near) error_hint(err, ST_USAGE, "did you mean \"%s\"?", near);
     if (has_members(s->plan, column))
@@ -600,6 +600,14 @@ static enum status find_group(struct schema *s, struct error *err)
     return parse(s, group, NULL, &s->plan->group, err);
 }
 
+/* Only requests with events read data.user, and a misspelt name must not wait for them. */
+static enum status check_user(const struct schema *s, struct error *err)
+{
+    const struct text_cfg *user = &s->settings->data.user;
+    if (!user->text || known_index(s->plan, user->text) != SIZE_MAX) return ST_OK;
+    return unknown_column(s, &user->at, "data.user", "", user->text, err);
+}
+
 static enum status check_no_events(const struct schema *s, size_t f, struct error *err)
 {
     const struct feature_plan *p = &s->plan->features[f];
@@ -655,6 +663,7 @@ static enum status build(struct schema *s, const struct raw_columns *columns,
     TRY(build_tasks(s, purpose, err));
     if (features) TRY(build_features(s, purpose, err));
     TRY(find_group(s, err));
+    if (purpose == FOR_TRAINING) TRY(check_user(s, err));
     if (s->settings->ranking.scores.n && purpose != FOR_SCORING) TRY(check_scores(s, err));
     TRY(schema_check_counters(s, err));
     schema_mark_training_columns(s);

@@ -36,6 +36,8 @@ refused "apply only to counts" "of: user, last: 3, value: item, window: 1 d"
 refused "'prior' can only" "of: user, sum: play, prior: 1"
 refused "needs the pause" "of: user, gives: session"
 refused "time of a row is not known" "of: user" --set data.time=null
+refused 'data.user: column "usr" is not in the data' "of: user" --set data.user=usr
+expect_exit 0 "data.user names a column" with "of: user" --set data.user=user
 refused "no column 'clik'" "of: user, where: clik"
 refused "is a counter itself" "of: user, sum: x"
 refused "is a list of ids" "of: user, last: 3, value: item"
