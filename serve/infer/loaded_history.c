@@ -106,8 +106,12 @@ static enum status describe_counter(struct mtps_model *m, size_t i, struct error
     for (size_t k = 0; k < h->n_reader_columns; k++)
         if (counter_reader_roles(h->reader, i, k) & COUNTER_READS_OF)
             c->of[c->n_of++] = h->reader_columns[k];
-    for (size_t j = 0; j < m->settings->data.n_joins; j++)
-        c->reads_event_log |= counter_reader_reads_log(h->reader, i, j);
+    for (size_t j = 0; j < m->settings->data.n_joins; j++) {
+        if (!counter_reader_reads_log(h->reader, i, j)) continue;
+        double wait = m->settings->data.joins[j].events.wait;
+        if (!c->reads_event_log || wait < c->wait) c->wait = wait;
+        c->reads_event_log = true;
+    }
     return add_clock(m, &c->cfg->time, &c->clock, err);
 }
 

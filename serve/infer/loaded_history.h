@@ -26,6 +26,7 @@ struct loaded_counter {
     enum column_use use; /* of its own columns */
     bool takes_events;   /* of a request */
     bool reads_event_log;
+    double wait; /* the shortest of those logs */
     /* Nothing in a request changes its value, as long as the first clock is later than the
      * group's latest row. */
     bool is_steady;

@@ -312,7 +312,7 @@ enum status row_history_settle_events(struct row_history *h, struct error *err)
         const struct loaded_counter *c = &history->counters[g->counter];
         const struct counter_holding holding = {
             c->cfg, counter_states_find(c->states, g->key), h->model->counters.until,
-            c->reads_event_log};
+            c->reads_event_log, c->wait};
         g->n =
             counter_drop_held(&h->remembered[g->counter].walk, &holding, g->events, g->n);
     }

@@ -44,6 +44,7 @@ struct scoring {
     const struct list_cfg **missing;
     size_t n_names;
     size_t *keep, *inputs; /* places among them; SIZE_MAX for an optional input that is not read */
+    size_t *keep_states;   /* [n_keep] from column_of_states(); such a column has no place in `keep` */
     size_t n_values;       /* of a row of the model */
     struct raw *raw;
     struct threads *threads;
@@ -131,6 +132,18 @@ static bool is_sent(const struct scoring *s, size_t place)
     return !s->spec->as_requests || !is_counted(s, name);
 }
 
+/* The model's column for a counter whose values come from the bundle's states, or else SIZE_MAX. */
+static size_t column_of_states(const struct scoring *s, const char *name)
+{
+    const struct mtps_model *m = s->model;
+    if (!s->spec->as_requests || !is_counted(s, name)) return SIZE_MAX;
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++) {
+        const struct loaded_counter *counter = m->inputs.columns[c].counter;
+        if (counter && !strcmp(counter->cfg->name, name)) return c;
+    }
+    return SIZE_MAX;
+}
+
 static enum status list_columns(struct scoring *s, struct error *err)
 {
     const struct schema_plan *p = s->schema->plan;
@@ -141,6 +154,7 @@ static enum status list_columns(struct scoring *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->names, most);
     ARENA_ARRAY(&s->arena, s->missing, most);
     ARENA_ARRAY(&s->arena, s->keep, most);
+    ARENA_ARRAY(&s->arena, s->keep_states, most);
     ARENA_ARRAY(&s->arena, s->inputs, most);
     TRY(arena_status(&s->arena, "columns", err));
     /* First, so that fields of a row are those of the schema. */
@@ -151,8 +165,10 @@ static enum status list_columns(struct scoring *s, struct error *err)
     s->n_names = p->n_columns;
     for (size_t i = 0; i < s->where.n; i++)
         where[i] = need_column(s, expr_column(s->where.expr, i), NULL);
-    for (size_t i = 0; i < s->spec->n_keep; i++)
-        s->keep[i] = need_column(s, s->spec->keep[i], NULL);
+    for (size_t i = 0; i < s->spec->n_keep; i++) {
+        s->keep_states[i] = column_of_states(s, s->spec->keep[i]);
+        s->keep[i] = s->keep_states[i] == SIZE_MAX ? need_column(s, s->spec->keep[i], NULL) : SIZE_MAX;
+    }
     for (size_t i = 0; i < s->n_values; i++)
         s->inputs[i] = is_sent(s, i) ? need_column(s, s->model->inputs.v[i].name, &nothing) : SIZE_MAX;
     return ST_OK;
@@ -316,6 +332,15 @@ static enum status keep_field(struct scoring *s, const struct raw_field *from, s
     return s->kept_list.failed ? mem_error(err, "kept text", t.n) : keep_text(s, t, to, err);
 }
 
+/* Keeps the value that a counter had on the row that was parsed last. A typed number has no text yet. */
+static enum status keep_counter(struct scoring *s, size_t column, struct text *to, struct error *err)
+{
+    const struct raw_field *f = &s->reader->parser.fields[column];
+    char digits[VALUES_ID];
+    if (!f->n || !f->typed || f->typed->items) return keep_field(s, f, to, err);
+    return keep_text(s, value_id_text(&f->typed->number, digits), to, err);
+}
+
 static enum status keep_value(struct scoring *s, struct mtps_value *v, struct error *err)
 {
     struct text t;
@@ -337,8 +362,13 @@ static enum status keep_value(struct scoring *s, struct mtps_value *v, struct er
 /* What others will see of the row, once it is accepted. */
 static enum status keep_row(struct scoring *s, const struct raw_row *row, struct error *err)
 {
-    for (size_t i = 0; i < s->spec->n_keep; i++)
-        TRY(keep_field(s, &row->fields[s->keep[i]], &s->kept[s->block.n * s->spec->n_keep + i], err));
+    for (size_t i = 0; i < s->spec->n_keep; i++) {
+        struct text *kept = &s->kept[s->block.n * s->spec->n_keep + i];
+        if (s->keep_states[i] == SIZE_MAX)
+            TRY(keep_field(s, &row->fields[s->keep[i]], kept, err));
+        else
+            TRY(keep_counter(s, s->keep_states[i], kept, err));
+    }
     for (size_t i = 0; s->values && i < s->n_values; i++) {
         struct mtps_value *v = &s->values[s->block.n * s->n_values + i];
         *v = s->row[i];
@@ -439,7 +469,7 @@ static enum status skip_rows(struct scoring *s, uint64_t n, const struct raw_row
         for (size_t k = at * s->n_named; k < (at + 1) * s->n_named; k++) s->named[k] = NAN;
         s->group[at] = feature_missing_key();
         for (size_t i = 0; i < n_keep; i++)
-            TRY(keep_field(s, row ? &row->fields[s->keep[i]] : &(struct raw_field){0},
+            TRY(keep_field(s, row && s->keep[i] != SIZE_MAX ? &row->fields[s->keep[i]] : &(struct raw_field){0},
                           &s->kept[at * n_keep + i], err));
         if (s->block.n == SCORE_ROWS_BLOCK) TRY(give_block(s, err));
     }

@@ -39,6 +39,25 @@ static bool match(struct unmatched *u, const struct counter_event *event)
     return is_equal;
 }
 
+/* The time at which the last of a state's events becomes known. */
+static double last_known(const struct counter_holding *h)
+{
+    const struct counter_layout l = counter_layout_of(h->cfg, h->state);
+    size_t n = l.head->n_pending;
+    return n ? fmax(l.head->last, l.pending[n - 1].known) : l.head->last;
+}
+
+/* A finished log ends while its last rows still wait for their late events. Such an event is new
+ * if the state ends before both times at which it could have its row: that of the event, and that
+ * of the event's absence. An absence cannot be taken out of a state, and no row may count twice. */
+static bool is_new_late_event(const struct counter_holding *h,
+                              const struct counter_event *event)
+{
+    double absence_known = event->time + h->wait + h->cfg->delay;
+    bool has_happened = h->reads_event_log && event->known != absence_known;
+    return has_happened && last_known(h) < fmin(event->known, absence_known);
+}
+
 size_t counter_drop_held(struct counter_walk *w, const struct counter_holding *h,
                          struct counter_event *events, size_t n)
 {
@@ -51,7 +70,7 @@ size_t counter_drop_held(struct counter_walk *w, const struct counter_holding *h
         bool is_held = events[i].time < latest;
         if (events[i].time == latest)
             is_held = h->reads_event_log || match(&u, &events[i]);
-        if (!is_held) events[kept++] = events[i];
+        if (!is_held || is_new_late_event(h, &events[i])) events[kept++] = events[i];
     }
     return kept;
 }

@@ -2,7 +2,8 @@
  * send more events than the bundle lacks.
  *
  * A state holds the events of all rows before its latest one. The rows of that last moment may
- * have been divided between two deliveries, so their events are matched one by one. */
+ * have been divided between two deliveries, so their events are matched one by one. The
+ * exception is a late event that has happened since the state was made. */
 #ifndef MTPS_DATA_FEATURE_COUNTERS_HELD_H
 #define MTPS_DATA_FEATURE_COUNTERS_HELD_H
 
@@ -16,6 +17,7 @@ struct counter_holding {
     double until;
     /* The state then does not tell the row of an event, and holds all rows of its last moment. */
     bool reads_event_log;
+    double wait; /* the shortest of those logs */
 };
 
 /* Removes the held ones from events[n], which stay in the order of folding, and returns how many

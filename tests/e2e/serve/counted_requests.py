@@ -3,6 +3,7 @@
     counted_requests.py make              writes the log and the configuration
     counted_requests.py check BUNDLE URL  asks the bundle, also through the server at URL
     counted_requests.py file CSV          checks the scores that `mtps predict` gave later.csv
+    counted_requests.py kept CSV          checks the counters that it kept of that file
 
 The reference scores come from the bundle `bare`, which has no states and is sent every value."""
 
@@ -125,12 +126,16 @@ def group_of(counter, rows, asked):
     return [row for row in same if row[counter["where"]]] if "where" in counter else same
 
 
+def is_new_like(counter, held, row):
+    return row["liked"] and max(known_at(counter, old) for old in held) < min(known_at(counter, row), row["t"] + WAIT)
+
+
 def seen_events(counter, asked, sent):
     """The times and values of what a row sees, oldest first. `sent` are rows that the bundle lacks."""
     rows = group_of(counter, HELD, asked)
     further = group_of(counter, sent, asked) if "user" in counter["of"] else []
     if is_late(counter) and rows:
-        further = [row for row in further if row["t"] > rows[-1]["t"]]
+        further = [row for row in further if row["t"] > rows[-1]["t"] or is_new_like(counter, rows, row)]
     column = counter.get("value") or counter.get("sum") or counter.get("mean")
     events = sorted((known_at(counter, row), row[column] if column else 1) for row in rows + further)
     return [event for event in events if event[0] < asked["t"]]
@@ -245,6 +250,21 @@ class Checker:
         timeless = {"user": user["user"], "tab": 1}
         self.request(timeless, videos, [row | like], [row | like], time=like["liked_time"] + 2**-19 + 2e-7)
 
+    def likes_after_export(self):
+        """The bundle holds a row without a like, and the like of a later row. The list of likes gets
+        the new one. The rate has counted the row already, and does not count it again."""
+        n_checked = 0
+        for row in HELD[-200:]:
+            likes = [like for like in HELD if like["user"] == row["user"] and like["liked"]]
+            if row["liked"] or row["t"] > likes[-1]["t"] or row["t"] + WAIT <= max(like["liked_time"] for like in likes):
+                continue
+            asked = user_of(row) | {"t": LATER[-1]["t"], "video": "v1"}
+            want = whole(asked)
+            want["likes"] = [*want["likes"][1:], AUTHOR[row["video"]]]
+            self.values([asked], [row | {"liked": 1, "liked_time": row["t"] + WAIT}, *likes[-3:]], [want])
+            n_checked += 1
+        assert n_checked
+
     def sent_values(self):
         user, videos = user_of(LATER[-1]), [{"video": "v1"}, {"video": "v2"}]
         self.request(user | {"shown": 7, "clicked": ["v9", "v3"]}, [{"video": "v1", "video_rate": 0.9}, {"video": "v2", "author": "a0"}])
@@ -291,7 +311,8 @@ class Checker:
 
 def check(bundle, url):
     checker = Checker(bundle, url)
-    for step in checker.names, checker.later_rows, checker.other_forms, checker.late_labels, checker.sent_values, checker.cache, checker.errors:
+    for step in (checker.names, checker.later_rows, checker.other_forms, checker.late_labels, checker.likes_after_export,
+                 checker.sent_values, checker.cache, checker.errors):  # fmt: skip
         step()
 
 
@@ -302,5 +323,16 @@ def check_file(path):
     assert_scores(got[::10], mtps_infer.Model("bare").score([whole(row) for row in rows]), path)
 
 
+def check_kept(path):
+    with open(path) as file:
+        kept = list(csv.DictReader(file))
+    for got, row in zip(kept[::10], LATER[20::10], strict=True):
+        want = whole(row)
+        assert json.loads(got["clicked"] or "[]") == want["clicked"], (got, want)
+        for name in "shown", "since", "video_rate", "video_trend":
+            is_right = got[name] == "" if want[name] is None else math.isclose(float(got[name]), want[name], rel_tol=1e-6)
+            assert is_right, (name, got, want)
+
+
 if __name__ == "__main__":
-    {"make": make, "check": check, "file": check_file}[sys.argv[1]](*sys.argv[2:])
+    {"make": make, "check": check, "file": check_file, "kept": check_kept}[sys.argv[1]](*sys.argv[2:])

@@ -21,6 +21,8 @@ ask_server "all forms of requests get the values of the definitions" bundle coun
 expect_exit 0 "a file needs only ids and times" "$MTPS" predict bundle -i later.csv -o scores.csv
 check "and gets no warning about counters" test "$(grep -c counter "$err")" = 0
 expect_exit 0 "its rows are scored as requests" ask counted_requests.py file scores.csv
+expect_exit 0 "counters are kept" "$MTPS" predict bundle -i later.csv -o kept.csv --keep shown,since,video_rate,video_trend,clicked
+expect_exit 0 "with the values that the model got" ask counted_requests.py kept kept.csv
 expect_exit 0 "rows that the bundle has taken in" "$MTPS" predict bundle -i held.csv -o scores.csv
 check "get a warning" grep -q "no later than the bundle's counters" "$err"
 finish
