@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "tests/fuzz/fuzz.h"
 
@@ -36,6 +37,9 @@ int main(int argc, char **argv)
         while (dir && (e = readdir(dir))) {
             if (e->d_name[0] == '.') continue;
             snprintf(path, sizeof path, "%s/%s", argv[i], e->d_name);
+            struct stat st;
+            FUZZ_CHECK(stat(path, &st) == 0);
+            if (S_ISDIR(st.st_mode)) continue;
             replay(path);
             n++;
         }
