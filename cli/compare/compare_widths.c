@@ -43,7 +43,8 @@ static enum status add_part(const struct settings *s, const char *part, const ch
     return is_used(part, &s->model) ? add_layers(layers, config_node(s, layers), out, err) : ST_OK;
 }
 
-/* The hidden layers of the blocks of kind mlp. A block goes by its index if its name is ambiguous. */
+/* The hidden layers of the blocks of the kinds mlp and chosen. A block goes by its index if its
+ * name is ambiguous. */
 static enum status add_blocks(const struct settings *s, struct widths *out, struct error *err)
 {
     const struct model_cfg *m = &s->model;
@@ -51,12 +52,12 @@ static enum status add_blocks(const struct settings *s, struct widths *out, stru
         const struct block_cfg *b = &m->blocks[i];
         char key[WIDTHS_MAX_KEY];
         size_t first = 0;
-        if (strcmp(b->kind.key, "mlp") != 0) continue;
+        if (strcmp(b->kind.key, "mlp") != 0 && strcmp(b->kind.key, "chosen") != 0) continue;
         while (strcmp(m->blocks[first].name, b->name) != 0) first++;
         if (first == i)
-            snprintf(key, sizeof key, "model.blocks.%.100s.mlp.layers", b->name);
+            snprintf(key, sizeof key, "model.blocks.%.100s.%s.layers", b->name, b->kind.key);
         else
-            snprintf(key, sizeof key, "model.blocks.%zu.mlp.layers", i);
+            snprintf(key, sizeof key, "model.blocks.%zu.%s.layers", i, b->kind.key);
         TRY(add_layers(key, node_get(b->kind.value, "layers"), out, err));
     }
     return ST_OK;

@@ -137,7 +137,8 @@ static enum status build_checked(struct arena *a, const struct settings *s,
     struct graph_spec spec;
     struct preset_features features;
     const struct loss_formula *formula;
-    for (size_t k = 0; k < s->n_tasks; k++) TRY(assemble_loss(a, &s->tasks[k], &formula, err));
+    for (size_t k = 0; k < s->n_tasks; k++)
+        TRY(assemble_loss(a, &s->tasks[k], &formula, err));
     TRY(assemble_graph_spec(a, s, schema, NULL, &spec, err));
     if (!spec.features) return ST_OK;
     TRY(graph_preset_features(a, &spec, &features, err));
@@ -196,12 +197,52 @@ static enum status warn_unread(struct settings *s, const struct graph *g,
                        n - 1);
 }
 
+/* An `of` replaces a part's usual input, so it can cut off all that came before that part. */
+static enum status warn_left_out(struct settings *s, const struct graph *g,
+                                 struct error *err)
+{
+    const struct block *b = g->left_out;
+    if (!b || !preset_reads_blocks(&s->model, s->tasks, s->n_tasks)) return ST_OK;
+    return config_warn(
+        s, err, b->at,
+        "block '%s' (%s) is left out of the model, because no `of` names it", b->stem,
+        b->kind->name);
+}
+
+static bool is_same_output(const struct block_list *a, const struct block_list *b)
+{
+    return a->n == b->n && memcmp(a->v, b->v, a->n * sizeof(struct block *)) == 0;
+}
+
+static enum status warn_same_logit(struct settings *s, const struct graph *g,
+                                   struct error *err)
+{
+    for (size_t k = 1; k < g->n_tasks; k++)
+        for (size_t j = 0; j < k; j++) {
+            const struct block_list *output = &g->tasks[k].output;
+            if (!is_same_output(&g->tasks[j].output, output)) continue;
+            return config_warn(s, err, output->v[0]->at,
+                               "tasks %s and %s have the same logit; give block '%s' "
+                               "`for: tasks`, so that each has its own",
+                               g->tasks[j].name, g->tasks[k].name, output->v[0]->stem);
+        }
+    return ST_OK;
+}
+
+static enum status warn_of_wiring(struct settings *s, const struct graph *g,
+                                  struct error *err)
+{
+    TRY(warn_left_out(s, g, err));
+    TRY(warn_same_logit(s, g, err));
+    return warn_unread(s, g, err);
+}
+
 enum status assemble_check(struct settings *s, struct error *err)
 {
     struct graph *g;
     TRY(complete_options(s, err));
     TRY(assemble_graph(s, NULL, &g, err));
-    enum status st = g ? warn_unread(s, g, err) : ST_OK;
+    enum status st = g ? warn_of_wiring(s, g, err) : ST_OK;
     graph_destroy(g);
     return st;
 }

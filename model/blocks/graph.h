@@ -63,6 +63,8 @@ struct graph {
     double funnel_constraint;
     bool
         *is_entry_used; /* by entry of the definition: whether any of its blocks remain */
+    /* A block of the last entry that computes something but leads to no output; or NULL. */
+    const struct block *left_out;
     size_t n_links;     /* inputs and fields, at most GRAPH_MOST_LINKS */
     struct arena *arena;
 };

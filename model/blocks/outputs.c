@@ -1,6 +1,7 @@
 /* The last step of graph_build(): the tasks' outputs, and what follows from them. Blocks that lead
  * to no output leave the graph, and the others learn how they and the features are read. */
 #include <stdio.h>
+#include <string.h>
 
 #include "model/blocks/build.h"
 
@@ -30,6 +31,26 @@ static void give_base(struct builder *b, size_t task)
         b->blocks[block->index]->base_task = task;
 }
 
+/* Another task's block is a term of a logit only under its full name. An entry's name in
+ * model.output would otherwise give one task's head to every task that has none. */
+static enum status check_owner(const struct builder *b, const char *what, size_t task,
+                               const struct block *block)
+{
+    const struct list_cfg *written = &b->definition.outputs[task];
+    if (block->task == BLOCK_NONE || block->task == task) return ST_OK;
+    for (size_t i = 0; i < written->n; i++) {
+        if (strcmp(written->v[i], block->stem) != 0) continue;
+        const char *name = b->graph->tasks[task].name;
+        config_fail(b->err, written->at, "%s: block '%s' is not for this task", what,
+                    block->stem);
+        return error_hint(b->err, ST_USAGE,
+                          "add %s to the block's `for`, or set tasks.%s.output; "
+                          "'%s' names the other task's block",
+                          name, name, block->name);
+    }
+    return ST_OK;
+}
+
 static enum status add_output(struct builder *b, size_t task, bool *is_used)
 {
     struct graph_task *t = &b->graph->tasks[task];
@@ -41,6 +62,7 @@ static enum status add_output(struct builder *b, size_t task, bool *is_used)
     for (size_t i = 0; i < t->output.n; i++) {
         const struct block *block = t->output.v[i];
         TRY(check_output(b, what, written->at, block));
+        TRY(check_owner(b, what, task, block));
         if (block->siblings && block->kind->flags & BLOCK_OUTPUT_ONLY &&
             block->task != task)
             return config_fail(b->err, written->at,
@@ -72,6 +94,8 @@ static enum status check_used(const struct builder *b, size_t entry, const bool 
         return error_hint(b->err, ST_USAGE,
                           "name it in the `of` of a later block, or remove it");
     }
+    bool only_joins = strcmp(unused->kind->name, "concat") == 0;
+    if (n_used == 0 && !only_joins && !b->graph->left_out) b->graph->left_out = unused;
     if (n_used == 0 || !unused->siblings) return ST_OK;
     config_fail(b->err, unused->at,
                 "block '%s' (%s): nothing reads it, but the other tasks' "

@@ -25,8 +25,8 @@ enum status export_check_project(const struct export *e, const struct model *mod
         return error_hint(err, ST_USAGE, "remove %s, or train with model.members=1", option);
     }
     error_set(err, ST_USAGE, "%s needs a model whose embeddings go directly into its first dense layer", option);
-    return error_hint(err, ST_USAGE, "remove %s; it does not support lr, two_tower, wide parts, cross layers "
-                                     "or attention pooling", option);
+    return error_hint(err, ST_USAGE, "remove %s; it does not support lr, two_tower, wide parts, cross layers, "
+                                     "attention pooling, or embeddings that blocks such as gates read", option);
 }
 
 static enum status plan_copy(struct bundle_plan *plan, const struct bundle *b, struct error *err)

@@ -87,6 +87,20 @@ expect_exit 0 "a comparison varies an option, with equal parameters" "$MTPS" com
 # With 16 inputs, w hidden units make 17 w + 3 (8 w + 17) parameters, which is nearest to 843 at 19.
 check "  by scaling the block" grep -qE '"model.blocks.hidden.mlp.layers": ?\[ ?19' <(tr -d ' \n' <"$out")
 
+expect_exit 0 "  also of the kind chosen" "$MTPS" compare -c graph.yaml --seeds 1 --equal-params=2000 --json --out chosen \
+    --set 'features=[{name: user}, {name: level, kind: one_hot, column: length}]' \
+    --set 'model.blocks=[{name: star, chosen: {by: level, layers: [2]}, of: user}]'
+check "  whose layers are scaled" grep -q '"model.blocks.star.chosen.layers"' "$out"
+
+# ---- wiring that is probably not meant
+heads='model.blocks=[{name: head, mlp: {out: 1}, of: "*", for: [click]}]'
+expect_error 64 "block 'head' is not for this task" "a task does not get another task's head unasked" \
+    "$MTPS" config check graph.yaml --set "$heads" --set model.output=head
+expect_exit 0 "  but under its full name" "$MTPS" config check graph.yaml --set "$heads" --set model.output=head/click
+check "  with a warning of equal logits" grep -q 'have the same logit' "$err"
+expect_exit 0 "towers may read features alone" "$MTPS" config check all.yaml --set model.type=mmoe --set 'model.towers.of=["*"]'
+check "  with a warning that the mixture is gone" grep -q "block 'gate/level0' (mixture) is left out" "$err"
+
 # ---- features that no block reads
 unread=(-c graph.yaml --set 'model.blocks.x.of=[user, price]')
 expect_exit 0 "a model need not read every feature" "$MTPS" train "${unread[@]}" --run-dir runs/unread
