@@ -65,7 +65,7 @@ struct graph {
         *is_entry_used; /* by entry of the definition: whether any of its blocks remain */
     /* A block of the last entry that computes something but leads to no output; or NULL. */
     const struct block *left_out;
-    size_t n_links;     /* inputs and fields, at most GRAPH_MOST_LINKS */
+    size_t n_links; /* inputs and fields, at most GRAPH_MOST_LINKS */
     struct arena *arena;
 };
 enum { GRAPH_MOST_LINKS = 1 << 22 };

@@ -18,13 +18,18 @@ static enum status check_output(const struct builder *b, const char *what,
     return error_hint(b->err, ST_USAGE, "end the model with mlp: {out: 1}, for: tasks");
 }
 
-/* The first term that can have a bias starts at the task's base rate. A block that several tasks
- * share has no single base rate. */
+static bool leaves_base_to_others(const struct block *term)
+{
+    return term->kind->flags & BLOCK_WIDE_WEIGHTS || graph_starts_at_zero(term);
+}
+
+/* The first term that can have a bias starts at the task's base rate, unless it is asked to start
+ * at zero. A block that several tasks share has no single base rate. */
 static void give_base(struct builder *b, size_t task)
 {
     const struct block_list *output = &b->graph->tasks[task].output;
     size_t i = 0;
-    while (i + 1 < output->n && output->v[i]->kind->flags & BLOCK_WIDE_WEIGHTS) i++;
+    while (i + 1 < output->n && leaves_base_to_others(output->v[i])) i++;
     const struct block *block = output->v[i];
     while (block->kind && block->kind->flags & BLOCK_PASSES_BASE) block = block->of.v[0];
     if (block->kind && (block->task == task || b->graph->n_tasks == 1))

@@ -137,6 +137,11 @@ def inputs_and_task(c):
     c["tasks"]["cheap"] = {"label": "price < 0.5"}
 
 
+def first_term(c):
+    insert(c, "top", {"name": "extra", "mlp": {"out": 1, "init": "zero"}, "of": "user", "for": "tasks"})
+    c["model"]["output"] = ["extra", "top"]
+
+
 def new_features(c):
     c["features"] += [{"name": "age"}, {"name": "price", "kind": "dense"}]
     block(c, "normal")["of"] = ["age", "item", "user"]
@@ -168,7 +173,7 @@ def other_label(c):
 write_rows("old.csv", "bbbbccd")
 write_rows("new.csv", "aaaaaaddddccb")
 OLD = train("base", BASE)
-for case in (identity_blocks, inputs_and_task, new_features, other_levels):
+for case in (identity_blocks, inputs_and_task, first_term, new_features, other_levels):
     keeps_scores(case)
 
 
