@@ -117,7 +117,7 @@ static enum status load_cell(struct planner *p, const struct compare_cell *cell,
                              struct settings **out)
 {
     enum status st = settings_load(cell->file, cell->sets, cell->n_sets, out, p->err);
-    if (st != ST_OK) return st;
+    if (st != ST_OK) return p->c->n_keys ? error_wrap(p->err, st, "variant %s", cell->label) : st;
     st = settings_check_paths(*out, p->err);
     if (st == ST_OK) st = assemble_check(*out, p->err);
     if (st != ST_OK) {
@@ -131,8 +131,7 @@ static enum status load_cell(struct planner *p, const struct compare_cell *cell,
         error_set(p->err, ST_USAGE, "a comparison needs runs that end, but follow.enabled is set");
         return error_hint(p->err, ST_USAGE, "add --set follow.enabled=false, or use mtps train --replay");
     }
-    if (st == ST_OK || !p->c->n_keys) return st;
-    return error_wrap(p->err, st, "variant %s", cell->label);
+    return ST_OK;
 }
 
 /* "mmoe", or "type=mmoe count=8" when several keys vary. */

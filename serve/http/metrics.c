@@ -127,6 +127,8 @@ static uint64_t resident_bytes(void)
 void metrics_write(struct metrics *m, struct models *models, struct batcher *batcher, const struct budget *memory,
                    struct jsonout *out)
 {
+    /* It is read first, because this page is large enough to count as it grows. */
+    const uint64_t request_bytes = atomic_load(&memory->used);
     put_forms(m, out);
     put_models(models, out);
     put_versions(models, out);
@@ -137,7 +139,7 @@ void metrics_write(struct metrics *m, struct models *models, struct batcher *bat
         counts_print(out, "mtps_connections_cut_total{limit=\"%s\"} %" PRIu64 "\n", limits[i], get(&m->cut[i]));
     one(out, "mtps_connections", "gauge", "Open connections.", (uint64_t)atomic_load(&m->connections));
     one(out, "mtps_request_memory_bytes", "gauge", "Bytes of memory that large requests are using.",
-                                                   atomic_load(&memory->used));
+                                                   request_bytes);
     one(out, "process_resident_memory_bytes", "gauge", "Resident memory in bytes, including the mapped pages of "
                                                        "bundles.", resident_bytes());
 }

@@ -74,20 +74,25 @@ const struct option_group option_stack = {ROWS(stack_rows), .size = sizeof(struc
 
 static const struct option block_rows[] = {
     {"name", OPTION_STRING, AT(block_cfg, name), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
+     .since = "0.4.0",
      .help = "Name of the block. Later blocks read it by this name, and its tensors begin with it."},
     {"of", OPTION_STRINGS, AT(block_cfg, of), .def_text = "the entry before it",
      .flags = OPTION_NOT_EMPTY,
+     .since = "0.4.0",
      .help = "Inputs: earlier blocks, features, ranges (a0..17) and patterns with * and ?. A "
              "pattern gives features in order of name. `KIND: [INPUTS]` is short for `KIND: {}, "
              "of: [INPUTS]`."},
     {"except", OPTION_STRINGS, AT(block_cfg, except), .def_text = "none",
+     .since = "0.4.0",
      .help = "Features that the patterns in `of` leave out: names, ranges or patterns."},
     {"for", OPTION_STRINGS, AT(block_cfg, tasks), FLAG(block_cfg, for_all_tasks), .word = "tasks",
      .def_text = "one block, which all tasks share", .flags = OPTION_NOT_EMPTY,
+     .since = "0.4.0",
      .help = "Makes a block NAME/TASK for each of these tasks, or for all `tasks`. Its inputs are "
              "the task's own blocks, where there are such."},
     {"count", OPTION_COUNT, .min = 1, .max = 4096, .unit = "blocks", AT(block_cfg, count),
      .def_text = "one block",
+     .since = "0.4.0",
      .help = "Makes so many blocks NAME/0, NAME/1 and so on, each with its own weights. NAME "
              "then stands for all of them."},
 };

@@ -89,7 +89,7 @@ expect_error 64 "model.wide.features: there is no feature 'usr'" "a name in the 
 check "and the nearest one is offered" grep -q "did you mean 'user'" "$err"
 expect_error 64 "needs 'model.wide.features'" "wide_deep without wide features" \
     "$MTPS" config check -c small.yaml --set model.type=wide_deep
-expect_error 64 "feature item has dim 4" "fields with vectors of two lengths" \
+expect_error 64 "item has dim 4 and day has dim 8" "fields with vectors of two lengths" \
     "$MTPS" train -c wide.yaml --set model.type=fm --set 'tables.item={dim: 4}' --run-dir runs/dims
 expect_exit 0 "config show" "$MTPS" config show -c wide.yaml --set model.type=fm
 check "marks what fm does not use" grep -qE 'features: \[user, item, user_item, price, level\].*not used by type fm' "$out"

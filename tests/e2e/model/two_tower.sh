@@ -31,8 +31,9 @@ expect_error 64 "attention target 'item' belongs to the other tower" "attention 
     --set 'features.tags.pool={attention: {target: item, layers: [4]}}' \
     --set 'model.user.features=[user, day, tags]' --set 'model.item.features=[item, tags_sum, price]'
 sed 's/names: \[user, item\]/names: ["use?", item]/' towers.yaml >pattern.yaml
-expect_exit 0 "features by pattern are known with the data" "$MTPS" config check -c pattern.yaml --set 'model.user.features=[day]'
-expect_error 64 'pattern.yaml:[0-9]+:5: features.user: the feature is in neither' "and checked then" \
+expect_error 64 'features.user: the feature is in neither' "features by pattern are known from the header" \
+    "$MTPS" config check -c pattern.yaml --set 'model.user.features=[day]'
+expect_error 64 'pattern.yaml:[0-9]+:5: features.user: the feature is in neither' "and checked in training" \
     "$MTPS" train -c pattern.yaml -q --run-dir runs/pattern --set 'model.user.features=[day]'
 
 # ---- training: every key does something
