@@ -74,12 +74,28 @@ static enum status find_meetings(struct plan *p)
                      p->m->cfg.balance.kind == BALANCE_MGDA ? "mgda" : "pcgrad");
 }
 
+/* The flow of gradients is worked out column by column, so a model that no machine could run is
+ * refused before that. */
+static enum status check_width(const struct plan *p)
+{
+    enum { MOST_COLUMNS = 1 << 26 };
+    const struct net *net = &p->m->net;
+    size_t columns = 0;
+    for (size_t i = 0; i < net->n_buffers; i++) columns += net->buffers[i].width;
+    if (columns <= MOST_COLUMNS) return ST_OK;
+    error_set(p->err, ST_USAGE,
+              "model: its layers have %zu values for each row, but the limit is %d",
+              columns, MOST_COLUMNS);
+    return error_hint(p->err, ST_USAGE, "use fewer or narrower layers");
+}
+
 static enum status compile(struct plan *p)
 {
     TRY(plan_blocks(p));
     schedule(p);
     layout_net(p);
     TRY(p->status);
+    TRY(check_width(p));
     place_other_params(p);
     TRY(find_meetings(p));
     flow_gradients(p);

@@ -70,6 +70,8 @@ expect_error 64 "block 'hidden' \(mlp\): it reads 'x' more than once" "an input 
     "$MTPS" config check graph.yaml --set 'model.blocks.hidden.of=[x, x]'
 expect_error 64 'two blocks have a tensor with the name same/layer0' "tensors of one name" "$MTPS" train -c graph.yaml \
     --run-dir runs/same --set 'model.blocks=[{name: x, cross: {prefix: same}, of: "*"}, {name: hidden, cross: {prefix: same}}]'
+expect_error 64 'values for each row, but the limit is' "a model that no machine can run" "$MTPS" train -c graph.yaml \
+    --run-dir runs/vast --set model.blocks.hidden.count=4096 --set 'model.blocks.hidden.mlp.layers=[65536]'
 
 check "it trains" trained graph -c graph.yaml
 expect_exit 0 "it resumes with a default spelt out" \
