@@ -14,8 +14,11 @@
 enum {
     RUN_ROWS = SAMPLE_ROWS,
     PASS_ROWS = 512,
-    /* A sample comes from so many stretches of at most so many rows, whatever the data's size. */
-    N_PLACES = 128,
+    /* A sample comes from stretches of at most PLACE_ROWS rows. One worker reads them all, so they
+     * cover only a small share of the data. */
+    FEWEST_PLACES = 8,
+    MOST_PLACES = 128,
+    PLACES_APART = 16 * PAGE_ROWS,
     PLACE_ROWS = PAGE_ROWS,
     HALF_LIFE_ROWS = 4 * PASS_ROWS /* of the samples of passes */
 };
@@ -96,15 +99,23 @@ static enum status take_rows(void *meter, const struct page_slice *s, struct err
     return sample_add(m->sample, &chosen, err);
 }
 
+static size_t count_places(uint64_t n_rows)
+{
+    uint64_t n = n_rows / PLACES_APART;
+    if (n < FEWEST_PLACES) return FEWEST_PLACES;
+    return n < MOST_PLACES ? (size_t)n : MOST_PLACES;
+}
+
 static enum status read_sample(struct meter *m, size_t n, struct error *err)
 {
     uint64_t n_rows = dataset_rows(m->scorer.data);
+    const size_t n_places = count_places(n_rows);
     struct cursor *cursor;
     TRY(sample_begin(m->sample, n, err));
     TRY(cursor_open(m->scorer.data, &cursor, err));
     enum status st = ST_OK;
-    for (size_t place = 0; place < N_PLACES && st == ST_OK; place++) {
-        struct range picks = partition_part(n, place, N_PLACES);
+    for (size_t place = 0; place < n_places && st == ST_OK; place++) {
+        struct range picks = partition_part(n, place, n_places);
         if (picks.first == picks.end) continue;
         uint64_t first = partition_part(n_rows, picks.first, n).first;
         uint64_t end = partition_part(n_rows, picks.end - 1, n).end;

@@ -293,7 +293,7 @@ static enum status twice(struct loader *l, struct text key, uint32_t row,
     char shown[160];
     raw_text_print(key, 40, shown, sizeof shown);
     error_set(err, ST_DATA,
-              "%s:%llu: key %s '%s' appears twice%s in the side table: first at %s:%llu",
+              "%s:%llu: key %s '%s' appears twice in the side table%s: first at %s:%llu",
               file_of(l), (unsigned long long)line_of(l),
               l->spec->cfg->key.text, shown, l->is_dated ? " with the same time" : "", file,
               (unsigned long long)line);

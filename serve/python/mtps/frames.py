@@ -18,7 +18,7 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any, Optional
 
-import mtps_infer as infer
+from mtps_infer import _foreign
 from mtps import batches
 from mtps.batches import Column
 
@@ -117,7 +117,7 @@ def _named(name: str, values: Any, first: int) -> Column:
     try:
         column = _of_pandas(values) if hasattr(values, "iloc") else _of_arrow(values)
     except ValueError:
-        for row, value in enumerate(infer._column_values(values), first):  # a second pass finds the row for the message
+        for row, value in enumerate(_foreign._column_values(values), first):  # a second pass finds the row for the message
             try:
                 _of_objects([value])
             except ValueError as why:
@@ -147,7 +147,7 @@ def _of_arrow(values: Any) -> Column:
         for c in column.walk():
             c.valid, c.values, c.data = bytes(c.valid), bytes(c.values), bytes(c.data)
         return column
-    return _of_objects(infer._column_values(values))
+    return _of_objects(_foreign._column_values(values))
 
 
 def _bits(flags: Any) -> bytes:
@@ -177,7 +177,7 @@ def _of_pandas(values: Any) -> Column:
     if storage == "Categorical":
         used = values.cat.remove_unused_categories().cat
         codes = used.codes.to_numpy("int32")
-        entries = used.categories.to_series().astype(infer._category_type(values.dtype))
+        entries = used.categories.to_series().astype(_foreign._category_type(values.dtype))
         return Column("i", len(codes), _bits(codes >= 0), codes.tobytes(), children=[_of_pandas(entries)])
     if storage in ("IntegerArray", "FloatingArray", "BooleanArray"):
         column = _of_numpy(values.to_numpy(values.dtype.numpy_dtype, na_value=0))
@@ -258,14 +258,14 @@ def _plain(value: Any) -> Any:
         and value.dtype.str[1:] in _NUMBERS
     ):
         return value
-    value = infer._python(value)
+    value = _foreign._python(value)
     for kind, plain in _PLAIN.items():
         if isinstance(value, kind):
             return plain(value)
-    if infer._is_missing(value):
+    if _foreign._is_missing(value):
         return None
     if isinstance(value, (datetime.date, datetime.time)):
-        return infer._time(str(value))
+        return _foreign._time(str(value))
     if hasattr(value, "__index__"):
         whole = int(value.__index__())
     elif not hasattr(value, "__float__"):

@@ -23,7 +23,7 @@ free=(name=other data.cache=elsewhere data.verify=true 'checkpoint.every=2 steps
     checkpoint.increments=2 checkpoint.increments_share=900% cluster.servers=1 'cluster.servers_on=[localhost]'
     cluster.threads=2 cluster.server_threads=2 'cluster.deadline=10 min' 'cluster.storage_deadline=20 min'
     log.level=debug 'log.every=3 steps' publish.keep=3 publish.rows=f16 publish.with_joins=false publish.shared=user
-    publish.min_count=2 publish.max_age=9 publish.project=true)
+    publish.min_count=2 publish.max_age=9 publish.project=true publish.with_counters=true)
 same "every key that shapes nothing is tried" \
     "$("$MTPS" config docs | grep -E '^\| `.* \| nothing \| (may change)? \|' | cut -d'`' -f2 | sort)" \
     "$(printf '%s\n' run_dir "${free[@]%%=*}" | sort)"

@@ -164,7 +164,7 @@ refuses() { # CODE SENTENCE MESSAGE OPTION...
     check "  says why" grep -q -e "$3" "$err"
 }
 sed -n 2p videos.all >>videos.csv
-refuses 65 "a key with the same time twice" "videos.csv:[0-9]*: key video .* twice with the same time.*videos.csv:2"
+refuses 65 "a key with the same time twice" "videos.csv:[0-9]*: key video .* twice in the side table with the same time.*videos.csv:2"
 { cat videos.all && echo 1,,1,1; } >videos.csv
 refuses 65 "a table's row without a time is a bad row" "as_of: the row has no time" --set data.bad_rows.max=0
 cp videos.all videos.csv
