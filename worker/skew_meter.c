@@ -18,7 +18,7 @@ enum {
      * cover only a small share of the data. */
     FEWEST_PLACES = 8,
     MOST_PLACES = 128,
-    PLACES_APART = 16 * PAGE_ROWS,
+    PLACES_APART = 32 * PAGE_ROWS,
     PLACE_ROWS = PAGE_ROWS,
     HALF_LIFE_ROWS = 4 * PASS_ROWS /* of the samples of passes */
 };
