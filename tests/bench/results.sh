@@ -19,6 +19,8 @@ section() { # TITLE command...: prints the tables and the description of the mac
 }
 section Training tests/bench/peers/training.sh "$rounds" "$dir"
 section "Models from blocks" tests/bench/peers/blocks.sh "$rounds" "$dir"
+printf '\n### Counters\n\n'
+"$python" tests/bench/counters.py "$MTPS" --rounds "$rounds"
 section Scoring tests/bench/peers/scoring.sh "$rounds" "$dir"
 section Serving tests/bench/serve_speed.sh 5
 section "Serving with --project" env PROJECT=1 tests/bench/serve_speed.sh 5

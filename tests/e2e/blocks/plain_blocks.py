@@ -33,7 +33,7 @@ class Model:
 
     def __init__(self, xp, features, tensor, hold):
         self.xp, self.values, self.tensor, self.hold = xp, dict(features), tensor, hold
-        self.task = None
+        self.task, self.n_relus = None, 0
 
     def add_entry(self, entry, tasks):
         (kind,) = set(entry) - {"name", "of", "for"}
@@ -73,7 +73,9 @@ class Model:
 
     def function(self, name, x):
         if name == "relu":
-            return x * (x > 0)
+            # A dead unit can stand at exactly 0, where a finite difference would give half the slope.
+            self.n_relus += 1
+            return x * self.hold(f"relu {self.n_relus}", x > 0)
         if name == "gelu":
             return 0.5 * x * (1 + self.xp.tanh(math.sqrt(2 / math.pi) * (x + 0.044715 * x**3)))
         if name == "tanh":
