@@ -44,7 +44,7 @@ struct train_run {
     const struct named_array *more; /* [n_more] state for the next checkpoint */
     size_t n_more;
     const struct named_array *lent; /* as in struct saver_spec */
-    struct skew_profile skew; /* at the leader: worker/skew_meter.h */
+    struct skew_profile skew;       /* at the leader: worker/skew_meter.h */
 };
 
 static inline bool leads(const struct train_run *r)

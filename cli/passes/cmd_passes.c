@@ -55,9 +55,10 @@ static const struct cli_syntax command_line = {
              "  mtps passes accept runs/my 17\n"
              "  mtps passes rollback runs/my 17"};
 
+static const char *const verbs[] = {"list", "accept", "rollback"};
+
 static enum status check(const struct args *a, struct error *err)
 {
-    static const char *const verbs[] = {"list", "accept", "rollback"};
     TRY(cli_subcommand("passes", a->verb, verbs, 3, err));
     bool lists = !strcmp(a->verb, "list");
     if (!a->request.run_dir || lists != !a->pass)
@@ -126,7 +127,8 @@ static enum status print_outcome(const struct args *a, struct error *err)
 
 static enum status run(struct args *a, struct error *err)
 {
-    if (a->verb && !strcmp(a->verb, "ls")) a->verb = "list"; /* as in mtps ckpt */
+    if (!a->verb) return cli_subcommand("passes", NULL, verbs, 3, err);
+    if (!strcmp(a->verb, "ls")) a->verb = "list"; /* as in mtps ckpt */
     TRY(check(a, err));
     if (!strcmp(a->verb, "list"))
         return pass_list_print(a->request.run_dir, a->findings, a->common.json, err);

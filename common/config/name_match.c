@@ -97,8 +97,9 @@ enum status settings_unknown_name(const struct list_cfg *list, const char *key,
                 strcmp(key, "model.wide.only") ? "" : " in model.wide.features");
     const char *near = nearest_word(entry, names, n);
     if (near) return error_hint(err, ST_USAGE, "did you mean '%s'?", near);
-    return error_hint(err, ST_USAGE, "use feature names, or patterns that match at least one "
-                                     "feature");
+    return error_hint(err, ST_USAGE,
+                      "use feature names, or patterns that match at least one "
+                      "feature");
 }
 
 static enum status add_named(struct arena *a, const struct feature_cfg *f,
@@ -113,12 +114,14 @@ static enum status add_named(struct arena *a, const struct feature_cfg *f,
 }
 
 enum status settings_named_features(struct arena *a, const struct settings *s,
-                                    struct named_feature **out, size_t *n, struct error *err)
+                                    struct named_feature **out, size_t *n,
+                                    struct error *err)
 {
     size_t most = 0;
     *out = NULL;
     *n = 0;
-    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features; f++) {
+    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features;
+         f++) {
         for (size_t k = 0; k < f->names.n; k++)
             if (!f->training_only && feature_is_pattern(f, k)) return ST_OK;
         most += f->names.n;

@@ -54,13 +54,13 @@ struct schema_plan {
     struct schema_column *columns;
     size_t n_columns, max_columns;
     size_t n_single, n_multi, n_one_hot, n_number, n_bucket;
-    size_t *single;   /* [S] features */
-    size_t *multi;    /* [M] */
-    size_t *one_hot;  /* [O] */
-    size_t *ids;      /* [n_ids] features in config order */
+    size_t *single;           /* [S] features */
+    size_t *multi;            /* [M] */
+    size_t *one_hot;          /* [O] */
+    size_t *ids;              /* [n_ids] features in config order */
     struct schema_expr group; /* data.group, if the rows have its columns */
-    bool row_weights; /* some task has row_weight */
-    bool durations;   /* some task has duration */
+    bool row_weights;         /* some task has row_weight */
+    bool durations;           /* some task has duration */
     bool labels_optional;
     bool has_features;  /* of schema_build() */
     const char **known; /* all columns of the data */

@@ -95,7 +95,8 @@ static void gather_side_by_side(const struct pass *p, const struct input_list *i
                                 struct columns to)
 {
     for (size_t i = 0; i < inputs->n; i++) {
-        gather_input(&p->f->m->inputs[inputs->v[i]], &p->batch, &p->rows, p->first, p->n, to.v, to.ld);
+        gather_input(&p->f->m->inputs[inputs->v[i]], &p->batch, &p->rows, p->first, p->n,
+                     to.v, to.ld);
         to.v += p->f->m->inputs[inputs->v[i]].width;
     }
 }
@@ -109,12 +110,14 @@ static void run_nodes(const struct pass *p)
         const struct model_input *in = &m->inputs[g->at->input];
         const struct columns to = from_column(buffer_of(p, g->part->buf), g->at->col);
         if (g->part->items.max_len > 0)
-            gather_sequences(in, g->part->items, &p->batch, &p->rows, p->first, p->n, to.v, to.ld);
+            gather_sequences(in, g->part->items, &p->batch, &p->rows, p->first, p->n,
+                             to.v, to.ld);
         else
             gather_input(in, &p->batch, &p->rows, p->first, p->n, to.v, to.ld);
     }
     for (size_t i = 0; i < p->role->n_steps; i++)
-        level_forward(&m->net, &p->role->steps[i], p->f->params, PRODUCT_SCORING, p->w->chunk);
+        level_forward(&m->net, &p->role->steps[i], p->f->params, PRODUCT_SCORING,
+                      p->w->chunk);
 }
 
 /* The same chain of sums as with packed weights, an input at a time. It is faster for one row. */
@@ -193,7 +196,8 @@ static void store_direct(const struct pass *p, struct columns to)
 }
 
 /* The bias goes with the role that has all of layer 1, or else with the user. */
-static void begin_layer1(const struct pass *p, enum infer_role role, struct columns partials)
+static void begin_layer1(const struct pass *p, enum infer_role role,
+                         struct columns partials)
 {
     size_t width = p->s->n_sums;
     bool is_whole = p->s->x_role == role;
@@ -201,16 +205,19 @@ static void begin_layer1(const struct pass *p, enum infer_role role, struct colu
     const struct columns y = is_whole ? buffer_of(p, NET_Y) : partials;
     if (is_whole) memset(y.v, 0, p->n * y.ld * sizeof *y.v);
     add_layer1(p, y);
-    for (size_t r = 0; (is_whole || role == ROLE_USER) && r < p->n; r++) vec_add(width, p->f->bias, y.v + r * y.ld);
+    for (size_t r = 0; (is_whole || role == ROLE_USER) && r < p->n; r++)
+        vec_add(width, p->f->bias, y.v + r * y.ld);
 }
 
 static void store_partials(const struct pass *p, enum infer_role role, struct columns to)
 {
     begin_layer1(p, role, to);
     run_nodes(p);
-    for (size_t i = 0, at = p->role->at_kept; i < p->role->n_kept; at += p->role->kept[i++].width) {
+    for (size_t i = 0, at = p->role->at_kept; i < p->role->n_kept;
+         at += p->role->kept[i++].width) {
         const struct net_columns *c = &p->role->kept[i];
-        copy_rows(p->n, c->width, from_column(buffer_of(p, c->buf), c->col), from_column(to, at));
+        copy_rows(p->n, c->width, from_column(buffer_of(p, c->buf), c->col),
+                  from_column(to, at));
     }
     if (p->role->direct.n > 0) store_direct(p, from_column(to, p->role->at_logits));
 }
@@ -266,14 +273,17 @@ static void load_sums(const struct pass *p, const struct infer_partials *partial
     }
 }
 
-static void load_kept(const struct pass *p, const struct infer_partials *partials, enum infer_role role)
+static void load_kept(const struct pass *p, const struct infer_partials *partials,
+                      enum infer_role role)
 {
     const struct role_plan *from = &p->s->roles[role];
-    for (size_t i = 0, at = from->at_kept; i < from->n_kept; at += from->kept[i++].width) {
+    for (size_t i = 0, at = from->at_kept; i < from->n_kept;
+         at += from->kept[i++].width) {
         const struct net_columns *c = &from->kept[i];
         const struct columns to = from_column(buffer_of(p, c->buf), c->col);
         for (size_t r = 0; r < p->n; r++)
-            memcpy(to.v + r * to.ld, partial_of(p, &partials[r], role) + at, c->width * sizeof *to.v);
+            memcpy(to.v + r * to.ld, partial_of(p, &partials[r], role) + at,
+                   c->width * sizeof *to.v);
     }
 }
 

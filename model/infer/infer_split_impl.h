@@ -29,8 +29,9 @@ struct role_plan {
     struct role_weights *weights;       /* [members] of `multiplied` */
     struct input_list direct, attended; /* `attended` indexes model.attention */
     struct role_gathered *gathered;
-    struct net_level *steps;  /* the nodes that the role runs, in order */
-    struct net_columns *kept; /* its columns that the nodes of pairs read, or that are logits */
+    struct net_level *steps; /* the nodes that the role runs, in order */
+    struct net_columns
+        *kept; /* its columns that the nodes of pairs read, or that are logits */
     size_t n_gathered, n_steps, n_kept;
     /* Where things begin in a member's partial. Sums of layer 1, if any, come first. */
     size_t at_kept, at_logits, width;
@@ -47,7 +48,8 @@ struct infer_split {
 };
 
 /* infer_split_nodes.c: fills x_role, and the gathered inputs, steps and kept columns of each role. */
-enum status split_sort_nodes(struct infer_split *s, const enum infer_role *roles, struct error *err) MUST_USE;
+enum status split_sort_nodes(struct infer_split *s, const enum infer_role *roles,
+                             struct error *err) MUST_USE;
 
 /* The first of an input's rows of layer 1's weights, which have N columns. */
 static inline const float *split_weights(const struct infer *f, size_t input)

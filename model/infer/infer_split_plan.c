@@ -10,8 +10,8 @@ enum { PARTIAL_PAD = 16 }; /* floats of a cache line */
 
 static void make_lists(struct infer_split *s, struct role_plan *p)
 {
-    struct input_list *lists[] = {&p->multiplied,  &p->projected, &p->levels,
-                                  &p->direct,      &p->attended};
+    struct input_list *lists[] = {&p->multiplied, &p->projected, &p->levels, &p->direct,
+                                  &p->attended};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         ARENA_WITH(mem_array, &s->arena, lists[i]->v, s->f->m->n_inputs);
     ARENA_ARRAY(&s->arena, p->weights, s->n_members);

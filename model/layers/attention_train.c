@@ -35,7 +35,8 @@ static enum status make_lane(const struct model *m, const struct model_caps *cap
 {
     const struct attention *last = &m->attention[m->n_attention - 1];
     lane->first_param = attention_mlp_params(&m->attention[0].mlp).first;
-    lane->n_params = net_round(attention_mlp_params(&last->mlp).end, 16) - lane->first_param;
+    lane->n_params =
+        net_round(attention_mlp_params(&last->mlp).end, 16) - lane->first_param;
     lane->n_blocks = net_round(round_rows, BLOCK) / BLOCK;
     ARENA_WITH(mem_hot, &lane->arena, lane->partials, lane->n_blocks * lane->n_params);
     ARENA_ARRAY(&lane->arena, lane->max_items, m->n_attention);
@@ -149,13 +150,15 @@ struct block {
     size_t first, n;
 };
 
-static void read_items(const void *arg, size_t example, struct range items, float *to, size_t ld)
+static void read_items(const void *arg, size_t example, struct range items, float *to,
+                       size_t ld)
 {
     const struct block *k = arg;
     const struct model_input *in = &k->lane->m->attention[k->number].list;
     const struct batch_id *list = &k->lane->b->ids[in->place];
     size_t first = gather_first(list, k->first + example);
-    gather_occurrences(list, in, k->lane->rows, (struct range){first + items.first, first + items.end}, to,
+    gather_occurrences(list, in, k->lane->rows,
+                       (struct range){first + items.first, first + items.end}, to,
                        (ptrdiff_t)ld);
 }
 
@@ -163,14 +166,17 @@ static struct attention_lists lists_of(const struct block *k)
 {
     const struct attention_lane *lane = k->lane;
     const struct attention *a = &lane->m->attention[k->number];
-    const struct batch_id *list = &lane->b->ids[a->list.place], *target = &lane->b->ids[a->target.place];
-    assert(k->first % BLOCK == 0 && (k->n == BLOCK || k->first + k->n == lane->b->n_rows));
+    const struct batch_id *list = &lane->b->ids[a->list.place],
+                          *target = &lane->b->ids[a->target.place];
+    assert(k->first % BLOCK == 0 &&
+           (k->n == BLOCK || k->first + k->n == lane->b->n_rows));
     struct attention_lists lists = {.n = k->n, .read = read_items, .arg = k};
     for (size_t i = 0; i < k->n; i++) {
         size_t r = k->first + i, first = gather_first(list, r);
         lists.of[i] = (struct attention_list){
             .length = gather_first(list, r + 1) - first,
-            .target = gather_row(lane->rows, a->target.table, target->row[target->idx[r]], a->mlp.dim),
+            .target = gather_row(lane->rows, a->target.table, target->row[target->idx[r]],
+                                 a->mlp.dim),
             .factors = list->factor != NULL ? list->factor + first : NULL,
             .item_grads = lane->item_grad[k->number] + first * a->mlp.dim};
     }
@@ -181,7 +187,8 @@ static void block_forward(const struct block *k, struct attention_network *t)
 {
     const struct attention_lists lists = lists_of(k);
     size_t dim = k->lane->m->attention[k->number].mlp.dim;
-    attention_network_forward(t, &lists, k->lane->view->pooled[k->number] + k->first * dim, dim);
+    attention_network_forward(t, &lists,
+                              k->lane->view->pooled[k->number] + k->first * dim, dim);
 }
 
 static void block_backward(const struct block *k, struct attention_network *t)
@@ -204,7 +211,8 @@ static void run(const struct attention_lane *lane, size_t first, size_t n, bool 
                 struct attention_scratch *s)
 {
     for (size_t i = 0; i < lane->m->n_attention && n > 0; i++) {
-        attention_network_prepare(s->networks[i], lane->params, PRODUCT_TRAINING, backward);
+        attention_network_prepare(s->networks[i], lane->params, PRODUCT_TRAINING,
+                                  backward);
         for (size_t r = first; r < first + n; r += BLOCK) {
             const struct block k = {lane, i, r, smaller(first + n - r, BLOCK)};
             (backward ? block_backward : block_forward)(&k, s->networks[i]);

@@ -190,8 +190,9 @@ static void add_sequences(const struct row_source *s, const struct batch_id *id,
     add_sequences_clones(s, id, distinct, to);
 }
 
-struct row_source row_source_sequence(const struct model_input *input, const struct net_items *items,
-                                      const float *d, size_t ld)
+struct row_source row_source_sequence(const struct model_input *input,
+                                      const struct net_items *items, const float *d,
+                                      size_t ld)
 {
     struct row_source s = row_source_pooled(input, d, ld);
     s.add = add_sequences;

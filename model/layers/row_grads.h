@@ -35,8 +35,9 @@ struct row_source row_source_items(const struct model_input *input, const float 
 
 /* The source for a list whose sequences have the gradients d[B, ld]. It borrows `items`. */
 struct net_items;
-struct row_source row_source_sequence(const struct model_input *input, const struct net_items *items,
-                                      const float *d, size_t ld);
+struct row_source row_source_sequence(const struct model_input *input,
+                                      const struct net_items *items, const float *d,
+                                      size_t ld);
 
 struct row_grads;
 enum status row_grads_create(size_t n_tables, struct row_grads **out,

@@ -8,7 +8,7 @@ struct weights {
     size_t n;
     struct matrix *matrices; /* [n] all that follow; `in` is 0 where none is needed */
     struct matrix *blocks, *blocks_backward, *layers, *ops;
-    bool *narrow;            /* [n_layers] the layer's output is stored as bf16 */
+    bool *narrow; /* [n_layers] the layer's output is stored as bf16 */
 };
 
 bool weights_allow_bf16(const struct net *net, size_t block)
@@ -29,8 +29,10 @@ static struct matrix block_matrix(const struct net_block *b)
 
 static struct matrix block_backward_matrix(const struct net_block *b)
 {
-    return (struct matrix){
-        .in = b->learns.end - b->learns.first, .out = b->n, .w = b->w + b->learns.first * b->n, .ldw = b->n};
+    return (struct matrix){.in = b->learns.end - b->learns.first,
+                           .out = b->n,
+                           .w = b->w + b->learns.first * b->n,
+                           .ldw = b->n};
 }
 
 static struct matrix op_matrix(const struct net_matrix *m)
@@ -51,7 +53,8 @@ static void choose_products(const struct net *net, const struct bf16_kernels *bf
         if (net->blocks[i].src == NET_X) continue;
         r->blocks[i] = block_matrix(&net->blocks[i]);
         r->blocks_backward[i] = block_backward_matrix(&net->blocks[i]);
-        if (weights_allow_bf16(net, i)) r->blocks[i].bf16 = r->blocks_backward[i].bf16 = bf16;
+        if (weights_allow_bf16(net, i))
+            r->blocks[i].bf16 = r->blocks_backward[i].bf16 = bf16;
     }
     for (size_t i = 0; i < net->n_matrices; i++) {
         r->ops[i] = op_matrix(&net->matrices[i]);
@@ -74,8 +77,7 @@ static void choose_narrow_layers(const struct net *net, struct weights *r)
         for (size_t j = u->first; j + 1 < u->first + u->n_layers; j++) {
             const struct net_layer *l = &net->layers[j];
             r->narrow[j] = !l->linear && l->act == ACT_RELU && l->norm == NET_NONE &&
-                           l->dropout.below == 0 &&
-                           r->layers[j + 1].bf16 != NULL;
+                           l->dropout.below == 0 && r->layers[j + 1].bf16 != NULL;
         }
     }
 }
@@ -155,7 +157,8 @@ struct matrix weights_of_layer(const struct weights *r, const struct net *net, s
     return r ? r->layers[i] : layer_matrix(&net->layers[i]);
 }
 
-struct matrix weights_of_block_backward(const struct weights *r, const struct net *net, size_t i)
+struct matrix weights_of_block_backward(const struct weights *r, const struct net *net,
+                                        size_t i)
 {
     assert(i < net->n_blocks);
     return r ? r->blocks_backward[i] : block_backward_matrix(&net->blocks[i]);

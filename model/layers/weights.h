@@ -26,7 +26,8 @@ void weights_pack(const struct weights *r, const float *params, struct share *sh
 struct matrix weights_of_block(const struct weights *r, const struct net *net, size_t i);
 struct matrix weights_of_layer(const struct weights *r, const struct net *net, size_t i);
 /* The rows of a block's matrix that belong to net_block.learns. */
-struct matrix weights_of_block_backward(const struct weights *r, const struct net *net, size_t i);
+struct matrix weights_of_block_backward(const struct weights *r, const struct net *net,
+                                        size_t i);
 /* net->matrices[i]. */
 struct matrix weights_of_op(const struct weights *r, const struct net *net, size_t i);
 /* Tells whether the output of net->layers[i] and its gradient are stored as bf16 only. That

@@ -22,7 +22,8 @@ void bias_tower_forward(const struct model *m, const float *params, const struct
     const struct net *net = &m->net;
     size_t ld = net->buffers[net->bias.x].width;
     for (size_t i = 0, col = 0; i < m->n_bias_inputs; col += m->bias_inputs[i++].width)
-        gather_input(&m->bias_inputs[i], b, NULL, first, c->n, c->act[net->bias.x] + col, ld);
+        gather_input(&m->bias_inputs[i], b, NULL, first, c->n, c->act[net->bias.x] + col,
+                     ld);
     level_forward(net, &net->levels[net->n_levels], params, PRODUCT_TRAINING, c);
     for (size_t k = 0; k < m->n_tasks; k++) {
         struct head_column z = column_of(net, c->act, net->heads[k]),
@@ -64,5 +65,6 @@ void bias_tower_backward(const struct model *m, const float *params,
 void bias_tower_sums(const struct model *m, const struct level_chunk *round,
                      struct sums *s)
 {
-    level_sums(&m->net, &m->net.levels[m->net.n_levels], NULL /* only ops read them */, round, s);
+    level_sums(&m->net, &m->net.levels[m->net.n_levels], NULL /* only ops read them */,
+               round, s);
 }

@@ -41,8 +41,8 @@ static void add_constraints(const struct loss_block *k, const double *scale,
     for (size_t i = 1; i < cfg->steps.n; i++) {
         size_t task = cfg->steps.v[i], before = cfg->steps.v[i - 1];
         struct loss_rows rows = task_rows(k, task), above = task_rows(k, before);
-        loss_constraint(constraint, &rows, above.z, above.ldz, scale[task],
-                        factor[task], &loss[task], head_of(k, k->c->grad, task),
+        loss_constraint(constraint, &rows, above.z, above.ldz, scale[task], factor[task],
+                        &loss[task], head_of(k, k->c->grad, task),
                         head_of(k, k->c->grad, before));
     }
 }
@@ -60,11 +60,11 @@ void chunk_losses(const struct model *m, const struct batch *b, size_t first,
             loss[task] = 0;
             float *dz = head_of(&k, c->grad, task);
             if (t->formula != NULL)
-                loss_formula_forward_backward(t->formula, t->loss, &rows, scale[task], factor[task],
-                                              &loss[task], dz);
+                loss_formula_forward_backward(t->formula, t->loss, &rows, scale[task],
+                                              factor[task], &loss[task], dz);
             else
-                loss_forward_backward(t->loss, t->huber_delta, &rows, scale[task], factor[task],
-                                      &loss[task], dz);
+                loss_forward_backward(t->loss, t->huber_delta, &rows, scale[task],
+                                      factor[task], &loss[task], dz);
         }
         add_constraints(&k, scale, factor, loss);
     }

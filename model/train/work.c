@@ -18,7 +18,8 @@ enum { CACHED_WEIGHTS = 128 * 1024, LONG_CHUNK = 2 * NET_CHUNK };
 static size_t round_rows(const struct model *m, size_t max_rows, size_t threads)
 {
     size_t all = net_blocks(max_rows > 0 ? max_rows : 1) * NET_BLOCK;
-    return model_has_surgery(m) || all < threads * THREAD_ROWS ? all : threads * THREAD_ROWS;
+    return model_has_surgery(m) || all < threads * THREAD_ROWS ? all
+                                                               : threads * THREAD_ROWS;
 }
 
 /* With surgery, each thread has one chunk of that round. */

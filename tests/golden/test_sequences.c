@@ -269,8 +269,10 @@ static void check(size_t c, const char *key, const char *name,
                   const struct model_tensor *shape, const float *v)
 {
     const struct golden_line *line = golden_find(&golden, c, key, name);
-    if (line == NULL)
+    if (line == NULL) {
         fail_msg("%s: PyTorch has no %s %s", golden.lines[c].name, key, name);
+        return;
+    }
     assert_int_equal(line->n, shape->rows * shape->cols);
     for (size_t i = 0; i < line->n; i++) {
         double got = (double)v[place_of(shape, i)];

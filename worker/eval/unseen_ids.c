@@ -92,8 +92,8 @@ struct unseen_count unseen_of(const struct unseen *u, size_t feature)
 static const char *limit_of(const struct session *s, size_t feature)
 {
     const struct settings *settings = s->spec.settings;
-    const struct table_cfg cfg =
-        model_tables_cfg(settings, s->tables->name[model_tables_of(s->tables, s->schema, feature)]);
+    const struct table_cfg cfg = model_tables_cfg(
+        settings, s->tables->name[model_tables_of(s->tables, s->schema, feature)]);
     if (cfg.evict.max_rows) return "evict.max_rows";
     if (settings->train.table_memory) return "train.table_memory";
     if (cfg.admit.min_count > 1) return "admit.min_count";

@@ -30,7 +30,7 @@ struct request {
     } kind;
     uint64_t pass, last;
     struct erasure_record erasure; /* request_next() leaves it empty */
-    char name[NAME_MAX + 1]; /* of its file */
+    char name[NAME_MAX + 1];       /* of its file */
 };
 struct request_answer {
     const char *error, *hint; /* NULL if it was granted */

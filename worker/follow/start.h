@@ -83,7 +83,7 @@ struct start {
     enum start_state state;
     bool builds_model; /* from scratch, or by a hot start if there is a checkpoint */
     enum { USE_USER_CONFIG, USE_RECORDED_CONFIG, USE_CHECKPOINT_CONFIG } config;
-    bool postpones; /* the user's configuration */
+    bool postpones;        /* the user's configuration */
     bool precedes_erasure; /* it goes no further than the next one */
     size_t lanes;
     size_t first, end; /* the history's events that the stage goes through, ... */

@@ -69,21 +69,21 @@ static bool is_list(const struct settings *s, const struct feature_cfg *f)
 {
     bool found = f->split || f->multi;
     for (size_t i = 0; i < f->names.n; i++) {
-        const struct counter_cfg *c = counter_named(&s->data, f->column ? f->column : f->names.v[i]);
+        const struct counter_cfg *c =
+            counter_named(&s->data, f->column ? f->column : f->names.v[i]);
         found |= c && c->kind == COUNTER_LIST;
     }
     return found;
 }
 
 /* Returns the first key of the feature that has no effect, or NULL. */
-static const char *unused_feature_key(const struct settings *s, const struct feature_cfg *f,
-                                      const char **reason)
+static const char *unused_feature_key(const struct settings *s,
+                                      const struct feature_cfg *f, const char **reason)
 {
     if (f->kind != FEATURE_ID) return NULL;
     *reason = "without `split`, because the feature is a single id";
     if (!is_list(s, f) && f->max_len) return "max_len";
-    if (!is_list(s, f) && (f->pool == POOL_MEAN || f->pool == POOL_SQRTN))
-        return "pool";
+    if (!is_list(s, f) && (f->pool == POOL_MEAN || f->pool == POOL_SQRTN)) return "pool";
     *reason = "without max_len";
     if (f->keep != KEEP_FIRST && !f->max_len) return "keep";
     *reason = "on a cross, which takes its ids from the two crossed features";
@@ -158,6 +158,7 @@ enum status settings_unused_model_keys(const struct settings *s, char **out,
                                        struct error *err)
 {
     struct buffer keys = {0};
-    list_unused(s, option_find(&option_root, "model")->group, config_node(s, "model"), "", &keys);
+    list_unused(s, option_find(&option_root, "model")->group, config_node(s, "model"), "",
+                &keys);
     return buffer_take(&keys, out, err);
 }

@@ -212,9 +212,10 @@ static const struct option join_rows[] = {
              "kept."},
     {"as_of", OPTION_TEXT, .def_text = "the table has one row for each key",
      AT(join_cfg, as_of), .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
-     .help = "The time from which a row of the side table holds: a column of that table, or "
-             "an expression. A key may then have several rows, and is joined as of "
-             "data.time (docs/joins.md)."},
+     .help =
+         "The time from which a row of the side table holds: a column of that table, or "
+         "an expression. A key may then have several rows, and is joined as of "
+         "data.time (docs/joins.md)."},
     {"items", OPTION_GROUP, .group = &tally, AT(join_cfg, source.items),
      FLAG(join_cfg, source.items.given), .def_text = "rows are used unchanged",
      .unhashed = "not given",
@@ -260,37 +261,42 @@ static const struct option counter_rows[] = {
              "longer than this. 0: it never restarts."},
     {"gives", OPTION_ENUM, .def = "rows", .names = counter_outputs,
      AT(counter_cfg, gives),
-     .help = "Value of the counter. rows: the number of earlier rows in the group. "
-             "seconds: the time "
-             "since the group's previous row, or missing if there is none. session: a "
-             "name for the rows between two gaps, which is the time of the first of them in "
-             "milliseconds."},
+     .help =
+         "Value of the counter. rows: the number of earlier rows in the group. "
+         "seconds: the time "
+         "since the group's previous row, or missing if there is none. session: a "
+         "name for the rows between two gaps, which is the time of the first of them in "
+         "milliseconds."},
     {"where", OPTION_TEXT, .def_text = "every row", AT(counter_cfg, where), SINCE_0_4,
      .help = "Only the earlier rows for which this expression is true count. It may read "
              "labels and late events, such as `is_like`."},
     {"sum", OPTION_TEXT, .def_text = "rows are counted", AT(counter_cfg, sum), SINCE_0_4,
      .help = "Gives the sum of this expression over the earlier rows."},
-    {"mean", OPTION_TEXT, .def_text = "rows are counted", AT(counter_cfg, mean), SINCE_0_4,
+    {"mean", OPTION_TEXT, .def_text = "rows are counted", AT(counter_cfg, mean),
+     SINCE_0_4,
      .help = "Gives the smoothed mean of this expression over the earlier rows. The mean "
              "of a label that is 0 or 1 is a rate."},
-    {"smooth", OPTION_REAL, .def = "10", .max = 1e12, .unit = "rows", AT(counter_cfg, smooth),
-     SINCE_0_4,
+    {"smooth", OPTION_REAL, .def = "10", .max = 1e12, .unit = "rows",
+     AT(counter_cfg, smooth), SINCE_0_4,
      .help = "A `mean` is (sum + smooth * prior) / (rows + smooth), so that a group with "
              "few rows stays close to `prior`. 0: no smoothing."},
     {"prior", OPTION_REAL, .def = "auto", .word = "auto", .min = -1e30, .max = 1e30,
      AT(counter_cfg, prior), FLAG(counter_cfg, prior_from_log), SINCE_0_4,
      .help = "The `mean` of a group without rows. auto: the mean of the first 1,000 rows "
              "that count, of all groups, as far as they are known at the row's time."},
-    {"last", OPTION_COUNT, .def = "0", .max = 10000, .unit = "values", AT(counter_cfg, last),
-     SINCE_0_4,
-     .help = "Gives a list: the `value` of this many latest rows, the oldest first. 0: the "
-             "counter is a number."},
-    {"value", OPTION_TEXT, .def_text = "none; required with `last`", AT(counter_cfg, value),
-     SINCE_0_4, .help = "The column or expression whose ids `last` lists."},
+    {"last", OPTION_COUNT, .def = "0", .max = 10000, .unit = "values",
+     AT(counter_cfg, last), SINCE_0_4,
+     .help =
+         "Gives a list: the `value` of this many latest rows, the oldest first. 0: the "
+         "counter is a number."},
+    {"value", OPTION_TEXT, .def_text = "none; required with `last`",
+     AT(counter_cfg, value), SINCE_0_4,
+     .help = "The column or expression whose ids `last` lists."},
     {"window", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(counter_cfg, window), SINCE_0_4,
-     .help = "A count, sum or mean covers only this period before the row, such as 7 d. Its "
-             "start is rounded down to a multiple of 1/24 of it. 0: all earlier rows."},
+     .help =
+         "A count, sum or mean covers only this period before the row, such as 7 d. Its "
+         "start is rounded down to a multiple of 1/24 of it. 0: all earlier rows."},
     {"half_life", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(counter_cfg, half_life), SINCE_0_4,
      .help = "In a count, sum or mean, the weight of a row halves in this time, such as "
@@ -375,9 +381,10 @@ static const struct option data_rows[] = {
              "rates and lists of the latest values (docs/counters.md)."},
     {"eval_counters", OPTION_ENUM, .def = "separate", .names = eval_countings,
      AT(data_cfg, eval_counters), .flags = OPTION_RESUMABLE, SINCE_0_4,
-     .help = "separate: the counters of files that are evaluated or scored see only those "
-             "files. continued: they also see the earlier rows of the training and "
-             "validation files."},
+     .help =
+         "separate: the counters of files that are evaluated or scored see only those "
+         "files. continued: they also see the earlier rows of the training and "
+         "validation files."},
     {"user", OPTION_TEXT, .def_text = "data.group", AT(data_cfg, user),
      .shapes = SHAPES_METRICS, .flags = OPTION_RESUMABLE, SINCE_0_4,
      .help = "The column that identifies the user. The events of a request move only the "

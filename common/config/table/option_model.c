@@ -18,21 +18,21 @@ static const char *const losses[] = {
 const char *const option_activations[] = {"relu", "gelu", "silu", "tanh", NULL};
 static const char *const norms[] = {"none", "layer", NULL};
 static const char *const model_types[MODEL_BLOCKS + 2] = {/* ends with NULL */
-                                                        [MODEL_LR] = "lr",
-                                                        [MODEL_FM] = "fm",
-                                                        [MODEL_DNN] = "dnn",
-                                                        [MODEL_WIDE_DEEP] = "wide_deep",
-                                                        [MODEL_DEEPFM] = "deepfm",
-                                                        [MODEL_SHARE_BOTTOM] =
-                                                            "share_bottom",
-                                                        [MODEL_OMOE] = "omoe",
-                                                        [MODEL_MMOE] = "mmoe",
-                                                        [MODEL_CGC] = "cgc",
-                                                        [MODEL_PLE] = "ple",
-                                                        [MODEL_TWO_TOWER] = "two_tower",
-                                                        [MODEL_ESMM] = "esmm",
-                                                        [MODEL_AITM] = "aitm",
-                                                        [MODEL_BLOCKS] = "blocks"};
+                                                          [MODEL_LR] = "lr",
+                                                          [MODEL_FM] = "fm",
+                                                          [MODEL_DNN] = "dnn",
+                                                          [MODEL_WIDE_DEEP] = "wide_deep",
+                                                          [MODEL_DEEPFM] = "deepfm",
+                                                          [MODEL_SHARE_BOTTOM] =
+                                                              "share_bottom",
+                                                          [MODEL_OMOE] = "omoe",
+                                                          [MODEL_MMOE] = "mmoe",
+                                                          [MODEL_CGC] = "cgc",
+                                                          [MODEL_PLE] = "ple",
+                                                          [MODEL_TWO_TOWER] = "two_tower",
+                                                          [MODEL_ESMM] = "esmm",
+                                                          [MODEL_AITM] = "aitm",
+                                                          [MODEL_BLOCKS] = "blocks"};
 
 /* The keys for what lies between the layers of a stack; `where` says after which of them. */
 #define BETWEEN_LAYERS(where)                                                            \
@@ -58,11 +58,13 @@ static const char *const model_types[MODEL_BLOCKS + 2] = {/* ends with NULL */
     }
 
 /* The key `of` of a part of a preset. */
-#define OWN_INPUTS(text)                                                                  \
-    {                                                                                     \
-        "of", OPTION_STRINGS, AT(mlp_cfg, of), .def_text = "what the model type gives it", \
-            .flags = OPTION_NOT_EMPTY, .since = "0.4.0", .unhashed = "",                  \
-            .help = text ": features, patterns, and blocks as `mtps config blocks` lists them." \
+#define OWN_INPUTS(text)                                                                 \
+    {                                                                                    \
+        "of", OPTION_STRINGS, AT(mlp_cfg, of),                                           \
+            .def_text = "what the model type gives it", .flags = OPTION_NOT_EMPTY,       \
+            .since = "0.4.0", .unhashed = "",                                            \
+            .help = text                                                                 \
+            ": features, patterns, and blocks as `mtps config blocks` lists them."       \
     }
 
 static const struct option stack_rows[] = {
@@ -70,31 +72,35 @@ static const struct option stack_rows[] = {
      AT(mlp_cfg, layers), .help = "Hidden layer widths."},
     BETWEEN_LAYERS("hidden layer"),
 };
-const struct option_group option_stack = {ROWS(stack_rows), .size = sizeof(struct mlp_cfg)};
+const struct option_group option_stack = {ROWS(stack_rows),
+                                          .size = sizeof(struct mlp_cfg)};
 
 static const struct option block_rows[] = {
-    {"name", OPTION_STRING, AT(block_cfg, name), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
-     .since = "0.4.0",
-     .help = "Name of the block. Later blocks read it by this name, and its tensors begin with it."},
+    {"name", OPTION_STRING, AT(block_cfg, name),
+     .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY, .since = "0.4.0",
+     .help = "Name of the block. Later blocks read it by this name, and its tensors "
+             "begin with it."},
     {"of", OPTION_STRINGS, AT(block_cfg, of), .def_text = "the entry before it",
-     .flags = OPTION_NOT_EMPTY,
-     .since = "0.4.0",
-     .help = "Inputs: earlier blocks, features, ranges (a0..17) and patterns with * and ?. A "
-             "pattern gives features in order of name. `KIND: [INPUTS]` is short for `KIND: {}, "
-             "of: [INPUTS]`."},
+     .flags = OPTION_NOT_EMPTY, .since = "0.4.0",
+     .help =
+         "Inputs: earlier blocks, features, ranges (a0..17) and patterns with * and ?. A "
+         "pattern gives features in order of name. `KIND: [INPUTS]` is short for `KIND: "
+         "{}, "
+         "of: [INPUTS]`."},
     {"except", OPTION_STRINGS, AT(block_cfg, except), .def_text = "none",
      .since = "0.4.0",
      .help = "Features that the patterns in `of` leave out: names, ranges or patterns."},
-    {"for", OPTION_STRINGS, AT(block_cfg, tasks), FLAG(block_cfg, for_all_tasks), .word = "tasks",
-     .def_text = "one block, which all tasks share", .flags = OPTION_NOT_EMPTY,
-     .since = "0.4.0",
-     .help = "Makes a block NAME/TASK for each of these tasks, or for all `tasks`. Its inputs are "
+    {"for", OPTION_STRINGS, AT(block_cfg, tasks), FLAG(block_cfg, for_all_tasks),
+     .word = "tasks", .def_text = "one block, which all tasks share",
+     .flags = OPTION_NOT_EMPTY, .since = "0.4.0",
+     .help = "Makes a block NAME/TASK for each of these tasks, or for all `tasks`. Its "
+             "inputs are "
              "the task's own blocks, where there are such."},
     {"count", OPTION_COUNT, .min = 1, .max = 4096, .unit = "blocks", AT(block_cfg, count),
-     .def_text = "one block",
-     .since = "0.4.0",
-     .help = "Makes so many blocks NAME/0, NAME/1 and so on, each with its own weights. NAME "
-             "then stands for all of them."},
+     .def_text = "one block", .since = "0.4.0",
+     .help =
+         "Makes so many blocks NAME/0, NAME/1 and so on, each with its own weights. NAME "
+         "then stands for all of them."},
 };
 const struct option_group option_block = {ROWS(block_rows), ELEMENT(block_cfg),
                                           .open = offsetof(struct block_cfg, kind) + 1,
@@ -273,15 +279,20 @@ static const struct option model_rows[] = {
          "can "
          "serve several types; training logs them."},
     {"blocks", OPTION_LIST, .group = &option_block, AT(model_cfg, blocks),
-     N_AT(model_cfg, n_blocks), .def_text = "none; required by the type blocks", .since = "0.4.0",
-     .help = "The model as a graph of named blocks. Each entry has one more key, its kind, whose "
-             "value is a mapping of that kind's options (docs/block-kinds.md). With another type, "
+     N_AT(model_cfg, n_blocks), .def_text = "none; required by the type blocks",
+     .since = "0.4.0",
+     .help = "The model as a graph of named blocks. Each entry has one more key, its "
+             "kind, whose "
+             "value is a mapping of that kind's options (docs/block-kinds.md). With "
+             "another type, "
              "the `of` of its bottom, experts, gates and towers can read these blocks."},
-    {"output", OPTION_STRINGS, AT(model_cfg, output), .models = BLOCKS, .flags = OPTION_NOT_EMPTY,
-     .def_text = "a tower for each task, over the last entry of `blocks`", .since = "0.4.0",
-     .unhashed = "",
-     .help = "Blocks of width 1 whose sum is a task's logit. Each task reads its own, where "
-             "there are such."},
+    {"output", OPTION_STRINGS, AT(model_cfg, output), .models = BLOCKS,
+     .flags = OPTION_NOT_EMPTY,
+     .def_text = "a tower for each task, over the last entry of `blocks`",
+     .since = "0.4.0", .unhashed = "",
+     .help =
+         "Blocks of width 1 whose sum is a task's logit. Each task reads its own, where "
+         "there are such."},
     {"bottom", OPTION_GROUP, .group = &mlp, AT(model_cfg, bottom), .models = BOTTOM,
      .help =
          "The shared bottom network of share_bottom, esmm and aitm, or each task's own "
@@ -296,7 +307,8 @@ static const struct option model_rows[] = {
      .help = "The expert networks: their number, layers and levels."},
     {"gates", OPTION_GROUP, .group = &gates, AT(model_cfg, gates), .models = EXPERTS,
      .help = "The gating networks, which mix the experts' outputs."},
-    {"towers", OPTION_GROUP, .group = &mlp, AT(model_cfg, towers), .models = TOWERS | BLOCKS,
+    {"towers", OPTION_GROUP, .group = &mlp, AT(model_cfg, towers),
+     .models = TOWERS | BLOCKS,
      .help = "The task towers, which lead from the shared layers to each task's output. "
              "In aitm "
              "each tower needs at least one layer, and the towers of the funnel must end "
@@ -369,10 +381,12 @@ static const struct option task_rows[] = {
          "weight 1, so the odds estimate the mean time. completion: bce on the watched "
          "fraction of `duration`, capped at 1. log_mse: mse on log(1 + label)."},
     {"loss_expression", OPTION_TEXT, .def_text = "the formula of `loss`",
-     AT(task_cfg, loss_expression), .shapes = SHAPES_TRAINING, .since = "0.4.0", .unhashed = "",
-     .help = "The loss of one row in training, as an expression of `label`, `prediction` and "
-             "`logit`. mtps finds its derivative. `loss` still decides how a logit becomes a "
-             "prediction, which labels are valid and which metrics are reported."},
+     AT(task_cfg, loss_expression), .shapes = SHAPES_TRAINING, .since = "0.4.0",
+     .unhashed = "",
+     .help =
+         "The loss of one row in training, as an expression of `label`, `prediction` and "
+         "`logit`. mtps finds its derivative. `loss` still decides how a logit becomes a "
+         "prediction, which labels are valid and which metrics are reported."},
     {"duration", OPTION_TEXT, .def_text = "none; required by loss: completion",
      AT(task_cfg, duration),
      .help = "Length of the watched item, in the label's unit: a column or an "

@@ -40,7 +40,8 @@ const struct mlp_cfg *graph_hidden_layers(const struct block *b)
 bool graph_starts_at_zero(const struct block *b)
 {
     const struct mlp_options *o = b->options;
-    return b->kind == &block_mlp && o->init == MLP_ZERO && o->last == LAST_LINEAR && b->base_task == BLOCK_NONE;
+    return b->kind == &block_mlp && o->init == MLP_ZERO && o->last == LAST_LINEAR &&
+           b->base_task == BLOCK_NONE;
 }
 
 static enum status check_identity(const struct shaping *s)

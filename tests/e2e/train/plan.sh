@@ -58,7 +58,7 @@ check "shows the state" grep -q '^state *done' "$out"
 check "progress" grep -q 'step 32 of 32 (100%)' "$out"
 check "and metrics" grep -qE '^click +auc 0' "$out"
 expect_exit 0 "top --json" "$MTPS" top runs/dry --json
-same "has the state" done "$(json state <"$out")"
+same "has the state" "done" "$(json state <"$out")"
 same "and the checkpoint" 32 "$(json checkpoint_step <"$out")"
 expect_exit 0 "report --json" "$MTPS" report runs/dry --json
 same "names the page" runs/dry/report.html "$(json page <"$out")"

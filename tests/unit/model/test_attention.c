@@ -57,14 +57,14 @@ static void open_fixture(struct fixture *f, struct lists_cfg shape)
         LIST, TARGET, {f->shape.layers, shape.n_layers}, shape.activation};
     const struct model_task task = {.name = "click", .weight = 1};
     struct model_spec spec = {.cfg.type = MODEL_DNN,
-                                    .inputs = inputs,
-                                    .n_inputs = 2,
-                                    .tasks = &task,
-                                    .n_tasks = 1,
-                                    .table_dim = &shape.dim,
-                                    .n_tables = 1,
-                                    .attention = &attention,
-                                    .n_attention = 1};
+                              .inputs = inputs,
+                              .n_inputs = 2,
+                              .tasks = &task,
+                              .n_tasks = 1,
+                              .table_dim = &shape.dim,
+                              .n_tables = 1,
+                              .attention = &attention,
+                              .n_attention = 1};
     struct graph_feature features[2];
     spec_set_features(&spec, features);
     struct error err;
@@ -211,9 +211,9 @@ static void check_slope(const struct fixture *f, const float *x, float got)
 
 /* Some lists are empty, several share a piece, or one spans several. */
 static const struct lists_cfg shapes[] = {{16, 40, 2, {32, 16}, ACT_RELU, false},
-                                      {3, 200, 2, {9, 5}, ACT_TANH, true},
-                                      {20, 4, 1, {36}, ACT_RELU, true},
-                                      {8, 70, 0, {0}, ACT_RELU, false}};
+                                          {3, 200, 2, {9, 5}, ACT_TANH, true},
+                                          {20, 4, 1, {36}, ACT_RELU, true},
+                                          {8, 70, 0, {0}, ACT_RELU, false}};
 enum { SHAPES = sizeof shapes / sizeof *shapes };
 
 static void test_results_and_gradients_follow_the_formula(void **state)

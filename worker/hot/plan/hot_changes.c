@@ -283,10 +283,12 @@ static const char *other_tower(struct comparing *g, size_t k, size_t old)
         const struct block *b = g->graph->blocks[i];
         if (b->task != k || !hot_graph_is_tower(&g->blocks, b)) continue;
         char name[HOT_NAME];
-        const char *number = b->name + strlen(b->stem) + 1 + strlen(g->graph->tasks[k].name);
+        const char *number =
+            b->name + strlen(b->stem) + 1 + strlen(g->graph->tasks[k].name);
         snprintf(name, sizeof name, "%s/%s%s", b->stem, then->tasks[old].name, number);
         const struct block *was = hot_graph_find(&g->old_blocks, name);
-        const struct mlp_cfg *x = graph_hidden_layers(b), *y = was ? graph_hidden_layers(was) : NULL;
+        const struct mlp_cfg *x = graph_hidden_layers(b),
+                             *y = was ? graph_hidden_layers(was) : NULL;
         if (!x || !y || !x->layers.n) continue;
         if (x->activation != y->activation) return "tower.activation";
         if (x->norm != y->norm) return "tower.norm";
@@ -298,11 +300,14 @@ static const char *other_tower(struct comparing *g, size_t k, size_t old)
 static const char *other_output(struct comparing *g, size_t k, size_t old)
 {
     const struct graph *now = g->graph, *then = g->old_blocks.graph;
-    const struct task_cfg *a = &g->settings->tasks[k], *b = &g->c->old_settings->tasks[old];
+    const struct task_cfg *a = &g->settings->tasks[k],
+                          *b = &g->c->old_settings->tasks[old];
     if (a->loss != b->loss && !(predicts_label(a->loss) && predicts_label(b->loss)))
         return "loss";
-    if (graph_is_conditional(now, k) == graph_is_conditional(then, old)) return other_tower(g, k, old);
-    if (graph_first(now, &block_joint) && graph_first(then, &block_joint)) return "model.funnel";
+    if (graph_is_conditional(now, k) == graph_is_conditional(then, old))
+        return other_tower(g, k, old);
+    if (graph_first(now, &block_joint) && graph_first(then, &block_joint))
+        return "model.funnel";
     return g->settings->model.n_blocks ? "model.blocks" : "model.type";
 }
 
@@ -410,7 +415,10 @@ static enum status build_old_model(struct comparing *g)
     struct hot_changes *c = g->c;
     struct model_tables *tables;
     TRY(model_tables_make(c->old_settings, c->then, &tables, g->err));
-    const struct assembly a = {.settings = c->old_settings, .schema = c->then, .fit = g->old_fit, .tables = tables};
+    const struct assembly a = {.settings = c->old_settings,
+                               .schema = c->then,
+                               .fit = g->old_fit,
+                               .tables = tables};
     enum status st = assemble_model(&a, &c->old_model, g->err);
     model_tables_destroy(tables);
     return st;
@@ -422,7 +430,8 @@ static enum status read_old(struct comparing *g, struct ckpt *ckpt)
     TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0,
                        &c->old_settings, g->err));
     TRY(build_old_schema(g, ckpt));
-    TRY(fit_from_arrays(c->then, &(struct fit_source){find_state, ckpt}, &g->old_fit, g->err));
+    TRY(fit_from_arrays(c->then, &(struct fit_source){find_state, ckpt}, &g->old_fit,
+                        g->err));
     return build_old_model(g);
 }
 

@@ -48,7 +48,8 @@ struct hot_changes {
         informative; /* some feature gives the dense layers what they have learned from */
     bool other_gradients; /* their size has changed, so no optimiser state applies */
     struct settings *old_settings;
-    struct model *old_model; /* the checkpoint's, which tells what its tensors stand for */
+    struct model
+        *old_model;        /* the checkpoint's, which tells what its tensors stand for */
     struct text_set names; /* of the features of now, in order */
     struct arena arena;
 };

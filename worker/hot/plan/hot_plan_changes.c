@@ -23,8 +23,8 @@ void hot_restart_block(struct planning *pl, struct hot_target *t, const char *re
     bool *is_noted = &pl->now.blocks[t->block->index].is_noted;
     hot_restart(pl, t, reason);
     if (!*is_noted)
-        pl->p->notes[pl->p->n_notes++] =
-            (struct hot_note){hot_text(pl, "block/%s", t->block->name), "restarted", reason, true};
+        pl->p->notes[pl->p->n_notes++] = (struct hot_note){
+            hot_text(pl, "block/%s", t->block->name), "restarted", reason, true};
     *is_noted = true;
 }
 
@@ -128,7 +128,8 @@ bool hot_change_column(struct planning *pl, size_t task)
 
 /* ---- tensors of features ---- */
 
-static void change_feature(struct planning *pl, struct hot_target *t, struct text name, bool is_column)
+static void change_feature(struct planning *pl, struct hot_target *t, struct text name,
+                           bool is_column)
 {
     const struct hot_feature *f = hot_changes_feature(pl->changes, name);
     if (!f || t->action != HOT_LOADED) return;
@@ -147,7 +148,8 @@ static void change_features(struct planning *pl, struct hot_target *t)
 {
     const struct model_axis *rows = &t->tensor->of_rows, *cols = &t->tensor->of_cols;
     if (rows->feature) change_feature(pl, t, raw_text_of(rows->feature), false);
-    if (cols->feature && cols->field) change_feature(pl, t, raw_text_of(cols->feature), true);
+    if (cols->feature && cols->field)
+        change_feature(pl, t, raw_text_of(cols->feature), true);
     if (rows->field || cols->field) return;
     struct hot_part p[HOT_FEATURES];
     size_t n = hot_features(t->name, pl->now.features, p);
@@ -168,7 +170,8 @@ static bool is_of(const struct hot_target *t, const struct block_kind *kind)
 /* The task that a tensor belongs to or computes the logit of, or SIZE_MAX. */
 static size_t served_task(const struct planning *pl, const struct hot_target *t)
 {
-    if (t->task != SIZE_MAX || !t->block || (t->block->kind->flags & BLOCK_ALL_TASKS)) return t->task;
+    if (t->task != SIZE_MAX || !t->block || (t->block->kind->flags & BLOCK_ALL_TASKS))
+        return t->task;
     return pl->now.graph.blocks[t->block->index].output_of;
 }
 
@@ -176,7 +179,8 @@ static size_t served_task(const struct planning *pl, const struct hot_target *t)
 static bool is_output(const struct planning *pl, const struct hot_target *t)
 {
     if (!t->block) return true;
-    return pl->now.graph.blocks[t->block->index].output_of != BLOCK_NONE && hot_is_last_layer(&pl->now, t->name);
+    return pl->now.graph.blocks[t->block->index].output_of != BLOCK_NONE &&
+           hot_is_last_layer(&pl->now, t->name);
 }
 
 /* A restarted output layer has weights of 0, so the task starts at its base rate whatever
@@ -185,7 +189,8 @@ static void change_task(struct planning *pl, struct hot_target *t, size_t task)
 {
     const struct hot_task *k = &pl->changes->tasks[task];
     if (!k->note.reason) return;
-    bool output = is_output(pl, t), is_tower = t->block && hot_graph_is_tower(&pl->now.graph, t->block);
+    bool output = is_output(pl, t),
+         is_tower = t->block && hot_graph_is_tower(&pl->now.graph, t->block);
     /* A change of units touches the whole tower, and any other change only its output. */
     bool is_touched = output || (k->other_units && is_tower);
     if (!is_touched) return;
@@ -263,7 +268,8 @@ enum status hot_begin_changes(struct planning *pl)
     TRY(link_readers(pl));
     size_t n = pl->changes->now->n_features + pl->now.settings->n_tasks;
     pl->noted = arena_take(pl->p->arena, n, sizeof *pl->noted);
-    pl->p->notes = arena_take(pl->p->arena, n + pl->now.graph.graph->n_blocks + 1, sizeof *pl->p->notes);
+    pl->p->notes = arena_take(pl->p->arena, n + pl->now.graph.graph->n_blocks + 1,
+                              sizeof *pl->p->notes);
     return pl->noted && pl->p->notes ? ST_OK : hot_no_memory(pl);
 }
 
