@@ -19,6 +19,7 @@
 #include "common/base/os/installed.h"
 #include "common/base/text/nearest.h"
 #include "common/config/table/key_search.h"
+#include "common/base/text/number.h"
 #include "serve/infer/include/mtps.h"
 
 enum {
@@ -193,6 +194,10 @@ static enum status store(struct cli_parser *p, const struct cli_option *row,
         return store_whole(p, row, label, value);
     case CLI_POSITIVE:
         return store_positive(p, row, label, value);
+    case CLI_SECONDS:
+        if (number_seconds(value, field_at(p, row->at))) return ST_OK;
+        return cli_refuse(p, "%s: '%s' is not a duration, such as 30s or 10min", label,
+                          value);
     case CLI_CHOICE:
         return store_choice(p, row, label, value);
     case CLI_LIST:

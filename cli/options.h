@@ -48,6 +48,7 @@ enum cli_type {
     CLI_TEXT,
     CLI_WHOLE,
     CLI_POSITIVE,
+    CLI_SECONDS,
     CLI_CHOICE,
     CLI_LIST,
     CLI_NAMES,
@@ -93,6 +94,8 @@ struct cli_option {
 #define AS_WHOLE(field, min, max) \
     .type = CLI_WHOLE, .at = CLI_AT(field, uint64_t: 0), .least = (min), .most = (max)
 #define AS_POSITIVE(field, max) .type = CLI_POSITIVE, .at = CLI_AT(field, double: 0), .most = (max)
+/* A duration, such as 30s or 10min. */
+#define AS_SECONDS(field) .type = CLI_SECONDS, .at = CLI_AT(field, double: 0)
 /* One of the words "a|b|c" of the row's value. The field is an enum or an int. */
 #define AS_CHOICE(field) .type = CLI_CHOICE, .at = CLI_AT(field, int: 0, unsigned: 0)
 /* Each use appends its value to an array. */

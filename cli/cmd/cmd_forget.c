@@ -26,14 +26,6 @@ struct args {
 
 /* ---- the command line ---- */
 
-static enum status read_timeout(struct cli_parser *p, char *value)
-{
-    struct args *a = p->args;
-    if (number_seconds(value, &a->request.timeout_s)) return ST_OK;
-    return cli_refuse(p, "--timeout: '%s' is not a duration, such as 30s or 10min",
-                      value);
-}
-
 static enum status read_column(struct cli_parser *p, const char *option, const char *text)
 {
     struct args *a = p->args;
@@ -68,7 +60,7 @@ static const struct cli_option options[] = {
     {"queue", AS_FLAG(request.queues),
      .help = "followed jobs: only leave the request for the job, for example if the "
              "model does not fit on this host"},
-    {"timeout", 0, "TIME", AS_CUSTOM(read_timeout),
+    {"timeout", 0, "TIME", AS_SECONDS(request.timeout_s),
      .help = "followed jobs: how long to wait for a running job (default: 10min)"},
     {0}};
 

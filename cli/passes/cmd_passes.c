@@ -7,7 +7,6 @@
 #include "cli/passes/pass_list.h"
 #include "cli/passes/pass_request.h"
 #include "common/base/log.h"
-#include "common/base/text/number.h"
 #include "common/store/journal.h"
 
 struct args {
@@ -18,14 +17,6 @@ struct args {
     bool findings;
 };
 
-static enum status read_timeout(struct cli_parser *p, char *value)
-{
-    struct args *a = p->args;
-    if (number_seconds(value, &a->request.timeout_s)) return ST_OK;
-    return cli_refuse(p, "--timeout: '%s' is not a duration, such as 30s or 10min",
-                      value);
-}
-
 static const struct cli_option options[] = {
     {"findings", AS_FLAG(findings),
      .help = "list: leave out the passes that were learnt as usual"},
@@ -35,7 +26,7 @@ static const struct cli_option options[] = {
     {"queue", AS_FLAG(request.queues),
      .help = "only leave the request for the job, for example if the model does not fit "
              "on this host"},
-    {"timeout", 0, "TIME", AS_CUSTOM(read_timeout),
+    {"timeout", 0, "TIME", AS_SECONDS(request.timeout_s),
      .help = "how long to wait for a running job (default: 10min)"},
     {0}};
 
