@@ -88,7 +88,8 @@ enum block_flags {
     /* It needs `for: tasks`, and one node computes the blocks of all tasks. */
     BLOCK_ALL_TASKS = 4,
     BLOCK_OUTPUT_ONLY = 8, /* only a task's output can read it */
-    /* Its value moves with its first input, so the base rate goes to that input's bias. */
+    /* It has no bias of its own. If it is a task's logit, the last bias of its first
+     * input starts at the task's base rate instead. */
     BLOCK_PASSES_BASE = 16,
     /* Its inputs are features, and it reads a weight for each task instead of an id's embedding:
      * from the table wide/NAME, or from the feature's own table. */

@@ -5,7 +5,7 @@
  *
  * A column that the bundle fills is an *optional input*: a request may send a value for it, which
  * then wins. Optional inputs have the places after the inputs, and only *wide* rows hold them.
- * After those come the places of the columns that only events have. */
+ * The columns that only a request's events have come last, after the optional inputs. */
 #ifndef MTPS_SERVE_INFER_LOADED_INPUTS_H
 #define MTPS_SERVE_INFER_LOADED_INPUTS_H
 

@@ -137,9 +137,9 @@ const struct review *verdicts_review(const struct verdicts *g)
 }
 
 /* Records the review of the model after a pass if it has findings that the journal lacks, or if
- * it contradicts the journal. The first happens in a replay too, if the job was killed before the
- * record. The second happens after a rollback, when the model differs from the one that the
- * record was about. */
+ * it contradicts the journal. A replay finds a record missing if the job was killed before
+ * writing it. A review contradicts the journal after a rollback, because the model then differs
+ * from the one that the record was about. */
 static enum status record_review(struct follow_run *f, const struct follow_pass *p,
                                  struct error *err)
 {

@@ -49,8 +49,9 @@ static uint64_t name_writing(const char *path)
 }
 
 /* Whether a pass without times of its own belongs to the open period, by when its file was
- * written. Files that follow a pause, or each other by minutes, show the pace of the log. Others
- * may be a copy of many hours, so only their names can tell. */
+ * written. That time can be trusted if the file came after a pause, or minutes after the one
+ * before it. Files that are written at once may be a copy of many hours of the log, so only their
+ * names can tell. */
 static bool is_written_with(const struct periods *p, const struct pass_origin *from)
 {
     if (from->written >= p->end || from->written < p->end - 2 * HOUR) return false;
