@@ -533,6 +533,7 @@ struct checkpoint_cfg {
     size_t keep;
     size_t increments;       /* in a row between full checkpoints; 0: none */
     double increments_share; /* and their bytes, of those of the full one */
+    const char *mirror;      /* address of the run's copy (common/store/mirror), or NULL */
 };
 
 /* How gradients, parameters and rows travel. */

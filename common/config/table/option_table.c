@@ -167,6 +167,12 @@ static const struct option checkpoint_rows[] = {
      OPERATIONAL,
      .help = "A full checkpoint is written early if the incremental ones would exceed this "
              "fraction of the last full one's size. This limits how much is read on resume."},
+    {"mirror", OPTION_STRING, .def_text = "none", AT(checkpoint_cfg, mirror),
+     .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE | OPTION_NOT_EMPTY,
+     .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
+     .help = "Address, such as s3://bucket/runs/NAME, at which the job keeps a copy of its "
+             "checkpoints and its journal. The same command goes on from there on an empty disk "
+             "(docs/object-storage.md)."},
 };
 static const struct option_group checkpoint = {ROWS(checkpoint_rows)};
 
