@@ -21,6 +21,11 @@ static size_t scheme_length(const char *path)
     return 0;
 }
 
+bool address_is(const char *text)
+{
+    return text && scheme_length(text);
+}
+
 enum status address_refuse(const char *path, struct error *err)
 {
     if (!path || !scheme_length(path)) return ST_OK;
