@@ -9,7 +9,7 @@
 
 enum rng_purpose { RNG_ROW_INIT = 1, RNG_TENSOR_INIT, RNG_BLOCK_ORDER, RNG_WINDOW_ORDER,
                    RNG_VALID, RNG_SYNTH, RNG_TEST, RNG_COMPARE,
-                   RNG_IMPORTANCE, RNG_NEGATIVES,
+                   RNG_IMPORTANCE, RNG_NEGATIVES, RNG_POOL, RNG_OTHERS,
                    RNG_DROPOUT = 32 /* model/layers/dropout.h */,
                    RNG_HOT_NOISE = 33, RNG_ROUNDING = 34 /* of weights in ps/table/table.c */,
                    RNG_BALANCE = 40 /* model/train/balance.h */ };

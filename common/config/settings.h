@@ -184,6 +184,7 @@ struct counter_cfg {
     enum counter_gives gives;
     struct text_cfg where, sum, mean, value;
     size_t last;          /* length of a list */
+    size_t others;        /* of a list without times: the values that a training row gets */
     double smooth, prior; /* of a mean */
     bool prior_from_log;
     double window, half_life, delay;
@@ -198,6 +199,13 @@ static inline bool counter_is_plain(const struct counter_cfg *c)
 {
     return c->kind == COUNTER_COUNT && c->gives != COUNTER_SESSION && !c->where.text &&
            c->window == 0 && c->half_life == 0 && c->delay == 0;
+}
+
+/* Whether it is a list without times, which is made of the training rows after they have been
+ * prepared (data/prepared/retrieval/histories.h). */
+static inline bool counter_is_untimed(const struct counter_cfg *c)
+{
+    return c->others > 0;
 }
 
 enum eval_counters { EVAL_COUNTERS_SEPARATE, EVAL_COUNTERS_CONTINUED };

@@ -56,6 +56,24 @@ struct batch {
     const uint64_t *group; /* [B] hash of the group column; NULL without data.group */
     const uint64_t *row;   /* [B] number of the row among all rows of the prepared file */
     uint64_t step;         /* of training: the step that the rows are for */
+    const struct batch_pool *pool; /* of training with a retrieval task; else NULL */
+};
+
+/* The M negatives of a step, as rows of the catalogue. All lanes have the same ones.
+ *
+ * The pool shares its lane's tables: items.tables are those of the lane's batch, whose keys
+ * include the pool's, and the row[] of an id feature points into them. A negative adds nothing
+ * to the count of a key. Only the features of the item's side have values. Any other id
+ * feature has n and n_distinct 0, and must not be read. An item may be drawn several times. */
+struct batch_pool {
+    struct batch items; /* M rows, without labels */
+    /* Places in the catalogue. A negative is an accidental hit if its place is the row's. */
+    const uint32_t *item;     /* [M] */
+    const uint32_t *row_item; /* [B] of the lane's rows; UINT32_MAX: it is not in the catalogue */
+    /* The logarithm of how often an item is expected in the pool, log(M q). It is 0 if the pool
+     * is the whole catalogue. */
+    const float *log_q;     /* [M] */
+    const float *row_log_q; /* [B] */
 };
 
 #endif
