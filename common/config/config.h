@@ -175,6 +175,10 @@ enum status check_blocks(struct settings *s, struct error *err) MUST_USE;
 enum status check_unused(struct settings *s, struct error *err) MUST_USE;
 /* check_features.c, called by it. */
 enum status check_features(struct settings *s, struct error *err) MUST_USE;
+/* check_retrieve.c, called by it. The first puts the retrieval task last and sets s->retrieve. The
+ * second follows check_features(): it fills in the sides and adds the feature of the items' biases. */
+enum status check_retrieve_task(struct settings *s, struct error *err) MUST_USE;
+enum status check_retrieve(struct settings *s, struct error *err) MUST_USE;
 /* check_metrics.c, called by it. */
 enum status check_metrics(const struct settings *s, struct error *err) MUST_USE;
 /* check_ranking.c, called by it: also fills ranking.expr and ranking.value. */

@@ -310,6 +310,7 @@ struct feature_cfg {
     size_t max_levels; /* one_hot */
     bool has_missing;
     bool training_only; /* read by the bias tower alone, and absent when scoring */
+    bool is_item_bias;  /* added for retrieve.bias; no pattern and no model type reads it */
     struct list_cfg missing;
     struct origin at;
 };
@@ -360,9 +361,10 @@ enum loss_kind {
     LOSS_BCE,
     LOSS_MSE,
     LOSS_HUBER,
-    LOSS_WEIGHTED_LOGISTIC, /* the last three are watch times: common/math/target.h */
+    LOSS_WEIGHTED_LOGISTIC, /* these three are watch times: common/math/target.h */
     LOSS_COMPLETION,
-    LOSS_LOG_MSE
+    LOSS_LOG_MSE,
+    LOSS_SOFTMAX /* of the retrieval task: a label is 1 or absent, and a prediction is a score */
 };
 enum norm { NORM_NONE, NORM_LAYER };
 
@@ -374,6 +376,29 @@ struct mlp_cfg {
     enum norm norm; /* of what goes into the activation */
     double dropout; /* share of what comes out of it */
     struct list_cfg of; /* inputs in place of those that the model's type gives it */
+};
+
+/* The two sides of two_tower and of the retrieval task. */
+enum model_side { SIDE_USER, SIDE_ITEM, N_SIDES };
+
+enum catalogue_source { CATALOGUE_LOG, CATALOGUE_TABLE };
+
+/* Makes a task the retrieval task (docs/retrieval.md). */
+struct retrieve_cfg {
+    bool given;
+    struct text_cfg item;    /* name of the id feature that names an item */
+    const char *item_column; /* filled in: the column that this feature reads */
+    enum catalogue_source catalogue;
+    struct list_cfg columns;      /* further columns of the log that belong to the item */
+    struct mlp_cfg side[N_SIDES]; /* `of` is filled in */
+    size_t negatives;             /* drawn in each step; 0 with all_negatives */
+    bool all_negatives;
+    double sampling; /* exponent of an item's count */
+    double temperature;
+    bool normalize, bias;
+    const char *bias_feature; /* filled in: the added feature whose rows are the biases, or NULL */
+    struct text_cfg seen;     /* name of a list counter */
+    struct origin at;
 };
 
 struct task_cfg {
@@ -389,6 +414,7 @@ struct task_cfg {
     struct mlp_cfg gate;
     size_t own; /* experts of its own (cgc, ple), filled in */
     bool has_own; /* 0 is a value of its own */
+    struct retrieve_cfg retrieve;
     struct origin at;
 };
 
@@ -411,8 +437,6 @@ enum model_type {
 /* As it is written: "lr". */
 const char *model_type_name(enum model_type type);
 
-/* The two sides of two_tower. */
-enum model_side { SIDE_USER, SIDE_ITEM, N_SIDES };
 struct side_cfg {
     struct list_cfg features; /* names and patterns; ranges are expanded */
     struct mlp_cfg mlp;       /* its last layer is the vector */
@@ -683,6 +707,10 @@ struct settings {
     size_t n_tables;
     struct task_cfg *tasks;
     size_t n_tasks;
+    /* The ranking tasks come first, in their written order, and the model's type covers only
+     * them. The retrieval task, if there is one, is tasks[n_ranking_tasks]. */
+    size_t n_ranking_tasks;
+    const struct retrieve_cfg *retrieve; /* of the retrieval task, or NULL */
     struct score_cfg *scores; /* the tasks in their order, then conditional ones */
     size_t n_scores;
     struct model_cfg model;

@@ -28,6 +28,7 @@ double target_value(enum loss_kind kind, double z, double d)
         return z > 0 ? fmath_exp(z) - 1 : 0;
     case LOSS_MSE:
     case LOSS_HUBER:
+    case LOSS_SOFTMAX:
         break;
     }
     return z;

@@ -687,6 +687,7 @@ static enum status label_and_weight(const struct schema *s, size_t task,
         return bad(x, p->label.n == 1 ? p->label.inputs[0] : SIZE_MAX, err,
                    "the label is outside [0, 1]", t->name);
     if (target_is_time(t->loss)) TRY(check_time(s, task, fields, x, &y, err));
+    if (t->loss == LOSS_SOFTMAX) y = y > 0 ? 1 : NAN;
     if (isnan(y)) return ST_OK;
     if (p->weight.expr && !reads_absent(x, &p->weight)) TRY(expr_float(s, &p->weight, fields, t->name, x, &w, err));
     if (isnan(w)) return ST_OK;

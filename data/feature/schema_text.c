@@ -77,6 +77,7 @@ static void put_tasks(struct buffer *w, const struct schema *s)
         if (p->present.expr) put_text(w, "present", t->present.text);
         if (p->weight.expr) put_text(w, "row_weight", t->row_weight.text);
         if (target_is_time(t->loss)) buffer_printf(w, " time=1");
+        if (t->loss == LOSS_SOFTMAX) buffer_printf(w, " positives=1");
         if (p->duration.expr) put_text(w, "duration", t->duration.text);
         buffer_printf(w, "\n");
     }

@@ -19,6 +19,7 @@ struct model_tables {
     bool same;           /* they are the schema's tables, one by one */
     bool *deep, *wide;   /* [n_features] who reads the feature */
     bool *own;           /* [n_features] deep, but an id's rows are a weight for each task */
+    bool *side[N_SIDES]; /* [n_features] this side of the retrieval task reads the feature */
     struct graph *graph; /* the model's, without the numbers of levels */
     size_t *deep_table;  /* [n tables of the schema] place among these; SIZE_MAX: none */
     size_t *wide_table;

@@ -51,6 +51,7 @@ double loss_value(enum loss_kind kind, double delta, double z, double y, double 
         return weighted_logistic(z, y, dz);
     case LOSS_HUBER:
         return huber(delta, z, y, dz);
+    case LOSS_SOFTMAX: /* model/retrieval/softmax.h has its loss */
     case LOSS_MSE:
     case LOSS_LOG_MSE:
         break;

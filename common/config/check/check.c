@@ -237,6 +237,7 @@ static enum status check_lanes(struct settings *s, struct error *err)
 static bool metric_fits(const char *metric, const struct task_cfg *t)
 {
     if (!strncmp(metric, "ndcg@", strlen("ndcg@"))) return true;
+    if (t->loss == LOSS_SOFTMAX) return !strncmp(metric, "recall@", strlen("recall@"));
     bool regression = !strcmp(metric, "mae") || !strcmp(metric, "rmse") ||
                       !strcmp(metric, "xauc") || !strcmp(metric, "gxauc");
     return regression == (t->loss != LOSS_BCE);
@@ -346,9 +347,11 @@ static enum status check_train(struct settings *s, struct error *err)
 
 enum status check_settings(struct settings *s, struct error *err)
 {
+    TRY(check_retrieve_task(s, err));
     TRY(check_data(s, err));
-    check_values(s);
     TRY(check_features(s, err));
+    TRY(check_retrieve(s, err));
+    check_values(s);
     TRY(check_tables(s, err));
     TRY(check_tasks(s, err));
     TRY(check_blocks(s, err));

@@ -309,6 +309,7 @@ static enum status check_used(struct settings *s, struct error *err)
     }
     for (size_t t = 1; st == ST_OK && t < s->n_tables; t++) {
         if (name_match(&used, s->tables[t].name)) continue;
+        if (s->retrieve && s->retrieve->bias_feature && !strcmp(s->retrieve->bias_feature, s->tables[t].name)) continue;
         const char *near = nearest_table(s, s->tables[t].name);
         st = config_warn(s, err, s->tables[t].at, "tables.%s: no feature uses this table%s%s%s",
                          s->tables[t].name, near ? "; did you mean '" : "", near ? near : "",

@@ -13,21 +13,21 @@ static enum status missing_part(const struct settings *s, const char *key,
 static enum status check_towers(const struct settings *s, struct error *err)
 {
     bool all = true;
-    for (size_t k = 0; k < s->n_tasks; k++) all = all && s->tasks[k].tower.given;
+    for (size_t k = 0; k < s->n_ranking_tasks; k++) all = all && s->tasks[k].tower.given;
     if (all) return ST_OK;
     return missing_part(s, "model.towers.layers", "towers: {layers: [32]}", err);
 }
 
 static enum status check_own(const struct settings *s, struct error *err)
 {
-    for (size_t k = 0; k < s->n_tasks; k++)
+    for (size_t k = 0; k < s->n_ranking_tasks; k++)
         if (!s->tasks[k].has_own)
             return missing_part(s, "model.experts.own",
                                 "experts: {own: 2, shared: 2, layers: [64]}", err);
     if (!s->model.has_expert_shared)
         return missing_part(s, "model.experts.shared",
                             "experts: {own: 2, shared: 2, layers: [64]}", err);
-    for (size_t k = 0; k < s->n_tasks; k++) {
+    for (size_t k = 0; k < s->n_ranking_tasks; k++) {
         if (s->tasks[k].own + s->model.expert_shared > 0) continue;
         config_fail(err, s->tasks[k].at,
                     "tasks.%s: the task has no experts, because its 'own' "
@@ -76,7 +76,7 @@ static enum status check_balance(const struct settings *s, struct error *err)
     default:
         break;
     }
-    if (meet || s->n_tasks == 1) return ST_OK;
+    if (meet || s->n_ranking_tasks == 1) return ST_OK;
     bool is_default;
     config_fail(
         err, config_origin(s, "model.balance", &is_default),
@@ -106,7 +106,7 @@ static enum status empty_expert(const struct settings *s, struct error *err)
 static enum status check_widths(const struct settings *s, struct error *err)
 {
     size_t width = 0;
-    for (size_t k = 0; k < s->n_tasks; k++) {
+    for (size_t k = 0; k < s->n_ranking_tasks; k++) {
         const struct task_cfg *t = &s->tasks[k];
         if (t->tower.layers.n) continue;
         config_fail(err, t->at,
@@ -136,7 +136,7 @@ static enum status check_outputs(const struct settings *s, struct error *err)
     if (!s->model.n_blocks)
         return missing_part(s, "model.blocks",
                             "blocks: [{name: x, mlp: {layers: [64]}, of: \"*\"}]", err);
-    for (size_t k = 0; k < s->n_tasks; k++) {
+    for (size_t k = 0; k < s->n_ranking_tasks; k++) {
         const struct task_cfg *t = &s->tasks[k];
         if (t->output.n || t->tower.given || t->tower.of.n) continue;
         config_fail(err, t->at, "tasks.%s: the task has neither an output nor a tower",
@@ -151,6 +151,7 @@ static enum status check_outputs(const struct settings *s, struct error *err)
 static enum status check_keys(struct settings *s, struct error *err)
 {
     const struct model_cfg *m = &s->model;
+    if (!s->n_ranking_tasks) return ST_OK;
     unsigned type = FOR(m->type);
     unsigned one_pool = FOR(MODEL_OMOE) | FOR(MODEL_MMOE);
     unsigned own = FOR(MODEL_CGC) | FOR(MODEL_PLE);
@@ -215,6 +216,7 @@ enum status preset_check_features(const struct settings *s,
                                   const struct preset_features *features,
                                   struct error *err)
 {
+    if (!s->n_ranking_tasks) return ST_OK;
     if (s->model.type == MODEL_WIDE_DEEP) return preset_check_wide(s, features, err);
     if (s->model.type == MODEL_TWO_TOWER)
         return preset_check_side_features(s, features, err);
@@ -231,7 +233,8 @@ static enum status check_named_features(struct settings *s, struct error *err)
                                 arena_take(s->arena, n + 1, sizeof *f.is_cross),
                                 arena_take(s->arena, n + 1, sizeof *f.targets), n};
     if (!f.names || !f.is_cross || !f.targets) return config_no_memory(err);
-    for (size_t i = 0; i < n; i++) {
+    f.n -= n > 0 && named[n - 1].cfg->is_item_bias;
+    for (size_t i = 0; i < f.n; i++) {
         const struct feature_cfg *cfg = named[i].cfg;
         f.names[i] = named[i].name;
         f.is_cross[i] = cfg->cross.n > 0;

@@ -14,7 +14,7 @@
 #define DEEP (BOTTOM | EXPERTS | TWO_TOWER)
 
 static const char *const losses[] = {
-    "bce", "mse", "huber", "weighted_logistic", "completion", "log_mse", NULL};
+    "bce", "mse", "huber", "weighted_logistic", "completion", "log_mse", "softmax", NULL};
 const char *const option_activations[] = {"relu", "gelu", "silu", "tanh", NULL};
 static const char *const norms[] = {"none", "layer", NULL};
 static const char *const model_types[MODEL_BLOCKS + 2] = {/* ends with NULL */
@@ -362,7 +362,9 @@ static const struct option task_rows[] = {
      .shapes = SHAPES_DATA,
      .help = "The label: a column or an expression. Labels of a bce task are between 0 "
              "and 1. A "
-             "row with a missing label is skipped for this task only."},
+             "row with a missing label is skipped for this task only. A task with "
+             "`retrieve` learns from the rows whose label is above 0, and from all rows if "
+             "it has no `label`."},
     {"present", OPTION_TEXT, .def_text = "every row that has a label",
      AT(task_cfg, present), .shapes = SHAPES_DATA,
      .help = "Condition under which the label is valid. Other rows are skipped for this "
@@ -375,11 +377,12 @@ static const struct option task_rows[] = {
     {"loss", OPTION_ENUM, .def = "bce", .names = losses, AT(task_cfg, loss),
      .help =
          "Loss function. bce: binary cross-entropy; predicts a probability. mse, huber: "
-         "regression. The other three predict a watch time from labels of at least 0. "
+         "regression. The next three predict a watch time from labels of at least 0. "
          "weighted_logistic: each row is a positive with weight `label` and a negative "
          "with "
          "weight 1, so the odds estimate the mean time. completion: bce on the watched "
-         "fraction of `duration`, capped at 1. log_mse: mse on log(1 + label)."},
+         "fraction of `duration`, capped at 1. log_mse: mse on log(1 + label). "
+         "softmax: the loss of a task with `retrieve`, and its default."},
     {"loss_expression", OPTION_TEXT, .def_text = "the formula of `loss`",
      AT(task_cfg, loss_expression), .shapes = SHAPES_TRAINING, .since = "0.4.0",
      .unhashed = "",
@@ -413,6 +416,12 @@ static const struct option task_rows[] = {
      FLAG(task_cfg, has_own), .models = OWN_EXPERTS, .flags = OPTION_INHERITS,
      .def_text = "model.experts.own", .shapes = SHAPES_MODEL,
      .help = "Number of task-specific experts of this task."},
+    {"retrieve", OPTION_GROUP, .group = &option_retrieve, AT(task_cfg, retrieve),
+     FLAG(task_cfg, retrieve.given), .def_text = "none: a ranking task",
+     .shapes = SHAPES_MODEL, .since = "0.4.0", .unhashed = UNHASHED_ALWAYS,
+     .help = "Makes this the retrieval task, which learns from positive rows to find their "
+             "item in the whole catalogue (docs/retrieval.md). A model has at most one, and "
+             "its score comes after those of the other tasks."},
 };
 const struct option_group option_task = {ROWS(task_rows), ELEMENT(task_cfg),
                                          .max_elements = 256, .element = "TASK"};

@@ -24,6 +24,8 @@ extern const struct option_group option_model, option_task, option_block;
 /* layers, activation, norm and dropout of a struct mlp_cfg, for kinds of blocks to share. */
 extern const struct option_group option_stack;
 extern const char *const option_activations[];
+/* option_retrieve.c */
+extern const struct option_group option_retrieve;
 /* option_ranking.c */
 extern const struct option_group option_ranking;
 

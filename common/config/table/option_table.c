@@ -316,7 +316,7 @@ static const struct option root_rows[] = {
              "the other entries override it."},
     {"model", OPTION_GROUP, .group = &option_model, AT(settings, model), .flags = OPTION_REQUIRED,
      .shapes = SHAPES_MODEL,
-     .help = "The model's architecture."},
+     .help = "The model's architecture. A retrieval task alone needs none."},
     {"tasks", OPTION_NAMED, .group = &option_task, AT(settings, tasks), N_AT(settings, n_tasks),
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
      .shapes = SHAPES_DATA | SHAPES_MODEL,

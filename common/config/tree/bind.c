@@ -24,6 +24,7 @@ struct bind {
     bool has_reading;
     struct source_cfg reading; /* how `data` says files are read */
     bool data_header; /* `data` itself says header */
+    bool only_retrieves; /* every task has `retrieve`, so the model needs no type */
     struct error *err;
 };
 
@@ -410,8 +411,17 @@ static enum status absent(struct bind *b, const struct target *t, const struct o
         *value = node_map(b->arena, b->s->data.train.command.at);
         return *value ? ST_OK : config_no_memory(b->err);
     }
-    if (o->flags & OPTION_REQUIRED && t->group == &option_model && t->written &&
-        node_given(t->written, "blocks")) {
+    if (o->group == &option_model && b->only_retrieves) {
+        *skip = false;
+        return ST_OK;
+    }
+    if (t->group == &option_task && t->written && node_given(t->written, "retrieve")) {
+        const char *def = !strcmp(o->key, "label") ? "1" : !strcmp(o->key, "loss") ? "softmax" : NULL;
+        *skip = !def;
+        if (def) return default_node(b, &(struct option){.def = def}, value);
+    }
+    if (o->flags & OPTION_REQUIRED && t->group == &option_model &&
+        (b->only_retrieves || (t->written && node_given(t->written, "blocks")))) {
         *skip = false; /* the type follows from model.blocks */
         return default_node(b, &(struct option){.def = model_type_name(MODEL_BLOCKS)}, value);
     }
@@ -543,6 +553,14 @@ enum status bind_options(struct arena *a, const struct option_group *group,
     return bind_group(&b, &(struct target){group, written, out, false, *effective});
 }
 
+static bool only_retrieves(const struct node *tasks)
+{
+    if (!tasks || tasks->kind != NODE_MAP) return false;
+    for (size_t i = 0; i < tasks->n; i++)
+        if (tasks->items[i]->kind != NODE_MAP || !node_given(tasks->items[i], "retrieve")) return false;
+    return tasks->n > 0;
+}
+
 enum status bind_settings(struct settings *s, const struct node *written, struct error *err)
 {
     struct bind b = {.s = s, .arena = s->arena, .err = err};
@@ -553,6 +571,7 @@ enum status bind_settings(struct settings *s, const struct node *written, struct
     if (!tree->root) return config_no_memory(err);
     const struct node *data = node_get(written, "data");
     b.data_header = data && data->kind == NODE_MAP && node_get(data, "header");
+    b.only_retrieves = only_retrieves(node_get(written, "tasks"));
     struct target t = {&option_root, written, (char *)s, false, tree->root};
     return bind_group(&b, &t);
 }

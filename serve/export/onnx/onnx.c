@@ -270,6 +270,7 @@ static const char *link(struct onnx_graph *g, size_t task, const char *z)
         return onnx_node(g->o, "Sub", NULL, NULL, onnx_node(g->o, "Exp", NULL, NULL, z, NULL), onnx_number(g, 1), NULL);
     case LOSS_MSE:
     case LOSS_HUBER:
+    case LOSS_SOFTMAX:
         break;
     }
     return z;

@@ -1,0 +1,268 @@
+/* The retrieval task: its place among the tasks, its sides, and the feature of the items' biases.
+ * The graph checks the sides' inputs and widths (model/blocks/kinds/retrieve.c). */
+#include <string.h>
+
+#include "common/config/config.h"
+#include "common/config/name_match.h"
+
+/* ---- the task ---- */
+
+static enum status check_loss(const struct task_cfg *t, struct error *err)
+{
+    if (t->retrieve.given == (t->loss == LOSS_SOFTMAX)) return ST_OK;
+    if (t->retrieve.given) {
+        config_fail(err, t->at, "tasks.%s: the loss of a task with `retrieve` is softmax",
+                    t->name);
+        return error_hint(err, ST_USAGE, "remove `loss`");
+    }
+    config_fail(err, t->at, "tasks.%s: loss softmax needs `retrieve`", t->name);
+    return error_hint(err, ST_USAGE, "for example retrieve: {item: item_id}");
+}
+
+static enum status check_ranking_keys(const struct settings *s, const struct task_cfg *t,
+                                      struct error *err)
+{
+    static const char *const keys[] = {"loss_expression", "output", "tower", "gate",
+                                       "own"};
+    const struct node *written = node_get(config_node(s, "tasks"), t->name);
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        const struct node *value = node_get(written, keys[i]);
+        if (!value) continue;
+        config_fail(err, value->at, "tasks.%s: `%s` cannot be used with `retrieve`",
+                    t->name, keys[i]);
+        return error_hint(err, ST_USAGE,
+                          "remove it; retrieve.user_side and retrieve.item_side "
+                          "describe this task's layers");
+    }
+    return ST_OK;
+}
+
+enum status check_retrieve_task(struct settings *s, struct error *err)
+{
+    struct task_cfg found = {0};
+    size_t n = 0;
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        const struct task_cfg t = s->tasks[k];
+        TRY(check_loss(&t, err));
+        if (t.retrieve.given && found.name) {
+            config_fail(err, t.at,
+                        "tasks: both '%s' and '%s' have `retrieve`, but a model has "
+                        "one retrieval task",
+                        found.name, t.name);
+            return error_hint(err, ST_USAGE,
+                              "join them with a label such as `a or b`, and weigh "
+                              "their rows with row_weight");
+        }
+        *(t.retrieve.given ? &found : &s->tasks[n++]) = t;
+    }
+    s->n_ranking_tasks = n;
+    if (!found.name) return ST_OK;
+    struct retrieve_cfg *r = &found.retrieve;
+    r->at = r->item.at;
+    if (r->bias && !(r->bias_feature = arena_printf(s->arena, "%s_bias", r->item.text)))
+        return config_no_memory(err);
+    found.tower = found.gate = (struct mlp_cfg){0};
+    found.output = (struct list_cfg){0};
+    s->tasks[n] = found;
+    s->retrieve = &s->tasks[n].retrieve;
+    return check_ranking_keys(s, &found, err);
+}
+
+/* ---- features ---- */
+
+/* The entry of `features` that defines a name. One that has the name itself comes before one whose
+ * pattern fits it. */
+static const struct feature_cfg *entry_of(const struct settings *s, const char *name)
+{
+    const struct feature_cfg *by_pattern = NULL;
+    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features;
+         f++) {
+        if (settings_names_fit(&f->except, name)) continue;
+        for (size_t k = 0; k < f->names.n; k++)
+            if (!strcmp(f->names.v[k], name)) return f;
+        if (!by_pattern && f->is_group && settings_names_fit(&f->names, name))
+            by_pattern = f;
+    }
+    return by_pattern;
+}
+
+static enum status check_item(const struct settings *s, const char *task,
+                              struct retrieve_cfg *r, struct error *err)
+{
+    const struct feature_cfg *f = entry_of(s, r->item.text);
+    if (!f) {
+        config_fail(err, r->at, "tasks.%s.retrieve.item: there is no feature '%s'", task,
+                    r->item.text);
+        return error_hint(err, ST_USAGE, "add {name: %s} to `features`", r->item.text);
+    }
+    r->item_column = f->column ? f->column : r->item.text;
+    const struct counter_cfg *counter = counter_named(&s->data, r->item_column);
+    if (f->kind == FEATURE_ID && !f->expr.text && !f->cross.n && !f->bucketize &&
+        !f->split && !f->multi && !counter)
+        return ST_OK;
+    config_fail(err, r->at,
+                "tasks.%s.retrieve.item: feature '%s' must be a single id that is read "
+                "from a column",
+                task, r->item.text);
+    return error_hint(
+        err, ST_USAGE,
+        "name a feature of kind id without expr, cross, bucketize or split");
+}
+
+/* ---- the sides ---- */
+
+static bool belongs_to_user(const struct data_cfg *d, const char *column)
+{
+    const struct counter_cfg *c = counter_named(d, column);
+    if (!c) return !strcmp(column, d->user.text);
+    return c->kind == COUNTER_LIST && c->of.n == 1 && !strcmp(c->of.v[0], d->user.text);
+}
+
+static enum status find_user_features(const struct settings *s, struct name_list *out,
+                                      struct error *err)
+{
+    const char *user = s->data.user.text;
+    const struct feature_cfg *own = entry_of(s, user);
+    if (own && !own->column && !own->expr.text && !own->cross.n &&
+        own->kind == FEATURE_ID)
+        TRY(names_add(s->arena, out, user, err));
+    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features; f++)
+        for (size_t k = 0; k < f->names.n; k++) {
+            const char *name = f->names.v[k];
+            bool reads_column = f->kind == FEATURE_ID && !f->expr.text && !f->cross.n;
+            bool is_listed = out->n > 0 && !strcmp(out->v[0], name);
+            if (reads_column && !is_listed && f->pool != POOL_ATTENTION &&
+                entry_of(s, name) == f &&
+                belongs_to_user(&s->data, f->column ? f->column : name))
+                TRY(names_add(s->arena, out, name, err));
+        }
+    return ST_OK;
+}
+
+static enum status fill_sides(struct settings *s, const char *task,
+                              struct retrieve_cfg *r, struct error *err)
+{
+    struct list_cfg *user = &r->side[SIDE_USER].of, *item = &r->side[SIDE_ITEM].of;
+    if (!item->n) *item = (struct list_cfg){&r->item.text, 1, r->at};
+    if (user->n) return ST_OK;
+    struct name_list names = {0};
+    if (s->data.user.text) TRY(find_user_features(s, &names, err));
+    *user = (struct list_cfg){names.v, names.n, r->at};
+    if (user->n) return ST_OK;
+    config_fail(err, r->at, "tasks.%s.retrieve: no feature is known to describe the user",
+                task);
+    return error_hint(err, ST_USAGE,
+                      "list them in retrieve.user_side.of, or set data.user to the "
+                      "column of a feature");
+}
+
+/* ---- the items' biases ---- */
+
+static struct table_cfg *table_named(const struct settings *s, const char *name)
+{
+    for (size_t i = 1; i < s->n_tables; i++)
+        if (!strcmp(s->tables[i].name, name)) return &s->tables[i];
+    return NULL;
+}
+
+/* Rows come and go with those of the item's table, and have one float that starts at 0. */
+static enum status add_bias_table(struct settings *s, const char *name,
+                                  const char *item_table, struct error *err)
+{
+    struct table_cfg *table = table_named(s, name);
+    if (!table) {
+        const struct table_cfg *like = table_named(s, item_table);
+        struct table_cfg *tables = arena_take(s->arena, s->n_tables + 1, sizeof *tables);
+        if (!tables) return config_no_memory(err);
+        memcpy(tables, s->tables, s->n_tables * sizeof *tables);
+        table = &tables[s->n_tables++];
+        *table = like ? *like : tables[0];
+        table->name = name;
+        s->tables = tables;
+    }
+    table->dim = 1;
+    table->dtype = ROWS_F32;
+    table->init = (struct init_cfg){.kind = INIT_ZERO};
+    return ST_OK;
+}
+
+static enum status check_bias_name(const struct settings *s, const char *task,
+                                   const struct retrieve_cfg *r, struct error *err)
+{
+    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features;
+         f++) {
+        bool clashes = f->table && !strcmp(f->table, r->bias_feature);
+        for (size_t k = 0; k < f->names.n; k++)
+            clashes |= !strcmp(f->names.v[k], r->bias_feature);
+        if (!clashes) continue;
+        config_fail(err, f->at,
+                    "features: the name '%s' is needed for the biases of "
+                    "tasks.%s.retrieve",
+                    r->bias_feature, task);
+        return error_hint(err, ST_USAGE,
+                          "choose another name, or set retrieve.bias: false");
+    }
+    return ST_OK;
+}
+
+/* As a feature of its own, a bias is stored, published and hot-started like any embedding. */
+static enum status add_bias_feature(struct settings *s, const char *task,
+                                    struct retrieve_cfg *r, struct error *err)
+{
+    TRY(check_bias_name(s, task, r, err));
+    const struct feature_cfg *item = entry_of(s, r->item.text);
+    TRY(add_bias_table(s, r->bias_feature, item->table ? item->table : r->item.text,
+                       err));
+    struct feature_cfg *features =
+        arena_take(s->arena, s->n_features + 1, sizeof *features);
+    if (!features) return config_no_memory(err);
+    memcpy(features, s->features, s->n_features * sizeof *features);
+    features[s->n_features++] =
+        (struct feature_cfg){.names = {&r->bias_feature, 1, r->at},
+                             .kind = FEATURE_ID,
+                             .column = r->item_column,
+                             .key = item->key,
+                             .width = 1,
+                             .has_missing = item->has_missing,
+                             .missing = item->missing,
+                             .is_item_bias = true,
+                             .at = r->at};
+    s->features = features;
+    return ST_OK;
+}
+
+/* ---- other keys ---- */
+
+static enum status check_model(const struct settings *s, const char *task,
+                               struct error *err)
+{
+    bool is_default;
+    enum balance_kind balance = s->model.balance.kind;
+    if (s->model.members > 1) {
+        config_fail(
+            err, config_origin(s, "model.members", &is_default),
+            "model.members: task '%s' retrieves by vectors, and those of several members "
+            "have no mean",
+            task);
+        return error_hint(err, ST_USAGE,
+                          "set model.members: 1, and use wider vectors instead");
+    }
+    if (s->n_tasks == 1 || (balance != BALANCE_PCGRAD && balance != BALANCE_MGDA))
+        return ST_OK;
+    config_fail(
+        err, config_origin(s, "model.balance", &is_default),
+        "model.balance: %s compares the tasks' gradients row by row, but that of the "
+        "retrieval task '%s' also reaches items outside the row",
+        balance == BALANCE_MGDA ? "mgda" : "pcgrad", task);
+    return error_hint(err, ST_USAGE, "use fixed, uncertainty or dwa");
+}
+
+enum status check_retrieve(struct settings *s, struct error *err)
+{
+    if (!s->retrieve) return ST_OK;
+    struct task_cfg *t = &s->tasks[s->n_ranking_tasks];
+    TRY(check_model(s, t->name, err));
+    TRY(check_item(s, t->name, &t->retrieve, err));
+    TRY(fill_sides(s, t->name, &t->retrieve, err));
+    return t->retrieve.bias ? add_bias_feature(s, t->name, &t->retrieve, err) : ST_OK;
+}

@@ -1,0 +1,79 @@
+/* Rows of the option table for tasks.TASK.retrieve. */
+#include "common/config/table/option_rows.h"
+
+#define NEW .since = "0.4.0", .unhashed = UNHASHED_ALWAYS
+
+static const struct option user_rows[] = {
+    {"of", OPTION_STRINGS, AT(mlp_cfg, of), .flags = OPTION_NOT_EMPTY, NEW,
+     .def_text = "the features that read data.user or a list counter of it",
+     .help =
+         "Inputs of the user's vector: features, patterns and entries of model.blocks. "
+         "They must not depend on the row's item."},
+};
+static const struct option_group user_side = {ROWS(user_rows), .shared = &option_stack};
+
+static const struct option item_rows[] = {
+    {"of", OPTION_STRINGS, AT(mlp_cfg, of), .flags = OPTION_NOT_EMPTY, NEW,
+     .def_text = "the feature `item`",
+     .help =
+         "Inputs of the item's vector: features, patterns and entries of model.blocks. "
+         "They may read only the item's id and columns that belong to the item."},
+};
+static const struct option_group item_side = {ROWS(item_rows), .shared = &option_stack};
+
+static const struct option rows[] = {
+    {"item", OPTION_TEXT, AT(retrieve_cfg, item), .flags = OPTION_REQUIRED, NEW,
+     .shapes = SHAPES_DATA | SHAPES_MODEL,
+     .help = "The id feature that names a row's item. It reads one column."},
+    {"catalogue", OPTION_ENUM, .def = "log", AT(retrieve_cfg, catalogue), NEW,
+     .names = (const char *const[]){"log", "table", NULL},
+     .shapes = SHAPES_DATA | SHAPES_MODEL,
+     .help =
+         "Which items can be found. log: those of the training rows. table: those of "
+         "the side table whose key is the item's column, even if they have no row yet."},
+    {"columns", OPTION_STRINGS, AT(retrieve_cfg, columns), NEW,
+     .def_text = "only those that item_side reads", .shapes = SHAPES_DATA | SHAPES_MODEL,
+     .help =
+         "Further columns of the log that belong to the item, such as its author. The "
+         "catalogue keeps them, so that recommendations can be ranked, filtered and "
+         "limited by them."},
+    {"user_side", OPTION_GROUP, .group = &user_side, AT(retrieve_cfg, side[SIDE_USER]),
+     NEW,
+     .help = "The user's vector. Without `layers` it is the sum of the inputs. With "
+             "`layers` they are read side by side, and the last layer is linear."},
+    {"item_side", OPTION_GROUP, .group = &item_side, AT(retrieve_cfg, side[SIDE_ITEM]),
+     NEW,
+     .help =
+         "The item's vector, made in the same way. It must be as wide as the user's."},
+    {"negatives", OPTION_COUNT, .def = "512", .min = 1, .max = 1 << 20, .unit = "items",
+     AT(retrieve_cfg, negatives), FLAG(retrieve_cfg, all_negatives), .word = "all", NEW,
+     .shapes = SHAPES_TRAINING,
+     .help =
+         "Number of items that are drawn in each step, as negatives for all its rows. "
+         "all: the softmax is over the whole catalogue."},
+    {"sampling", OPTION_REAL, .def = "0.5", .min = 0, .max = 1,
+     AT(retrieve_cfg, sampling), NEW, .shapes = SHAPES_TRAINING,
+     .help =
+         "Negatives are drawn in proportion to this power of their number of positive "
+         "rows, so 0 draws all items alike. The loss is corrected for the sampling."},
+    {"temperature", OPTION_REAL, .def = "0.1", .min = 0, .max = 1e3,
+     .flags = OPTION_ABOVE_MIN, AT(retrieve_cfg, temperature), NEW,
+     .help =
+         "What the dot product of the two vectors is divided by. Without `normalize`, "
+         "1 is usual."},
+    {"normalize", OPTION_BOOL, .def = "true", AT(retrieve_cfg, normalize), NEW,
+     .help = "Scales both vectors to length 1, so that their dot product is a cosine."},
+    {"bias", OPTION_BOOL, .def = "true", AT(retrieve_cfg, bias), NEW,
+     .shapes = SHAPES_DATA | SHAPES_MODEL,
+     .help =
+         "Adds a learned number for each item to its score. For the feature ITEM, these "
+         "are the table ITEM_bias, which learns as ITEM's table does unless `tables` "
+         "has an entry for it."},
+    {"seen", OPTION_TEXT, AT(retrieve_cfg, seen), NEW,
+     .shapes = SHAPES_DATA | SHAPES_MODEL,
+     .def_text = "the items of the user's positive training rows",
+     .help =
+         "The list counter with the items that evaluation and recommendations leave out "
+         "for a user."},
+};
+const struct option_group option_retrieve = {ROWS(rows)};
