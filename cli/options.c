@@ -183,6 +183,7 @@ static enum status append(struct cli_parser *p, const struct cli_option *row,
 static enum status store(struct cli_parser *p, const struct cli_option *row,
                          const char *label, char *value)
 {
+    TRY(row->address ? address_check(value, p->err) : address_refuse(value, p->err));
     switch (row->type) {
     case CLI_FLAG:
         *(bool *)field_at(p, row->at) = true;
@@ -545,19 +546,6 @@ static enum status check_rules(struct parser *p)
     return ST_OK;
 }
 
-/* No argument of any command may be an address, whether it stands alone, as in -o X, or is joined
- * to its option, as in -oX and --out=X. */
-static enum status refuse_addresses(int argc, char **argv, struct error *err)
-{
-    for (int i = 1; i < argc; i++) {
-        const char *word = argv[i], *equals = strchr(word, '=');
-        if (word[0] == '-' && word[1])
-            word = word[1] == '-' && equals ? equals + 1 : word + 2;
-        TRY(address_refuse(word, err));
-    }
-    return ST_OK;
-}
-
 enum status cli_parse(const struct cli_syntax *syntax, int argc, char **argv, void *args,
                       struct common_args *common, struct error *err)
 {
@@ -565,7 +553,6 @@ enum status cli_parse(const struct cli_syntax *syntax, int argc, char **argv, vo
     make_table(&p);
     const struct argp argp = {p.table, on_argument, syntax->usage, .doc = syntax->about};
     if (wants_help(argc, argv)) print_help(argp, argc, argv);
-    TRY(refuse_addresses(argc, argv, err));
     if (syntax->common == WITH_CONFIG) TRY(make_room_for_sets(&p, argc, argv));
     p.words = mem_array((size_t)argc, sizeof *p.words);
     if (!p.words) return mem_error(err, "command line", 0);

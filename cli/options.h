@@ -69,6 +69,7 @@ struct cli_option {
     const char *choices; /* "a|b|c", if `value` does not list them */
     const int *codes;    /* what each choice stores, if not its position */
     bool value_optional;
+    bool address; /* the value may be an address; all other options refuse one */
     /* A list takes the words that follow its value too. CONFIG_WORD leaves further
      * configurations to the next row instead of refusing them. */
     bool several;

@@ -19,6 +19,7 @@ static const struct {
     [NOTICE_FILE_SKIPPED] = {"file_skipped", "follow"},
     [NOTICE_BAD_ROWS] = {"bad_rows", "follow"},
     [NOTICE_WRITE_FAILED] = {"write_failed", "follow"},
+    [NOTICE_STORE_UNAVAILABLE] = {"store_unavailable", "store"},
     [NOTICE_MIRROR_BEHIND] = {"mirror_behind", "mirror"},
 
     [NOTICE_SIDE_TABLE_REFUSED] = {"side_table_refused", "joins"},

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/os/address.h"
+
 int status_exit_code(enum status st)
 {
 #define STATUS_AS_CODE(name, code, text) code,
@@ -18,8 +20,9 @@ const char *status_text(enum status st)
     return st < ST_COUNT ? texts[st] : "unknown status";
 }
 
-static void one_line(char *s)
+static void tidy(char *s)
 {
+    address_redact(s);
     for (; *s; s++)
         if (*s == '\n' || *s == '\r') *s = ' ';
 }
@@ -31,7 +34,7 @@ enum status error_set(struct error *err, enum status st, const char *fmt, ...)
     va_start(args, fmt);
     vsnprintf(err->text, sizeof err->text, fmt, args);
     va_end(args);
-    one_line(err->text);
+    tidy(err->text);
     err->hint[0] = '\0';
     return st;
 }
@@ -47,7 +50,7 @@ enum status error_wrap(struct error *err, enum status st, const char *fmt, ...)
     va_end(args);
     if (n >= 0 && (size_t)n < sizeof err->text)
         snprintf(err->text + n, sizeof err->text - (size_t)n, ": %s", inner);
-    one_line(err->text);
+    tidy(err->text);
     return st;
 }
 
@@ -58,6 +61,6 @@ enum status error_hint(struct error *err, enum status st, const char *fmt, ...)
     va_start(args, fmt);
     vsnprintf(err->hint, sizeof err->hint, fmt, args);
     va_end(args);
-    one_line(err->hint);
+    tidy(err->hint);
     return st;
 }

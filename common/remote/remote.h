@@ -32,6 +32,7 @@ struct remote_info {
     int64_t modified; /* Unix seconds, by the store's clock */
     uint64_t tag;     /* a hash of the store's checksum; 0 if it gives none */
 };
+bool remote_info_equal(const struct remote_info *a, const struct remote_info *b);
 
 /* ---- reading ---- */
 
@@ -48,15 +49,18 @@ struct remote_listing {
     size_t n, capacity;
     struct arena arena;
 };
-enum remote_depth {
-    REMOTE_CHILDREN,   /* the objects and folders in the folder */
-    REMOTE_DESCENDANTS /* the objects at any depth, with names such as "a/b/c"; no folders */
+enum {
+    REMOTE_CHILDREN = 0, /* the objects and folders in the folder */
+    REMOTE_DESCENDANTS =
+        1, /* the objects at any depth, named as in "a/b/c"; no folders */
+    /* May be added to either. The tag of an object that was uploaded in parts costs a request. */
+    REMOTE_WITHOUT_TAGS = 2
 };
 /* Costs one request for each REMOTE_PAGE entries. A folder that does not exist is empty. *out
  * must be closed, also after a failure. */
 enum { REMOTE_PAGE = 1000 };
-enum status remote_list(const char *folder, enum remote_depth depth,
-                        struct remote_listing *out, struct error *err) MUST_USE;
+enum status remote_list(const char *folder, unsigned how, struct remote_listing *out,
+                        struct error *err) MUST_USE;
 void remote_listing_close(struct remote_listing *l);
 
 /* Reads exactly n bytes from the offset on. ST_NOINPUT if the object no longer has the size and
@@ -98,7 +102,8 @@ struct remote_patience remote_set_patience(struct remote_patience patience);
  * NOTICE_STORE_UNAVAILABLE lasts. */
 struct remote_counts {
     uint64_t requests; /* attempts, including the repeated ones */
-    uint64_t retries;  /* attempts that failed, were throttled or stalled, and were repeated */
+    uint64_t
+        retries; /* attempts that failed, were throttled or stalled, and were repeated */
     uint64_t failures; /* calls that ran out of patience, or were refused */
     uint64_t bytes_read, bytes_written;
 };

@@ -30,7 +30,7 @@ mtps_library(raw
     join/row_time.c join/side_index.c join/stretches.c
     parquet/arrow_batch.c parquet/arrow_rows.c parquet/arrow_text.c parquet/parquet_decoder.c
     parquet/parquet_file.c parquet/raw_parquet.c
-  PUBLIC mtps::base mtps::config mtps::feature
+  PUBLIC mtps::base mtps::config mtps::feature mtps::remote
   PRIVATE PkgConfig::ARCHIVE PkgConfig::ZLIB mtps_iconv mtps_xxhash)
 # Their loops become vector code.
 set_source_files_properties(format/plain_row.c io/source_lines.c PROPERTIES COMPILE_OPTIONS -O3)

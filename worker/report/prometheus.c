@@ -14,6 +14,7 @@
 #include "common/base/mem.h"
 #include "common/base/log.h"
 #include "common/base/notice.h"
+#include "common/remote/remote.h"
 #include "common/base/os/atomic_file.h"
 #include "common/base/text/raw_text.h"
 
@@ -174,6 +175,15 @@ static void put_family(const struct prometheus *p, enum prometheus_family family
     }
 }
 
+static void put_store_counts(const struct prometheus *p, struct buffer *b)
+{
+    struct buffer labels = {0};
+    put_label(&labels, "run", p->settings->name);
+    put_label(&labels, ",run_dir", p->run_dir);
+    if (!labels.failed) remote_write_metrics(b, labels.text);
+    buffer_close(&labels);
+}
+
 static enum status write_file(const struct prometheus *p, const char *name,
                               const char *text, struct error *err)
 {
@@ -188,6 +198,7 @@ static enum status write_files(const struct prometheus *p, struct error *err)
     struct buffer text = {0};
     for (enum prometheus_family family = 0; family < N_PROM_FAMILIES; family++)
         put_family(p, family, &text);
+    put_store_counts(p, &text);
     char *values = json_dumps(p->values, JSON_COMPACT);
     enum status st = write_file(p, "metrics.prom", text.failed ? NULL : text.text, err);
     if (st == ST_OK) st = write_file(p, "metrics.json", values, err);

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 #include "common/base/status.h"
+#include "common/base/text/text.h"
 
 /* Whether the text, which may be NULL, is an address and not a path. */
 bool address_is(const char *text);
@@ -17,5 +18,28 @@ enum status address_check(const char *text, struct error *err) MUST_USE;
 
 /* ST_USAGE with a hint if the path, which may be NULL, is an address. */
 enum status address_refuse(const char *path, struct error *err) MUST_USE;
+
+enum address_store {
+    ADDRESS_S3,
+    ADDRESS_GCS,
+    ADDRESS_OSS,
+    ADDRESS_AZURE,
+    ADDRESS_HDFS,
+    ADDRESS_RCLONE /* rclone://REMOTE/path, with a remote of the user's rclone.conf */
+};
+/* The parts point into the address. */
+struct address_parts {
+    enum address_store store;
+    struct text root;    /* the bucket, the name node (which may be empty), or the remote */
+    struct text account; /* of abfs://CONTAINER@ACCOUNT.dfs.core.windows.net; else empty */
+    const char *key;     /* the rest: "", or from a slash on */
+};
+/* Fails like address_check(). The text must be an address. */
+enum status address_parse(const char *address, struct address_parts *out,
+                          struct error *err) MUST_USE;
+
+/* Replaces the passwords and the queries of all addresses in a text by stars. The text does not
+ * grow. Every error message passes through it. */
+void address_redact(char *text);
 
 #endif

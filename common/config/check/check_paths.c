@@ -1,10 +1,16 @@
-/* The keys that name files or folders must not hold addresses. */
+/* Which of the keys that name files or folders may hold addresses. */
 #include "common/base/os/address.h"
 #include "common/config/settings.h"
 
 static enum status check_path(const char *key, const char *path, struct error *err)
 {
     enum status st = address_refuse(path, err);
+    return st == ST_OK ? st : error_wrap(err, st, "%s", key);
+}
+
+static enum status check_path_or_address(const char *key, const char *text, struct error *err)
+{
+    enum status st = address_check(text, err);
     return st == ST_OK ? st : error_wrap(err, st, "%s", key);
 }
 

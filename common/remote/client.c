@@ -1,0 +1,259 @@
+#include "common/remote/client.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "common/base/background.h"
+#include "common/base/clock.h"
+#include "common/base/os/child.h"
+
+#define INSTALL_HINT                                                                     \
+    "install rclone 1.68 or newer from rclone.org or conda-forge, and put it on the "    \
+    "PATH "                                                                              \
+    "or name it in MTPS_RCLONE"
+
+enum {
+    START_SECONDS = 120,
+    LONGEST_TEMP_FOLDER = 64 /* the path of a socket has at most 107 bytes */
+};
+
+static struct {
+    pthread_mutex_t
+        lock; /* guards all fields; the keeper writes its results while it runs */
+    struct background keeper;
+    char folder[LONGEST_TEMP_FOLDER + 16];
+    struct sockaddr_un socket;
+    int socket_handle; /* keeps the socket within reach once it has no name, or -1 */
+    bool has_worked;
+
+    /* The keeper's results. */
+    atomic_bool has_ended;
+    _Atomic pid_t pid;
+    _Atomic uint64_t own_retries;
+    int start_error;     /* an errno value */
+    char last_line[256]; /* of rclone's log */
+} rclone = {.lock = PTHREAD_MUTEX_INITIALIZER, .socket_handle = -1};
+
+static const char *program(void)
+{
+    const char *named = getenv("MTPS_RCLONE");
+    return named && *named ? named : "rclone";
+}
+
+const char *rclone_temp_folder(void)
+{
+    const char *const folders[] = {getenv("TMPDIR"), "/tmp", "/dev/shm"};
+    for (size_t i = 0; i < sizeof folders / sizeof *folders; i++)
+        if (folders[i] && folders[i][0] == '/' &&
+            strlen(folders[i]) <= LONGEST_TEMP_FOLDER &&
+            access(folders[i], W_OK | X_OK) == 0)
+            return folders[i];
+    return "/tmp";
+}
+
+/* ---- the keeper ----
+ * A child's death signal comes when the thread that started it ends, so rclone has a thread that
+ * lives as long as it does. */
+
+static enum status spawn(int log, pid_t *pid)
+{
+    char listen[sizeof rclone.socket.sun_path + 32];
+    snprintf(listen, sizeof listen, "--rc-addr=unix://%s", rclone.socket.sun_path);
+    const char *const argv[] = {
+        program(), "rcd", listen, "--rc-no-auth", "--rc-serve", "--ask-password=false",
+        /* It would hold every answer in memory for a minute. */
+        "--rc-job-expire-duration=1s", "--rc-job-expire-interval=1s",
+        /* The requests are repeated here, where they are counted and can be given up. */
+        "--low-level-retries=1", "--contimeout=10s",
+        /* Otherwise a listing costs one more request for each object. */
+        "--use-server-modtime",
+        /* The callers read ahead by themselves. */
+        "--buffer-size=0",
+        /* It refuses to start with two ways of setting the log level. */
+        getenv("RCLONE_VERBOSE") || getenv("RCLONE_QUIET") ? "--log-file="
+                                                           : "--log-level=DEBUG",
+        getenv("RCLONE_TIMEOUT") ? NULL : "--timeout=30s", NULL};
+    sigset_t none;
+    sigemptyset(&none);
+    const struct child_spec spec = {.argv = argv,
+                                    .in = {.path = "/dev/null"},
+                                    .out = {.path = "/dev/null"},
+                                    .errors = {.fd = log},
+                                    .close_other_fds = true,
+                                    .own_group = true,
+                                    .death_signal = SIGKILL,
+                                    .mask = &none};
+    return child_start(&spec, pid, NULL);
+}
+
+static void take_line(const char *line)
+{
+    /* For S3 rclone makes a second attempt whatever it is told, and only its log says so. */
+    if (strstr(line, "pacer: low level retry 1/2")) rclone.own_retries++;
+    if (*line && !strstr(line, "DEBUG"))
+        snprintf(rclone.last_line, sizeof rclone.last_line, "%s", line);
+}
+
+/* The log is not passed on, since its debugging lines may show secrets. */
+static void read_log(int log)
+{
+    char block[4096], line[sizeof rclone.last_line];
+    size_t n = 0;
+    for (ssize_t got; (got = read(log, block, sizeof block)) > 0;)
+        for (ssize_t i = 0; i < got; i++) {
+            if (block[i] == '\n') {
+                line[n] = '\0';
+                take_line(line);
+                n = 0;
+            } else if (n + 1 < sizeof line) {
+                line[n++] = block[i];
+            }
+        }
+}
+
+uint64_t rclone_own_retries(void)
+{
+    return rclone.own_retries;
+}
+
+static void *keeper_main(void *unused)
+{
+    int log[2];
+    pid_t pid = 0;
+    if (pipe2(log, O_CLOEXEC)) {
+        rclone.start_error = errno;
+    } else {
+        rclone.start_error = spawn(log[1], &pid) == ST_OK ? 0 : errno;
+        rclone.pid = pid;
+        close(log[1]);
+        read_log(log[0]);
+        close(log[0]);
+    }
+    rclone.pid = 0;
+    if (pid) child_wait(pid);
+    rclone.has_ended = true;
+    return unused;
+}
+
+/* ---- starting ---- */
+
+static int dial(const struct sockaddr_un *to)
+{
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0 || connect(fd, (const struct sockaddr *)to, sizeof *to) == 0) return fd;
+    const int why = errno;
+    close(fd);
+    errno = why;
+    return -1;
+}
+
+static bool answers(const struct sockaddr_un *at)
+{
+    int fd = dial(at);
+    if (fd >= 0) close(fd);
+    return fd >= 0;
+}
+
+static void remove_names(void)
+{
+    if (rclone.socket_handle < 0) unlink(rclone.socket.sun_path);
+    rmdir(rclone.folder);
+}
+
+/* Without a name the socket leaves nothing behind when this process is killed. Some sandboxes
+ * cannot connect through /proc, and there it stays in its private folder. */
+static void unname_socket(void)
+{
+    struct sockaddr_un unnamed = {.sun_family = AF_UNIX};
+    int handle = open(rclone.socket.sun_path, O_PATH | O_CLOEXEC);
+    if (handle < 0) return;
+    snprintf(unnamed.sun_path, sizeof unnamed.sun_path, "/proc/self/fd/%d", handle);
+    if (!answers(&unnamed)) {
+        close(handle);
+        return;
+    }
+    remove_names();
+    rclone.socket = unnamed;
+    rclone.socket_handle = handle;
+}
+
+static void forget_ended(void)
+{
+    background_join(&rclone.keeper);
+    remove_names();
+    if (rclone.socket_handle >= 0) close(rclone.socket_handle);
+    rclone.socket_handle = -1;
+}
+
+static enum status explain_end(struct error *err)
+{
+    const int why = rclone.start_error;
+    const bool may_pass =
+        rclone.has_worked || why == EAGAIN || why == ENOMEM || why == EMFILE;
+    const enum status st = may_pass ? ST_IO : ST_USAGE;
+    if (why)
+        error_set(err, st,
+                  "an address needs the program rclone, but '%s' cannot be started: %s",
+                  program(), strerror(why));
+    else
+        error_set(err, st,
+                  "an address needs the program rclone, but '%s' ended at its start: %s",
+                  program(), *rclone.last_line ? rclone.last_line : "it gave no reason");
+    return error_hint(err, st, INSTALL_HINT);
+}
+
+static bool await_socket(void)
+{
+    const double deadline = clock_seconds() + START_SECONDS;
+    while (!rclone.has_ended) {
+        if (answers(&rclone.socket)) return true;
+        const pid_t pid = rclone.pid;
+        if (pid && clock_seconds() > deadline) kill(-pid, SIGKILL);
+        nanosleep(&(struct timespec){.tv_nsec = 4000000}, NULL);
+    }
+    return false;
+}
+
+static enum status start(struct error *err)
+{
+    snprintf(rclone.folder, sizeof rclone.folder, "%s/mtps-XXXXXX", rclone_temp_folder());
+    if (!mkdtemp(rclone.folder)) {
+        error_set(err, ST_USAGE,
+                  "rclone needs a temporary folder, but none can be made in %s: %s",
+                  rclone_temp_folder(), strerror(errno));
+        return error_hint(err, ST_USAGE, "set TMPDIR to a folder with a short path");
+    }
+    rclone.socket.sun_family = AF_UNIX;
+    snprintf(rclone.socket.sun_path, sizeof rclone.socket.sun_path, "%s/rclone",
+             rclone.folder);
+    rclone.has_ended = false;
+    rclone.last_line[0] = '\0';
+    enum status st = background_start(&rclone.keeper, "rclone", "the thread of rclone",
+                                      keeper_main, NULL, err);
+    if (st != ST_OK || !await_socket()) {
+        forget_ended();
+        return st != ST_OK ? st : explain_end(err);
+    }
+    rclone.has_worked = true;
+    unname_socket();
+    return ST_OK;
+}
+
+enum status rclone_connect(int *fd, struct error *err)
+{
+    pthread_mutex_lock(&rclone.lock);
+    if (rclone.keeper.running && rclone.has_ended) forget_ended();
+    enum status st = rclone.keeper.running ? ST_OK : start(err);
+    if (st == ST_OK && (*fd = dial(&rclone.socket)) < 0)
+        st = error_set(err, ST_IO, "rclone does not answer: %s", strerror(errno));
+    pthread_mutex_unlock(&rclone.lock);
+    return st;
+}

@@ -1,0 +1,16 @@
+/* Reads rclone's answers, which are JSON. The text in the buffer is changed. */
+#ifndef MTPS_REMOTE_ENTRIES_H
+#define MTPS_REMOTE_ENTRIES_H
+
+#include "common/base/containers/buffer.h"
+#include "common/remote/remote.h"
+
+/* Appends the entries of a listing, or the one of a stat if there is one, and sorts them.
+ * `folder` is the path that is cut off their names. */
+enum status remote_parse_entries(struct buffer *json, const char *folder,
+                                 struct remote_listing *out, struct error *err) MUST_USE;
+
+/* The message of a failure. It points into the buffer, or to a constant. */
+const char *remote_parse_error(struct buffer *json);
+
+#endif

@@ -1,0 +1,36 @@
+/* One HTTP request to rclone and its reply, on a connection of their own. */
+#ifndef MTPS_REMOTE_EXCHANGE_H
+#define MTPS_REMOTE_EXCHANGE_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+#include "common/base/containers/buffer.h"
+
+struct rclone_request {
+    struct buffer text; /* the whole request; rclone_request_*() write it */
+    void *into;         /* where the bytes of an object go, or NULL */
+    size_t n;           /* how many are expected there */
+    bool
+        may_take_long; /* rclone says nothing until it has finished a copy or a listing */
+};
+/* Calls a function of rclone's remote control, such as "operations/stat", with a JSON object. */
+void rclone_request_call(struct rclone_request *r, const char *function,
+                         const struct buffer *json);
+/* Asks for n > 0 bytes of an object. */
+void rclone_request_range(struct rclone_request *r, const char *fs, const char *path,
+                          uint64_t offset, void *into, size_t n);
+
+struct rclone_reply {
+    int code; /* of HTTP */
+    struct buffer body;
+    /* Of a range, whose code is 206, or 416 if the object is too short for it. */
+    uint64_t object_bytes;
+    int64_t modified;
+};
+/* ST_OK for a complete reply with any code. ST_IO if it breaks off or stalls, or once *stop is
+ * true; stop may be NULL. The caller closes reply->body. */
+enum status rclone_exchange(const struct rclone_request *r, const atomic_bool *stop,
+                            struct rclone_reply *reply, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,137 @@
+/* rclone needs to be told to use a store's usual credentials. An option in a connection string
+ * overrides rclone's variables, so each one is left out if the user has set its variable. */
+#include "common/remote/location.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/containers/buffer.h"
+
+static const char *variable(const char *name, const char *other_name)
+{
+    const char *value = getenv(name);
+    if ((!value || !*value) && other_name) value = getenv(other_name);
+    return value && *value ? value : NULL;
+}
+
+static void add_option(struct buffer *fs, const char *name, struct text value)
+{
+    buffer_printf(fs, ",%s='", name);
+    for (size_t i = 0; i < value.n; i++) {
+        if (value.s[i] == '\'') buffer_puts(fs, "'");
+        buffer_add(fs, &value.s[i], 1);
+    }
+    buffer_puts(fs, "'");
+}
+
+/* value may be NULL. */
+static void add_default(struct buffer *fs, const char *backend, const char *name,
+                        const char *value)
+{
+    char own[64];
+    snprintf(own, sizeof own, "RCLONE_%s_%s", backend, name);
+    for (char *c = own; *c; c++) *c = (char)toupper((unsigned char)*c);
+    if (value && !variable(own, NULL))
+        add_option(fs, name, (struct text){value, strlen(value)});
+}
+
+/* The endpoint is passed on because rclone overlooks it when its own options give the keys, and
+ * would then send the request to Amazon. */
+static void add_s3(struct buffer *fs, const char *provider, const char *endpoint)
+{
+    buffer_puts(fs, ":s3");
+    add_default(fs, "s3", "provider", provider);
+    add_default(fs, "s3", "env_auth", "true");
+    add_default(fs, "s3", "endpoint", endpoint);
+    add_default(fs, "s3", "region", variable("AWS_REGION", "AWS_DEFAULT_REGION"));
+    add_default(fs, "s3", "chunk_size", "32Mi");
+    /* A misspelt bucket must not be created, and the look at each new object is not needed. */
+    buffer_puts(fs, ",no_check_bucket,no_head:");
+}
+
+static enum status add_store(struct buffer *fs, const struct remote_location *l,
+                             struct error *err)
+{
+    const struct address_parts *p = &l->parts;
+    const char *endpoint = variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
+    switch (p->store) {
+    case ADDRESS_S3:
+        add_s3(fs, endpoint || variable("RCLONE_S3_ENDPOINT", NULL) ? "Other" : "AWS",
+               endpoint);
+        break;
+    case ADDRESS_OSS:
+        if (variable("OSS_ENDPOINT", NULL)) endpoint = variable("OSS_ENDPOINT", NULL);
+        if (!endpoint && !variable("RCLONE_S3_ENDPOINT", NULL)) {
+            error_set(err, ST_USAGE, "%s: the endpoint of OSS is not set", l->address);
+            return error_hint(err, ST_USAGE,
+                              "set OSS_ENDPOINT, as to oss-cn-hangzhou.aliyuncs.com");
+        }
+        add_s3(fs, "Alibaba", endpoint);
+        break;
+    case ADDRESS_GCS:
+        buffer_puts(fs, ":gcs");
+        add_default(fs, "gcs", "env_auth", "true");
+        add_default(fs, "gcs", "bucket_policy_only", "true");
+        buffer_puts(fs, ",no_check_bucket:");
+        break;
+    case ADDRESS_AZURE:
+        buffer_puts(fs, ":azureblob");
+        add_default(fs, "azureblob", "env_auth", "true");
+        if (p->account.n) add_option(fs, "account", p->account);
+        buffer_puts(fs, ",no_check_container:");
+        break;
+    case ADDRESS_HDFS:
+        buffer_puts(fs, ":hdfs");
+        add_default(fs, "hdfs", "username", variable("HADOOP_USER_NAME", "USER"));
+        if (p->root.n && memchr(p->root.s, ':', p->root.n))
+            add_option(fs, "namenode", p->root);
+        else if (p->root.n)
+            buffer_printf(fs, ",namenode='%.*s:8020'", (int)p->root.n, p->root.s);
+        buffer_puts(fs, ":/");
+        break;
+    case ADDRESS_RCLONE:
+        buffer_printf(fs, "%.*s:", (int)p->root.n, p->root.s);
+        break;
+    }
+    return ST_OK;
+}
+
+static void set_path(struct remote_location *l)
+{
+    const struct address_parts *p = &l->parts;
+    const bool has_bucket = p->store != ADDRESS_HDFS && p->store != ADDRESS_RCLONE;
+    size_t n = has_bucket ? p->root.n : 0;
+    memcpy(l->path, p->root.s, n);
+    for (const char *part = p->key; *(part += strspn(part, "/"));) {
+        const size_t length = strcspn(part, "/");
+        if (length > 1 || *part != '.') {
+            if (n) l->path[n++] = '/';
+            memcpy(l->path + n, part, length);
+            n += length;
+        }
+        part += length;
+    }
+    l->path[n] = '\0';
+}
+
+enum status remote_locate(const char *address, struct remote_location *out,
+                          struct error *err)
+{
+    struct buffer fs = {0};
+    out->address = address;
+    TRY(address_parse(address, &out->parts, err));
+    enum status st = add_store(&fs, out, err);
+    if (st == ST_OK && fs.failed)
+        st = error_set(err, ST_NOMEM, "out of memory: an address");
+    if (st == ST_OK && (fs.n >= sizeof out->fs || strlen(address) >= sizeof out->path))
+        st = error_set(err, ST_USAGE, "%.200s: the address or its endpoint is too long",
+                       address);
+    if (st == ST_OK) {
+        memcpy(out->fs, fs.text, fs.n + 1);
+        set_path(out);
+    }
+    buffer_close(&fs);
+    return st;
+}
