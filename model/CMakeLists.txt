@@ -5,11 +5,11 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS blocks/kinds.def)
 
 mtps_library(model
   SOURCES
-    blocks/build.c blocks/elementwise.c blocks/graph.c blocks/kinds.c blocks/options.c blocks/outputs.c blocks/scope.c blocks/shape.c
+    blocks/build.c blocks/elementwise.c blocks/graph.c blocks/kinds.c blocks/options.c blocks/outputs.c blocks/retrieval.c blocks/scope.c blocks/shape.c
     ${block_kinds}
     chunk.c ensemble.c level.c model.c
     infer/infer.c infer/infer_ensemble.c infer/infer_project.c infer/infer_split.c infer/infer_split_plan.c
-    infer/infer_split_nodes.c
+    infer/infer_sides.c infer/infer_split_nodes.c
     layer1/layer1.c layer1/layer1_kernels_avx2.c layer1/layer1_kernels_avx512.c
     layer1/layer1_kernels_neon.c layer1/layer1_kernels_plain.c layer1/layer1_forms.c layer1/layer1_project.c
     layers/attention.c layers/attention_network.c layers/attention_train.c layers/dropout.c layers/gather.c layers/layers.c
@@ -19,6 +19,7 @@ mtps_library(model
     ops/op.c ops/own_ops.c
     plan/compile.c plan/flow.c plan/layout.c plan/nodes.c plan/outputs.c plan/schedule.c plan/sharing.c
     plan/tensors.c plan/values.c
+    retrieval/sides.c retrieval/softmax.c
     sequence/heads.c sequence/sequence.c sequence/transformer.c
     train/balance.c train/bias_tower.c train/chunk_loss.c train/loss.c train/loss_formula.c
     train/step.c train/surgery.c train/work.c

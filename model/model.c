@@ -4,6 +4,7 @@
 #include "model/ensemble.h"
 #include "model/layers/weights.h"
 #include "model/plan/compile.h"
+#include "model/retrieval/sides.h"
 #include "model/train/loss_formula.h"
 
 #include <assert.h>
@@ -144,6 +145,7 @@ static enum status copy_spec(struct model *m, const struct model_spec *s,
     m->cfg = s->cfg;
     m->n_inputs = s->n_inputs;
     m->n_tasks = s->n_tasks;
+    m->n_ranking = m->graph->n_tasks;
     m->n_tables = s->n_tables;
     m->n_dense = s->n_dense;
     m->seed = s->seed;
@@ -187,6 +189,7 @@ static enum status build_graph(struct model *m, const struct model_spec *s, stru
     for (size_t k = 0; k < s->n_tasks; k++) {
         const struct model_task *t = &s->tasks[k];
         tasks[k] = (struct task_cfg){.name = t->name, .tower = t->tower, .gate = t->gate, .own = t->own, .output = t->output};
+        if (t->retrieve != NULL) tasks[k].retrieve = *t->retrieve;
     }
     const struct graph_spec spec = {.model = &s->cfg,
                                     .tasks = tasks,
@@ -218,10 +221,10 @@ static enum status place_direct(struct model *m, size_t input, struct error *err
     if (in->kind != INPUT_ID) {
         m->direct_row[input] = m->net.direct.n;
         m->net.direct.n += in->width;
-    } else if (in->width != m->n_tasks) {
+    } else if (in->width != m->n_ranking) {
         return error_set(err, ST_USAGE,
                          "feature %s: a wide (linear) input needs one weight per task (%zu), but its table has dim %zu",
-                         in->name, m->n_tasks, in->width);
+                         in->name, m->n_ranking, in->width);
     }
     return ST_OK;
 }
@@ -251,6 +254,7 @@ static enum status model_build(struct model *m, const struct model_spec *s,
     }
     TRY(attention_inputs(m, s, err));
     TRY(compile_model(m, err));
+    if (m->n_ranking < m->n_tasks) TRY(sides_create(m, err));
     return make_layer1(m, err);
 }
 
@@ -278,6 +282,7 @@ void model_destroy(struct model *m)
     if (m == NULL) return;
     ensemble_destroy(m->ensemble);
     layer1_destroy(m->layer1);
+    sides_close(m);
     graph_destroy(m->graph);
     arena_destroy(m->arena);
     mem_free(m->tensors);

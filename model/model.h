@@ -59,6 +59,7 @@ struct model_task {
     struct mlp_cfg tower, gate;
     size_t own;
     struct list_cfg output; /* as in struct task_cfg */
+    const struct retrieve_cfg *retrieve; /* of the retrieval task, which is the last; else NULL */
     double base; /* last bias: logit of the base rate (bce; of a later step of esmm the
                     rate after the step before) or mean label */
 };
@@ -191,6 +192,8 @@ struct threads;
 enum status model_work_create(const struct model *m, const struct model_caps *caps, size_t n_lanes,
                               struct threads *threads, struct model_work **out,
                               struct error *err) MUST_USE;
+/* With a retrieval task, call it before each step: it makes room for pools of so many negatives. */
+enum status model_work_reserve(struct model_work *w, size_t negatives, struct error *err) MUST_USE;
 void model_work_destroy(struct model_work *w);
 
 /* A lane's rows, and where its results go. A lane of zero rows gives zeros. */

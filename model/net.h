@@ -191,6 +191,11 @@ struct net {
     struct net_vectors {
         size_t buf[N_SIDES], width;
     } vectors;
+    /* What the softmax of the retrieval task reads, and whose gradients it writes first. The whole
+     * model has the user's vector here, and a side its own results. A width of 0 means none. */
+    struct net_retrieval {
+        struct net_columns vector, bias;
+    } retrieval;
     size_t logits; /* the buffer of the logits that deep towers write */
     struct net_head {
         size_t buf, col; /* where the task's logit stands */
@@ -235,6 +240,8 @@ struct model {
     size_t n_bias_inputs;
     struct model_task *tasks;
     size_t n_tasks;
+    size_t n_ranking; /* the tasks but the retrieval task, which is the last */
+    struct side *sides; /* [N_SIDES] of the retrieval task (retrieval/sides.h); NULL: none */
     size_t *table_dim;
     size_t n_tables, n_ids, n_one_hot, n_dense;
     size_t *x_inputs; /* [n_x_inputs] the inputs of x, in their order there */
@@ -263,6 +270,12 @@ static inline size_t net_round(size_t n, size_t multiple)
 static inline size_t net_blocks(size_t rows)
 {
     return (rows + NET_BLOCK - 1) / NET_BLOCK;
+}
+
+/* Row r of some columns, in a chunk's `act` or `grad`. */
+static inline float *net_row(const struct net *net, float *const *base, struct net_columns at, size_t r)
+{
+    return base[at.buf] + r * net->buffers[at.buf].width + at.col;
 }
 
 /* Tells whether training compares the tasks' gradients (model/train/surgery.h). */

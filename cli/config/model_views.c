@@ -92,7 +92,7 @@ static enum status print_table(struct view *v, struct error *err)
     const struct graph *g = v->graph;
     struct arena *a = &v->arena;
     struct line *lines = arena_take(a, g->n_blocks + 1, sizeof *lines);
-    const char **outputs = arena_take(a, g->n_tasks, sizeof *outputs);
+    const char **outputs = arena_take(a, g->n_outputs, sizeof *outputs);
     size_t n = 0;
     TRY(arena_status(a, "the list of blocks", err));
     lines[n++] = (struct line){{"block", "kind", "shape", "parameters", "inputs"}};
@@ -103,12 +103,12 @@ static enum status print_table(struct view *v, struct error *err)
                                     arena_printf(a, "%zu", v->counts.of_block[i]),
                                     names_text(a, &b->reads, ", ")}};
     }
-    for (size_t k = 0; k < g->n_tasks; k++)
+    for (size_t k = 0; k < g->n_outputs; k++)
         outputs[k] = names_text(a, &g->tasks[k].output, " + ");
     TRY(arena_status(a, "the list of blocks", err));
     print_lines(lines, n);
     putchar('\n');
-    for (size_t k = 0; k < g->n_tasks; k++)
+    for (size_t k = 0; k < g->n_outputs; k++)
         printf("logit of %s: %s\n", g->tasks[k].name, outputs[k]);
     printf("dense parameters of all blocks: %s%zu\n",
            v->counts.is_open ? "at least " : "", v->counts.total);
@@ -155,7 +155,7 @@ static enum status print_json(const struct view *v, struct error *err)
     json_t *blocks = json_array(), *tasks = json_array();
     for (size_t i = g->n_features; i < g->n_blocks; i++)
         append(&blocks, block_json(v, g->blocks[i]));
-    for (size_t k = 0; k < g->n_tasks; k++)
+    for (size_t k = 0; k < g->n_outputs; k++)
         append(&tasks, json_pack("{s:s, s:o}", "name", g->tasks[k].name, "output",
                                  names_json(&g->tasks[k].output)));
     return cli_print_json(json_pack("{s:o, s:o, s:I, s:b}", "blocks", blocks, "tasks",
@@ -185,12 +185,14 @@ static enum status define(struct view *v, const struct settings *s, struct buffe
     TRY(view_open(v, s, err));
     TRY(graph_preset_features(&v->arena, &v->spec, &features, err));
     TRY(preset_define(&v->arena, &s->model, s->tasks, s->n_tasks, &features, &d, err));
-    /* A written block must lead to an output, so those that the graph has dropped are left out. */
+    /* A written block must lead to an output, so those that the graph has dropped are left out.
+     * So are those of the retrieval task, which keeps its own keys. */
     size_t n = 0;
     for (size_t i = 0; i < d.n_blocks; i++)
-        if (v->graph->is_entry_used[i]) d.blocks[n++] = d.blocks[i];
+        if (v->graph->is_entry_used[i] && (i < d.retrieval.first || i >= d.retrieval.end))
+            d.blocks[n++] = d.blocks[i];
     d.n_blocks = n;
-    definition_print(&d, s->tasks, s->n_tasks, out);
+    definition_print(&d, s->tasks, s->n_ranking_tasks, out);
     return ST_OK;
 }
 

@@ -88,6 +88,12 @@ static uint64_t batch_bytes(const struct session *s, const struct model_caps *ca
            (settings->train.staleness + STREAM_SLOTS + ahead_steps(lanes, threads) - 1);
 }
 
+static size_t negatives_of(const struct session *s)
+{
+    const struct retrieve_cfg *r = s->spec.settings->retrieve;
+    return r ? r->negatives : 0;
+}
+
 /* The largest number of distinct ids in a lane bounds the messages and gradients. */
 static enum status fill_steps(const struct session *s, size_t workers, size_t threads,
                               struct estimate *e, struct error *err)
@@ -104,7 +110,7 @@ static enum status fill_steps(const struct session *s, size_t workers, size_t th
     e->step = lanes * keys + workers * e->n_params * sizeof(float);
     /* Each lane has two sets of gradients and the keys of three steps in flight. */
     e->worker = own * (2 * grads + 3 * keys + batch_bytes(s, &caps.caps, own, threads)) +
-                work_bytes(s->model, &caps.caps, own, threads);
+                work_bytes(s->model, &caps.caps, own, threads, negatives_of(s));
     session_caps_close(&caps);
     return ST_OK;
 }

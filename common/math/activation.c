@@ -8,6 +8,7 @@
 #include "common/math/transpose.h"
 #include "common/math/vec.h"
 #include "common/math/vec_impl.h"
+#include "common/math/vec_sums.h"
 
 /* 2^n, -126 <= n <= 127. */
 ALWAYS_INLINE float power_of_two(int32_t n)
@@ -263,4 +264,34 @@ VECTOR_CLONES void vec_softmax_columns_backward(size_t rows, size_t n, const flo
         for (size_t i = 0; i < n; i++) mean[i] += y[at + i] * d[at + i];
     for (size_t at = 0; at < rows * n; at += n)
         for (size_t i = 0; i < n; i++) d[at + i] = y[at + i] * (d[at + i] - mean[i]);
+}
+
+/* ---- softmax of a long row ---- */
+
+VECTOR_CLONES void vec_mask_scores(size_t n, const uint32_t *restrict id, uint32_t masked, float *restrict x)
+{
+    for (size_t i = 0; i < n; i++) x[i] = id[i] == masked ? -__builtin_inff() : x[i];
+}
+
+/* Floats as integers in the same order, whose maximum the compiler may take in vectors. The mapping is
+ * its own inverse. */
+ALWAYS_INLINE int32_t ordered(int32_t bits)
+{
+    return bits ^ (bits >> 31 & INT32_MAX);
+}
+
+VECTOR_CLONES float vec_shares(size_t n, float *x, float *top)
+{
+    int32_t most, bits;
+    memcpy(&bits, top, sizeof bits);
+    most = ordered(bits);
+    for (size_t i = 0; i < n; i++) {
+        memcpy(&bits, x + i, sizeof bits);
+        most = ordered(bits) > most ? ordered(bits) : most;
+    }
+    bits = ordered(most);
+    memcpy(top, &bits, sizeof bits);
+    const float largest = *top;
+    for (size_t i = 0; i < n; i++) x[i] = share_of(x[i] - largest);
+    return vec_sum_inline(n, x);
 }

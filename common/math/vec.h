@@ -55,6 +55,12 @@ void vec_tanh_backward(size_t n, const float *y, const float *dy, float *dx);
  * the bits of the others as they are without it. */
 void vec_softmax_rows(size_t rows, size_t n, float *x, size_t ld);
 
+/* The parts of a softmax over a long row. The first sets x[i] to -infinity where id[i] is `masked`.
+ * The second raises *top to the largest x, turns each x into e^(x - *top), and returns their sum. An
+ * entry that is more than 40 below *top gets 0. */
+void vec_mask_scores(size_t n, const uint32_t *id, uint32_t masked, float *x);
+float vec_shares(size_t n, float *x, float *top);
+
 /* Softmax of each column of x[rows, n] in place, for at least one row. An entry that is more than
  * 40 below the largest of its column gets 0, and leaves the bits of the others as they are without
  * it. Backward turns d, the gradient of the result y, into that of x. */

@@ -93,6 +93,7 @@ static void fill_tasks(const struct assembly *a, struct model_task *tasks)
                                        .gate = t->gate,
                                        .own = t->own,
                                        .output = t->output,
+                                       .retrieve = t->retrieve.given ? &t->retrieve : NULL,
                                        .base = task_base(a, k)};
     }
 }

@@ -11,7 +11,7 @@ struct stand_in {
     struct model_input *inputs;
     struct model_task *tasks;
     size_t *table_dim;
-    size_t n_ids, n_one_hot;
+    size_t n_ids, n_one_hot, n_ranking;
 };
 
 static void add_input(struct stand_in *m, const struct graph_feature *f, const char *name,
@@ -22,7 +22,7 @@ static void add_input(struct stand_in *m, const struct graph_feature *f, const c
         in.kind = INPUT_ID;
         in.place = m->n_ids++;
         in.table = m->spec.n_tables++;
-        if (is_weights) in.width = m->spec.n_tasks;
+        if (is_weights) in.width = m->n_ranking;
         m->table_dim[in.table] = in.width;
     } else if (f->kind == FEATURE_ONE_HOT) {
         in.kind = INPUT_ONE_HOT;
@@ -41,7 +41,7 @@ static enum status describe(struct arena *a, const struct graph_spec *spec,
     m->features = arena_take(a, g->n_features, sizeof *m->features);
     m->inputs = arena_take(a, 2 * g->n_features, sizeof *m->inputs);
     m->table_dim = arena_take(a, 2 * g->n_features, sizeof *m->table_dim);
-    m->tasks = arena_take(a, g->n_tasks, sizeof *m->tasks);
+    m->tasks = arena_take(a, g->n_outputs, sizeof *m->tasks);
     TRY(arena_status(a, "the count of parameters", err));
     m->spec = (struct model_spec){.cfg = *spec->model,
                                   .features = m->features,
@@ -49,19 +49,22 @@ static enum status describe(struct arena *a, const struct graph_spec *spec,
                                   .default_dim = g->default_dim,
                                   .inputs = m->inputs,
                                   .tasks = m->tasks,
-                                  .n_tasks = g->n_tasks,
+                                  .n_tasks = g->n_outputs,
                                   .table_dim = m->table_dim};
+    m->n_ranking = g->n_tasks;
     m->spec.cfg.members = 1;
     m->spec.cfg.balance.kind = BALANCE_FIXED;
-    for (size_t k = 0; k < g->n_tasks; k++) {
+    for (size_t k = 0; k < g->n_outputs; k++) {
         const struct task_cfg *t = &spec->tasks[k];
-        m->tasks[k] = (struct model_task){.name = t->name,
-                                          .loss = t->loss,
-                                          .weight = t->weight,
-                                          .tower = t->tower,
-                                          .gate = t->gate,
-                                          .own = t->own,
-                                          .output = t->output};
+        m->tasks[k] =
+            (struct model_task){.name = t->name,
+                                .loss = t->loss,
+                                .weight = t->weight,
+                                .tower = t->tower,
+                                .gate = t->gate,
+                                .own = t->own,
+                                .output = t->output,
+                                .retrieve = t->retrieve.given ? &t->retrieve : NULL};
     }
     for (size_t i = 0; i < g->n_features; i++) {
         struct graph_feature *f = &m->features[i];

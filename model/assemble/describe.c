@@ -18,6 +18,7 @@ static struct graph_feature feature_of(const char *name, const struct feature_cf
                                   .max_len = cfg->max_len,
                                   .target = attends ? cfg->attention.target : NULL,
                                   .is_cross = cfg->cross.n > 0,
+                                  .is_item_bias = cfg->is_item_bias,
                                   .at = cfg->at};
 }
 

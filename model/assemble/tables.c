@@ -21,6 +21,8 @@ static void choose_readers(const struct schema *schema, struct model_tables *t)
     for (size_t i = 0; i < schema->n_features; i++) {
         const struct schema_feature *f = &schema->features[i];
         if (f->cfg->training_only) continue;
+        for (size_t side = 0; side < N_SIDES && t->graph->retrieval.reads[side]; side++)
+            t->side[side][i] = t->graph->retrieval.reads[side][use - t->graph->uses];
         t->deep[i] = *use & (USE_VALUE | USE_OWN_WEIGHTS);
         t->wide[i] = *use & USE_WIDE_WEIGHTS;
         t->own[i] = *use++ & USE_OWN_WEIGHTS;
@@ -88,7 +90,7 @@ static enum status add_wide(const struct settings *s, const struct schema *schem
     }
     name = arena_printf(t->arena, "%s%s", wide_prefix, name);
     if (name == NULL) return no_memory(err);
-    t->wide_table[table] = add_table(t, name, s->n_tasks, table);
+    t->wide_table[table] = add_table(t, name, s->n_ranking_tasks, table);
     return ST_OK;
 }
 
@@ -101,7 +103,7 @@ static enum status add_tables(const struct settings *s, const struct schema *sch
         if (!is_read(schema, t->deep, i)) continue;
         bool are_weights = is_read(schema, t->own, i);
         if (are_weights) TRY(check_own(schema, t, i, err));
-        size_t dim = are_weights ? s->n_tasks : schema->tables[i]->dim;
+        size_t dim = are_weights ? s->n_ranking_tasks : schema->tables[i]->dim;
         t->deep_table[i] = add_table(t, schema->table_names[i], dim, i);
     }
     t->same = t->n == schema->n_tables;
@@ -123,9 +125,8 @@ static enum status make(const struct settings *s, const struct schema *schema,
     t->deep = arena_take(t->arena, schema->n_features, sizeof *t->deep);
     t->wide = arena_take(t->arena, schema->n_features, sizeof *t->wide);
     t->own = arena_take(t->arena, schema->n_features, sizeof *t->own);
-    if (!t->name || !t->dim || !t->source || !t->deep_table || !t->wide_table ||
-        !t->deep || !t->wide || !t->own)
-        return no_memory(err);
+    for (size_t side = 0; side < N_SIDES; side++) t->side[side] = arena_take(t->arena, schema->n_features, sizeof(bool));
+    TRY(arena_status(t->arena, "tables of the model", err));
     TRY(assemble_graph(s, schema, &t->graph, err));
     choose_readers(schema, t);
     TRY(check_segments(schema, t, err));

@@ -70,7 +70,7 @@ static enum status add_feature(struct builder *b, size_t i)
 
 static size_t count_tasks(const struct builder *b, const struct block_cfg *cfg)
 {
-    if (cfg->for_all_tasks) return b->spec->n_tasks;
+    if (cfg->for_all_tasks) return b->graph->n_tasks;
     return cfg->tasks.n ? cfg->tasks.n : 1;
 }
 
@@ -98,13 +98,14 @@ static enum status begin_graph(struct builder *b)
     const struct sizes_cfg *steps = &spec->model->steps;
     struct graph *g = b->graph;
     size_t n;
-    TRY(count_blocks(b, &n));
     g->n_features = spec->n_features;
-    g->n_tasks = spec->n_tasks;
+    g->n_outputs = spec->n_tasks;
+    g->n_tasks = preset_ranking_tasks(spec->tasks, spec->n_tasks);
+    TRY(count_blocks(b, &n));
     g->default_dim = spec->default_dim;
     g->features = arena_take(g->arena, g->n_features + 1, sizeof *g->features);
     g->uses = arena_take(g->arena, g->n_features + 1, sizeof *g->uses);
-    g->tasks = arena_take(g->arena, g->n_tasks, sizeof *g->tasks);
+    g->tasks = arena_take(g->arena, g->n_outputs, sizeof *g->tasks);
     g->steps =
         (struct sizes_cfg){arena_take(g->arena, steps->n + 1, sizeof(size_t)), steps->n};
     b->blocks = arena_take(g->arena, g->n_features + n + 1, sizeof(struct block *));
@@ -114,7 +115,7 @@ static enum status begin_graph(struct builder *b)
     TRY(arena_status(g->arena, "the model's blocks", b->err));
     g->blocks = (const struct block **)b->blocks;
     for (size_t i = 0; i < steps->n; i++) g->steps.v[i] = steps->v[i];
-    for (size_t k = 0; k < g->n_tasks; k++)
+    for (size_t k = 0; k < g->n_outputs; k++)
         g->tasks[k].name = copy_text(g->arena, spec->tasks[k].name);
     for (size_t i = 0; i < g->n_features; i++) TRY(add_feature(b, i));
     return arena_status(g->arena, "the model's blocks", b->err);
@@ -129,8 +130,8 @@ static enum status find_task(const struct builder *b, const struct block_cfg *cf
     if (!cfg->tasks.n) return ST_OK;
     for (*task = 0; *task < g->n_tasks; ++*task)
         if (!strcmp(g->tasks[*task].name, cfg->tasks.v[i])) return ST_OK;
-    config_fail(b->err, cfg->tasks.at, "block '%s': there is no task '%.100s'", cfg->name,
-                cfg->tasks.v[i]);
+    config_fail(b->err, cfg->tasks.at, "block '%s': there is no %stask '%.100s'",
+                cfg->name, g->n_outputs > g->n_tasks ? "ranking " : "", cfg->tasks.v[i]);
     return error_hint(b->err, ST_USAGE,
                       "write for: tasks, or list names from the section `tasks`");
 }
@@ -322,6 +323,13 @@ static enum status read_entry(struct builder *b, size_t index, struct entry *e)
                     e->kind->name);
         return error_hint(b->err, ST_USAGE, "write for: tasks, and no count");
     }
+    if (own.for_all_tasks && b->graph->n_tasks == 0) {
+        config_fail(
+            b->err, own.at,
+            "block '%s' (%s): `for: tasks` means the ranking tasks, but there are none",
+            own.name, e->kind->name);
+        return error_hint(b->err, ST_USAGE, "remove `for`");
+    }
     if (own.of.n) return ST_OK;
     if (index == 0) {
         config_fail(b->err, own.at, "block '%s' (%s): the first block needs `of`",
@@ -330,6 +338,19 @@ static enum status read_entry(struct builder *b, size_t index, struct entry *e)
     }
     e->of = (struct list_cfg){&b->definition.blocks[index - 1].name, 1, own.at};
     return ST_OK;
+}
+
+static enum status find_shapes(const struct builder *b, size_t entry, size_t first)
+{
+    const struct range retrieval = b->definition.retrieval;
+    enum status st = ST_OK;
+    for (size_t i = first; st == ST_OK && i < b->graph->n_blocks; i++)
+        st = find_shape(b, b->blocks[i]);
+    if (st != ST_USAGE || entry < retrieval.first || entry >= retrieval.end) return st;
+    return error_hint(
+        b->err, st,
+        "a side without `layers` adds up its inputs, and both sides must be "
+        "equally wide: give retrieve.user_side and retrieve.item_side layers: [64]");
 }
 
 static enum status add_entry(struct builder *b, size_t index)
@@ -354,7 +375,7 @@ static enum status add_entry(struct builder *b, size_t index)
             b->blocks[first + k]->siblings = siblings;
         }
     }
-    for (size_t i = first; i < g->n_blocks; i++) TRY(find_shape(b, b->blocks[i]));
+    TRY(find_shapes(b, index, first));
     b->entry_end[index] = g->n_blocks;
     return scope_publish(b, first);
 }
@@ -367,12 +388,13 @@ enum status graph_preset_features(struct arena *a, const struct graph_spec *spec
     size_t n = spec->n_features;
     *out = (struct preset_features){arena_take(a, n + 1, sizeof *out->names),
                                     arena_take(a, n + 1, sizeof *out->is_cross),
-                                    arena_take(a, n + 1, sizeof *out->targets), n};
+                                    arena_take(a, n + 1, sizeof *out->targets), 0};
     TRY(arena_status(a, "the model's blocks", err));
     for (size_t i = 0; i < n; i++) {
-        out->names[i] = spec->features[i].name;
-        out->is_cross[i] = spec->features[i].is_cross;
-        out->targets[i] = spec->features[i].target;
+        if (spec->features[i].is_item_bias) continue;
+        out->names[out->n] = spec->features[i].name;
+        out->is_cross[out->n] = spec->features[i].is_cross;
+        out->targets[out->n++] = spec->features[i].target;
     }
     return ST_OK;
 }
@@ -387,7 +409,8 @@ static enum status build(struct builder *b)
     TRY(begin_graph(b));
     TRY(scope_open(b));
     for (size_t i = 0; i < b->definition.n_blocks; i++) TRY(add_entry(b, i));
-    return outputs_finish(b);
+    TRY(outputs_finish(b));
+    return b->graph->n_outputs > b->graph->n_tasks ? retrieval_finish(b) : ST_OK;
 }
 
 enum status graph_build(const struct graph_spec *spec, struct graph **out,

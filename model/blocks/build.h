@@ -57,6 +57,9 @@ enum status scope_resolve(struct builder *b, struct reader *reader,
 /* outputs.c */
 enum status outputs_finish(struct builder *b) MUST_USE;
 
+/* retrieval.c: fills graph.retrieval of a finished graph that has such a task. */
+enum status retrieval_finish(struct builder *b) MUST_USE;
+
 /* options.c: an entry's kind, and its options as that kind's struct. *effective also has the
  * defaults. The struct borrows texts from the entry. */
 enum status block_read_options(struct arena *a, const struct block_cfg *entry,

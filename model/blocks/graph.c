@@ -54,7 +54,7 @@ bool graph_is_conditional(const struct graph *g, size_t task)
 
 bool graph_has_vectors(const struct graph *g)
 {
-    for (size_t k = 0; k < g->n_tasks; k++) {
+    for (size_t k = 0; k < g->n_outputs; k++) {
         const struct block_list *output = &g->tasks[k].output;
         if (output->n != 1 || output->v[0]->kind != &block_match) return false;
     }

@@ -19,6 +19,7 @@ struct graph_feature {
     size_t max_len;     /* of a list; 0: no limit */
     const char *target; /* of pool: attention; else NULL */
     bool is_cross;
+    bool is_item_bias; /* only its name finds it, and no pattern */
     const char *table; /* of an id, for hints; may be NULL */
     struct origin at;  /* may be empty */
 };
@@ -26,7 +27,8 @@ struct graph_feature {
 /* Everything is borrowed while the graph is built. */
 struct graph_spec {
     const struct model_cfg *model;
-    const struct task_cfg *tasks; /* name, tower, gate, own and output are read */
+    const struct task_cfg
+        *tasks; /* name, tower, gate, own, output and retrieve are read */
     size_t n_tasks;
     const struct graph_feature
         *features; /* in config order, without those for training only */
@@ -48,6 +50,13 @@ struct graph_task {
     struct block_list output; /* blocks of width 1, whose sum is the task's logit */
 };
 
+/* The retrieval task's score is <vector[SIDE_USER], vector[SIDE_ITEM]> + bias. */
+struct graph_retrieval {
+    const struct block *vector[N_SIDES]; /* NULL: there is no such task */
+    const struct block *bias;            /* a feature, or NULL */
+    bool *reads[N_SIDES];                /* [n_blocks] what a side is computed from */
+};
+
 struct graph {
     struct graph_feature *features; /* as in the specification */
     unsigned *uses;                 /* [n_features] enum feature_use */
@@ -55,8 +64,11 @@ struct graph {
     const struct block *
         *blocks; /* the features, then the other blocks in written order */
     size_t n_blocks;
+    /* [n_outputs] the ranking tasks, and then the retrieval task if there is one. Only the first
+     * n_tasks have blocks of their own, and only they are what `for: tasks` means. */
     struct graph_task *tasks;
-    size_t n_tasks;
+    size_t n_tasks, n_outputs;
+    struct graph_retrieval retrieval;
     struct sizes_cfg steps; /* tasks of model.funnel */
     size_t default_dim;
     /* Weight of the penalty on a funnel step that is likelier than the step before it. */

@@ -76,7 +76,7 @@ static enum status add_output(struct builder *b, size_t task, bool *is_used)
         is_used[block->index] = true;
         b->blocks[block->index]->n_readers++;
     }
-    give_base(b, task);
+    if (task < b->graph->n_tasks) give_base(b, task);
     return ST_OK;
 }
 
@@ -171,7 +171,7 @@ enum status outputs_finish(struct builder *b)
     g->is_entry_used =
         arena_take(g->arena, b->definition.n_blocks + 1, sizeof *g->is_entry_used);
     if (!is_used || !g->is_entry_used) return config_no_memory(b->err);
-    for (size_t k = 0; k < g->n_tasks; k++) TRY(add_output(b, k, is_used));
+    for (size_t k = 0; k < g->n_outputs; k++) TRY(add_output(b, k, is_used));
     graph_mark_sources(g, is_used);
     /* The last unused entry is the cause of those before it. */
     for (size_t i = b->definition.n_blocks; i-- > 0;) TRY(check_used(b, i, is_used));

@@ -144,7 +144,8 @@ static enum status take_pattern(struct resolving *r, const char *pattern)
     for (size_t i = 0; i < b->graph->n_features; i++) {
         size_t f = b->by_name[i];
         const char *name = b->graph->features[f].name;
-        if (fnmatch(pattern, name, 0) != 0) continue;
+        if (b->graph->features[f].is_item_bias || fnmatch(pattern, name, 0) != 0)
+            continue;
         matches = true;
         if (b->taken[f] == b->n_lists || name_match(&r->except, name)) continue;
         b->taken[f] = b->n_lists;

@@ -93,6 +93,7 @@ enum status infer_create(const struct model *m, const float *params, struct infe
     if (f == NULL) return mem_error(err, "weights for scoring", sizeof *f);
     f->m = m;
     enum status st = copy_params(f, params, err);
+    if (st == ST_OK) st = infer_sides_create(f, err);
     for (size_t i = 1; st == ST_OK && i < model_n_members(m); i++)
         st = infer_create(m->ensemble->members[i], params + i * m->ensemble->stride,
                           &f->others[f->n_others++], err);
@@ -152,6 +153,7 @@ enum status infer_work_create(const struct infer *f, size_t max_rows,
     if (st == ST_OK) st = level_chunk_create(&f->m->net, false, NET_CHUNK, &w->chunk, err);
     if (st == ST_OK) st = level_chunk_use(w->chunk, &f->m->net, f->rounded, err);
     if (st == ST_OK) st = attention_work_create(f->m, NET_CHUNK, &w->attention, err);
+    if (st == ST_OK) st = infer_sides_work_create(w, max_rows, err);
     if (st == ST_OK && f->m->ensemble != NULL)
         st = infer_ensemble_work_create(f->m->ensemble, max_rows, &w->arena, &w->ensemble, err);
     if (st != ST_OK) {
@@ -166,6 +168,7 @@ void infer_work_destroy(struct infer_work *w)
 {
     if (w == NULL) return;
     level_chunk_destroy(w->chunk);
+    for (size_t i = 0; i < N_SIDES; i++) level_chunk_destroy(w->side_chunk[i]);
     attention_work_destroy(w->attention);
     arena_close(&w->arena);
     mem_free(w);

@@ -35,6 +35,7 @@ struct infer {
     const struct bf16_kernels *bf16; /* NULL: f32 */
     struct weights *rounded;
     uint32_t *rounded_w; /* w for products on bf16; NULL: layer 1 gives logits, which stay f32 */
+    float *side_params[N_SIDES]; /* of the retrieval task's sides, in their layouts */
 };
 
 static inline const struct infer *infer_of_member(const struct infer *f, size_t member)
@@ -60,6 +61,7 @@ struct infer_work {
     struct infer_lists *lists; /* NULL: the model has no projected rows */
     infer_see *see; /* NULL: nobody watches */
     void *see_arg;
+    struct level_chunk *side_chunk[N_SIDES]; /* NULL without a retrieval task */
 };
 
 /* Segment s of rows [first, first + n), added to w->y; go_on false: as the first, to +0. */
@@ -82,6 +84,10 @@ enum status infer_ensemble_work_create(const struct ensemble *e, size_t max_rows
                                        struct infer_ensemble_work **out, struct error *err) MUST_USE;
 void infer_ensemble_forward(const struct infer *f, const struct batch *b, const struct model_rows *rows,
                             struct infer_work *w, float *logits);
+
+/* infer_sides.c. Both do nothing for a model without a retrieval task. */
+enum status infer_sides_create(struct infer *f, struct error *err) MUST_USE;
+enum status infer_sides_work_create(struct infer_work *w, size_t max_rows, struct error *err) MUST_USE;
 
 /* infer_project.c. A failure shows in arena_status(). */
 struct infer_lists *infer_lists_create(struct arena *arena);

@@ -189,7 +189,7 @@ static void add_direct(const struct pass *p)
 static void store_direct(const struct pass *p, struct columns to)
 {
     struct columns z = direct_logits(p);
-    size_t n_tasks = p->f->m->n_tasks;
+    size_t n_tasks = p->f->m->n_ranking;
     for (size_t r = 0; r < p->n; r++) memset(z.v + r * z.ld, 0, n_tasks * sizeof *z.v);
     add_direct(p);
     copy_rows(p->n, n_tasks, z, to);
@@ -293,7 +293,7 @@ static void load_direct(const struct pass *p, const struct infer_partials *parti
     const struct role_plan *from = &p->s->roles[role];
     struct columns z = direct_logits(p);
     for (size_t r = 0; from->direct.n > 0 && r < p->n; r++)
-        vec_add(p->f->m->n_tasks, partial_of(p, &partials[r], role) + from->at_logits,
+        vec_add(p->f->m->n_ranking, partial_of(p, &partials[r], role) + from->at_logits,
                 z.v + r * z.ld);
 }
 

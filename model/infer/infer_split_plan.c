@@ -86,7 +86,7 @@ static void lay_out(struct infer_split *s, enum infer_role role)
     size_t at = p->at_kept = s->x_role == ROLE_PAIR ? s->n_sums : 0;
     for (size_t i = 0; i < p->n_kept; i++) at += p->kept[i].width;
     p->at_logits = at;
-    p->width = net_round(at + (p->direct.n > 0 ? m->n_tasks : 0), PARTIAL_PAD);
+    p->width = net_round(at + (p->direct.n > 0 ? m->n_ranking : 0), PARTIAL_PAD);
 }
 
 static enum status plan(struct infer_split *s, const struct infer_split_spec *spec,

@@ -206,7 +206,7 @@ void gather_direct_forward(const struct model *m, const size_t *input, size_t n_
                            const struct model_rows *rows, size_t first,
                            struct level_chunk *c)
 {
-    size_t K = m->n_tasks, ld = m->net.direct.ld, ldz = logits_ld(&m->net);
+    size_t K = m->n_ranking, ld = m->net.direct.ld, ldz = logits_ld(&m->net);
     for (size_t i = 0; i < n_inputs; i++) {
         const struct model_input *in = &m->inputs[input[i]];
         const float *w = params + weight_of(m, input[i]);
@@ -251,7 +251,7 @@ enum status gather_add_sources(const struct model *m, const struct level_chunk *
     for (size_t i = 0; i < m->n_inputs; i++) {
         const struct model_input *in = &m->inputs[i];
         if (in->kind != INPUT_ID) continue;
-        if (in->direct)
+        if (in->direct && m->n_direct > 0) /* a side has the inputs of the whole model */
             TRY(row_grads_add(row_grads, row_source_pooled(in, logits_of(net, lane->grad), logits_ld(net)), err));
         for (size_t j = 0; j < net->n_parts; j++) TRY(add_part_sources(m, &net->parts[j], i, lane, row_grads, err));
     }
@@ -261,7 +261,7 @@ enum status gather_add_sources(const struct model *m, const struct level_chunk *
 void gather_direct_sums(const struct model *m, const struct batch *b,
                         const struct level_chunk *lane, struct sums *s)
 {
-    size_t K = m->n_tasks, B = b->n_rows, ldz = logits_ld(&m->net);
+    size_t K = m->n_ranking, B = b->n_rows, ldz = logits_ld(&m->net);
     for (size_t i = 0; i < m->n_direct;) {
         const struct model_input *in = &m->inputs[m->direct[i]];
         const float *dz = logits_of(&m->net, lane->grad);

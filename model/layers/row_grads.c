@@ -18,6 +18,7 @@ struct table_sources {
 struct row_grads {
     struct table_sources *tables;
     size_t n_tables;
+    const struct row_grads *pool; /* NULL: none */
 };
 
 enum status row_grads_create(size_t n_tables, struct row_grads **out, struct error *err)
@@ -48,6 +49,11 @@ enum status row_grads_add(struct row_grads *g, struct row_source source,
     TRY(ARRAY_NEED(t->v, t->capacity, t->n + 1, "gradients of embedding rows", err));
     t->v[t->n++] = source;
     return ST_OK;
+}
+
+void row_grads_set_pool(struct row_grads *g, const struct row_grads *pool)
+{
+    g->pool = pool;
 }
 
 /* ---- pooled vectors ---- */
@@ -203,10 +209,21 @@ struct row_source row_source_sequence(const struct model_input *input,
 /* ---- tables ---- */
 
 struct table_job {
-    const struct table_sources *sources;
+    const struct table_sources *own, *of_pool;
     const struct batch *b;
-    size_t dim;
+    size_t dim, n_sources;
 };
+
+/* Source i of a table, and the feature that it reads. */
+static const struct row_source *source_of(const struct table_job *job, size_t i,
+                                          const struct batch_id **id)
+{
+    const bool is_own = i < job->own->n;
+    const struct row_source *s =
+        is_own ? &job->own->v[i] : &job->of_pool->v[i - job->own->n];
+    *id = &(is_own ? job->b : &job->b->pool->items)->ids[s->input->place];
+    return s;
+}
 
 /* The number of a feature's distinct ids that lie before a row of the table. */
 static size_t ids_before(const struct batch_id *id, size_t row)
@@ -228,9 +245,9 @@ static uint64_t cost_before(const void *arg, size_t row)
 {
     const struct table_job *job = arg;
     uint64_t cost = row * (1 + job->dim / 4);
-    for (size_t i = 0; i < job->sources->n; i++) {
-        const struct row_source *s = &job->sources->v[i];
-        const struct batch_id *id = &job->b->ids[s->input->place];
+    for (size_t i = 0; i < job->n_sources; i++) {
+        const struct batch_id *id;
+        const struct row_source *s = source_of(job, i, &id);
         size_t u = ids_before(id, row);
         if (u > 0) cost += u * s->id_cost + id->t_off[u] * s->occurrence_cost;
     }
@@ -240,7 +257,11 @@ static uint64_t cost_before(const void *arg, size_t row)
 bool row_grads_of_table(const struct row_grads *g, const struct batch *b, size_t table,
                         size_t dim, struct row_target to, struct share *share)
 {
-    const struct table_job job = {&g->tables[table], b, dim};
+    struct table_job job = {&g->tables[table], NULL, b, dim, g->tables[table].n};
+    if (g->pool != NULL && b->pool != NULL) {
+        job.of_pool = &g->pool->tables[table];
+        job.n_sources += job.of_pool->n;
+    }
     struct range own = share_take_uneven(share, b->tables[table].n, cost_before, &job);
     if (own.first == own.end) return true;
     /* Rows without gaps between them count as one. */
@@ -249,9 +270,9 @@ bool row_grads_of_table(const struct row_grads *g, const struct batch *b, size_t
     float *first = to.rows + own.first * to.ld;
     for (size_t i = 0; i < pieces; i++)
         memset(first + i * to.ld, 0, floats * sizeof *first);
-    for (size_t i = 0; i < job.sources->n; i++) {
-        const struct row_source *s = &job.sources->v[i];
-        const struct batch_id *id = &b->ids[s->input->place];
+    for (size_t i = 0; i < job.n_sources; i++) {
+        const struct batch_id *id;
+        const struct row_source *s = source_of(&job, i, &id);
         struct range distinct = {ids_before(id, own.first), ids_before(id, own.end)};
         if (distinct.first < distinct.end) s->add(s, id, distinct, to);
     }

@@ -45,6 +45,9 @@ enum status row_grads_create(size_t n_tables, struct row_grads **out,
 void row_grads_destroy(struct row_grads *g);
 enum status row_grads_add(struct row_grads *g, struct row_source source,
                           struct error *err) MUST_USE;
+/* The sources of `pool` read the negatives of a batch (batch.pool), and come after those of g. It is
+ * borrowed. */
+void row_grads_set_pool(struct row_grads *g, const struct row_grads *pool);
 
 /* Overwrites a thread's share of the first `dim` floats of a table's rows. Returns false
  * unless all of them pass vec_is_moderate(). */

@@ -4,13 +4,15 @@
 #include "model/blocks/graph.h"
 #include "model/layers/attention.h"
 
-static enum status plan_blocks(struct plan *p)
+/* only[n_blocks] marks the blocks to plan; NULL stands for all. */
+static enum status plan_blocks(struct plan *p, const bool *only)
 {
     const struct graph *g = p->m->graph;
     p->values = plan_scratch(p, g->n_blocks, sizeof *p->values);
     TRY(p->status);
     for (size_t i = g->n_features; i < g->n_blocks; i++) {
         const struct block *b = p->block = g->blocks[i];
+        if (only != NULL && !only[i]) continue;
         if ((b->kind->flags & BLOCK_ALL_TASKS) && b != b->siblings[0]) continue;
         TRY(b->kind->plan(p, b));
         TRY(p->status);
@@ -38,6 +40,7 @@ static void separate_gates(struct plan *p)
 static void schedule(struct plan *p)
 {
     outputs_add_logits(p);
+    outputs_add_retrieval(p);
     separate_gates(p);
     outputs_add_bias_tower(p);
     schedule_levels(p);
@@ -56,7 +59,7 @@ static void place_other_params(struct plan *p)
     struct net *net = &p->m->net;
     attention_plan(p);
     if (m->n_direct > 0) {
-        net->direct.ld = net_round(m->n_tasks, NET_PAD);
+        net->direct.ld = net_round(m->n_ranking, NET_PAD);
         net->direct.w = plan_params(p, net->direct.n * net->direct.ld);
     }
     net->log_variance = m->cfg.balance.kind == BALANCE_UNCERTAINTY
@@ -89,10 +92,8 @@ static enum status check_width(const struct plan *p)
     return error_hint(p->err, ST_USAGE, "use fewer or narrower layers");
 }
 
-static enum status compile(struct plan *p)
+static enum status make_net(struct plan *p)
 {
-    TRY(plan_blocks(p));
-    schedule(p);
     layout_net(p);
     TRY(p->status);
     TRY(check_width(p));
@@ -104,14 +105,34 @@ static enum status compile(struct plan *p)
     return tensors_build(p);
 }
 
+/* Makes the net unless planning has failed, and frees the plan. */
+static enum status finish(struct plan *p, enum status st)
+{
+    if (st == ST_OK) st = make_net(p);
+    arena_close(&p->scratch);
+    mem_free(p->nodes);
+    mem_free(p->outputs);
+    mem_free(p->tensors);
+    mem_free(p->matrices);
+    return st;
+}
+
 enum status compile_model(struct model *m, struct error *err)
 {
     struct plan p = {.m = m, .err = err};
-    enum status st = compile(&p);
-    arena_close(&p.scratch);
-    mem_free(p.nodes);
-    mem_free(p.outputs);
-    mem_free(p.tensors);
-    mem_free(p.matrices);
-    return st;
+    enum status st = plan_blocks(&p, NULL);
+    if (st == ST_OK) schedule(&p);
+    return finish(&p, st);
+}
+
+enum status compile_side(struct model *m, enum model_side side, struct error *err)
+{
+    struct plan p = {.m = m, .err = err};
+    enum status st = plan_blocks(&p, m->graph->retrieval.reads[side]);
+    if (st == ST_OK) {
+        outputs_add_side(&p, side);
+        separate_gates(&p);
+        schedule_levels(&p);
+    }
+    return finish(&p, st);
 }

@@ -16,6 +16,9 @@
 
 /* Fills m->net, m->tensors and the inputs of x from m->graph. */
 enum status compile_model(struct model *m, struct error *err) MUST_USE;
+/* The same for one side of the graph's retrieval task, in a model without tasks (retrieval/sides.h). */
+enum status compile_side(struct model *m, enum model_side side,
+                         struct error *err) MUST_USE;
 
 /* Columns [col, col + width) of a feature or of a node's output. */
 struct plan_piece {
@@ -83,6 +86,7 @@ struct plan {
     struct plan_piece *logits; /* [K] */
     size_t *bias_outputs;      /* [K] in outputs; NULL: there is no bias tower */
     size_t vectors[N_SIDES];   /* in outputs, if net.vectors.width is not 0 */
+    struct plan_piece vector, item_bias; /* they become net.retrieval */
 };
 
 static inline struct plan_node *node_of(const struct plan *p, struct plan_piece piece)
@@ -138,6 +142,8 @@ struct plan_value value_of_piece(struct plan *p, struct plan_piece piece,
 /* ---- the passes ---- */
 
 void outputs_add_logits(struct plan *p);
+void outputs_add_retrieval(struct plan *p);
+void outputs_add_side(struct plan *p, enum model_side side);
 void outputs_add_bias_tower(struct plan *p);
 
 void sharing_find_tasks(struct plan *p);

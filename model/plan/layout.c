@@ -345,9 +345,11 @@ static void place_results(struct plan *p)
     for (size_t k = 0; k < p->m->n_tasks; k++) {
         struct net_columns z = columns_of(p, p->logits[k]);
         net->heads[k] = (struct net_head){z.buf, z.col};
-        if (p->bias_outputs != NULL)
+        if (p->bias_outputs != NULL && k < p->m->n_ranking)
             net->bias.heads[k] = p->outputs[p->bias_outputs[k]].at;
     }
+    if (p->vector.width > 0) net->retrieval.vector = columns_of(p, p->vector);
+    if (p->item_bias.width > 0) net->retrieval.bias = columns_of(p, p->item_bias);
     for (size_t side = 0; side < N_SIDES && net->vectors.width > 0; side++)
         net->vectors.buf[side] = p->outputs[p->vectors[side]].at.buf;
 }

@@ -50,7 +50,7 @@ static bool are_side_by_side(const struct plan_node *a, const struct plan_node *
 
 static bool need_no_sum(const struct plan *p, const struct terms *t)
 {
-    if (t->n != p->m->n_tasks) return false;
+    if (t->n != p->m->n_ranking) return false;
     for (size_t k = 0; k < t->n; k++) {
         if (t->task[k] != k || !can_be_logit(p, t->piece[k])) return false;
         for (size_t j = 0; j < k; j++)
@@ -74,8 +74,8 @@ static void add_sum(struct plan *p, const struct terms *t)
                                   .n_out = 1,
                                   .kind = &op_logits,
                                   .spec = t->task};
-    struct plan_piece all = node_piece(p, node_add(p, sum, &p->m->n_tasks), 0);
-    for (size_t k = 0; k < p->m->n_tasks; k++)
+    struct plan_piece all = node_piece(p, node_add(p, sum, &p->m->n_ranking), 0);
+    for (size_t k = 0; k < p->m->n_ranking; k++)
         p->logits[k] = (struct plan_piece){
             .input = NET_NONE, .output = all.output, .col = k, .width = 1};
 }
@@ -95,6 +95,32 @@ void outputs_add_logits(struct plan *p)
         node->is_logit = node->sort == NODE_STACK;
         node->logit = k;
     }
+}
+
+/* ---- the retrieval task ---- */
+
+/* The softmax reads these columns and writes their gradients. */
+static struct plan_piece softmax_input(struct plan *p, const struct block *b)
+{
+    const struct plan_piece piece = node_source(p, plan_of(p, b));
+    if (p->status == ST_OK) p->outputs[piece.output].n_reads++;
+    return piece;
+}
+
+/* Nothing is added to its logit, which therefore stays where the graph leaves it. */
+void outputs_add_retrieval(struct plan *p)
+{
+    const struct graph *g = p->m->graph;
+    if (g->n_outputs == g->n_tasks || p->status != ST_OK) return;
+    p->logits[g->n_tasks] = node_source(p, plan_of(p, g->tasks[g->n_tasks].output.v[0]));
+    outputs_add_side(p, SIDE_USER);
+}
+
+void outputs_add_side(struct plan *p, enum model_side side)
+{
+    const struct graph_retrieval *r = &p->m->graph->retrieval;
+    p->vector = softmax_input(p, r->vector[side]);
+    if (side == SIDE_ITEM && r->bias != NULL) p->item_bias = softmax_input(p, r->bias);
 }
 
 /* ---- the bias tower ---- */
@@ -121,9 +147,9 @@ void outputs_add_bias_tower(struct plan *p)
 {
     const struct model *m = p->m;
     if (m->n_bias_inputs == 0) return;
-    p->bias_outputs = plan_scratch(p, m->n_tasks, sizeof *p->bias_outputs);
+    p->bias_outputs = plan_scratch(p, m->n_ranking, sizeof *p->bias_outputs);
     const struct plan_value in = bias_inputs(p);
-    for (size_t k = 0; k < m->n_tasks; k++) {
+    for (size_t k = 0; k < m->n_ranking; k++) {
         /* A tanh has a slope from the start for every input, however few the inputs are. The last
          * layer starts at 0, so a new tower changes no output. */
         const struct plan_stack tower = {

@@ -158,7 +158,7 @@ static enum status direct_tensors(struct model *m, size_t input, struct error *e
     const struct model_input *in = &m->inputs[input];
     const struct net_direct *d = &m->net.direct;
     const char *feature = in->name + (strncmp(in->name, "wide/", 5) == 0 ? 5 : 0);
-    for (size_t k = 0; k < m->n_tasks && in->kind != INPUT_ID; k++) {
+    for (size_t k = 0; k < m->n_ranking && in->kind != INPUT_ID; k++) {
         struct model_tensor t = {.offset = d->w + m->direct_row[input] * d->ld + k,
                                  .rows = in->width,
                                  .cols = 1,

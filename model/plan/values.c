@@ -115,7 +115,7 @@ enum status plan_give(struct plan *p, const struct block *b, struct plan_value v
 
 enum status plan_give_columns(struct plan *p, const struct block *b, struct plan_value v)
 {
-    for (size_t k = 0; k < p->m->n_tasks; k++)
+    for (size_t k = 0; k < p->m->n_ranking; k++)
         TRY(plan_give(p, b->siblings[k], plan_slice(p, v, k, 1)));
     return ST_OK;
 }

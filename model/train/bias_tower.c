@@ -25,7 +25,7 @@ void bias_tower_forward(const struct model *m, const float *params, const struct
         gather_input(&m->bias_inputs[i], b, NULL, first, c->n, c->act[net->bias.x] + col,
                      ld);
     level_forward(net, &net->levels[net->n_levels], params, PRODUCT_TRAINING, c);
-    for (size_t k = 0; k < m->n_tasks; k++) {
+    for (size_t k = 0; k < m->n_ranking; k++) {
         struct head_column z = column_of(net, c->act, net->heads[k]),
                            g = column_of(net, c->grad, net->heads[k]),
                            t = column_of(net, c->act, net->bias.heads[k]),
@@ -51,7 +51,7 @@ void bias_tower_backward(const struct model *m, const float *params,
                          struct level_chunk *c)
 {
     const struct net *net = &m->net;
-    for (size_t k = 0; k < m->n_tasks; k++) {
+    for (size_t k = 0; k < m->n_ranking; k++) {
         struct head_column g = column_of(net, c->grad, net->heads[k]),
                            dt = column_of(net, c->grad, net->bias.heads[k]);
         for (size_t r = 0; r < c->n; r += NET_BLOCK)

@@ -54,7 +54,7 @@ void chunk_losses(const struct model *m, const struct batch *b, size_t first,
     struct loss_block k = {.m = m, .b = b, .c = c, .first = first};
     for (; k.row < c->n; k.row += NET_BLOCK, loss += m->n_tasks) {
         k.n = c->n - k.row < NET_BLOCK ? c->n - k.row : NET_BLOCK;
-        for (size_t task = 0; task < m->n_tasks; task++) {
+        for (size_t task = 0; task < m->n_ranking; task++) {
             const struct model_task *t = &m->tasks[task];
             struct loss_rows rows = task_rows(&k, task);
             loss[task] = 0;

@@ -6,6 +6,9 @@
  *   weights     by parameters: their gradients, as sums over the examples (sums.h)
  *   embeddings  by embedding rows: their gradients (row_grads.h)
  *
+ * With a retrieval task, the phases named "negatives" take the step's pool through the item's side:
+ * forward before the examples, and backward after them (model/retrieval/softmax.h).
+ *
  * A large lane goes through the second and third phase in several rounds. No sum depends on
  * the rounds or on the threads. With several lanes, the threads form groups that take one each. */
 #include <assert.h>
@@ -17,6 +20,7 @@
 #include "common/math/vec.h"
 #include "model/ensemble.h"
 #include "model/layers/gather.h"
+#include "model/retrieval/sides.h"
 #include "model/train/balance.h"
 #include "model/train/bias_tower.h"
 #include "model/train/chunk_loss.h"
@@ -59,6 +63,7 @@ static void walk_packing(const struct member_step *s, UNUSED size_t thread, stru
 {
     weights_pack(s->w->weights, s->params, &sums->share);
     if (s->w->layer1 != NULL) layer1_pack(s->w->layer1, &sums->share);
+    if (s->w->softmax != NULL) softmax_pack_weights(s->w->softmax, &sums->share);
 }
 
 /* What multiplies the gradient of each task's loss in this step. */
@@ -111,6 +116,8 @@ static void chunk_gradients(const struct member_step *s, size_t thread, size_t f
     const double *factor = s->w->thread[thread].factor;
     double *loss = s->w->block_loss + first / NET_BLOCK * m->n_tasks;
     chunk_losses(m, s->b, first, s->scale, factor, c, loss);
+    if (s->w->softmax != NULL)
+        softmax_losses(s->w->softmax, first, s->scale[m->n_ranking], factor[m->n_ranking], c, loss);
     if (m->net.bias.heads == NULL) return;
     bias_tower_forward(m, s->params, s->b, first, c);
     chunk_losses(m, s->b, first, s->scale, factor, c, loss);
@@ -204,6 +211,48 @@ static void walk_embeddings(const struct member_step *s, UNUSED size_t thread,
     }
 }
 
+/* ---- negatives ---- */
+
+static void walk_packing_items(const struct member_step *s, UNUSED size_t thread, struct sums *sums)
+{
+    softmax_pack_items(s->w->softmax, &sums->share);
+}
+
+static void walk_item_sums(const struct member_step *s, UNUSED size_t thread, struct sums *sums)
+{
+    softmax_item_sums(s->w->softmax, sums);
+}
+
+static void walk_item_weights(const struct member_step *s, UNUSED size_t thread, struct sums *sums)
+{
+    softmax_weight_sums(s->w->softmax, sums);
+}
+
+static void walk_item_gradients(const struct member_step *s, UNUSED size_t thread, struct sums *sums)
+{
+    softmax_add_gradients(s->w->softmax, sums);
+}
+
+static void negatives_forward(const struct member_step *s, size_t thread, struct sums *sums)
+{
+    thread_group_barrier(&s->w->group, thread, "negatives");
+    softmax_items_forward(s->w->softmax, thread);
+    thread_group_barrier(&s->w->group, thread, "negatives");
+    take_share(s, thread, walk_packing_items, sums);
+}
+
+static void negatives_backward(const struct member_step *s, size_t thread, struct sums *sums)
+{
+    take_share(s, thread, walk_item_sums, sums);
+    thread_group_barrier(&s->w->group, thread, "negatives");
+    softmax_items_backward(s->w->softmax, thread);
+    if (s->m->sides[SIDE_ITEM].m.n_tensors == 0) return;
+    thread_group_barrier(&s->w->group, thread, "negatives");
+    take_share(s, thread, walk_item_weights, sums);
+    thread_group_barrier(&s->w->group, thread, "negatives");
+    take_share(s, thread, walk_item_gradients, sums);
+}
+
 /* ---- a step ---- */
 
 /* Each walk is divided among all threads by itself, because costs are comparable only between
@@ -216,6 +265,7 @@ static void thread_step(const struct member_step *s, size_t thread)
     set_factors(s, w->thread[thread].factor);
     if (s->packs) take_share(s, thread, walk_packing, &sums);
     if (w->layer1 != NULL) layer1_project(w->layer1, thread);
+    if (w->softmax != NULL) negatives_forward(s, thread, &sums);
     for (size_t i = 0; i < s->rounds; i++) {
         const struct range round = {smaller(i * w->round_rows, B), smaller((i + 1) * w->round_rows, B)};
         thread_group_barrier(&w->group, thread, "examples");
@@ -228,7 +278,8 @@ static void thread_step(const struct member_step *s, size_t thread)
     }
     sums.resume = false;
     take_share(s, thread, walk_sums_by_id, &sums);
-    if (w->layer1 != NULL && layer1_projects(s->m->layer1))
+    if (w->softmax != NULL) negatives_backward(s, thread, &sums);
+    if (w->softmax != NULL || (w->layer1 != NULL && layer1_projects(s->m->layer1)))
         thread_group_barrier(&w->group, thread, "embeddings");
     take_share(s, thread, walk_embeddings, &sums);
     w->thread[thread].moderate = sums.moderate;
@@ -269,6 +320,8 @@ static void begin_member(struct member_step *s)
     s->rows = &s->member_rows;
     assert(s->b->n_rows <= s->w->max_rows);
     if (s->member == 0) memset(lane->loss, 0, s->m->n_tasks * sizeof *lane->loss);
+    assert((s->w->softmax != NULL) == (s->m->sides != NULL));
+    if (s->w->softmax != NULL) softmax_begin(s->w->softmax, s->params, s->b, &s->member_rows);
     if (s->w->attention != NULL) {
         const struct attention_view *view = attention_lane_begin(s->m, s->params, s->b, s->rows, s->w->attention);
         s->b = &view->batch;

@@ -145,6 +145,7 @@ static void lane_work_close(struct lane_work *w)
     attention_lane_destroy(w->attention);
     row_grads_destroy(w->row_grads);
     surgery_destroy(w->surgery);
+    softmax_destroy(w->softmax);
     weights_destroy(w->weights);
     arena_close(&w->arena);
 }
@@ -196,6 +197,22 @@ enum status model_work_create(const struct model *m, const struct model_caps *ca
     return ST_OK;
 }
 
+/* A catalogue that grows gets an eighth to spare, so that this seldom allocates. */
+enum status model_work_reserve(struct model_work *w, size_t negatives, struct error *err)
+{
+    for (struct lane_work *g = w->groups; g < w->groups + w->n_groups; g++) {
+        if (g->m->sides == NULL ||
+            (g->softmax != NULL && negatives <= softmax_max_items(g->softmax)))
+            continue;
+        const size_t room = negatives + (g->softmax != NULL ? negatives / 8 : 0);
+        softmax_destroy(g->softmax);
+        g->softmax = NULL;
+        TRY(softmax_create(g->m, g->max_rows, room, g->group.n, g->row_grads, &g->softmax,
+                           err));
+    }
+    return ST_OK;
+}
+
 /* The floats that a lane keeps for one input of the first layer, with their gradients. */
 static size_t input_floats(const struct model *m, const struct model_input *in,
                            const struct model_caps *caps)
@@ -209,7 +226,7 @@ static size_t input_floats(const struct model *m, const struct model_input *in,
 }
 
 uint64_t work_bytes(const struct model *m, const struct model_caps *caps, size_t n_lanes,
-                    size_t n_threads)
+                    size_t n_threads, size_t negatives)
 {
     const struct net *net = &m->net;
     size_t groups = count_groups(n_threads, n_lanes);
@@ -221,6 +238,7 @@ uint64_t work_bytes(const struct model *m, const struct model_caps *caps, size_t
     }
     for (size_t i = 0; i < m->n_inputs; i++)
         floats += input_floats(m, &m->inputs[i], caps);
+    if (m->sides != NULL) floats += softmax_floats(m, caps->max_rows, negatives);
     return groups * floats * sizeof(float);
 }
 

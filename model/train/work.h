@@ -5,6 +5,7 @@
 #include "common/base/threads.h"
 #include "model/layers/attention_train.h"
 #include "model/level.h"
+#include "model/retrieval/softmax.h"
 #include "model/train/surgery.h"
 
 /* What only one thread uses. */
@@ -33,8 +34,9 @@ struct lane_work {
     struct attention_lane *attention; /* NULL: none */
     struct row_grads *row_grads;
     struct surgery_lane *surgery; /* NULL: balance does without */
-    double *block_loss;           /* [blocks of a lane, K] */
-    float **member_logits; /* [members] -> [max_rows, K]; NULL without an ensemble */
+    struct softmax *softmax; /* of the retrieval task, from model_work_reserve() on */
+    double *block_loss;      /* [blocks of a lane, K] */
+    float **member_logits;   /* [members] -> [max_rows, K]; NULL without an ensemble */
 };
 
 /* The step of one member of an ensemble, or of the only model, on one lane. */
@@ -62,8 +64,8 @@ struct model_work {
     struct member_step *steps; /* [n_groups] what each group is working on */
 };
 
-/* Roughly the bytes that model_work_create() takes: its large arrays, in f32. */
+/* Roughly the bytes that model_work_create() and model_work_reserve() take: their large arrays, in f32. */
 uint64_t work_bytes(const struct model *m, const struct model_caps *caps, size_t n_lanes,
-                    size_t n_threads);
+                    size_t n_threads, size_t negatives);
 
 #endif

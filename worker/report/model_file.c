@@ -35,7 +35,7 @@ static json_t *model_json(const struct model *m, const struct param_counts *coun
     json_t *blocks = json_array(), *tasks = json_array();
     for (size_t i = g->n_features; i < g->n_blocks; i++)
         json_array_append_new(blocks, block_json(g->blocks[i], counts->of_block[i]));
-    for (const struct graph_task *t = g->tasks; t < g->tasks + g->n_tasks; t++)
+    for (const struct graph_task *t = g->tasks; t < g->tasks + g->n_outputs; t++)
         json_array_append_new(tasks, json_pack("{s:s, s:o}", "name", t->name, "blocks",
                                                names_json(&t->output, false)));
     json_int_t members = model_n_members(m) > 0 ? (json_int_t)model_n_members(m) : 1;

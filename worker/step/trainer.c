@@ -214,6 +214,17 @@ void trainer_destroy(struct trainer *t)
 
 /* ---- gradients ---- */
 
+/* A pool of all items grows with the catalogue. */
+static enum status reserve_negatives(struct trainer *t, struct error *err)
+{
+    size_t most = 0;
+    for (size_t i = 0; i < t->n_local; i++) {
+        const struct batch_pool *pool = batches_of(t->batches, t->step)[i]->pool;
+        if (pool && pool->items.n_rows > most) most = pool->items.n_rows;
+    }
+    return t->n_local ? model_work_reserve(t->work, most, err) : ST_OK;
+}
+
 /* Returns whether all losses and gradients are finite. */
 static bool compute_lanes(struct trainer *t)
 {
@@ -427,6 +438,7 @@ enum status trainer_step(struct trainer *t, uint32_t *flags, struct error *err)
     for (size_t k = 0; k < t->n_tasks; k++)
         t->scale_now[k] = t->scale[k] * rates_loss(t->spec.session->rates, k, t->step);
     bool finite = true;
+    TRY(reserve_negatives(t, err));
     if (t->spec.sleep_s > 0)
         sleep_instead(t);
     else

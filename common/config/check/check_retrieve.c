@@ -247,6 +247,15 @@ static enum status check_model(const struct settings *s, const char *task,
         return error_hint(err, ST_USAGE,
                           "set model.members: 1, and use wider vectors instead");
     }
+    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features;
+         f++) {
+        if (!f->training_only || s->n_ranking_tasks > 0) continue;
+        config_fail(err, f->at,
+                    "features.%s: training_only feeds the bias tower of the ranking "
+                    "tasks, but there are none",
+                    f->names.n ? f->names.v[0] : "");
+        return error_hint(err, ST_USAGE, "remove the feature");
+    }
     if (s->n_tasks == 1 || (balance != BALANCE_PCGRAD && balance != BALANCE_MGDA))
         return ST_OK;
     config_fail(

@@ -14,7 +14,7 @@ struct writer {
     struct arena *arena;
     const struct model_cfg *model;
     const struct task_cfg *tasks;
-    size_t n_tasks;
+    size_t n_tasks; /* without the retrieval task */
     const struct preset_features *features;
     struct definition *out;
     struct origin at; /* of what the preset itself says */
@@ -455,9 +455,48 @@ static enum status define_aitm(const struct writer *w)
 static enum status define_blocks(const struct writer *w)
 {
     struct definition *d = w->out;
-    d->n_needed = d->n_blocks;
+    const size_t n = d->n_needed = w->model->n_blocks;
     for (size_t k = 0; k < w->n_tasks; k++) d->outputs[k] = w->tasks[k].output;
-    return add_towers(w, d->n_blocks ? d->blocks[d->n_blocks - 1].name : "*", "out: 1");
+    return add_towers(w, n ? d->blocks[n - 1].name : "*", "out: 1");
+}
+
+/* ---- the retrieval task ---- */
+
+static enum status add_vector(const struct writer *w, const struct retrieve_cfg *r,
+                              enum model_side side, const char *name)
+{
+    struct mlp_cfg hidden = r->side[side];
+    struct list_cfg of = hidden.of;
+    if (hidden.layers.n) {
+        const char *out = TEXT(w, "out: %zu", hidden.layers.v[--hidden.layers.n]);
+        TRY(add(w, (struct entry){name, "mlp", stack(w, &hidden, out), .of = of}));
+        of = NAMES(w, name);
+    }
+    const char *options = TEXT(w, "by: %s, normalize: %s",
+                               real(w, side == SIDE_USER ? 1 / r->temperature : 1),
+                               r->normalize ? "true" : "false");
+    return add(w, (struct entry){TEXT(w, "%s/vector", name), "scale", options, .of = of});
+}
+
+/* Covington et al. 2016 and Yi et al. 2019. Its blocks come before those of the type, whose names
+ * could hide a feature. model/blocks/retrieval.c finds the sides by the form of the score. */
+static enum status add_retrieval(struct writer w, const struct retrieve_cfg *r)
+{
+    struct definition *d = w.out;
+    if (r->at.file) w.at = r->at;
+    d->retrieval.first = d->n_blocks;
+    TRY(add_vector(&w, r, SIDE_USER, "retrieve/user"));
+    TRY(add_vector(&w, r, SIDE_ITEM, "retrieve/item"));
+    const char *dot = r->bias ? "retrieve/dot" : "retrieve/score";
+    TRY(add(&w, (struct entry){
+                    dot, "dot",
+                    .of = NAMES(&w, "retrieve/user/vector", "retrieve/item/vector")}));
+    if (r->bias)
+        TRY(add(&w, (struct entry){"retrieve/score", "add",
+                                   .of = NAMES(&w, dot, r->bias_feature)}));
+    d->retrieval.end = d->n_blocks;
+    d->outputs[w.n_tasks] = NAMES(&w, "retrieve/score");
+    return ST_OK;
 }
 
 static enum status (*const presets[])(const struct writer *w) = {
@@ -481,7 +520,7 @@ bool preset_reads_blocks(const struct model_cfg *model, const struct task_cfg *t
 {
     bool has_of = model->bottom.of.n || model->experts.of.n || model->gates.of.n;
     for (size_t k = 0; k < n_tasks; k++)
-        has_of |= tasks[k].tower.of.n || tasks[k].gate.of.n;
+        has_of |= tasks[k].tower.of.n || tasks[k].gate.of.n || tasks[k].retrieve.given;
     return model->type == MODEL_BLOCKS || has_of;
 }
 
@@ -501,11 +540,16 @@ enum status preset_define(struct arena *a, const struct model_cfg *model,
                           struct error *err)
 {
     *out = (struct definition){.outputs = arena_take(a, n_tasks, sizeof *out->outputs)};
-    struct writer w = {a, model, tasks, n_tasks, features, out, .err = err};
+    const size_t n_ranking = preset_ranking_tasks(tasks, n_tasks);
+    struct writer w = {a, model, tasks, n_ranking, features, out, .err = err};
     w.at.file = arena_printf(a, "model type %s", model_type_name(model->type));
     TRY(arena_status(a, "the model's blocks", err));
     if (preset_reads_blocks(model, tasks, n_tasks))
         for (size_t i = 0; i < model->n_blocks; i++) TRY(push(&w, model->blocks[i]));
-    TRY(presets[model->type](&w));
+    if (n_ranking < n_tasks) TRY(add_retrieval(w, &tasks[n_ranking].retrieve));
+    if (n_ranking > 0)
+        TRY(presets[model->type](&w));
+    else
+        out->n_needed = model->n_blocks;
     return arena_status(a, "the model's blocks", err);
 }

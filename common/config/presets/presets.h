@@ -5,6 +5,7 @@
 #define MTPS_CONFIG_PRESETS_PRESETS_H
 
 #include "common/base/containers/buffer.h"
+#include "common/base/partition.h"
 #include "common/config/config.h"
 
 /* The features that a model can read, with the patterns of `features` expanded. */
@@ -19,6 +20,7 @@ struct definition {
     struct block_cfg *blocks;
     size_t n_blocks, capacity;
     size_t n_needed; /* so many blocks, from the first on, must lead to an output */
+    struct range retrieval;   /* the blocks that the retrieval task's keys stand for */
     struct list_cfg *outputs; /* [n_tasks] */
 };
 
@@ -29,11 +31,18 @@ enum status preset_define(struct arena *a, const struct model_cfg *model,
                           const struct preset_features *features, struct definition *out,
                           struct error *err) MUST_USE;
 
+/* How many of the tasks are ranking tasks. They come first. */
+static inline size_t preset_ranking_tasks(const struct task_cfg *tasks, size_t n_tasks)
+{
+    return n_tasks - (n_tasks > 0 && tasks[n_tasks - 1].retrieve.given);
+}
+
 /* Appends a definition as YAML that gives the same model (print/print.c). */
 void definition_print(const struct definition *d, const struct task_cfg *tasks,
                       size_t n_tasks, struct buffer *out);
 
-/* Whether the model reads model.blocks: as its type, or through the `of` of one of its parts. */
+/* Whether the model reads model.blocks: as its type, or through the `of` of one of its parts or
+ * of a side of the retrieval task. */
 bool preset_reads_blocks(const struct model_cfg *model, const struct task_cfg *tasks,
                          size_t n_tasks);
 /* Whether the model's type reads this key. */

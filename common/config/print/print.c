@@ -224,6 +224,7 @@ void definition_print(const struct definition *d, const struct task_cfg *tasks, 
 {
     buffer_puts(out, "model:\n  type: blocks\n  blocks:\n");
     for (size_t i = 0; i < d->n_blocks; i++) put_block(out, &d->blocks[i]);
+    if (n_tasks == 0) return;
     bool agree = true;
     for (size_t k = 1; k < n_tasks; k++) agree &= same_names(&d->outputs[0], &d->outputs[k]);
     if (agree) put_names(out, "  output", &d->outputs[0]);

@@ -302,7 +302,7 @@ static enum status plan(struct plan *p, const struct block *b)
     struct fm_spec *f = plan_take(p, 1, sizeof *f);
     if (f == NULL) return plan_status(p);
     *f = (struct fm_spec){
-        .d = o->dim, .K = plan_model(p)->n_tasks, .ld = net_round(o->dim, NET_PAD)};
+        .d = o->dim, .K = plan_model(p)->n_ranking, .ld = net_round(o->dim, NET_PAD)};
     plan_fields(p, b, x, f);
     plan_tasks(p, b, f);
     const size_t widths[] = {f->K, 2 * f->ld, f->n_numbers * f->ld};

@@ -79,7 +79,7 @@ static const struct op_kind op_joint = {"joint", forward, backward, NULL, trace}
 static enum status plan(struct plan *p, const struct block *b)
 {
     const struct sizes_cfg *steps = &plan_model(p)->cfg.steps;
-    const size_t K = plan_model(p)->n_tasks, widths[N_OUT] = {K, 2 * steps->n};
+    const size_t K = plan_model(p)->n_ranking, widths[N_OUT] = {K, 2 * steps->n};
     struct plan_value *in = plan_take(p, K, sizeof *in);
     if (in == NULL) return plan_status(p);
     for (size_t k = 0; k < K; k++) in[k] = plan_joined(p, &b->siblings[k]->of);

@@ -23,7 +23,7 @@ static enum status plan(struct plan *p, const struct block *b)
         if (m->graph->features[b->of.v[i]->index].kind != FEATURE_ID)
             numbers[n++] = plan_of(p, b->of.v[i]);
     const struct plan_value in = plan_concat(p, numbers, n);
-    for (size_t k = 0; k < m->n_tasks; k++) {
+    for (size_t k = 0; k < m->n_ranking; k++) {
         const struct block *own = b->siblings[k];
         const struct plan_stack layer = {
             .name = own->name, .out = 1, .start = START_ZERO, .bias = plan_base(p, own)};

@@ -160,7 +160,7 @@ static const struct op_kind op_match = {"match", forward, backward, bias_sums, t
 static enum status plan(struct plan *p, const struct block *b)
 {
     const struct match_options *o = b->options;
-    size_t K = plan_model(p)->n_tasks, width = b->of.v[0]->shape.width;
+    size_t K = plan_model(p)->n_ranking, width = b->of.v[0]->shape.width;
     struct match_spec *s = plan_take(p, 1, sizeof *s);
     struct plan_value *in = plan_take(p, N_SIDES * K, sizeof *in);
     TRY(plan_status(p));

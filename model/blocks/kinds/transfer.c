@@ -208,7 +208,7 @@ static enum status plan(struct plan *p, const struct block *b)
 {
     const struct transfer_options *o = b->options;
     const struct sizes_cfg *steps = &plan_model(p)->cfg.steps;
-    for (size_t k = 0; k < plan_model(p)->n_tasks; k++)
+    for (size_t k = 0; k < plan_model(p)->n_ranking; k++)
         TRY(plan_give(p, b->siblings[k], plan_joined(p, &b->siblings[k]->of)));
     for (size_t i = 1; i < steps->n; i++) {
         const struct block *step = b->siblings[steps->v[i]];

@@ -284,7 +284,7 @@ static void add_values(struct onnx_graph *g, const char **sum, const char **logi
     for (size_t k = 0; k < m->n_tasks; k++) {
         const struct net_head *h = &m->net.heads[k];
         const char *z = find_piece(g, h->buf, h->col) ? read_columns(g, h->buf, h->col, 1) : NULL;
-        const char *own = direct ? onnx_columns(g, direct, k, k + 1) : NULL;
+        const char *own = direct && k < m->n_ranking ? onnx_columns(g, direct, k, k + 1) : NULL;
         z = z && own ? add(g, z, own) : z ? z : own;
         if (!z) g->o->failed = true;
         logits[k * stride] = z ? z : "";

@@ -128,6 +128,11 @@ class Model:
     def multiply(self, _name, options, of):
         return Value(math.prod(self.get(name).x for name in of) * options["scale"], self.get(of[0]).fields)
 
+    def scale(self, name, options, of):
+        value = self.add(name, options, of)
+        length = ((value.x**2).sum(1)[:, None] + 1e-12) ** 0.5 if options["normalize"] else 1
+        return Value(value.x / length * options["by"], value.fields)
+
     def activation(self, _name, options, of):
         value = self.join(of)
         return Value(self.function(options["function"], value.x), value.fields)

@@ -27,3 +27,4 @@ mtps_test(unit layer1 LINK mtps::model mtps::math mtps_emulated SOURCES ../../li
 mtps_test(unit bias_tower LINK mtps::model)
 mtps_test(unit graph LINK mtps::assemble mtps::config)
 mtps_test(unit heads LINK mtps::model)
+mtps_test(unit retrieval LINK mtps::assemble mtps::config)

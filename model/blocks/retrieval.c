@@ -1,0 +1,71 @@
+/* Finds the two sides of the retrieval task in a graph, and checks that each can be computed
+ * without the other. */
+#include <string.h>
+
+#include "model/blocks/build.h"
+
+static const char *const side_keys[N_SIDES] = {"user_side", "item_side"};
+
+static enum status check_source(const struct builder *b, const struct task_cfg *task,
+                                enum model_side side, const struct block *source)
+{
+    const struct origin at = task->retrieve.side[side].of.at;
+    const bool is_pooled = !source->kind && b->graph->features[source->index].target;
+    if (is_pooled) {
+        config_fail(b->err, at,
+                    "tasks.%s.retrieve.%s: feature '%s' is pooled by attention to a "
+                    "target, which a side cannot do",
+                    task->name, side_keys[side], source->name);
+        return error_hint(b->err, ST_USAGE,
+                          "read the list as a second feature with pool: mean, "
+                          "or through a self_attention block");
+    }
+    const bool has_weights = source->kind && source->kind->flags & BLOCK_OWN_WEIGHTS;
+    if (source->task == BLOCK_NONE && !has_weights) return ST_OK;
+    config_fail(b->err, at,
+                "tasks.%s.retrieve.%s: block '%s' belongs to the ranking tasks",
+                task->name, side_keys[side], source->name);
+    return error_hint(b->err, ST_USAGE,
+                      "a side can read features and blocks without `for`");
+}
+
+static enum status check_apart(const struct builder *b, const struct task_cfg *task)
+{
+    const struct graph *g = b->graph;
+    for (size_t i = 0; i < g->n_features; i++) {
+        const char *name = g->features[i].name;
+        if (!g->retrieval.reads[SIDE_USER][i]) continue;
+        if (!g->retrieval.reads[SIDE_ITEM][i] &&
+            strcmp(name, task->retrieve.item.text) != 0)
+            continue;
+        config_fail(
+            b->err, task->retrieve.side[SIDE_USER].of.at,
+            "tasks.%s.retrieve.user_side: it reads '%s', which belongs to the item",
+            task->name, name);
+        return error_hint(b->err, ST_USAGE,
+                          "one user's vector must serve for all items: remove "
+                          "the feature from one side");
+    }
+    return ST_OK;
+}
+
+enum status retrieval_finish(struct builder *b)
+{
+    struct graph *g = b->graph;
+    struct graph_retrieval *r = &g->retrieval;
+    const struct task_cfg *task = &b->spec->tasks[g->n_tasks];
+    const struct block *score = g->tasks[g->n_tasks].output.v[0];
+    const struct block *dot = task->retrieve.bias ? score->of.v[0] : score;
+    r->bias = task->retrieve.bias ? score->of.v[1] : NULL;
+    for (enum model_side side = 0; side < N_SIDES; side++) {
+        bool *reads = r->reads[side] = arena_take(g->arena, g->n_blocks, sizeof *reads);
+        if (!reads) return config_no_memory(b->err);
+        r->vector[side] = dot->of.v[side];
+        reads[r->vector[side]->index] = true;
+        if (side == SIDE_ITEM && r->bias) reads[r->bias->index] = true;
+        graph_mark_sources(g, reads);
+        for (size_t i = 0; i < g->n_blocks; i++)
+            if (reads[i]) TRY(check_source(b, task, side, g->blocks[i]));
+    }
+    return check_apart(b, task);
+}

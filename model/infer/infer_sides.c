@@ -1,0 +1,49 @@
+/* The vectors of the retrieval task, one side at a time. They are always computed in f32. */
+#include <string.h>
+
+#include "common/base/smaller.h"
+#include "model/infer/infer_impl.h"
+#include "model/retrieval/sides.h"
+
+enum status infer_sides_create(struct infer *f, struct error *err)
+{
+    for (size_t i = 0; f->m->sides != NULL && i < N_SIDES; i++) {
+        const struct side *s = &f->m->sides[i];
+        ARENA_ARRAY(&f->arena, f->side_params[i], s->m.net.n_params + 1);
+        TRY(arena_status(&f->arena, "weights for scoring", err));
+        side_take_params(s, f->params, f->side_params[i]);
+    }
+    return ST_OK;
+}
+
+enum status infer_sides_work_create(struct infer_work *w, size_t max_rows,
+                                    struct error *err)
+{
+    const struct side *sides = w->f->m->sides;
+    const size_t rows = smaller(max_rows > 0 ? max_rows : 1, NET_CHUNK);
+    for (size_t i = 0; sides != NULL && i < N_SIDES; i++)
+        TRY(level_chunk_create(&sides[i].m.net, false, rows, &w->side_chunk[i], err));
+    return ST_OK;
+}
+
+void infer_side(const struct infer *f, const struct batch *b,
+                const struct model_rows *rows, enum model_side side, struct infer_work *w,
+                float *vectors, float *bias)
+{
+    const struct side *s = &f->m->sides[side];
+    const struct net *net = &s->m.net;
+    const struct net_retrieval *at = &net->retrieval;
+    struct level_chunk *c = w->side_chunk[side];
+    for (size_t first = 0; first < b->n_rows; first += c->max) {
+        c->n = smaller(b->n_rows - first, c->max);
+        side_forward(s, f->side_params[side], PRODUCT_SCORING, b, rows, first, c);
+        for (size_t r = 0; r < c->n; r++) {
+            memcpy(vectors + (first + r) * at->vector.width,
+                   net_row(net, c->act, at->vector, r),
+                   at->vector.width * sizeof *vectors);
+            if (side == SIDE_ITEM)
+                bias[first + r] =
+                    at->bias.width > 0 ? *net_row(net, c->act, at->bias, r) : 0;
+        }
+    }
+}

@@ -1,0 +1,32 @@
+/* Each side of the retrieval task as a net of its own, which computes the side's vector from its
+ * inputs alone. Training runs the item's side on the negatives, and scoring runs both.
+ *
+ * A side's net has its own layout of parameters. Its tensors are some of the whole model's, and are
+ * copied from there by name. It gathers all its inputs, so it has no layer 1. */
+#ifndef MTPS_MODEL_RETRIEVAL_SIDES_H
+#define MTPS_MODEL_RETRIEVAL_SIDES_H
+
+#include "model/level.h"
+
+struct side {
+    struct model m; /* it has no tasks, and borrows the arena, the graph and the inputs */
+    const struct model_tensor *
+        *whole; /* [m.n_tensors] the same tensors in the whole model */
+};
+
+/* Fills m->sides of a compiled model that has a retrieval task. */
+enum status sides_create(struct model *m, struct error *err) MUST_USE;
+void sides_close(struct model *m);
+
+/* Copies the side's parameters out of those of the whole model. */
+void side_take_params(const struct side *s, const float *whole, float *own);
+/* Adds a thread's share of the side's gradients to sums->grad, which has the whole model's. */
+void side_add_gradients(const struct side *s, const float *own, struct sums *sums);
+
+/* Computes rows [first, first + c->n) of the batch. The results stand where s->m.net.retrieval
+ * says. */
+void side_forward(const struct side *s, const float *params, enum product kind,
+                  const struct batch *b, const struct model_rows *rows, size_t first,
+                  struct level_chunk *c);
+
+#endif

@@ -1,0 +1,369 @@
+/* The sampled and the full softmax (softmax.h). */
+#include "model/retrieval/softmax.h"
+
+#include <assert.h>
+#include <math.h>
+#include <string.h>
+
+#include "common/base/smaller.h"
+#include "common/math/fmath.h"
+#include "common/math/vec.h"
+#include "model/layers/gather.h"
+#include "model/retrieval/sides.h"
+
+static const char WHAT[] = "the scores of the negatives";
+
+enum { LINE = 16 }; /* floats of a cache line */
+
+struct item_thread {
+    _Alignas(64) struct level_chunk *view;
+    uint64_t keys[NET_CHUNK]; /* of dropout */
+};
+
+struct softmax {
+    struct arena arena;
+    const struct model *m;
+    size_t max_items, n_threads;
+
+    /* The item's side, for the negatives. */
+    const struct side *side;
+    float *params, *grad; /* in the side's layout */
+    struct weights *weights;
+    struct level_chunk *items; /* all of them */
+    struct item_thread *thread;
+    struct row_grads *row_grads;
+
+    struct matrix v; /* V[M, d], which lies in `items` */
+    float *offset;   /* [M] what is added to a score: the bias, less log_q */
+    float *d_bias;   /* [M] */
+
+    /* Only the positive rows take part in the products. */
+    uint32_t *rank; /* [B + 1] the number of them before a row */
+    float *u;       /* [positive rows, ldu] */
+    float *p; /* [positive rows, ldp] their scores, and then the gradients of those */
+    size_t ldu, ldp;
+
+    const struct batch *b;
+    const struct model_rows *rows;
+};
+
+/* ---- memory ---- */
+
+/* An odd number of cache lines, so that a column does not fall into a few sets of the cache. */
+static size_t stride_of_scores(size_t items)
+{
+    return (net_round(items, LINE) / LINE | 1) * LINE;
+}
+
+static enum status make_side(struct softmax *s, struct error *err)
+{
+    const struct model *m = &s->side->m;
+    ARENA_ARRAY(&s->arena, s->params, m->net.n_params + 1);
+    ARENA_ARRAY(&s->arena, s->grad, m->net.n_params + 1);
+    ARENA_ARRAY(&s->arena, s->thread, s->n_threads);
+    TRY(arena_status(&s->arena, WHAT, err));
+    TRY(weights_create(&m->net, m->bf16, true, &s->weights, err));
+    TRY(level_chunk_create(&m->net, true, net_round(s->max_items + 1, NET_BLOCK),
+                           &s->items, err));
+    TRY(level_chunk_use(s->items, &m->net, s->weights, err));
+    for (struct item_thread *t = s->thread; t < s->thread + s->n_threads; t++) {
+        TRY(level_chunk_create(&m->net, true, 0, &t->view, err));
+        t->view->weights = s->weights;
+        t->view->keys = m->net.dropout ? t->keys : NULL;
+    }
+    TRY(row_grads_create(s->m->n_tables + s->m->n_attention, &s->row_grads, err));
+    return gather_add_sources(m, s->items, s->row_grads, err);
+}
+
+static enum status make_products(struct softmax *s, size_t max_rows, struct error *err)
+{
+    const struct net *net = &s->side->m.net;
+    const struct net_columns vector = net->retrieval.vector;
+    s->ldu = net->buffers[vector.buf].width;
+    s->v = (struct matrix){.bf16 = s->m->bf16,
+                           .in = s->max_items,
+                           .out = vector.width,
+                           .w = vector.col,
+                           .ldw = s->ldu};
+    matrix_keep_forward(&s->v, &s->arena);
+    matrix_keep_backward(&s->v, &s->arena);
+    ARENA_ARRAY(&s->arena, s->offset, s->max_items + LINE);
+    ARENA_ARRAY(&s->arena, s->d_bias, s->max_items + LINE);
+    ARENA_ARRAY(&s->arena, s->rank, max_rows + 1);
+    ARENA_WITH(mem_hot, &s->arena, s->u, (max_rows + 1) * s->ldu);
+    ARENA_WITH(mem_hot, &s->arena, s->p, (max_rows + 1) * stride_of_scores(s->max_items));
+    if (arena_status(&s->arena, WHAT, err) == ST_OK) return ST_OK;
+    return error_hint(err, ST_NOMEM,
+                      "each row of a lane has a score for each negative: lower "
+                      "retrieve.negatives or train.batch_size");
+}
+
+enum status softmax_create(const struct model *m, size_t max_rows, size_t max_items,
+                           size_t n_threads, struct row_grads *row_grads,
+                           struct softmax **out, struct error *err)
+{
+    struct softmax *s = mem_zeroed(1, sizeof *s);
+    if (s == NULL) return mem_error(err, WHAT, sizeof *s);
+    *s = (struct softmax){.m = m,
+                          .max_items = max_items,
+                          .n_threads = n_threads,
+                          .side = &m->sides[SIDE_ITEM]};
+    enum status st = make_side(s, err);
+    if (st == ST_OK) st = make_products(s, max_rows, err);
+    if (st != ST_OK) {
+        softmax_destroy(s);
+        return st;
+    }
+    row_grads_set_pool(row_grads, s->row_grads);
+    *out = s;
+    return ST_OK;
+}
+
+void softmax_destroy(struct softmax *s)
+{
+    if (s == NULL) return;
+    for (size_t i = 0; s->thread != NULL && i < s->n_threads; i++)
+        level_chunk_destroy(s->thread[i].view);
+    level_chunk_destroy(s->items);
+    weights_destroy(s->weights);
+    row_grads_destroy(s->row_grads);
+    arena_close(&s->arena);
+    mem_free(s);
+}
+
+size_t softmax_max_items(const struct softmax *s)
+{
+    return s->max_items;
+}
+
+uint64_t softmax_floats(const struct model *m, size_t max_rows, size_t max_items)
+{
+    const struct net *net = &m->sides[SIDE_ITEM].m.net;
+    uint64_t width = net->retrieval.vector.width, of_item = 2 * width;
+    for (size_t i = 0; i < net->n_buffers; i++) of_item += 2 * net->buffers[i].width;
+    return 4 * net->n_params + max_items * of_item + max_rows * (max_items + width);
+}
+
+/* ---- the negatives, forward ---- */
+
+void softmax_begin(struct softmax *s, const float *params, const struct batch *b,
+                   const struct model_rows *rows)
+{
+    const size_t K = s->m->n_tasks;
+    assert(b->pool != NULL || b->n_rows == 0);
+    s->b = b;
+    s->rows = rows;
+    s->items->n = s->v.in = b->pool != NULL ? b->pool->items.n_rows : 0;
+    assert(s->v.in <= s->max_items);
+    s->ldp = stride_of_scores(s->v.in);
+    for (size_t r = 0; r < b->n_rows; r++)
+        s->rank[r + 1] = s->rank[r] + !isnan(b->labels[r * K + K - 1]);
+    side_take_params(s->side, params, s->params);
+}
+
+void softmax_pack_weights(const struct softmax *s, struct share *share)
+{
+    weights_pack(s->weights, s->params, share);
+}
+
+/* A thread has whole blocks of negatives, as it has of examples. */
+static struct range own_items(const struct softmax *s, size_t thread)
+{
+    const size_t n = s->v.in;
+    const struct range blocks = partition_part(net_blocks(n), thread, s->n_threads);
+    return (struct range){smaller(blocks.first * NET_BLOCK, n),
+                          smaller(blocks.end * NET_BLOCK, n)};
+}
+
+/* The thread's view of the chunk with which these negatives begin. */
+static struct level_chunk *chunk_of(const struct softmax *s, size_t thread,
+                                    struct range items)
+{
+    struct item_thread *t = &s->thread[thread];
+    level_chunk_view(t->view, &s->side->m.net, s->items, items.first);
+    t->view->n = smaller(items.end - items.first, NET_CHUNK);
+    if (t->view->keys == NULL) return t->view;
+    for (size_t i = 0; i < t->view->n; i++) t->keys[i] = ~(uint64_t)(items.first + i);
+    dropout_keys(s->m->seed, s->b->step, t->view->n, t->keys, t->keys);
+    return t->view;
+}
+
+void softmax_items_forward(const struct softmax *s, size_t thread)
+{
+    const struct net *net = &s->side->m.net;
+    const struct net_columns bias = net->retrieval.bias;
+    const struct batch_pool *pool = s->b->pool;
+    for (struct range left = own_items(s, thread); left.first < left.end;
+         left.first += NET_CHUNK) {
+        struct level_chunk *c = chunk_of(s, thread, left);
+        side_forward(s->side, s->params, PRODUCT_TRAINING, &pool->items, s->rows,
+                     left.first, c);
+        for (size_t i = 0, j = left.first; i < c->n; i++, j++)
+            s->offset[j] =
+                (bias.width > 0 ? *net_row(net, c->act, bias, i) : 0) - pool->log_q[j];
+    }
+}
+
+static size_t vector_buffer(const struct softmax *s)
+{
+    return s->side->m.net.retrieval.vector.buf;
+}
+
+void softmax_pack_items(const struct softmax *s, struct share *share)
+{
+    if (s->v.in > 0) matrix_pack(&s->v, s->items->act[vector_buffer(s)], share);
+}
+
+/* ---- the rows ---- */
+
+static bool is_positive(const struct softmax *s, size_t row)
+{
+    return s->rank[row + 1] > s->rank[row];
+}
+
+/* Turns a row's scores into their gradients, which `weight` multiplies. z is the score of its own
+ * item, and *dz gets the gradient of that. Returns the loss. */
+static double row_loss(const struct softmax *s, size_t row, float z, double weight,
+                       float *dz)
+{
+    const struct batch_pool *pool = s->b->pool;
+    float *p = s->p + s->rank[row] * s->ldp;
+    /* The own item stands for its masked draws, too, so it never counts less than once. */
+    const float own = pool->row_log_q[row] < 0 ? z - pool->row_log_q[row] : z;
+    float top = own;
+    vec_mask_scores(s->v.in, pool->item, pool->row_item[row], p);
+    const double others = (double)vec_shares(s->v.in, p, &top),
+                 below = (double)(own - top);
+    const double all = others + fmath_exp(below);
+    vec_scale(s->v.in, (float)(weight / all), p);
+    *dz = (float)(-weight * others / all);
+    return fmath_log(all) - below;
+}
+
+/* Runs g with V, or with V transposed, as its right operand. The positive rows of a chunk are not a
+ * whole number of blocks, so the bits of BLAS would depend on the threads. */
+static void multiply(const struct softmax *s, bool transposed, struct gemm g)
+{
+    const float *v = s->items->act[vector_buffer(s)];
+    if (s->v.bf16 != NULL || !gemm_is_blas()) {
+        (transposed ? matrix_backward : matrix_forward)(&s->v, v, g,
+                                                        (struct bf16_operands){0});
+        return;
+    }
+    g.n = transposed ? s->v.in : s->v.out;
+    g.k = transposed ? s->v.out : s->v.in;
+    g.b = (struct gemm_operand){v + s->v.w, s->v.ldw, transposed};
+    gemm_chain(&g);
+}
+
+static void compute_scores(const struct softmax *s, size_t first,
+                           const struct level_chunk *c)
+{
+    const struct net *net = &s->m->net;
+    const size_t at = s->rank[first];
+    for (size_t r = 0; r < c->n; r++)
+        if (is_positive(s, first + r))
+            memcpy(s->u + s->rank[first + r] * s->ldu,
+                   net_row(net, c->act, net->retrieval.vector, r),
+                   s->v.out * sizeof *s->u);
+    const struct gemm scores = {.m = s->rank[first + c->n] - at,
+                                .a = {s->u + at * s->ldu, s->ldu, false},
+                                .c = s->p + at * s->ldp,
+                                .ldc = s->ldp,
+                                .bias = s->offset};
+    multiply(s, true, scores);
+}
+
+/* The product gives the positive rows one after the other. They then move to their places, from
+ * the last one on. */
+static void compute_user_gradients(const struct softmax *s, size_t first,
+                                   struct level_chunk *c)
+{
+    const struct net *net = &s->m->net;
+    const struct net_columns vector = net->retrieval.vector;
+    const size_t at = s->rank[first], bytes = vector.width * sizeof(float);
+    const struct gemm du = {.m = s->rank[first + c->n] - at,
+                            .a = {s->p + at * s->ldp, s->ldp, false},
+                            .c = net_row(net, c->grad, vector, 0),
+                            .ldc = net->buffers[vector.buf].width};
+    multiply(s, false, du);
+    for (size_t r = c->n; r-- > 0;) {
+        const size_t from = s->rank[first + r] - at;
+        float *to = net_row(net, c->grad, vector, r);
+        if (!is_positive(s, first + r))
+            memset(to, 0, bytes);
+        else if (from < r)
+            memcpy(to, net_row(net, c->grad, vector, from), bytes);
+    }
+}
+
+void softmax_losses(const struct softmax *s, size_t first, double scale, double factor,
+                    struct level_chunk *c, double *loss)
+{
+    const struct net *net = &s->m->net;
+    const size_t K = s->m->n_tasks, task = K - 1;
+    const struct net_columns head = {.buf = net->heads[task].buf,
+                                     .col = net->heads[task].col};
+    compute_scores(s, first, c);
+    for (size_t r = 0; r < c->n; r++) {
+        double *sum = loss + r / NET_BLOCK * K + task;
+        float *dz = net_row(net, c->grad, head, r);
+        if (r % NET_BLOCK == 0) *sum = 0;
+        *dz = 0;
+        if (!is_positive(s, first + r)) continue;
+        const double weight = (double)s->b->weights[(first + r) * K + task] * scale;
+        *sum += weight * row_loss(s, first + r, *net_row(net, c->act, head, r),
+                                  weight * factor, dz);
+    }
+    compute_user_gradients(s, first, c);
+}
+
+/* ---- the negatives, backward ---- */
+
+/* The sums of a walk, but into another vector and over all rows at once. */
+static struct sums sums_into(const struct sums *sums, float *grad)
+{
+    struct sums own = *sums;
+    own.grad = grad;
+    own.resume = own.last = false;
+    return own;
+}
+
+void softmax_item_sums(const struct softmax *s, struct sums *sums)
+{
+    const size_t rows = s->rank[s->b->n_rows];
+    const struct sums_rows p = {s->p, NULL, s->ldp}, u = {s->u, NULL, s->ldu};
+    struct sums own = sums_into(sums, s->items->grad[vector_buffer(s)]);
+    if (s->v.in == 0) return;
+    sums_product(&own, &s->v, SUMS_NO_BIAS, rows, p, u);
+    own.grad = s->d_bias;
+    if (s->side->m.net.retrieval.bias.width > 0) sums_columns(&own, 0, rows, s->v.in, p);
+    sums->share = own.share;
+}
+
+void softmax_items_backward(const struct softmax *s, size_t thread)
+{
+    const struct net *net = &s->side->m.net;
+    const struct net_columns bias = net->retrieval.bias;
+    for (struct range left = own_items(s, thread); left.first < left.end;
+         left.first += NET_CHUNK) {
+        struct level_chunk *c = chunk_of(s, thread, left);
+        for (size_t i = 0; bias.width > 0 && i < c->n; i++)
+            *net_row(net, c->grad, bias, i) = s->d_bias[left.first + i];
+        level_backward_from(net, 0, s->params, c);
+    }
+}
+
+void softmax_weight_sums(const struct softmax *s, struct sums *sums)
+{
+    const struct net *net = &s->side->m.net;
+    struct sums own = sums_into(sums, s->grad);
+    for (size_t i = 0; i < net->n_levels; i++)
+        level_sums(net, &net->levels[i], s->params, s->items, &own);
+    sums->share = own.share;
+}
+
+void softmax_add_gradients(const struct softmax *s, struct sums *sums)
+{
+    side_add_gradients(s->side, s->grad, sums);
+}

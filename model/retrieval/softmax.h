@@ -1,0 +1,55 @@
+/* The loss of the retrieval task: a softmax over a row's item and the step's pool of negatives
+ * (struct batch_pool). docs/internals/retrieval.md has the formulas.
+ *
+ * The row's own score is an ordinary logit of the net. The negatives go through the item's side
+ * once for the whole lane, so the rest is three matrix products, with U the users' vectors of the
+ * positive rows, V the vectors of the negatives and P the gradients of their scores:
+ *
+ *   scores = U V^T        dU = P V        dV = P^T U
+ *
+ * The threads of a lane call the functions below in their order, and meet between them. The
+ * results depend on the lane alone, not on how it is divided. */
+#ifndef MTPS_MODEL_RETRIEVAL_SOFTMAX_H
+#define MTPS_MODEL_RETRIEVAL_SOFTMAX_H
+
+#include "model/layers/row_grads.h"
+#include "model/level.h"
+
+struct softmax;
+
+/* The memory for lanes of up to max_rows rows and pools of up to max_items. It makes the negatives
+ * a source of `row_grads`, in place of any earlier ones. */
+enum status softmax_create(const struct model *m, size_t max_rows, size_t max_items,
+                           size_t n_threads, struct row_grads *row_grads,
+                           struct softmax **out, struct error *err) MUST_USE;
+void softmax_destroy(struct softmax *s);
+size_t softmax_max_items(const struct softmax *s);
+/* Roughly the floats that softmax_create() takes. */
+uint64_t softmax_floats(const struct model *m, size_t max_rows, size_t max_items);
+
+/* 1. On one thread. The arguments are borrowed until the step ends. */
+void softmax_begin(struct softmax *s, const float *params, const struct batch *b,
+                   const struct model_rows *rows);
+/* 2. Packs the weights of the item's side. */
+void softmax_pack_weights(const struct softmax *s, struct share *share);
+/* 3. Computes the vectors of a thread's negatives. */
+void softmax_items_forward(const struct softmax *s, size_t thread);
+/* 4. Packs them for the products. */
+void softmax_pack_items(const struct softmax *s, struct share *share);
+
+/* 5. For the chunk whose first row is row `first` of the lane: writes the gradients of the task's
+ * logit and of the user's vector, and its column of loss[blocks of the chunk, K]. `scale` and
+ * `factor` are those of chunk_losses(). */
+void softmax_losses(const struct softmax *s, size_t first, double scale, double factor,
+                    struct level_chunk *c, double *loss);
+
+/* 6. The gradients of the negatives' vectors and biases. */
+void softmax_item_sums(const struct softmax *s, struct sums *sums);
+/* 7. Takes those of a thread's negatives back through the item's side. */
+void softmax_items_backward(const struct softmax *s, size_t thread);
+/* 8. The gradients of the side's parameters. The source of row gradients is ready, too. */
+void softmax_weight_sums(const struct softmax *s, struct sums *sums);
+/* 9. Adds them to those of the model, which must be complete. */
+void softmax_add_gradients(const struct softmax *s, struct sums *sums);
+
+#endif
