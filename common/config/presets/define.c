@@ -472,7 +472,7 @@ static enum status add_vector(const struct writer *w, const struct retrieve_cfg 
         TRY(add(w, (struct entry){name, "mlp", stack(w, &hidden, out), .of = of}));
         of = NAMES(w, name);
     }
-    const char *options = TEXT(w, "by: %s, normalize: %s",
+    const char *options = TEXT(w, "factor: %s, normalize: %s",
                                real(w, side == SIDE_USER ? 1 / r->temperature : 1),
                                r->normalize ? "true" : "false");
     return add(w, (struct entry){TEXT(w, "%s/vector", name), "scale", options, .of = of});

@@ -10,17 +10,17 @@
 #include "model/plan/plan.h"
 
 struct scale_options {
-    double by;
+    double factor;
     bool normalize;
 };
 
 static const struct option rows[] = {
-    {"by", OPTION_REAL, .def = "1", .min = 0, .max = 1e30, .flags = OPTION_ABOVE_MIN,
-     AT(scale_options, by), .help = "The factor."},
+    {"factor", OPTION_REAL, .def = "1", .min = 0, .max = 1e30, .flags = OPTION_ABOVE_MIN,
+     AT(scale_options, factor), .help = "What the vector is multiplied by."},
     {"normalize", OPTION_BOOL, .def = "false", AT(scale_options, normalize),
-     .help =
-         "Divides by the vector's length first, so that the value has the length `by`. "
-         "Zeros stay zeros."},
+     .help = "Divides by the vector's length first, so that the value has the length "
+             "`factor`. "
+             "Zeros stay zeros."},
 };
 static const struct option_group options = {ROWS(rows),
                                             .size = sizeof(struct scale_options)};
@@ -73,7 +73,7 @@ static void scale_rows(const struct scale_options *o, size_t n, struct op_rows x
 {
     for (size_t i = 0; i < n; i++) {
         const float *row = x.act + i * x.ld;
-        float by = (float)o->by;
+        float by = (float)o->factor;
         const float squares = o->normalize ? vec_dot_inline(y.width, row, row) : 0;
         if (squares != 0) by /= __builtin_sqrtf(squares + EPSILON);
         factor.act[i * factor.ld] = by;
@@ -95,7 +95,7 @@ VECTOR_CLONES
 static void scale_rows_backward(const struct scale_options *o, size_t n, struct op_rows y,
                                 struct op_rows factor)
 {
-    const float inverse = (float)(1 / (o->by * o->by));
+    const float inverse = (float)(1 / (o->factor * o->factor));
     for (size_t i = 0; i < n; i++) {
         const float *row = y.act + i * y.ld, by = factor.act[i * factor.ld];
         float *d = y.grad + i * y.ld;
@@ -123,7 +123,8 @@ static void trace(const struct net_op *op, const struct op_trace *t)
             trace_step(t, STEP_ADD, trace_dot(t, x, x), trace_number(t, EPSILON));
         x = trace_step(t, STEP_DIV, x, trace_step(t, STEP_SQRT, squares, NULL));
     }
-    trace_out(t, op, OUT_Y, trace_step(t, STEP_MUL, x, trace_number(t, (float)o->by)));
+    trace_out(t, op, OUT_Y,
+              trace_step(t, STEP_MUL, x, trace_number(t, (float)o->factor)));
 }
 
 static const struct op_kind op_scale = {"scale", forward, backward, NULL, trace};
@@ -148,7 +149,7 @@ const struct block_kind block_scale = {
     .help = "The input times a constant, or brought to a constant length. Several inputs "
             "of one "
             "width are added up first. The value has the fields of the first.",
-    .example = "{name: direction, scale: {normalize: true, by: 0.7}, of: watched}",
+    .example = "{name: direction, scale: {normalize: true, factor: 0.7}, of: watched}",
     .options = &options,
     .shape = shape,
     .plan = plan};

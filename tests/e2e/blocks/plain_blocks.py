@@ -131,7 +131,7 @@ class Model:
     def scale(self, name, options, of):
         value = self.add(name, options, of)
         length = ((value.x**2).sum(1)[:, None] + 1e-12) ** 0.5 if options["normalize"] else 1
-        return Value(value.x / length * options["by"], value.fields)
+        return Value(value.x / length * options["factor"], value.fields)
 
     def activation(self, _name, options, of):
         value = self.join(of)

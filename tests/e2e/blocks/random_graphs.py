@@ -99,7 +99,7 @@ class Drawing:
             ("slice", {"from": start, "width": r.randint(1, width - start)}, of),
             ("add", {}, [first, *alike]),
             ("multiply", {"scale": r.choice([1, 2])}, [first, *r.choice([alike, self.some(1, lambda v: v.width == 1)])]),
-            ("scale", {"by": r.choice([1, 0.5]), "normalize": width > 3 and r.random() < 0.7}, [first, *alike[: r.randint(0, 1)]]),
+            ("scale", {"factor": r.choice([1, 0.5]), "normalize": width > 3 and r.random() < 0.7}, [first, *alike[: r.randint(0, 1)]]),
             ("activation", {"function": r.choice([*ACTIVATIONS, "sigmoid"])}, of),
             ("stop_gradient", {}, of),
             ("gate", {**self.stack(), **r.choice([{}, {"by": self.some()}])}, of),
