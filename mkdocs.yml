@@ -43,7 +43,7 @@ nav:
   - Guide:
       - Get started: [tutorial.md, install.md, init.md, python.md]
       - Data: [data.md, joins.md, counters.md, cache.md]
-      - Models: [features.md, models.md, blocks.md, sequences.md, tuning.md, compare.md, importance.md]
+      - Models: [features.md, models.md, blocks.md, sequences.md, retrieval.md, tuning.md, compare.md, importance.md]
       - Training: [running.md, hot-start.md, pretraining.md, tables.md, cluster.md, scaling.md]
       - Serving: [ranking.md, deployment.md, erasing.md]
       - Keep a model learning: [follow.md, publishing.md, guard.md]
@@ -56,6 +56,6 @@ nav:
       - When in doubt: [troubleshooting.md, limits.md, glossary.md, results.md, tree/CHANGELOG.md, tree/SECURITY.md]
   - Internals:
       - Design: [internals/architecture.md, internals/reasons.md]
-      - Methods: [internals/formulas.md, internals/preparing.md, internals/step.md, internals/ranking.md]
+      - Methods: [internals/formulas.md, internals/retrieval.md, internals/preparing.md, internals/step.md, internals/ranking.md]
       - Formats: [internals/protocol.md, internals/checkpoint-format.md, internals/bundle-format.md]
       - Changing mtps: [internals/testing.md, tree/CONTRIBUTING.md]

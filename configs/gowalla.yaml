@@ -1,0 +1,39 @@
+# Retrieval from pairs of a user and an item, without times or labels: Gowalla check-ins in the split of
+# LightGCN. It was tuned on a tenth of the training pairs.
+#
+#   mtps train -c configs/gowalla.yaml --set vars.dir=DIR
+version: 2
+name: gowalla
+seed: 42
+vars: {dir: samples/gowalla}
+
+data:
+  train: {files: ["${dir}/train.csv*"]}
+  eval: {files: ["${dir}/test.csv*"]}
+  user: user
+  shuffle_window: 4M              # shuffles all rows, because the file is sorted by user
+  counters:
+    - {name: visited, of: user, last: 10000, value: item, others: 8}
+
+features:
+  - {names: [user, item]}
+  - {name: visited, table: item, pool: mean}
+
+tables:
+  default: {dim: 128, init: {normal: 0.1}, optimizer: {adam: {lr: 0.03}}}
+
+model:
+  blocks:
+    - {name: own, scale: {normalize: true, factor: 0.3}, of: user}
+    - {name: history, scale: {normalize: true, factor: 0.7}, of: visited}
+
+tasks:
+  next:
+    retrieve: {item: item, user_side: {of: [own, history]}, negatives: 512, sampling: 0, temperature: 0.1}
+
+metrics: {top_k: [20]}
+
+train:
+  batch_size: 2048
+  epochs: 12
+  schedule: {decay: cosine}
