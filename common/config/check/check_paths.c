@@ -8,7 +8,7 @@ static enum status check_path(const char *key, const char *path, struct error *e
     return st == ST_OK ? st : error_wrap(err, st, "%s", key);
 }
 
-static enum status check_path_or_address(const char *key, const char *text, struct error *err)
+UNUSED static enum status check_path_or_address(const char *key, const char *text, struct error *err)
 {
     enum status st = address_check(text, err);
     return st == ST_OK ? st : error_wrap(err, st, "%s", key);
