@@ -31,6 +31,7 @@ static const struct command commands[] = {
     {"export", cmd_export, "export a checkpoint as a bundle or as ONNX, for inference"},
     {"verify-export", cmd_verify_export, "check that a bundle gives the same scores as its "
                                          "checkpoint"},
+    {"fetch", cmd_fetch, "copy a bundle from object storage into a folder"},
     {"serve", cmd_serve, "serve scores over HTTP"},
     {"importance", cmd_importance, "measure permutation feature importance"},
     {"weights", cmd_weights, "search the weights of a score to rank by"},

@@ -54,7 +54,7 @@ static enum status check_options(struct cli_parser *p)
 
 static const struct cli_option options[] = {
     SCORING_OPTIONS,
-    {"bundle", 'u', "DIR", AS_TEXT(scoring.ckpt),
+    {"bundle", 'u', "DIR", AS_TEXT(scoring.ckpt), .address = true,
      .help = "bundle from 'mtps export' instead of a checkpoint; a PATH argument works without '--bundle'"},
     {"data", 'i', "FILE...", AS_LIST(files, n_files, "files"),
      .help = "files to evaluate on, or - for standard input; file arguments work without '--data'"},

@@ -10,6 +10,7 @@
 #include "cli/cli.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/address.h"
 #include "common/base/os/file.h"
 #include "serve/export/export.h"
 
@@ -43,6 +44,8 @@ static enum status check_options(struct cli_parser *p)
     if (!s->ckpt) return cli_refuse(p, "--ckpt is missing: name a checkpoint or a run directory");
     if (!s->dir)
         return cli_refuse(p, "-o is missing: name the output folder, which gets one subfolder for each version");
+    if (address_is(s->delta_from) && !address_is(s->dir))
+        return cli_refuse(p, "--delta-from is an address, so -o must be that address too: a delta lies beside its base");
     if (cli_given(p, "onnx-rows") && !s->onnx) return cli_refuse(p, "--onnx-rows requires --to onnx or --to triton");
     return ST_OK;
 }
@@ -51,7 +54,8 @@ static const int row_types[] = {SECTION_F32, SECTION_F16, SECTION_I8};
 static const struct cli_option options[] = {
     {"ckpt", 'k', "PATH", AS_TEXT(spec.ckpt),
      .help = "checkpoint, or run directory (its best checkpoint, otherwise its newest)"},
-    {"output", 'o', "DIR", AS_TEXT(spec.dir), .help = "output folder; the model is written to DIR/VERSION"},
+    {"output", 'o', "DIR", AS_TEXT(spec.dir), .address = true,
+     .help = "output folder, or an address such as s3://bucket/models/my; the model is written to DIR/VERSION"},
     {"to", 0, "bundle|onnx|triton", AS_CHOICE(to),
      .help = "output format (default: bundle); triton writes ONNX and a config.pbtxt, so that DIR is a "
              "model in a Triton repository"},
@@ -91,7 +95,7 @@ static const struct cli_option options[] = {
      .help = "features that have the same value in all rows of a ranking request, such as user features; "
              "patterns such as user_* work. Their part of the first layer is computed once for consecutive "
              "rows, and scores change by at most 1e-6"},
-    {"delta-from", 0, "PATH", AS_TEXT(spec.delta_from),
+    {"delta-from", 0, "PATH", AS_TEXT(spec.delta_from), .address = true,
      .help = "write a delta: the dense parameters, and only the embedding rows that differ from an earlier "
              "version in DIR. PATH names that version, which can be a delta itself. It can also be a folder "
              "of versions, for its newest full version, or the checkpoint of a full version"},
@@ -155,7 +159,7 @@ int cmd_export(int argc, char **argv)
     struct export_result result = {0};
     struct error err;
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
-    if (st == ST_OK) st = export_bundle(&a.spec, &result, &err);
+    if (st == ST_OK) st = (address_is(a.spec.dir) ? export_to_bucket : export_bundle)(&a.spec, &result, &err);
     if (st == ST_OK) print_result(&a, &result);
     mem_free(result.path);
     return cli_finish(st, &err);

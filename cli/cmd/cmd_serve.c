@@ -21,6 +21,7 @@ struct args {
     struct model_server_spec spec;
     const char *given[MAX_PLACES]; /* [NAME=]PATH */
     struct server_place places[MAX_PLACES];
+    const char *cache;
     bool skip_big_checks, mmap;
 };
 
@@ -33,7 +34,7 @@ static enum status split_place(char *given, struct server_place *out, struct err
         error_set(err, ST_USAGE, "--bundle '%s': no path is given", given);
         return error_hint(err, ST_USAGE, "name a bundle or a folder of versions: [NAME=]PATH");
     }
-    TRY(address_refuse(path, err));
+    TRY(address_check(path, err));
     if (equals == given) {
         error_set(err, ST_USAGE, "--bundle '%s': the model name before '=' is empty", given);
         return error_hint(err, ST_USAGE, "use NAME=PATH, or only PATH to take the name stored in "
@@ -45,15 +46,18 @@ static enum status split_place(char *given, struct server_place *out, struct err
                                          (int)(path - given), given, path);
     }
     if (equals) *equals = 0;
-    *out = (struct server_place){equals ? given : NULL, path};
+    *out = (struct server_place){.name = equals ? given : NULL, .path = path};
     return ST_OK;
 }
 
 static const struct cli_option plain_options[] = {
-    {"bundle", 'b', "[NAME=]PATH", AS_LIST(given, spec.n_places, "bundles"),
+    {"bundle", 'b', "[NAME=]PATH", AS_LIST(given, spec.n_places, "bundles"), .address = true,
      .missing = "--bundle is missing: name a bundle or a folder of versions",
-     .help = "bundle, or folder of versions, to serve; may be repeated (default NAME: the name in the "
-             "model's configuration)"},
+     .help = "bundle, or folder of versions, to serve, as a path or an address such as s3://bucket/models/my; "
+             "may be repeated (default NAME: the name in the model's configuration)"},
+    {"cache", 0, "DIR", AS_TEXT(cache),
+     .help = "folder for the versions that are fetched from addresses; with it, the server can restart while "
+             "the store is down (default: mtps/bundles in $XDG_CACHE_HOME or ~/.cache)"},
     {"listen", 0, "ADDRESS", AS_TEXT(spec.address),
      .help = "IP address to listen on (default: 127.0.0.1, reachable only from this machine)"},
     {"skip-big-checks", AS_FLAG(skip_big_checks),
@@ -107,6 +111,21 @@ static void say(void *unused, bool failed, const char *text)
 {
     (void)unused;
     log_line(failed ? LOG_WARN : LOG_INFO, "serve", "%s", text);
+}
+
+/* This may take long, so it comes before signals are held. */
+static enum status fetch_addresses(struct args *a, struct error *err)
+{
+    signal(SIGHUP, SIG_IGN);
+    for (struct server_place *p = a->places; p < a->places + a->spec.n_places; p++) {
+        if (!address_is(p->path)) continue;
+        const struct bucket_watch_spec spec = {.address = p->path, .cache = a->cache, .say = say,
+                                               .n_versions = a->spec.numbers.versions,
+                                               .poll_s = a->spec.numbers.poll};
+        TRY(bucket_watch_open(&spec, &p->bucket, err));
+        p->path = bucket_watch_folder(p->bucket);
+    }
+    return ST_OK;
 }
 
 static enum status print_address(const struct args *a, const struct model_server *s, struct error *err)
@@ -178,10 +197,12 @@ int cmd_serve(int argc, char **argv)
     enum status st = parse_all(argc, argv, &a, &err);
     if (st != ST_OK) return cli_finish(st, &err);
     if (a.spec.open_flags & MTPS_BF16) cli_say_bf16();
+    st = fetch_addresses(&a, &err);
     hold_signals(&signals);
-    st = server_start(&a.spec, &server, &err);
+    if (st == ST_OK) st = server_start(&a.spec, &server, &err);
     if (st == ST_OK) st = print_address(&a, server, &err);
     if (st == ST_OK) serve(server, &signals);
     server_stop(server);
+    for (size_t i = 0; i < a.spec.n_places; i++) bucket_watch_close(a.places[i].bucket);
     return cli_finish(st, &err);
 }

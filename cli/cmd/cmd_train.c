@@ -72,8 +72,8 @@ static const struct cli_option options[] = {
     {"replay", 0, "RUN", AS_TEXT(replay), .sets = "follow.enabled=true",
      .help = "train on the passes in the journal of another run directory, and end there unless --follow is "
              "given too"},
-    {"publish", 0, "DIR", AS_KEY("follow.publish"),
-     .help = "write the model to this folder as numbered versions for 'mtps serve'"},
+    {"publish", 0, "DIR", AS_KEY("follow.publish"), .address = true,
+     .help = "write the model to this folder or address as numbered versions for 'mtps serve'"},
     {"requests-only", AS_FLAG(requests_only),
      .sets = "follow.stop_when_idle=0"}, /* for mtps passes: end after the requests */
     {"pause-fd", 0, "FD", AS_WHOLE(pause_fd, 3, INT_MAX)}, /* for mtps compare: see worker/pause.h */
@@ -182,7 +182,7 @@ static enum status lock_run_dir(const struct args *a, struct job *j, struct plac
                                   "%d s, a job on another host may take the run directory over",
                  s->run_dir, LOCK_SILENCE_S);
     if (s->follow.publish && !p->publisher && !a->dry_run && !a->pretraining)
-        TRY(publisher_open(s->follow.publish, MTPS_BUILD_ID, &p->publisher, err));
+        TRY(publisher_open(s->follow.publish, s->run_dir, MTPS_BUILD_ID, &p->publisher, err));
     make_uuid(p->uuid);
     return log_unused_keys(s, err);
 }

@@ -9,8 +9,10 @@
 #include "cli/cli.h"
 #include "common/base/containers/sets.h"
 #include "common/base/mem.h"
+#include "common/base/os/address.h"
 #include "common/store/history.h"
 #include "serve/infer/bundle.h"
+#include "worker/publish/publisher.h"
 
 /* A line of the list. */
 struct listed_pass {
@@ -69,7 +71,8 @@ static enum status note_folder(void *folder, const struct journal_record *r,
     for (size_t i = 0; r->kind == RECORD_SNAPSHOT && i < r->snapshot.last.n; i++)
         TRY(note_folder(folder, &r->snapshot.last.v[i].record, err));
     if (r->kind != RECORD_START || !s->publish) return ST_OK;
-    bool is_relative = *s->publish && *s->publish != '/' && s->directory;
+    bool is_relative =
+        *s->publish && *s->publish != '/' && s->directory && !address_is(s->publish);
     f->is_known = true;
     snprintf(f->path, sizeof f->path, "%s%s%s", is_relative ? s->directory : "",
              is_relative ? "/" : "", s->publish);
@@ -82,6 +85,8 @@ static enum status newest_written(const char *run_dir, uint64_t *out, struct err
 {
     struct publish_folder f = {0};
     TRY(journal_read(run_dir, note_folder, &f, err));
+    if (address_is(f.path))
+        snprintf(f.path, sizeof f.path, "%s/" PUBLISHER_LOCAL_FOLDER, run_dir);
     if (!f.is_known || (*f.path && access(f.path, R_OK) != 0))
         *out = UINT64_MAX;
     else

@@ -47,7 +47,7 @@ static enum status check_options(struct cli_parser *p)
 
 static const struct cli_option options[] = {
     SCORING_OPTIONS,
-    {"bundle", 'u', "DIR", AS_TEXT(bundle),
+    {"bundle", 'u', "DIR", AS_TEXT(bundle), .address = true,
      .help = "score with a bundle from 'mtps export' instead of a checkpoint"},
     {"input", 'i', "FILE...", INPUT_FILES,
      .help = "files to score (default: data.eval), or - for standard input; labels are optional; file "

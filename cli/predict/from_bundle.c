@@ -13,6 +13,8 @@
 #include "common/store/output.h"
 #include "data/feature/funnel.h"
 #include "data/feature/ranking/ranking.h"
+#include "serve/bucket/bucket_copy.h"
+#include "serve/bucket/bucket_files.h"
 #include "serve/score/score_rows.h"
 #include "worker/eval/evaluator.h"
 #include "worker/loss_warning.h"
@@ -63,17 +65,27 @@ static enum status adopt_ranking(const struct ranking_cfg *now, unsigned flags,
     return loaded_open_ranked(path, flags | LOADED_ALL_TASKS, now, model, err);
 }
 
+static bool has_version(const char *address)
+{
+    struct bucket_index index;
+    struct error unused;
+    bool found = bucket_index_find(address, &index, &unused) == ST_OK && index.n_versions;
+    bucket_index_close(&index);
+    return found;
+}
+
 bool from_bundle_exists(const char *path)
 {
     struct error unused;
     struct bundle *bundle;
+    if (address_is(path)) return has_version(path);
     if (bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &bundle, &unused) != ST_OK)
         return false;
     bundle_close(bundle);
     return true;
 }
 
-enum status from_bundle_open(const char *path, unsigned flags,
+static enum status open_path(const char *path, unsigned flags,
                              const struct common_args *common, struct mtps_model **model,
                              struct settings **settings, struct error *err)
 {
@@ -95,6 +107,21 @@ enum status from_bundle_open(const char *path, unsigned flags,
     if (st == ST_OK) return ST_OK;
     mtps_close(*model);
     *model = NULL;
+    return st;
+}
+
+enum status from_bundle_open(const char *path, unsigned flags,
+                             const struct common_args *common, struct mtps_model **model,
+                             struct settings **settings, struct error *err)
+{
+    struct bucket_copy copy;
+    if (!address_is(path)) return open_path(path, flags, common, model, settings, err);
+    enum status st = bucket_copy_fetch(&copy, path, err);
+    if (st == ST_OK) st = open_path(copy.temp, flags, common, model, settings, err);
+    if (st == ST_OK)
+        (*model)->info.path = (*model)->bundle->path = path; /* for messages */
+    bucket_name_original(err, st, copy.temp, path);
+    bucket_copy_close(&copy);
     return st;
 }
 

@@ -64,7 +64,7 @@ static enum status read_tolerance(struct cli_parser *p, char *value)
 
 static const struct cli_option options[] = {
     SCORING_OPTIONS,
-    {"bundle", 'u', "DIR", AS_TEXT(bundle),
+    {"bundle", 'u', "DIR", AS_TEXT(bundle), .address = true,
      .missing = "--bundle is missing: name the folder that 'mtps export' wrote",
      .help = "bundle file, folder of one version, or folder of versions"},
     {"mmap", AS_FLAG(mmap), .help = CLI_MMAP_HELP},

@@ -136,13 +136,12 @@ static bool same_array(const struct named_array *a, const struct named_array *b)
     return !a->rows || !memcmp(a->data, b->data, a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type));
 }
 
-/* Whether the checkpoint has a calibration that the version in this folder is not known to have. */
+/* Whether the checkpoint's calibration is one that the version in this folder is not known to have. */
 static bool is_recalibrated(const struct export *e, const char *folder)
 {
     char path[PATH_MAX + sizeof BUNDLE_FILE];
     struct mtps_model *m;
     struct error ignored;
-    if (!ckpt_find_state(e->ckpt, CALIBRATION_PREFIX "by")) return false;
     snprintf(path, sizeof path, "%s/%s", folder, BUNDLE_FILE);
     if (loaded_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, &ignored) != ST_OK) return true;
     const struct calibration *c = m->calibration;
@@ -154,12 +153,16 @@ static bool is_recalibrated(const struct export *e, const char *folder)
 }
 
 /* Other named scores, parameters or calibrations make another version of the same step. */
-static void avoid_taken_version(struct export *e)
+static enum status avoid_taken_version(struct export *e, struct error *err)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/%llu", e->spec->dir, (unsigned long long)e->version);
-    if (file_exists(path) && (e->spec->n_sets || is_recalibrated(e, path)))
+    if (!file_exists(path)) return ST_OK;
+    bool is_compared = !e->spec->n_sets && ckpt_find_state(e->ckpt, CALIBRATION_PREFIX "by");
+    if (is_compared && e->spec->fetch_version) TRY(e->spec->fetch_version(e->spec->fetch_arg, e->version, err));
+    if (e->spec->n_sets || (is_compared && is_recalibrated(e, path)))
         e->version = bundle_newest_version(e->spec->dir) + 1;
+    return ST_OK;
 }
 
 static void warn_uncalibrated(const struct export *e)
@@ -188,7 +191,7 @@ static enum status open_export(struct export *e, struct error *err)
     e->steps = all_steps(e->ckpt);
     /* Versions are from 1 on, and a hot start's are above that of the model it started from. */
     e->version = e->spec->version ? e->spec->version : e->steps + !ckpt_meta(e->ckpt)->step;
-    if (!e->spec->version) avoid_taken_version(e);
+    if (!e->spec->version) TRY(avoid_taken_version(e, err));
     return export_count_rows(e, err);
 }
 

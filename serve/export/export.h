@@ -34,6 +34,9 @@ struct export_spec {
     const char *const *sets; /* [n_sets] KEY=VALUE, for keys under `ranking` */
     size_t n_sets;
     const char *build;      /* that exports */
+    /* If dir stands in for an address, this fills the folder of a version before it is read; else NULL. */
+    enum status (*fetch_version)(void *arg, uint64_t version, struct error *err);
+    void *fetch_arg;
 };
 
 struct export_result {
@@ -50,6 +53,10 @@ struct export_result {
  * the export then follows the highest version. */
 enum status export_bundle(const struct export_spec *spec, struct export_result *out,
                           struct error *err) MUST_USE;
+/* The same where spec.dir is an address. The version is written into $TMPDIR, and then uploaded. A delta's base must
+ * be named by its address. */
+enum status export_to_bucket(const struct export_spec *spec, struct export_result *out,
+                             struct error *err) MUST_USE;
 /* Compares the states of counters in a bundle with those that an export of the checkpoint would have now. */
 struct counters_compared {
     uint64_t states, different;

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "common/base/containers/buffer.h"
+#include "common/remote/remote.h"
 #include "serve/http/skew_metrics.h"
 
 static const char *const limits[METRICS_LIMITS] = {"header", "body", "idle", "write"};
@@ -106,6 +108,20 @@ static void put_versions(struct models *models, struct jsonout *out)
     }
 }
 
+static void put_stores(struct models *models, struct jsonout *out)
+{
+    struct buffer totals = {0};
+    remote_write_metrics(&totals, "");
+    if (totals.n && !totals.failed) jsonout_raw(out, totals.text, totals.n);
+    buffer_close(&totals);
+    for (size_t i = 0, n = 0; i < models->n_items; i++) {
+        const struct models_item *item = &models->items[i];
+        if (!item->is_fetched || !item->name) continue;
+        if (!n++) head(out, "mtps_fetch_failing", "gauge", "1 while new versions cannot be fetched from the model's address.");
+        counts_print(out, "mtps_fetch_failing{model=\"%s\"} %d\n", item->name, (int)atomic_load(&item->fetch_fails));
+    }
+}
+
 static void put_batches(struct batcher *batcher, struct jsonout *out)
 {
     struct batcher_counts c;
@@ -132,6 +148,7 @@ void metrics_write(struct metrics *m, struct models *models, struct batcher *bat
     put_forms(m, out);
     put_models(models, out);
     put_versions(models, out);
+    put_stores(models, out);
     skew_metrics_write(models, out);
     if (batcher) put_batches(batcher, out);
     head(out, "mtps_connections_cut_total", "counter", "Connections closed because of a timeout.");

@@ -154,7 +154,7 @@ static enum status read_folder(const struct models_item *item, struct folder *f,
     struct served_stamp t;
     struct stat s;
     TRY(list_versions(item->path, f, err));
-    snprintf(rows, sizeof rows, "%s/" MODELS_WARM_UP, item->path);
+    snprintf(rows, sizeof rows, "%s/" BUNDLE_WARM_UP, item->path);
     if (lstat(rows, &s) == 0) f->state = stamp_hash(stamp_of(&s), 0);
     snprintf(rows, sizeof rows, "%s/" PARTS_FOLDER, item->path);
     if (lstat(rows, &s) == 0) f->state = stamp_hash(stamp_of(&s), f->state);
@@ -205,7 +205,7 @@ static enum status load(const struct models *m, const struct models_item *item, 
         version_path(item, version, NULL, path, sizeof path);
         if (is_link(path)) return not_followed(path, err);
     }
-    snprintf(rows, sizeof rows, "%s/" MODELS_WARM_UP, item->path);
+    snprintf(rows, sizeof rows, "%s/" BUNDLE_WARM_UP, item->path);
     if (is_link(rows)) return not_followed(rows, err);
     snprintf(parts, sizeof parts, "%s/" PARTS_FOLDER, item->path);
     if (is_link(parts)) return not_followed(parts, err);
@@ -337,11 +337,12 @@ static void put_versions(struct models *m, struct models_item *item, struct serv
 
 /* The newest versions that can be used. An error is that of the last one that cannot: ST_USAGE
  * when the name in its bundle is of no use, else ST_NOINPUT. */
-static enum status look_at(struct models *m, struct models_item *item, struct error *err)
+enum status models_look_at(struct models *m, struct models_item *item, bool again, struct error *err)
 {
     struct folder f = {0};
     struct served *v[MODELS_MAX_VERSIONS];
     size_t n = 0;
+    if (again) item->n_broken = 0;
     enum status st = read_folder(item, &f, err);
     if (st != ST_OK) {
         mem_free(f.versions);
@@ -359,10 +360,9 @@ void models_look(struct models *m, bool again)
     struct error err;
     for (size_t i = 0; i < m->n_items; i++) {
         struct models_item *item = &m->items[i];
-        if (is_bundle(item->path)) continue;
-        if (again) item->n_broken = 0;
+        if (item->is_fetched || is_bundle(item->path)) continue;
         /* Nothing usable on disk: what is open goes on. */
-        if (look_at(m, item, &err) != ST_OK) continue;
+        if (models_look_at(m, item, again, &err) != ST_OK) continue;
     }
 }
 
@@ -373,7 +373,7 @@ static enum status open_first(struct models *m, struct models_item *item, struct
     struct served *v = NULL;
     if (!is_bundle(item->path)) {
         error_set(err, ST_NOINPUT, "%s: is neither a bundle nor a folder of exported versions", item->path);
-        return look_at(m, item, err);
+        return models_look_at(m, item, false, err);
     }
     TRY(open_version(m, item, 0, &v, err));
     put_versions(m, item, &v, 1);

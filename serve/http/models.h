@@ -13,8 +13,7 @@
 #include <stdbool.h>
 
 #include "serve/http/served.h"
-
-#define MODELS_WARM_UP "warm_up.jsonl"
+#include "serve/infer/bundle.h"
 
 enum { MODELS_MAX_VERSIONS = 64 };
 
@@ -33,6 +32,8 @@ struct models_item {
     const char *path;
     _Atomic uint64_t rows, requests;  /* scored */
     _Atomic uint64_t opened, refused; /* versions */
+    bool is_fetched;                  /* from an object store (bucket_watch.h) */
+    atomic_bool fetch_fails;          /* the last attempt has */
     /* inside */
     struct skew_watch *watch; /* NULL until a version is open */
     pthread_mutex_t lock;
@@ -60,8 +61,11 @@ bool models_is_folder(const char *path);
 /* Adds such a folder as it is; a look opens what comes. */
 enum status models_expect(struct models *m, const char *name, const char *path, struct error *err) MUST_USE;
 
-/* Look at the folders. One thread at a time. again: also at what was broken. */
+/* Look at the folders, except those that are fetched. One thread at a time. again: also at what was broken. */
 void models_look(struct models *m, bool again);
+/* Looks at one folder, while other threads may look at others. ST_NOINPUT if none of its versions can be used, and
+ * ST_USAGE if the name in its bundle cannot. */
+enum status models_look_at(struct models *m, struct models_item *item, bool again, struct error *err) MUST_USE;
 
 /* NULL when there is none. */
 struct models_item *models_find(struct models *m, const char *name, size_t n);

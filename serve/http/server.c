@@ -23,8 +23,8 @@ const struct server_option server_options[] = {
     OPTION("threads", threads, "N", 0, 1024, 0, "threads that handle requests; 0 means one per processor"),
     OPTION("versions", versions, "N", 1, MODELS_MAX_VERSIONS, 1,
             "how many of the newest versions of each model to keep loaded"),
-    OPTION("poll", poll, "S", 0, 86400, 2, "seconds between checks for versions that were not renamed into a local folder; "
-            "0 checks only on SIGHUP"),
+    OPTION("poll", poll, "S", 0, 86400, 2, "seconds between checks for versions at an address, or that were not "
+            "renamed into a local folder; 0 checks only on SIGHUP"),
     OPTION("batch-rows", batch_rows, "N", 1, 65536, 1, "combine requests into batches of up to N rows; 1 turns "
                                                        "batching off"),
     OPTION("batch-window", batch_window, "US", 0, 1000000, 500, "microseconds that a batch waits for more requests"),
@@ -64,6 +64,7 @@ struct model_server {
 void server_look(struct model_server *s)
 {
     folder_watch_look(s->watch);
+    for (size_t i = 0; i < s->spec.n_places; i++) bucket_watch_look(s->spec.places[i].bucket);
 }
 
 /* ---- parts ---- */
@@ -109,6 +110,8 @@ static enum status open_places(struct model_server *s, bool *waits, struct error
     for (size_t i = 0; i < s->spec.n_places; i++) {
         const struct server_place *p = &s->spec.places[i];
         struct error why;
+        any_empty |= p->bucket != NULL;
+        if (p->bucket) continue;
         await_folder(p->path);
         bool empty = !bundle_newest_version(p->path);
         enum status st = models_add(s->service.models, p->name, p->path, &why);
@@ -120,6 +123,19 @@ static enum status open_places(struct model_server *s, bool *waits, struct error
         if (!waits[i]) return st;
     }
     return s->service.models->n_items || any_empty ? ST_OK : failed;
+}
+
+/* Items move while others are added, so the watches start when all are there. */
+static enum status open_buckets(struct model_server *s, struct error *err)
+{
+    struct models *m = s->service.models;
+    const struct server_place *end = s->spec.places + s->spec.n_places;
+    size_t item = m->n_items;
+    for (const struct server_place *p = s->spec.places; p < end; p++)
+        if (p->bucket) TRY(models_expect(m, p->name, p->path, err));
+    for (const struct server_place *p = s->spec.places; p < end; p++)
+        if (p->bucket) TRY(bucket_watch_start(p->bucket, m, &m->items[item++], err));
+    return ST_OK;
 }
 
 static enum status open_models(struct model_server *s, struct error *err)
@@ -172,6 +188,7 @@ static enum status start(struct model_server *s, struct error *err)
     s->service.plain = s->spec.plain;
     TRY(allow_files(n->max_connections, err));
     TRY(open_models(s, err));
+    TRY(open_buckets(s, err));
     TRY(start_batcher(s, err));
     TRY(folder_watch_start(s->service.models, n->poll, &s->watch, err));
     return start_http(s, err);
@@ -206,6 +223,7 @@ void server_stop(struct model_server *s)
     batcher_destroy(s->service.batcher); /* wakes what waits: nothing is suspended after it */
     http_stop(s->http);
     folder_watch_stop(s->watch);
+    for (size_t i = 0; i < s->spec.n_places; i++) bucket_watch_stop(s->spec.places[i].bucket);
     models_destroy(s->service.models);
     mem_free(s);
 }

@@ -2,6 +2,7 @@
 #ifndef MTPS_SERVE_HTTP_SERVER_H
 #define MTPS_SERVE_HTTP_SERVER_H
 
+#include "serve/http/bucket_watch.h"
 #include "serve/http/transport/http.h"
 
 /* Whole numbers that the command line sets; server_options names them. */
@@ -26,6 +27,7 @@ void server_defaults(struct server_numbers *numbers);
 struct server_place {
     const char *name; /* NULL: the bundle's own */
     const char *path;
+    struct bucket_watch *bucket; /* NULL, or the watch that fills the path; it outlives the server */
 };
 
 struct model_server_spec {

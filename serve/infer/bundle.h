@@ -21,6 +21,8 @@
 #include "common/config/tree/node.h"
 
 #define BUNDLE_FILE "model.mtps"
+/* In a folder of versions: rows that a version must be able to score before it is served. */
+#define BUNDLE_WARM_UP "warm_up.jsonl"
 /* Names under `needs` in the header. */
 #define BUNDLE_NEEDS_BLOCKS "blocks"
 #define BUNDLE_NEEDS_COUNTERS "counters"

@@ -402,7 +402,10 @@ static enum status open_with_flags(const char *path, unsigned open_flags, struct
     options.all_tasks = open_flags & LOADED_ALL_TASKS;
     if (open_flags & MTPS_SKIP_BIG_CHECKS) options.flags |= BUNDLE_CHECK_SMALL;
     if (open_flags & MTPS_MMAP) options.flags |= BUNDLE_MAPPED;
-    TRY(address_refuse(path, err));
+    if (address_is(path)) {
+        error_set(err, ST_USAGE, "%s: this is an address, but the scoring library opens only local files", path);
+        return error_hint(err, ST_USAGE, "copy the model into a folder with 'mtps fetch ADDRESS -o DIR', and open that");
+    }
     TRY(open_newest(path, &options, out, err));
     enum status st = open_flags & MTPS_BF16 ? infer_use_bf16((*out)->infer, err) : ST_OK;
     if (st == ST_OK) st = shared_open(*out, err);

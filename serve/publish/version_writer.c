@@ -14,11 +14,13 @@
 #include "common/config/tree/flow.h"
 #include "data/raw/counts/counts.h"
 #include "data/raw/raw.h"
+#include "serve/publish/bucket_publisher.h"
 #include "serve/publish/compactor.h"
 
 struct version_writer {
     const char *build;
     struct version_folder *folder;
+    struct bucket_publisher *bucket; /* or NULL */
     struct served_version served;
     struct compactor rows;
     /* The model, as last described. */
@@ -293,6 +295,18 @@ static enum status describe_interface(struct version_writer *w, const char *bund
     return mem_error(err, "model card", sizeof *m);
 }
 
+/* A followed job, which names itself in its versions, tries a failed one again. */
+static enum status upload_version(const struct version_writer *w,
+                                  const struct version_contents *v, const char *temp,
+                                  struct error *err)
+{
+    struct part_ids parts = {0};
+    if (!w->spec.project) list_parts(w, &parts);
+    const struct bucket_publication publication = {
+        .number = v->number, .temp = temp, .parts = &parts, .is_tried_again = *v->job};
+    return bucket_publisher_upload(w->bucket, &publication, err);
+}
+
 static enum status write_version(struct version_writer *w,
                                  const struct version_contents *v, const char *temp,
                                  struct stored_part *file, struct error *err)
@@ -321,6 +335,7 @@ static enum status write_version(struct version_writer *w,
         if (w->retired.n) TRY(write_bundle(w, v, path, file, err));
     }
     TRY(export_card(&w->model, w->interface.text, file, temp, err));
+    if (w->bucket) TRY(upload_version(w, v, temp, err));
     TRY(version_folder_commit(w->folder, temp, v->number, err));
     memcpy(next.id, file->id, sizeof next.id);
     w->served = next;
@@ -329,11 +344,16 @@ static enum status write_version(struct version_writer *w,
 
 /* ---- the whole ---- */
 
-static void remove_old(struct version_writer *w, size_t keep,
+/* Versions are removed only once another one has been published. */
+static void remove_old(struct version_writer *w, bool has_published,
                        const struct part_ids *in_use)
 {
     struct error why;
-    if (version_folder_trim(w->folder, keep, in_use, &why) != ST_OK)
+    size_t keep = has_published ? w->model.settings->publish.keep : SIZE_MAX;
+    enum status st = version_folder_trim(w->folder, keep, in_use, &why);
+    if (st == ST_OK && has_published && w->bucket)
+        st = bucket_publisher_trim(w->bucket, keep, &why);
+    if (st != ST_OK)
         log_line(LOG_WARN, "publish", "old versions could not be removed: %s", why.text);
 }
 
@@ -356,7 +376,7 @@ enum status version_writer_write(struct version_writer *w,
     if (!is_published) version_folder_discard(temp);
     compactor_start(&w->rows);
     list_parts(w, &in_use);
-    remove_old(w, is_published ? w->model.settings->publish.keep : SIZE_MAX, &in_use);
+    remove_old(w, is_published, &in_use);
     return st;
 }
 
@@ -374,13 +394,16 @@ const struct served_version *version_writer_served(struct version_writer *w)
     return &w->served;
 }
 
-enum status version_writer_open(const char *dir, const char *build,
+enum status version_writer_open(const char *dir, const char *address, const char *build,
                                 struct version_writer **out, struct error *err)
 {
     struct version_writer *w = mem_zeroed(1, sizeof *w);
     if (!w) return mem_error(err, dir, sizeof *w);
-    enum status st = version_folder_open(dir, &w->folder, err);
+    enum status st =
+        address ? bucket_publisher_open(address, dir, &w->bucket, err) : ST_OK;
+    if (st == ST_OK) st = version_folder_open(dir, &w->folder, err);
     if (st != ST_OK) {
+        bucket_publisher_close(w->bucket);
         mem_free(w);
         return st;
     }
@@ -396,7 +419,8 @@ void version_writer_close(struct version_writer *w)
     bool has_written = w->rows.n > 0;
     forget_model(w);
     /* No version may have come to use the last merged part. */
-    if (has_written) remove_old(w, SIZE_MAX, &(struct part_ids){0});
+    if (has_written) remove_old(w, false, &(struct part_ids){0});
     version_folder_close(w->folder);
+    bucket_publisher_close(w->bucket);
     mem_free(w);
 }

@@ -10,6 +10,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/notice.h"
+#include "common/base/os/address.h"
 #include "model/assemble/calibration.h"
 #include "serve/publish/version_writer.h"
 #include "worker/ckpt/dense.h"
@@ -42,12 +43,16 @@ struct publisher {
     struct error err;
 };
 
-enum status publisher_open(const char *dir, const char *build, struct publisher **out,
-                           struct error *err)
+enum status publisher_open(const char *place, const char *run_dir, const char *build,
+                           struct publisher **out, struct error *err)
 {
+    char local[PATH_MAX];
+    const char *address = address_is(place) ? place : NULL;
+    snprintf(local, sizeof local, "%s/" PUBLISHER_LOCAL_FOLDER, run_dir);
     struct publisher *p = mem_zeroed(1, sizeof *p);
-    if (!p) return mem_error(err, dir, sizeof *p);
-    enum status st = version_writer_open(dir, build, &p->writer, err);
+    if (!p) return mem_error(err, place, sizeof *p);
+    enum status st =
+        version_writer_open(address ? local : place, address, build, &p->writer, err);
     if (st != ST_OK) {
         mem_free(p);
         return error_wrap(err, st, "--publish");

@@ -18,9 +18,12 @@
 #include "worker/session/session.h"
 
 struct publisher;
-/* Creates and locks the folder, and removes what a killed job has left. build is borrowed. */
-enum status publisher_open(const char *dir, const char *build, struct publisher **out,
-                           struct error *err) MUST_USE;
+/* In the run directory: the local folder of versions that are published at an address. */
+#define PUBLISHER_LOCAL_FOLDER "published"
+/* Creates and locks the folder, and removes what a killed job has left. If the place is an address,
+ * the job takes it over from any earlier one. build is borrowed. */
+enum status publisher_open(const char *place, const char *run_dir, const char *build,
+                           struct publisher **out, struct error *err) MUST_USE;
 /* Waits for the version that is being written. NULL is fine. */
 void publisher_close(struct publisher *p);
 

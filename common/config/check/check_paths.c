@@ -32,6 +32,6 @@ enum status settings_check_paths(const struct settings *s, struct error *err)
     TRY(check_source("pretrain.data", &s->pretrain.data, err));
     TRY(check_path("data.cache", s->data.cache, err));
     TRY(check_path("hot_start.from", s->hot_start.from, err));
-    TRY(check_path("follow.publish", s->follow.publish, err));
+    TRY(check_path_or_address("follow.publish", s->follow.publish, err));
     return check_path("run_dir", s->run_dir, err);
 }

@@ -37,9 +37,14 @@ def find() -> str:
     raise Error("the mtps program was not found", "add its folder to PATH, or set MTPS_PROGRAM to its path")
 
 
+def is_address(path: str | os.PathLike[str]) -> bool:
+    """Whether the path is an address such as s3://bucket/key."""
+    return re.match(r"[A-Za-z][A-Za-z0-9+.-]*:/", os.fspath(path)) is not None
+
+
 def absolute(path: str | os.PathLike[str]) -> str:
-    """The path for a program that runs in another folder. An address such as s3://bucket stays, to be refused."""
-    return os.fspath(path) if re.match(r"[A-Za-z][A-Za-z0-9+.-]*:/", os.fspath(path)) else os.path.abspath(path)
+    """The path for a program that runs in another folder. An address stays as it is."""
+    return os.fspath(path) if is_address(path) else os.path.abspath(path)
 
 
 def program_environment() -> dict[str, str]:

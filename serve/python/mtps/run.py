@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Optional, Union
 
 from mtps import frames
 from mtps.config import ConfigLike, Data, Setup, Texts, listed, paths, source, texts
-from mtps.program import Error, absolute, call
+from mtps.program import Error, absolute, call, is_address
 
 if TYPE_CHECKING:
     import pandas
@@ -173,6 +173,7 @@ class Run:
         """Exports a bundle for mtps_infer.Model and `mtps serve`, and returns its path.
 
         An existing version is never overwritten: a different model gets the next version number.
+        folder: a path, or an address such as s3://bucket/models/my
         options: further arguments for `mtps export`
         with_counters: include the states of counters, and so the users' histories; requests then need only ids"""
         if with_counters:
@@ -183,6 +184,8 @@ class Run:
         except Error as error:
             if error.code != _EXISTS or any(option.startswith("--version") for option in options):
                 raise
+        if is_address(folder):
+            return self._export_again(folder, options)
         with tempfile.TemporaryDirectory(dir=folder, prefix=".tmp-") as other:
             made = self._export(other, options)
             there = os.path.join(folder, os.path.basename(made))
@@ -190,6 +193,23 @@ class Run:
                 return there
         newest = max(int(name) for name in os.listdir(folder) if name.isdecimal())
         return self._export(folder, (*options, f"--version={newest + 1}"))
+
+    def _export_again(self, address: str, options: Sequence[str]) -> str:
+        """Exports to an address that has the run's version number already."""
+
+        def ask(*words: str) -> Any:
+            return json.loads(call([*words, "--json"], home=self._home))
+
+        versions = ask("fetch", address, "--list")["versions"]
+        with tempfile.TemporaryDirectory() as other:
+            # A delta cannot be made away from its base, and so is not compared.
+            if not any(option.startswith("--delta-from") for option in options):
+                made = ask("export", f"--ckpt={self._path}", "-o", os.path.join(other, "made"), *options)
+                there = os.path.join(address, str(made["version"]))
+                if any(v["file"] == os.path.join(there, "model.mtps") for v in versions):
+                    if ask("fetch", there, "-o", os.path.join(other, "there"))["id"] == made.get("id"):
+                        return there
+        return self._export(address, (*options, f"--version={versions[0]['version'] + 1}"))
 
     def _export(self, folder: str, options: Sequence[str]) -> str:
         words = ["export", f"--ckpt={self._path}", "-o", absolute(folder), "--json", *options]

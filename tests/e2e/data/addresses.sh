@@ -15,15 +15,13 @@ for key in data.train data.eval data.valid.files data.cache run_dir; do refused 
 refused train -c job.yaml --set 'data.joins=[{files: "gs://b/users.csv", key: user}]'
 refused train -c job.yaml --set hot_start.from=hdfs:/runs/a --set hot_start.mode=all
 refused train -c job.yaml --follow --set 'data.train=[log.csv, "s3a://b/logs/*"]'
-refused train -c job.yaml --follow --set follow.publish=abfss://c@a/versions
 refused train -c job.yaml --run-dir=s3://b/run
 refused train -c including.yaml
 refused compare -c job.yaml --set data.eval=log.csv --vary data.train=s3://b/1.csv,s3://b/2.csv
-refused export --ckpt ./a://run -os3://b/model
 refused eval --ckpt ./a://run --set data.eval=s3://b/log.csv
 refused eval --ckpt ./a://run -c job.yaml --set data.eval=log.csv --set data.cache=s3://b/cache
 refused predict --ckpt ./a://run --input log.csv -o gs://b/scores.csv
-refused serve --port 0 --bundle video=s3://b/versions
+refused serve --port 0 --bundle video=versions --cache s3://b/cache
 refused init --data s3://b/log.csv
 refused ckpt verify file:///runs/a
 check "  and a hint says what to do" grep -q '^hint: give the path alone' "$err"

@@ -42,7 +42,7 @@ void serve_host_open(struct serve_host *h)
 
 void serve_host_start(struct serve_host *h)
 {
-    const struct server_place place = {"m", h->dir.path};
+    const struct server_place place = {.name = "m", .path = h->dir.path};
     struct model_server_spec spec = {.address = "127.0.0.1",
                                .places = &place,
                                .n_places = 1,

@@ -200,14 +200,14 @@ static void a_change_of_the_folder_brings_a_new_attempt(void **state)
     struct fixture *f = *state;
     put(f, 1, false);
     assert_int_equal(open_folder(f, 1), ST_OK);
-    tmpdir_write(&f->dir, MODELS_WARM_UP, "{\"price\": \"cheap\"}\n");
+    tmpdir_write(&f->dir, BUNDLE_WARM_UP, "{\"price\": \"cheap\"}\n");
     put(f, 3, false);
     models_look(f->models, false);
     assert_int_equal(f->n_failed, 1);
-    tmpdir_write(&f->dir, MODELS_WARM_UP, "{\"price\": \"cheap\"}\n\n");
+    tmpdir_write(&f->dir, BUNDLE_WARM_UP, "{\"price\": \"cheap\"}\n\n");
     models_look(f->models, false);
     assert_int_equal(f->n_failed, 1); /* the same failure is not reported again */
-    tmpdir_write(&f->dir, MODELS_WARM_UP, "{\"price\": 2}\n");
+    tmpdir_write(&f->dir, BUNDLE_WARM_UP, "{\"price\": 2}\n");
     models_look(f->models, false);
     open_are(f, "3");
 }
@@ -247,15 +247,15 @@ static void warm_up_rows_must_fit(void **state)
 {
     struct fixture *f = *state;
     put(f, 1, false);
-    tmpdir_write(&f->dir, MODELS_WARM_UP, "{\"user\": 7}\n\n{\"tags\": [1, 2], \"price\": 2.5}\n");
+    tmpdir_write(&f->dir, BUNDLE_WARM_UP, "{\"user\": 7}\n\n{\"tags\": [1, 2], \"price\": 2.5}\n");
     assert_int_equal(open_folder(f, 1), ST_OK);
-    tmpdir_write(&f->dir, MODELS_WARM_UP, "{\"user\": 7}\n{\"price\": \"cheap\"}\n");
+    tmpdir_write(&f->dir, BUNDLE_WARM_UP, "{\"user\": 7}\n{\"price\": \"cheap\"}\n");
     put(f, 2, false);
     models_look(f->models, false);
     open_are(f, "1");
-    assert_non_null(strstr(f->said, MODELS_WARM_UP ":2: "));
+    assert_non_null(strstr(f->said, BUNDLE_WARM_UP ":2: "));
     assert_non_null(strstr(f->said, "price"));
-    tmpdir_write(&f->dir, MODELS_WARM_UP, "{\"user\": 7} x\n");
+    tmpdir_write(&f->dir, BUNDLE_WARM_UP, "{\"user\": 7} x\n");
     models_look(f->models, true);
     open_are(f, "1");
     assert_non_null(strstr(f->said, ":1: byte 12: unexpected text after"));
@@ -285,11 +285,11 @@ static void links_are_not_followed(void **state)
     models_look(f->models, false);
     open_are(f, "2 1");
     tmpdir_write(&f->dir, "rows", "{\"user\": 7}\n");
-    assert_int_equal(symlink("rows", tmpdir_path(&f->dir, MODELS_WARM_UP, path, sizeof path)), 0);
+    assert_int_equal(symlink("rows", tmpdir_path(&f->dir, BUNDLE_WARM_UP, path, sizeof path)), 0);
     put(f, 5, false);
     models_look(f->models, false);
     open_are(f, "2 1");
-    assert_non_null(strstr(f->said, MODELS_WARM_UP ": is a symbolic link"));
+    assert_non_null(strstr(f->said, BUNDLE_WARM_UP ": is a symbolic link"));
     assert_int_equal(unlink(path), 0);
     assert_int_equal(symlink("2", tmpdir_path(&f->dir, "current", path, sizeof path)), 0);
     assert_int_equal(models_add(f->models, "c", path, &f->err), ST_OK);

@@ -1,0 +1,49 @@
+/* Keeps a local folder up to date with the newest versions at an address. An update costs one
+ * listing if nothing has changed, and otherwise also the files that the folder lacks. While the
+ * store fails, the folder stays as it is.
+ *
+ * One thread at a time uses a cache. Its patience (common/remote/remote.h) applies. */
+#ifndef MTPS_SERVE_BUCKET_BUCKET_CACHE_H
+#define MTPS_SERVE_BUCKET_BUCKET_CACHE_H
+
+#include "serve/bucket/bucket_files.h"
+
+struct bucket_cache {
+    const char *address; /* borrowed */
+    struct bucket_files files;
+    uint64_t state;   /* of the listing that the folder is up to date with, or 0 */
+    uint64_t newest;  /* the highest number in the last listing, usable or not */
+    uint64_t warm_up; /* the stamp of the rows for warming up, or 0 */
+};
+
+/* The address is what bucket_index_find() takes. No request is made yet. ST_BUSY if another process
+ * holds the folder. Close *c also after a failure. */
+enum status bucket_cache_open(struct bucket_cache *c, const char *address,
+                              const char *dir, struct error *err) MUST_USE;
+void bucket_cache_close(struct bucket_cache *c);
+
+/* What the reader of the folder wants. Each function may be NULL. */
+struct bucket_reader {
+    size_t n_versions; /* how many usable versions, from the newest on */
+    /* The version has arrived. If this gives false, an older one is fetched in its place. */
+    bool (*can_use)(void *arg, uint64_t version);
+    /* True keeps a version that would be removed. */
+    bucket_files_filter *is_in_use;
+    /* The version is damaged or incomplete in the store, so an older one is fetched. Without this
+     * function, the update fails instead. */
+    void (*refuse)(void *arg, uint64_t version, const struct error *why);
+    void *arg;
+};
+
+/* Fetches the wanted versions, and removes all others from the folder. A version that vanishes
+ * during its download is no failure: the update goes on with its successor. */
+enum status bucket_cache_update(struct bucket_cache *c,
+                                const struct bucket_reader *reader,
+                                struct error *err) MUST_USE;
+/* Makes the next update try everything again, including damaged objects. */
+void bucket_cache_forget(struct bucket_cache *c);
+
+/* ST_NOINPUT with the message for an address without versions. */
+enum status bucket_has_no_version(const char *address, struct error *err);
+
+#endif

@@ -1,0 +1,46 @@
+/* A local folder of versions that is filled from an object store. The scoring library reads it like
+ * any other.
+ *
+ * Every file is checked against all its checksums before it gets its name, and a version gets its
+ * name after its parts and its bases. So whatever interrupts a fetch, the folder has only whole
+ * versions, and the next fetch uses the files that have arrived.
+ *
+ * One process holds the folder, and one of its threads at a time calls these functions. */
+#ifndef MTPS_SERVE_BUCKET_BUCKET_FILES_H
+#define MTPS_SERVE_BUCKET_BUCKET_FILES_H
+
+#include "common/base/containers/sets.h"
+#include "serve/bucket/bucket_index.h"
+
+/* The file by which such a folder is known and locked. */
+#define BUCKET_FILES_MARK ".fetched"
+
+struct bucket_files {
+    char dir[PATH_MAX];
+    int lock;               /* a descriptor, or -1 */
+    struct key_set damaged; /* hashes of objects that are not worth another download */
+};
+
+/* Creates the folder if necessary, and removes damaged and temporary files from it. ST_BUSY if
+ * another process holds it. Close *f also after a failure. */
+enum status bucket_files_open(struct bucket_files *f, const char *dir,
+                              struct error *err) MUST_USE;
+void bucket_files_close(struct bucket_files *f);
+
+/* Downloads what the folder lacks of this version. ST_NOINPUT if one of its objects is missing,
+ * and ST_DATA if one is damaged. With is_alone, no base may have a higher number than the
+ * version, since readers would take that base instead. */
+enum status bucket_files_fetch(struct bucket_files *f, const struct bucket_version *v,
+                               bool is_alone, struct error *err) MUST_USE;
+
+/* Removes the versions for which is_wanted() is false, unless they are the bases of others, and
+ * then the parts that no version names. */
+typedef bool bucket_files_filter(void *arg, uint64_t version);
+enum status bucket_files_keep(struct bucket_files *f, bucket_files_filter *is_wanted,
+                              void *arg, struct error *err) MUST_USE;
+
+/* Rewrites an error about a local copy so that it names the original. Gives st back. */
+enum status bucket_name_original(struct error *err, enum status st, const char *copy,
+                                 const char *original);
+
+#endif

@@ -1,0 +1,76 @@
+/* What a folder of versions in an object store holds, as of one listing
+ * (docs/internals/bundle-format.md#in-object-stores).
+ *
+ *   ADDRESS/N/model.mtps                     an exported version
+ *   ADDRESS/generation-G-R/N/model.mtps      a version that a job has published
+ *   ADDRESS/generation-G-R/parts/ID.mtps     its parts
+ *
+ * A store has no rename, so a version exists once its model file does, which is written last.
+ * Nor has it locks, so each start of a job writes into a generation of its own. G counts the
+ * starts, and the random R tells simultaneous ones apart. The first version of a generation hides
+ * all versions of earlier generations from that number on. So whatever a replaced job still
+ * writes, it neither overwrites nor outranks the work of its successor. */
+#ifndef MTPS_SERVE_BUCKET_BUCKET_INDEX_H
+#define MTPS_SERVE_BUCKET_BUCKET_INDEX_H
+
+#include <limits.h>
+
+#include "common/remote/remote.h"
+
+#define BUCKET_ONNX_FILE "model.onnx"
+
+/* What the name of an object says. A generation is G << 32 | R, or 0 outside of any. */
+struct bucket_name {
+    uint64_t generation;
+    uint64_t version; /* if it is a file in a version's folder; otherwise 0 */
+    bool is_model;    /* it is the file with which that version exists */
+    const char *part; /* its name within the folder of parts, or NULL */
+};
+/* name is relative to the folder of versions. */
+struct bucket_name bucket_name_parse(const char *name);
+
+enum { BUCKET_GENERATION_NAME = 32 };
+void bucket_generation_name(uint64_t generation, char out[BUCKET_GENERATION_NAME]);
+/* A new generation that follows this one, which may be 0. */
+uint64_t bucket_generation_after(uint64_t generation);
+
+/* Joins an address or a path and a name with one slash. */
+enum status bucket_join(char out[PATH_MAX], const char *folder, const char *name,
+                        struct error *err) MUST_USE;
+
+struct bucket_version {
+    uint64_t number, generation;
+    const char *file;        /* the address of its model file */
+    const char *folder;      /* and of the folder with its parts and its bases */
+    struct remote_info info; /* of the file */
+    bool is_onnx;
+};
+/* A hash that changes when the version is replaced. */
+uint64_t bucket_version_stamp(const struct bucket_version *v);
+
+struct bucket_index {
+    struct remote_listing objects;
+    struct bucket_version *versions; /* those that are not hidden, newest first */
+    size_t n_versions, capacity;
+    uint64_t generation; /* the latest that has any object, or 0 */
+    uint64_t state;      /* a hash of the listing; never 0 */
+    bool is_one_version; /* the address names a version, not a folder of them */
+    struct arena arena;
+};
+
+/* Lists a folder of versions, usually with one request. Close *out also after a failure. */
+enum status bucket_index_read(const char *address, struct bucket_index *out,
+                              struct error *err) MUST_USE;
+/* Likewise, but the address may also name one version: FOLDER/N in whichever generation it lies,
+ * another folder with a model file, or a file NAME.mtps. The last two get the number 1. */
+enum status bucket_index_find(const char *address, struct bucket_index *out,
+                              struct error *err) MUST_USE;
+void bucket_index_close(struct bucket_index *x);
+
+/* Both give NULL if there is none. */
+const struct bucket_version *bucket_index_version(const struct bucket_index *x,
+                                                  uint64_t number);
+const struct remote_entry *bucket_index_object(const struct bucket_index *x,
+                                               const char *name);
+
+#endif

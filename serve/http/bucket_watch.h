@@ -1,0 +1,36 @@
+/* Serves a model from an object store. Its versions are fetched into a folder of the server's cache,
+ * and opened from there. Requests never wait for the store.
+ *
+ * Each address has a thread of its own, so a store that hangs delays no other model. */
+#ifndef MTPS_SERVE_HTTP_BUCKET_WATCH_H
+#define MTPS_SERVE_HTTP_BUCKET_WATCH_H
+
+#include "serve/http/models.h"
+
+struct bucket_watch_spec {
+    const char *address; /* borrowed */
+    const char *cache;   /* NULL: mtps/bundles in the user's cache folder */
+    size_t n_versions;
+    uint64_t poll_s; /* 0: it looks only on request */
+    void (*say)(void *arg, bool failed, const char *text);
+    void *arg;
+};
+
+struct bucket_watch;
+/* Takes a folder of the cache that no other server uses, and fetches the newest versions. If the
+ * store fails, that is an error only when the folder has no version from an earlier start. */
+enum status bucket_watch_open(const struct bucket_watch_spec *spec,
+                              struct bucket_watch **out, struct error *err) MUST_USE;
+const char *bucket_watch_folder(const struct bucket_watch *w);
+void bucket_watch_close(struct bucket_watch *w); /* NULL is fine */
+
+/* Opens the fetched versions as the item, whose path is the watch's folder, and keeps it up to date.
+ * The item may stay without a version. Call it before any other thread looks at the models. */
+enum status bucket_watch_start(struct bucket_watch *w, struct models *models,
+                               struct models_item *item, struct error *err) MUST_USE;
+/* Requests a look, also at versions that could not be used. NULL is fine. */
+void bucket_watch_look(struct bucket_watch *w);
+/* Abandons a download, and ends the thread. NULL is fine. */
+void bucket_watch_stop(struct bucket_watch *w);
+
+#endif
