@@ -111,7 +111,7 @@ static void run_nodes(const struct pass *p)
         const struct columns to = from_column(buffer_of(p, g->part->buf), g->at->col);
         if (g->part->items.max_len > 0)
             gather_sequences(in, g->part->items, &p->batch, &p->rows, p->first, p->n,
-                             to.v, to.ld);
+                             false, to.v, to.ld);
         else
             gather_input(in, &p->batch, &p->rows, p->first, p->n, to.v, to.ld);
     }

@@ -82,8 +82,15 @@ void gather_occurrences(const struct batch_id *f, const struct model_input *in, 
     }
 }
 
+void gather_set_length(size_t max_len, size_t width, bool training, size_t length, float *row)
+{
+    const size_t before = training ? (size_t)row[max_len * width] : max_len;
+    if (before > length) memset(row + length * width, 0, (before - length) * width * sizeof *row);
+    row[max_len * width] = (float)length;
+}
+
 void gather_sequences(const struct model_input *in, struct net_items items, const struct batch *b,
-                      const struct model_rows *rows, size_t first, size_t n, float *out, size_t ld)
+                      const struct model_rows *rows, size_t first, size_t n, bool training, float *out, size_t ld)
 {
     const struct batch_id *f = &b->ids[in->place];
     const size_t width = in->width;
@@ -91,8 +98,7 @@ void gather_sequences(const struct model_input *in, struct net_items items, cons
     for (size_t r = first; r < first + n; r++, out += ld) {
         const struct range kept = gather_kept(f, items, r);
         const size_t length = kept.end - kept.first;
-        memset(out + length * width, 0, (items.max_len - length) * width * sizeof *out);
-        out[items.max_len * width] = (float)length;
+        gather_set_length(items.max_len, width, training, length, out);
         if (length == 0) continue;
         gather_occurrences(f, in, rows, kept, out + gather_position(items, kept, kept.first) * width, step);
         for (size_t o = kept.first; f->factor != NULL && o < kept.end; o++)
@@ -130,7 +136,7 @@ void gather_parts(const struct model *m, const struct batch *b, const struct mod
             float *out = c->act[part->buf] + g->col;
             const size_t ld = net->buffers[part->buf].width;
             if (part->items.max_len > 0)
-                gather_sequences(in, part->items, b, rows, first, c->n, out, ld);
+                gather_sequences(in, part->items, b, rows, first, c->n, c->grad[part->buf] != NULL, out, ld);
             else
                 gather_input(in, b, rows, first, c->n, out, ld);
         }

@@ -61,9 +61,13 @@ static inline size_t gather_position(struct net_items items, struct range kept, 
     return items.newest_first ? o - kept.first : kept.end - 1 - o;
 }
 
-/* The sequences (model/sequence/sequence.h) of examples [first, first + n), into rows with stride ld. */
+/* Gives a row of a sequence (model/sequence/sequence.h) its length, and zeros after its items. In
+ * training, nothing else writes to the row, so only the items that it had before need clearing. */
+void gather_set_length(size_t max_len, size_t width, bool training, size_t length, float *row);
+
+/* The sequences of examples [first, first + n), into rows with stride ld. */
 void gather_sequences(const struct model_input *in, struct net_items items, const struct batch *b,
-                      const struct model_rows *rows, size_t first, size_t n, float *out, size_t ld);
+                      const struct model_rows *rows, size_t first, size_t n, bool training, float *out, size_t ld);
 
 /* An input's values for examples [first, first + n), into rows with stride ld. A level is one
  * column of 1 among zeros. */

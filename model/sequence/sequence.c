@@ -6,6 +6,7 @@
 
 #include "common/math/vec.h"
 #include "model/blocks/graph.h"
+#include "model/layers/gather.h"
 
 /* ---- shapes ---- */
 
@@ -80,8 +81,7 @@ struct items sequence_set_length(struct sequence s, struct op_rows y, size_t row
 {
     float *act = y.act + row * y.ld;
     assert(n <= s.max_len);
-    memset(act + n * s.width, 0, (s.max_len - n) * s.width * sizeof *act);
-    act[s.max_len * s.width] = (float)n;
+    gather_set_length(s.max_len, s.width, y.grad != NULL, n, act);
     return sequence_items(s, y, row);
 }
 
@@ -94,12 +94,12 @@ void sequence_give_gradient(struct sequence s, struct op_rows x, size_t row,
         vec_add(items.n * s.width, d, items.grad);
     else
         memcpy(items.grad, d, items.n * s.width * sizeof *d);
-    sequence_clear_gradient(s, x, row, items.n);
 }
 
 void sequence_clear_gradient(struct sequence s, struct op_rows x, size_t row,
                              size_t first)
 {
-    size_t col = first * s.width;
-    if (!x.add) memset(x.grad + row * x.ld + col, 0, (x.width - col) * sizeof *x.grad);
+    const struct items items = sequence_items(s, x, row);
+    if (x.add || first >= items.n) return;
+    memset(items.grad + first * s.width, 0, (items.n - first) * s.width * sizeof *x.grad);
 }

@@ -6,7 +6,7 @@
  *
  * So an item's place is its position counted from the newest, and the newest item and the
  * flattened sequence are both plain slices. Ops compute only the items that exist. They keep the
- * zeros after them, and ignore the gradients that arrive there. */
+ * zeros after them, and neither read nor write the gradients there. */
 #ifndef MTPS_MODEL_SEQUENCE_SEQUENCE_H
 #define MTPS_MODEL_SEQUENCE_SEQUENCE_H
 
@@ -66,8 +66,8 @@ struct items sequence_set_length(struct sequence s, struct op_rows y, size_t row
 /* Gives the gradients of all items of a row of an op's input: d[length, width]. */
 void sequence_give_gradient(struct sequence s, struct op_rows x, size_t row,
                             const float *d);
-/* Unless another reader has written the gradient of a row of an op's input, sets it to 0 from
- * item `first` on. */
+/* Unless another reader has written the gradient of a row of an op's input, sets that of its items
+ * to 0 from item `first` on. */
 void sequence_clear_gradient(struct sequence s, struct op_rows x, size_t row,
                              size_t first);
 

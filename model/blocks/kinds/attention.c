@@ -215,8 +215,6 @@ static void network_backward(const struct op_run *r)
                                           .targets = targets,
                                           .params = op_partial(r, PARTIALS, first)};
         attention_network_backward(t, &lists, &d);
-        for (size_t i = 0; i < lists.n; i++)
-            sequence_clear_gradient(a->is, in, first + i, lists.of[i].length);
         give_target_gradients(r, first, lists.n, targets);
     }
 }

@@ -1,6 +1,7 @@
 /* The kind self_attention: learned positions, and transformer layers over a sequence. */
 #include <string.h>
 
+#include "common/base/smaller.h"
 #include "common/math/vec.h"
 #include "model/blocks/graph.h"
 #include "model/sequence/transformer.h"
@@ -93,12 +94,30 @@ static void backward(const struct op_run *r)
     }
 }
 
-/* The first layer is the only reader, and it has left zeros after each row's items. */
+/* Most lists are short, so the first positions cost the most. */
+static uint64_t cost_of_positions(const void *n_rows, size_t n)
+{
+    return (*(const size_t *)n_rows + 1) * (uint64_t)(64 * __builtin_sqrt((double)n));
+}
+
+/* A position's gradient is the sum over the rows that have an item there. */
 static void sums(const struct op_run *r, struct sums *to)
 {
     const struct positions *s = r->op->spec;
-    sums_columns(to, s->table, op_n_rows(r), s->is.max_len * s->is.width,
-                 op_grad_rows(op_out(r, 0)));
+    const size_t n_rows = op_n_rows(r), width = s->is.width;
+    const struct range own =
+        share_take_uneven(&to->share, s->is.max_len, cost_of_positions, &n_rows);
+    const size_t floats = (own.end - own.first) * width;
+    float *sum = to->grad + s->table + own.first * width;
+    if (floats == 0) return;
+    if (!to->resume) memset(sum, 0, floats * sizeof *sum);
+    for (size_t row = 0; row < n_rows; row++) {
+        const struct items y = sequence_items(s->is, op_out(r, 0), row);
+        if (y.n > own.first)
+            vec_add((smaller(y.n, own.end) - own.first) * width,
+                    y.grad + own.first * width, sum);
+    }
+    if (to->last) sums_check(to, 1, floats, sum, floats);
 }
 
 static const struct op_kind op_positions = {
