@@ -12,7 +12,7 @@ data:
   train: {files: ["${dir}/events.csv*"], where: "from_end > ${held_out}"}
   eval: {files: ["${dir}/events.csv*"], where: "from_end == ${held_out}"}
   user: user
-  time: order
+  time: order + 0                 # a plain number, not a date
   shuffle_window: 4M              # shuffles all rows, because the file is sorted by user
   counters:
     - {name: bought, of: user, last: 50, value: item}
