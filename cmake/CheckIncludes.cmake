@@ -43,8 +43,8 @@ set(may_tests "common;data;model;ps;worker;serve;cli")
 set(rooms_worker worker/state worker/client worker/hot/plan worker/session worker/step worker/ckpt worker/eval
     worker/calibrate worker/hot worker/publish worker/guard worker/report worker/bench worker worker/follow)
 set(rooms_model model/layers model/layer1 model/ops model/train model/metrics model/infer model/assemble)
-set(rooms_data data/prepared/rows data/prepared/cache data/prepared/read data/prepared/fit
-    data/prepared/pass data/prepared/stream data/prepared/follow)
+set(rooms_data data/prepared/rows data/prepared/retrieval data/prepared/cache data/prepared/read
+    data/prepared/fit data/prepared/pass data/prepared/items data/prepared/stream data/prepared/follow)
 set(rooms_ps ps/table ps ps/rank)
 
 # Made by the build, included by bare name.

@@ -5,7 +5,7 @@ mtps_library(worker
     calibrate/calibrator.c calibrate/histograms.c calibrate/map_fit.c calibrate/maps.c calibrate/renewal.c
     ckpt/ckpt_import.c ckpt/dense.c ckpt/erasure.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
-    eval/evaluator.c eval/importance.c eval/scorer.c eval/slices.c
+    eval/evaluator.c eval/recall.c eval/top_items.c eval/importance.c eval/scorer.c eval/slices.c
     eval/named_scores.c eval/unseen_ids.c
     guard/baseline.c guard/fitness.c guard/guard.c guard/profile.c guard/rules.c guard/sample.c guard/seen.c
     guard/pass_groups.c guard/periods.c guard/review.c guard/series.c
@@ -20,7 +20,7 @@ mtps_library(worker
     publish/publisher.c publish/row_queue.c
     report/curves.c report/pass_report.c report/prometheus.c report/model_file.c report/report.c report/report_health.c report/tensorboard.c
     report/wait_times.c
-    session/data_warnings.c session/kernels.c session/session.c session/session_data.c
+    session/data_warnings.c session/kernels.c session/session.c session/session_data.c session/session_retrieval.c
     session/session_calibration.c session/signals.c
     state/expiry.c state/train_state.c
     step/batches.c

@@ -28,8 +28,8 @@ double early_stop_value(const struct settings *s, const struct metric_result *re
     for (size_t k = 0; k < s->n_scores; k++) {
         const struct score_cfg *c = &s->scores[k];
         undefined[k] = false;
-        if (mean ? c->given != SCORE_OF_TASK : strcmp(s->train.early_stop_task, c->name) != 0)
-            continue;
+        bool is_in_mean = c->given == SCORE_OF_TASK && (c->task < s->n_ranking_tasks || !s->n_ranking_tasks);
+        if (mean ? !is_in_mean : strcmp(s->train.early_stop_task, c->name) != 0) continue;
         double value = metric_of(s, &results[k]);
         undefined[k] = !isfinite(value);
         if (undefined[k]) continue;

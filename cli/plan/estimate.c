@@ -14,6 +14,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/unique.h"
 #include "common/math/optim.h"
+#include "data/prepared/items/item_rows.h"
 #include "data/prepared/stream/ahead.h"
 #include "model/train/work.h"
 
@@ -90,8 +91,7 @@ static uint64_t batch_bytes(const struct session *s, const struct model_caps *ca
 
 static size_t negatives_of(const struct session *s)
 {
-    const struct retrieve_cfg *r = s->spec.settings->retrieve;
-    return r ? r->negatives : 0;
+    return s->items ? item_rows_pool_size(s->items) : 0;
 }
 
 /* The largest number of distinct ids in a lane bounds the messages and gradients. */

@@ -179,8 +179,14 @@ enum status check_features(struct settings *s, struct error *err) MUST_USE;
  * second follows check_features(): it fills in the sides and adds the feature of the items' biases. */
 enum status check_retrieve_task(struct settings *s, struct error *err) MUST_USE;
 enum status check_retrieve(struct settings *s, struct error *err) MUST_USE;
-/* check_metrics.c, called by it. */
-enum status check_metrics(const struct settings *s, struct error *err) MUST_USE;
+/* check_seen.c, called by it after those. */
+enum status check_seen(struct settings *s, struct error *err) MUST_USE;
+/* Whether a counter's values in the training rows are kept: it has no times, or it is retrieve.seen. */
+bool counter_has_histories(const struct settings *s, const struct counter_cfg *c);
+/* check_counters.c: whether some counter has times, and so depends on the rows of other files. */
+bool counters_read_earlier_rows(const struct data_cfg *data);
+/* check_metrics.c, called by it. A retrieval task gets a default for metrics.top_k. */
+enum status check_metrics(struct settings *s, struct error *err) MUST_USE;
 /* check_ranking.c, called by it: also fills ranking.expr and ranking.value. */
 enum status check_ranking(struct settings *s, struct error *err) MUST_USE;
 /* check_calibration.c, called by it. */

@@ -27,6 +27,10 @@ const struct funnel_rows *fit_funnel(const struct fit *f, size_t task);
 size_t fit_levels(const struct fit *f, size_t one_hot);
 double fit_distinct_share(const struct fit *f, size_t id); /* U_f / B in a lane batch */
 double fit_mean_per_row(const struct fit *f, size_t id);   /* N / B */
+/* Batches take the ids of lists without times from these (data/prepared/retrieval/histories.h). They
+ * are borrowed, and are not among the arrays below. */
+struct histories;
+void fit_set_histories(struct fit *f, const struct histories *h);
 /* Converts to named arrays for a checkpoint (valid until fit_destroy), and back. find
  * returns the array with a name, or NULL. */
 const struct named_array *fit_arrays(const struct fit *f, size_t *n);

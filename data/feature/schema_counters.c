@@ -23,11 +23,23 @@ bool schema_computes(const struct schema *s, const char *counter)
     return false;
 }
 
+const struct counter_cfg *schema_untimed_list(const struct schema *s, size_t feature)
+{
+    const struct feature_plan *p = &s->plan->features[feature];
+    if (p->from != FROM_COLUMN) return NULL;
+    const struct counter_cfg *c =
+        counter_named(&s->settings->data, s->plan->columns[p->column].name);
+    return c && counter_is_untimed(c) && schema_computes(s, c->name) ? c : NULL;
+}
+
 static bool counts_events(const struct schema *s, size_t counter, size_t join)
 {
     const struct raw_columns known = schema_columns(s);
-    const struct counter_reader_spec spec = {&s->settings->data, &counter, 1, &known,
-                                             true};
+    const struct counter_reader_spec spec = {.data = &s->settings->data,
+                                             .which = &counter,
+                                             .n = 1,
+                                             .known = &known,
+                                             .events_optional = true};
     struct counter_reader *reader;
     struct error ignored; /* computing the counter reports it */
     if (counter_reader_create(&spec, &reader, &ignored) != ST_OK) return true;
@@ -148,7 +160,7 @@ enum status schema_check_counters(const struct schema *s, struct error *err)
             continue;
         for (size_t k = 0; k < c->of.n; k++)
             TRY(check_query(s, c, "of", c->of.v[k], err));
-        TRY(check_query(s, c, "time", c->time.text, err));
+        if (c->time.text) TRY(check_query(s, c, "time", c->time.text, err));
     }
     return ST_OK;
 }

@@ -86,6 +86,8 @@ enum status schema_link_features(struct schema *s, struct error *err) MUST_USE;
 bool schema_column_is_list(const struct schema *s, size_t column);
 /* Whether the schema reads the counter of this name, and the data has no such column. */
 bool schema_computes(const struct schema *s, const char *counter);
+/* The list without times that it computes for this feature, or NULL. */
+const struct counter_cfg *schema_untimed_list(const struct schema *s, size_t feature);
 /* Whether a counter that it computes may read the event log data.joins[join]. */
 bool schema_counts_events(const struct schema *s, size_t join);
 /* Refuses a list where a number is needed, and a counter that would leak an outcome. */

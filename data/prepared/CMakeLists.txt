@@ -3,9 +3,11 @@ mtps_library(prepared
   SOURCES
     dataset.c
     rows/filter.c rows/layout.c rows/page_read.c rows/page_write.c rows/parser.c rows/report.c
-    rows/runs.c
+    rows/kept_counter.c rows/runs.c
+    retrieval/catalogue.c retrieval/histories.c retrieval/others.c
+    items/collect_rows.c items/collect_tables.c items/item_rows.c items/queries.c
     cache/cache_file.c cache/catalog.c cache/contents.c cache/inputs.c cache/prepare.c cache/segment.c
-    read/builder.c read/cursor.c read/dataset_stats.c read/distinct.c read/kept.c
+    read/builder.c read/cursor.c read/dataset_stats.c read/distinct.c read/gathering.c read/kept.c
     read/loader.c read/scan.c
     read/select.c read/store.c read/survey.c
     fit/fit_compute.c fit/histogram.c fit/level_count.c fit/lists.c fit/repeats.c fit/summary.c

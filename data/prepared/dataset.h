@@ -143,6 +143,12 @@ enum status scan_open_exchanged(struct dataset *d, const struct fit *fit, uint64
                                 uint64_t end, size_t batch_rows,
                                 const struct scan_exchange *what, struct scan **out,
                                 struct error *err) MUST_USE;
+/* Rows [first, end) of a store that is in memory already. Of the id features, only those with
+ * only[feature] get keys. Both are borrowed. */
+struct store;
+enum status scan_open_stored(const struct store *store, const bool *only, uint64_t first,
+                             uint64_t end, size_t batch_rows, struct scan **out,
+                             struct error *err) MUST_USE;
 void scan_close(struct scan *s);
 /* *out NULL at the end; valid until the next call. */
 enum status scan_next(struct scan *s, const struct batch **out,

@@ -12,8 +12,9 @@
 enum status evaluate(const struct scorer_spec *spec, struct metric_result *results,
                      struct error *err) MUST_USE;
 
-/* The same where some values come from other rows; what NULL: none. */
-enum status evaluate_exchanged(const struct scorer_spec *spec, const struct scan_exchange *what,
+/* The same where some values come from other rows; what NULL: none. A retrieval task is not measured. */
+enum status evaluate_exchanged(const struct scorer_spec *spec,
+                               const struct scan_exchange *what,
                                struct metric_result *results, struct error *err) MUST_USE;
 
 /* Creates the metrics that the settings ask for, for n columns of scores. */

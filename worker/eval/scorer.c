@@ -3,9 +3,11 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/mem.h"
 #include "common/math/funnel.h"
 #include "data/feature/negatives.h"
+#include "data/prepared/read/store.h"
 #include "worker/session/session_calibration.h"
 
 /* What one thread owns. */
@@ -14,8 +16,10 @@ struct scorer_thread {
     struct infer_work *work;
     struct watch *watch; /* NULL: nobody asks */
     struct batch_view view;
-    float **rows;  /* [n_tables] -> [max_keys, dim] */
-    float *logits; /* [SCORE_BLOCK, scorer_width], and so many of each member when they are asked for */
+    float **rows;       /* [n_tables] -> [keys, dim] */
+    size_t *max_floats; /* [n_tables] of these */
+    float *
+        logits; /* [SCORE_BLOCK, scorer_width], and so many of each member when they are asked for */
     const struct batch *given; /* the next batch, without a scan */
     const struct batch *batch; /* NULL: at the end */
     uint64_t block;
@@ -42,25 +46,28 @@ size_t scorer_n_blocks(const struct dataset *d)
 size_t scorer_width(const struct scorer_spec *spec)
 {
     const struct model *m = spec->session->model;
+    if (spec->side_rows) return model_retrieval_width(m) + 1;
     return model_n_tasks(m) * (spec->vectors ? model_vector_width(m) : 1);
 }
 
-float scorer_value(const struct session *s, const struct batch *b, size_t row, size_t task, float z)
+float scorer_value(const struct session *s, const struct batch *b, size_t row,
+                   size_t task, float z)
 {
     float value = model_link(s->model, task, z);
     if (s->spec.settings->tasks[task].loss != LOSS_COMPLETION) return value;
     return value * b->durations[row * b->n_tasks + task];
 }
 
-void scorer_scores(const struct session *s, const struct batch *b, size_t row, const float *z,
-                   float *values, float *logits)
+void scorer_scores(const struct session *s, const struct batch *b, size_t row,
+                   const float *z, float *values, float *logits)
 {
     const struct settings *settings = s->spec.settings;
     for (size_t i = 0; i < settings->n_scores; i++) {
         const struct score_cfg *c = &settings->scores[i];
         logits[i] = z[c->task];
         if (c->given != SCORE_OF_TASK)
-            logits[i] = (float)funnel_conditional((double)z[c->given], (double)z[c->task]);
+            logits[i] =
+                (float)funnel_conditional((double)z[c->given], (double)z[c->task]);
         values[i] = scorer_value(s, b, row, c->task, logits[i]);
     }
 }
@@ -95,14 +102,14 @@ static enum status make_infer(struct scorer *s, struct error *err)
     float *params = mem_alloc(bytes);
     if (!params) return mem_error(err, "parameters", bytes);
     uint64_t step, updates;
-    enum status st = client_dense_get(s->spec->client, params, NULL, &step, &updates, err);
+    enum status st =
+        client_dense_get(s->spec->client, params, NULL, &step, &updates, err);
     if (st == ST_OK) st = infer_create(model, params, &s->infer, err);
     mem_free(params);
     return st;
 }
 
-static enum status make_hand(struct scorer *s, struct scorer_thread *h,
-                             const struct session_caps *caps, struct error *err)
+static enum status make_hand(struct scorer *s, struct scorer_thread *h, struct error *err)
 {
     const struct session *session = s->spec->session;
     TRY(infer_work_create(s->infer, SCORE_BLOCK, &h->work, err));
@@ -110,10 +117,10 @@ static enum status make_hand(struct scorer *s, struct scorer_thread *h,
     TRY(batch_view_make(session->tables, &h->view, err));
     size_t n_tables = session->tables->n;
     size_t n_outputs = 1 + (s->spec->members ? model_n_members(session->model) : 0);
-    ARENA_WITH(mem_array, &s->arena, h->logits, n_outputs * SCORE_BLOCK * scorer_width(s->spec));
+    ARENA_WITH(mem_array, &s->arena, h->logits,
+               n_outputs * SCORE_BLOCK * scorer_width(s->spec));
     ARENA_ARRAY(&s->arena, h->rows, n_tables);
-    for (size_t t = 0; h->rows && t < n_tables; t++)
-        ARENA_WITH(mem_array, &s->arena, h->rows[t], caps->max_keys[t] * session->tables->dim[t]);
+    ARENA_ARRAY(&s->arena, h->max_floats, n_tables);
     return arena_status(&s->arena, "scorer", err);
 }
 
@@ -125,13 +132,9 @@ static enum status make(struct scorer *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->keys, s->spec->session->tables->n);
     TRY(arena_status(&s->arena, "scorer", err));
     TRY(make_infer(s, err));
-    struct session_caps caps;
-    TRY(session_caps_make(s->spec->session, s->spec->data, SCORE_BLOCK, &caps, err));
-    enum status st = ST_OK;
-    for (size_t i = 0; i < s->n && i < s->n_used && st == ST_OK; i++)
-        st = make_hand(s, &s->hands[i], &caps, err);
-    session_caps_close(&caps);
-    return st;
+    for (size_t i = 0; i < s->n && i < s->n_used; i++)
+        TRY(make_hand(s, &s->hands[i], err));
+    return ST_OK;
 }
 
 void scorer_close(struct scorer *s)
@@ -143,6 +146,8 @@ void scorer_close(struct scorer *s)
         watch_destroy(h->watch);
         infer_work_destroy(h->work);
         batch_view_close(&h->view);
+        for (size_t t = 0; h->rows && t < s->spec->session->tables->n; t++)
+            mem_free(h->rows[t]);
     }
     arena_close(&s->arena);
     infer_destroy(s->infer);
@@ -170,6 +175,15 @@ static struct wire_keys keys_of(const struct batch *b, size_t table)
     return (struct wire_keys){b->tables[table].n, b->tables[table].keys};
 }
 
+static enum status reserve_rows(const struct scorer *s, struct scorer_thread *h)
+{
+    for (size_t t = 0; t < h->batch->n_tables; t++) {
+        size_t n = h->batch->tables[t].n * s->spec->session->tables->dim[t] + 1;
+        TRY(ARRAY_NEED(h->rows[t], h->max_floats[t], n, "scorer", &h->err));
+    }
+    return ST_OK;
+}
+
 /* In a single process each thread also looks up its block's embedding rows. */
 static void read_phase(void *arg, size_t thread)
 {
@@ -180,10 +194,18 @@ static void read_phase(void *arg, size_t thread)
     h->status = h->scan ? scan_next(h->scan, &h->batch, &h->err) : ST_OK;
     if (h->status != ST_OK || !h->batch) return;
     h->batch = batch_view_set(&h->view, s->spec->session->tables, h->batch);
+    h->status = reserve_rows(s, h);
+    if (h->status != ST_OK) return;
     for (size_t t = 0; client_is_local(s->spec->client) && t < h->batch->n_tables; t++) {
         const struct wire_keys keys = keys_of(h->batch, t);
         client_pull_local(s->spec->client, t, &keys, h->rows[t]);
     }
+}
+
+/* The biases of a block follow its vectors. */
+static size_t biases_at(const struct scorer_spec *spec)
+{
+    return SCORE_BLOCK * model_retrieval_width(spec->session->model);
 }
 
 static void infer_phase(void *arg, size_t thread)
@@ -192,6 +214,11 @@ static void infer_phase(void *arg, size_t thread)
     struct scorer_thread *h = &s->hands[thread];
     if (!h->batch) return;
     struct model_rows rows = {.rows = (const float *const *)h->rows, .place = s->nowhere};
+    if (s->spec->side_rows) {
+        infer_side(s->infer, h->batch, &rows, s->spec->side_rows->side, h->work,
+                   h->logits, h->logits + biases_at(s->spec));
+        return;
+    }
     if (s->spec->vectors)
         infer_vectors(s->infer, h->batch, &rows, *s->spec->vectors, h->work, h->logits);
     else
@@ -200,7 +227,8 @@ static void infer_phase(void *arg, size_t thread)
         session_calibrate(s->spec->session, h->batch, h->logits);
     size_t n_members = s->spec->members ? model_n_members(s->spec->session->model) : 0;
     for (size_t i = 0; i < n_members; i++)
-        memcpy((float *)(uintptr_t)scorer_member(h->batch, h->logits, i), infer_member(h->work, i),
+        memcpy((float *)(uintptr_t)scorer_member(h->batch, h->logits, i),
+               infer_member(h->work, i),
                h->batch->n_rows * h->batch->n_tasks * sizeof *h->logits);
 }
 
@@ -211,8 +239,8 @@ static enum status pull(struct scorer *s, struct scorer_thread *h, struct error 
 }
 
 /* One block per thread; *more is false when none had any. */
-static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *take, void *arg,
-                                   struct error *err)
+static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *take,
+                                   void *arg, struct error *err)
 {
     threads_run(s->spec->threads, "read", read_phase, s);
     *more = false;
@@ -239,7 +267,8 @@ static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *ta
 }
 
 /* Gives a thread its part of the blocks. */
-static enum status open_scan(struct scorer *s, size_t thread, struct range blocks, struct error *err)
+static enum status open_scan(struct scorer *s, size_t thread, struct range blocks,
+                             struct error *err)
 {
     struct scorer_thread *h = &s->hands[thread];
     struct dataset *data = s->spec->data;
@@ -249,14 +278,22 @@ static enum status open_scan(struct scorer *s, size_t thread, struct range block
     h->scan = NULL;
     if (part.first == part.end) return ST_OK;
     h->block = blocks.first + part.first;
-    uint64_t first = h->block * SCORE_BLOCK, end = (uint64_t)(blocks.first + part.end) * SCORE_BLOCK;
-    if (end > dataset_rows(data)) end = dataset_rows(data);
-    return s->what ? scan_open_exchanged(data, fit, first, end, SCORE_BLOCK, s->what, &h->scan, err)
+    uint64_t first = h->block * SCORE_BLOCK,
+             end = (uint64_t)(blocks.first + part.end) * SCORE_BLOCK;
+    const struct side_rows *stored = s->spec->side_rows;
+    uint64_t n = stored ? stored->store->n : dataset_rows(data);
+    if (end > n) end = n;
+    if (stored)
+        return scan_open_stored(stored->store,
+                                s->spec->session->tables->side[stored->side], first, end,
+                                SCORE_BLOCK, &h->scan, err);
+    return s->what ? scan_open_exchanged(data, fit, first, end, SCORE_BLOCK, s->what,
+                                         &h->scan, err)
                    : scan_open(data, fit, first, end, SCORE_BLOCK, &h->scan, err);
 }
 
-enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *take, void *arg,
-                         struct error *err)
+enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *take,
+                         void *arg, struct error *err)
 {
     for (size_t i = 0; i < s->n; i++) TRY(open_scan(s, i, blocks, err));
     for (bool more = true; more;) TRY(round_of_blocks(s, &more, take, arg, err));
@@ -275,15 +312,47 @@ enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchang
     return st;
 }
 
-static enum status copy_logits(void *logits, uint64_t block, const struct batch *b, const float *z,
-                               UNUSED struct error *err)
+struct side_output {
+    const struct scorer_spec *spec;
+    float *vectors, *bias;
+};
+
+static enum status copy_side(void *side_output, uint64_t block, const struct batch *b,
+                             const float *z, UNUSED struct error *err)
 {
-    memcpy((float *)logits + block * SCORE_BLOCK * b->n_tasks, z, b->n_rows * b->n_tasks * sizeof *z);
+    const struct side_output *to = side_output;
+    size_t width = model_retrieval_width(to->spec->session->model),
+           first = block * SCORE_BLOCK;
+    memcpy(to->vectors + first * width, z, b->n_rows * width * sizeof *z);
+    if (to->bias)
+        memcpy(to->bias + first, z + biases_at(to->spec), b->n_rows * sizeof *z);
     return ST_OK;
 }
 
-enum status scorer_batches(const struct scorer_spec *spec, const struct batch *const *batches, size_t n,
-                           float *logits, struct error *err)
+enum status scorer_side(const struct scorer_spec *spec, float *vectors, float *bias,
+                        struct error *err)
+{
+    struct scorer *s = NULL;
+    TRY(scorer_open(spec, NULL, &s, err));
+    const struct range all = {0, (spec->side_rows->store->n + SCORE_BLOCK - 1) /
+                                     SCORE_BLOCK};
+    enum status st =
+        scorer_score(s, all, copy_side, &(struct side_output){spec, vectors, bias}, err);
+    scorer_close(s);
+    return st;
+}
+
+static enum status copy_logits(void *logits, uint64_t block, const struct batch *b,
+                               const float *z, UNUSED struct error *err)
+{
+    memcpy((float *)logits + block * SCORE_BLOCK * b->n_tasks, z,
+           b->n_rows * b->n_tasks * sizeof *z);
+    return ST_OK;
+}
+
+enum status scorer_batches(const struct scorer_spec *spec,
+                           const struct batch *const *batches, size_t n, float *logits,
+                           struct error *err)
 {
     struct scorer *s = mem_alloc(sizeof *s);
     if (!s) return mem_error(err, "scorer", sizeof *s);

@@ -14,16 +14,28 @@
 
 enum { SCORE_BLOCK = 1024 };
 
+/* Rows in memory, whose vectors of one side of the retrieval task are wanted. */
+struct side_rows {
+    const struct store *store;
+    enum model_side side;
+};
+
 struct scorer_spec {
     const struct session *session;
     struct dataset *data;
     struct client *client;
     const struct crew *crew;
     struct threads *threads;
-    const enum model_side *vectors; /* two_tower: this side's vectors in place of logits; or NULL */
-    struct health *health; /* gets every block that this worker scores; NULL: nobody asks */
-    bool members; /* the outputs of each member follow those of their mean: scorer_member */
-    bool uncalibrated; /* the session's calibration is not applied; members never get it */
+    const enum model_side
+        *vectors; /* two_tower: this side's vectors in place of logits; or NULL */
+    const struct side_rows
+        *side_rows; /* in place of `data` and of logits: scorer_side(); or NULL */
+    struct health
+        *health; /* gets every block that this worker scores; NULL: nobody asks */
+    bool
+        members; /* the outputs of each member follow those of their mean: scorer_member */
+    bool
+        uncalibrated; /* the session's calibration is not applied; members never get it */
     struct unseen *unseen; /* counts ids that training never met; NULL: nobody asks */
 };
 
@@ -31,17 +43,19 @@ struct scorer_spec {
 size_t scorer_width(const struct scorer_spec *spec);
 
 /* Outputs [b->n_rows, n_tasks] of a member, from those that `take` is given. */
-static inline const float *scorer_member(const struct batch *b, const float *logits, size_t member)
+static inline const float *scorer_member(const struct batch *b, const float *logits,
+                                         size_t member)
 {
     return logits + (member + 1) * SCORE_BLOCK * b->n_tasks;
 }
 
 /* What users see of a task's output z on a row of the batch. */
-float scorer_value(const struct session *s, const struct batch *b, size_t row, size_t task, float z);
+float scorer_value(const struct session *s, const struct batch *b, size_t row,
+                   size_t task, float z);
 /* The scores (settings.scores) of row `row` of the batch from the outputs z[n_tasks]:
  * what users see and its logit, [n_scores]. */
-void scorer_scores(const struct session *s, const struct batch *b, size_t row, const float *z,
-                   float *values, float *logits);
+void scorer_scores(const struct session *s, const struct batch *b, size_t row,
+                   const float *z, float *values, float *logits);
 /* Their labels from those of the tasks: of a conditional score that of its task on rows
  * where the step before happened, absent elsewhere. */
 void scorer_labels(const struct settings *s, const float *labels, float *out);
@@ -64,16 +78,21 @@ struct scorer;
 enum status scorer_open(const struct scorer_spec *spec, const struct scan_exchange *what,
                         struct scorer **out, struct error *err) MUST_USE;
 void scorer_close(struct scorer *s);
-enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *take, void *arg,
-                         struct error *err) MUST_USE;
+enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *take,
+                         void *arg, struct error *err) MUST_USE;
 
 /* Opens a scorer and scores this worker's share: the workers take consecutive ranges. */
 enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
                        scorer_take *take, void *arg, struct error *err) MUST_USE;
 
+/* Computes vectors[rows, model_retrieval_width] of spec->side_rows, and for items bias[rows]. */
+enum status scorer_side(const struct scorer_spec *spec, float *vectors, float *bias,
+                        struct error *err) MUST_USE;
+
 /* Scores batches of rows from spec->data, of which all but the last have SCORE_BLOCK rows, into
  * logits[rows, n_tasks]. */
-enum status scorer_batches(const struct scorer_spec *spec, const struct batch *const *batches, size_t n,
-                           float *logits, struct error *err) MUST_USE;
+enum status scorer_batches(const struct scorer_spec *spec,
+                           const struct batch *const *batches, size_t n, float *logits,
+                           struct error *err) MUST_USE;
 
 #endif

@@ -37,6 +37,7 @@ enum status batches_open(const struct session *session, struct threads *threads,
     b->n_slots = spec->n_slots;
     struct stream_spec with_threads = *spec;
     with_threads.threads = threads;
+    with_threads.items = session->items;
     enum status st = fill(b, session, &with_threads, err);
     if (st == ST_OK)
         *out = b;

@@ -72,12 +72,29 @@ static double longest_wait(const struct data_cfg *d)
     return wait;
 }
 
+static enum status check_untimed(struct counter_cfg *c, struct error *err)
+{
+    TRY(choose_kind(c, err));
+    if (c->kind != COUNTER_LIST)
+        return refuse(c, "'others' can only be used with 'last'", "remove 'others'", err);
+    if (c->time.text || c->gap > 0 || c->delay > 0)
+        return refuse(c, "a list with 'others' has no times",
+                      "remove 'time', 'gap' and 'delay', or remove 'others'", err);
+    return check_periods(c, err);
+}
+
 static enum status check_counter(const struct data_cfg *d, struct counter_cfg *c,
                                  struct error *err)
 {
     if (counter_named(d, c->name) != c)
         return config_fail(err, c->at, "data.counters: \"%s\" is given twice", c->name);
+    if (counter_is_untimed(c)) return check_untimed(c, err);
     if (!c->time.text) c->time = d->time;
+    if (!c->time.text && c->last)
+        return refuse(c, "the time of a row is not known",
+                      "set data.time or the counter's 'time'; in a log without times, "
+                      "set 'others'",
+                      err);
     if (!c->time.text)
         return refuse(c, "the time of a row is not known",
                       "set data.time, or the counter's 'time', to the column that has it",
@@ -85,6 +102,13 @@ static enum status check_counter(const struct data_cfg *d, struct counter_cfg *c
     c->settles = c->delay + longest_wait(d);
     TRY(choose_kind(c, err));
     return check_periods(c, err);
+}
+
+bool counters_read_earlier_rows(const struct data_cfg *data)
+{
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (!counter_is_untimed(&data->counters[i])) return true;
+    return false;
 }
 
 enum status check_counters(struct settings *s, struct error *err)

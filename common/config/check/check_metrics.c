@@ -4,6 +4,8 @@
 
 #include "common/config/config.h"
 
+enum { RETRIEVAL_TOP_K = 20 };
+
 size_t settings_top_index(const struct settings *s, const char *kind, const char *name)
 {
     for (size_t i = 0; i < s->metrics.top_k.n; i++) {
@@ -14,9 +16,14 @@ size_t settings_top_index(const struct settings *s, const char *kind, const char
     return SIZE_MAX;
 }
 
-enum status check_metrics(const struct settings *s, struct error *err)
+enum status check_metrics(struct settings *s, struct error *err)
 {
-    const struct sizes_cfg *top_k = &s->metrics.top_k;
+    struct sizes_cfg *top_k = &s->metrics.top_k;
+    if (s->retrieve && !top_k->n) {
+        *top_k = (struct sizes_cfg){arena_take(s->arena, 1, sizeof *top_k->v), 1};
+        if (!top_k->v) return config_no_memory(err);
+        top_k->v[0] = RETRIEVAL_TOP_K;
+    }
     bool is_default;
     struct origin at = config_origin(s, "metrics.top_k", &is_default);
     if (top_k->n > MOST_TOP_K)
@@ -27,7 +34,7 @@ enum status check_metrics(const struct settings *s, struct error *err)
             if (top_k->v[i] == top_k->v[j])
                 return config_fail(err, at, "metrics.top_k: %zu is given twice",
                                    top_k->v[i]);
-    if (top_k->n == 0 || s->data.group.text != NULL) return ST_OK;
+    if (top_k->n == 0 || s->data.group.text != NULL || s->retrieve) return ST_OK;
     config_fail(err, at, "metrics.top_k needs data.group");
     return error_hint(err, ST_USAGE, "for example data.group: user_id");
 }

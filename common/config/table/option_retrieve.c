@@ -71,9 +71,10 @@ static const struct option rows[] = {
          "has an entry for it."},
     {"seen", OPTION_TEXT, AT(retrieve_cfg, seen), NEW,
      .shapes = SHAPES_DATA | SHAPES_MODEL,
-     .def_text = "the items of the user's positive training rows",
+     .def_text = "the longest list of the items of data.user, or else one that is added",
      .help =
          "The list counter with the items that evaluation and recommendations leave out "
-         "for a user."},
+         "for a user, or `none`. The added list is named seen_items, has no times, and "
+         "holds the user's last 1,000 items (docs/counters.md)."},
 };
 const struct option_group option_retrieve = {ROWS(rows)};

@@ -2,6 +2,7 @@
  * a count, which has folded them and knows their number. */
 #include "data/feature/counters/held.h"
 
+#include "common/base/text/raw_text.h"
 #include "data/feature/counters/layout.h"
 
 /* The events of a state that have not been matched or passed. */
@@ -58,9 +59,31 @@ static bool is_new_late_event(const struct counter_holding *h,
     return has_happened && last_known(h) < fmin(event->known, absence_known);
 }
 
+static bool lists(const struct counter_holding *h, struct text id)
+{
+    const struct counter_layout l = counter_layout_of(h->cfg, h->state);
+    struct text ids = l.ids;
+    for (size_t i = 0; i < l.head->n_folded; i++)
+        if (raw_text_equal(counter_items_next(&ids), id)) return true;
+    return false;
+}
+
+/* A list without times has each id once. Equal events are neighbours in the order of folding. */
+static size_t drop_listed(const struct counter_holding *h, struct counter_event *events,
+                          size_t n)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < n; i++) {
+        bool is_repeated = kept && raw_text_equal(events[kept - 1].id, events[i].id);
+        if (!is_repeated && !lists(h, events[i].id)) events[kept++] = events[i];
+    }
+    return kept;
+}
+
 size_t counter_drop_held(struct counter_walk *w, const struct counter_holding *h,
                          struct counter_event *events, size_t n)
 {
+    if (counter_is_untimed(h->cfg)) return drop_listed(h, events, n);
     struct unmatched u = {.n_folded = n_folded_last(h->cfg, h->state), .walk = w};
     counter_walk_begin(w, h->cfg, h->state, NULL, 0);
     advance(&u);

@@ -77,8 +77,6 @@ static inline bool counter_remembers_value(const struct counter_cfg *cfg)
 void counter_walk_fold(struct counter_walk *w, double before);
 /* walk.c: takes the next event that is not folded. False if none is known before the time. */
 bool counter_walk_next(struct counter_walk *w, double before, struct counter_event *out);
-/* walk.c: appends an id with its length. */
-void counter_items_add(struct buffer *items, struct text id);
 /* prior.c: the state begins with the head of a prior. */
 bool counter_prior_is_valid(struct text state);
 

@@ -145,7 +145,9 @@ static enum status add_terms(struct counter_reader *r,
 {
     const struct counter_cfg *cfg = c->cfg;
     const struct raw_columns *known = spec->known;
-    TRY(add_term(r, known, TERM_TIME, &cfg->time, &c->time, err));
+    c->time = NO_TERM;
+    if (!spec->ignores_time)
+        TRY(add_term(r, known, TERM_TIME, &cfg->time, &c->time, err));
     for (size_t k = 0; k < cfg->of.n; k++) {
         const struct text_cfg text = {cfg->of.v[k], cfg->of.at, cfg->time.values};
         TRY(add_term(r, known, TERM_PART, &text, &c->of[k], err));
@@ -181,6 +183,7 @@ static enum status add_log(struct counter_reader *r, size_t i, size_t column, si
                     r->columns[column]);
         return error_hint(err, ST_USAGE, "read it in `where`, `sum`, `mean` or `value`");
     }
+    if (counter_is_untimed(c->cfg)) return ST_OK;
     if (strcmp(c->cfg->time.text, r->data->time.text) != 0) {
         config_fail(err, c->cfg->at,
                     "a counter that reads an event log must use data.time");
@@ -450,11 +453,24 @@ enum status counter_read_query(struct counter_reading *x, size_t i,
     uint64_t key;
     *out = (struct counter_row){.parts = x->parts + c->first_part,
                                 .event = {.time = NAN, .known = NAN}};
-    TRY(evaluate(x, c, c->time, err));
+    bool has_time = c->time != NO_TERM;
+    if (has_time) TRY(evaluate(x, c, c->time, err));
     TRY(counter_read_key(x, i, &key, err));
-    if (!key || !x->results[c->time].is_present) return ST_OK;
+    if (!key || (has_time && !x->results[c->time].is_present)) return ST_OK;
     out->key = key;
-    out->event.time = x->results[c->time].number;
+    out->event.time = has_time ? x->results[c->time].number : COUNTER_UNTIMED;
+    return ST_OK;
+}
+
+enum status counter_read_id(struct counter_reading *x, size_t i, struct text *id,
+                            struct error *err)
+{
+    const struct read_counter *c = &x->reader->counters[i];
+    *id = (struct text){NULL, 0};
+    if (c->value == NO_TERM) return ST_OK;
+    TRY(evaluate(x, c, c->value, err));
+    const struct term_result *value = &x->results[c->value];
+    if (value->is_present) *id = (struct text){value->id.text, value->id.n};
     return ST_OK;
 }
 

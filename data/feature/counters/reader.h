@@ -19,6 +19,8 @@ struct counter_reader_spec {
     const struct raw_columns *known;
     /* Rows may lack the columns that only events read. Such a counter then has no events. */
     bool events_optional;
+    /* All rows then have the time COUNTER_UNTIMED, as they do for a list without times. */
+    bool ignores_time;
 };
 
 struct counter_reader;
@@ -67,6 +69,9 @@ enum status counter_read_query(struct counter_reading *x, size_t i,
                                struct counter_row *out, struct error *err) MUST_USE;
 enum status counter_read_event(struct counter_reading *x, size_t i,
                                struct counter_row *row, struct error *err) MUST_USE;
+/* Reads the `value` of a list, whatever `where` says. It is empty if it is missing. */
+enum status counter_read_id(struct counter_reading *x, size_t i, struct text *id,
+                            struct error *err) MUST_USE;
 /* Reads the key alone, which a row has even without its time. It is 0 without a value of `of`. */
 enum status counter_read_key(struct counter_reading *x, size_t i, uint64_t *key,
                              struct error *err) MUST_USE;

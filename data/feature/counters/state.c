@@ -107,6 +107,26 @@ enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *
                                         : ST_OK;
 }
 
+void counter_list_begin(const struct counter_cfg *cfg, const uint64_t *parts, size_t n,
+                        struct buffer *out)
+{
+    assert(n <= cfg->last && !out->n);
+    const struct counter_head head = {.n_folded = (uint16_t)n,
+                                      .latest = COUNTER_UNTIMED - 1,
+                                      .last = COUNTER_UNTIMED - 1,
+                                      .n = (double)n,
+                                      .sum = (double)n};
+    buffer_add(out, &head, sizeof head);
+    add_parts(cfg, parts, out);
+}
+
+void counter_list_end(struct buffer *out)
+{
+    static const char zeros[STATE_ALIGNMENT];
+    buffer_add(out, zeros,
+               (STATE_ALIGNMENT - out->n % STATE_ALIGNMENT) % STATE_ALIGNMENT);
+}
+
 void counter_state_of_released(const struct counter_cfg *cfg,
                                struct counter_released group, struct buffer *out)
 {

@@ -32,6 +32,10 @@ struct counter_event {
     struct text id; /* of a list, and not empty; borrowed */
 };
 
+/* The time of every row for a list without times. Its state lies before this time, and its value
+ * is taken after it. */
+#define COUNTER_UNTIMED 0.0
+
 /* The order of folding, as for qsort(). The functions below take events in this order. */
 int counter_events_compare(const void *a, const void *b);
 
@@ -104,6 +108,14 @@ struct counter_addition {
 enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *cfg,
                               struct text state, const struct counter_addition *add,
                               struct buffer *out, struct error *err) MUST_USE;
+
+/* Appends the state of a list without times: this, counter_items_add() for each of its n ids, and
+ * counter_list_end(). `out` is empty at first. */
+void counter_list_begin(const struct counter_cfg *cfg, const uint64_t *parts, size_t n,
+                        struct buffer *out);
+/* Appends an id with its length. */
+void counter_items_add(struct buffer *items, struct text id);
+void counter_list_end(struct buffer *out);
 
 /* A group as the checkpoints of release 0.3.0 store it. */
 struct counter_released {

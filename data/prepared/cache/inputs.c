@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/os/input.h"
+#include "common/config/config.h"
 #include "data/prepared/cache/contents.h"
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset_impl.h"
@@ -238,7 +239,7 @@ static enum status hash_meaning(const struct dataset_spec *spec, struct source_h
     }
     TRY(add_side_tables(spec, h, &parquet, err));
     /* A counter depends on the rows of all files, and on those that come before them. */
-    if (!data->n_counters) return ST_OK;
+    if (!counters_read_earlier_rows(data)) return ST_OK;
     const struct source_cfg *earlier[COUNTER_MOST_EARLIER];
     for (size_t i = counter_earlier_sources(data, spec->source, earlier); i--;) {
         inputs_hash_form(h, earlier[i]);

@@ -18,6 +18,7 @@
 #include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "common/base/parallel.h"
+#include "common/config/config.h"
 #include "data/prepared/cache/cache_file.h"
 #include "data/prepared/cache/contents.h"
 #include "data/prepared/cache/segment.h"
@@ -489,8 +490,8 @@ static enum status add_segments(struct preparation *p, struct error *err)
 static enum status parse_missing(struct preparation *p, size_t n_workers,
                                  struct error *err)
 {
-    return p->data->n_counters ? count_and_parse_round(p, n_workers, err)
-                               : parse_round(p, n_workers, err);
+    return counters_read_earlier_rows(p->data) ? count_and_parse_round(p, n_workers, err)
+                                               : parse_round(p, n_workers, err);
 }
 
 static enum status run(struct preparation *p, struct error *err)

@@ -190,12 +190,10 @@ enum status pass_maker_check_columns(const struct settings *s, const char *path,
 static enum status open_parsing(struct pass_maker *m, struct error *err)
 {
     if (!m->schema) TRY(read_schema(m, err));
-    const struct raw_columns columns = schema_columns(m->schema);
     TRY(census_open(m->schema, true, &m->census, err));
     const struct raw_names *time = &m->census.time.columns;
     const struct keep_request keep = {time->v, time->n, "data.time"};
-    TRY(layout_choose_among(&columns, &m->spec.settings->data, &m->source, &keep,
-                            &m->kept, err));
+    TRY(layout_choose_among(m->schema, &m->source, &keep, &m->kept, err));
     TRY(packed_status(&m->kept, "kept columns", err));
     struct unpacker kept = unpacker_of(&m->kept);
     TRY(layout_open(m->schema, &kept, &m->layout, err));

@@ -17,6 +17,7 @@
 #include "common/base/log.h"
 #include "common/base/notice.h"
 #include "common/base/text/raw_text.h"
+#include "common/config/config.h"
 #include "data/prepared/follow/joins/scan.h"
 #include "data/prepared/follow/known_files.h"
 #include "data/raw/listing/listing.h"
@@ -681,7 +682,7 @@ static enum status begin_delivery(struct watch *w, struct error *err)
         notice(NOTICE_FILE_INCOMPLETE,
                "%s has had no done file for an hour, and its folder is read without one",
                e->listed.path);
-    if (!w->data || !w->data->n_counters) return ST_OK;
+    if (!w->data || !counters_read_earlier_rows(w->data)) return ST_OK;
     merge_overlapping(w);
     return postpone_copies(w, err);
 }

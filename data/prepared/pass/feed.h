@@ -44,6 +44,7 @@ struct feed_spec {
     const struct dataset *d;
     uint64_t seed;
     size_t n_lanes, batch_size;
+    bool is_quiet; /* another feed of these rows reports the bad ones */
 };
 
 /* The prepared rows in the order of the files, epoch after epoch. A pass is

@@ -285,7 +285,7 @@ static enum status finish_pass(struct feed *feed, struct pass *out, struct error
     out->n_steps = (out->n_rows + f->spec.batch_size - 1) / f->spec.batch_size;
     advance(f, out);
     out->is_last = !f->next.n_open && f->next.next == f->in->n_ranges;
-    if (!team_self(f->team)) log_bad_rows(f, out->is_last);
+    if (!team_self(f->team) && !f->spec.is_quiet) log_bad_rows(f, out->is_last);
     return ST_OK;
 }
 

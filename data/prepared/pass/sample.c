@@ -8,6 +8,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/parallel.h"
 #include "common/base/partition.h"
+#include "common/config/config.h"
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/pass/feed.h"
@@ -274,7 +275,8 @@ static enum status sort_segments(struct dataset *d, struct error *err)
 
 enum status dataset_sample(struct dataset *d, struct error *err)
 {
-    if (d->spec.schema->settings->data.n_counters) TRY(one_pass_count(d, err));
+    if (counters_read_earlier_rows(&d->spec.schema->settings->data))
+        TRY(one_pass_count(d, err));
     struct sample_job j = {.d = d, .parsers = d->counted};
     enum status st = run_rounds(&j, err);
     /* Only training reads the files again, and needs the parsers that hold the

@@ -1,17 +1,16 @@
 /* The part of a table:
  *
  *   records --gather--> its features' keys, end to end --distinct_find()--> the table's keys
- *                                                                       \-> idx[], t_row[] */
+ *                                                                       \-> idx[], t_row[]
+ *
+ * The keys of a pool of negatives follow those of the rows. */
 #include "data/prepared/read/builder.h"
 
 #include <string.h>
 
 #include "common/base/containers/array.h"
-#include "data/feature/item_weights.h"
 #include "data/prepared/read/distinct.h"
-
-/* The records of a batch lie anywhere in the store, so they are requested AHEAD rows early. */
-enum { AHEAD = 24, LINE_WORDS = 16 };
+#include "data/prepared/read/gathering.h"
 
 /* A subset of a table's keys: a bit for each key, and a bit for each word of those. Its cost
  * depends on the members, not on the table. */
@@ -25,11 +24,9 @@ struct subset {
 struct builder {
     struct arena arena; /* owns the arrays */
     const struct schema *schema;
-    const struct record *record;
     size_t *table_ids; /* [n_ids] the id features, table by table */
     size_t *first_id;  /* [n_tables + 1] where each table's begin */
-    const struct batch_rows *rows;
-    const uint32_t **own, **donors; /* [rows->n] records */
+    struct gathering rows, pool;
     struct distinct distinct;
     struct subset subset;
 };
@@ -61,6 +58,10 @@ struct batch_buffer {
     uint32_t **one_hot;
     float *dense, *labels, *weights, *durations;
     uint64_t *group, *row;
+    struct batch_buffer *items; /* of the pool, or NULL; its own tables stay empty */
+    struct batch_pool pool;
+    uint32_t *row_item;
+    float *log_q, *row_log_q;
 };
 
 static const struct schema_feature *id_feature(const struct schema *s, size_t id)
@@ -75,9 +76,7 @@ static bool builder_fill(struct builder *b, size_t max_rows)
     const struct schema *s = b->schema;
     ARENA_ARRAY(&b->arena, b->table_ids, s->n_ids);
     ARENA_ARRAY(&b->arena, b->first_id, s->n_tables + 2);
-    ARENA_WITH(mem_array, &b->arena, b->own, max_rows);
-    ARENA_WITH(mem_array, &b->arena, b->donors, max_rows);
-    if (b->arena.failed_bytes) return false;
+    if (b->arena.failed_bytes || !gathering_reserve(&b->rows, max_rows)) return false;
     size_t *next = b->first_id + 1;
     for (size_t id = 0; id < s->n_ids; id++) next[id_feature(s, id)->table + 1]++;
     for (size_t t = 0; t < s->n_tables; t++) next[t + 1] += next[t];
@@ -92,7 +91,6 @@ enum status builder_create(const struct record *r, size_t max_rows, struct build
     struct builder *b = mem_zeroed(1, sizeof *b);
     if (!b) return mem_error(err, "batch builder", sizeof *b);
     b->schema = r->schema;
-    b->record = r;
     if (!builder_fill(b, max_rows)) {
         builder_destroy(b);
         return mem_error(err, "batch builder", max_rows * sizeof(void *));
@@ -104,6 +102,8 @@ enum status builder_create(const struct record *r, size_t max_rows, struct build
 void builder_destroy(struct builder *b)
 {
     if (!b) return;
+    gathering_close(&b->rows);
+    gathering_close(&b->pool);
     distinct_close(&b->distinct);
     arena_close(&b->subset.arena);
     arena_close(&b->arena);
@@ -146,12 +146,12 @@ static bool buffer_fill(struct batch_buffer *b, size_t rows)
     return !b->arena.failed_bytes;
 }
 
-enum status batch_buffer_create(const struct record *r, size_t max_rows,
-                                struct batch_buffer **out, struct error *err)
+static enum status create_buffer(const struct schema *s, size_t max_rows,
+                                 struct batch_buffer **out, struct error *err)
 {
     struct batch_buffer *b = mem_zeroed(1, sizeof *b);
     if (!b) return mem_error(err, "batch", sizeof *b);
-    const struct schema *s = b->schema = r->schema;
+    b->schema = s;
     b->max_rows = max_rows;
     if (!buffer_fill(b, max_rows)) {
         batch_buffer_destroy(b);
@@ -175,9 +175,27 @@ enum status batch_buffer_create(const struct record *r, size_t max_rows,
     return ST_OK;
 }
 
+enum status batch_buffer_create(const struct record *r, size_t max_rows,
+                                struct batch_buffer **out, struct error *err)
+{
+    return create_buffer(r->schema, max_rows, out, err);
+}
+
+enum status batch_buffer_add_pool(struct batch_buffer *b, size_t n, struct error *err)
+{
+    TRY(create_buffer(b->schema, n, &b->items, err));
+    b->items->batch.tables = b->tables;
+    b->pool.row_item = ARENA_ARRAY(&b->arena, b->row_item, b->max_rows);
+    b->pool.row_log_q = ARENA_ARRAY(&b->arena, b->row_log_q, b->max_rows);
+    b->pool.log_q = ARENA_ARRAY(&b->arena, b->log_q, n);
+    b->batch.pool = &b->pool;
+    return arena_status(&b->arena, "batch", err);
+}
+
 void batch_buffer_destroy(struct batch_buffer *b)
 {
     if (!b) return;
+    batch_buffer_destroy(b->items);
     for (size_t id = 0; b->id && id < b->schema->n_ids; id++)
         arena_close(&b->id[id].arena);
     for (size_t t = 0; b->table && t < b->schema->n_tables; t++) {
@@ -242,116 +260,65 @@ static bool reserve_subset(struct subset *s, size_t n)
     return true;
 }
 
-/* ---- gathering ---- */
-
-/* The records from which a feature takes its values. */
-static const uint32_t *const *records_of(const struct builder *b, size_t feature)
-{
-    for (size_t i = 0; i < b->rows->n_exchanged; i++)
-        if (b->rows->exchanged[i] == feature) return b->donors;
-    return b->own;
-}
-
-static void gather_keys(const uint32_t *const *records, size_t n, size_t at,
-                        uint64_t *keys)
-{
-    size_t r = 0;
-#pragma GCC unroll 4
-    for (; r + AHEAD < n; r++) {
-        PREFETCH(records[r + AHEAD] + at + 1);
-        memcpy(&keys[r], records[r] + at, sizeof *keys);
-    }
-    for (; r < n; r++) memcpy(&keys[r], records[r] + at, sizeof *keys);
-}
-
-/* Fills off[] of a list, and returns the number of its items. */
-static size_t count_items(const struct builder *b, size_t id, uint32_t *off)
-{
-    const uint32_t *const *records = records_of(b, b->schema->plan->ids[id]);
-    const size_t at = b->record->id_word[id], n = b->rows->n;
-    const bool weighted = id_feature(b->schema, id)->weighted;
-    size_t total = 0;
-    for (size_t r = 0; r < n; r++) {
-        if (r + AHEAD < n) PREFETCH(records[r + AHEAD] + at + 1);
-        uint32_t words = records[r][at + 1] - records[r][at];
-        total += weighted ? words / (KEY_WORDS + 1) : words / KEY_WORDS;
-        off[r + 1] = (uint32_t)total;
-    }
-    return total;
-}
-
-static void gather_items(const struct builder *b, size_t id, struct id_memory *m,
-                         uint64_t *keys)
-{
-    const uint32_t *const *records = records_of(b, b->schema->plan->ids[id]);
-    const size_t at = b->record->id_word[id], n = b->rows->n, ahead = AHEAD / 4;
-    for (size_t r = 0; r < n; r++) {
-        const uint32_t *later = records[r + ahead < n ? r + ahead : r];
-        for (size_t word = later[at]; word < later[at + 1]; word += LINE_WORDS)
-            PREFETCH(later + word);
-        const uint32_t *items = records[r] + records[r][at];
-        size_t first = m->off[r], n_items = m->off[r + 1] - first;
-        memcpy(keys + first, items, n_items * sizeof *keys);
-        if (!m->factor) continue;
-        memcpy(m->factor + first, items + KEY_WORDS * n_items,
-               n_items * sizeof *m->factor);
-        item_weights_pool(id_feature(b->schema, id)->pool, n_items, m->factor + first);
-    }
-}
-
-/* Copies `width` words of each record to rows that are `stride` words apart. */
-static void gather_words(const uint32_t *const *records, size_t n, size_t at,
-                         size_t width, void *to, size_t stride)
-{
-    char *row = to;
-    for (size_t r = 0; r < n; r++, row += stride * sizeof(uint32_t)) {
-        if (r + AHEAD < n) PREFETCH(records[r + AHEAD] + at + width - 1);
-        if (width == 1)
-            memcpy(row, records[r] + at, sizeof(uint32_t));
-        else
-            memcpy(row, records[r] + at, width * sizeof(uint32_t));
-    }
-}
+/* ---- all but the ids ---- */
 
 /* Multiplies the row weights by the factors of sampled negatives. */
-static void weigh_negatives(const struct builder *b, float *weights)
+static void weigh_negatives(const struct gathering *g, float *weights)
 {
-    const size_t tasks = b->schema->settings->n_tasks;
-    const bool given = b->schema->plan->row_weights;
-    for (size_t r = 0; r < b->rows->n; r++, weights += tasks) {
+    const size_t tasks = g->record->schema->settings->n_tasks;
+    const bool given = g->record->schema->plan->row_weights;
+    for (size_t r = 0; r < g->rows->n; r++, weights += tasks) {
         float factor;
-        memcpy(&factor, b->own[r] + b->record->factor, sizeof factor);
+        memcpy(&factor, g->own[r] + g->record->factor, sizeof factor);
         for (size_t k = 0; k < tasks; k++)
             weights[k] = given ? weights[k] * factor : factor;
     }
 }
 
-static void build_rest(const struct builder *b, struct batch_buffer *to)
+static void build_rest(const struct gathering *g, struct batch_buffer *to)
 {
-    const struct schema *s = b->schema;
-    const struct record *w = b->record;
-    const size_t n = b->rows->n, tasks = s->settings->n_tasks, dense = s->n_dense;
-    gather_keys(b->own, n, w->row, to->row);
-    if (to->group) gather_keys(b->own, n, w->group, to->group);
-    gather_words(b->own, n, w->labels, tasks, to->labels, tasks);
+    const struct schema *s = g->record->schema;
+    const struct record *w = g->record;
+    const size_t n = g->rows->n, tasks = s->settings->n_tasks, dense = s->n_dense;
+    gather_keys(g->own, n, w->row, to->row);
+    if (to->group) gather_keys(g->own, n, w->group, to->group);
+    gather_words(g->own, n, w->labels, tasks, to->labels, tasks);
     if (s->plan->row_weights)
-        gather_words(b->own, n, w->weights, tasks, to->weights, tasks);
+        gather_words(g->own, n, w->weights, tasks, to->weights, tasks);
     bool has_factor = w->factor < w->bounds; /* only if negatives were sampled */
-    if (has_factor) weigh_negatives(b, to->weights);
-    if (to->durations) gather_words(b->own, n, w->durations, tasks, to->durations, tasks);
-    if (dense) gather_words(b->own, n, w->dense, dense, to->dense, dense);
+    if (has_factor) weigh_negatives(g, to->weights);
+    if (to->durations) gather_words(g->own, n, w->durations, tasks, to->durations, tasks);
+    if (dense) gather_words(g->own, n, w->dense, dense, to->dense, dense);
     for (size_t k = 0; k < s->n_one_hot; k++)
-        gather_words(b->own, n, w->levels + k, 1, to->one_hot[k], 1);
-    for (size_t i = 0; i < b->rows->n_exchanged; i++) {
-        const struct schema_feature *f = &s->features[b->rows->exchanged[i]];
+        gather_words(g->own, n, w->levels + k, 1, to->one_hot[k], 1);
+    for (size_t i = 0; i < g->rows->n_exchanged; i++) {
+        const struct schema_feature *f = &s->features[g->rows->exchanged[i]];
         if (f->kind == FEATURE_ONE_HOT)
-            gather_words(b->donors, n, w->levels + f->place, 1, to->one_hot[f->place], 1);
+            gather_words(g->donors, n, w->levels + f->place, 1, to->one_hot[f->place], 1);
         else if (f->kind != FEATURE_ID)
-            gather_words(b->donors, n, w->dense + f->place, f->width,
+            gather_words(g->donors, n, w->dense + f->place, f->width,
                          to->dense + f->place, dense);
     }
     to->batch.n_rows = n;
-    to->batch.step = b->rows->step;
+    to->batch.step = g->rows->step;
+}
+
+static void describe_pool(const struct builder *b, struct batch_buffer *to)
+{
+    const struct batch_rows *rows = b->rows.rows;
+    const struct pool_source *source = rows->pool;
+    build_rest(&b->pool, to->items);
+    to->pool.items = to->items->batch;
+    to->pool.item = rows->drawn;
+    for (size_t j = 0; j < to->items->max_rows; j++)
+        to->log_q[j] = source->log_q[rows->drawn[j]];
+    for (size_t r = 0; r < rows->n; r++) {
+        uint64_t key;
+        memcpy(&key, b->rows.own[r] + b->rows.record->id_word[source->id], sizeof key);
+        uint32_t place = to->row_item[r] = pool_source_place(source, key);
+        to->row_log_q[r] =
+            place == SET_NONE ? source->unknown_log_q : source->log_q[place];
+    }
 }
 
 /* ---- indexes ---- */
@@ -409,7 +376,7 @@ static size_t index_alone(const struct builder *b, const struct batch_table *tab
                           size_t n, struct id_memory *m)
 {
     memcpy(m->idx, b->distinct.index, n * sizeof *m->idx);
-    transpose(m, b->rows->n, b->distinct.nth, table->count, table->n);
+    transpose(m, b->rows.rows->n, b->distinct.nth, table->count, table->n);
     for (; m->n_identity < table->n; m->n_identity++)
         m->row[m->n_identity] = (uint32_t)m->n_identity;
     return table->n;
@@ -417,66 +384,59 @@ static size_t index_alone(const struct builder *b, const struct batch_table *tab
 
 /* One of several features has the table's cells [first, first + n). */
 static size_t index_shared(struct builder *b, const struct batch_table *table,
-                           size_t first, size_t n, struct id_memory *m)
+                           size_t first, size_t n, size_t n_rows, struct id_memory *m)
 {
     const uint32_t *in_table = b->distinct.index + first, *in_feature = b->subset.index;
     uint32_t *nth = b->distinct.nth + first, *counts = m->t_off, *idx = m->idx;
     size_t n_distinct = subset_list(&b->subset, in_table, n, table->n, m->row);
+    m->n_identity = 0;
     memset(counts, 0, n_distinct * sizeof *counts);
     for (size_t i = 0; i < n; i++) {
         uint32_t u = idx[i] = in_feature[in_table[i]];
         nth[i] = counts[u]++;
     }
-    transpose(m, b->rows->n, nth, counts, n_distinct);
+    transpose(m, n_rows, nth, counts, n_distinct);
     return n_distinct;
 }
 
 /* ---- parts ---- */
 
-/* Puts the keys of the table's features end to end into the cells, *n in all, and sets the
- * features' numbers of occurrences. */
-static bool gather_table(struct builder *b, size_t t, struct batch_buffer *to, size_t *n)
+/* Sets the numbers of occurrences of the table's features, and adds them to *n. *capacity grows by
+ * what their memory holds. */
+static bool count_cells(const struct builder *b, struct gathering *g, size_t t,
+                        struct batch_buffer *to, size_t *n, size_t *capacity)
 {
-    const size_t *first = b->table_ids + b->first_id[t];
-    const size_t *end = b->table_ids + b->first_id[t + 1];
-    size_t capacity = 1;
-    for (const size_t *id = first; id < end; id++) {
-        struct id_memory *m = &to->id[*id];
-        *n += to->ids[*id].n = m->off ? count_items(b, *id, m->off) : b->rows->n;
-        if (!reserve_id(to, *id, to->ids[*id].n)) return false;
-        capacity += m->capacity;
-    }
-    if (!reserve_table(&to->table[t], capacity) || !distinct_reserve(&b->distinct, *n))
-        return false;
-    uint64_t *cells = b->distinct.cells;
-    for (const size_t *id = first; id < end; cells += to->ids[*id++].n) {
-        if (to->id[*id].off)
-            gather_items(b, *id, &to->id[*id], cells);
-        else
-            gather_keys(records_of(b, b->schema->plan->ids[*id]), b->rows->n,
-                        b->record->id_word[*id], cells);
+    for (size_t i = b->first_id[t]; i < b->first_id[t + 1]; i++) {
+        size_t id = b->table_ids[i];
+        *n += to->ids[id].n = gathering_count(g, id, to->id[id].off);
+        if (!reserve_id(to, id, to->ids[id].n)) return false;
+        *capacity += to->id[id].capacity;
     }
     return true;
 }
 
-static enum status build_table(struct builder *b, size_t t, struct batch_buffer *to,
-                               struct error *err)
+static void gather_cells(const struct builder *b, const struct gathering *g, size_t t,
+                         const struct batch_buffer *to, uint64_t *cells)
 {
-    const struct table_memory *memory = &to->table[t];
-    struct batch_table *table = &to->tables[t];
-    bool alone = b->first_id[t + 1] - b->first_id[t] == 1;
-    size_t n_cells = 0;
-    if (!gather_table(b, t, to, &n_cells) ||
-        (!alone && !reserve_subset(&b->subset, n_cells)))
-        return mem_error(err, "batch", n_cells * sizeof(uint64_t));
-    *table = (struct batch_table){.keys = memory->keys, .count = memory->count};
-    table->n = distinct_find(&b->distinct, n_cells, memory->keys, memory->count);
-    for (size_t i = b->first_id[t], first = 0; i < b->first_id[t + 1]; i++) {
+    for (size_t i = b->first_id[t]; i < b->first_id[t + 1]; i++) {
+        size_t id = b->table_ids[i];
+        if (to->ids[id].n)
+            gathering_write(g, id, to->id[id].off, cells, to->id[id].factor);
+        cells += to->ids[id].n;
+    }
+}
+
+/* The table's features have its cells from `first` on. */
+static void index_features(struct builder *b, size_t t, size_t first, bool alone,
+                           size_t n_rows, struct batch_buffer *to)
+{
+    const struct batch_table *table = &to->batch.tables[t];
+    for (size_t i = b->first_id[t]; i < b->first_id[t + 1]; i++) {
         struct id_memory *m = &to->id[b->table_ids[i]];
         struct batch_id *id = &to->ids[b->table_ids[i]];
         size_t n = id->n;
-        size_t n_distinct =
-            alone ? index_alone(b, table, n, m) : index_shared(b, table, first, n, m);
+        size_t n_distinct = alone ? index_alone(b, table, n, m)
+                                  : index_shared(b, table, first, n, n ? n_rows : 0, m);
         *id = (struct batch_id){.n_distinct = n_distinct,
                                 .row = m->row,
                                 .n = n,
@@ -488,22 +448,51 @@ static enum status build_table(struct builder *b, size_t t, struct batch_buffer 
                                 .t_factor = m->t_factor};
         first += n;
     }
+}
+
+static enum status build_table(struct builder *b, size_t t, struct batch_buffer *to,
+                               struct error *err)
+{
+    struct table_memory *memory = &to->table[t];
+    struct batch_table *table = &to->tables[t];
+    size_t n_own = 0, n_drawn = 0, capacity = 1;
+    bool ok = count_cells(b, &b->rows, t, to, &n_own, &capacity) &&
+              (!to->items || count_cells(b, &b->pool, t, to->items, &n_drawn, &capacity));
+    size_t n = n_own + n_drawn;
+    bool alone = b->first_id[t + 1] - b->first_id[t] == 1 && n_own && !n_drawn;
+    if (!ok || !reserve_table(memory, capacity) || !distinct_reserve(&b->distinct, n) ||
+        ((!alone || to->items) && !reserve_subset(&b->subset, n)))
+        return mem_error(err, "batch", n * sizeof(uint64_t));
+    gather_cells(b, &b->rows, t, to, b->distinct.cells);
+    if (n_drawn) gather_cells(b, &b->pool, t, to->items, b->distinct.cells + n_own);
+    *table = (struct batch_table){.keys = memory->keys, .count = memory->count};
+    table->n = distinct_find(&b->distinct, n, memory->keys, memory->count);
+    for (size_t i = n_own; i < n; i++) memory->count[b->distinct.index[i]]--;
+    index_features(b, t, 0, alone, b->rows.rows->n, to);
+    if (to->items) index_features(b, t, n_own, false, to->items->max_rows, to->items);
     return ST_OK;
 }
 
 enum status builder_build(struct builder *b, const struct batch_rows *rows,
                           struct range parts, struct batch_buffer *to, struct error *err)
 {
-    uint32_t *const *records = rows->store->rows;
-    b->rows = rows;
-    for (size_t r = 0; r < rows->n; r++) b->own[r] = records[rows->order[r]];
-    for (size_t r = 0; rows->n_exchanged && r < rows->n; r++)
-        b->donors[r] = records[rows->donor[r]];
+    struct batch_rows negatives = {.order = rows->drawn, .step = rows->step};
+    gathering_begin(&b->rows, rows);
+    if (to->items) {
+        negatives.store = rows->pool->store;
+        negatives.only = rows->pool->features;
+        negatives.n = to->items->max_rows;
+        if (!gathering_reserve(&b->pool, negatives.n))
+            return mem_error(err, "batch", negatives.n * sizeof(void *));
+        gathering_begin(&b->pool, &negatives);
+    }
     for (size_t part = parts.first; part < parts.end; part++) {
-        if (part < b->schema->n_tables)
+        if (part < b->schema->n_tables) {
             TRY(build_table(b, part, to, err));
-        else
-            build_rest(b, to);
+            continue;
+        }
+        build_rest(&b->rows, to);
+        if (to->items) describe_pool(b, to);
     }
     return ST_OK;
 }

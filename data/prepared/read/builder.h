@@ -28,9 +28,30 @@ struct batch_buffer;
 enum status batch_buffer_create(const struct record *r, size_t max_rows,
                                 struct batch_buffer **out, struct error *err) MUST_USE;
 void batch_buffer_destroy(struct batch_buffer *b);
+/* Lets its batches have a pool of n negatives. */
+enum status batch_buffer_add_pool(struct batch_buffer *b, size_t n,
+                                  struct error *err) MUST_USE;
 /* The batch is complete once all parts are built. It stays valid until the buffer is used
  * again, also when the store changes. */
 const struct batch *batch_buffer_batch(const struct batch_buffer *b);
+
+/* The items that negatives are drawn from (data/prepared/items/item_rows.h). */
+struct pool_source {
+    const struct store *store; /* a row for each place in the catalogue */
+    const bool *features;      /* [n_features] that have values there */
+    size_t id;                 /* the id feature that names an item */
+    struct key_set keys;       /* of that feature ... */
+    uint32_t *places;          /* ... and the item of each */
+    float *log_q;              /* by place, as in struct batch_pool */
+    float unknown_log_q;       /* of an item that the catalogue lacks */
+};
+
+/* The place of the item with this key, or SET_NONE. */
+static inline uint32_t pool_source_place(const struct pool_source *s, uint64_t key)
+{
+    uint32_t i = key_set_find(&s->keys, key);
+    return i == SET_NONE ? SET_NONE : s->places[i];
+}
 
 struct batch_rows {
     const struct store *store;
@@ -41,6 +62,15 @@ struct batch_rows {
     const size_t *exchanged;
     size_t n_exchanged;
     const uint32_t *donor;
+    const bool *only; /* [n_features] or NULL; any other id feature gets no keys */
+    /* Training rows get samples of the lists without times, which follow from the seed, the step
+     * and the row's number. */
+    bool trains;
+    uint64_t seed;
+    /* With batch_buffer_add_pool(), the places of the step's negatives. They are borrowed for as
+     * long as the batch is in use. */
+    const struct pool_source *pool;
+    const uint32_t *drawn;
 };
 
 enum status builder_build(struct builder *b, const struct batch_rows *rows,

@@ -14,6 +14,8 @@ struct scan {
     struct record record;
     struct loader *loader;
     struct store *store;
+    const struct store *stored; /* in place of the data set and of `store`, or NULL */
+    const bool *only;
     struct builder *builder;
     struct batch_buffer *buffer;
     uint32_t *order;                  /* 0, 1, 2 ... */
@@ -73,6 +75,37 @@ enum status scan_open(struct dataset *d, const struct fit *fit, uint64_t first,
     return scan_open_exchanged(d, fit, first, end, batch_rows, NULL, out, err);
 }
 
+static enum status fill_stored(struct scan *s, struct error *err)
+{
+    TRY(builder_create(s->stored->record, s->batch_rows, &s->builder, err));
+    TRY(batch_buffer_create(s->stored->record, s->batch_rows, &s->buffer, err));
+    ARENA_WITH(mem_array, &s->arena, s->order, s->n_loaded);
+    TRY(arena_status(&s->arena, "scan", err));
+    for (size_t i = 0; i < s->n_loaded; i++) s->order[i] = (uint32_t)(s->first + i);
+    return ST_OK;
+}
+
+enum status scan_open_stored(const struct store *store, const bool *only, uint64_t first,
+                             uint64_t end, size_t batch_rows, struct scan **out,
+                             struct error *err)
+{
+    struct scan *s = mem_zeroed(1, sizeof *s);
+    if (!s) return mem_error(err, "scan", sizeof *s);
+    *s = (struct scan){.at = first,
+                       .end = end,
+                       .batch_rows = batch_rows,
+                       .first = first,
+                       .n_loaded = end - first,
+                       .stored = store,
+                       .only = only};
+    enum status st = fill_stored(s, err);
+    if (st == ST_OK)
+        *out = s;
+    else
+        scan_close(s);
+    return st;
+}
+
 void scan_close(struct scan *s)
 {
     if (!s) return;
@@ -109,14 +142,16 @@ enum status scan_next(struct scan *s, const struct batch **out, struct error *er
     if (s->at >= s->end) return ST_OK;
     if (s->at - s->first >= s->n_loaded) TRY(load_window(s, err));
     size_t from = s->at - s->first;
-    struct batch_rows rows = {.store = s->store, .order = s->order + from};
+    struct batch_rows rows = {.store = s->stored ? s->stored : s->store,
+                              .order = s->order + from,
+                              .only = s->only};
     rows.n = s->end - s->at < s->batch_rows ? s->end - s->at : s->batch_rows;
     if (s->what) {
         rows.exchanged = s->what->features;
         rows.n_exchanged = s->what->n;
         rows.donor = s->donor + from;
     }
-    const struct range parts = {0, builder_n_parts(&s->record)};
+    const struct range parts = {0, builder_n_parts(rows.store->record)};
     TRY(builder_build(s->builder, &rows, parts, s->buffer, err));
     *out = batch_buffer_batch(s->buffer);
     s->at += rows.n;

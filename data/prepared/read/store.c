@@ -9,6 +9,7 @@
 #include "data/feature/batch.h"
 #include "data/feature/feature.h"
 #include "data/feature/fit_impl.h"
+#include "data/prepared/retrieval/histories.h"
 
 /* The records of a tile stay in the first-level cache while all columns are copied. */
 enum { TILE = 32, LINE_WORDS = 16 };
@@ -53,6 +54,22 @@ static enum status place_singles(struct record *r, struct error *err)
     return ST_OK;
 }
 
+static enum status find_histories(struct record *r, struct error *err)
+{
+    const struct schema *s = r->schema;
+    for (size_t id = 0; id < s->n_ids; id++) {
+        const struct counter_cfg *c = schema_untimed_list(s, s->plan->ids[id]);
+        if (!c) continue;
+        r->histories[id] = histories_named(r->fit->histories, c->name);
+        if (!r->histories[id])
+            return error_set(err, ST_USAGE,
+                             "data.counters, %s: a list without times is known only to a "
+                             "model that is being trained or has been",
+                             c->name);
+    }
+    return ST_OK;
+}
+
 enum status record_open(const struct schema *s, const struct fit *fit,
                         float negative_weight, struct record *out, struct error *err)
 {
@@ -62,7 +79,9 @@ enum status record_open(const struct schema *s, const struct fit *fit,
     ARENA_ARRAY(&r->arena, r->id_word, s->n_ids);
     ARENA_ARRAY(&r->arena, r->bucket_keys, s->n_ids);
     ARENA_ARRAY(&r->arena, r->level_keys, s->n_one_hot);
+    ARENA_ARRAY(&r->arena, r->histories, s->n_ids);
     TRY(arena_status(&r->arena, "rows in memory", err));
+    TRY(find_histories(r, err));
     TRY(place_singles(r, err));
     /* Each offset is the end of the part before it. An absent part has no words, so a
      * record has a part if the next offset is larger than that part's own. */

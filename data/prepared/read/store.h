@@ -28,6 +28,8 @@ struct record {
     size_t *id_word;        /* [n_ids] of the feature's key, or of its list's bound */
     uint64_t **bucket_keys; /* [n_ids] of each bucket, and last of a missing number */
     struct key_set *level_keys; /* [O] */
+    /* [n_ids] of a list without times, whose record has only a struct list_reference; else NULL. */
+    const struct counter_histories **histories;
     struct arena arena;
 };
 

@@ -5,14 +5,18 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/text/nearest.h"
+#include "common/config/config.h"
+#include "data/feature/counters/reader.h"
+#include "data/feature/item_columns.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/raw/raw.h"
 
-enum { AS_NUMBER = 1, STRICT = 2 };
+enum { AS_NUMBER = 1, STRICT = 2, STAYS = 4 };
 
 /* The columns of a source, and how each is used. */
 struct choice {
     struct raw_columns columns;
+    bool is_followed;
     struct kept_column *v; /* may repeat a name */
     size_t n, capacity;
     struct arena names;
@@ -37,7 +41,7 @@ static enum status add_filter(struct choice *c, const struct text_cfg *text,
     for (size_t i = 0; i < expr_n_columns(e) && st == ST_OK; i++) {
         bool number = !expr_is_column(e) && !expr_column_is_string(e, i);
         bool strict = number && !expr_column_asks(e, i);
-        st = add(c, (struct kept_column){expr_column(e, i), number, strict}, err);
+        st = add(c, (struct kept_column){expr_column(e, i), number, strict, false}, err);
     }
     expr_destroy(e);
     return st;
@@ -94,6 +98,61 @@ static enum status add_requested(struct choice *c, const struct keep_request *ke
     return ST_OK;
 }
 
+/* Rows that lack such a column can still be scored, so it is missed only when it is read. */
+static enum status add_staying(struct choice *c, const char *name, struct error *err)
+{
+    for (size_t i = 0; name && i < c->columns.n; i++)
+        if (!strcmp(c->columns.names[i], name))
+            return add(c, (struct kept_column){.name = name, .stays = true}, err);
+    return ST_OK;
+}
+
+static enum status add_history(struct choice *c, const struct data_cfg *data, size_t i,
+                               struct error *err)
+{
+    const struct counter_reader_spec spec = {.data = data,
+                                             .which = &i,
+                                             .n = 1,
+                                             .known = &c->columns,
+                                             .events_optional = true,
+                                             .ignores_time = true};
+    struct counter_reader *reader;
+    size_t n;
+    enum status st = counter_reader_create(&spec, &reader, NULL);
+    if (st != ST_OK) return st == ST_NOMEM ? mem_error(err, "kept columns", 0) : ST_OK;
+    const char *const *names = counter_reader_columns(reader, &n);
+    for (size_t k = 0; st == ST_OK && k < n; k++) st = add_staying(c, names[k], err);
+    counter_reader_destroy(reader);
+    return st;
+}
+
+/* A catalogue reads its side tables itself. A followed job does so only when they change, so there a
+ * new item of the log brings its joined cells along. */
+static enum status add_items(struct choice *c, const struct schema *s, struct error *err)
+{
+    bool brings_joined =
+        c->is_followed && s->settings->retrieve->catalogue == CATALOGUE_LOG;
+    struct item_columns item;
+    enum status st = item_columns_find(s, &item, NULL);
+    for (size_t k = 0; st == ST_OK && k < item.n; k++)
+        if (!k || item.owner[k] < 0 || brings_joined)
+            st = add_staying(c, item.names[k], NULL);
+    item_columns_close(&item);
+    if (st == ST_NOMEM) return mem_error(err, "kept columns", 0);
+    return add_staying(c, s->settings->data.user.text, err);
+}
+
+static enum status add_retrieval(struct choice *c, const struct schema *s,
+                                 struct error *err)
+{
+    const struct data_cfg *data = &s->settings->data;
+    if (!s->plan->has_features) return ST_OK;
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (counter_has_histories(s->settings, &data->counters[i]))
+            TRY(add_history(c, data, i, err));
+    return s->settings->retrieve ? add_items(c, s, err) : ST_OK;
+}
+
 static int compare_names(const void *a, const void *b)
 {
     return strcmp(((const struct kept_column *)a)->name,
@@ -108,22 +167,23 @@ static void pack_distinct(struct choice *c, struct buffer *out)
         if (!n || compare_names(&c->v[n - 1], &c->v[i])) c->v[n++] = c->v[i];
         c->v[n - 1].as_number |= c->v[i].as_number;
         c->v[n - 1].strict |= c->v[i].strict;
+        c->v[n - 1].stays |= c->v[i].stays;
     }
     pack_u64(out, n);
     for (size_t i = 0; i < n; i++) {
         pack_string(out, c->v[i].name);
-        pack_u64(out,
-                 (c->v[i].as_number ? AS_NUMBER : 0) | (c->v[i].strict ? STRICT : 0));
+        pack_u64(out, (c->v[i].as_number ? AS_NUMBER : 0) |
+                          (c->v[i].strict ? STRICT : 0) | (c->v[i].stays ? STAYS : 0));
     }
 }
 
-static enum status choose(const struct raw_columns *columns, const struct data_cfg *data,
+static enum status choose(struct choice c, const struct schema *s,
                           const struct source_cfg *source,
                           const struct keep_request *keep, size_t n_keep,
                           struct buffer *out, struct error *err)
 {
-    struct choice c = {.columns = *columns};
-    enum status st = add_filters(&c, data, source, err);
+    enum status st = add_filters(&c, &s->settings->data, source, err);
+    if (st == ST_OK) st = add_retrieval(&c, s, err);
     for (size_t i = 0; i < n_keep && st == ST_OK; i++)
         st = add_requested(&c, &keep[i], err);
     if (st == ST_OK) pack_distinct(&c, out);
@@ -132,13 +192,12 @@ static enum status choose(const struct raw_columns *columns, const struct data_c
     return st;
 }
 
-enum status layout_choose_among(const struct raw_columns *columns,
-                                const struct data_cfg *data,
-                                const struct source_cfg *source,
+enum status layout_choose_among(const struct schema *s, const struct source_cfg *source,
                                 const struct keep_request *keep, struct buffer *out,
                                 struct error *err)
 {
-    return choose(columns, data, source, keep, 1, out, err);
+    const struct choice c = {.columns = schema_columns(s), .is_followed = true};
+    return choose(c, s, source, keep, 1, out, err);
 }
 
 enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source,
@@ -157,7 +216,8 @@ enum status layout_choose_kept(const struct schema *s, const struct source_cfg *
         all[1].names = ranking->columns;
         all[1].n = ranking->n_columns;
     }
-    if (st == ST_OK) st = choose(&columns, data, source, all, 2, out, err);
+    if (st == ST_OK)
+        st = choose((struct choice){.columns = columns}, s, source, all, 2, out, err);
     ranking_destroy(ranking);
     raw_columns_close(&columns);
     return st;
@@ -175,7 +235,8 @@ enum status layout_open(const struct schema *s, struct unpacker *kept, struct la
     for (size_t i = 0; i < out->n_kept; i++) {
         const char *name = out->kept_names[i] = unpack_string(kept);
         uint64_t use = unpack_u64(kept);
-        out->kept[i] = (struct kept_column){name, use & AS_NUMBER, use & STRICT};
+        out->kept[i] =
+            (struct kept_column){name, use & AS_NUMBER, use & STRICT, use & STAYS};
     }
     out->levels = plan->n_single;
     out->group = out->levels + plan->n_one_hot;

@@ -21,6 +21,8 @@ struct kept_column {
     const char *name;
     bool as_number; /* a filter reads it as a number, so other texts make a row bad */
     bool strict;    /* that includes yes, no and times */
+    bool
+        stays; /* a catalogue or a history reads it, so a page of selected rows has it too */
 };
 
 struct layout {
@@ -44,14 +46,12 @@ struct keep_request {
 
 /* Reads the source's header and packs the list of its kept columns. They cover the filters
  * of all sources with the same files, which can so share their segments, and with data.group
- * the inputs of the named scores. ST_USAGE when a requested column is not in the data. */
+ * the inputs of the named scores, and what a retrieval task and histories read. ST_USAGE when a requested column is not in the data. */
 enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source,
                                const struct keep_request *keep, struct buffer *out,
                                struct error *err) MUST_USE;
-/* The same without those inputs, for a source whose columns are known. */
-enum status layout_choose_among(const struct raw_columns *columns,
-                                const struct data_cfg *data,
-                                const struct source_cfg *source,
+/* The same without those inputs, for a followed log, which has the schema's columns. */
+enum status layout_choose_among(const struct schema *s, const struct source_cfg *source,
                                 const struct keep_request *keep, struct buffer *out,
                                 struct error *err) MUST_USE;
 /* Unpacks the list of kept columns, whose bytes stay borrowed. Close the layout also after

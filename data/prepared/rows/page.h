@@ -151,7 +151,7 @@ bool page_is_full(const struct page_writer *w);
 
 /* Appends the page's bytes to `out`, and empties the writer. */
 void page_write(struct page_writer *w, struct buffer *out);
-/* The same for a page of the slice's rows, without their kept texts. */
+/* The same for a page of the slice's rows, with only the kept texts that stay. */
 void page_write_slice(struct page_writer *w, const struct page_slice *s,
                       struct buffer *out);
 

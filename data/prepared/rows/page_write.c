@@ -291,7 +291,11 @@ void page_write_slice(struct page_writer *w, const struct page_slice *s,
             page_next_words(w)[c] = words[c].words[column_code(&words[c], row)];
         for (size_t m = 0; m < l->schema->plan->n_multi; m++)
             if (!copy_list(w, s->page, m, row)) out->failed = true;
-        for (size_t k = 0; k < l->n_kept; k++) w->texts[k].codes[w->n_rows] = 0;
+        for (size_t k = 0; k < l->n_kept; k++) {
+            const struct column *c = &s->page->columns[l->texts + k];
+            uint32_t code = l->kept[k].stays ? column_code(c, row) : 0;
+            if (!page_set_text(w, k, false, column_text(c, code))) out->failed = true;
+        }
         page_add_row(w);
     }
     page_write(w, out);

@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "data/feature/counters/cell.h"
 #include "data/feature/values/values.h"
+#include "data/prepared/rows/kept_counter.h"
 #include "data/prepared/rows/runs.h"
 
 enum { WHY_BYTES = 256 };
@@ -45,6 +46,7 @@ struct parser {
     struct raw *raw;
     struct feature_scratch *scratch;
     struct feature_keys list;
+    struct kept_counter *untimed; /* [n_multi] open for the lists without times */
     struct page_writer writer;
     struct buffer bytes, side_values, kept_list;
     struct page page;
@@ -220,31 +222,50 @@ static enum status no_memory(struct error *err)
     return mem_error(err, "a page of rows", PAGE_ROWS);
 }
 
-static enum status compute_feature(struct parser *p, size_t f,
-                                   const struct raw_field *fields, struct error *err)
+enum status parser_set_feature(struct page_writer *w, size_t f,
+                               const struct raw_field *fields, struct feature_scratch *x,
+                               struct feature_keys *list, struct error *err)
 {
-    const struct layout *l = p->all->layout;
+    const struct layout *l = w->layout;
     const struct schema *s = l->schema;
     size_t at = s->plan->features[f].at;
-    uint64_t *keys = page_next_keys(&p->writer);
+    uint64_t *keys = page_next_keys(w);
     bool present;
     switch (s->plan->features[f].store) {
     case STORE_SINGLE:
-        return feature_id(s, f, fields, p->scratch, &keys[at], err);
+        return feature_id(s, f, fields, x, &keys[at], err);
     case STORE_NUMBER:
-        return feature_numbers(s, f, fields, p->scratch, next_numbers(p, l->numbers + at),
-                               err);
+        return feature_numbers(s, f, fields, x, (float *)page_next_words(w) + at, err);
     case STORE_ONE_HOT:
-        TRY(feature_level(s, f, fields, p->scratch, &keys[l->levels + at], &present,
-                          err));
+        TRY(feature_level(s, f, fields, x, &keys[l->levels + at], &present, err));
         if (!present) keys[l->levels + at] = LEVEL_MISSING;
         break;
     case STORE_MULTI:
-        TRY(feature_ids(s, f, fields, p->scratch, &p->list, err));
-        if (!page_set_list(&p->writer, at, p->list.v, p->list.weights, p->list.n))
-            return no_memory(err);
+        TRY(feature_ids(s, f, fields, x, list, err));
+        if (!page_set_list(w, at, list->v, list->weights, list->n)) return no_memory(err);
     }
     return ST_OK;
+}
+
+static enum status set_reference(struct parser *p, size_t m,
+                                 const struct raw_field *fields, struct error *err)
+{
+    struct list_reference r;
+    p->scratch->bad_column = SIZE_MAX;
+    TRY(kept_counter_reference(&p->untimed[m], fields, p->all->kept_field, &r, err));
+    const uint64_t keys[REFERENCE_KEYS] = {r.group, r.own};
+    if (page_set_list(&p->writer, m, keys, NULL, r.group ? REFERENCE_KEYS : 0))
+        return ST_OK;
+    return no_memory(err);
+}
+
+static enum status compute_feature(struct parser *p, size_t f,
+                                   const struct raw_field *fields, struct error *err)
+{
+    const struct feature_plan *plan = &p->all->layout->schema->plan->features[f];
+    if (plan->store == STORE_MULTI && p->untimed[plan->at].reader)
+        return set_reference(p, plan->at, fields, err);
+    return parser_set_feature(&p->writer, f, fields, p->scratch, &p->list, err);
 }
 
 /* Packs the value that compute_feature() has just given. */
@@ -527,6 +548,19 @@ static enum status fill_page(struct parser *p, uint64_t most, struct error *err)
 
 /* ---- one range ---- */
 
+static enum status open_untimed(struct parser *p, struct error *err)
+{
+    const struct layout *l = p->all->layout;
+    const struct schema_plan *plan = l->schema->plan;
+    p->untimed = mem_zeroed(plan->n_multi, sizeof *p->untimed);
+    if (!p->untimed) return no_memory(err);
+    for (size_t m = 0; m < plan->n_multi; m++) {
+        const struct counter_cfg *c = schema_untimed_list(l->schema, plan->multi[m]);
+        if (c) TRY(kept_counter_open(l, c, false, &p->untimed[m], err));
+    }
+    return ST_OK;
+}
+
 static enum status set_up(struct parser *p, const char *path,
                           const struct raw_range *range, struct error *err)
 {
@@ -534,6 +568,7 @@ static enum status set_up(struct parser *p, const char *path,
     TRY(parse_report_open(l->schema, &p->report, err));
     TRY(feature_scratch_create(l->schema, &p->scratch, err));
     p->scratch->absent = p->all->absent;
+    TRY(open_untimed(p, err));
     TRY(page_writer_open(l, &p->writer, err));
     TRY(page_open(l, &p->page, err));
     TRY(raw_share(p->all->raw, &p->report.bad, &p->raw, err));
@@ -567,6 +602,9 @@ void parser_close(struct parser *p)
     raw_close(p->raw);
     feature_scratch_destroy(p->scratch);
     mem_free(p->list.v);
+    for (size_t m = 0; p->untimed && m < p->all->layout->schema->plan->n_multi; m++)
+        kept_counter_close(&p->untimed[m]);
+    mem_free(p->untimed);
     page_writer_close(&p->writer);
     page_close(&p->page);
     buffer_close(&p->bytes);

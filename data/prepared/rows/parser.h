@@ -3,6 +3,7 @@
 #ifndef MTPS_DATA_PREPARED_ROWS_PARSER_H
 #define MTPS_DATA_PREPARED_ROWS_PARSER_H
 
+#include "data/feature/feature.h"
 #include "data/prepared/rows/report.h"
 
 /* The side tables of a source, which the parsers of one process share. */
@@ -47,5 +48,11 @@ double parser_done(const struct parser *p);
 /* Packs the report of the rows since the last call. *summary is a copy of its start. */
 enum status parser_report(struct parser *p, struct buffer *out,
                           struct report_summary *summary, struct error *err) MUST_USE;
+
+/* Sets a feature of a writer's next row. `list` is only used for its memory. ST_DATA means that
+ * the fields do not fit. */
+enum status parser_set_feature(struct page_writer *w, size_t feature,
+                               const struct raw_field *fields, struct feature_scratch *x,
+                               struct feature_keys *list, struct error *err) MUST_USE;
 
 #endif

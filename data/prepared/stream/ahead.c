@@ -4,6 +4,8 @@
 
 #include <assert.h>
 
+#include "data/prepared/items/item_rows.h"
+
 struct ahead_thread {
     struct builder *builder;
     enum status status;
@@ -19,6 +21,10 @@ struct ahead {
     size_t *first_part; /* [n_threads + 1] of the stretch that begins at i / n_threads */
     struct batch_buffer **buffers; /* [n_ring, n_lanes] by step */
     size_t n_ring;
+    uint64_t seed;
+    const struct item_rows *items; /* or NULL */
+    size_t n_negatives;
+    uint32_t *drawn;         /* [n_ring, n_negatives] by step */
     uint64_t first, end;     /* the steps of the last run */
     struct batch_rows *rows; /* [most_steps, n_lanes] of those steps */
 };
@@ -51,13 +57,16 @@ static enum status fill(struct ahead *a, const struct record *record, size_t lan
     ARENA_ARRAY(&a->arena, a->first_part, a->n_threads + 1);
     ARENA_ARRAY(&a->arena, a->buffers, a->n_ring * a->n_lanes);
     ARENA_ARRAY(&a->arena, a->rows, a->most_steps * a->n_lanes);
+    ARENA_ARRAY(&a->arena, a->drawn, a->n_ring * a->n_negatives);
     TRY(arena_status(&a->arena, "batches", err));
     builder_costs(record, costs);
     divide_parts(a, costs);
     for (size_t i = 0; i < a->n_threads; i++)
         TRY(builder_create(record, lane_rows, &a->threads[i].builder, err));
-    for (size_t i = 0; i < a->n_ring * a->n_lanes; i++)
+    for (size_t i = 0; i < a->n_ring * a->n_lanes; i++) {
         TRY(batch_buffer_create(record, lane_rows, &a->buffers[i], err));
+        if (a->items) TRY(batch_buffer_add_pool(a->buffers[i], a->n_negatives, err));
+    }
     return ST_OK;
 }
 
@@ -67,6 +76,9 @@ enum status ahead_create(const struct record *record, const struct stream_spec *
     struct ahead *a = mem_zeroed(1, sizeof *a);
     if (!a) return mem_error(err, "batches", sizeof *a);
     a->pool = spec->threads;
+    a->seed = spec->seed;
+    a->items = spec->items;
+    a->n_negatives = a->items ? item_rows_pool_size(a->items) : 0;
     a->n_threads = a->pool ? threads_size(a->pool) : 1;
     a->n_lanes = spec->lane_end - spec->lane_first;
     a->n_parts = builder_n_parts(record);
@@ -118,13 +130,25 @@ static void build_stretch(void *arg, size_t thread)
     }
 }
 
+/* The first lane of a step draws the negatives that all share. */
+static struct batch_rows begin_rows(struct ahead *a, uint64_t step, size_t lane)
+{
+    struct batch_rows rows = {.step = step, .trains = true, .seed = a->seed};
+    if (!a->items) return rows;
+    uint32_t *drawn = a->drawn + step % a->n_ring * a->n_negatives;
+    if (!lane) item_rows_draw(a->items, a->seed, step, drawn);
+    rows.pool = &a->items->pool;
+    rows.drawn = drawn;
+    return rows;
+}
+
 enum status ahead_build(struct ahead *a, uint64_t step, uint64_t end, ahead_rows *rows,
                         void *arg, struct error *err)
 {
     size_t n_steps = end - step < a->most_steps ? end - step : a->most_steps;
     a->first = a->end = step;
     for (size_t i = 0; i < n_steps * a->n_lanes; i++) {
-        a->rows[i] = (struct batch_rows){.step = step + i / a->n_lanes};
+        a->rows[i] = begin_rows(a, step + i / a->n_lanes, i % a->n_lanes);
         TRY(rows(arg, i % a->n_lanes, &a->rows[i], err));
     }
     a->end = step + n_steps;

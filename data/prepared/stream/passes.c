@@ -73,7 +73,7 @@ static enum status start_reading(struct passes *p, const struct dataset *d,
                                  const struct record *record, struct error *err)
 {
     const struct stream_spec *spec = p->spec;
-    const struct feed_spec feed = {d, spec->seed, spec->n_lanes, spec->batch_size};
+    const struct feed_spec feed = {d, spec->seed, spec->n_lanes, spec->batch_size, false};
     TRY(dealer_create(d, spec, &p->dealer, err));
     for (struct hand *h = p->hands; h < p->hands + 2; h++) {
         ARENA_ARRAY(&p->arena, h->first, spec->lane_end - spec->lane_first + 1);

@@ -23,6 +23,8 @@ struct stream_spec {
     /* For a data set with one_pass, the position at start_step: the stream parses the source
      * from there. NULL: it goes through the data set's own rows, epoch after epoch. */
     const struct pass_position *position;
+    const struct item_rows
+        *items; /* of a retrieval task, whose batches have a pool; or NULL */
     struct threads
         *threads; /* the caller's, which build the batches; NULL: it does so alone */
 };

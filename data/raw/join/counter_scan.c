@@ -206,8 +206,9 @@ static enum status parse_counters(struct scan *s, struct error *err)
 {
     struct raw_columns known;
     TRY(raw_columns_read(s->plan->data, s->spec->source, &known, err));
-    const struct counter_reader_spec spec = {s->plan->data, s->plan->which, s->plan->n,
-                                             &known, s->spec->events_optional};
+    const struct counter_reader_spec spec = {
+        s->plan->data, s->plan->which,           s->plan->n,
+        &known,        s->spec->events_optional, false};
     enum status st = counter_reader_create(&spec, &s->reader, err);
     raw_columns_close(&known);
     return st == ST_OK ? counter_reading_create(s->reader, &s->reading, err) : st;

@@ -63,7 +63,8 @@ void counter_warn_labels(const struct schema *schema)
     const struct raw_columns columns = schema_columns(schema);
     for (size_t i = 0; i < data->n_counters; i++) {
         const struct counter_cfg *c = &data->counters[i];
-        if (!is_counted(schema->plan, &columns, c->name)) continue;
+        if (!is_counted(schema->plan, &columns, c->name) || counter_is_untimed(c))
+            continue;
         /* Other counters are refused instead (data/feature/schema_counters.c). */
         for (size_t k = 0; counter_is_plain(c) && k < c->of.n; k++)
             warn_label(schema, c, "of", c->of.v[k]);
@@ -117,7 +118,8 @@ void counter_warn_restart(const struct schema *schema, const struct source_cfg *
     bool counted = false;
     size_t shared;
     for (size_t i = 0; i < data->n_counters; i++)
-        counted |= is_counted(schema->plan, columns, data->counters[i].name);
+        counted |= !counter_is_untimed(&data->counters[i]) &&
+                   is_counted(schema->plan, columns, data->counters[i].name);
     if (data->eval_counters == EVAL_COUNTERS_CONTINUED) return;
     if (!counted || same_first_file(source, &data->train)) return;
     if (raw_common_files(source, &data->train, &shared, NULL) != ST_OK || shared) return;

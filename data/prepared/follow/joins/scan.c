@@ -7,6 +7,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/parallel.h"
+#include "common/config/config.h"
 #include "data/prepared/follow/log_file.h"
 #include "data/raw/join/moments.h"
 #include "data/raw/raw_range.h"
@@ -52,7 +53,9 @@ enum status scan_reader_create(const struct data_cfg *data,
 {
     *n = 0;
     for (size_t i = 0; i < data->n_counters; i++)
-        if (is_computed(columns, data->counters[i].name)) which[(*n)++] = i;
+        if (is_computed(columns, data->counters[i].name) &&
+            !counter_is_untimed(&data->counters[i]))
+            which[(*n)++] = i;
     const struct counter_reader_spec spec = {
         .data = data, .which = which, .n = *n, .known = columns};
     return counter_reader_create(&spec, out, err);
@@ -330,7 +333,7 @@ struct time_span scan_file_times(const struct data_cfg *data, const char *path,
     log_file_pattern(path, pattern);
     source.files = (struct list_cfg){.v = (const char *[]){pattern}, .n = 1};
     source.cache = NULL;
-    if ((data->time.text || data->n_counters) &&
+    if ((data->time.text || counters_read_earlier_rows(data)) &&
         read_times(&r, data, &source, most_rows, &why) != ST_OK)
         r.n = 0;
     times_sort(r.times, r.n);

@@ -1,0 +1,39 @@
+/* The columns that belong to an item of the retrieval task, and so are in its catalogue:
+ *
+ *   - the column of the item's id
+ *   - those of retrieve.columns, and those of the features that item_side.of names
+ *   - what is read of the side tables whose key is one of these
+ *
+ * Counters, event logs and dated side tables never do. A training row would have their values as of
+ * its time and a negative their last ones, so the model would learn to tell the two apart. */
+#ifndef MTPS_DATA_FEATURE_ITEM_COLUMNS_H
+#define MTPS_DATA_FEATURE_ITEM_COLUMNS_H
+
+#include "common/base/mem.h"
+#include "data/feature/schema_plan.h"
+
+struct item_columns {
+    size_t feature;     /* of the schema, that names an item */
+    const char **names; /* [n] borrowed from the schema; the first is the id's */
+    int *owner;         /* [n] as in struct raw_columns */
+    size_t n;
+    size_t table; /* with `catalogue: table`, its index in data.joins */
+    struct arena arena;
+};
+
+/* The schema has a retrieval task. ST_USAGE if its data lacks a column or the side table. Close the
+ * result also after a failure. */
+enum status item_columns_find(const struct schema *s, struct item_columns *out,
+                              struct error *err) MUST_USE;
+void item_columns_close(struct item_columns *c);
+
+/* Whether the side table data.joins[join] has a row for each item. */
+bool item_columns_join(const struct item_columns *c, const struct join_cfg *join);
+/* ST_USAGE if one of the features with item_side[feature] reads another column. */
+enum status item_columns_check(const struct item_columns *c, const struct schema *s,
+                               const bool *item_side, struct error *err) MUST_USE;
+
+/* The feature that names an item. */
+size_t item_feature(const struct schema *s);
+
+#endif

@@ -1,0 +1,107 @@
+/* Reads the item's side tables one at a time, in the order of data.joins, since the key of one may
+ * be a cell of an earlier one. */
+#include <math.h>
+
+#include "common/base/mem.h"
+#include "data/prepared/items/collect.h"
+#include "data/raw/join/raw_join.h"
+
+/* One side table, with the columns that the catalogue takes from it. */
+struct item_table {
+    const struct join_cfg *cfg;
+    const struct values_cfg *values;
+    struct raw_join *rows;
+    size_t n;
+    const char **names;
+    const struct list_cfg **missing;
+    size_t *cells; /* of the catalogue */
+    struct text *texts;
+    struct raw_field *fields;
+    struct arena arena;
+};
+
+static enum status choose_columns(struct item_table *t, const struct catalogue *c,
+                                  const struct item_columns *columns, size_t join,
+                                  struct error *err)
+{
+    ARENA_ARRAY(&t->arena, t->names, columns->n);
+    ARENA_ARRAY(&t->arena, t->missing, columns->n);
+    ARENA_ARRAY(&t->arena, t->cells, columns->n);
+    ARENA_ARRAY(&t->arena, t->texts, columns->n);
+    ARENA_ARRAY(&t->arena, t->fields, columns->n);
+    TRY(arena_status(&t->arena, "the catalogue's side tables", err));
+    for (size_t k = 1; k < columns->n; k++) {
+        if (columns->owner[k] != (int)join) continue;
+        t->names[t->n] = columns->names[k];
+        t->cells[t->n] = catalogue_column(c, columns->names[k]);
+        t->fields[t->n].v = &t->texts[t->n];
+        t->n++;
+    }
+    return ST_OK;
+}
+
+static bool is_unlisted(void *item_table, const struct catalogue *c, size_t place)
+{
+    const struct item_table *t = item_table;
+    return raw_join_find(t->rows, catalogue_id(c, place), INFINITY) == RAW_NO_MATCH;
+}
+
+static enum status take_items(struct item_table *t, struct catalogue *c,
+                              struct error *err)
+{
+    TRY(catalogue_remove(c, is_unlisted, t, err));
+    for (uint32_t row = 0; row < raw_join_rows(t->rows); row++) {
+        char room[VALUES_ID];
+        uint32_t place;
+        const struct text id = side_key(t->values, raw_join_key(t->rows, row), room);
+        if (id.n) TRY(catalogue_add(c, id, &place, err));
+    }
+    return ST_OK;
+}
+
+static enum status take_cells(struct item_table *t, struct catalogue *c,
+                              struct error *err)
+{
+    size_t key_column = catalogue_column(c, t->cfg->key.text);
+    for (size_t place = 0; t->n && place < catalogue_size(c); place++) {
+        const struct text key = catalogue_cell(c, place, key_column);
+        uint32_t row = key.s ? raw_join_find(t->rows, key, INFINITY) : RAW_NO_MATCH;
+        if (row != RAW_NO_MATCH) raw_join_get(t->rows, row, t->texts, t->fields);
+        for (size_t k = 0; k < t->n; k++) {
+            bool is_there = row != RAW_NO_MATCH && t->fields[k].n;
+            TRY(catalogue_set_cell(c, place, t->cells[k],
+                                   is_there ? t->texts[k] : (struct text){NULL, 0}, err));
+        }
+    }
+    return ST_OK;
+}
+
+static enum status take_table(struct item_table *t, struct catalogue *c,
+                              const struct item_columns *columns,
+                              const struct data_cfg *data, size_t join, struct error *err)
+{
+    /* Preparing the rows reports the bad rows of a side table. */
+    struct bad_rows unheeded = {.max = INFINITY};
+    uint64_t used = 0;
+    TRY(choose_columns(t, c, columns, join, err));
+    if (!t->n && join != columns->table) return ST_OK;
+    const struct raw_join_spec spec = {t->cfg, t->names,          t->missing,
+                                       t->n,   data->join_memory, &used};
+    TRY(raw_join_create(&spec, &unheeded, &t->rows, err));
+    if (join == columns->table) TRY(take_items(t, c, err));
+    return take_cells(t, c, err);
+}
+
+enum status collect_tables(struct catalogue *c, const struct item_columns *columns,
+                           const struct data_cfg *data, struct error *err)
+{
+    for (size_t j = 0; j < data->n_joins; j++) {
+        if (!item_columns_join(columns, &data->joins[j])) continue;
+        struct item_table t = {.cfg = &data->joins[j], .values = &data->values};
+        enum status st = take_table(&t, c, columns, data, j, err);
+        raw_join_destroy(t.rows);
+        arena_close(&t.arena);
+        TRY(st);
+    }
+    return ST_OK;
+}

@@ -1,0 +1,246 @@
+/* Items take the way of the log's rows, from fields through a page to records. So a negative has
+ * the same values as a training row of that item. */
+#include "data/prepared/items/item_rows.h"
+
+#include <math.h>
+
+#include "common/base/rng.h"
+#include "common/base/text/raw_text.h"
+#include "common/math/fmath.h"
+#include "data/feature/item_columns.h"
+#include "data/prepared/rows/parser.h"
+
+#define WHAT "the rows of the catalogue"
+
+/* ---- from cells to records ---- */
+
+struct conversion {
+    const struct catalogue *catalogue;
+    const struct schema *schema;
+    struct item_rows *to;
+    size_t *cells;            /* [n_columns] of the catalogue, or SIZE_MAX */
+    struct text *texts;       /* [n_columns] */
+    struct raw_field *fields; /* [n_columns] */
+    struct raw_field *none;   /* [n_columns] all missing */
+    struct layout layout;
+    struct page_writer writer;
+    struct page page;
+    struct feature_scratch *scratch;
+    struct feature_keys list;
+    struct buffer bytes;
+    uint32_t rows[PAGE_ROWS]; /* 0, 1, 2 ... */
+    struct arena arena;
+};
+
+static enum status open_conversion(struct conversion *v, struct error *err)
+{
+    static const uint64_t no_kept_columns = 0;
+    const struct schema_plan *plan = v->schema->plan;
+    struct unpacker kept = {(const char *)&no_kept_columns, sizeof no_kept_columns,
+                            false};
+    ARENA_ARRAY(&v->arena, v->cells, plan->n_columns);
+    ARENA_ARRAY(&v->arena, v->texts, plan->n_columns);
+    ARENA_ARRAY(&v->arena, v->fields, plan->n_columns);
+    ARENA_ARRAY(&v->arena, v->none, plan->n_columns);
+    TRY(arena_status(&v->arena, WHAT, err));
+    for (size_t i = 0; i < plan->n_columns; i++)
+        v->cells[i] = catalogue_column(v->catalogue, plan->columns[i].name);
+    for (uint32_t i = 0; i < PAGE_ROWS; i++) v->rows[i] = i;
+    TRY(layout_open(v->schema, &kept, &v->layout, err));
+    TRY(page_writer_open(&v->layout, &v->writer, err));
+    TRY(page_open(&v->layout, &v->page, err));
+    return feature_scratch_create(v->schema, &v->scratch, err);
+}
+
+static void close_conversion(struct conversion *v)
+{
+    feature_scratch_destroy(v->scratch);
+    page_close(&v->page);
+    page_writer_close(&v->writer);
+    layout_close(&v->layout);
+    mem_free(v->list.v);
+    buffer_close(&v->bytes);
+    arena_close(&v->arena);
+}
+
+static bool is_listed(const struct list_cfg *texts, struct text cell)
+{
+    for (size_t i = 0; texts && i < texts->n; i++)
+        if (raw_text_equal(raw_text_of(texts->v[i]), cell)) return true;
+    return false;
+}
+
+static void set_fields(struct conversion *v, size_t place)
+{
+    const struct schema_plan *plan = v->schema->plan;
+    for (size_t i = 0; i < plan->n_columns; i++) {
+        if (v->cells[i] == SIZE_MAX) continue;
+        const struct text cell = catalogue_cell(v->catalogue, place, v->cells[i]);
+        bool is_there = cell.s && !is_listed(plan->columns[i].missing, cell);
+        v->texts[i] = cell;
+        v->fields[i] = (struct raw_field){.v = &v->texts[i], .n = is_there};
+    }
+}
+
+static enum status set_feature(struct conversion *v, size_t place, size_t f,
+                               struct error *err)
+{
+    struct error why;
+    enum status st =
+        parser_set_feature(&v->writer, f, v->fields, v->scratch, &v->list, &why);
+    if (st != ST_DATA) return st == ST_OK ? st : error_set(err, st, "%s", why.text);
+    if (!v->to->n_bad_cells++) {
+        char id[160];
+        raw_text_print(catalogue_id(v->catalogue, place), 40, id, sizeof id);
+        error_set(&v->to->first_bad, ST_DATA, "item %s: %s", id, why.text);
+    }
+    return parser_set_feature(&v->writer, f, v->none, v->scratch, &v->list, err);
+}
+
+/* Two ids may have one key, such as 7 and 07 with `key: uint64`. The first stands for both. */
+static enum status note_key(struct conversion *v, size_t place, struct error *err)
+{
+    struct pool_source *pool = &v->to->pool;
+    size_t feature = v->schema->plan->ids[pool->id], n = pool->keys.n;
+    uint64_t key = page_next_keys(&v->writer)[layout_column(&v->layout, feature)];
+    uint32_t index = key_set_add(&pool->keys, key);
+    if (index == SET_NONE) return mem_error(err, WHAT, n * sizeof key);
+    if (index == n) pool->places[index] = (uint32_t)place;
+    return ST_OK;
+}
+
+static enum status add_item(struct conversion *v, size_t place, struct error *err)
+{
+    const struct pool_source *pool = &v->to->pool;
+    const struct layout *l = &v->layout;
+    size_t id_feature = v->schema->plan->ids[pool->id];
+    memset(page_next_keys(&v->writer), 0, l->numbers * sizeof(uint64_t));
+    memset(page_next_words(&v->writer), 0, (l->lengths - l->numbers) * sizeof(uint32_t));
+    set_fields(v, place);
+    for (size_t f = 0; f < v->schema->n_features; f++)
+        if (pool->features[f] || f == id_feature) TRY(set_feature(v, place, f, err));
+    TRY(note_key(v, place, err));
+    page_add_row(&v->writer);
+    return ST_OK;
+}
+
+/* Moves the writer's rows to the store. They are the items before place `end`. */
+static enum status flush(struct conversion *v, size_t end, struct error *err)
+{
+    size_t n = v->writer.n_rows;
+    buffer_clear(&v->bytes);
+    page_write(&v->writer, &v->bytes);
+    TRY(packed_status(&v->bytes, WHAT, err));
+    if (!page_view(&v->page, (struct text){v->bytes.text, v->bytes.n}))
+        return error_set(err, ST_INTERNAL, "a new page of rows cannot be read back");
+    const struct page_slice all = {&v->page, v->rows, n, end - n, v->rows};
+    return store_add(store_writer_at(v->to->store, 0, end - n), &all, err);
+}
+
+static enum status convert(struct conversion *v, struct error *err)
+{
+    size_t n = catalogue_size(v->catalogue);
+    TRY(open_conversion(v, err));
+    TRY(store_begin(v->to->store, n, err));
+    for (size_t place = 0; place < n; place++) {
+        TRY(add_item(v, place, err));
+        if (page_is_full(&v->writer) || place + 1 == n) TRY(flush(v, place + 1, err));
+    }
+    return ST_OK;
+}
+
+/* ---- sampling ---- */
+
+static const struct retrieve_cfg *cfg_of(const struct item_rows *r)
+{
+    return r->record.schema->settings->retrieve;
+}
+
+size_t item_rows_pool_size(const struct item_rows *r)
+{
+    return cfg_of(r)->all_negatives || !r->store->n ? r->store->n : cfg_of(r)->negatives;
+}
+
+static double log_weight(const struct item_rows *r, const struct catalogue *c, size_t i)
+{
+    return cfg_of(r)->sampling * fmath_log((double)catalogue_count(c, i) + 1);
+}
+
+static void weigh_items(struct item_rows *r, const struct catalogue *c)
+{
+    size_t n = catalogue_size(c);
+    double total = 0;
+    if (cfg_of(r)->all_negatives || !n) return;
+    for (size_t i = 0; i < n; i++)
+        r->cumulative[i] = total += fmath_exp(log_weight(r, c, i));
+    double log_scale = fmath_log((double)item_rows_pool_size(r) / total);
+    for (size_t i = 0; i < n; i++)
+        r->pool.log_q[i] = (float)(log_weight(r, c, i) + log_scale);
+    r->pool.unknown_log_q = (float)log_scale;
+}
+
+/* The j-th of M negatives comes from the j-th M-th of the weights. Each item is expected as often
+ * as with independent draws, but fewer are repeated. */
+void item_rows_draw(const struct item_rows *r, uint64_t seed, uint64_t step,
+                    uint32_t *drawn)
+{
+    const struct rng rng = rng_make(seed, RNG_POOL, step);
+    size_t m = item_rows_pool_size(r), n = r->store->n, low = 0;
+    if (cfg_of(r)->all_negatives) {
+        for (uint32_t j = 0; j < m; j++) drawn[j] = j;
+        return;
+    }
+    for (size_t j = 0; j < m; j++) {
+        double share = ((double)j + rng_uniform(&rng, j, 0)) / (double)m;
+        double weight = share * r->cumulative[n - 1];
+        for (size_t left = n - low; left > 1; left -= left / 2)
+            low += r->cumulative[low + left / 2 - 1] <= weight ? left / 2 : 0;
+        drawn[j] = (uint32_t)low;
+    }
+}
+
+/* ---- the whole ---- */
+
+static enum status fill(struct item_rows *r, const struct catalogue *c,
+                        const struct schema *s, const struct fit *fit, struct error *err)
+{
+    size_t n = catalogue_size(c);
+    ARENA_ARRAY(&r->arena, r->cumulative, n);
+    ARENA_ARRAY(&r->arena, r->pool.log_q, n);
+    ARENA_ARRAY(&r->arena, r->pool.places, n);
+    TRY(arena_status(&r->arena, WHAT, err));
+    TRY(record_open(s, fit, 1, &r->record, err));
+    TRY(store_create(&r->record, 1, &r->store, err));
+    r->pool.store = r->store;
+    r->pool.id = s->features[item_feature(s)].place;
+    struct conversion v = {.catalogue = c, .schema = s, .to = r};
+    enum status st = convert(&v, err);
+    close_conversion(&v);
+    if (st == ST_OK) weigh_items(r, c);
+    return st;
+}
+
+enum status item_rows_create(const struct catalogue *c, const struct schema *s,
+                             const struct fit *fit, const bool *item_side,
+                             struct item_rows **out, struct error *err)
+{
+    struct item_rows *r = mem_zeroed(1, sizeof *r);
+    if (!r) return mem_error(err, WHAT, sizeof *r);
+    r->pool.features = item_side;
+    enum status st = fill(r, c, s, fit, err);
+    if (st == ST_OK)
+        *out = r;
+    else
+        item_rows_destroy(r);
+    return st;
+}
+
+void item_rows_destroy(struct item_rows *r)
+{
+    if (!r) return;
+    store_destroy(r->store);
+    record_close(&r->record);
+    key_set_close(&r->pool.keys);
+    arena_close(&r->arena);
+    mem_free(r);
+}

@@ -1,0 +1,37 @@
+/* The items of a catalogue as rows in memory, from which batches are built: the negatives of a
+ * step, and all items for evaluation. Row i of the store is the item at place i. Only the features
+ * of the item's side have values.
+ *
+ * They are a copy, which is made again when the catalogue has changed. Any thread may read them. */
+#ifndef MTPS_DATA_PREPARED_ITEMS_ITEM_ROWS_H
+#define MTPS_DATA_PREPARED_ITEMS_ITEM_ROWS_H
+
+#include "data/prepared/read/builder.h"
+#include "data/prepared/retrieval/catalogue.h"
+
+struct item_rows {
+    struct record record;
+    struct store *store;
+    struct pool_source pool;
+    double *cumulative; /* [n] the weights of the items up to each */
+    /* A cell that its feature cannot parse counts as missing. These are their number, and what is
+     * wrong with the first. */
+    size_t n_bad_cells;
+    struct error first_bad;
+    struct arena arena;
+};
+
+/* The schema, the fit and item_side[n_features] are borrowed. */
+enum status item_rows_create(const struct catalogue *c, const struct schema *s,
+                             const struct fit *fit, const bool *item_side,
+                             struct item_rows **out, struct error *err) MUST_USE;
+void item_rows_destroy(struct item_rows *r);
+
+/* The number of negatives in each step. It is 0 if the catalogue is empty. */
+size_t item_rows_pool_size(const struct item_rows *r);
+/* Writes the places of a step's negatives, in ascending order. An item's probability is in
+ * proportion to (count + 1) ^ retrieve.sampling. */
+void item_rows_draw(const struct item_rows *r, uint64_t seed, uint64_t step,
+                    uint32_t *drawn);
+
+#endif

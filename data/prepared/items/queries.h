@@ -1,0 +1,56 @@
+/* The held-out rows of a retrieval task as *queries*. The positive rows of one user that have the
+ * same values on the user's side are one query, and their distinct items are its *targets*.
+ *
+ * The user of a row is its data.user, or else its group of retrieve.seen. A row without either is
+ * a user together with the rows that have the same values on the user's side. */
+#ifndef MTPS_DATA_PREPARED_ITEMS_QUERIES_H
+#define MTPS_DATA_PREPARED_ITEMS_QUERIES_H
+
+#include "data/prepared/dataset.h"
+#include "data/prepared/items/item_rows.h"
+#include "data/prepared/retrieval/histories.h"
+
+/* All is borrowed. */
+struct queries_spec {
+    const struct dataset *data;
+    const struct fit *fit;
+    const struct catalogue *catalogue;
+    const struct item_rows *items;
+    const struct histories *histories;
+    const bool *user_side; /* [n_features] */
+    /* The users are divided by their hash into n_parts, and only one part is read. */
+    uint64_t part, n_parts;
+};
+
+struct query {
+    uint32_t user;         /* numbered from 0 */
+    uint32_t n_targets;    /* also those that the catalogue lacks */
+    size_t first, n_known; /* the places of the others in `places`, ascending */
+    size_t listed,
+        n_listed; /* in `listed`: the items of the row's own list of retrieve.seen */
+    const struct group_history *seen; /* or NULL */
+    uint64_t row;                     /* the number of its first row */
+};
+
+struct queries {
+    struct query *v; /* [n] in the order of their first rows */
+    size_t n, n_users;
+    uint64_t n_rows; /* positive ones */
+    struct record record;
+    struct store *store; /* row i is the first row of query i */
+    uint32_t *places, *listed;
+    uint32_t *seen_places; /* of the ids of the histories, by their code */
+    size_t most_seen;      /* of queries_seen() */
+};
+
+/* Not collective. Close the result also after a failure. */
+enum status queries_open(const struct queries_spec *spec, struct queries *out,
+                         struct error *err) MUST_USE;
+void queries_close(struct queries *q);
+
+/* Writes the places of the items that query i has seen, in any order and perhaps repeated, and
+ * returns their number. They are those of its group's training rows. If the list has times and a
+ * feature reads it, the row's own value of it counts too. Thread-safe. */
+size_t queries_seen(const struct queries *q, size_t i, uint32_t *out);
+
+#endif

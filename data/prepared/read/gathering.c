@@ -1,0 +1,178 @@
+/* The records of a batch lie anywhere in the store, so they are requested AHEAD rows early. */
+#include "data/prepared/read/gathering.h"
+
+#include "common/base/containers/array.h"
+#include "common/base/hash.h"
+#include "common/base/rng.h"
+#include "data/feature/item_weights.h"
+#include "data/prepared/retrieval/others.h"
+
+enum { AHEAD = 24, LINE_WORDS = 16 };
+
+bool gathering_reserve(struct gathering *g, size_t n_rows)
+{
+    if (n_rows <= g->capacity) return true;
+    if (!ARRAY_RESIZE(g->own, n_rows) || !ARRAY_RESIZE(g->donors, n_rows)) return false;
+    g->capacity = n_rows;
+    return true;
+}
+
+void gathering_close(struct gathering *g)
+{
+    mem_free(g->own);
+    mem_free(g->donors);
+}
+
+void gathering_begin(struct gathering *g, const struct batch_rows *rows)
+{
+    uint32_t *const *records = rows->store->rows;
+    g->rows = rows;
+    g->record = rows->store->record;
+    for (size_t r = 0; r < rows->n; r++) g->own[r] = records[rows->order[r]];
+    for (size_t r = 0; rows->n_exchanged && r < rows->n; r++)
+        g->donors[r] = records[rows->donor[r]];
+}
+
+void gather_keys(const uint32_t *const *records, size_t n, size_t at, uint64_t *keys)
+{
+    size_t r = 0;
+#pragma GCC unroll 4
+    for (; r + AHEAD < n; r++) {
+        PREFETCH(records[r + AHEAD] + at + 1);
+        memcpy(&keys[r], records[r] + at, sizeof *keys);
+    }
+    for (; r < n; r++) memcpy(&keys[r], records[r] + at, sizeof *keys);
+}
+
+void gather_words(const uint32_t *const *records, size_t n, size_t at, size_t width,
+                  void *to, size_t stride)
+{
+    char *row = to;
+    for (size_t r = 0; r < n; r++, row += stride * sizeof(uint32_t)) {
+        if (r + AHEAD < n) PREFETCH(records[r + AHEAD] + at + width - 1);
+        if (width == 1)
+            memcpy(row, records[r] + at, sizeof(uint32_t));
+        else
+            memcpy(row, records[r] + at, width * sizeof(uint32_t));
+    }
+}
+
+static const struct schema_feature *id_feature(const struct gathering *g, size_t id)
+{
+    const struct schema *s = g->record->schema;
+    return &s->features[s->plan->ids[id]];
+}
+
+/* The records from which an id feature takes its values. */
+static const uint32_t *const *records_of(const struct gathering *g, size_t id)
+{
+    for (size_t i = 0; i < g->rows->n_exchanged; i++)
+        if (g->rows->exchanged[i] == g->record->schema->plan->ids[id]) return g->donors;
+    return g->own;
+}
+
+/* ---- lists without times ---- */
+
+static struct others others_of(const struct gathering *g, size_t id)
+{
+    return (struct others){g->record->histories[id], id_feature(g, id)->cfg,
+                           g->rows->trains};
+}
+
+static struct list_reference reference_at(const uint32_t *record, size_t bound)
+{
+    struct list_reference r = {0};
+    if (record[bound + 1] > record[bound]) memcpy(&r, record + record[bound], sizeof r);
+    return r;
+}
+
+static size_t count_others(const struct gathering *g, size_t id, uint32_t *off)
+{
+    const uint32_t *const *records = records_of(g, id);
+    const struct others o = others_of(g, id);
+    const size_t at = g->record->id_word[id], n = g->rows->n;
+    size_t total = 0;
+    for (size_t r = 0; r < n; r++) {
+        if (r + AHEAD < n) PREFETCH(records[r + AHEAD] + at + 1);
+        const struct list_reference row = reference_at(records[r], at);
+        total += others_count(&o, histories_find(o.histories, row.group), row);
+        off[r + 1] = (uint32_t)total;
+    }
+    return total;
+}
+
+static void gather_others(const struct gathering *g, size_t id, const uint32_t *off,
+                          uint64_t *keys)
+{
+    const uint32_t *const *records = records_of(g, id);
+    const struct others o = others_of(g, id);
+    const struct rng rng = rng_named(g->rows->seed, RNG_OTHERS, id_feature(g, id)->name);
+    const uint64_t of_step = rng_u64(&rng, g->rows->step, 0);
+    for (size_t r = 0; r < g->rows->n; r++) {
+        const struct list_reference row =
+            reference_at(records[r], g->record->id_word[id]);
+        uint64_t number;
+        memcpy(&number, records[r] + g->record->row, sizeof number);
+        others_write(&o, histories_find(o.histories, row.group), row,
+                     hash_pair(of_step, number), keys + off[r]);
+    }
+}
+
+/* ---- other lists ---- */
+
+static size_t count_items(const struct gathering *g, size_t id, uint32_t *off)
+{
+    const uint32_t *const *records = records_of(g, id);
+    const size_t at = g->record->id_word[id], n = g->rows->n;
+    const bool weighted = id_feature(g, id)->weighted;
+    size_t total = 0;
+    for (size_t r = 0; r < n; r++) {
+        if (r + AHEAD < n) PREFETCH(records[r + AHEAD] + at + 1);
+        uint32_t words = records[r][at + 1] - records[r][at];
+        total += weighted ? words / (KEY_WORDS + 1) : words / KEY_WORDS;
+        off[r + 1] = (uint32_t)total;
+    }
+    return total;
+}
+
+static void gather_items(const struct gathering *g, size_t id, const uint32_t *off,
+                         uint64_t *keys, float *factors)
+{
+    const uint32_t *const *records = records_of(g, id);
+    const size_t at = g->record->id_word[id], n = g->rows->n, ahead = AHEAD / 4;
+    for (size_t r = 0; r < n; r++) {
+        const uint32_t *later = records[r + ahead < n ? r + ahead : r];
+        for (size_t word = later[at]; word < later[at + 1]; word += LINE_WORDS)
+            PREFETCH(later + word);
+        const uint32_t *items = records[r] + records[r][at];
+        size_t first = off[r], n_items = off[r + 1] - first;
+        memcpy(keys + first, items, n_items * sizeof *keys);
+        if (!factors) continue;
+        memcpy(factors + first, items + KEY_WORDS * n_items, n_items * sizeof *factors);
+        item_weights_pool(id_feature(g, id)->pool, n_items, factors + first);
+    }
+}
+
+/* ---- any id feature ---- */
+
+size_t gathering_count(const struct gathering *g, size_t id, uint32_t *off)
+{
+    const bool *only = g->rows->only;
+    if (only && !only[g->record->schema->plan->ids[id]]) {
+        if (off) memset(off, 0, (g->rows->n + 1) * sizeof *off);
+        return 0;
+    }
+    if (!off) return g->rows->n;
+    return g->record->histories[id] ? count_others(g, id, off) : count_items(g, id, off);
+}
+
+void gathering_write(const struct gathering *g, size_t id, const uint32_t *off,
+                     uint64_t *keys, float *factors)
+{
+    if (!off)
+        gather_keys(records_of(g, id), g->rows->n, g->record->id_word[id], keys);
+    else if (g->record->histories[id])
+        gather_others(g, id, off, keys);
+    else
+        gather_items(g, id, off, keys, factors);
+}

@@ -1,0 +1,87 @@
+/* The *histories* of a list counter: for each group, the distinct values of its training rows, of
+ * which the latest `last` are kept. They are the values of a list without times, and they tell the
+ * evaluation of a retrieval task what a user has seen.
+ *
+ * Other counters are computed while the files are parsed, from all rows. A list without times has
+ * no order that keeps held-out rows apart, so it is made afterwards, from the rows that training
+ * has selected. A prepared row holds only a *reference* in its place, and a batch gets the ids.
+ *
+ * Every worker has all histories. Any number of threads may read them while nobody changes them. */
+#ifndef MTPS_DATA_PREPARED_RETRIEVAL_HISTORIES_H
+#define MTPS_DATA_PREPARED_RETRIEVAL_HISTORIES_H
+
+#include "common/base/containers/sets.h"
+#include "data/feature/counters/reader.h"
+
+/* The array of a checkpoint, of type DTYPE_U8, that has the bytes of histories_pack(). */
+#define HISTORIES_ARRAY "histories"
+
+struct group_history {
+    uint32_t *codes; /* [n] of its ids, the oldest first */
+    uint32_t n, capacity;
+    uint64_t step; /* of the histories_merge() that has last changed it */
+};
+
+/* Those of one counter. */
+struct counter_histories {
+    const struct counter_cfg *cfg;
+    struct text_set ids; /* by code */
+    /* [ids.n] The key of each id for a feature with `key: hash`, and with `key: uint64`. */
+    struct id_keys {
+        uint64_t hash, number;
+    } * keys;
+    struct key_set groups;
+    struct group_history *v; /* [groups.n] */
+    uint64_t *parts;         /* [groups.n, cfg->of.n] of their keys (counters/key.h) */
+    size_t max_keys, max_groups, max_parts;
+};
+
+struct histories {
+    struct counter_histories *v; /* [n] in the order of data.counters */
+    size_t n;
+};
+
+/* Makes empty ones for each counter of counter_has_histories(). The settings are borrowed. Close them also after a failure. */
+enum status histories_open(const struct settings *s, struct histories *out,
+                           struct error *err) MUST_USE;
+void histories_close(struct histories *h);
+
+/* ---- reading ---- */
+
+/* NULL if the counter has none, or if h or the name is NULL. */
+const struct counter_histories *histories_named(const struct histories *h,
+                                                const char *counter);
+/* An unknown group has an empty history. */
+const struct group_history *histories_find(const struct counter_histories *c,
+                                           uint64_t group);
+/* Appends the state that a bundle has for the i-th group (data/feature/counters/state.h). */
+void histories_state(const struct counter_histories *c, size_t i, struct buffer *out);
+
+/* ---- changing ---- */
+
+/* Adds the event of a row, which is the latest so far. */
+enum status histories_add(struct counter_histories *c, const struct counter_row *row,
+                          struct error *err) MUST_USE;
+
+/* Removes the groups and the ids for which a function is true. Either may be NULL. */
+struct histories_removal {
+    bool (*group_leaves)(void *arg, const struct counter_histories *c, size_t group);
+    bool (*id_leaves)(void *arg, const struct counter_histories *c, size_t code);
+    void *arg;
+};
+enum status histories_remove(struct counter_histories *c,
+                             const struct histories_removal *what,
+                             struct error *err) MUST_USE;
+
+/* ---- as bytes ---- */
+
+/* Equal histories give equal bytes, which have only the ids that some group holds. */
+void histories_pack(const struct histories *h, struct buffer *out);
+/* As the step of histories_merge(): the groups keep the packed ones. */
+#define HISTORIES_OWN_STEPS UINT64_MAX
+/* Adds the packed histories of later rows, aligned to 8. Those of a counter whose definition has
+ * changed are ignored. ST_DATA if the bytes are damaged. */
+enum status histories_merge(struct histories *h, struct text bytes, uint64_t step,
+                            struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,24 @@
+/* The ids that a row gets from a list without times (histories.h). */
+#ifndef MTPS_DATA_PREPARED_RETRIEVAL_OTHERS_H
+#define MTPS_DATA_PREPARED_RETRIEVAL_OTHERS_H
+
+#include "data/prepared/retrieval/histories.h"
+#include "data/prepared/rows/kept_counter.h"
+
+/* A feature that reads such a list. */
+struct others {
+    const struct counter_histories *histories;
+    const struct feature_cfg *feature;
+    /* A training row gets a sample of its group's history that lacks its own value. Any other row
+     * gets all of it. */
+    bool samples;
+};
+
+/* The number of keys that others_write() gives. `g` is the history of the row's group. */
+size_t others_count(const struct others *o, const struct group_history *g,
+                    struct list_reference row);
+/* `random` is 64 random bits, which decide the sample. */
+void others_write(const struct others *o, const struct group_history *g,
+                  struct list_reference row, uint64_t random, uint64_t *keys);
+
+#endif

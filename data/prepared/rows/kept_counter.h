@@ -1,0 +1,46 @@
+/* Reads the group and the value of a list counter from the kept columns of a row, whatever its
+ * time. That is all that histories need (data/prepared/retrieval/histories.h). */
+#ifndef MTPS_DATA_PREPARED_ROWS_KEPT_COUNTER_H
+#define MTPS_DATA_PREPARED_ROWS_KEPT_COUNTER_H
+
+#include "data/feature/counters/reader.h"
+#include "data/prepared/rows/page.h"
+
+/* What a prepared row has in place of a list without times, as a list of two keys. A row without
+ * a group has an empty list. */
+struct list_reference {
+    uint64_t group; /* its key */
+    uint64_t own;   /* hash_id() of the row's own value, or 0 */
+};
+enum { REFERENCE_KEYS = 2 };
+
+/* One thread at a time uses it. A zeroed struct is closed. */
+struct kept_counter {
+    const struct layout *layout;
+    struct counter_reader *reader;
+    struct counter_reading *reading;
+    size_t n;
+    size_t *kept; /* [n] the index of each of the reader's columns, or SIZE_MAX */
+    struct raw_field *fields;
+    struct text *texts;
+    struct arena arena;
+};
+
+/* With needs_events, the rows must have the columns of `value` and `where` too. Close it also after
+ * a failure. */
+enum status kept_counter_open(const struct layout *l, const struct counter_cfg *cfg,
+                              bool needs_events, struct kept_counter *out,
+                              struct error *err) MUST_USE;
+void kept_counter_close(struct kept_counter *c);
+
+/* Gives the reference of a raw row, whose kept column k is fields[kept_field[k]]. ST_DATA means a
+ * bad row. */
+enum status kept_counter_reference(struct kept_counter *c, const struct raw_field *fields,
+                                   const size_t *kept_field, struct list_reference *out,
+                                   struct error *err) MUST_USE;
+/* Reads a row of a page. Its key is 0 if it has no group, and its id is empty if it gives no event.
+ * A value that cannot be parsed counts as missing. */
+enum status kept_counter_read(struct kept_counter *c, const struct page *p, size_t row,
+                              struct counter_row *out, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,353 @@
+/* Sums over users are integers, so they do not depend on who adds them. */
+#include "worker/eval/recall.h"
+
+#include <math.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/smaller.h"
+#include "common/math/fmath.h"
+#include "common/math/gemm/gemm.h"
+#include "data/prepared/items/queries.h"
+#include "worker/eval/top_items.h"
+
+#define WHAT "the metrics of retrieval"
+
+/* A metric of 1 as an integer. The sums hold 2^28 users. */
+static const double UNIT = 0x1p36;
+
+enum ranker { BY_MODEL, BY_POPULARITY, N_RANKERS };
+
+struct hits {
+    double found, gain; /* recall and nDCG, each times the number of targets */
+};
+
+struct totals {
+    uint64_t users, rows;
+    struct {
+        uint64_t recall, ndcg;
+    } sums[N_RANKERS][MOST_TOP_K];
+};
+
+struct recall_thread {
+    struct top_items top;
+    uint32_t *best_ranks; /* [N_RANKERS, n_items] in any list, from 0; or UINT32_MAX */
+    bool *is_seen;        /* [n_items] false between two queries */
+};
+
+struct recall {
+    const struct scorer_spec *spec;
+    struct sizes_cfg top_k;
+    size_t longest; /* of the lists */
+    struct queries queries;
+    struct item_vectors items;
+    float *packed, *users;
+    uint32_t *by_popularity; /* [n_items] places */
+    double *gains, *ideal;   /* [longest + 1] of each rank, and of all ranks before it */
+    struct hits *hits;       /* [n_queries, N_RANKERS, top_k.n] */
+    struct recall_thread *threads;
+    size_t n_threads;
+    atomic_size_t next; /* query */
+    struct totals totals;
+    struct arena arena;
+};
+
+struct metric_result recall_unmeasured(uint64_t rows)
+{
+    return (struct metric_result){.auc = NAN,
+                                  .logloss = NAN,
+                                  .pcoc = NAN,
+                                  .gauc = NAN,
+                                  .mae = NAN,
+                                  .rmse = NAN,
+                                  .xauc = NAN,
+                                  .gxauc = NAN,
+                                  .label_mean = NAN,
+                                  .label_variance = NAN,
+                                  .positives = (double)rows,
+                                  .rows = rows};
+}
+
+/* ---- preparing ---- */
+
+static int compare_popularity(const void *a, const void *b, void *catalogue)
+{
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    uint64_t of_x = catalogue_count(catalogue, x), of_y = catalogue_count(catalogue, y);
+    return of_x != of_y ? (of_x < of_y) - (of_x > of_y) : (x > y) - (x < y);
+}
+
+static enum status make_tables(struct recall *r, struct error *err)
+{
+    size_t n = r->items.n;
+    ARENA_ARRAY(&r->arena, r->by_popularity, n);
+    ARENA_ARRAY(&r->arena, r->gains, r->longest + 1);
+    ARENA_ARRAY(&r->arena, r->ideal, r->longest + 1);
+    ARENA_ARRAY(&r->arena, r->hits, r->queries.n * N_RANKERS * r->top_k.n);
+    TRY(arena_status(&r->arena, WHAT, err));
+    for (uint32_t i = 0; i < n; i++) r->by_popularity[i] = i;
+    qsort_r(r->by_popularity, n, sizeof *r->by_popularity, compare_popularity,
+            r->spec->session->catalogue);
+    for (size_t rank = 0; rank < r->longest; rank++) {
+        r->gains[rank] = 1 / fmath_log2((double)rank + 2);
+        r->ideal[rank + 1] = r->ideal[rank] + r->gains[rank];
+    }
+    return ST_OK;
+}
+
+static enum status make_threads(struct recall *r, struct error *err)
+{
+    size_t n_threads = threads_size(r->spec->threads), n = r->items.n;
+    ARENA_ARRAY(&r->arena, r->threads, n_threads);
+    TRY(arena_status(&r->arena, WHAT, err));
+    r->n_threads = n_threads;
+    for (struct recall_thread *t = r->threads; t < r->threads + n_threads; t++) {
+        ARENA_WITH(mem_array, &r->arena, t->best_ranks, N_RANKERS * n);
+        ARENA_ARRAY(&r->arena, t->is_seen, n);
+        TRY(arena_status(&r->arena, WHAT, err));
+        memset(t->best_ranks, 0xff, N_RANKERS * n * sizeof *t->best_ranks);
+        TRY(top_items_open(r->longest, r->queries.most_seen, &t->top, err));
+    }
+    return ST_OK;
+}
+
+static enum status compute_side(const struct recall *r, struct side_rows rows,
+                                float *vectors, float *bias, struct error *err)
+{
+    const struct scorer_spec spec = {.session = r->spec->session,
+                                     .client = r->spec->client,
+                                     .crew = r->spec->crew,
+                                     .threads = r->spec->threads,
+                                     .side_rows = &rows};
+    return scorer_side(&spec, vectors, bias, err);
+}
+
+static void pack_items(void *recall, size_t thread)
+{
+    const struct recall *r = recall;
+    const struct gemm_operand b = {r->items.vectors, r->items.width, true};
+    gemm_pack(b, r->items.width, r->items.n, thread, r->n_threads, r->packed);
+}
+
+static enum status compute_vectors(struct recall *r, struct error *err)
+{
+    size_t n = r->items.n, width = r->items.width,
+           n_packed = gemm_packed_floats(width, n);
+    float *vectors, *bias;
+    r->items.vectors = ARENA_WITH(mem_array, &r->arena, vectors, n * width);
+    r->items.bias = ARENA_WITH(mem_array, &r->arena, bias, n);
+    if (n_packed) r->items.packed = ARENA_WITH(mem_huge, &r->arena, r->packed, n_packed);
+    ARENA_WITH(mem_array, &r->arena, r->users, r->queries.n * width);
+    TRY(arena_status(&r->arena, WHAT, err));
+    const struct side_rows items = {r->spec->session->items->store, SIDE_ITEM};
+    TRY(compute_side(r, items, vectors, bias, err));
+    if (n_packed) threads_run(r->spec->threads, "retrieve", pack_items, r);
+    const struct side_rows users = {r->queries.store, SIDE_USER};
+    return compute_side(r, users, r->users, NULL, err);
+}
+
+/* ---- the lists of the queries ---- */
+
+static bool is_target(const struct recall *r, const struct query *q, uint32_t place)
+{
+    const uint32_t *places = r->queries.places + q->first;
+    size_t low = 0;
+    for (size_t left = q->n_known; left > 1; left -= left / 2)
+        low += places[low + left / 2] <= place ? left / 2 : 0;
+    return q->n_known && places[low] == place;
+}
+
+static void note_list(const struct recall *r, struct recall_thread *t, size_t query,
+                      enum ranker ranker, const struct top_list *list)
+{
+    const struct query *q = &r->queries.v[query];
+    struct hits *hits = r->hits + (query * N_RANKERS + ranker) * r->top_k.n;
+    uint32_t *best_ranks = t->best_ranks + ranker * r->items.n;
+    for (uint32_t rank = 0; rank < list->n; rank++) {
+        uint32_t place = list->v[rank].place;
+        if (rank < best_ranks[place]) best_ranks[place] = rank;
+        if (!is_target(r, q, place)) continue;
+        for (size_t i = 0; i < r->top_k.n; i++) {
+            hits[i].found += rank < r->top_k.v[i];
+            hits[i].gain += rank < r->top_k.v[i] ? r->gains[rank] : 0;
+        }
+    }
+    for (size_t i = 0; i < r->top_k.n; i++)
+        hits[i].gain *= q->n_targets / r->ideal[smaller(q->n_targets, r->top_k.v[i])];
+}
+
+static void list_popular(const struct recall *r, struct recall_thread *t,
+                         struct top_list *list)
+{
+    for (size_t i = 0; i < list->n_excluded; i++) t->is_seen[list->excluded[i]] = true;
+    list->n = 0;
+    for (size_t i = 0; i < r->items.n && list->n < r->longest; i++)
+        if (!t->is_seen[r->by_popularity[i]])
+            list->v[list->n++].place = r->by_popularity[i];
+    for (size_t i = 0; i < list->n_excluded; i++) t->is_seen[list->excluded[i]] = false;
+}
+
+static void rank_queries(void *recall, size_t thread)
+{
+    struct recall *r = recall;
+    struct recall_thread *t = &r->threads[thread];
+    struct top_list *lists = t->top.lists;
+    for (size_t first;
+         (first = atomic_fetch_add(&r->next, TOP_QUERIES)) < r->queries.n;) {
+        size_t n = smaller(TOP_QUERIES, r->queries.n - first);
+        for (size_t q = 0; q < n; q++)
+            lists[q].n_excluded = queries_seen(&r->queries, first + q, lists[q].excluded);
+        top_items_find(&t->top, &r->items, r->users + first * r->items.width, n);
+        for (size_t q = 0; q < n; q++) {
+            note_list(r, t, first + q, BY_MODEL, &lists[q]);
+            list_popular(r, t, &lists[q]);
+            note_list(r, t, first + q, BY_POPULARITY, &lists[q]);
+        }
+    }
+}
+
+/* ---- adding up ---- */
+
+static enum status add_users(struct recall *r, struct error *err)
+{
+    const struct queries *queries = &r->queries;
+    const size_t n = N_RANKERS * r->top_k.n;
+    struct hits *sums;
+    double *targets;
+    ARENA_ARRAY(&r->arena, sums, queries->n_users * n);
+    ARENA_ARRAY(&r->arena, targets, queries->n_users);
+    TRY(arena_status(&r->arena, WHAT, err));
+    for (size_t q = 0; q < queries->n; q++) {
+        size_t user = queries->v[q].user;
+        targets[user] += queries->v[q].n_targets;
+        for (size_t i = 0; i < n; i++) {
+            sums[user * n + i].found += r->hits[q * n + i].found;
+            sums[user * n + i].gain += r->hits[q * n + i].gain;
+        }
+    }
+    for (size_t user = 0; user < queries->n_users; user++)
+        for (size_t i = 0; i < n; i++) {
+            const struct hits *h = &sums[user * n + i];
+            size_t ranker = i / r->top_k.n, k = i % r->top_k.n;
+            r->totals.sums[ranker][k].recall +=
+                (uint64_t)(h->found / targets[user] * UNIT + 0.5);
+            r->totals.sums[ranker][k].ndcg +=
+                (uint64_t)(h->gain / targets[user] * UNIT + 0.5);
+        }
+    r->totals.users = queries->n_users;
+    r->totals.rows = queries->n_rows;
+    return ST_OK;
+}
+
+static void take_best_ranks(const struct recall *r, const uint32_t *other)
+{
+    uint32_t *own = r->threads[0].best_ranks;
+    for (size_t i = 0; i < N_RANKERS * r->items.n; i++)
+        if (other[i] < own[i]) own[i] = other[i];
+}
+
+static enum status measure_share(struct recall *r, uint64_t one_in, struct error *err)
+{
+    const struct session *s = r->spec->session;
+    const struct queries_spec spec = {.data = r->spec->data,
+                                      .fit = s->fit,
+                                      .catalogue = s->catalogue,
+                                      .items = s->items,
+                                      .histories = &s->histories,
+                                      .user_side = s->tables->side[SIDE_USER],
+                                      .part = one_in * r->spec->crew->worker,
+                                      .n_parts = one_in * r->spec->crew->n_workers};
+    TRY(queries_open(&spec, &r->queries, err));
+    TRY(make_tables(r, err));
+    TRY(make_threads(r, err));
+    if (r->queries.n && r->items.n) TRY(compute_vectors(r, err));
+    if (r->items.n) threads_run(r->spec->threads, "retrieve", rank_queries, r);
+    for (size_t i = 1; i < r->n_threads; i++)
+        take_best_ranks(r, r->threads[i].best_ranks);
+    return add_users(r, err);
+}
+
+static enum status take_share(void *recall, size_t from, struct text bytes,
+                              UNUSED struct error *err)
+{
+    struct recall *r = recall;
+    const struct totals *other = (const void *)bytes.s;
+    if (!from) return ST_OK;
+    r->totals.users += other->users;
+    r->totals.rows += other->rows;
+    for (size_t ranker = 0; ranker < N_RANKERS; ranker++)
+        for (size_t k = 0; k < r->top_k.n; k++) {
+            r->totals.sums[ranker][k].recall += other->sums[ranker][k].recall;
+            r->totals.sums[ranker][k].ndcg += other->sums[ranker][k].ndcg;
+        }
+    take_best_ranks(r, (const void *)(other + 1));
+    return ST_OK;
+}
+
+static struct metric_top mean_of(const struct recall *r, enum ranker ranker, size_t i)
+{
+    double all = r->totals.users ? UNIT * (double)r->totals.users : (double)NAN;
+    return (struct metric_top){.k = r->top_k.v[i],
+                               .ndcg = (double)r->totals.sums[ranker][i].ndcg / all,
+                               .recall = (double)r->totals.sums[ranker][i].recall / all};
+}
+
+static double coverage_of(const struct recall *r, enum ranker ranker, size_t i)
+{
+    const uint32_t *best_ranks = r->threads[0].best_ranks + ranker * r->items.n;
+    size_t n = 0;
+    for (size_t place = 0; place < r->items.n; place++)
+        n += best_ranks[place] < r->top_k.v[i];
+    return n ? (double)n / (double)r->items.n : 0;
+}
+
+static struct metric_result result_of(const struct recall *r)
+{
+    struct metric_result m = recall_unmeasured(r->totals.rows);
+    m.retrieval.users = r->totals.users;
+    m.n_top = r->top_k.n;
+    for (size_t i = 0; i < m.n_top; i++) {
+        m.top[i] = mean_of(r, BY_MODEL, i);
+        m.retrieval.popular[i] = mean_of(r, BY_POPULARITY, i);
+        m.retrieval.coverage[i] = coverage_of(r, BY_MODEL, i);
+        m.retrieval.popular_coverage[i] = coverage_of(r, BY_POPULARITY, i);
+    }
+    return m;
+}
+
+static enum status combine(struct recall *r, const struct team *team,
+                           struct metric_result *out, struct error *err)
+{
+    struct buffer message = {0};
+    buffer_add(&message, &r->totals, sizeof r->totals);
+    buffer_add(&message, r->threads[0].best_ranks,
+               N_RANKERS * r->items.n * sizeof(uint32_t));
+    enum status st = team_gather(team, &message, take_share, r, err);
+    *out = result_of(r);
+    buffer_clear(&message);
+    buffer_add(&message, out, sizeof *out);
+    if (st == ST_OK) st = team_tell(team, &message, err);
+    if (st == ST_OK) memcpy(out, message.text, sizeof *out);
+    buffer_close(&message);
+    return st;
+}
+
+enum status recall_measure(const struct scorer_spec *spec, uint64_t one_in,
+                           struct metric_result *out, struct error *err)
+{
+    const struct session *s = spec->session;
+    const struct team team = crew_team(spec->crew);
+    struct recall r = {.spec = spec,
+                       .top_k = s->spec.settings->metrics.top_k,
+                       .items = {.n = catalogue_size(s->catalogue),
+                                 .width = model_retrieval_width(s->model)}};
+    for (size_t i = 0; i < r.top_k.n; i++)
+        if (r.top_k.v[i] > r.longest) r.longest = r.top_k.v[i];
+    enum status st = team_agree(&team, measure_share(&r, one_in, err), err);
+    if (st == ST_OK) st = combine(&r, &team, out, err);
+    for (size_t i = 0; i < r.n_threads; i++) top_items_close(&r.threads[i].top);
+    queries_close(&r.queries);
+    arena_close(&r.arena);
+    return st;
+}

@@ -1,0 +1,26 @@
+/* The metrics of a retrieval task. Each query (data/prepared/items/queries.h) gets the best K items
+ * of the whole catalogue that it has not seen, for each K of metrics.top_k.
+ *
+ *   recall@K    the share of the query's targets that are among them
+ *   ndcg@K      the sum of 1 / log2(1 + rank) over those targets, divided by its largest value
+ *   coverage@K  the share of the catalogue that some query gets
+ *
+ * The first two are means over users, in which a user's queries count by their targets. A target
+ * that the catalogue lacks, or that the query has seen, is a miss. "Most popular" is measured in
+ * the same way, with the items in the order of their positive training rows.
+ *
+ * The workers divide the users. The results have the same bits for any number of them. */
+#ifndef MTPS_WORKER_EVAL_RECALL_H
+#define MTPS_WORKER_EVAL_RECALL_H
+
+#include "model/metrics/metric.h"
+#include "worker/eval/scorer.h"
+
+/* Collective. Measures the users of spec->data whose hash is divisible by `one_in`. */
+enum status recall_measure(const struct scorer_spec *spec, uint64_t one_in,
+                           struct metric_result *out, struct error *err) MUST_USE;
+
+/* The result of a retrieval task without any metric. */
+struct metric_result recall_unmeasured(uint64_t rows);
+
+#endif

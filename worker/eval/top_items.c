@@ -1,0 +1,130 @@
+/* The scores of a tile of items stay in the cache while each query looks through its own. Until the
+ * end a list is a heap with its worst item on top, so nearly all scores fail one comparison. */
+#include "worker/eval/top_items.h"
+
+#include <assert.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "common/base/smaller.h"
+#include "common/math/gemm/gemm.h"
+
+enum { TILE = 8 * GEMM_COLUMNS, GROUP = 32 };
+
+enum status top_items_open(size_t k, size_t most_excluded, struct top_items *out,
+                           struct error *err)
+{
+    *out = (struct top_items){.k = k};
+    ARENA_ARRAY(&out->arena, out->scores, (size_t)TOP_QUERIES * TILE);
+    for (size_t q = 0; q < TOP_QUERIES; q++) {
+        ARENA_WITH(mem_array, &out->arena, out->lists[q].v, k);
+        ARENA_WITH(mem_array, &out->arena, out->lists[q].excluded, most_excluded + 1);
+    }
+    return arena_status(&out->arena, "the best items", err);
+}
+
+void top_items_close(struct top_items *t)
+{
+    arena_close(&t->arena);
+}
+
+static bool is_worse(struct scored_item a, struct scored_item b)
+{
+    return a.score != b.score ? a.score < b.score : a.place > b.place;
+}
+
+static void push(struct top_list *l, struct scored_item item)
+{
+    size_t i = l->n++;
+    for (; i && is_worse(item, l->v[(i - 1) / 2]); i = (i - 1) / 2)
+        l->v[i] = l->v[(i - 1) / 2];
+    l->v[i] = item;
+}
+
+static void replace_worst(struct scored_item *heap, size_t n, struct scored_item item)
+{
+    size_t i = 0;
+    for (size_t child = 1; child < n; i = child, child = 2 * i + 1) {
+        child += child + 1 < n && is_worse(heap[child + 1], heap[child]);
+        if (!is_worse(heap[child], item)) break;
+        heap[i] = heap[child];
+    }
+    heap[i] = item;
+}
+
+static void sort_heap(struct top_list *l)
+{
+    for (size_t n = l->n; n > 1; n--) {
+        const struct scored_item worst = l->v[0];
+        replace_worst(l->v, n - 1, l->v[n - 1]);
+        l->v[n - 1] = worst;
+    }
+}
+
+/* This loop becomes vector code. */
+static bool any_above(const float *scores, float least)
+{
+    int any = 0;
+    for (size_t j = 0; j < GROUP; j++) any |= scores[j] > least;
+    return any;
+}
+
+/* scores[n] are those of the places from `first` on. They are padded to whole groups. */
+static void offer(struct top_list *l, size_t k, const float *scores, size_t first,
+                  size_t n)
+{
+    float least = l->n < k ? -INFINITY : l->v[0].score;
+    for (size_t group = 0; group < n; group += GROUP) {
+        if (!any_above(scores + group, least)) continue;
+        for (size_t j = group, end = smaller(group + GROUP, n); j < end; j++) {
+            if (!(scores[j] > least)) continue;
+            const struct scored_item item = {scores[j], (uint32_t)(first + j)};
+            if (l->n < k)
+                push(l, item);
+            else
+                replace_worst(l->v, k, item);
+            if (l->n == k) least = l->v[0].score;
+        }
+    }
+}
+
+/* The highest first, so that each tile takes its own off the end. */
+static int compare_descending(const void *a, const void *b)
+{
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    return (x < y) - (x > y);
+}
+
+void top_items_find(struct top_items *t, const struct item_vectors *items,
+                    const float *queries, size_t n)
+{
+    assert(n <= TOP_QUERIES);
+    size_t left[TOP_QUERIES]; /* of the excluded places */
+    const struct gemm all = {.m = n,
+                             .n = items->n,
+                             .k = items->width,
+                             .a = {queries, items->width, false},
+                             .b = {items->vectors, items->width, true},
+                             .packed = items->packed,
+                             .ldc = TILE,
+                             .bias = items->bias};
+    for (size_t q = 0; q < n; q++) {
+        struct top_list *l = &t->lists[q];
+        qsort(l->excluded, l->n_excluded, sizeof *l->excluded, compare_descending);
+        left[q] = l->n_excluded;
+        l->n = 0;
+    }
+    for (size_t first = 0; first < items->n; first += TILE) {
+        struct gemm tile = gemm_part(&all, 0, n, first, smaller(TILE, items->n - first));
+        tile.c = t->scores;
+        gemm_chain(&tile);
+        for (size_t q = 0; q < n; q++) {
+            struct top_list *l = &t->lists[q];
+            float *scores = t->scores + q * TILE;
+            while (left[q] && l->excluded[left[q] - 1] < first + TILE)
+                scores[l->excluded[--left[q]] - first] = -INFINITY;
+            offer(l, t->k, scores, first, tile.n);
+        }
+    }
+    for (size_t q = 0; q < n; q++) sort_heap(&t->lists[q]);
+}

@@ -1,0 +1,200 @@
+/* Only the leader reads side tables, and then tells the others the catalogue. */
+#include "worker/session/session_retrieval.h"
+
+#include "common/base/log.h"
+#include "data/prepared/items/collect.h"
+#include "data/prepared/items/item_rows.h"
+
+static struct text stored_bytes(struct ckpt *ckpt, const char *name)
+{
+    const struct named_array *a = ckpt ? ckpt_find_state(ckpt, name) : NULL;
+    return a && a->type == DTYPE_U8 ? (struct text){a->data, a->rows} : (struct text){0};
+}
+
+static enum status lacks(struct ckpt *ckpt, const char *array, struct error *err)
+{
+    return error_set(err, ST_MISMATCH, "%s: the array '%s' is missing", ckpt_path(ckpt),
+                     array);
+}
+
+/* ---- of a checkpoint ---- */
+
+static enum status load(struct session *s, struct ckpt *ckpt, struct error *err)
+{
+    const struct text histories = stored_bytes(ckpt, HISTORIES_ARRAY);
+    const struct text catalogue = stored_bytes(ckpt, CATALOGUE_ARRAY);
+    bool retrieves = s->spec.settings->retrieve != NULL;
+    if (s->histories.n && !histories.n) return lacks(ckpt, HISTORIES_ARRAY, err);
+    if (retrieves && !catalogue.n) return lacks(ckpt, CATALOGUE_ARRAY, err);
+    enum status st = ST_OK;
+    if (s->histories.n)
+        st = histories_merge(&s->histories, histories, HISTORIES_OWN_STEPS, err);
+    if (st == ST_OK && retrieves) st = catalogue_unpack(catalogue, &s->catalogue, err);
+    return st == ST_OK ? st : error_wrap(err, st, "%s", ckpt_path(ckpt));
+}
+
+/* ---- of a new model ---- */
+
+/* The earlier items are of no use if another column now names an item. */
+static enum status inherit_items(struct session *s, struct text bytes, struct error *err)
+{
+    const struct catalogue_merging how = {.adds_items = true, .keeps_steps = true};
+    struct catalogue *earlier;
+    TRY(catalogue_unpack(bytes, &earlier, err));
+    bool has_same_ids =
+        !catalogue_column(earlier, s->spec.settings->retrieve->item_column);
+    enum status st =
+        has_same_ids ? catalogue_merge(s->catalogue, earlier, how, err) : ST_OK;
+    catalogue_destroy(earlier);
+    return st;
+}
+
+static enum status inherit(struct session *s, struct error *err)
+{
+    const struct text histories = stored_bytes(s->hot, HISTORIES_ARRAY);
+    const struct text catalogue = stored_bytes(s->hot, CATALOGUE_ARRAY);
+    enum status st = ST_OK;
+    if (histories.n)
+        st = histories_merge(&s->histories, histories, HISTORIES_OWN_STEPS, err);
+    if (st == ST_OK && catalogue.n && s->catalogue) st = inherit_items(s, catalogue, err);
+    return st == ST_OK ? st : error_wrap(err, st, "%s", ckpt_path(s->hot));
+}
+
+static enum status begin(struct session *s, struct error *err)
+{
+    if (!s->spec.settings->retrieve) return inherit(s, err);
+    struct item_columns columns;
+    enum status st = item_columns_find(s->schema, &columns, err);
+    if (st == ST_OK)
+        st = item_columns_check(&columns, s->schema, s->tables->side[SIDE_ITEM], err);
+    if (st == ST_OK) st = catalogue_create(columns.names, columns.n, &s->catalogue, err);
+    item_columns_close(&columns);
+    return st == ST_OK ? inherit(s, err) : st;
+}
+
+static enum status read_tables(struct session *s, const struct data_cfg *data,
+                               struct error *err)
+{
+    struct item_columns columns;
+    enum status st = item_columns_find(s->schema, &columns, err);
+    if (st == ST_OK) st = collect_tables(s->catalogue, &columns, data, err);
+    item_columns_close(&columns);
+    return st;
+}
+
+enum status session_join_items(struct session *s, const struct data_cfg *data,
+                               struct error *err)
+{
+    bool leads = !team_self(s->team);
+    struct buffer packed = {0};
+    if (!s->catalogue || !s->spec.settings->data.n_joins) return ST_OK;
+    TRY(team_agree(s->team, leads ? read_tables(s, data, err) : ST_OK, err));
+    if (team_size(s->team) == 1) return ST_OK;
+    if (leads) catalogue_pack(s->catalogue, &packed);
+    enum status st = team_tell(s->team, &packed, err);
+    if (st != ST_OK) {
+        buffer_close(&packed);
+        return st;
+    }
+    if (!leads) {
+        catalogue_destroy(s->catalogue);
+        s->catalogue = NULL;
+        st = catalogue_unpack((struct text){packed.text, packed.n}, &s->catalogue, err);
+    }
+    buffer_close(&packed);
+    return team_agree(s->team, st, err);
+}
+
+static enum status check_catalogue(const struct session *s, struct error *err)
+{
+    const struct retrieve_cfg *r = s->spec.settings->retrieve;
+    size_t n = catalogue_size(s->catalogue), n_positive = 0;
+    for (size_t i = 0; i < n; i++) n_positive += catalogue_count(s->catalogue, i) > 0;
+    if (n_positive && !team_self(s->team))
+        log_line(LOG_INFO, "data",
+                 "the catalogue has %zu items, %zu of them with positive rows", n,
+                 n_positive);
+    if (n_positive) return ST_OK;
+    error_set(err, ST_DATA, "retrieve: no positive training row has an item %s",
+              r->catalogue == CATALOGUE_TABLE ? "of the side table" : "at all");
+    return error_hint(err, ST_DATA, "check the task's label and the column %s",
+                      r->item_column);
+}
+
+/* The rows count only for items that a table has named before. Those of the log are joined once
+ * they are known. */
+static enum status collect(struct session *s, struct error *err)
+{
+    const struct settings *settings = s->spec.settings;
+    const struct collection into = {s->catalogue, &s->histories, 0};
+    bool is_table = s->catalogue && settings->retrieve->catalogue == CATALOGUE_TABLE;
+    if (is_table) TRY(session_join_items(s, &settings->data, err));
+    TRY(collect_rows(s->train, &into, err));
+    if (!is_table) TRY(session_join_items(s, &settings->data, err));
+    return s->catalogue ? check_catalogue(s, err) : ST_OK;
+}
+
+/* ---- any session ---- */
+
+enum status session_renew_items(struct session *s, struct error *err)
+{
+    size_t n_bad = s->items ? s->items->n_bad_cells : 0;
+    item_rows_destroy(s->items);
+    s->items = NULL;
+    if (!s->catalogue) return ST_OK;
+    TRY(item_rows_create(s->catalogue, s->schema, s->fit, s->tables->side[SIDE_ITEM],
+                         &s->items, err));
+    if (s->items->n_bad_cells > n_bad && !team_self(s->team))
+        log_line(LOG_WARN, "data",
+                 "%zu values in the catalogue cannot be parsed and count as missing; the "
+                 "first: %s",
+                 s->items->n_bad_cells, s->items->first_bad.text);
+    return ST_OK;
+}
+
+enum status session_open_retrieval(struct session *s, struct ckpt *ckpt,
+                                   struct error *err)
+{
+    const struct settings *settings = s->spec.settings;
+    bool has_any = settings->retrieve != NULL;
+    for (size_t i = 0; i < settings->data.n_counters; i++)
+        has_any |= counter_is_untimed(&settings->data.counters[i]);
+    if (!has_any) return ST_OK;
+    enum status st = histories_open(settings, &s->histories, err);
+    fit_set_histories(s->fit, &s->histories);
+    if (st == ST_OK) st = ckpt ? load(s, ckpt, err) : begin(s, err);
+    TRY(team_agree(s->team, st, err));
+    if (!ckpt && !session_follows(s)) TRY(collect(s, err));
+    return team_agree(s->team, session_renew_items(s, err), err);
+}
+
+void session_close_retrieval(struct session *s)
+{
+    item_rows_destroy(s->items);
+    catalogue_destroy(s->catalogue);
+    histories_close(&s->histories);
+}
+
+static void add_array(const char *name, struct buffer *bytes, struct arena *arena,
+                      struct stored_retrieval *to)
+{
+    if (bytes->failed) buffer_close(bytes);
+    void *owned = arena_own(arena, bytes->text, bytes->n + 1, 1);
+    to->arrays[to->n++] = (struct named_array){name, DTYPE_U8, bytes->n, 0, 0, owned};
+}
+
+enum status session_store_retrieval(const struct session *s, struct arena *arena,
+                                    struct stored_retrieval *out, struct error *err)
+{
+    struct buffer catalogue = {0}, histories = {0};
+    *out = (struct stored_retrieval){0};
+    if (s->catalogue) {
+        catalogue_pack(s->catalogue, &catalogue);
+        add_array(CATALOGUE_ARRAY, &catalogue, arena, out);
+    }
+    if (s->histories.n) {
+        histories_pack(&s->histories, &histories);
+        add_array(HISTORIES_ARRAY, &histories, arena, out);
+    }
+    return arena_status(arena, "the catalogue of a checkpoint", err);
+}

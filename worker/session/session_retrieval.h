@@ -1,0 +1,30 @@
+/* The catalogue and the histories of a session. A new model gets them from its training rows, on
+ * top of those of a hot start. Any other has those of its checkpoint. */
+#ifndef MTPS_WORKER_SESSION_SESSION_RETRIEVAL_H
+#define MTPS_WORKER_SESSION_SESSION_RETRIEVAL_H
+
+#include "common/store/ckpt/ckpt.h"
+#include "worker/session/session.h"
+
+/* Collective; a part of session_model(). A followed job adds its rows and side tables itself. */
+enum status session_open_retrieval(struct session *s, struct ckpt *ckpt,
+                                   struct error *err) MUST_USE;
+void session_close_retrieval(struct session *s);
+
+/* Collective. Gives the catalogue what the side tables of `data` say, which only the leader needs. */
+enum status session_join_items(struct session *s, const struct data_cfg *data,
+                               struct error *err) MUST_USE;
+/* Makes s->items again, after the catalogue has changed. No stream may be open. */
+enum status session_renew_items(struct session *s, struct error *err) MUST_USE;
+
+/* A copy of both for a checkpoint. A zeroed struct is empty. */
+struct stored_retrieval {
+    struct named_array arrays[2];
+    size_t n;
+};
+/* The arena owns the bytes. */
+enum status session_store_retrieval(const struct session *s, struct arena *arena,
+                                    struct stored_retrieval *out,
+                                    struct error *err) MUST_USE;
+
+#endif
