@@ -1,4 +1,5 @@
-# mtps in a container, with ssh between containers for Kubernetes' MPI operator (launch/mpijob.yaml):
+# mtps in a container, with ssh between containers for Kubernetes' MPI operator (launch/mpijob.yaml),
+# and with rclone for object stores (launch/serve.yaml):
 #
 #   docker build -t mtps -f launch/Dockerfile .
 #   docker run -v "$PWD:/work" mtps train -c job.yaml
@@ -20,6 +21,8 @@ RUN apt-get update && \
     apt-get install -y --no-install-recommends python3 python3-pip ca-certificates && \
     python3 -m pip install --no-cache-dir --break-system-packages pyarrow==26.0.1 && \
     rm -rf /var/lib/apt/lists/*
+# rclone reaches object stores. Debian's is too old, and its makers' image has it as one static program.
+COPY --from=rclone/rclone:1.73.3 /usr/local/bin/rclone /usr/local/bin/rclone
 # Host key checks are off because every container has new host keys. StrictModes is off because
 # the operator mounts its keys in a folder that others can write to.
 RUN mkdir -p /run/sshd && \

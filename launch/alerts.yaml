@@ -71,3 +71,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests for {{ $labels.model }} differ from training in {{ $labels.feature }}{{ $labels.task }}: {{ $labels.measure }}."
+
+      - alert: MtpsCannotFetchVersions
+        expr: mtps_fetch_failing > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A server has been unable to fetch new versions of {{ $labels.model }} for 15 minutes; its log says why."

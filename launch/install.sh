@@ -53,6 +53,7 @@ old_pyarrow=21.0.0 # for the tests of data frames: it works with Debian's NumPy 
 onnxruntime=1.32.0 # scores exported ONNX models
 tensorboard=2.22.0 # reads event files
 openapi=0.9.0      # validates docs/openapi.yaml
+kubernetes=1.37.0  # kubernetes-validate, for launch/serve.yaml
 mkdocs=1.6.1       # builds the manual as a site
 mkdocs_theme=9.8.3 # Material for MkDocs
 
@@ -205,6 +206,7 @@ provide_tools() {
         pypi_module "onnxruntime==$onnxruntime"
         pypi_module "tensorboard==$tensorboard"
         pypi_module "openapi_spec_validator==$openapi"
+        pypi_module "kubernetes_validate==$kubernetes"
     fi
 }
 

@@ -56,7 +56,8 @@ static enum status update_warm_up(struct bucket_cache *c, const struct bucket_in
     }
     uint64_t stamp = bucket_version_stamp(
         &(struct bucket_version){.file = address, .info = rows->info});
-    if (stamp != c->warm_up) TRY(remote_download(address, path, err));
+    if (stamp != c->warm_up || !file_exists(path))
+        TRY(remote_download(address, path, err));
     c->warm_up = stamp;
     return ST_OK;
 }
@@ -117,6 +118,7 @@ static enum status run_round(struct round *r, struct error *err)
 {
     struct bucket_cache *c = r->cache;
     if (r->index->state == c->state) return ST_OK;
+    TRY(bucket_files_restore(&c->files, err));
     c->state = 0;
     c->newest = r->index->n_versions ? r->index->versions[0].number : 0;
     TRY(update_warm_up(c, r->index, err));
@@ -127,7 +129,6 @@ static enum status run_round(struct round *r, struct error *err)
         if (r->is_outdated) return ST_OK;
         n_usable += is_usable;
     }
-    TRY(file_mkdirs(c->files.dir, err));
     TRY(bucket_files_keep(&c->files, is_wanted, r, err));
     c->state = r->index->state;
     return ST_OK;

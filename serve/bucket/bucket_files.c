@@ -384,20 +384,43 @@ static enum status remove_damaged(const struct bucket_files *f, struct error *er
     return st == ST_OK ? keep_parts(f, NULL, err) : st;
 }
 
-enum status bucket_files_open(struct bucket_files *f, const char *dir, struct error *err)
+static enum status take_lock(struct bucket_files *f, struct error *err)
 {
     char mark[PATH_MAX];
+    path_of(f, mark, BUCKET_FILES_MARK);
+    if (f->lock >= 0) close(f->lock);
+    f->lock = open(mark, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0666);
+    if (f->lock < 0) return file_error(ST_CANTCREATE, err, "cannot create it", mark);
+    if (file_lock(f->lock, FILE_LOCK_EXCLUSIVE) != FILE_LOCK_HELD) return ST_OK;
+    close(f->lock);
+    f->lock = -1;
+    return error_set(err, ST_BUSY, "%s: another process fetches versions into it",
+                     f->dir);
+}
+
+enum status bucket_files_restore(struct bucket_files *f, struct error *err)
+{
+    struct stat mark;
+    if (f->lock >= 0 && fstat(f->lock, &mark) == 0 && mark.st_nlink) return ST_OK;
+    if (!file_exists(f->dir)) {
+        TRY(file_mkdirs(f->dir, err));
+        if (chmod(f->dir, f->mode) != 0)
+            return file_error(ST_IO, err, "cannot set its permissions", f->dir);
+    }
+    return take_lock(f, err);
+}
+
+enum status bucket_files_open(struct bucket_files *f, const char *dir, struct error *err)
+{
+    struct stat folder;
     *f = (struct bucket_files){.lock = -1};
     if (strlen(dir) >= sizeof f->dir - MAX_SUFFIX)
         return error_set(err, ST_CANTCREATE, "%.200s: the path is too long", dir);
     snprintf(f->dir, sizeof f->dir, "%s", dir);
     TRY(file_mkdirs(dir, err));
-    path_of(f, mark, BUCKET_FILES_MARK);
-    f->lock = open(mark, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0666);
-    if (f->lock < 0) return file_error(ST_CANTCREATE, err, "cannot create it", mark);
-    if (file_lock(f->lock, FILE_LOCK_EXCLUSIVE) == FILE_LOCK_HELD)
-        return error_set(err, ST_BUSY, "%s: another process fetches versions into it",
-                         dir);
+    if (stat(dir, &folder) != 0) return file_error(ST_IO, err, "cannot open it", dir);
+    f->mode = folder.st_mode & ALLPERMS;
+    TRY(take_lock(f, err));
     TRY(remove_temps(f, err));
     return remove_damaged(f, err);
 }

@@ -17,6 +17,7 @@
 
 struct bucket_files {
     char dir[PATH_MAX];
+    unsigned mode;          /* its permissions */
     int lock;               /* a descriptor, or -1 */
     struct key_set damaged; /* hashes of objects that are not worth another download */
 };
@@ -26,6 +27,8 @@ struct bucket_files {
 enum status bucket_files_open(struct bucket_files *f, const char *dir,
                               struct error *err) MUST_USE;
 void bucket_files_close(struct bucket_files *f);
+/* Creates and locks the folder again if somebody has removed it, as a cleaner of caches may. */
+enum status bucket_files_restore(struct bucket_files *f, struct error *err) MUST_USE;
 
 /* Downloads what the folder lacks of this version. ST_NOINPUT if one of its objects is missing,
  * and ST_DATA if one is damaged. With is_alone, no base may have a higher number than the

@@ -7,6 +7,9 @@
   publish.py counters [--keys 40000 4000000] [--versions 100]
       The same, to changed features. The versions carry the states of eight counters (counts, rates and
       lists) with so many keys in all, and as many embedding rows.
+  publish.py store [--rows 40000 4000000] [--versions 30] [--delay 0.02]
+      The same time when the log and the versions are in a store (tests/lib/store.py) that adds a delay
+      to each request. It starts when the object is there. The job and the server poll each second.
   publish.py throughput FOLDER [--model dnn]
       Rows a second with a version after each file, against one pass without publishing. FOLDER is
       written by `peers/click_log.py FOLDER --rows 800000 --files 8`.
@@ -24,11 +27,15 @@ import random
 import resource
 import statistics
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).parent.parent / "lib"))
+from store import Store  # noqa: E402
 
 MTPS = os.environ.get("MTPS", "mtps")
 COLUMNS = [f"id{j}" for j in range(8)]
@@ -71,6 +78,7 @@ class Pipeline:
         self.connection = http.client.HTTPConnection("127.0.0.1", port)
         self.random = random.Random(1)
         self.n_files = 0
+        self.store: Store | None = None  # that holds the log
         self.counts = counts  # then it watches the features of id 1, which each file has
 
     def score(self) -> bytes | None:
@@ -97,8 +105,12 @@ class Pipeline:
         self.connection.close()  # it may have been idle for long
         before = self.score()
         self.n_files += 1
+        if self.store:
+            time.sleep(self.random.random())  # or each object would arrive at the same point between two polls
+            self.store.put(temporary, f"{self.store.address}/{self.folder.name}/log/{self.n_files:06}.csv")
         start = time.monotonic()
-        temporary.rename(self.folder / "log" / f"{self.n_files:06}.csv")
+        if not self.store:
+            temporary.rename(self.folder / "log" / f"{self.n_files:06}.csv")
         while self.score() == before:
             if time.monotonic() > start + PATIENCE:
                 raise SystemExit(f"file {self.n_files} was not served within {PATIENCE} s")
@@ -107,29 +119,38 @@ class Pipeline:
 
 
 @contextmanager
-def pipeline(sets: list[str], table_rows: int | None = None, counts: bool = False) -> Iterator[Pipeline]:
+def pipeline(
+    sets: list[str], table_rows: int | None = None, counts: bool = False, store: Store | None = None
+) -> Iterator[Pipeline]:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         (folder / "log").mkdir()
         (folder / "versions").mkdir()
         (folder / "job.yaml").write_text(config_with_counters() if counts else config(table_rows))
-        train = [MTPS, "train", "-q", "job.yaml", *FOLLOW, "--publish", "versions", *sets]
-        serve = [MTPS, "serve", "-q", "--json", "--port", "0", "--threads", "1", "--bundle", "m=versions"]
+        place = f"{store.address}/{folder.name}/" if store else ""
+        train = [MTPS, "train", "-q", "job.yaml", *FOLLOW, "--publish", f"{place}versions", *sets]
+        serve = [MTPS, "serve", "-q", "--json", "--port", "0", "--threads", "1", "--bundle", f"m={place}versions"]
+        if store:
+            train += [f"--set=data.train.files={place}log", "--set=follow.poll=1s"]
+            serve += ["--poll", "1", "--cache", "cache"]
+        env = store.environment() if store else None
         with (
-            subprocess.Popen(train, cwd=folder) as job,
-            subprocess.Popen(serve, cwd=folder, stdout=subprocess.PIPE) as server,
+            subprocess.Popen(train, cwd=folder, env=env) as job,
+            subprocess.Popen(serve, cwd=folder, env=env, stdout=subprocess.PIPE) as server,
         ):
             try:
                 assert server.stdout
-                yield Pipeline(folder, job.pid, server.pid, json.loads(server.stdout.readline())["port"], counts)
+                running = Pipeline(folder, job.pid, server.pid, json.loads(server.stdout.readline())["port"], counts)
+                running.store = store
+                yield running
             finally:
                 job.kill()
                 server.kill()
 
 
-def mean_latency(rows: int, args: argparse.Namespace) -> float:
+def mean_latency(rows: int, args: argparse.Namespace, store: Store | None = None) -> float:
     ids = rows // len(COLUMNS)
-    with pipeline(args.sets, counts=args.counts) as p:
+    with pipeline(args.sets, counts=args.counts, store=store) as p:
         p.deliver(ids, lambda row: row)
         while not args.during_checkpoint and not (p.folder / "runs/m/checkpoints/LATEST").exists():
             time.sleep(0.1)
@@ -144,6 +165,14 @@ def latency(args: argparse.Namespace) -> None:
     print(f"| {size} | mean, ms | median, ms | longest, ms |\n| --- | --- | --- | --- |")
     means = [mean_latency(rows, args) for rows in args.rows]
     print(f"ratio of the last mean to the first: {means[-1] / means[0]:.2f}")
+
+
+def store_latency(args: argparse.Namespace) -> None:
+    print("| embedding rows | mean, ms | median, ms | longest, ms |\n| --- | --- | --- | --- |")
+    with Store() as store:
+        store.set(delay=args.delay)
+        for rows in args.rows:
+            mean_latency(rows, args, store)
 
 
 def timed_training(folder: Path, model: str, options: list[str]) -> tuple[float, float]:
@@ -206,6 +235,11 @@ def main() -> None:
         command.add_argument("--versions", type=int, default=100)
         command.add_argument("--during-checkpoint", action="store_true")
         command.set_defaults(run=latency, counts=name == "counters")
+    command = commands.add_parser("store")
+    command.add_argument("--rows", type=int, nargs="+", default=[40_000, 4_000_000])
+    command.add_argument("--versions", type=int, default=30)
+    command.add_argument("--delay", type=float, default=0.02, help="seconds")
+    command.set_defaults(run=store_latency, counts=False, during_checkpoint=False)
     command = commands.add_parser("throughput")
     command.add_argument("folder", type=Path)
     command.add_argument("--model", choices=["lr", "dnn"], default="dnn")

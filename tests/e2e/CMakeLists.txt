@@ -18,6 +18,7 @@ function(mtps_e2e name script)
 endfunction()
 
 mtps_test_folder(blocks model)
+mtps_test_folder(bucket serve)
 mtps_test_folder(calibration worker)
 mtps_test_folder(ckpt common/store worker)
 mtps_test_folder(cluster common/net ps worker)

@@ -1,0 +1,6 @@
+mtps_e2e(bucket_exports bucket ARGS exports EXTENDED "needs an S3 server" TIMEOUT 600 COST 20)
+mtps_e2e(bucket_pipeline bucket ARGS pipeline EXTENDED "needs an S3 server" TIMEOUT 600 COST 30)
+mtps_e2e(bucket_races bucket ARGS races EXTENDED "needs an S3 server" TIMEOUT 600 COST 20)
+mtps_e2e(bucket_tutorial tutorial THOROUGH TIMEOUT 900)
+mtps_e2e(bucket_tutorial_whole tutorial ARGS whole THOROUGH TIMEOUT 1800)
+mtps_e2e(bucket_manifest manifest EXTENDED "needs the schemas of Kubernetes and an S3 server" ROOMS launch)
