@@ -6,6 +6,7 @@ mtps_library(math_core
     bf16/bf16_kernels_avx512_bf16.c bf16/bf16_kernels_neon.c bf16/bf16_kernels_plain.c bf16/bf16_pack.c
     gemm/gemm.c gemm/gemm_kernels_avx2.c gemm/gemm_kernels_avx512.c gemm/gemm_kernels_neon.c
     gemm/gemm_kernels_plain.c simd/simd_plain.c
+    scan/scan.c scan/scan_kernel_avx2.c scan/scan_kernel_neon.c scan/scan_kernel_vnni.c
   PUBLIC mtps::base mtps::config_core)
 mtps_library(math
   SOURCES
@@ -32,3 +33,5 @@ mtps_vector_file(bf16/bf16_kernels_avx512_bf16.c ${avx2} -mavx512f -mavx512bw -m
 mtps_vector_file(bf16/bf16_kernels_amx.c -mamx-tile -mamx-bf16)
 mtps_vector_file(gemm/gemm_kernels_avx2.c ${avx2})
 mtps_vector_file(gemm/gemm_kernels_avx512.c ${avx2} -mavx512f)
+mtps_vector_file(scan/scan_kernel_avx2.c ${avx2})
+mtps_vector_file(scan/scan_kernel_vnni.c ${avx2} -mavx512f -mavx512vnni)

@@ -9,6 +9,9 @@ target_link_libraries(bench_tables PRIVATE mtps_options mtps::ps)
 add_executable(bench_infer bench_infer.c)
 target_link_libraries(bench_infer PRIVATE mtps_options mtps::infer_core mtps::math)
 
+add_executable(bench_scan bench_scan.c)
+target_link_libraries(bench_scan PRIVATE mtps_options mtps::math)
+
 # MTPS_BENCH_PEERS needs oneDNN 2 and libxsmm 1 (libdnnl-dev, libxsmm-dev).
 add_executable(bench_gemm bench_gemm.c)
 target_link_libraries(bench_gemm PRIVATE mtps_options mtps::math m)

@@ -1,0 +1,336 @@
+/* The bound of a score. With an item x = centre + scale * (X + e) and a query
+ * q = step * (Q + f), where X and Q are whole and no |e_j| or |f_j| is above 1/2,
+ *
+ *   <q, x> = <q, centre> + scale * (step * <Q, X> + <q, e> + step * <f, X>)
+ *
+ * The last two terms are at most |q|_1 / 2 + step * |f|_2 * max |X|_2, which is the
+ * slack. A margin covers the rounding of floats, in the bound and in the score. */
+#include "common/math/scan/scan.h"
+
+#include <assert.h>
+#include <float.h>
+#include <math.h>
+
+#include "common/base/bfloat16.h"
+#include "common/base/containers/array.h"
+#include "common/base/smaller.h"
+#include "common/math/scan/scan_kernel.h"
+#include "common/math/vec.h"
+
+enum {
+    MAX_CODE = 127,
+    TILE_BLOCKS = 16, /* that are tested against one floor */
+    TILE = TILE_BLOCKS * SCAN_BLOCK
+};
+
+struct scan_index {
+    struct scan_items items;
+    size_t n_groups, n_blocks;
+    int8_t *blocks;
+    float *centre;            /* [dim] */
+    float longest_codes;      /* max |X|_2 */
+    float largest, most_bias; /* magnitudes of an element of a vector, and of a bias */
+    const struct scan_kernel *kernel;
+};
+
+static size_t block_bytes(size_t n_groups)
+{
+    return (n_groups + 1) * SCAN_LINE;
+}
+
+/* ---- kernels ---- */
+
+static bool is_always_supported(void)
+{
+    return true;
+}
+
+static void run_plain(const struct scan_test *t, const int8_t *line, size_t n_blocks,
+                      uint16_t *passed)
+{
+    for (size_t b = 0; b < n_blocks; b++, line += SCAN_LINE) {
+        int32_t dot[SCAN_BLOCK] = {0};
+        uint32_t floats[SCAN_BLOCK], mask = 0;
+        for (size_t g = 0; g < t->n_groups; g++, line += SCAN_LINE)
+            for (size_t i = 0; i < SCAN_BLOCK; i++)
+                for (size_t j = 0; j < SCAN_GROUP; j++)
+                    dot[i] += line[i * SCAN_GROUP + j] * t->codes[g * SCAN_GROUP + j];
+        memcpy(floats, line, sizeof floats);
+        for (size_t i = 0; i < SCAN_BLOCK; i++) {
+            float bound =
+                bfloat16_value(floats[i]) * ((float)dot[i] * t->step + t->slack) +
+                bfloat16_value(floats[i] << 16);
+            mask |= (uint32_t) !(bound <= t->floor) << i;
+        }
+        passed[b] = (uint16_t)mask;
+    }
+}
+
+#if defined(__x86_64__)
+static bool has_vnni(void)
+{
+    return __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512vnni");
+}
+
+static bool has_avx2(void)
+{
+    return __builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma");
+}
+#endif
+
+const struct scan_kernel scan_kernels[] = {
+#if defined(__x86_64__)
+    {has_vnni, scan_run_vnni},
+    {has_avx2, scan_run_avx2},
+#elif defined(__aarch64__)
+    {is_always_supported, scan_run_neon},
+#endif
+    {is_always_supported, run_plain},
+    {0}};
+
+/* ---- the index ---- */
+
+static float larger(float a, float b)
+{
+    return a > b ? a : b;
+}
+
+/* The bits of the lowest bfloat16 that is not below x, in the upper half. */
+static uint32_t round_up(float x)
+{
+    uint32_t bits;
+    memcpy(&bits, &x, sizeof bits);
+    return (x > 0 ? bits + 0xffffu : bits) & 0xffff0000u;
+}
+
+/* x is at most MAX_CODE in size, apart from rounding. */
+static int8_t nearest_code(float x)
+{
+    return (int8_t)(x + copysignf(0.5f, x));
+}
+
+static bool is_usable(const struct scan_items *items, size_t i)
+{
+    return vec_is_moderate(items->dim, items->vectors + i * items->dim) &&
+           vec_is_moderate(1, items->biases + i);
+}
+
+/* Any centre is right, and one near the mean makes the bounds tight. */
+static void find_centre(struct scan_index *x)
+{
+    enum { SAMPLE = 4096 };
+    size_t dim = x->items.dim, n = 0;
+    for (size_t i = 0; i < x->items.n; i += x->items.n / SAMPLE + 1) {
+        if (!is_usable(&x->items, i)) continue;
+        vec_add(dim, x->items.vectors + i * dim, x->centre);
+        n++;
+    }
+    if (n) vec_scale(dim, 1 / (float)n, x->centre);
+}
+
+/* Fills codes[dim], and returns the item's floats. */
+static uint32_t encode(struct scan_index *x, size_t i, int8_t *restrict codes)
+{
+    size_t dim = x->items.dim;
+    const float *v = x->items.vectors + i * dim, *centre = x->centre;
+    float farthest = 0;
+    int32_t squares = 0;
+    for (size_t j = 0; j < dim; j++) farthest = larger(farthest, fabsf(v[j] - centre[j]));
+    uint32_t scale = round_up(larger(farthest / MAX_CODE, FLT_MIN));
+    float inverse = 1 / bfloat16_value(scale);
+    for (size_t j = 0; j < dim; j++) {
+        codes[j] = nearest_code((v[j] - centre[j]) * inverse);
+        squares += codes[j] * codes[j];
+    }
+    x->longest_codes = larger(x->longest_codes, sqrtf((float)squares));
+    x->largest = larger(x->largest, farthest);
+    x->most_bias = larger(x->most_bias, fabsf(x->items.biases[i]));
+    return scale | round_up(x->items.biases[i]) >> 16;
+}
+
+/* `codes` is zeroed room for those of one item. */
+static void fill_blocks(struct scan_index *x, int8_t *codes)
+{
+    float most_centre = 0;
+    for (size_t i = 0; i < x->n_blocks * SCAN_BLOCK; i++) {
+        int8_t *to = x->blocks + i / SCAN_BLOCK * block_bytes(x->n_groups) +
+                     i % SCAN_BLOCK * SCAN_GROUP;
+        bool is_item = i < x->items.n && is_usable(&x->items, i);
+        uint32_t floats = is_item ? encode(x, i, codes) : round_up(-INFINITY) >> 16;
+        for (size_t g = 0; g < x->n_groups; g++, to += SCAN_LINE)
+            memcpy(to, codes + g * SCAN_GROUP, SCAN_GROUP);
+        memcpy(to, &floats, sizeof floats);
+    }
+    for (size_t j = 0; j < x->items.dim; j++)
+        most_centre = larger(most_centre, fabsf(x->centre[j]));
+    x->largest += most_centre;
+}
+
+enum status scan_index_create(const struct scan_items *items, struct scan_index **out,
+                              struct error *err)
+{
+    assert(items->n <= UINT32_MAX && items->dim >= 1 && items->dim <= SCAN_MAX_DIM);
+    struct scan_index *x = *out = mem_zeroed(1, sizeof *x);
+    if (!x) return mem_error(err, "the index of items", sizeof *x);
+    x->items = *items;
+    x->n_groups = (items->dim + SCAN_GROUP - 1) / SCAN_GROUP;
+    x->n_blocks = (items->n + SCAN_BLOCK - 1) / SCAN_BLOCK;
+    for (const struct scan_kernel *k = scan_kernels; !x->kernel; k++)
+        if (k->is_supported()) x->kernel = k;
+    size_t bytes = x->n_blocks * block_bytes(x->n_groups) + SCAN_AHEAD;
+    int8_t *codes = mem_zeroed(x->n_groups, SCAN_GROUP);
+    x->blocks = mem_huge(bytes, 1);
+    x->centre = mem_zeroed(items->dim, sizeof *x->centre);
+    if (codes && x->blocks && x->centre) {
+        find_centre(x);
+        fill_blocks(x, codes);
+    } else {
+        scan_index_destroy(x);
+        *out = NULL;
+    }
+    mem_free(codes);
+    return *out ? ST_OK : mem_error(err, "the index of items", bytes);
+}
+
+void scan_index_destroy(struct scan_index *index)
+{
+    if (!index) return;
+    mem_free(index->blocks);
+    mem_free(index->centre);
+    mem_free(index);
+}
+
+/* ---- the best so far: a heap whose top is the worst of them ---- */
+
+static bool is_worse(struct scan_hit a, struct scan_hit b)
+{
+    return a.score < b.score || (a.score == b.score && a.item > b.item);
+}
+
+static void replace_top(struct scan_hit *heap, size_t n, struct scan_hit hit)
+{
+    size_t i = 0;
+    for (size_t child = 1; child < n; i = child, child = 2 * i + 1) {
+        child += child + 1 < n && is_worse(heap[child + 1], heap[child]);
+        if (!is_worse(heap[child], hit)) break;
+        heap[i] = heap[child];
+    }
+    heap[i] = hit;
+}
+
+static void push(struct scan_hit *heap, size_t n, struct scan_hit hit)
+{
+    for (; n > 0 && is_worse(hit, heap[(n - 1) / 2]); n = (n - 1) / 2)
+        heap[n] = heap[(n - 1) / 2];
+    heap[n] = hit;
+}
+
+static void sort_best_first(struct scan_hit *heap, size_t n)
+{
+    while (n-- > 1) {
+        const struct scan_hit worst = heap[0];
+        replace_top(heap, n, heap[n]);
+        heap[n] = worst;
+    }
+}
+
+/* ---- a scan ---- */
+
+struct scanning {
+    const struct scan_index *index;
+    const struct scan_query *query;
+    struct scan_work *work;
+    size_t k;
+    struct scan_test test;
+    double offset; /* a score is at most its bound plus this */
+    /* The items that have passed are scored one tile later, when memory has brought their
+     * vectors. */
+    uint32_t waiting[TILE];
+    size_t n_waiting;
+};
+
+static void encode_query(struct scanning *s, int8_t *codes)
+{
+    const struct scan_index *x = s->index;
+    const float *q = s->query->vector;
+    double length = 0, at_centre = 0, squares = 0;
+    float most = 0;
+    for (size_t j = 0; j < x->items.dim; j++) most = larger(most, fabsf(q[j]));
+    s->test = (struct scan_test){.codes = codes,
+                                 .n_groups = x->n_groups,
+                                 .step = larger(most / MAX_CODE, FLT_MIN),
+                                 .floor = -INFINITY};
+    memset(codes, 0, x->n_groups * SCAN_GROUP);
+    for (size_t j = 0; j < x->items.dim; j++) {
+        s->test.sum += codes[j] = nearest_code(q[j] / s->test.step);
+        double rest = (double)q[j] - (double)s->test.step * codes[j];
+        squares += rest * rest;
+        length += fabs((double)q[j]);
+        at_centre += (double)q[j] * (double)x->centre[j];
+    }
+    double rounding = (double)(x->items.dim + 16) * (double)FLT_EPSILON;
+    s->test.slack = (float)(length / 2 + sqrt(squares) * (double)x->longest_codes);
+    s->offset = at_centre + (double)FLT_MIN +
+                rounding * (length * (double)x->largest + (double)x->most_bias);
+}
+
+static void score_waiting(struct scanning *s)
+{
+    const struct scan_items *items = &s->index->items;
+    struct scan_work *w = s->work;
+    for (const uint32_t *i = s->waiting; i < s->waiting + s->n_waiting; i++) {
+        float dot =
+            vec_dot(items->dim, s->query->vector, items->vectors + *i * items->dim);
+        const struct scan_hit hit = {dot + items->biases[*i], *i};
+        if (w->n_hits < s->k)
+            push(w->hits, w->n_hits++, hit);
+        else if (is_worse(w->hits[0], hit))
+            replace_top(w->hits, s->k, hit);
+    }
+    w->n_rescored += s->n_waiting;
+    s->n_waiting = 0;
+    if (w->n_hits == s->k) s->test.floor = (float)((double)w->hits[0].score - s->offset);
+}
+
+static void note_passed(struct scanning *s, size_t block, unsigned passed)
+{
+    const struct scan_items *items = &s->index->items;
+    for (; passed; passed &= passed - 1) {
+        uint32_t item = (uint32_t)(block * SCAN_BLOCK) + (uint32_t)__builtin_ctz(passed);
+        if (s->query->accepts && !s->query->accepts(s->query->arg, item)) continue;
+        for (size_t j = 0; j < items->dim; j += SCAN_LINE / sizeof(float))
+            PREFETCH(items->vectors + item * items->dim + j);
+        PREFETCH(items->biases + item);
+        s->waiting[s->n_waiting++] = item;
+    }
+}
+
+enum status scan_best(const struct scan_index *index, const struct scan_query *query,
+                      struct scan_work *w, struct error *err)
+{
+    struct scanning s = {index, query, w, .k = smaller(query->k, index->items.n)};
+    const struct scan_kernel *kernel = query->kernel ? query->kernel : index->kernel;
+    w->n_hits = w->n_rescored = 0;
+    if (!s.k || !vec_is_moderate(index->items.dim, query->vector)) return ST_OK;
+    TRY(ARRAY_NEED(w->hits, w->max_hits, s.k, "the best items", err));
+    TRY(ARRAY_NEED(w->codes, w->max_codes, index->n_groups * SCAN_GROUP, "a query", err));
+    encode_query(&s, w->codes);
+    for (size_t first = 0; first < index->n_blocks; first += TILE_BLOCKS) {
+        uint16_t passed[TILE_BLOCKS];
+        size_t n = smaller(index->n_blocks - first, TILE_BLOCKS);
+        kernel->run(&s.test, index->blocks + first * block_bytes(index->n_groups), n,
+                    passed);
+        score_waiting(&s);
+        for (size_t b = 0; b < n; b++) note_passed(&s, first + b, passed[b]);
+    }
+    score_waiting(&s);
+    sort_best_first(w->hits, w->n_hits);
+    return ST_OK;
+}
+
+void scan_work_close(struct scan_work *w)
+{
+    mem_free(w->hits);
+    mem_free(w->codes);
+    *w = (struct scan_work){0};
+}

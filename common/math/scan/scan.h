@@ -1,0 +1,66 @@
+/* Finds the items with the highest score <query, vector> + bias among all items.
+ *
+ * The result is exact: it is that of sorting all scores in f32, and so it is the same on
+ * every processor. Only the work is smaller. A scan reads an int8 copy of the vectors, a
+ * quarter of their bytes, and computes an upper bound of each score from it. The few items
+ * whose bound is above the k-th best score so far are scored again in f32.
+ *
+ * An index is read-only, so any number of threads may scan it, each with its own work. */
+#ifndef MTPS_MATH_SCAN_SCAN_H
+#define MTPS_MATH_SCAN_SCAN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+
+enum { SCAN_MAX_DIM = 1 << 16 };
+
+/* The arrays are borrowed for as long as the index is used. An item is never found unless
+ * its numbers are moderate (vec_is_moderate). */
+struct scan_items {
+    size_t n, dim;        /* n < 2^32, and 1 <= dim <= SCAN_MAX_DIM */
+    const float *vectors; /* [n, dim] */
+    const float *biases;  /* [n] */
+};
+
+struct scan_index;
+enum status scan_index_create(const struct scan_items *items, struct scan_index **out,
+                              struct error *err) MUST_USE;
+void scan_index_destroy(struct scan_index *index);
+
+struct scan_hit {
+    float score; /* vec_dot(query, vector) + bias */
+    uint32_t item;
+};
+
+struct scan_query {
+    const float *vector; /* [dim]; nothing is found unless it is moderate */
+    size_t k;
+    /* Says whether an item may be found. It is only asked about items that might be among
+     * the best. NULL accepts all. */
+    bool (*accepts)(void *arg, uint32_t item);
+    void *arg;
+    const struct scan_kernel *kernel; /* for tests (scan_kernel.h); NULL: the fastest */
+};
+
+/* The result of a scan, and its memory. A zeroed struct is ready. */
+struct scan_work {
+    /* [n_hits] best first; of two items with one score, the earlier comes first. There are
+     * fewer than k only if no further item is accepted. */
+    struct scan_hit *hits;
+    size_t n_hits;
+    size_t n_rescored; /* items that were scored in f32 */
+    /* Private. */
+    size_t max_hits;
+    int8_t *codes;
+    size_t max_codes;
+};
+void scan_work_close(struct scan_work *w);
+
+/* It fails only for lack of memory. */
+enum status scan_best(const struct scan_index *index, const struct scan_query *query,
+                      struct scan_work *w, struct error *err) MUST_USE;
+
+#endif

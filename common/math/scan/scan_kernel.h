@@ -1,0 +1,54 @@
+/* The int8 copy of a scan's items, and the loops that read it.
+ *
+ * A vector is kept as centre + scale * codes. Items lie in blocks of SCAN_BLOCK, so that
+ * a loop reads one stream of memory and needs no sums across a register. A block is
+ *
+ *   codes   [n_groups, SCAN_BLOCK, SCAN_GROUP]   from -127 to 127
+ *   floats  [SCAN_BLOCK]                         32 bits: the scale, above the bias
+ *
+ * Scale and bias are bfloat16, rounded up. A place without an item has a bias of -inf. */
+#ifndef MTPS_MATH_SCAN_SCAN_KERNEL_H
+#define MTPS_MATH_SCAN_SCAN_KERNEL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "common/base/compiler.h"
+
+enum {
+    SCAN_BLOCK = 16,
+    SCAN_GROUP = 4,
+    SCAN_LINE = SCAN_BLOCK * SCAN_GROUP, /* bytes of a group's codes, and of the floats */
+    SCAN_AHEAD = 4096 /* bytes that are prefetched; so many follow the last block */
+};
+
+/* An item passes if scale * (step * <codes, its codes> + slack) + bias > floor. */
+struct scan_test {
+    const int8_t *codes; /* [n_groups, SCAN_GROUP] of the query */
+    size_t n_groups;
+    int32_t sum; /* of these codes */
+    float step, slack, floor;
+};
+
+/* Sets bit i of passed[b] if item i of block b passes. */
+typedef void scan_run(const struct scan_test *t, const int8_t *blocks, size_t n_blocks,
+                      uint16_t *passed);
+scan_run scan_run_vnni, scan_run_avx2, scan_run_neon;
+
+struct scan_kernel {
+    bool (*is_supported)(void);
+    scan_run *run;
+};
+/* The fastest comes first, and plain C last. A zeroed one ends them. */
+extern const struct scan_kernel scan_kernels[];
+
+ALWAYS_INLINE int32_t scan_query_group(const struct scan_test *t, size_t group)
+{
+    int32_t codes;
+    memcpy(&codes, t->codes + group * SCAN_GROUP, sizeof codes);
+    return codes;
+}
+
+#endif
