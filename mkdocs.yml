@@ -45,7 +45,7 @@ nav:
       - Data: [data.md, joins.md, counters.md, cache.md]
       - Models: [features.md, models.md, blocks.md, sequences.md, retrieval.md, tuning.md, compare.md, importance.md]
       - Training: [running.md, hot-start.md, pretraining.md, tables.md, cluster.md, scaling.md, object-storage.md]
-      - Serving: [ranking.md, deployment.md, erasing.md]
+      - Serving: [ranking.md, recommend.md, deployment.md, erasing.md]
       - Keep a model learning: [follow.md, publishing.md, guard.md]
   - Reference:
       - The program: [commands.md, configuration.md, block-kinds.md, configs.md, packages.md]

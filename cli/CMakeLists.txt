@@ -21,7 +21,8 @@ add_executable(mtps
   passes/cmd_passes.c passes/pass_list.c passes/pass_request.c
   plan/cmd_plan.c plan/estimate.c plan/step_trial.c
   predict/cmd_predict.c predict/from_bundle.c predict/from_checkpoint.c predict/score_file.c
-  verify_export/cmd_verify_export.c verify_export/verify_onnx.c
+  recommend/cmd_recommend.c recommend/list_file.c
+  verify_export/cmd_verify_export.c verify_export/verify_lists.c verify_export/verify_onnx.c
   weights/cmd_weights.c weights/goal.c weights/groups.c weights/picture.c weights/result.c weights/search.c
   weights/stored_scores.c)
 target_link_libraries(mtps PRIVATE

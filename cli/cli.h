@@ -48,6 +48,7 @@ int cmd_train(int argc, char **argv);
 int cmd_eval(int argc, char **argv);
 int cmd_calibrate(int argc, char **argv);
 int cmd_predict(int argc, char **argv);
+int cmd_recommend(int argc, char **argv);
 int cmd_importance(int argc, char **argv);
 int cmd_weights(int argc, char **argv);
 int cmd_hotstart(int argc, char **argv);

@@ -28,6 +28,7 @@ static const struct command commands[] = {
     {"eval", cmd_eval, "print the metrics of a checkpoint on held-out data"},
     {"calibrate", cmd_calibrate, "calibrate the probabilities of a trained model"},
     {"predict", cmd_predict, "write a score for every row"},
+    {"recommend", cmd_recommend, "write the best items for every user"},
     {"export", cmd_export, "export a checkpoint as a bundle or as ONNX, for inference"},
     {"verify-export", cmd_verify_export, "check that a bundle gives the same scores as its "
                                          "checkpoint"},

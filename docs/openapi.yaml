@@ -223,6 +223,38 @@ paths:
         "500": {$ref: "#/components/responses/Failed"}
         "503": {$ref: "#/components/responses/Busy"}
         default: {$ref: "#/components/responses/Error"}
+  /v1/models/{model}:recommend:
+    parameters: [{$ref: "#/components/parameters/model"}]
+    post:
+      operationId: recommend
+      summary: Recommend the best items of the catalogue to one user with the newest version
+      requestBody: {$ref: "#/components/requestBodies/Recommend"}
+      responses:
+        "200": {$ref: "#/components/responses/Recommend"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "411": {$ref: "#/components/responses/NoLength"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/OtherType"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Busy"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/models/{model}:user_vector:
+    parameters: [{$ref: "#/components/parameters/model"}]
+    post:
+      operationId: userVector
+      summary: Compute the vector of one user with the newest version
+      requestBody: {$ref: "#/components/requestBodies/UserVector"}
+      responses:
+        "200": {$ref: "#/components/responses/UserVector"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "411": {$ref: "#/components/responses/NoLength"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/OtherType"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Busy"}
+        default: {$ref: "#/components/responses/Error"}
   /v1/models/{model}/versions/{version}:
     parameters: [{$ref: "#/components/parameters/model"}, {$ref: "#/components/parameters/version"}]
     get:
@@ -275,6 +307,38 @@ paths:
         "500": {$ref: "#/components/responses/Failed"}
         "503": {$ref: "#/components/responses/Busy"}
         default: {$ref: "#/components/responses/Error"}
+  /v1/models/{model}/versions/{version}:recommend:
+    parameters: [{$ref: "#/components/parameters/model"}, {$ref: "#/components/parameters/version"}]
+    post:
+      operationId: recommendVersion
+      summary: Recommend the best items of the catalogue to one user with this version
+      requestBody: {$ref: "#/components/requestBodies/Recommend"}
+      responses:
+        "200": {$ref: "#/components/responses/Recommend"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "411": {$ref: "#/components/responses/NoLength"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/OtherType"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Busy"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/models/{model}/versions/{version}:user_vector:
+    parameters: [{$ref: "#/components/parameters/model"}, {$ref: "#/components/parameters/version"}]
+    post:
+      operationId: userVectorVersion
+      summary: Compute the vector of one user with this version
+      requestBody: {$ref: "#/components/requestBodies/UserVector"}
+      responses:
+        "200": {$ref: "#/components/responses/UserVector"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "411": {$ref: "#/components/responses/NoLength"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/OtherType"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Busy"}
+        default: {$ref: "#/components/responses/Error"}
 components:
   parameters:
     model: {name: model, in: path, required: true, schema: {type: string, pattern: "^[A-Za-z0-9._-]+$"}}
@@ -311,6 +375,9 @@ components:
     Param:
       description: The value of a parameter of the named scores, for this request. null keeps the bundle's value.
       oneOf: [{type: number, nullable: true}, {type: string, description: A number in a string}]
+    UserOrId:
+      description: The user's inputs, or the value of data.user alone
+      anyOf: [{$ref: "#/components/schemas/User"}, {$ref: "#/components/schemas/Value"}]
     User:
       type: object
       nullable: true
@@ -468,6 +535,54 @@ components:
               signature_name: {type: string, nullable: true, description: Ignored}
               events: {$ref: "#/components/schemas/Events"}
               with_features: {$ref: "#/components/schemas/WithFeatures"}
+    Recommend:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            description: The model needs a retrieval task. An input cannot be both in user and in context.
+            additionalProperties: false
+            properties:
+              user: {$ref: "#/components/schemas/UserOrId"}
+              context: {$ref: "#/components/schemas/User"}
+              events: {$ref: "#/components/schemas/Events"}
+              top_k: {type: integer, nullable: true, minimum: 0, description: "How many items to return. By default, 20."}
+              candidates:
+                type: integer
+                nullable: true
+                minimum: 0
+                description: How many items are retrieved and ranked. By default, 200; always at least top_k.
+              by:
+                type: string
+                nullable: true
+                description: The named score or task to rank by. By default, the first named score, or else the retrieval task.
+              params:
+                type: object
+                nullable: true
+                description: Other values for parameters of the named scores
+                additionalProperties: {$ref: "#/components/schemas/Param"}
+              filter: {type: string, nullable: true, description: "An expression over the item's columns that must be true"}
+              exclude: {type: array, nullable: true, description: Ids of items to leave out, items: {$ref: "#/components/schemas/Value"}}
+              max_per:
+                type: object
+                nullable: true
+                maxProperties: 8
+                description: For columns of the item, the most items of the list that may have the same value
+                additionalProperties: {type: integer, nullable: true, minimum: 1}
+              keep_seen: {type: boolean, nullable: true, description: Also recommend items that the user has seen}
+    UserVector:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            description: The model needs a retrieval task or two towers.
+            additionalProperties: false
+            properties:
+              user: {$ref: "#/components/schemas/UserOrId"}
+              context: {$ref: "#/components/schemas/User"}
+              events: {$ref: "#/components/schemas/Events"}
   responses:
     Error:
       description: An error that any endpoint can return (see the introduction)
@@ -573,6 +688,35 @@ components:
                 anyOf:
                   - {type: object, additionalProperties: {type: array, items: {type: number, nullable: true}}}
                   - {type: array, items: {type: number, nullable: true}, description: "The form for a model with one output, if the server runs with --plain-output"}
+    Recommend:
+      description: The best items in order. There are fewer than top_k only if the request allows no further item.
+      headers: {Mtps-Model-Version: {$ref: "#/components/headers/model_version"}}
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              by: {type: string}
+              retrieved_by:
+                type: string
+                enum: [model, popularity]
+                description: A user whom the model does not know gets the most popular items as candidates.
+              items:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    id: {type: string}
+                    scores: {type: object, additionalProperties: {type: number, nullable: true}}
+    UserVector:
+      description: The user's vector, which fits those that `mtps export --item-vectors` writes for the same version
+      headers: {Mtps-Model-Version: {$ref: "#/components/headers/model_version"}}
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              vector: {type: array, items: {type: number, nullable: true}}
     Rank:
       description: The best candidates in order. Equal scores keep the request's order, and missing ones (null) come last.
       headers: {Mtps-Model-Version: {$ref: "#/components/headers/model_version"}}

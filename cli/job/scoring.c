@@ -5,6 +5,8 @@
 
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/store/output.h"
+#include "data/raw/raw.h"
 #include "model/assemble/describe.h"
 #include "worker/ckpt/saver.h"
 #include "worker/report/report.h"
@@ -17,39 +19,54 @@ static enum status check_model(const struct settings *then, const struct setting
     size_t n = 0;
     TRY(settings_diff_model(then, now, &diff, &n, err));
     enum status st = ST_OK;
-    if (n) st = error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", path, diff);
+    if (n)
+        st = error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", path,
+                       diff);
     mem_free(diff);
     return st;
 }
 
-static bool same_calibration(const struct calibration_cfg *a, const struct calibration_cfg *b)
+static bool same_calibration(const struct calibration_cfg *a,
+                             const struct calibration_cfg *b)
 {
     if (!a->given || !b->given) return a->given == b->given;
     bool same = a->min_rows == b->min_rows && a->tasks.n == b->tasks.n &&
                 !strcmp(a->by.text ? a->by.text : "", b->by.text ? b->by.text : "");
-    for (size_t i = 0; same && i < a->tasks.n; i++) same = !strcmp(a->tasks.v[i], b->tasks.v[i]);
+    for (size_t i = 0; same && i < a->tasks.n; i++)
+        same = !strcmp(a->tasks.v[i], b->tasks.v[i]);
     return same;
 }
 
 /* A model brings its calibration along. A file given with -c may be older than that, so it gets only a warning. */
-static enum status check_calibration_kept(const struct common_args *c, const struct settings *then,
-                                          const struct settings *now, const char *what, struct error *err)
+static enum status check_calibration_kept(const struct common_args *c,
+                                          const struct settings *then,
+                                          const struct settings *now, const char *what,
+                                          struct error *err)
 {
     if (same_calibration(&then->calibration, &now->calibration)) return ST_OK;
     for (size_t i = 0; i < c->n_sets; i++) {
         size_t n = strcspn(c->sets[i], ".=");
-        if (n != strlen("calibration") || strncmp(c->sets[i], "calibration", n) != 0) continue;
-        error_set(err, ST_USAGE, "--set %.100s: this command cannot change the calibration of %s", c->sets[i], what);
-        return error_hint(err, ST_USAGE, "`mtps calibrate RUN -o NEW` fits another one, and `mtps eval --uncalibrated` "
-                                         "measures the scores without it");
+        if (n != strlen("calibration") || strncmp(c->sets[i], "calibration", n) != 0)
+            continue;
+        error_set(err, ST_USAGE,
+                  "--set %.100s: this command cannot change the calibration of %s",
+                  c->sets[i], what);
+        return error_hint(err, ST_USAGE,
+                          "`mtps calibrate RUN -o NEW` fits another one, and `mtps eval "
+                          "--uncalibrated` "
+                          "measures the scores without it");
     }
     if (c->config && then->calibration.given)
-        log_line(LOG_WARN, "ckpt", "%s keeps its own calibration, which differs from that in %s", what, c->config);
+        log_line(LOG_WARN, "ckpt",
+                 "%s keeps its own calibration, which differs from that in %s", what,
+                 c->config);
     return ST_OK;
 }
 
-static enum status settings_from(const struct common_args *c, bool calibrates, const char *text, const char *what,
-                                 struct lists_source lists, struct settings **out, struct error *err)
+static enum status settings_from(const struct common_args *c, bool calibrates,
+                                 const char *text, const char *what,
+                                 struct lists_source lists, struct settings **out,
+                                 struct error *err)
 {
     struct settings *then = NULL, *now = NULL;
     enum status st = settings_parse(text, what, NULL, 0, &then, err);
@@ -72,20 +89,22 @@ static enum status settings_from(const struct common_args *c, bool calibrates, c
     return ST_OK;
 }
 
-enum status scoring_settings_from(const struct common_args *c, const char *text, const char *what,
-                                  struct lists_source lists, struct settings **out, struct error *err)
+enum status scoring_settings_from(const struct common_args *c, const char *text,
+                                  const char *what, struct lists_source lists,
+                                  struct settings **out, struct error *err)
 {
     return settings_from(c, false, text, what, lists, out, err);
 }
 
-enum status scoring_settings(const struct scoring_args *a, char **path, struct settings **out,
-                             struct error *err)
+enum status scoring_settings(const struct scoring_args *a, char **path,
+                             struct settings **out, struct error *err)
 {
     struct ckpt *ckpt;
-    TRY((a->hash_first ? ckpt_resolve : ckpt_resolve_to_load)(a->ckpt, cli_warn, NULL, path, err));
+    TRY((a->hash_first ? ckpt_resolve : ckpt_resolve_to_load)(a->ckpt, cli_warn, NULL,
+                                                              path, err));
     TRY(ckpt_open(*path, false, &ckpt, err));
-    enum status st =
-        settings_from(&a->common, a->calibrates, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), out, err);
+    enum status st = settings_from(&a->common, a->calibrates, ckpt_meta(ckpt)->config,
+                                   *path, lists_of_ckpt(ckpt), out, err);
     ckpt_close(ckpt);
     return st;
 }
@@ -101,14 +120,56 @@ struct source_cfg scoring_files(const struct settings *s, const char **files, si
     return source;
 }
 
-static enum status load(struct job *j, struct ckpt *ckpt, const char *given, struct error *err)
+static enum status would_destroy(const char *output, const char *file, struct error *err)
+{
+    error_set(err, ST_CANTCREATE, "%s: writing it would overwrite the input %s", output,
+              file);
+    return error_hint(err, ST_CANTCREATE, "name another file with -o");
+}
+
+/* Files that are not there are reported where they are read. */
+static enum status check_source(const char *output, const struct source_cfg *source,
+                                struct error *err)
+{
+    const char **files = NULL;
+    size_t n = 0;
+    if (!source->files.n || raw_expand(source, &files, &n, NULL) != ST_OK) return ST_OK;
+    enum status st = ST_OK;
+    for (size_t i = 0; i < n && st == ST_OK; i++)
+        if (output_is_file(output, files[i])) st = would_destroy(output, files[i], err);
+    mem_free(files);
+    return st;
+}
+
+enum status scoring_check_output(const char *output, const struct common_args *c,
+                                 const struct settings *s, const struct source_cfg *input,
+                                 const char *model, struct error *err)
+{
+    const struct data_cfg *d = &s->data;
+    const char *config = c->config;
+    TRY(output_check(output, err));
+    if (config && output_is_file(output, config))
+        return would_destroy(output, config, err);
+    if (output_is_below(output, model) || output_is_file(output, model))
+        return would_destroy(output, model, err);
+    const struct source_cfg *sources[] = {input, &d->train, &d->eval, &d->valid.source};
+    for (size_t i = 0; i < sizeof sources / sizeof *sources; i++)
+        TRY(check_source(output, sources[i], err));
+    for (size_t i = 0; i < d->n_joins; i++)
+        TRY(check_source(output, &d->joins[i].source, err));
+    return ST_OK;
+}
+
+static enum status load(struct job *j, struct ckpt *ckpt, const char *given,
+                        struct error *err)
 {
     struct ckpt *valid;
     enum status st = saver_load(j->session, j->client, ckpt_path(ckpt), ckpt, NULL, err);
     if (!saver_may_be_damage(st)) return st;
     TRY(ckpt_open_resolved(given, cli_warn, NULL, &valid, err));
     st = saver_check_fallback(ckpt, valid, err);
-    if (st == ST_OK) st = saver_load(j->session, j->client, ckpt_path(valid), valid, NULL, err);
+    if (st == ST_OK)
+        st = saver_load(j->session, j->client, ckpt_path(valid), valid, NULL, err);
     if (st == ST_OK) st = session_read_calibration(j->session, valid, err);
     ckpt_close(valid);
     return st;
@@ -121,7 +182,8 @@ enum status scoring_open(struct job *j, const struct session_spec *data, const c
     return scoring_load(j, path, given, err);
 }
 
-enum status scoring_load(struct job *j, const char *path, const char *given, struct error *err)
+enum status scoring_load(struct job *j, const char *path, const char *given,
+                         struct error *err)
 {
     struct ckpt *ckpt = NULL;
     enum status st = j->is_server ? ST_OK : ckpt_open_to_load(path, &ckpt, err);
@@ -134,12 +196,14 @@ enum status scoring_load(struct job *j, const char *path, const char *given, str
         st = crew_tell(&j->crew, &ready, sizeof ready, "the tables", err);
     /* The leader may have loaded an older checkpoint. */
     if (st == ST_OK && !j->is_server) st = session_share_calibration(j->session, err);
-    if (st == ST_OK && j->leader && !j->session->spec.calibrates) session_warn_uncalibrated(j->session, path);
+    if (st == ST_OK && j->leader && !j->session->spec.calibrates)
+        session_warn_uncalibrated(j->session, path);
     ckpt_close(ckpt);
     return st;
 }
 
-json_t *scoring_metrics_json(const struct settings *s, const struct metric_result *results)
+json_t *scoring_metrics_json(const struct settings *s,
+                             const struct metric_result *results)
 {
     json_t *tasks = json_object();
     for (size_t k = 0; k < s->n_scores; k++)
@@ -147,7 +211,8 @@ json_t *scoring_metrics_json(const struct settings *s, const struct metric_resul
     return tasks;
 }
 
-void scoring_print_metrics(const struct settings *s, const struct metric_result *results, const char *indent)
+void scoring_print_metrics(const struct settings *s, const struct metric_result *results,
+                           const char *indent)
 {
     for (size_t k = 0; k < s->n_scores; k++) {
         char *line = report_metric_line(s->scores[k].name, &results[k]);
@@ -156,8 +221,8 @@ void scoring_print_metrics(const struct settings *s, const struct metric_result 
     }
 }
 
-void scoring_print_result(const struct common_args *c, const struct settings *s, uint64_t rows,
-                          const struct metric_result *results)
+void scoring_print_result(const struct common_args *c, const struct settings *s,
+                          uint64_t rows, const struct metric_result *results)
 {
     if (!c->json) {
         if (results) scoring_print_metrics(s, results, "");

@@ -18,29 +18,40 @@ struct scoring_args {
 };
 
 /* The rows of --ckpt and --servers, for a struct args with the field `scoring`. */
-#define SCORING_OPTIONS                                                                          \
-    {"ckpt", 'k', "PATH", AS_TEXT(scoring.ckpt),                                                 \
-     .help = "checkpoint, or run directory (its best checkpoint, otherwise its newest); a PATH " \
-             "argument works without '--ckpt'"},                                                 \
-    SERVERS_OPTION(scoring.servers)
+#define SCORING_OPTIONS                                                                  \
+    {"ckpt", 'k', "PATH", AS_TEXT(scoring.ckpt),                                         \
+     .help = "checkpoint, or run directory (its best checkpoint, otherwise its "         \
+             "newest); a PATH "                                                          \
+             "argument works without '--ckpt'"},                                         \
+        SERVERS_OPTION(scoring.servers)
 /* The words of a command that needs a checkpoint. */
-#define SCORING_WORDS \
-    {CONFIG_WORD}, {AS_TEXT(scoring.ckpt), .missing = "--ckpt is missing: name a checkpoint or a run directory"}
+#define SCORING_WORDS                                                                    \
+    {CONFIG_WORD},                                                                       \
+    {                                                                                    \
+        AS_TEXT(scoring.ckpt),                                                           \
+            .missing = "--ckpt is missing: name a checkpoint or a run directory"         \
+    }
 
 /* Configuration of the checkpoint with -c and --set applied: ST_MISMATCH when
  * they change the model. *path (mem_free): the checkpoint folder. Joins have the checkpoint's
  * statistics of lists (lists_attach). */
-enum status scoring_settings(const struct scoring_args *a, char **path, struct settings **out,
-                             struct error *err) MUST_USE;
+enum status scoring_settings(const struct scoring_args *a, char **path,
+                             struct settings **out, struct error *err) MUST_USE;
 
 /* The same for a configuration that came with a model as text; what: for messages. */
-enum status scoring_settings_from(const struct common_args *c, const char *text, const char *what,
-                                  struct lists_source lists, struct settings **out, struct error *err) MUST_USE;
+enum status scoring_settings_from(const struct common_args *c, const char *text,
+                                  const char *what, struct lists_source lists,
+                                  struct settings **out, struct error *err) MUST_USE;
 
 /* Other files than data.eval's (or data.train's where that is not given), read like them:
  * every row. option: what gave them, for messages. */
 struct source_cfg scoring_files(const struct settings *s, const char **files, size_t n,
                                 const char *option);
+
+/* Before any work: the output can be written, and is nothing that is read. model: its path. */
+enum status scoring_check_output(const char *output, const struct common_args *c,
+                                 const struct settings *s, const struct source_cfg *input,
+                                 const char *model, struct error *err) MUST_USE;
 
 /* Data, model and tables of the checkpoint at `path`, up to ready clients. On
  * server ranks returns when the job is over. given: the user's path, where an older checkpoint is
@@ -52,10 +63,12 @@ enum status scoring_load(struct job *j, const char *path, const char *given,
                          struct error *err) MUST_USE;
 
 /* results[n_scores] as an object with a key for each score, or as a line for each. */
-json_t *scoring_metrics_json(const struct settings *s, const struct metric_result *results);
-void scoring_print_metrics(const struct settings *s, const struct metric_result *results, const char *indent);
+json_t *scoring_metrics_json(const struct settings *s,
+                             const struct metric_result *results);
+void scoring_print_metrics(const struct settings *s, const struct metric_result *results,
+                           const char *indent);
 /* Prints those lines, or with --json an object that also has the number of rows. results may be NULL. */
-void scoring_print_result(const struct common_args *c, const struct settings *s, uint64_t rows,
-                          const struct metric_result *results);
+void scoring_print_result(const struct common_args *c, const struct settings *s,
+                          uint64_t rows, const struct metric_result *results);
 
 #endif

@@ -303,11 +303,13 @@ static enum status check_command(const struct source_cfg *source, const char *bu
                       source->key, source->key);
 }
 
-static enum status check_commands(const struct from_bundle_spec *rows, struct error *err)
+enum status from_bundle_check_commands(const struct mtps_model *model,
+                                       const struct settings *settings,
+                                       const struct source_cfg *source, struct error *err)
 {
-    const struct data_cfg *data = &rows->settings->data;
-    const char *bundle = rows->model->bundle->path;
-    TRY(check_command(rows->source, bundle, err));
+    const struct data_cfg *data = &settings->data;
+    const char *bundle = model->bundle->path;
+    TRY(check_command(source, bundle, err));
     for (size_t j = 0; j < data->n_joins; j++)
         if (!data->joins[j].kept) TRY(check_command(&data->joins[j].source, bundle, err));
     return ST_OK;
@@ -319,7 +321,7 @@ enum status from_bundle_score(const struct from_bundle_spec *spec, uint64_t *row
     struct predicting p = {.spec = spec};
     const struct score_source source = {spec->model->model, NULL, give_rows, &p};
     *metrics = NULL;
-    TRY(check_commands(spec, err));
+    TRY(from_bundle_check_commands(spec->model, spec->settings, spec->source, err));
     enum status st = open_predicting(&p, err);
     if (st == ST_OK)
         st = spec->file ? score_file_make(spec->file, &source, err) : score_all(&p, err);

@@ -17,6 +17,12 @@ enum status from_bundle_open(const char *path, unsigned flags,
                              const struct common_args *common, struct mtps_model **model,
                              struct settings **settings, struct error *err) MUST_USE;
 
+/* ST_USAGE if the source or a side table would be read by a command that the bundle names. */
+enum status from_bundle_check_commands(const struct mtps_model *model,
+                                       const struct settings *settings,
+                                       const struct source_cfg *source,
+                                       struct error *err) MUST_USE;
+
 struct from_bundle_spec {
     struct mtps_model *model;
     const struct settings *settings;

@@ -8,6 +8,7 @@
 #include "data/prepared/fit/lists.h"
 #include "model/assemble/calibration.h"
 #include "serve/infer/counter_states.h"
+#include "serve/infer/recommend/loaded_catalogue.h"
 
 enum { SIDE_NAME = 64, OFFSETS_AT_ONCE = 512 };
 
@@ -88,6 +89,17 @@ static enum status plan_side(struct bundle_plan *p, const struct side_contents *
                            t->times, err);
 }
 
+static enum status plan_catalogue(struct bundle_plan *p,
+                                  const struct catalogue_contents *c, struct error *err)
+{
+    TRY(bundle_plan_put(p, CATALOGUE_MEMBER "/counts", SECTION_U32, c->n, 0, c->counts,
+                        err));
+    TRY(bundle_plan_put(p, CATALOGUE_MEMBER "/offsets", SECTION_U64,
+                        c->n * c->n_columns + 1, 0, c->offsets, err));
+    return bundle_plan_put(p, CATALOGUE_MEMBER "/bytes", SECTION_U8, c->bytes.n, 0,
+                           c->bytes.text, err);
+}
+
 static enum status plan_all(struct bundle_plan *p, const struct contents *c,
                             struct error *err)
 {
@@ -98,6 +110,8 @@ static enum status plan_all(struct bundle_plan *p, const struct contents *c,
     for (size_t i = 0; i < d->n_tensors; i++)
         TRY(plan_array(p, "tensor", &d->tensors[i], err));
     for (size_t i = 0; i < c->n_sides; i++) TRY(plan_side(p, &c->sides[i], err));
+    if (c->catalogue && c->catalogue->n_columns)
+        TRY(plan_catalogue(p, c->catalogue, err));
     if (c->counters_until)
         TRY(bundle_plan_put(p, COUNTERS_UNTIL_SECTION, SECTION_F64, 1, 0,
                             c->counters_until, err));

@@ -21,14 +21,25 @@ struct side_contents {
     size_t lists_bytes;
 };
 
+/* A copy of the catalogue, as serve/infer/recommend/loaded_catalogue.h describes it. */
+struct catalogue_contents {
+    size_t n, n_columns; /* without columns, there is none */
+    uint32_t *counts;    /* [n] */
+    uint64_t *offsets;   /* [n * n_columns + 1] */
+    struct buffer bytes;
+    struct buffer member; /* of the header */
+    struct arena arena;
+};
+
 struct contents {
     const char *head; /* members of the header as JSON, without braces */
     bool shares;      /* it is a part, or needs other files */
     struct dense_arrays dense;
     const struct side_contents *sides; /* [n_sides] */
     size_t n_sides;
-    const struct table_source *rows; /* or NULL */
-    const double *counters_until;    /* of a bundle with counters, else NULL */
+    const struct table_source *rows;            /* or NULL */
+    const double *counters_until;               /* of a bundle with counters, else NULL */
+    const struct catalogue_contents *catalogue; /* or NULL */
 };
 
 /* Creates and syncs the file. After a failure there is none. */

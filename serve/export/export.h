@@ -8,32 +8,43 @@
 
 struct export_spec {
     const char *ckpt; /* checkpoint or run directory */
-    void (*warn)(void *, const char *); /* of checkpoints passed over and items left out, or NULL */
+    void (*warn)(
+        void *,
+        const char *); /* of checkpoints passed over and items left out, or NULL */
     const char *dir;
-    uint64_t version;       /* 0: the steps of the run and of those that it hot-started from */
+    uint64_t version; /* 0: the steps of the run and of those that it hot-started from */
     enum section_type rows; /* SECTION_F32, SECTION_F16 or SECTION_I8 */
     uint64_t min_count;     /* rows of ids that occurred less often are left out */
-    uint64_t max_age;       /* and those last changed more steps ago than this; 0: any age */
-    const char *delta_from; /* only rows that differ from this version in dir are written: a bundle, its
+    uint64_t max_age; /* and those last changed more steps ago than this; 0: any age */
+    const char *
+        delta_from; /* only rows that differ from this version in dir are written: a bundle, its
                                folder, a folder of versions (the newest complete one), or the checkpoint or run
                                that a complete one was exported from */
-    bool mmap;              /* that version is mapped instead of read into memory */
-    bool project;           /* rows x layer 1 go into it: faster, larger, within 1e-6; f32 only */
-    struct list_cfg shared; /* names and patterns of features that rows to be ranked have in common: their part of
+    bool mmap;    /* that version is mapped instead of read into memory */
+    bool project; /* rows x layer 1 go into it: faster, larger, within 1e-6; f32 only */
+    struct list_cfg
+        shared; /* names and patterns of features that rows to be ranked have in common: their part of
                                layer 1 is computed once for them; scores within 1e-6; empty: none */
-    bool with_joins;        /* side tables go into the bundle */
-    bool with_counters;     /* and the states of data.counters, which are all in memory meanwhile */
-    const char *counters_before; /* a time: only earlier rows of a finished run are counted; or NULL */
-    bool recount;           /* statistics of lists are those of the present files, not training's */
-    bool onnx;              /* model.onnx in place of the bundle */
-    bool triton;            /* and DIR/config.pbtxt, so that DIR is a model of Triton's repository */
-    uint64_t onnx_rows;     /* tables go inside up to so many rows in all; else files beside it */
-    const char *const *item_files; /* two_tower: the items' vectors, too, of the rows of these files ... */
+    bool with_joins; /* side tables go into the bundle */
+    bool
+        with_counters; /* and the states of data.counters, which are all in memory meanwhile */
+    bool
+        without_eval; /* counters leave out the rows of data.eval, so that these can test recommendations */
+    const char *
+        counters_before; /* a time: only earlier rows of a finished run are counted; or NULL */
+    bool recount; /* statistics of lists are those of the present files, not training's */
+    bool onnx;    /* model.onnx in place of the bundle */
+    bool triton; /* and DIR/config.pbtxt, so that DIR is a model of Triton's repository */
+    uint64_t
+        onnx_rows; /* tables go inside up to so many rows in all; else files beside it */
+    const char *const
+        *item_files; /* the items' vectors, too, of the rows of these files ... */
     size_t n_item_files;
-    const char *item_key;   /* ... and this column of them */
+    const char
+        *item_key; /* ... and this column of them; NULL: the retrieval task's item */
     const char *const *sets; /* [n_sets] KEY=VALUE, for keys under `ranking` */
     size_t n_sets;
-    const char *build;      /* that exports */
+    const char *build; /* that exports */
     /* If dir stands in for an address, this fills the folder of a version before it is read; else NULL. */
     enum status (*fetch_version)(void *arg, uint64_t version, struct error *err);
     void *fetch_arg;
@@ -41,7 +52,8 @@ struct export_spec {
 
 struct export_result {
     char *path; /* of the version's folder; mem_free */
-    char id[BUNDLE_ID]; /* of the bundle; empty for ONNX, whose SHA-256 is in SHA256SUMS */
+    char
+        id[BUNDLE_ID]; /* of the bundle; empty for ONNX, whose SHA-256 is in SHA256SUMS */
     uint64_t version, step, bytes;
     uint64_t rows, rows_all; /* kept, of the checkpoint */
     bool has_counters;
@@ -63,7 +75,8 @@ struct counters_compared {
 };
 struct mtps_model;
 struct ckpt;
-enum status export_compare_counters(struct ckpt *ckpt, const struct mtps_model *m, struct counters_compared *out,
+enum status export_compare_counters(struct ckpt *ckpt, const struct mtps_model *m,
+                                    struct counters_compared *out,
                                     struct error *err) MUST_USE;
 
 #endif

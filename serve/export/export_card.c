@@ -72,7 +72,7 @@ static void put_dated_joins(struct buffer *b, const struct export *e)
         export_put_code(b, d->joins[j].as_of.text);
         buffer_puts(b, " is strictly before ");
         export_put_code(b, d->time.text);
-        buffer_puts(b, e->spec->with_joins ? ". A request without a time gets the latest row.\n"
+        buffer_puts(b, export_has_join(e, j) ? ". A request without a time gets the latest row.\n"
                                            : ". The caller must choose that row.\n");
     }
 }
@@ -243,16 +243,36 @@ static void put_onnx(struct buffer *b, const struct export *e)
     }
 }
 
-static void put_vectors(struct buffer *b, const struct export *e)
+static void put_vectors(struct buffer *b, const struct export *e, const struct mtps_model *m)
 {
-    const struct sizes_cfg *layers = &e->settings->model.item.mlp.layers;
+    const struct settings *s = e->settings;
     buffer_puts(b, "\n## Item vectors\n\n`item_ids.txt` lists one item per line (from column ");
-    export_put_cell(b, e->spec->item_key);
-    buffer_printf(b,
-                  "). `item_vectors.f32` has the vectors in the same order: per item %zu tasks x %zu float32, each "
-                  "of unit length, with the tasks in the order above. The logit of a task is dot(user, item) / %g "
-                  "plus a constant.\n",
-                  e->settings->n_tasks, layers->v[layers->n - 1], e->settings->model.temperature);
+    export_put_cell(b, export_item_key(e));
+    buffer_puts(b, "). `item_vectors.f32` has the vectors in the same order: per item ");
+    if (s->retrieve) {
+        buffer_printf(b, "%zu float32, the last of which is its bias. The score of the retrieval task is dot(user, item).\n",
+                      mtps_vector_width(m));
+        return;
+    }
+    buffer_printf(b, "%zu tasks x %zu float32, each of unit length, with the tasks in the order above. The logit of a "
+                     "task is dot(user, item) / ", s->n_tasks, model_vector_width(m->model));
+    if (s->model.item.mlp.layers.n)
+        buffer_printf(b, "%g plus a constant.\n", s->model.temperature);
+    else
+        buffer_puts(b, "its temperature, plus a constant.\n");
+}
+
+static void put_catalogue(struct buffer *b, const struct mtps_model *m)
+{
+    const struct loaded_catalogue *c = &m->catalogue;
+    buffer_puts(b, "\n## Recommending\n\nThe bundle can recommend the items of its catalogue. Filters and limits can read "
+                   "their columns ");
+    for (size_t i = 0; i < c->n_columns; i++) {
+        buffer_puts(b, i ? ", " : "");
+        export_put_code(b, c->names[i]);
+    }
+    bool has_seen = c->seen_column != SIZE_MAX && m->inputs.columns[c->seen_column].counter;
+    buffer_printf(b, ". It %s which items a user has seen.\n", has_seen ? "knows" : "does not know");
 }
 
 static void put_promise(struct buffer *b, const struct export *e)
@@ -283,6 +303,8 @@ void export_card_interface(const struct export *e, const struct mtps_model *m, s
     if (e->spec->onnx) put_onnx(b, e);
     put_tasks(b, e, m);
     put_named_scores(b, m);
+    if (mtps_can_recommend(m)) put_catalogue(b, m);
+    if (e->spec->n_item_files) put_vectors(b, e, m);
 }
 
 static enum status put_checkpoint(struct buffer *b, const struct export *e, struct error *err)
@@ -318,7 +340,6 @@ static enum status put_card(struct buffer *b, const struct export *e, const char
                       e->settings->model.members);
     buffer_puts(b, interface);
     put_tables(b, e);
-    if (e->spec->n_item_files) put_vectors(b, e);
     put_promise(b, e);
     if (e->ckpt) export_card_training(e, b);
     if (e->ckpt) export_card_metrics(e, b);

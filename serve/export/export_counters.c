@@ -195,6 +195,27 @@ static enum status list_final_state(void *file_listing, size_t counter, uint64_t
     return state_lists_add(l->lists, i, key, state, err);
 }
 
+static bool shares_files(const struct source_cfg *a, const struct source_cfg *b)
+{
+    size_t n = 0;
+    return b->files.n && raw_common_files(a, b, &n, NULL) == ST_OK && n > 0;
+}
+
+/* Counters take in all rows of a file, whatever `where` selects. If that is what holds the rows of
+ * data.eval back from training, *out becomes the condition for the training and validation rows. */
+static enum status find_earlier_rows(const struct export *e, const struct data_cfg *data,
+                                     struct text_cfg *out, struct error *err)
+{
+    const struct source_cfg *valid = &data->valid.source;
+    if (!e->spec->without_eval || !shares_files(&data->train, &data->eval)) return ST_OK;
+    *out = data->train.where;
+    if (!out->text || !valid->where.text || !shares_files(&data->train, valid))
+        return ST_OK;
+    out->text =
+        arena_printf(e->settings->arena, "(%s) or (%s)", out->text, valid->where.text);
+    return arena_status(e->settings->arena, "counters", err);
+}
+
 /* Evaluation files that go on from the training files are the newest part of the same log. */
 enum status export_states_of_files(const struct export *e, const struct data_cfg *data,
                                    struct erased_ids erased, struct state_lists *out,
@@ -205,13 +226,17 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
     size_t n = 1;
     bool continues = data->eval_counters == EVAL_COUNTERS_CONTINUED;
     if (continues && data->valid.source.files.n) sources[n++] = &data->valid.source;
-    if (continues && data->eval.files.n) sources[n++] = &data->eval;
+    if (continues && data->eval.files.n && !e->spec->without_eval)
+        sources[n++] = &data->eval;
+    struct text_cfg where = {0};
+    TRY(find_earlier_rows(e, data, &where, err));
     const struct raw_counters_states spec = {.data = data,
                                              .which = e->counters.which,
                                              .n = e->counters.n,
                                              .sources = sources,
                                              .n_sources = n,
                                              .before = &e->counters.before,
+                                             .where = where.text ? &where : NULL,
                                              .skips = listing.erased.n ? is_erased : NULL,
                                              .take = list_final_state,
                                              .arg = &listing};

@@ -13,7 +13,9 @@ struct export_join {
     const char **names; /* [n] columns that scoring reads */
     const struct list_cfg **missing;
     size_t n;
-    struct raw_join *raw; /* owns the table; NULL: it has not been read */
+    bool has_key; /* its last column is the key, because the table lists the items */
+    struct raw_join *raw;    /* owns the table; NULL: it has not been read */
+    struct side_table table; /* that one, with the key as a cell if it is wanted */
 };
 
 /* Cells as they stand in the file: the library decides what is missing. */
@@ -30,7 +32,8 @@ static void add_name(struct export_join *j, const char *name)
 int export_owner(const struct export *e, const char *name)
 {
     for (size_t i = 0; i < e->columns.n; i++)
-        if (!strcmp(e->columns.names[i], name) && e->columns.owner[i] >= 0) return e->columns.owner[i];
+        if (!strcmp(e->columns.names[i], name) && e->columns.owner[i] >= 0)
+            return e->columns.owner[i];
     return -1;
 }
 
@@ -40,22 +43,46 @@ int export_side_table_of(const struct export *e, const char *name)
     return owner >= 0 && e->settings->data.joins[owner].events.given ? -1 : owner;
 }
 
+/* Filters and limits may read any column of an item. */
+static void add_item_tables(struct export *e)
+{
+    const struct retrieve_cfg *r = e->settings->retrieve;
+    bool needs_listing = export_recommends(e) && r->catalogue == CATALOGUE_TABLE;
+    for (size_t j = 0; j < e->settings->data.n_joins; j++) {
+        if (!export_is_item_table(e, j)) continue;
+        for (size_t i = 0; i < e->columns.n; i++)
+            if (e->columns.owner[i] == (int)j)
+                add_name(&e->joins[j], e->columns.names[i]);
+        if (!needs_listing ||
+            strcmp(e->settings->data.joins[j].key.text, r->item_column) != 0)
+            continue;
+        add_name(&e->joins[j], r->item_column);
+        e->joins[j].has_key = true;
+        needs_listing = false;
+    }
+}
+
 enum status export_make_joins(struct export *e, struct error *err)
 {
     const struct schema_plan *p = e->schema->plan;
-    size_t n = e->settings->data.n_joins, most = p->n_columns + e->ranking->n_columns + e->counters.n_columns + n + 1;
+    size_t n = e->settings->data.n_joins, most = e->columns.n + p->n_columns +
+                                                 e->ranking->n_columns +
+                                                 e->counters.n_columns + n + 1;
     e->joins = mem_zeroed(n + 1, sizeof *e->joins);
     e->sides = mem_zeroed(n + 1, sizeof *e->sides);
-    if (!e->joins || !e->sides) return mem_error(err, "side tables", n * sizeof *e->joins);
+    if (!e->joins || !e->sides)
+        return mem_error(err, "side tables", n * sizeof *e->joins);
     for (size_t j = 0; j < n; j++) {
         struct export_join *x = &e->joins[j];
         x->names = mem_zeroed(most, sizeof *x->names);
         x->missing = mem_zeroed(most, sizeof *x->missing);
         if (!x->names || !x->missing) return mem_error(err, "side tables", most);
     }
+    add_item_tables(e);
     if (!e->spec->with_joins) return ST_OK;
     for (size_t c = 0; c < p->n_columns; c++)
-        if (e->used[c] && p->columns[c].owner >= 0) add_name(&e->joins[p->columns[c].owner], p->columns[c].name);
+        if (e->used[c] && p->columns[c].owner >= 0)
+            add_name(&e->joins[p->columns[c].owner], p->columns[c].name);
     for (size_t c = 0; c < e->ranking->n_columns; c++) {
         int owner = export_owner(e, e->ranking->columns[c]);
         if (owner >= 0) add_name(&e->joins[owner], e->ranking->columns[c]);
@@ -89,25 +116,30 @@ static enum status recount(struct settings *s, struct error *err)
 static void warn_empty_table(const struct export *e, const struct join_cfg *join)
 {
     char text[1024];
-    snprintf(text, sizeof text, "%s: the side table joined on %s has no rows, so all of its columns "
-                                "are missing for every request",
+    snprintf(text, sizeof text,
+             "%s: the side table joined on %s has no rows, so all of its columns "
+             "are missing for every request",
              e->ckpt ? "--with-joins" : "publish.with_joins", join->key.text);
     if (e->spec->warn) e->spec->warn(NULL, text);
 }
 
-enum status export_read_join(struct export *e, const struct data_cfg *data, size_t join, const struct join_cfg *cfg,
-                             uint64_t *used, struct error *err)
+enum status export_read_join(struct export *e, const struct data_cfg *data, size_t join,
+                             const struct join_cfg *cfg, uint64_t *used,
+                             struct error *err)
 {
     struct export_join *x = &e->joins[join];
     struct bad_rows bad;
     e->sides[join] = (struct side_contents){join, NULL, cfg->kept, cfg->n_kept};
     if (!x->n) return ST_OK;
     bad_rows_init(&bad, data);
-    struct raw_join_spec spec = {cfg, x->names, x->missing, x->n, data->join_memory, used};
+    struct raw_join_spec spec = {
+        cfg, x->names, x->missing, x->n - x->has_key, data->join_memory, used};
     TRY(raw_join_create(&spec, &bad, &x->raw, err));
     TRY(bad_rows_check(&bad, true, err));
     if (!raw_join_rows(x->raw)) warn_empty_table(e, cfg);
-    e->sides[join].table = raw_join_table(x->raw);
+    x->table = *raw_join_table(x->raw);
+    x->table.n_cells += x->has_key;
+    e->sides[join].table = &x->table;
     return ST_OK;
 }
 
@@ -136,11 +168,14 @@ static bool base_has_lists(const struct export *e, const struct side_contents *s
 {
     char name[64];
     snprintf(name, sizeof name, "state/" LISTS_PREFIX "%zu", side->join);
-    const struct bundle_section *s = bundle_find(loaded_side_file(e->base, name, NULL), name);
-    return side->lists && s && s->bytes == side->lists_bytes && !memcmp(s->data, side->lists, s->bytes);
+    const struct bundle_section *s =
+        bundle_find(loaded_side_file(e->base, name, NULL), name);
+    return side->lists && s && s->bytes == side->lists_bytes &&
+           !memcmp(s->data, side->lists, s->bytes);
 }
 
-static bool is_same_row(const struct side_table *a, const struct side_table *b, size_t place)
+static bool is_same_row(const struct side_table *a, const struct side_table *b,
+                        size_t place)
 {
     for (size_t c = 0; c < a->n_cells; c++) {
         struct text in_a = side_table_cell(a, side_table_row(a, place), c);
@@ -153,17 +188,22 @@ static bool is_same_row(const struct side_table *a, const struct side_table *b, 
 static bool has_same_index(const struct side_table *a, const struct side_table *b)
 {
     size_t n_keys = a->keys.n;
-    if (n_keys != b->keys.n || a->n_rows != b->n_rows || !a->first != !b->first) return false;
-    if (memcmp(a->keys.keys, b->keys.keys, n_keys * sizeof *a->keys.keys) != 0) return false;
+    if (n_keys != b->keys.n || a->n_rows != b->n_rows || !a->first != !b->first)
+        return false;
+    if (memcmp(a->keys.keys, b->keys.keys, n_keys * sizeof *a->keys.keys) != 0)
+        return false;
     return !a->first || (!memcmp(a->first, b->first, n_keys * sizeof *a->first) &&
                          !memcmp(a->times, b->times, a->n_rows * sizeof *a->times));
 }
 
 static bool base_has_table(const struct export *e, const struct side_contents *side)
 {
-    bool base_has_join = e->base->inputs.joins && side->join < e->base->settings->data.n_joins;
-    if (!side->table || !base_has_join || !e->base->inputs.joins[side->join].used) return false;
-    const struct side_table *a = side->table, *b = &e->base->inputs.joins[side->join].table;
+    bool base_has_join =
+        e->base->inputs.joins && side->join < e->base->settings->data.n_joins;
+    if (!side->table || !base_has_join || !e->base->inputs.joins[side->join].used)
+        return false;
+    const struct side_table *a = side->table,
+                            *b = &e->base->inputs.joins[side->join].table;
     if (a->n_cells != b->n_cells || !has_same_index(a, b)) return false;
     for (size_t place = 0; place < a->n_rows; place++)
         if (!is_same_row(a, b, place)) return false;
@@ -182,8 +222,10 @@ enum status export_read_joins(struct export *e, struct error *err)
 {
     const struct data_cfg *d = &e->settings->data;
     uint64_t used = 0;
-    if (e->spec->recount) TRY(recount(e->settings, err));
-    else TRY(lists_attach(e->settings, lists_of_ckpt(e->ckpt), e->settings, err));
+    if (e->spec->recount)
+        TRY(recount(e->settings, err));
+    else
+        TRY(lists_attach(e->settings, lists_of_ckpt(e->ckpt), e->settings, err));
     for (size_t j = 0; j < d->n_joins; j++) {
         TRY(export_read_join(e, d, j, &d->joins[j], &used, err));
         if (e->base) leave_to_base(e, &e->sides[j]);
@@ -209,12 +251,16 @@ static void put_score_columns(const struct export *e, struct buffer *b)
 /* Whose column each side table's key is (-1 the main rows), and the columns inside. */
 void export_put_joins(const struct export *e, struct buffer *b)
 {
+    bool has_joins = e->spec->with_joins;
+    for (size_t j = 0; j < e->settings->data.n_joins; j++)
+        has_joins |= export_has_join(e, j);
     put_score_columns(e, b);
-    if (!e->spec->with_joins) return;
+    if (!has_joins) return;
     buffer_puts(b, "\"joins\": [");
     for (size_t j = 0; j < e->settings->data.n_joins; j++) {
         const struct export_join *x = &e->joins[j];
-        buffer_printf(b, "%s[%d, [", j ? ", " : "", export_owner(e, e->settings->data.joins[j].key.text));
+        buffer_printf(b, "%s[%d, [", j ? ", " : "",
+                      export_owner(e, e->settings->data.joins[j].key.text));
         for (size_t c = 0; c < x->n; c++) {
             buffer_puts(b, c ? ", " : "");
             flow_put_string(b, x->names[c]);

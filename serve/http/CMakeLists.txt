@@ -10,7 +10,8 @@ mtps_library(http
     ${page_c} batcher.c bucket_watch.c counts.c folder_watch.c metrics.c models.c router.c served.c server.c service.c
     skew_metrics.c skew_rules.c skew_sample.c skew_watch.c
     protocol/ask.c protocol/describe.c protocol/features_json.c protocol/jsonout.c protocol/kserve.c protocol/names.c protocol/pad.c
-    protocol/params_json.c protocol/rank_json.c protocol/rows_json.c protocol/tensor.c
+    protocol/members.c protocol/params_json.c protocol/rank_json.c protocol/recommend_json.c protocol/rows_json.c
+    protocol/tensor.c
     transport/closing.c transport/deadlines.c transport/door.c transport/head.c transport/target.c
   PUBLIC mtps::bucket mtps::infer_core Threads::Threads)
 if(MICROHTTPD_FOUND)

@@ -29,7 +29,7 @@ static void one(struct jsonout *out, const char *name, const char *type, const c
 static void put_forms(struct metrics *m, struct jsonout *out)
 {
     static const char *const labels[METRICS_FORMS] = {"form=\"infer\"", "form=\"predict\"", "form=\"rank\"",
-                                                      "form=\"other\""};
+                                                      "form=\"recommend\"", "form=\"user_vector\"", "form=\"other\""};
     head(out, "mtps_answers_total", "counter", "HTTP responses, by kind of endpoint and status code.");
     for (size_t f = 0; f < METRICS_FORMS; f++) counts_write_answers(&m->forms[f], "mtps_answers_total", labels[f], out);
     head(out, "mtps_answer_seconds", "histogram", "Seconds from receiving the complete request to having the "
@@ -45,6 +45,10 @@ static void put_models(struct models *models, struct jsonout *out)
     } counters[] = {
         {"mtps_rows_total", "Rows scored.", offsetof(struct models_item, rows)},
         {"mtps_requests_total", "Scoring requests that succeeded.", offsetof(struct models_item, requests)},
+        {"mtps_unknown_users_total", "Lists that were made of popular items, because the model does not know the user.",
+                                     offsetof(struct models_item, unknown_users)},
+        {"mtps_short_lists_total", "Lists with fewer items than the request asked for.",
+                                   offsetof(struct models_item, short_lists)},
         {"mtps_versions_opened_total", "Model versions loaded since the server started.",
                                        offsetof(struct models_item, opened)},
         {"mtps_versions_refused_total", "Model versions that failed to load.", offsetof(struct models_item, refused)}};

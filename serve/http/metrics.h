@@ -8,7 +8,15 @@
 #include "serve/http/batcher.h"
 #include "serve/http/models.h"
 
-enum metrics_form { METRICS_INFER, METRICS_PREDICT, METRICS_RANK, METRICS_OTHER, METRICS_FORMS };
+enum metrics_form {
+    METRICS_INFER,
+    METRICS_PREDICT,
+    METRICS_RANK,
+    METRICS_RECOMMEND,
+    METRICS_USER_VECTOR,
+    METRICS_OTHER,
+    METRICS_FORMS
+};
 /* Why a connection was cut. */
 enum metrics_limit { METRICS_HEADER, METRICS_BODY, METRICS_IDLE, METRICS_WRITE, METRICS_LIMITS };
 

@@ -21,10 +21,14 @@ const struct route routes[] = {
     {"GET", "/v1/models/{model}/metadata", ROUTE_METADATA, false},
     {"POST", "/v1/models/{model}:predict", ROUTE_PREDICT, true},
     {"POST", "/v1/models/{model}:rank", ROUTE_RANK, true},
+    {"POST", "/v1/models/{model}:recommend", ROUTE_RECOMMEND, true},
+    {"POST", "/v1/models/{model}:user_vector", ROUTE_USER_VECTOR, true},
     {"GET", "/v1/models/{model}/versions/{version}", ROUTE_STATUS, false},
     {"GET", "/v1/models/{model}/versions/{version}/metadata", ROUTE_METADATA, false},
     {"POST", "/v1/models/{model}/versions/{version}:predict", ROUTE_PREDICT, true},
-    {"POST", "/v1/models/{model}/versions/{version}:rank", ROUTE_RANK, true}};
+    {"POST", "/v1/models/{model}/versions/{version}:rank", ROUTE_RANK, true},
+    {"POST", "/v1/models/{model}/versions/{version}:recommend", ROUTE_RECOMMEND, true},
+    {"POST", "/v1/models/{model}/versions/{version}:user_vector", ROUTE_USER_VECTOR, true}};
 const size_t n_routes = sizeof routes / sizeof *routes;
 
 static bool matches(const char *pattern, const char *path, struct route_names *names)

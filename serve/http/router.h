@@ -21,7 +21,9 @@ enum route_operation {
     ROUTE_STATUS,
     ROUTE_METADATA,
     ROUTE_PREDICT,
-    ROUTE_RANK
+    ROUTE_RANK,
+    ROUTE_RECOMMEND,
+    ROUTE_USER_VECTOR
 };
 
 struct route {

@@ -9,12 +9,15 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/log.h"
 #include "common/base/os/input.h"
 #include "common/base/mem.h"
 #include "serve/http/protocol/features_json.h"
 #include "serve/http/protocol/rank_json.h"
+#include "serve/http/protocol/recommend_json.h"
 #include "serve/http/protocol/rows_json.h"
 #include "serve/infer/named.h"
+#include "serve/infer/recommend/items.h"
 #include "serve/infer/scorer.h"
 
 enum { BATCH = 128 }; /* rows of the largest piece that the library scores at once */
@@ -146,6 +149,16 @@ static enum status make_scorers(struct served *v, const struct served_spec *spec
     return ST_OK;
 }
 
+/* No request waits for the vectors of a new version. */
+static enum status make_items(struct served *v, struct error *err)
+{
+    const struct item_index *items;
+    if (!mtps_can_recommend(v->model)) return ST_OK;
+    TRY(items_get(v->idle[0], &items, err));
+    if (items_warning(items)) log_line(LOG_WARN, "serve", "%s: %s", v->info.path, items_warning(items));
+    return ST_OK;
+}
+
 static enum status fill(struct served *v, const char *path, uint64_t version, const struct served_spec *spec,
                         struct error *err)
 {
@@ -155,6 +168,7 @@ static enum status fill(struct served *v, const char *path, uint64_t version, co
     TRY(names_open(&v->names, v->model, err));
     TRY(skew_sampler_open(&v->sampler, v->model, err));
     enum status st = make_scorers(v, spec, err);
+    if (st == ST_OK) st = make_items(v, err);
     return st == ST_OK ? ST_OK : error_wrap(err, st, "%s", path);
 }
 
@@ -265,9 +279,10 @@ enum mtps_status served_add_named(struct served *v, const struct mtps_value *row
     return code;
 }
 
-static enum mtps_status score_ask(struct served *v, struct mtps_scorer *scorer, const struct ask *a,
+static enum mtps_status score_ask(struct served *v, struct mtps_scorer *scorer, struct ask *a,
                                   struct mtps_error *error)
 {
+    if (a->recommend) return recommend_json_answer(a, scorer, error);
     if (a->rank) return rank_watched(v, scorer, a->rank, a->scores, error);
     enum mtps_status code = score_watched(v, scorer, a->values, a->n_rows, a->scores, error);
     if (code != MTPS_OK || !v->names.n_named) return code;

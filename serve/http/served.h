@@ -61,7 +61,7 @@ enum mtps_status served_score(struct served *v, const struct mtps_value *rows, s
  * scores with these parameters. Any thread. */
 enum mtps_status served_add_named(struct served *v, const struct mtps_value *rows, size_t n_rows,
                                   const double *params, float *scores, struct mtps_error *error);
-/* Scores or ranks one request by itself, with all that it brings and asks for. Any thread. */
+/* Scores, ranks or recommends for one request by itself, with all that it brings and asks for. Any thread. */
 struct ask;
 enum mtps_status served_answer(struct served *v, struct ask *a, struct mtps_error *error);
 

@@ -11,6 +11,7 @@
 #include "serve/http/protocol/kserve.h"
 #include "serve/http/page.h"
 #include "serve/http/protocol/rank_json.h"
+#include "serve/http/protocol/recommend_json.h"
 #include "serve/http/protocol/rows_json.h"
 
 enum {
@@ -23,10 +24,20 @@ static const char json_type[] = "application/json";
 static enum metrics_form form_of(const struct call *call)
 {
     if (!call->route) return METRICS_OTHER;
-    return call->route->operation == ROUTE_INFER     ? METRICS_INFER
-           : call->route->operation == ROUTE_PREDICT ? METRICS_PREDICT
-           : call->route->operation == ROUTE_RANK    ? METRICS_RANK
-                                                     : METRICS_OTHER;
+    switch (call->route->operation) {
+    case ROUTE_INFER:
+        return METRICS_INFER;
+    case ROUTE_PREDICT:
+        return METRICS_PREDICT;
+    case ROUTE_RANK:
+        return METRICS_RANK;
+    case ROUTE_RECOMMEND:
+        return METRICS_RECOMMEND;
+    case ROUTE_USER_VECTOR:
+        return METRICS_USER_VECTOR;
+    default:
+        return METRICS_OTHER;
+    }
 }
 
 static void count(struct service *s, const struct call *call)
@@ -106,6 +117,12 @@ static void let_go(struct call *call)
 
 /* ---- scores ---- */
 
+static void count_list(struct models_item *item, const struct ask_recommend *r)
+{
+    if (r->list.is_popular) atomic_fetch_add_explicit(&item->unknown_users, 1, memory_order_relaxed);
+    if (r->list.n < r->query.top_k) atomic_fetch_add_explicit(&item->short_lists, 1, memory_order_relaxed);
+}
+
 static void write_scores(struct call *call)
 {
     struct jsonout out;
@@ -117,6 +134,8 @@ static void write_scores(struct call *call)
         if (tensors) call->json = json;
     } else if (call->route->operation == ROUTE_RANK) {
         rank_json_write(&call->ask, &out);
+    } else if (call->ask.recommend) {
+        recommend_json_write(&call->ask, &out);
     } else {
         rows_json_write(&call->ask, &out);
     }
@@ -126,6 +145,7 @@ static void write_scores(struct call *call)
     atomic_fetch_add_explicit(&call->served->rows, call->ask.n_rows, memory_order_relaxed);
     atomic_fetch_add_explicit(&call->item->rows, call->ask.n_rows, memory_order_relaxed);
     atomic_fetch_add_explicit(&call->item->requests, 1, memory_order_relaxed);
+    if (call->ask.recommend) count_list(call->item, call->ask.recommend);
 }
 
 void service_finish(struct service *s, struct call *call)
@@ -152,6 +172,8 @@ static enum ask_status read_ask(struct service *s, struct call *call, struct err
     call->ask = (struct ask){.names = &call->served->names, .limits = &s->limits, .pad = call->pad, .plain = s->plain};
     if (call->route->operation == ROUTE_INFER) return kserve_read(&call->ask, &call->body, err);
     if (call->route->operation == ROUTE_RANK) return rank_json_read(&call->ask, &call->body, err);
+    if (call->route->operation == ROUTE_RECOMMEND) return recommend_json_read(&call->ask, &call->body, err);
+    if (call->route->operation == ROUTE_USER_VECTOR) return recommend_json_read_vector(&call->ask, &call->body, err);
     return rows_json_read(&call->ask, &call->body, err);
 }
 
@@ -305,7 +327,7 @@ enum service_step service_begin(struct service *s, struct call *call)
 {
     enum route_operation op = call->route->operation;
     call->began = clock_nanoseconds();
-    if (op == ROUTE_INFER || op == ROUTE_PREDICT || op == ROUTE_RANK) return score(s, call);
+    if (form_of(call) != METRICS_OTHER) return score(s, call);
     bool found = !call->names.model.n || find_model(s, call);
     bool waits = !found && op == ROUTE_MODEL_READY && call->status == 503;
     if (found || waits) tell(s, call);

@@ -5,6 +5,8 @@ mtps_library(infer_core
     loaded_inputs.c lookup.c named.c named_load.c row_parser.c row_typed.c scorer.c version_parts.c
     loaded_history.c request_events.c row_features.c row_history.c shown.c
     rank/item_cache.c rank/rank.c rank/ranker.c rank/roles.c rank/shared.c
+    recommend/items.c recommend/loaded_catalogue.c recommend/recommend.c recommend/recommender.c
+    recommend/rules.c recommend/sides.c recommend/user.c
   PUBLIC mtps::base mtps::config_core mtps::feature mtps::assemble mtps::model mtps::math_core)
 add_dependencies(mtps_infer_core mtps_build_id)
 

@@ -33,7 +33,7 @@ struct loaded_column {
         *pair; /* what stands between a value of a list and its weight; NULL: none */
 };
 
-/* A side table inside the bundle. */
+/* A side table. One without cells is not inside the bundle, so requests carry its columns. */
 struct loaded_join {
     size_t index; /* among data.joins */
     int owner; /* of the column that holds its key: -1 the main rows, or an earlier join */

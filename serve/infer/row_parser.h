@@ -47,7 +47,7 @@ enum status row_parser_open(struct row_parser *s, const struct mtps_model *m,
 void row_parser_close(struct row_parser *s);
 
 /* Fills s->fields from a row of raw values and from the bundle. Columns that are not chosen
- * in columns[n_columns] are missing; NULL chooses all. A choice includes the columns of the clocks,
+ * in columns[n_columns] are missing; NULL chooses all that scoring reads. A choice includes the columns of the clocks,
  * and those that its counters read (loaded_inputs.h). */
 enum status row_parser_read(struct row_parser *s, const struct mtps_value *values,
                             const bool *columns, struct error *err) MUST_USE;

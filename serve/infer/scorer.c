@@ -2,6 +2,8 @@
  * mtps.h. */
 #include "serve/infer/scorer.h"
 
+#include "serve/infer/recommend/recommender.h"
+
 static enum status create(struct mtps_scorer *s, struct error *err)
 {
     const struct mtps_model *m = s->model;
@@ -41,6 +43,7 @@ void mtps_scorer_destroy(struct mtps_scorer *s)
     if (!s) return;
     arena_close(&s->shown);
     capture_close(&s->capture);
+    recommender_destroy(s->recommender);
     rank_work_close(&s->rank);
     shared_work_close(&s->shared);
     named_work_close(&s->named);
@@ -71,15 +74,5 @@ enum status scorer_run_chunk(struct mtps_scorer *s, float *scores, struct error 
     else
         infer_forward(s->model->infer, &b.batch, &b.rows, s->work, s->logits);
     scorer_finish_chunk(s, scores);
-    return ST_OK;
-}
-
-enum status scorer_chunk_vectors(struct mtps_scorer *s, enum model_side side,
-                                 float *vectors, struct error *err)
-{
-    struct chunk_batch b;
-    TRY(embeddings_look_up(&s->embeddings, &b, err));
-    infer_vectors(s->model->infer, &b.batch, &b.rows, side, s->work, vectors);
-    chunk_empty(&s->chunk);
     return ST_OK;
 }

@@ -25,6 +25,7 @@ struct mtps_scorer {
     struct named_work named;
     struct shared_work shared;
     struct rank_work rank;
+    struct recommender *recommender; /* NULL before the first request */
     struct capture capture;
     struct arena shown; /* what mtps_show_features() gave last */
     struct arena arena;
@@ -35,8 +36,5 @@ enum status scorer_run_chunk(struct mtps_scorer *s, float *scores,
                              struct error *err) MUST_USE;
 /* The last step of that, for those who compute s->logits in another way. */
 void scorer_finish_chunk(struct mtps_scorer *s, float *scores);
-/* The vectors of one side in place of scores (two_tower): [n_rows, n_tasks, width]. */
-enum status scorer_chunk_vectors(struct mtps_scorer *s, enum model_side side,
-                                 float *vectors, struct error *err) MUST_USE;
 
 #endif

@@ -146,6 +146,13 @@ enum status version_writer_list_counters(const struct version_writer *w,
     return ST_OK;
 }
 
+enum status version_writer_take_catalogue(struct version_writer *w,
+                                          const struct catalogue *catalogue,
+                                          struct error *err)
+{
+    return export_take_catalogue(&w->model, catalogue, err);
+}
+
 void version_writer_tidy(struct version_writer *w)
 {
     if (compactor_has_finished(&w->rows)) compactor_collect(&w->rows);
@@ -255,6 +262,7 @@ static enum status write_plain(const struct version_writer *w,
         .head = head,
         .shares = true,
         .dense = v->dense,
+        .catalogue = &w->model.catalogue,
         .counters_until = w->model.counters.n ? &v->counters->until : NULL};
     if (st == ST_OK) st = contents_write(&version, path, out, err);
     mem_free(own);

@@ -4,8 +4,8 @@
  * counters that changed. With publish.project, a version is one file that holds everything.
  *
  * For each version call version_writer_describe(), version_writer_prepare(),
- * version_writer_list_counters() and version_writer_write(), in this order and from one thread at a
- * time. */
+ * version_writer_take_catalogue(), version_writer_list_counters() and version_writer_write(), in
+ * this order and from one thread at a time. */
 #ifndef MTPS_SERVE_PUBLISH_VERSION_WRITER_H
 #define MTPS_SERVE_PUBLISH_VERSION_WRITER_H
 
@@ -37,6 +37,10 @@ enum status version_writer_check(const struct version_writer *w,
 enum status version_writer_prepare(struct version_writer *w,
                                    const struct side_source *sides, bool *needs_all,
                                    struct error *err) MUST_USE;
+/* Copies the catalogue of a retrieval task for the next version. NULL: there is none. */
+enum status version_writer_take_catalogue(struct version_writer *w,
+                                          const struct catalogue *catalogue,
+                                          struct error *err) MUST_USE;
 /* Where the states of counters come from. */
 struct counter_source {
     struct counts *counts;       /* of a followed job; else NULL, and ... */

@@ -16,21 +16,24 @@ struct scored_block {
     size_t n;
     const float *scores, *logits; /* [n, n_tasks]; with spec.vectors they hold nothing */
     const double *named;          /* [n, n_named] of the model; NULL with spec.vectors */
-    const float *vectors;         /* [n, n_tasks, width] with spec.vectors */
+    const float *vectors;         /* [n, mtps_vector_width] with spec.vectors */
     const float *labels;          /* [n, n_tasks] NaN = absent */
     const float *weights;         /* [n, n_tasks] row_weight, 1 without one */
     const uint64_t *group;        /* [n] hashes; NULL without data.group */
     const struct text *kept;      /* [n, n_keep] s NULL: missing */
     const struct mtps_value *values; /* [n, n_values] rows of the model, when asked for */
-    size_t n_values;                 /* they are wide if the model has states of counters */
+    size_t
+        n_values; /* they are wide if the model has states of counters, and with spec.vectors */
 };
 
 struct score_rows_spec {
     const struct settings *settings; /* how files are read, labels, group */
     const struct source_cfg *source;
-    const char *what;   /* names the rows in warnings; needed with `warn` */
-    size_t n_threads;   /* that run the model, at most; 0 is 1. Scores do not depend on it. */
-    uint64_t first_row; /* so many readable rows are passed over, counted before `where` */
+    const char *what; /* names the rows in warnings; needed with `warn` */
+    size_t
+        n_threads; /* that run the model, at most; 0 is 1. Scores do not depend on it. */
+    uint64_t
+        first_row; /* so many readable rows are passed over, counted before `where` */
     bool labels_optional;
     /* Each row is a request, which gets its counters from the states of the model, if that has
      * any. Otherwise counters are computed from the files, as in training, and are sent. */
@@ -39,8 +42,10 @@ struct score_rows_spec {
     size_t n_keep;
     const char *keep_option; /* who asks for them: "--keep" */
     struct mtps_model *model;
-    const enum model_side *vectors; /* two_tower: the vectors of this side in place of scores; or NULL */
-    bool every_row; /* rows that cannot be read come, too, with scores and labels that are NaN */
+    /* The vectors of this side in place of scores, or NULL. The files need only that side's columns. */
+    const enum model_side *vectors;
+    bool
+        every_row; /* rows that cannot be read come, too, with scores and labels that are NaN */
     bool values; /* keep the values of the rows, for scoring them once more */
     enum status (*take)(void *arg, const struct scored_block *b, struct error *err);
     void *arg;
@@ -48,7 +53,7 @@ struct score_rows_spec {
 };
 
 /* ledger: rows left out because they cannot be read, as in training. */
-enum status score_rows(const struct score_rows_spec *spec, struct bad_rows *ledger, uint64_t *rows,
-                       struct error *err) MUST_USE;
+enum status score_rows(const struct score_rows_spec *spec, struct bad_rows *ledger,
+                       uint64_t *rows, struct error *err) MUST_USE;
 
 #endif

@@ -80,6 +80,18 @@ static void rank(struct mtps_scorer *s, struct mtps_value *row)
     (void)mtps_rank(s, &request, 0, 1, &order, NULL, NULL);
 }
 
+/* The columns are those of the seed `recommending`. */
+static void recommend(struct mtps_model *m, struct mtps_scorer *s)
+{
+    struct mtps_value user[INPUTS] = {0};
+    const struct mtps_limit limit = {"author", 1};
+    const struct mtps_query query = {.user = user, .top_k = 6, .filter = "length < 14", .limits = &limit, .n_limits = 1};
+    struct mtps_recommendations list;
+    (void)mtps_recommend(s, &(struct mtps_query){.top_k = 3}, &list, NULL);
+    if (mtps_find_user_input(m) >= 0) user[mtps_find_user_input(m)] = mtps_integer(1);
+    (void)mtps_recommend(s, &query, &list, NULL);
+}
+
 static void score(struct mtps_model *m)
 {
     static const char *const texts[] = {"1", "", "7 8 9 10", "green", "nan", "21.5"};
@@ -100,6 +112,7 @@ static void score(struct mtps_model *m)
     for (size_t i = 0; i < n; i++) row[i] = mtps_is_time_input(m, i) ? mtps_text(NULL) : mtps_integer(1);
     (void)mtps_show_features(s, row, shown, &err);
     if (n) rank(s, row);
+    recommend(m, s);
     mtps_scorer_destroy(s);
 }
 

@@ -308,6 +308,7 @@ static enum status begin_publication(struct publisher *p, const struct publish_r
                                             .counters = &v->counters};
     snprintf(v->contents.job, sizeof v->contents.job, "%s", r->job ? r->job : "");
     TRY(version_writer_prepare(p->writer, &sides, &v->contents.has_all, err));
+    TRY(version_writer_take_catalogue(p->writer, s->catalogue, err));
     TRY(copy_statistics(v, r, err));
     TRY(copy_dense(v, r, err));
     enum status st = copy_tables(p, r, err);

@@ -131,7 +131,9 @@ static enum status scan_source(const struct counter_history *h,
                                            .assignment = &s.assignment,
                                            .skips = h->skips,
                                            .arg = h->arg,
-                                           .before = h->before};
+                                           .before = h->before,
+                                           .where =
+                                               source == h->sources[0] ? h->where : NULL};
     enum status st = team_self(team) ? ST_OK : make_list(h, source, seen, &s.list, err);
     st = team_agree(team, st, err);
     if (st == ST_OK) st = team_tell(team, &s.list, err);

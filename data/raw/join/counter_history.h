@@ -19,7 +19,8 @@ struct counter_history {
     bool whole_files; /* are read, and no ranges, so that none can be cut */
     counter_skips *skips;
     void *arg;
-    const double *before; /* as in struct counter_scan_spec */
+    const double *before;         /* as in struct counter_scan_spec */
+    const struct text_cfg *where; /* the same, for the first source alone */
 };
 /* Scans each file of the sources that is not counted already, under whatever name. Collective.
  * *is_cut tells all members that a file was cut (raw_range_end), so that the records are wrong. */

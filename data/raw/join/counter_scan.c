@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "data/feature/values/values.h"
 #include "data/raw/join/record_exchange.h"
 #include "data/raw/raw_reader.h"
 
@@ -19,8 +20,13 @@ struct scan {
     struct counter_reader *reader;
     struct counter_reading *reading;
     struct counter_row *rows; /* [plan->n] of the current row */
-    bool *repeated, *cut;     /* [n_files] */
-    struct bad_rows ignored;  /* the main pass reports them */
+    const char **columns;     /* [n_columns] those of the reader, then those of `where` */
+    size_t n_columns;
+    struct expr *where; /* or NULL */
+    struct text *where_inputs;
+    struct expr_scratch *scratch;
+    bool *repeated, *cut;    /* [n_files] */
+    struct bad_rows ignored; /* the main pass reports them */
     struct raw *raw, *range_reader;
     struct record_exchange exchange;
     uint64_t checked_file, n_rows;
@@ -113,6 +119,19 @@ static enum status send_records(struct scan *s, uint64_t tag, bool is_repeated,
     return ST_OK;
 }
 
+/* A row on which the condition fails is a bad row of the source, and so is not selected. */
+static bool is_selected(struct scan *s, const struct raw_row *row)
+{
+    size_t n = expr_n_columns(s->where);
+    const struct raw_field *fields = row->fields + s->n_columns - n;
+    struct value v;
+    bool yes;
+    for (size_t i = 0; i < n; i++)
+        s->where_inputs[i] = fields[i].n ? fields[i].v[0] : (struct text){NULL, 0};
+    return expr_eval(s->where, s->where_inputs, s->scratch, &v, NULL) == ST_OK &&
+           values_condition(s->spec->where->values, &v, &yes, NULL) == ST_OK && yes;
+}
+
 static enum status add_row(struct scan *s, const struct raw_row *row, bool is_repeated,
                            struct error *err)
 {
@@ -120,6 +139,7 @@ static enum status add_row(struct scan *s, const struct raw_row *row, bool is_re
     uint64_t tag =
         lines ? counter_tag(team_self(s->exchange.team), lines->n_rows) : COUNTER_NO_TAG;
     struct error why;
+    if (s->where && !is_selected(s, row)) return ST_OK;
     enum status st = read_row(s, row, &why);
     if (st != ST_OK && st != ST_DATA) return error_set(err, st, "%s", why.text);
     if (lines) TRY(counter_lines_add(lines, row->line, st == ST_OK ? NULL : &why, err));
@@ -210,8 +230,23 @@ static enum status parse_counters(struct scan *s, struct error *err)
         s->plan->data, s->plan->which,           s->plan->n,
         &known,        s->spec->events_optional, false};
     enum status st = counter_reader_create(&spec, &s->reader, err);
+    if (st == ST_OK && s->spec->where)
+        st = expr_parse(s->spec->where, known.names, known.n, &s->where, err);
     raw_columns_close(&known);
     return st == ST_OK ? counter_reading_create(s->reader, &s->reading, err) : st;
+}
+
+static enum status list_columns(struct scan *s, struct error *err)
+{
+    const char *const *own = counter_reader_columns(s->reader, &s->n_columns);
+    size_t n_where = s->where ? expr_n_columns(s->where) : 0;
+    ARENA_ARRAY(&s->arena, s->columns, s->n_columns + n_where);
+    ARENA_ARRAY(&s->arena, s->where_inputs, n_where);
+    TRY(arena_status(&s->arena, "counters", err));
+    for (size_t i = 0; i < s->n_columns; i++) s->columns[i] = own[i];
+    for (size_t i = 0; i < n_where; i++)
+        s->columns[s->n_columns++] = expr_column(s->where, i);
+    return s->where ? expr_scratch_create(&s->scratch, err) : ST_OK;
 }
 
 static enum status find_repeated_files(struct scan *s, struct error *err)
@@ -231,7 +266,6 @@ static enum status find_repeated_files(struct scan *s, struct error *err)
 static enum status scan_own_ranges(struct scan *s, struct error *err)
 {
     const struct raw_assignment *a = s->spec->assignment;
-    size_t n_columns;
     ARENA_ARRAY(&s->arena, s->rows, s->plan->n);
     ARENA_ARRAY(&s->arena, s->repeated, a->all->n_files + 1);
     ARENA_ARRAY(&s->arena, s->cut, a->all->n_files + 1);
@@ -240,8 +274,8 @@ static enum status scan_own_ranges(struct scan *s, struct error *err)
     TRY(parse_counters(s, err));
     if (!a->n_own) return ST_OK;
     TRY(find_repeated_files(s, err));
-    const char *const *columns = counter_reader_columns(s->reader, &n_columns);
-    TRY(raw_open(&s->data, s->spec->source, columns, NULL, n_columns, &s->ignored,
+    TRY(list_columns(s, err));
+    TRY(raw_open(&s->data, s->spec->source, s->columns, NULL, s->n_columns, &s->ignored,
                  &s->raw, err));
     TRY(raw_share(s->raw, &s->ignored, &s->range_reader, err));
     for (size_t i = 0; i < a->n_own; i++) TRY(scan_range(s, &a->all->v[a->own[i]], err));
@@ -273,6 +307,8 @@ enum status counter_scan(const struct counter_scan_spec *spec,
     if (st == ST_OK) st = team_fold(team, cut, cut_bytes, add_cut_files, &s, err);
     raw_close(s.range_reader);
     raw_close(s.raw);
+    expr_scratch_destroy(s.scratch);
+    expr_destroy(s.where);
     counter_reading_destroy(s.reading);
     counter_reader_destroy(s.reader);
     arena_close(&s.arena);

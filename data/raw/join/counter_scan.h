@@ -35,6 +35,7 @@ struct counter_scan_spec {
     counter_skips *skips; /* or NULL */
     void *arg;
     const double *before; /* without `lines`: only rows before this time count; or NULL */
+    const struct text_cfg *where; /* the same for the rows that it selects */
 };
 /* Collective; `cut` is as in raw_count(). A file that is listed twice gives its events once. */
 enum status counter_scan(const struct counter_scan_spec *spec,

@@ -268,7 +268,8 @@ static enum status compute_states(struct counting *g, struct error *err)
                                             .whole_files = true,
                                             .skips = spec->skips,
                                             .arg = spec->arg,
-                                            .before = spec->before};
+                                            .before = spec->before,
+                                            .where = spec->where};
     bool is_cut;
     TRY(open_counting(g, err));
     TRY(counter_history_scan(&history, &g->records, &is_cut, err));

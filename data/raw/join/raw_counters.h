@@ -61,6 +61,8 @@ struct raw_counters_states {
     size_t n_sources;
     counter_skips *skips; /* the groups to leave out, or NULL */
     const double *before; /* only rows before this time count; or NULL */
+    const struct text_cfg
+        *where; /* selects the rows of the first source that count; or NULL */
     /* Takes each group that has events once, and each prior. `counter` is an index into
      * data->counters. The state is valid during the call. */
     enum status (*take)(void *arg, size_t counter, uint64_t key, struct text state,

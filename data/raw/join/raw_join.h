@@ -27,7 +27,8 @@ void raw_join_destroy(struct raw_join *j);
 /* Whether the table can be read and has no row to join. It reads up to the first one. */
 bool raw_join_is_empty(const struct join_cfg *cfg);
 
-/* It lives as long as j. A missing cell is an empty one in it. */
+/* It lives as long as j. A missing cell is an empty one in it. Behind a row's cells it has
+ * one more, with the text of the key. */
 const struct side_table *raw_join_table(const struct raw_join *j);
 /* Text of a row's key. */
 struct text raw_join_key(const struct raw_join *j, uint32_t row);

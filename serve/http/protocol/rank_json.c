@@ -1,5 +1,4 @@
-/* Reads a `:rank` request and writes its answer. A first pass only finds the members of
- * the request, and a second reads them, so their order does not matter. */
+/* Reads a `:rank` request and writes its answer. */
 #include "serve/http/protocol/rank_json.h"
 
 #include <stdio.h>
@@ -7,93 +6,33 @@
 
 #include "common/base/smaller.h"
 #include "common/base/text/raw_text.h"
+#include "serve/http/protocol/members.h"
 #include "serve/http/protocol/params_json.h"
 #include "serve/http/protocol/rows_json.h"
 #include "serve/infer/rank/choice.h"
 
 /* ---- members ---- */
 
-enum member {
-    USER,
-    CANDIDATES,
-    EVENTS,
-    ITEM,
-    TOP_K,
-    BY,
-    PARAMS,
-    FEATURES,
-    SIGNATURE,
-    N_MEMBERS
-};
+enum member { USER, CANDIDATES, EVENTS, ITEM, TOP_K, BY, PARAMS, FEATURES, SIGNATURE };
 
-static const struct {
-    const char *name;
-    enum member member;
-} spellings[] = {{"user", USER},
-                 {"context", USER},
-                 {"candidates", CANDIDATES},
-                 {"examples", CANDIDATES},
-                 {"instances", CANDIDATES},
-                 {"inputs", CANDIDATES},
-                 {"events", EVENTS},
-                 {"item", ITEM},
-                 {"top_k", TOP_K},
-                 {"by", BY},
-                 {"params", PARAMS},
-                 {"with_features", FEATURES},
-                 {"signature_name", SIGNATURE}};
+static const struct member_spelling spellings[] = {{"user", USER},
+                                                   {"context", USER},
+                                                   {"candidates", CANDIDATES},
+                                                   {"examples", CANDIDATES},
+                                                   {"instances", CANDIDATES},
+                                                   {"inputs", CANDIDATES},
+                                                   {"events", EVENTS},
+                                                   {"item", ITEM},
+                                                   {"top_k", TOP_K},
+                                                   {"by", BY},
+                                                   {"params", PARAMS},
+                                                   {"with_features", FEATURES},
+                                                   {"signature_name", SIGNATURE},
+                                                   {0}};
 
-/* Members are read in our order, not in the request's, because bare ids depend on the user. */
-struct members {
-    const char *name[N_MEMBERS]; /* as the request spells it; NULL: absent */
-    struct jsonin at[N_MEMBERS];
-};
-
-static enum ask_status note_member(struct members *m, struct text key,
-                                   const struct jsonin *r, struct error *err)
-{
-    for (size_t i = 0; i < sizeof spellings / sizeof *spellings; i++) {
-        enum member member = spellings[i].member;
-        if (!raw_text_equal(key, raw_text_of(spellings[i].name))) continue;
-        if (m->name[member])
-            return ask_bad(err, "%s: the request already has \"%s\"", spellings[i].name,
-                           m->name[member]);
-        m->name[member] = spellings[i].name;
-        m->at[member] = *r;
-        return ASK_OK;
-    }
-    return ask_unknown_member(
-        key, "a request to rank",
-        "user, candidates, events, item, top_k, by, params and with_features", err);
-}
-
-static enum ask_status find_members(const struct ask_body *body, struct members *m,
-                                    struct error *err)
-{
-    struct jsonin r;
-    struct text key;
-    if (body->json != body->n)
-        return ask_bad(err,
-                       "binary tensor data after the JSON is accepted only by the /infer "
-                       "endpoint");
-    jsonin_open(&r, body->bytes, body->n);
-    jsonin_object(&r);
-    while (jsonin_key(&r, &key)) {
-        if (jsonin_passed_null(&r)) continue;
-        ASK_TRY(note_member(m, key, &r, err));
-        jsonin_skip_unread(&r);
-    }
-    if (!jsonin_end(&r)) return ask_not_json(&r, err);
-    return m->name[CANDIDATES] ? ASK_OK
-                               : ask_bad(err, "the request has no \"candidates\"");
-}
-
-/* Returns st. If the request is bad, the message then begins with the member's name. */
-static enum ask_status in_member(enum ask_status st, const char *name, struct error *err)
-{
-    if (st == ASK_BAD) error_wrap(err, ST_DATA, "%s", name);
-    return st;
-}
+static const struct request_form form = {
+    spellings, "a request to rank",
+    "user, candidates, events, item, top_k, by, params and with_features"};
 
 /* Appends a name to a list in text[size], as far as it fits. */
 static void list_name(char *text, size_t size, const char *name)
@@ -104,22 +43,11 @@ static void list_name(char *text, size_t size, const char *name)
 
 /* ---- what is asked for ---- */
 
-static enum ask_status read_top_k(struct ask *a, struct members *m, struct error *err)
-{
-    struct jsonin_number k;
-    a->rank->top_k = SIZE_MAX;
-    if (!m->name[TOP_K]) return ASK_OK;
-    if (!jsonin_number(&m->at[TOP_K], &k) || k.real < 0 || k.real != floor(k.real))
-        return ask_bad(err, "top_k: expected a whole number that is not negative");
-    if (k.real < (double)a->limits->rows) a->rank->top_k = (size_t)k.real;
-    return ASK_OK;
-}
-
 static enum ask_status read_by(struct ask *a, struct members *m, struct error *err)
 {
     struct text name = {NULL, 0};
     if (m->name[BY] && !jsonin_string(&m->at[BY], &name))
-        return in_member(ask_not_json(&m->at[BY], err), "by", err);
+        return members_not_json(m, BY, err);
     enum status st = choice_of_score(a->names->model, name, &a->rank->by, err);
     return st == ST_OK ? ASK_OK : ASK_BAD;
 }
@@ -132,7 +60,7 @@ static enum ask_status read_user(struct ask *a, struct members *m, struct error 
     if (!user) return ask_no_memory(err);
     a->rank->request.user = user;
     if (!m->name[USER]) return ASK_OK;
-    return in_member(rows_json_row(a, &m->at[USER], user, err), m->name[USER], err);
+    return members_blame(rows_json_row(a, &m->at[USER], user, err), m->name[USER], err);
 }
 
 /* ---- the candidates ---- */
@@ -163,7 +91,7 @@ static enum ask_status find_item(struct ask *a, struct members *m, size_t *input
     char left[256] = "";
     size_t n_left = 0;
     if (m->name[ITEM])
-        return in_member(read_item(a, &m->at[ITEM], input, err), "item", err);
+        return members_blame(read_item(a, &m->at[ITEM], input, err), "item", err);
     for (size_t i = 0; i < a->names->n_inputs; i++) {
         if (a->rank->request.user[i].kind != MTPS_MISSING) continue;
         if (mtps_is_time_input(a->names->model, i)) continue;
@@ -219,8 +147,8 @@ static enum ask_status read_candidates(struct ask *a, struct members *m,
 {
     size_t item = SIZE_MAX;
     ASK_TRY(find_item(a, m, &item, err));
-    ASK_TRY(in_member(rows_json_rows(a, &m->at[CANDIDATES], item, err),
-                      m->name[CANDIDATES], err));
+    ASK_TRY(members_blame(rows_json_rows(a, &m->at[CANDIDATES], item, err),
+                          m->name[CANDIDATES], err));
     ASK_TRY(count_lists(a, err));
     return pack_candidates(a, err);
 }
@@ -231,20 +159,33 @@ enum ask_status rank_json_read(struct ask *a, const struct ask_body *body,
                                struct error *err)
 {
     struct members m = {0};
-    ASK_TRY(find_members(body, &m, err));
+    ASK_TRY(members_find(&form, body, &m, err));
+    if (!m.name[CANDIDATES]) return ask_bad(err, "the request has no \"candidates\"");
     a->rank = pad_take(a->pad, 1, sizeof *a->rank);
     if (!a->rank) return ask_no_memory(err);
-    ASK_TRY(read_top_k(a, &m, err));
+    a->rank->top_k = SIZE_MAX;
+    ASK_TRY(members_read_count(&m, TOP_K, &a->rank->top_k, err));
     ASK_TRY(read_by(a, &m, err));
     if (m.name[PARAMS]) ASK_TRY(params_json_read(a, &m.at[PARAMS], err));
-    if (m.name[FEATURES] && !jsonin_bool(&m.at[FEATURES], &a->with_features))
-        return in_member(ask_not_json(&m.at[FEATURES], err), m.name[FEATURES], err);
+    ASK_TRY(members_read_flag(&m, FEATURES, &a->with_features, err));
     ASK_TRY(read_user(a, &m, err));
     if (m.name[EVENTS]) ASK_TRY(rows_json_events(a, &m.at[EVENTS], err));
     ASK_TRY(read_candidates(a, &m, err));
     a->rank->top_k = smaller(a->rank->top_k, a->n_rows);
     a->rank->order = pad_take(a->pad, a->rank->top_k + 1, sizeof *a->rank->order);
     return a->rank->order ? ASK_OK : ask_no_memory(err);
+}
+
+void rank_json_write_scores(const struct names *names, const float *scores,
+                            struct jsonout *out)
+{
+    jsonout_key(out, "scores");
+    jsonout_begin(out, '{');
+    for (size_t k = 0; k < names_n_outputs(names); k++) {
+        jsonout_key(out, names_output(names, k));
+        jsonout_float(out, scores[k]);
+    }
+    jsonout_finish(out, '}');
 }
 
 void rank_json_write(const struct ask *a, struct jsonout *out)
@@ -257,13 +198,7 @@ void rank_json_write(const struct ask *a, struct jsonout *out)
     for (size_t i = 0; i < a->rank->top_k; i++) {
         jsonout_begin(out, '{');
         jsonout_whole_of(out, "index", a->rank->order[i]);
-        jsonout_key(out, "scores");
-        jsonout_begin(out, '{');
-        for (size_t k = 0; k < width; k++) {
-            jsonout_key(out, names_output(a->names, k));
-            jsonout_float(out, a->scores[i * width + k]);
-        }
-        jsonout_finish(out, '}');
+        rank_json_write_scores(a->names, a->scores + i * width, out);
         if (a->with_features) {
             jsonout_key(out, "features");
             jsonout_word(out, a->features[i].s);

@@ -25,5 +25,8 @@ struct ask_rank {
 enum ask_status rank_json_read(struct ask *a, const struct ask_body *body,
                                struct error *err) MUST_USE;
 void rank_json_write(const struct ask *a, struct jsonout *out);
+/* Writes the member "scores" of one item. */
+void rank_json_write_scores(const struct names *names, const float *scores,
+                            struct jsonout *out);
 
 #endif

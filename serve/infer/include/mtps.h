@@ -42,9 +42,9 @@ extern "C" {
 /* Outcomes; the numbers are the exit codes of the command line. */
 enum mtps_status {
     MTPS_OK = 0,
-    MTPS_USAGE = 64,    /* an argument is not valid */
-    MTPS_DATA = 65,     /* a value of a row, or the bundle, is not valid */
-    MTPS_NOINPUT = 66,  /* no bundle is there */
+    MTPS_USAGE = 64,   /* an argument is not valid */
+    MTPS_DATA = 65,    /* a value of a row, or the bundle, is not valid */
+    MTPS_NOINPUT = 66, /* no bundle is there */
     MTPS_INTERNAL = 70,
     MTPS_NOMEM = 71,
     MTPS_IO = 74
@@ -67,7 +67,8 @@ struct mtps_model;
 enum mtps_open_flags {
     MTPS_SKIP_BIG_CHECKS = 1, /* no checksums of sections over 16 MiB: big tables open
                                  faster, and damage in them is not noticed */
-    MTPS_MMAP = 4, /* maps the file instead of reading it, so that processes share its pages.
+    MTPS_MMAP =
+        4, /* maps the file instead of reading it, so that processes share its pages.
                       One that does not fit in memory is always mapped. The file must then not be
                       overwritten while the model is open: that changes scores or raises SIGBUS */
     MTPS_BF16 = 2 /* matrix products of operands rounded to 8 significant bits, for
@@ -79,22 +80,22 @@ enum mtps_open_flags {
 /* path: a bundle's file, its folder, or a folder of versions (the highest number). The
  * file is read into memory, so it may be replaced or removed afterwards. flags: 0 or some of
  * mtps_open_flags; others are MTPS_USAGE. *model is NULL unless it is opened. */
-MTPS_API enum mtps_status mtps_open(const char *path, unsigned flags, struct mtps_model **model,
-                                    struct mtps_error *error);
+MTPS_API enum mtps_status mtps_open(const char *path, unsigned flags,
+                                    struct mtps_model **model, struct mtps_error *error);
 /* NULL is fine. Scorers that exist go on working. */
 MTPS_API void mtps_close(struct mtps_model *model);
 
 struct mtps_info {
-    const char *name;      /* of the configuration */
-    const char *id;        /* 32 hexadecimal digits that name the contents */
-    const char *path;      /* of the file */
-    const char *rows;      /* "f32", "f16" or "i8": how embedding rows are kept */
+    const char *name; /* of the configuration */
+    const char *id;   /* 32 hexadecimal digits that name the contents */
+    const char *path; /* of the file */
+    const char *rows; /* "f32", "f16" or "i8": how embedding rows are kept */
     const char *created_by;
-    int projected;         /* rows went through layer 1 at export: scores within 1e-6 */
-    uint64_t version;      /* number of the exported version */
-    uint64_t step;         /* of training */
-    uint64_t n_rows;       /* of all tables */
-    uint64_t bytes;        /* of the file */
+    int projected;    /* rows went through layer 1 at export: scores within 1e-6 */
+    uint64_t version; /* number of the exported version */
+    uint64_t step;    /* of training */
+    uint64_t n_rows;  /* of all tables */
+    uint64_t bytes;   /* of the file */
 };
 MTPS_API void mtps_describe(const struct mtps_model *model, struct mtps_info *info);
 
@@ -103,8 +104,8 @@ MTPS_API void mtps_describe(const struct mtps_model *model, struct mtps_info *in
 /* Inputs are the raw columns that features and named scores are made of (hourmin, not hour). */
 struct mtps_input {
     const char *name;
-    int is_list;   /* several values may be given */
-    int is_number; /* its text must be a number */
+    int is_list;     /* several values may be given */
+    int is_number;   /* its text must be a number */
     int is_weighted; /* values of the list may have weights: "id:0.5" (`weight_split`), or a
                         list of an id and its weight */
 };
@@ -129,7 +130,14 @@ MTPS_API const struct mtps_task *mtps_task(const struct mtps_model *model, size_
  * number as the shortest text that reads back (21, not 21.0); NaN and infinities are missing.
  * BYTES is given like TEXT, and means what a binary column of Parquet means: a binary id is not
  * trimmed. A vector is a LIST of numbers, in which a missing one keeps its position. */
-enum mtps_kind { MTPS_MISSING, MTPS_TEXT, MTPS_INTEGER, MTPS_REAL, MTPS_LIST, MTPS_BYTES };
+enum mtps_kind {
+    MTPS_MISSING,
+    MTPS_TEXT,
+    MTPS_INTEGER,
+    MTPS_REAL,
+    MTPS_LIST,
+    MTPS_BYTES
+};
 struct mtps_value {
     enum mtps_kind kind;
     size_t n; /* TEXT: bytes; LIST: values, none of them a list but with its weight */
@@ -147,15 +155,17 @@ MTPS_API struct mtps_value mtps_list(const struct mtps_value *values, size_t n);
 
 /* Memory of one thread. Holds on to the model. *scorer is NULL unless it is made. */
 struct mtps_scorer;
-MTPS_API enum mtps_status mtps_scorer_create(struct mtps_model *model, struct mtps_scorer **scorer,
+MTPS_API enum mtps_status mtps_scorer_create(struct mtps_model *model,
+                                             struct mtps_scorer **scorer,
                                              struct mtps_error *error);
 MTPS_API void mtps_scorer_destroy(struct mtps_scorer *scorer); /* NULL is fine */
 
 /* scores[n_rows][n_tasks] of rows[n_rows][n_inputs], borrowed. MTPS_DATA names the row
  * and the value when one does not fit its input; then no score counts. Allocates nothing
  * once rows as large were scored. */
-MTPS_API enum mtps_status mtps_score(struct mtps_scorer *scorer, const struct mtps_value *rows,
-                                     size_t n_rows, float *scores, struct mtps_error *error);
+MTPS_API enum mtps_status mtps_score(struct mtps_scorer *scorer,
+                                     const struct mtps_value *rows, size_t n_rows,
+                                     float *scores, struct mtps_error *error);
 
 /* ---- values that the bundle would provide ----
  *
@@ -167,9 +177,11 @@ MTPS_API enum mtps_status mtps_score(struct mtps_scorer *scorer, const struct mt
  * Only *wide* rows hold them: the inputs, and then the optional inputs. */
 MTPS_API size_t mtps_n_optional_inputs(const struct mtps_model *model);
 /* NULL unless i < mtps_n_optional_inputs. Its place in a wide row is mtps_n_inputs + i. */
-MTPS_API const struct mtps_input *mtps_optional_input(const struct mtps_model *model, size_t i);
+MTPS_API const struct mtps_input *mtps_optional_input(const struct mtps_model *model,
+                                                      size_t i);
 /* Place of an optional input in a wide row; -1 when there is none. */
-MTPS_API ptrdiff_t mtps_find_optional_input(const struct mtps_model *model, const char *name);
+MTPS_API ptrdiff_t mtps_find_optional_input(const struct mtps_model *model,
+                                            const char *name);
 /* Says whether the rows of the scorer's later calls are wide; at first they are not. This holds
  * for all functions that take rows, and for `user` and `inputs` of a request to rank. */
 MTPS_API void mtps_scorer_set_wide_rows(struct mtps_scorer *scorer, int wide);
@@ -189,9 +201,11 @@ MTPS_API int mtps_is_time_input(const struct mtps_model *model, size_t i);
 /* 0 if the model takes no events. */
 MTPS_API size_t mtps_n_event_inputs(const struct mtps_model *model);
 /* NULL unless i < mtps_n_event_inputs. */
-MTPS_API const struct mtps_input *mtps_event_input(const struct mtps_model *model, size_t i);
+MTPS_API const struct mtps_input *mtps_event_input(const struct mtps_model *model,
+                                                   size_t i);
 /* Place of an input in an event; -1 when there is none. */
-MTPS_API ptrdiff_t mtps_find_event_input(const struct mtps_model *model, const char *name);
+MTPS_API ptrdiff_t mtps_find_event_input(const struct mtps_model *model,
+                                         const char *name);
 /* The names of all columns that the rows of training had, and NULL after the last. They tell a
  * column that events do not need from a misspelt one. A bundle without counters may list none. */
 MTPS_API const char *mtps_log_column(const struct mtps_model *model, size_t i);
@@ -200,7 +214,8 @@ MTPS_API const char *mtps_log_column(const struct mtps_model *model, size_t i);
  * removes them. After a failure the scorer has none, and after MTPS_DATA error->row is the event at
  * fault. MTPS_USAGE if the model takes no events. */
 MTPS_API enum mtps_status mtps_scorer_set_events(struct mtps_scorer *scorer,
-                                                 const struct mtps_value *events, size_t n_events,
+                                                 const struct mtps_value *events,
+                                                 size_t n_events,
                                                  struct mtps_error *error);
 
 /* ---- named scores ---- */
@@ -213,7 +228,8 @@ struct mtps_named_score {
 };
 MTPS_API size_t mtps_n_named_scores(const struct mtps_model *model);
 /* NULL unless i < mtps_n_named_scores. */
-MTPS_API const struct mtps_named_score *mtps_named_score(const struct mtps_model *model, size_t i);
+MTPS_API const struct mtps_named_score *mtps_named_score(const struct mtps_model *model,
+                                                         size_t i);
 
 struct mtps_param {
     const char *name;
@@ -233,9 +249,10 @@ MTPS_API ptrdiff_t mtps_find_param(const struct mtps_model *model, const char *n
  *
  * A result is NaN if it is missing, as when an input that it needs is missing, or is not
  * finite. Beyond the range of float it is FLT_MAX or -FLT_MAX. Faults as of mtps_score. */
-MTPS_API enum mtps_status mtps_combine(struct mtps_scorer *scorer, const struct mtps_value *rows,
-                                       const float *scores, size_t n_rows, const double *params,
-                                       float *named, struct mtps_error *error);
+MTPS_API enum mtps_status mtps_combine(struct mtps_scorer *scorer,
+                                       const struct mtps_value *rows, const float *scores,
+                                       size_t n_rows, const double *params, float *named,
+                                       struct mtps_error *error);
 
 /* The columns that named scores read as numbers. An exported graph has the input
  * "columns/NAME" for each. */
@@ -245,8 +262,9 @@ MTPS_API const char *mtps_score_column(const struct mtps_model *model, size_t i)
 /* Fills numbers[n_rows][n_score_columns] from rows[n_rows][n_inputs] and the bundle's side
  * tables; NaN is missing. Faults as of mtps_score. */
 MTPS_API enum mtps_status mtps_make_score_columns(struct mtps_scorer *scorer,
-                                                  const struct mtps_value *rows, size_t n_rows,
-                                                  double *numbers, struct mtps_error *error);
+                                                  const struct mtps_value *rows,
+                                                  size_t n_rows, double *numbers,
+                                                  struct mtps_error *error);
 
 /* ---- ranking the candidates of one user ----
  *
@@ -272,8 +290,9 @@ MTPS_API const char *mtps_score_name(const struct mtps_model *model, size_t i);
 MTPS_API ptrdiff_t mtps_find_score(const struct mtps_model *model, const char *name);
 /* The same with a reason: sets *by, or gives MTPS_USAGE if the score is unknown or withheld.
  * A NULL name means the default, which is the first named score or else the only task. */
-MTPS_API enum mtps_status mtps_choose_score(const struct mtps_model *model, const char *name,
-                                            size_t *by, struct mtps_error *error);
+MTPS_API enum mtps_status mtps_choose_score(const struct mtps_model *model,
+                                            const char *name, size_t *by,
+                                            struct mtps_error *error);
 
 struct mtps_request {
     /* [mtps_n_inputs] what all candidates have in common, with the candidates' own inputs
@@ -294,18 +313,92 @@ struct mtps_request {
  * After MTPS_DATA, error->row is the candidate at fault, or SIZE_MAX for a value of the user.
  * A scorer is fastest if its requests keep the same `inputs`. It then allocates nothing once
  * it has had requests as large. */
-MTPS_API enum mtps_status mtps_rank(struct mtps_scorer *scorer, const struct mtps_request *request,
-                                    size_t by, size_t top_k, size_t *order, float *scores,
+MTPS_API enum mtps_status mtps_rank(struct mtps_scorer *scorer,
+                                    const struct mtps_request *request, size_t by,
+                                    size_t top_k, size_t *order, float *scores,
                                     struct mtps_error *error);
 /* The same without sorting: fills scores[n_candidates][mtps_n_scores]. */
 MTPS_API enum mtps_status mtps_score_candidates(struct mtps_scorer *scorer,
-                                                const struct mtps_request *request, float *scores,
-                                                struct mtps_error *error);
+                                                const struct mtps_request *request,
+                                                float *scores, struct mtps_error *error);
 
 /* Limits the scorer's cache of items from its next request on; 0 switches it off. An item takes
  * 4 bytes for each output of the model's first layer, and about 140 more. */
 enum { MTPS_DEFAULT_CACHE = 32 << 20 };
 MTPS_API void mtps_scorer_set_cache(struct mtps_scorer *scorer, size_t bytes);
+
+/* ---- recommending ----
+ *
+ *   row[mtps_find_input(model, "user_id")] = mtps_text("u17");
+ *   struct mtps_limit authors = {"author", 2};
+ *   struct mtps_query query = {.user = row, .top_k = 20, .filter = "duration < 60",
+ *                              .limits = &authors, .n_limits = 1};
+ *   struct mtps_recommendations list;
+ *   if (mtps_recommend(scorer, &query, &list, &error) != MTPS_OK) ...
+ *
+ * A model with a retrieval task finds the candidates itself, among all items of its catalogue,
+ * and ranks them as mtps_rank does. The first request of a model computes the vectors of all
+ * items, which all its scorers then share; one with top_k 0 does that ahead of time. An item takes
+ * 5 bytes for each number of its vector, and about 40 more. */
+
+enum { MTPS_DEFAULT_CANDIDATES = 200, MTPS_MAX_LIMITS = 8, MTPS_MAX_FILTER = 4096 };
+
+/* At most `most` items of a list have the same value in this column. */
+struct mtps_limit {
+    const char *column;
+    size_t most;
+};
+
+/* Members that are zero have their defaults. */
+struct mtps_query {
+    /* [mtps_n_inputs] the user and the context, with the item's inputs missing; NULL if all is
+     * missing. The scorer's events are this user's too. */
+    const struct mtps_value *user;
+    size_t top_k;
+    size_t
+        n_candidates; /* that are ranked; 0: MTPS_DEFAULT_CANDIDATES. At least top_k are */
+    const char *by; /* a score; NULL: the first named score, or else the retrieval task */
+    const double *params; /* [mtps_n_params] all finite; NULL for those of the bundle */
+    const char *filter;   /* an expression over the item's columns that must be true */
+    const struct mtps_value
+        *excluded; /* [n_excluded] ids of items; unknown ones are ignored */
+    size_t n_excluded;
+    const struct mtps_limit *limits; /* [n_limits] */
+    size_t n_limits;
+    int keeps_seen; /* the items that the user has seen may be recommended too */
+};
+
+/* What it points to is the scorer's until its next call of mtps_recommend. */
+struct mtps_recommendations {
+    size_t n; /* less than top_k only if the query allows no further item */
+    const struct mtps_value *items; /* [n] the ids as TEXT, best first */
+    const float *scores;            /* [n][mtps_n_scores] */
+    size_t by;                      /* the place of the score that has ordered them */
+    size_t n_candidates;            /* that were retrieved */
+    /* The model does not know the user, so the candidates are the most popular items. A list by the
+     * retrieval task then keeps the order of their popularity. */
+    int is_popular;
+};
+
+/* Whether the model has a retrieval task that is not withheld, and a catalogue. */
+MTPS_API int mtps_can_recommend(const struct mtps_model *model);
+/* The place of the input that `data.user` names; -1 when there is none. */
+MTPS_API ptrdiff_t mtps_find_user_input(const struct mtps_model *model);
+/* MTPS_USAGE if the model cannot recommend, or if `by`, the filter or a limit is wrong. MTPS_DATA
+ * if a value of the user does not fit, or if the filter cannot read one of an item. */
+MTPS_API enum mtps_status mtps_recommend(struct mtps_scorer *scorer,
+                                         const struct mtps_query *query,
+                                         struct mtps_recommendations *list,
+                                         struct mtps_error *error);
+
+/* The floats of a user's vector, and of the items' that `mtps export --item-vectors` writes; 0 if
+ * the model has none. With a retrieval task, their dot product is its score. With two towers, they
+ * are the vectors of all tasks, one after another. */
+MTPS_API size_t mtps_vector_width(const struct mtps_model *model);
+/* Fills vector[mtps_vector_width] for user[mtps_n_inputs], which may be NULL. */
+MTPS_API enum mtps_status mtps_user_vector(struct mtps_scorer *scorer,
+                                           const struct mtps_value *user, float *vector,
+                                           struct mtps_error *error);
 
 /* ---- scoring prepared keys ---- */
 
@@ -331,7 +424,8 @@ struct mtps_feature {
 };
 MTPS_API size_t mtps_n_features(const struct mtps_model *model);
 /* NULL unless i < mtps_n_features. */
-MTPS_API const struct mtps_feature *mtps_feature(const struct mtps_model *model, size_t i);
+MTPS_API const struct mtps_feature *mtps_feature(const struct mtps_model *model,
+                                                 size_t i);
 /* Key of an id's or a level's text, for features of MTPS_KEY_TEXT. */
 MTPS_API uint64_t mtps_key(const char *text, size_t bytes);
 /* The same of a value that is no list, by the text that it counts as; one that is missing, or
@@ -354,8 +448,8 @@ struct mtps_column {
  * NULL: all 0. */
 MTPS_API enum mtps_status mtps_score_keys(struct mtps_scorer *scorer,
                                           const struct mtps_column *columns,
-                                          const float *durations, size_t n_rows, float *scores,
-                                          struct mtps_error *error);
+                                          const float *durations, size_t n_rows,
+                                          float *scores, struct mtps_error *error);
 
 /* What mtps_score makes of raw rows[n_rows][n_inputs], with expressions, splits and crosses:
  * fills columns[n_features] and, unless it is NULL, durations[n_rows, n_tasks], which
@@ -363,9 +457,10 @@ MTPS_API enum mtps_status mtps_score_keys(struct mtps_scorer *scorer,
  * `mtps export --to onnx` or `--to triton` writes (keys as int64). A level that is missing has
  * the key 0, which is none. What columns point to is the scorer's until its next call of this
  * function. Faults as of mtps_score. */
-MTPS_API enum mtps_status mtps_make_keys(struct mtps_scorer *scorer, const struct mtps_value *rows,
-                                         size_t n_rows, struct mtps_column *columns,
-                                         float *durations, struct mtps_error *error);
+MTPS_API enum mtps_status mtps_make_keys(struct mtps_scorer *scorer,
+                                         const struct mtps_value *rows, size_t n_rows,
+                                         struct mtps_column *columns, float *durations,
+                                         struct mtps_error *error);
 
 /* ---- the values that a row's features have ---- */
 
@@ -382,8 +477,10 @@ struct mtps_shown {
 };
 /* Fills shown[n_features] with what mtps_score makes of one row. What they point to is the
  * scorer's until its next call of this function. Faults as of mtps_score. */
-MTPS_API enum mtps_status mtps_show_features(struct mtps_scorer *scorer, const struct mtps_value *row,
-                                             struct mtps_shown *shown, struct mtps_error *error);
+MTPS_API enum mtps_status mtps_show_features(struct mtps_scorer *scorer,
+                                             const struct mtps_value *row,
+                                             struct mtps_shown *shown,
+                                             struct mtps_error *error);
 
 #ifdef __cplusplus
 }

@@ -157,6 +157,15 @@ static void choose_keys(const struct mtps_model *m, size_t feature, struct choic
     visit_feature(m, feature, choose_column, c);
 }
 
+void roles_choose_feature(const struct mtps_model *m, size_t feature, bool *features,
+                          bool *columns)
+{
+    const struct schema_feature *f = &m->schema->features[feature];
+    struct choice c = {columns, features};
+    if (is_attended(f)) choose_keys(m, f->target, &c);
+    choose_keys(m, feature, &c);
+}
+
 static void choose_feature(struct roles *r, const struct mtps_model *m, size_t feature,
                            enum infer_role role, struct choice *choices)
 {

@@ -167,6 +167,30 @@ class Run:
             scores.index = index
         return scores
 
+    def recommend(
+        self, users: Data, top_k: int = 20, *, by: Optional[str] = None, filter: Optional[str] = None,
+        max_per: Optional[Mapping[str, int]] = None, keep_seen: bool = False, progress: bool = False,
+    ) -> pandas.DataFrame:
+        """The best items for each row of users (`mtps recommend`), with one row per user and item, best first.
+
+        The columns are the user and the item as text, the rank from 1, and the scores.
+        by: the task or named score to rank by
+        filter: an expression over the item's columns that must be true
+        max_per: for columns of the item, the most items of a list that may have the same value
+        keep_seen: also recommend items that the user has seen"""
+        files = [absolute(path) for path in paths(users, [])]
+        words = ["recommend", f"--ckpt={self._path}", f"--top-k={top_k}", *source("data.eval", files)]
+        words += [f"--input={path}" for path in files]
+        words += [f"--{name}={value}" for name, value in (("by", by), ("filter", filter)) if value is not None]
+        words += [f"--max-per={column}={most}" for column, most in (max_per or {}).items()]
+        with tempfile.TemporaryDirectory() as folder:
+            path = os.path.join(folder, "lists.csv")
+            call([*words, *(["--keep-seen"] if keep_seen else []), "-o", path], progress, self._home)
+            names = list(_pandas().read_csv(path, nrows=0).columns)
+            n_scores = len(self._keys_under("tasks:")) + len(self._keys_under("ranking:\n  scores:"))
+            lists = _read_scores(path, len(names) - n_scores - 1)
+        return lists.astype({names[-n_scores - 1]: int})
+
     def export(
         self, folder: Union[str, os.PathLike[str], None] = None, *options: str, with_counters: bool = False
     ) -> str:

@@ -9,6 +9,8 @@
         model.score(rows, params={"a": 4})  # other weights for the named scores
         model.rank({"user_id": 7, "tab": 1, "hourmin": 1830}, [17, 4711, 5], top_k=2, by="click")
         # [{"index": 2, "scores": {"click": 0.52, "like": 0.0214, ...}}, {"index": 0, ...}]
+        model.recommend(7, top_k=20, filter="duration < 60", max_per={"author": 2})
+        # [{"id": "4711", "scores": {"click": 0.61, "next": 7.9, ...}}, ...]
 
 A row is a mapping from names of inputs to values:
 
@@ -52,7 +54,7 @@ from typing import Any
 
 from ._foreign import _columns, _is_missing, _python, _shortest_float, _time
 
-__all__ = ["Error", "Model", "cross_key", "key", "version"]
+__all__ = ["Error", "Model", "Recommendations", "cross_key", "key", "version"]
 
 
 class Error(Exception):
@@ -127,6 +129,37 @@ class _Request(ctypes.Structure):
         ("candidates", ctypes.POINTER(_Value)),
         ("n_candidates", ctypes.c_size_t),
         ("params", ctypes.POINTER(ctypes.c_double)),
+    ]
+
+
+class _Limit(ctypes.Structure):
+    _fields_ = [("column", ctypes.c_char_p), ("most", ctypes.c_size_t)]
+
+
+class _Query(ctypes.Structure):
+    _fields_ = [
+        ("user", ctypes.POINTER(_Value)),
+        ("top_k", ctypes.c_size_t),
+        ("n_candidates", ctypes.c_size_t),
+        ("by", ctypes.c_char_p),
+        ("params", ctypes.POINTER(ctypes.c_double)),
+        ("filter", ctypes.c_char_p),
+        ("excluded", ctypes.POINTER(_Value)),
+        ("n_excluded", ctypes.c_size_t),
+        ("limits", ctypes.POINTER(_Limit)),
+        ("n_limits", ctypes.c_size_t),
+        ("keeps_seen", ctypes.c_int),
+    ]
+
+
+class _Recommendations(ctypes.Structure):
+    _fields_ = [
+        ("n", ctypes.c_size_t),
+        ("items", ctypes.POINTER(_Value)),
+        ("scores", ctypes.POINTER(ctypes.c_float)),
+        ("by", ctypes.c_size_t),
+        ("n_candidates", ctypes.c_size_t),
+        ("is_popular", ctypes.c_int),
     ]
 
 
@@ -217,6 +250,10 @@ def _load():
         ("mtps_param", ctypes.POINTER(_Param), pointer, size),
         ("mtps_combine", ctypes.c_int, pointer, ctypes.POINTER(_Value), floats, size, doubles, floats, error),
         ("mtps_rank", ctypes.c_int, pointer, ctypes.POINTER(_Request), size, size, ctypes.POINTER(size), floats, error),
+        ("mtps_find_user_input", ctypes.c_ssize_t, pointer),
+        ("mtps_recommend", ctypes.c_int, pointer, ctypes.POINTER(_Query), ctypes.POINTER(_Recommendations), error),
+        ("mtps_vector_width", size, pointer),
+        ("mtps_user_vector", ctypes.c_int, pointer, ctypes.POINTER(_Value), floats, error),
         ("mtps_choose_score", ctypes.c_int, pointer, ctypes.c_char_p, ctypes.POINTER(size), error),
         ("mtps_scorer_set_cache", None, pointer, size),
         ("mtps_n_score_columns", size, pointer),
@@ -295,6 +332,14 @@ class _Layout:
         return f"did you mean {near[0]}?" if near else ""
 
 
+class Recommendations(list[dict[str, Any]]):
+    """The items of Model.recommend(), best first. `by` names the score that has ordered them.
+    `retrieved_by` is "model", or "popularity" for a user whom the model does not know."""
+
+    by: str
+    retrieved_by: str
+
+
 class Model:
     """An open bundle: a file, the folder of a version, or a folder of versions.
 
@@ -343,6 +388,7 @@ class Model:
         self.tasks = [_text(t.name) for t in tasks]
         features = (lib.mtps_feature(self._model, i).contents for i in range(lib.mtps_n_features(self._model)))
         self._features = [(_text(f.name), f.width, f.is_weighted) for f in features]
+        self._user_place, self._vector_width = lib.mtps_find_user_input(self._model), lib.mtps_vector_width(self._model)
         self._describe()
         self._describe_named_scores()
         self._describe_events()
@@ -429,6 +475,65 @@ class Model:
         order, scores, error = (ctypes.c_size_t * k)(), (ctypes.c_float * (k * width))(), _Error()
         _check(self._lib.mtps_rank(scorer.pointer, request, place, k, order, scores, ctypes.byref(error)), error)
         return [{"index": order[i], "scores": dict(zip(names, scores[i * width : (i + 1) * width]))} for i in range(k)]
+
+    def recommend(
+        self, user: Any, top_k: int = 20, *, context: Any = None, events: Any = None, by: Any = None, params: Any = None,
+        candidates: Any = None, filter: Any = None, exclude: Any = (), max_per: Any = None, keep_seen: bool = False,
+    ) -> Recommendations:
+        """Returns the best top_k items of the whole catalogue, each as {"id": a text, "scores": as of score()}.
+
+        user is a value of data.user, or a row without the item's inputs. context adds further inputs to it.
+        The retrieval task finds `candidates` items (200), which are then ranked by `by`: by default the first
+        named score, or else that task. The first call computes the vectors of all items.
+        filter is an expression over the item's columns that must be true, and exclude has ids.
+        max_per maps columns of the item to the most items that may have the same value in them.
+        Items that the user has seen are left out unless keep_seen is set."""
+        names = [*self.tasks, *self.named_scores]
+        own, wide, _keep_user = self._read_asking_user(user, context)
+        excluded, n_excluded, _keep_ids = _read_ids(exclude)
+        if not isinstance(max_per or {}, Mapping):
+            raise TypeError(f"max_per: a mapping from columns to numbers is expected, not {type(max_per).__name__}")
+        limits = [_Limit(_name("max_per", column), _count("max_per", most)) for column, most in (max_per or {}).items()]
+        query = _Query(
+            own, _count("top_k", top_k), _count("candidates", candidates or 0), _name("by", by), self._param_values(params),
+            _name("filter", filter), excluded, n_excluded, (_Limit * len(limits))(*limits), len(limits), bool(keep_seen),
+        )
+        scorer, found, error, width = self._scorer(wide, events), _Recommendations(), _Error(), len(names)
+        status = self._lib.mtps_recommend(scorer.pointer, query, found, ctypes.byref(error))
+        error.row = _NO_ROW
+        _check(status, error)
+        result = Recommendations(
+            {"id": _shown_value(found.items[i]), "scores": dict(zip(names, found.scores[i * width : (i + 1) * width]))}
+            for i in range(found.n)
+        )
+        result.by, result.retrieved_by = names[found.by], "popularity" if found.is_popular else "model"
+        return result
+
+    def user_vector(self, user: Any, *, context: Any = None, events: Any = None) -> list[float]:
+        """The user's vector, to search an index of those that `mtps export --item-vectors` writes.
+
+        The arguments are those of recommend()."""
+        own, wide, _keep = self._read_asking_user(user, context)
+        scorer, vector, error = self._scorer(wide, events), (ctypes.c_float * max(self._vector_width, 1))(), _Error()
+        status = self._lib.mtps_user_vector(scorer.pointer, own, vector, ctypes.byref(error))
+        error.row = _NO_ROW
+        _check(status, error)
+        return list(vector)
+
+    def _read_asking_user(self, user: Any, context: Any) -> tuple[Any, bool, Any]:
+        """The values of a user and a context as one row, whether it is wide, and what pointers lead to."""
+        if user is not None and not hasattr(user, "items"):
+            if self._user_place < 0:
+                hint = "pass a mapping with the names of the user's inputs"
+                raise Error(_USAGE, "user: the input of this id is not clear, because data.user names none", hint)
+            user = {self.inputs[self._user_place]: user}
+        if context is not None and not hasattr(context, "items"):
+            raise TypeError(f"context: a mapping from inputs to values is expected, not {type(context).__name__}")
+        row, more = ({} if part is None else dict(part.items()) for part in (user, context))
+        for name in row.keys() & more.keys():
+            raise Error(_DATA, f"user: the context has the input {name} too")
+        values, keep = self._read_user({**row, **more})
+        return values, any(v.kind for v in values[len(self.inputs) :]), keep
 
     def features(self, rows: Any, events: Any = None) -> list[dict[str, dict[str, Any]]]:
         """The values that score() makes of these rows, after side tables, counters and expressions.
@@ -596,6 +701,36 @@ class Model:
             error = _Error()
             _check(self._lib.mtps_scorer_set_events(scorer.pointer, values, n_events, ctypes.byref(error)), error)
         return scorer
+
+
+def _count(what: str, value: Any) -> int:
+    if operator.index(value) < 0:
+        raise ValueError(f"{what}: expected a whole number that is not negative, not {value}")
+    return min(operator.index(value), _NO_ROW)
+
+
+def _name(what: str, text: Any) -> Any:
+    """A text as the library takes it; None stays None."""
+    if text is not None and not isinstance(text, str):
+        raise TypeError(f"{what}: a text is expected, not {type(text).__name__}")
+    if text and "\0" in text:
+        raise ValueError(f"{what}: the text contains a NUL character")
+    return None if text is None else text.encode("utf-8", "surrogateescape")
+
+
+def _read_ids(ids: Any) -> tuple[Any, int, list[Any]]:
+    """The values of the ids to exclude, their number, and what pointers lead to."""
+    if isinstance(ids, (str, bytes)) or not isinstance(ids, (Iterable, type(None))):
+        raise TypeError(f"exclude: a list of ids is expected, not {type(ids).__name__}")
+    listed = [] if ids is None else list(_python(ids))
+    values = (_Value * len(listed))()
+    keep: list[Any] = []
+    for i, one in enumerate(listed):
+        try:
+            _fill(values[i], one, keep, 0)
+        except ValueError as why:
+            raise Error(_DATA, f"exclude: id {i}: {why}") from None
+    return values, len(listed), keep
 
 
 def _mappings(rows: Any, what: str) -> list[Any]:

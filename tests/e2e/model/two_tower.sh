@@ -102,6 +102,10 @@ check "an item a line, in the order of the rows" cmp b/1/item_ids.txt <(tail -n 
 od -An -v -tf4 -w96 b/1/item_vectors.f32 | awk '{ $1 = $1; print }' >floats
 check "its vectors are those of predict" bash -c "paste -d' ' floats <(tail -n +2 item.csv | cut -d, -f2- | tr , ' ') | awk '{
     for (i = 1; i <= 24; i++) { d = \$i - \$(24 + i); if (d > 1e-6 || d < -1e-6) bad = 1 } } END { exit bad || NR != 1000 || NF != 48 }'"
+awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) if ($i == "user") user = i } { line = ""
+    for (i = 1; i <= NF; i++) if (i != user) line = line (line == "" ? "" : ",") $i; print line }' eval.csv >items_alone.csv
+expect_exit 0 "a table without the user's columns" "$MTPS" export runs/whole -o alone --version 1 --item-vectors items_alone.csv --item-key item
+check "gives the same vectors" cmp alone/1/item_vectors.f32 b/1/item_vectors.f32
 expect_exit 0 "the run may stand first" "$MTPS" export runs/whole -q -o first --version 1 --item-vectors eval.csv --item-key item
 expect_exit 0 "or last" "$MTPS" export -o last --version 1 --item-key item --item-vectors eval.csv runs/whole
 check "with the same vectors" cmp first/1/item_vectors.f32 b/1/item_vectors.f32

@@ -30,3 +30,5 @@ mtps_test(unit counter_states LINK mtps::export)
 mtps_test(unit infer_requests LINK mtps::infer_core mtps::math)
 target_compile_definitions(test_unit_infer_requests PRIVATE
   COUNTED_BUNDLE="${CMAKE_SOURCE_DIR}/tests/fuzz/corpus/bundle/counted")
+mtps_test(unit infer_recommend LINK mtps::infer_core mtps::math)
+target_compile_definitions(test_unit_infer_recommend PRIVATE BUNDLES="${CMAKE_SOURCE_DIR}/tests/fuzz/corpus/bundle")

@@ -1,0 +1,280 @@
+/* mtps recommend: the best items for each user of a file. A run is exported to a temporary
+ * bundle first, so its lists are those that a server would give. */
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "build_id.h"
+#include "cli/job/scoring.h"
+#include "cli/predict/from_bundle.h"
+#include "cli/recommend/list_file.h"
+#include "common/base/log.h"
+#include "common/base/os/file.h"
+#include "common/store/output.h"
+#include "serve/export/export.h"
+#include "serve/infer/recommend/sides.h"
+
+enum { MAX_NAMES = 4096, MAX_TOP_K = 1 << 20 };
+
+struct args {
+    struct scoring_args scoring;
+    const char *bundle, *input[MAX_NAMES], *keep[MAX_NAMES];
+    size_t n_input, n_keep;
+    struct mtps_limit limits[MTPS_MAX_LIMITS];
+    bool keeps_seen, mmap;
+    struct list_file_spec file;
+};
+
+#define INPUT_FILES AS_LIST(input, n_input, "input files")
+
+/* The first word is the model, unless an option has named it. */
+static enum status read_word(struct cli_parser *p, char *value)
+{
+    struct args *a = p->args;
+    if (a->scoring.ckpt || a->bundle)
+        return cli_store(p, &(struct cli_option){INPUT_FILES}, value);
+    a->scoring.ckpt = value;
+    return ST_OK;
+}
+
+static enum status read_limit(struct cli_parser *p, char *value)
+{
+    struct args *a = p->args;
+    char *number = strrchr(value, '=');
+    size_t n_digits = number ? strspn(number + 1, "0123456789") : 0;
+    if (!n_digits || number[1 + n_digits] || !strtoull(number + 1, NULL, 10))
+        return cli_refuse(p,
+                          "--max-per: expected a column and a number from 1 on, as in "
+                          "author=2, but got '%s'",
+                          value);
+    if (a->file.query.n_limits == MTPS_MAX_LIMITS)
+        return cli_refuse(p, "--max-per can be given at most %d times", MTPS_MAX_LIMITS);
+    *number++ = 0;
+    a->limits[a->file.query.n_limits++] =
+        (struct mtps_limit){value, strtoull(number, NULL, 10)};
+    return ST_OK;
+}
+
+static enum status check_options(struct cli_parser *p)
+{
+    const struct args *a = p->args;
+    if (!a->scoring.ckpt == !a->bundle)
+        return cli_refuse(p, "name one model: a run directory, a checkpoint or a bundle");
+    if (!a->n_input) return cli_refuse(p, "-i is missing: name the file of users");
+    if (a->file.escape_formulas && a->file.format == SCORE_JSONL)
+        return cli_refuse(p, "--escape-formulas requires --format csv or tsv");
+    return ST_OK;
+}
+
+static const struct cli_option options[] = {
+    {"ckpt", 'k', "PATH", AS_TEXT(scoring.ckpt),
+     .help =
+         "checkpoint, or run directory (its best checkpoint, otherwise its newest); a "
+         "PATH argument works without '--ckpt', and can also be a bundle"},
+    {"bundle", 'u', "DIR", AS_TEXT(bundle), .address = true,
+     .help = "bundle from 'mtps export'"},
+    {"input", 'i', "FILE...", INPUT_FILES,
+     .help = "files with a row for each user and any columns of the context, or - for "
+             "standard input"},
+    {"top-k", 0, "N", AS_WHOLE(file.query.top_k, 1, MAX_TOP_K),
+     .help = "number of items for each user (default: 20)"},
+    {"by", 0, "SCORE", AS_TEXT(file.query.by),
+     .help = "task or named score to rank by (default: the first named score, otherwise "
+             "the retrieval task)"},
+    {"candidates", 0, "N", AS_WHOLE(file.query.n_candidates, 1, MAX_TOP_K),
+     .help = "number of items that are retrieved and ranked (default: 200, and at least "
+             "--top-k)"},
+    {"filter", 0, "EXPR", AS_TEXT(file.query.filter),
+     .help = "recommend only items for whose columns this expression is true"},
+    {"max-per", 0, "COL=N", AS_CUSTOM(read_limit),
+     .help = "allow at most N items of a list to have the same value in this column "
+             "(repeatable)"},
+    {"keep-seen", AS_FLAG(keeps_seen),
+     .help = "also recommend items that the user has seen"},
+    {"keep", 'e', "COL,...", AS_NAMES(keep, n_keep, "columns for --keep"),
+     .help = "input columns that begin each line (default: that of data.user)"},
+    {"escape-formulas", AS_FLAG(file.escape_formulas),
+     .help = "for spreadsheets: put an apostrophe before text that could be read as a "
+             "formula"},
+    {"output", 'o', "FILE", AS_TEXT(file.path),
+     .help = "file to write (default: standard output)"},
+    {"format", 'f', "csv|tsv|jsonl", AS_CHOICE(file.format),
+     .help = "output format (default: csv)"},
+    {"mmap", AS_FLAG(mmap), .help = CLI_MMAP_HELP},
+    {0}};
+
+static const struct cli_syntax command_line = {
+    .options = options,
+    .words = WORDS({CONFIG_WORD}, {AS_CUSTOM(read_word)}),
+    .common = WITH_CONFIG,
+    .check = check_options,
+    .usage = "PATH -i FILE...",
+    .about =
+        "Recommend items for each user of a file, with a model that has a retrieval "
+        "task. The output has a line for each user and item, best first, with the "
+        "item's rank and scores. With a run, a user has seen the items of the training "
+        "and validation rows, but not those of data.eval.\v"
+        "Example:\n"
+        "  mtps recommend runs/my -i users.csv --top-k 20 -o lists.csv"};
+
+/* ---- the model ---- */
+
+static enum status check_retrieves(const struct settings *s, const char *path,
+                                   struct error *err)
+{
+    if (s->retrieve) return ST_OK;
+    error_set(err, ST_USAGE, "%s: the model has no retrieval task", path);
+    return error_hint(
+        err, ST_USAGE,
+        "add a task with `retrieve`, or score given rows with 'mtps predict'");
+}
+
+/* The model stays open when its file is gone. */
+static enum status open_checkpoint(struct args *a, const struct settings *s,
+                                   const char *ckpt, struct error *err)
+{
+    char folder[PATH_MAX];
+    const char *tmp = getenv("TMPDIR");
+    snprintf(folder, sizeof folder, "%s/mtps-recommend-XXXXXX",
+             tmp && *tmp ? tmp : "/tmp");
+    if (!mkdtemp(folder)) {
+        error_set(err, ST_CANTCREATE, "%s: cannot create this folder: %s", folder,
+                  strerror(errno));
+        return error_hint(err, ST_CANTCREATE,
+                          "set TMPDIR to a folder with room for a bundle");
+    }
+    const struct export_spec spec = {.ckpt = ckpt,
+                                     .dir = folder,
+                                     .rows = SECTION_F32,
+                                     .with_joins = true,
+                                     .with_counters = s->data.n_counters > 0,
+                                     .without_eval = true,
+                                     .build = MTPS_BUILD_ID};
+    struct export_result result;
+    enum status st = export_bundle(&spec, &result, err);
+    if (st == ST_OK)
+        st = loaded_open_ranked(result.path,
+                                MTPS_SKIP_BIG_CHECKS | (a->mmap ? MTPS_MMAP : 0),
+                                &s->ranking, &a->file.model, err);
+    mem_free(result.path);
+    enum status removed = file_remove_tree(folder, st == ST_OK ? err : NULL);
+    return st == ST_OK ? removed : st;
+}
+
+static enum status open_bundle(struct args *a, struct settings **settings,
+                               struct error *err)
+{
+    TRY(from_bundle_open(a->bundle, a->mmap ? MTPS_MMAP : 0, &a->scoring.common,
+                         &a->file.model, settings, err));
+    TRY(check_retrieves(*settings, a->bundle, err));
+    const struct mtps_model *m = a->file.model;
+    if (!a->keeps_seen && m->settings->retrieve->seen.text && !m->history.n_counters)
+        log_line(LOG_WARN, "recommend",
+                 "the bundle lacks the users' histories, so it does not know which items "
+                 "they have seen; export it with --with-counters");
+    return ST_OK;
+}
+
+/* *path (mem_free) is that of the checkpoint, or NULL for a bundle. */
+static enum status open_model(struct args *a, char **path, struct settings **settings,
+                              struct error *err)
+{
+    if (a->bundle) return open_bundle(a, settings, err);
+    enum status st = scoring_settings(&a->scoring, path, settings, err);
+    if (st == ST_NOINPUT && !*path && from_bundle_exists(a->scoring.ckpt)) {
+        a->bundle = a->scoring.ckpt;
+        return open_bundle(a, settings, err);
+    }
+    TRY(st);
+    TRY(check_retrieves(*settings, a->scoring.ckpt, err));
+    return open_checkpoint(a, *settings, *path, err);
+}
+
+/* ---- the lists ---- */
+
+/* Without data.user, a user is known by the inputs of the user's side. */
+static enum status choose_kept(struct args *a, struct error *err)
+{
+    const struct mtps_model *m = a->file.model;
+    if (a->n_keep) return ST_OK;
+    if (mtps_find_user_input(m) >= 0) {
+        a->keep[a->n_keep++] = m->settings->data.user.text;
+        return ST_OK;
+    }
+    bool *is_read = mem_zeroed(m->inputs.n_places, sizeof *is_read);
+    if (!is_read) return mem_error(err, "columns", m->inputs.n_places);
+    enum status st = sides_find_places(m, SIDE_USER, is_read, err);
+    for (size_t i = 0; i < m->inputs.n && a->n_keep < MAX_NAMES; i++)
+        if (is_read[i]) a->keep[a->n_keep++] = m->inputs.v[i].name;
+    mem_free(is_read);
+    return st;
+}
+
+static void print_result(const struct args *a, const struct list_counts *c)
+{
+    if (c->unknown_users)
+        log_line(
+            c->unknown_users == c->users ? LOG_WARN : LOG_INFO, "recommend",
+            "the model does not know %llu of the %llu users, so their candidates are the "
+            "most popular items",
+            (unsigned long long)c->unknown_users, (unsigned long long)c->users);
+    if (c->short_lists)
+        log_line(
+            LOG_WARN, "recommend",
+            "%llu of the %llu lists have fewer than %zu items, because no other item is "
+            "allowed",
+            (unsigned long long)c->short_lists, (unsigned long long)c->users,
+            a->file.query.top_k);
+    if (output_is_stdout(a->file.path)) return;
+    if (a->scoring.common.json)
+        cli_print_json(json_pack("{s:I, s:I, s:I}", "users", (json_int_t)c->users,
+                                 "items", (json_int_t)c->items, "unknown_users",
+                                 (json_int_t)c->unknown_users),
+                       0, NULL);
+    else
+        printf("%llu items for %llu users: %s\n", (unsigned long long)c->items,
+               (unsigned long long)c->users, a->file.path);
+}
+
+static enum status write_lists(struct args *a, const struct settings *s, const char *ckpt,
+                               struct error *err)
+{
+    struct mtps_model *m = a->file.model;
+    struct source_cfg users = scoring_files(s, a->input, a->n_input, "--input");
+    struct list_counts counts;
+    users.as_listed = true;
+    TRY(loaded_catalogue_check(m, err));
+    if (!ckpt) TRY(from_bundle_check_commands(m, s, &users, err));
+    TRY(scoring_check_output(a->file.path, &a->scoring.common, s, &users,
+                             ckpt ? ckpt : m->bundle->path, err));
+    TRY(choose_kept(a, err));
+    a->file.settings = s;
+    a->file.users = &users;
+    a->file.n_keep = a->n_keep;
+    a->file.query.keeps_seen = a->keeps_seen;
+    enum status st = list_file_write(&a->file, &counts, err);
+    a->file.users = NULL;
+    if (st == ST_OK) print_result(a, &counts);
+    return st;
+}
+
+int cmd_recommend(int argc, char **argv)
+{
+    static struct args a = {.scoring.servers = SIZE_MAX,
+                            .file = {.keep = a.keep,
+                                     .query = {.top_k = 20, .limits = a.limits},
+                                     .path = "-"}};
+    struct settings *settings = NULL;
+    struct error err = {0};
+    char *ckpt = NULL;
+    enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
+    if (st == ST_OK) st = open_model(&a, &ckpt, &settings, &err);
+    if (st == ST_OK) st = write_lists(&a, settings, ckpt, &err);
+    mtps_close(a.file.model);
+    settings_destroy(settings);
+    mem_free(ckpt);
+    free(a.scoring.common.sets);
+    return cli_finish(st, &err);
+}

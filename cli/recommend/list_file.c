@@ -1,0 +1,252 @@
+/* score_rows() reads the users in blocks and leaves out those that do not fit. Threads then take
+ * slices of a block, each of which becomes a piece of the file. */
+#include "cli/recommend/list_file.h"
+
+#include <string.h>
+
+#include "common/base/log.h"
+#include "common/base/os/control_group.h"
+#include "common/base/parallel.h"
+#include "common/base/smaller.h"
+#include "common/base/text/raw_text.h"
+#include "common/store/output.h"
+#include "serve/infer/recommend/items.h"
+#include "serve/infer/recommend/recommender.h"
+#include "serve/score/score_rows.h"
+#include "worker/session/data_warnings.h"
+
+enum { SLICE_USERS = 32, MAX_SLICES = SCORE_ROWS_BLOCK / SLICE_USERS };
+
+struct user_slice {
+    struct score_text text;
+    struct list_counts counts;
+};
+
+struct recommending_thread {
+    struct mtps_scorer *scorer;
+    struct mtps_value *row; /* [n_wide] */
+};
+
+struct listing {
+    const struct list_file_spec *spec;
+    const char *rank_name;
+    struct recommending_thread threads[MAX_SLICES];
+    size_t n_threads;
+    struct user_slice slices[MAX_SLICES];
+    const struct scored_block *block;
+    bool *has_value; /* [n_inputs] for some user */
+    struct output *output;
+    struct arena arena;
+};
+
+/* ---- lines ---- */
+
+static bool is_column(const struct listing *l, const char *name)
+{
+    for (size_t k = 0; k < l->spec->n_keep; k++)
+        if (!strcmp(l->spec->keep[k], name)) return true;
+    return !strcmp(l->spec->model->catalogue.names[0], name) ||
+           mtps_find_score(l->spec->model, name) >= 0;
+}
+
+static enum status name_columns(struct listing *l, struct error *err)
+{
+    const struct list_file_spec *spec = l->spec;
+    for (size_t k = 0; k < spec->n_keep; k++) {
+        const char *name = spec->keep[k];
+        if (strcmp(name, spec->model->catalogue.names[0]) != 0 &&
+            mtps_find_score(spec->model, name) < 0)
+            continue;
+        error_set(err, ST_USAGE, "--keep: the lists have a column \"%s\" of their own",
+                  name);
+        return error_hint(err, ST_USAGE, "leave it out of --keep");
+    }
+    for (l->rank_name = "rank"; l->rank_name && is_column(l, l->rank_name);)
+        l->rank_name = arena_printf(&l->arena, "%s_", l->rank_name);
+    return arena_status(&l->arena, "the names of columns", err);
+}
+
+static void put_header(const struct listing *l, struct score_text *t)
+{
+    const struct mtps_model *m = l->spec->model;
+    for (size_t k = 0; k < l->spec->n_keep; k++) score_text_name(t, l->spec->keep[k]);
+    score_text_name(t, m->catalogue.names[0]);
+    score_text_name(t, l->rank_name);
+    for (size_t k = 0; k < mtps_n_scores(m); k++)
+        score_text_name(t, mtps_score_name(m, k));
+    score_text_end(t);
+}
+
+static void put_list(const struct listing *l, const struct text *kept,
+                     const struct mtps_recommendations *list, struct score_text *t)
+{
+    const struct mtps_model *m = l->spec->model;
+    const float *score = list->scores;
+    for (size_t i = 0; i < list->n; i++) {
+        for (size_t k = 0; k < l->spec->n_keep; k++)
+            score_text_field(t, l->spec->keep[k], kept[k]);
+        score_text_field(t, m->catalogue.names[0],
+                         (struct text){list->items[i].u.text, list->items[i].n});
+        score_text_value(t, l->rank_name, (float)(i + 1));
+        for (size_t k = 0; k < mtps_n_scores(m); k++)
+            score_text_value(t, mtps_score_name(m, k), *score++);
+        score_text_end(t);
+    }
+}
+
+static enum status write_text(struct listing *l, struct score_text *t, struct error *err)
+{
+    if (t->bytes.failed) return mem_error(err, "lists", t->bytes.n);
+    if (t->bytes.n) fwrite(t->bytes.text, 1, t->bytes.n, output_stream(l->output));
+    buffer_clear(&t->bytes);
+    return output_status(l->output, err);
+}
+
+/* ---- users ---- */
+
+/* The file may be a log, whose rows also describe an item. */
+static void take_user(const struct listing *l, size_t user, struct mtps_value *row)
+{
+    const struct mtps_model *m = l->spec->model;
+    memcpy(row, l->block->values + user * l->block->n_values,
+           m->inputs.n_wide * sizeof *row);
+    recommender_clear_item(m, row);
+}
+
+static enum status list_slice(void *listing, size_t thread, size_t i, struct error *err)
+{
+    struct listing *l = listing;
+    struct recommending_thread *t = &l->threads[thread];
+    struct user_slice *slice = &l->slices[i];
+    struct mtps_query query = l->spec->query;
+    query.user = t->row;
+    for (size_t u = i * SLICE_USERS; u < smaller((i + 1) * SLICE_USERS, l->block->n);
+         u++) {
+        struct mtps_recommendations list;
+        take_user(l, u, t->row);
+        TRY(recommender_run(t->scorer, &query, &list, err));
+        put_list(l, l->block->kept + u * l->spec->n_keep, &list, &slice->text);
+        slice->counts.users++;
+        slice->counts.items += list.n;
+        slice->counts.unknown_users += list.is_popular != 0;
+        slice->counts.short_lists += list.n < query.top_k;
+    }
+    score_text_flush(&slice->text);
+    return ST_OK;
+}
+
+/* The header waits in the first slice, so a run that fails early prints nothing. */
+static enum status take_block(void *listing, const struct scored_block *b,
+                              struct error *err)
+{
+    struct listing *l = listing;
+    size_t n = (b->n + SLICE_USERS - 1) / SLICE_USERS;
+    l->block = b;
+    for (size_t user = 0; user < b->n; user++)
+        for (size_t i = 0; i < l->spec->model->inputs.n; i++)
+            l->has_value[i] |= b->values[user * b->n_values + i].kind != MTPS_MISSING;
+    TRY(parallel_for(l->n_threads, n, list_slice, l, err));
+    for (size_t i = 0; i < n; i++) TRY(write_text(l, &l->slices[i].text, err));
+    return ST_OK;
+}
+
+/* ---- the whole ---- */
+
+static enum status open_threads(struct listing *l, struct error *err)
+{
+    size_t wanted = l->spec->settings->cluster.threads;
+    l->n_threads = smaller(wanted ? wanted : usable_cores(), MAX_SLICES);
+    for (struct recommending_thread *t = l->threads; t < l->threads + l->n_threads; t++) {
+        struct mtps_error api;
+        if (mtps_scorer_create(l->spec->model, &t->scorer, &api) != MTPS_OK)
+            return error_set(err, ST_NOMEM, "%s", api.text);
+        mtps_scorer_set_wide_rows(t->scorer, true);
+        ARENA_ARRAY(&l->arena, t->row, l->spec->model->inputs.n_wide);
+    }
+    ARENA_ARRAY(&l->arena, l->has_value, l->spec->model->inputs.n);
+    return arena_status(&l->arena, "users", err);
+}
+
+static void warn(UNUSED void *arg, const char *text)
+{
+    log_line(LOG_WARN, "data", "%s", text);
+}
+
+/* The user's side needs its columns, but those that only ranking reads may be absent. */
+static void warn_of_context(const struct listing *l)
+{
+    const struct mtps_model *m = l->spec->model;
+    for (size_t i = 0; i < m->inputs.first_time; i++)
+        if (!l->has_value[i] && !m->catalogue.is_item_input[i])
+            log_line(LOG_WARN, "data",
+                     "--input has no column '%s', so it is missing when the items are "
+                     "ranked; add it "
+                     "to the file, or to retrieve.columns if it belongs to the item",
+                     m->inputs.v[i].name);
+}
+
+/* An empty list shows what is wrong with the query before any user is read. */
+static enum status check_query(const struct listing *l, struct error *err)
+{
+    struct mtps_query query = l->spec->query;
+    struct mtps_recommendations list;
+    query.top_k = 0;
+    TRY(recommender_run(l->threads[0].scorer, &query, &list, err));
+    const char *unfit = items_warning(l->spec->model->catalogue.items);
+    if (unfit) warn(NULL, unfit);
+    return ST_OK;
+}
+
+static enum status list_users(struct listing *l, struct error *err)
+{
+    static const enum model_side side = SIDE_USER;
+    const struct list_file_spec *spec = l->spec;
+    const struct score_rows_spec rows = {.settings = spec->settings,
+                                         .source = spec->users,
+                                         .what = "--input",
+                                         .labels_optional = true,
+                                         .as_requests = true,
+                                         .keep = spec->keep,
+                                         .n_keep = spec->n_keep,
+                                         .keep_option = "--keep",
+                                         .model = spec->model,
+                                         .vectors = &side,
+                                         .values = true,
+                                         .n_threads = l->n_threads,
+                                         .take = take_block,
+                                         .arg = l,
+                                         .warn = warn};
+    struct bad_rows bad;
+    uint64_t n_users;
+    put_header(l, &l->slices[0].text);
+    TRY(score_rows(&rows, &bad, &n_users, err));
+    warn_bad_rows(&bad);
+    if (n_users) warn_of_context(l);
+    if (!n_users) score_text_flush(&l->slices[0].text);
+    return write_text(l, &l->slices[0].text, err);
+}
+
+enum status list_file_write(const struct list_file_spec *spec, struct list_counts *counts,
+                            struct error *err)
+{
+    struct listing l = {.spec = spec};
+    for (size_t i = 0; i < MAX_SLICES; i++)
+        l.slices[i].text =
+            score_text_for(spec->path, spec->format, spec->escape_formulas);
+    enum status st = name_columns(&l, err);
+    if (st == ST_OK) st = open_threads(&l, err);
+    if (st == ST_OK) st = check_query(&l, err);
+    if (st == ST_OK) st = output_open(spec->path, &l.output, err);
+    if (st == ST_OK) st = output_close(l.output, list_users(&l, err), err);
+    *counts = (struct list_counts){0};
+    for (size_t i = 0; i < MAX_SLICES; i++) {
+        counts->users += l.slices[i].counts.users;
+        counts->items += l.slices[i].counts.items;
+        counts->unknown_users += l.slices[i].counts.unknown_users;
+        counts->short_lists += l.slices[i].counts.short_lists;
+        score_text_close(&l.slices[i].text);
+        mtps_scorer_destroy(l.threads[i].scorer);
+    }
+    arena_close(&l.arena);
+    return st;
+}

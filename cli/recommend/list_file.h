@@ -1,0 +1,32 @@
+/* Writes the file of `mtps recommend`. Each row of the input is a user with a context, and gets
+ * one line for each of its items, best first: the kept columns, the item's id, its rank from 1,
+ * and its scores. The bytes do not depend on the number of threads. */
+#ifndef MTPS_CLI_RECOMMEND_LIST_FILE_H
+#define MTPS_CLI_RECOMMEND_LIST_FILE_H
+
+#include "cli/predict/score_text.h"
+#include "serve/infer/loaded.h"
+
+struct list_file_spec {
+    struct mtps_model *model;
+    const struct settings *settings; /* how the files are read */
+    const struct source_cfg *users;
+    const char *const *keep; /* columns of the users' files */
+    size_t n_keep;
+    struct mtps_query query; /* without its user */
+    const char *path;        /* common/store/output.h; "-" is stdout */
+    enum score_format format;
+    bool escape_formulas;
+};
+
+struct list_counts {
+    uint64_t users, items;
+    uint64_t unknown_users; /* who have got popular items */
+    uint64_t short_lists;
+};
+
+/* After a failure, an earlier file of this name is left as it was. */
+enum status list_file_write(const struct list_file_spec *spec, struct list_counts *counts,
+                            struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,23 @@
+/* Checks that a bundle's recommendations have the scores of its model. A list is made from the
+ * vectors of one user and of all items. Each of its items is scored again as a whole row, in the
+ * way that is compared with the checkpoint. */
+#ifndef MTPS_CLI_VERIFY_EXPORT_VERIFY_LISTS_H
+#define MTPS_CLI_VERIFY_EXPORT_VERIFY_LISTS_H
+
+#include "serve/infer/loaded.h"
+
+/* The two ways add up in other orders. */
+#define LISTS_PROMISE 1e-4
+
+/* A zeroed struct is ready. */
+struct lists_compared {
+    uint64_t lists, items; /* that were checked; of the catalogue */
+    double most;           /* the largest difference, relative to a score beyond 1 */
+};
+
+/* Makes a list for the user of a row of the model, values[n_values], until there are enough. */
+enum status verify_lists_add(struct lists_compared *c, struct mtps_scorer *scorer,
+                             const struct mtps_value *values, size_t n_values,
+                             struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,133 @@
+/* The catalogue of a retrieval task inside the bundle (serve/infer/recommend/loaded_catalogue.h).
+ * Only the id and the columns of the log are copied, because the bundle has the items' side
+ * tables themselves. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/config/tree/flow.h"
+#include "data/prepared/retrieval/catalogue.h"
+#include "serve/export/export_impl.h"
+
+bool export_recommends(const struct export *e)
+{
+    return e->settings->retrieve && !e->spec->onnx;
+}
+
+/* ---- which side tables belong to the item ---- */
+
+static bool item_side_reads(const struct export *e, const char *column)
+{
+    const struct schema_plan *p = e->schema->plan;
+    for (size_t i = 0; i < e->schema->n_features; i++) {
+        const struct feature_plan *f = &p->features[i];
+        if (!e->kinds->side[SIDE_ITEM][i]) continue;
+        if (f->from == FROM_COLUMN && !strcmp(p->columns[f->column].name, column))
+            return true;
+        for (size_t k = 0; f->from == FROM_EXPR && k < f->expr.n; k++)
+            if (!strcmp(p->columns[f->expr.inputs[k]].name, column)) return true;
+    }
+    return false;
+}
+
+bool export_is_item_table(const struct export *e, size_t join)
+{
+    const struct join_cfg *cfg = &e->settings->data.joins[join];
+    const char *key = cfg->key.text;
+    if (!export_recommends(e) || cfg->events.given) return false;
+    int owner = export_owner(e, key);
+    if (owner >= 0 && (size_t)owner < join && export_is_item_table(e, (size_t)owner))
+        return true;
+    const struct retrieve_cfg *r = e->settings->retrieve;
+    for (size_t i = 0; i < r->columns.n; i++)
+        if (!strcmp(r->columns.v[i], key)) return true;
+    return !strcmp(r->item_column, key) || item_side_reads(e, key);
+}
+
+/* ---- the catalogue's own table ---- */
+
+static bool is_copied(const struct export *e, const char *const *names, size_t column)
+{
+    int owner = export_side_table_of(e, names[column]);
+    return column == 0 || owner < 0 || !export_is_item_table(e, (size_t)owner);
+}
+
+void export_close_catalogue(struct export *e)
+{
+    buffer_close(&e->catalogue.member);
+    buffer_close(&e->catalogue.bytes);
+    arena_close(&e->catalogue.arena);
+    e->catalogue = (struct catalogue_contents){0};
+}
+
+/* Fills which[*n] with the columns that are copied, and names them for the header. */
+static void choose_columns(struct export *e, const struct catalogue *from, size_t *which,
+                           size_t *n)
+{
+    struct buffer *member = &e->catalogue.member;
+    size_t n_all;
+    const char *const *names = catalogue_columns(from, &n_all);
+    buffer_puts(member, "\"" CATALOGUE_MEMBER "\": [");
+    for (size_t k = 0; k < n_all; k++) {
+        if (!is_copied(e, names, k)) continue;
+        buffer_puts(member, *n ? ", [" : "[");
+        flow_put_string(member, names[k]);
+        buffer_puts(member, ", -1]");
+        which[(*n)++] = k;
+    }
+    buffer_puts(member, "],\n");
+}
+
+enum status export_take_catalogue(struct export *e, const struct catalogue *from,
+                                  struct error *err)
+{
+    struct catalogue_contents *c = &e->catalogue;
+    size_t n_all, *which;
+    export_close_catalogue(e);
+    if (!from || !export_recommends(e)) return ST_OK;
+    catalogue_columns(from, &n_all);
+    if (ARENA_ARRAY(&c->arena, which, n_all))
+        choose_columns(e, from, which, &c->n_columns);
+    c->n = catalogue_size(from);
+    ARENA_WITH(mem_array, &c->arena, c->counts, c->n);
+    ARENA_WITH(mem_array, &c->arena, c->offsets, c->n * c->n_columns + 1);
+    TRY(arena_status(&c->arena, "the catalogue", err));
+    uint64_t *offset = c->offsets;
+    *offset++ = 0;
+    for (size_t i = 0; i < c->n; i++) {
+        uint64_t count = catalogue_count(from, i);
+        c->counts[i] = count < UINT32_MAX ? (uint32_t)count : UINT32_MAX;
+        for (size_t k = 0; k < c->n_columns; k++) {
+            struct text t = k ? catalogue_cell(from, i, which[k]) : catalogue_id(from, i);
+            if (t.n) buffer_add(&c->bytes, t.s, t.n);
+            *offset++ = c->bytes.n;
+        }
+    }
+    if (!c->bytes.failed && !c->member.failed) return ST_OK;
+    return mem_error(err, "the catalogue", c->bytes.n);
+}
+
+enum status export_read_catalogue(struct export *e, struct error *err)
+{
+    const struct named_array *a = ckpt_find_state(e->ckpt, CATALOGUE_ARRAY);
+    struct catalogue *from;
+    if (!a || a->type != DTYPE_U8 || !export_recommends(e)) return ST_OK;
+    TRY(catalogue_unpack((struct text){a->data, a->rows}, &from, err));
+    enum status st = export_take_catalogue(e, from, err);
+    catalogue_destroy(from);
+    return st;
+}
+
+/* ---- seen items ---- */
+
+void export_warn_of_seen(const struct export *e)
+{
+    const char *seen = export_recommends(e) ? e->settings->retrieve->seen.text : NULL;
+    char text[512];
+    if (!seen || e->spec->with_counters || !e->spec->warn) return;
+    snprintf(
+        text, sizeof text,
+        "the bundle lacks the users' histories (%.200s), so it will also recommend items "
+        "that they have seen, unless requests name these; %s to include the histories",
+        seen, e->ckpt ? "add --with-counters" : "set publish.with_counters: true");
+    e->spec->warn(NULL, text);
+}

@@ -1,0 +1,41 @@
+/* The members of a request that is one JSON object. A first pass only finds them, and the
+ * caller then reads them in its own order, so the request's does not matter. */
+#ifndef MTPS_SERVE_HTTP_PROTOCOL_MEMBERS_H
+#define MTPS_SERVE_HTTP_PROTOCOL_MEMBERS_H
+
+#include "serve/http/protocol/ask.h"
+
+enum { MEMBERS_MAX = 16 };
+
+struct member_spelling {
+    const char *name; /* NULL ends a list of them */
+    int member;       /* below MEMBERS_MAX; several names may have one */
+};
+
+struct request_form {
+    const struct member_spelling *spellings;
+    const char *what, *known; /* for messages: "a request to rank", and its members */
+};
+
+struct members {
+    const char *name[MEMBERS_MAX]; /* as the request spells it; NULL: absent or null */
+    struct jsonin at[MEMBERS_MAX];
+};
+
+/* *m is zeroed before. */
+enum ask_status members_find(const struct request_form *form, const struct ask_body *body,
+                             struct members *m, struct error *err) MUST_USE;
+/* Returns st. If the request is bad, the message then begins with the member's name. */
+enum ask_status members_blame(enum ask_status st, const char *name, struct error *err);
+/* The fault that reading a member's JSON has met. */
+enum ask_status members_not_json(const struct members *m, int member, struct error *err);
+/* These leave *out alone if the member is absent. A count beyond 2^53 is SIZE_MAX. */
+enum ask_status members_read_count(struct members *m, int member, size_t *out,
+                                   struct error *err) MUST_USE;
+enum ask_status members_read_flag(struct members *m, int member, bool *out,
+                                  struct error *err) MUST_USE;
+
+/* The next value as such a count; false if it is none. */
+bool members_next_count(struct jsonin *r, size_t *out);
+
+#endif

@@ -1,0 +1,248 @@
+/* Reads a `:recommend` or `:user_vector` request, and writes its answer. */
+#include "serve/http/protocol/recommend_json.h"
+
+#include <string.h>
+
+#include "common/base/text/raw_text.h"
+#include "serve/http/protocol/members.h"
+#include "serve/http/protocol/params_json.h"
+#include "serve/http/protocol/rank_json.h"
+#include "serve/http/protocol/rows_json.h"
+#include "serve/infer/recommend/sides.h"
+
+enum member {
+    USER,
+    CONTEXT,
+    EVENTS,
+    TOP_K,
+    CANDIDATES,
+    BY,
+    PARAMS,
+    FILTER,
+    EXCLUDE,
+    MAX_PER,
+    KEEP_SEEN
+};
+
+static const struct member_spelling list_members[] = {
+    {"user", USER},       {"context", CONTEXT},       {"events", EVENTS},
+    {"top_k", TOP_K},     {"candidates", CANDIDATES}, {"by", BY},
+    {"params", PARAMS},   {"filter", FILTER},         {"exclude", EXCLUDE},
+    {"max_per", MAX_PER}, {"keep_seen", KEEP_SEEN},   {0}};
+static const struct request_form list_form = {
+    list_members, "a request to recommend",
+    "user, context, events, top_k, candidates, by, params, filter, exclude, max_per and "
+    "keep_seen"};
+
+static const struct member_spelling vector_members[] = {
+    {"user", USER}, {"context", CONTEXT}, {"events", EVENTS}, {0}};
+static const struct request_form vector_form = {
+    vector_members, "a request for a user's vector", "user, context and events"};
+
+/* A copy in the request's memory with a 0 behind it, or NULL. */
+static void *copy_of(struct ask *a, const void *bytes, size_t n)
+{
+    char *copy = pad_take(a->pad, n + 1, 1);
+    if (copy && n) memcpy(copy, bytes, n);
+    if (copy) copy[n] = 0;
+    return copy;
+}
+
+static enum ask_status keep_name(struct ask *a, struct text t, const char **out,
+                                 struct error *err)
+{
+    if (memchr(t.s, 0, t.n)) return ask_bad(err, "the text contains a zero byte");
+    return (*out = copy_of(a, t.s, t.n)) ? ASK_OK : ask_no_memory(err);
+}
+
+/* ---- the user ---- */
+
+static enum ask_status read_user_id(struct ask *a, struct jsonin *r,
+                                    struct mtps_value *row, struct error *err)
+{
+    ptrdiff_t input = mtps_find_user_input(a->names->model);
+    if (input < 0) {
+        ask_bad(err, "the input of this id is not clear, because data.user names none");
+        error_hint(err, ST_DATA, "send an object with the names of the user's inputs");
+        return ASK_BAD;
+    }
+    if (row[input].kind != MTPS_MISSING)
+        return ask_bad(err, "\"context\" has the input %s too",
+                       a->names->forms[input].name);
+    return ask_scalar(r, &row[input]) ? ASK_OK : ask_not_json(r, err);
+}
+
+static enum ask_status read_user_row(struct ask *a, struct jsonin *r,
+                                     struct mtps_value *row, struct error *err)
+{
+    struct mtps_value *own = ask_extra_row(a);
+    if (!own) return ask_no_memory(err);
+    ASK_TRY(rows_json_row(a, r, own, err));
+    for (size_t i = 0; i < a->names->n_wide; i++) {
+        if (own[i].kind == MTPS_MISSING) continue;
+        if (row[i].kind != MTPS_MISSING)
+            return ask_bad(err, "\"context\" has the input %s too",
+                           a->names->forms[i].name);
+        row[i] = own[i];
+    }
+    return ASK_OK;
+}
+
+static enum ask_status read_user(struct ask *a, struct members *m, struct error *err)
+{
+    struct mtps_value *row = ask_extra_row(a);
+    struct jsonin *user = &m->at[USER];
+    a->recommend = pad_take(a->pad, 1, sizeof *a->recommend);
+    if (!row || !a->recommend) return ask_no_memory(err);
+    *a->recommend = (struct ask_recommend){.query.user = row};
+    if (m->name[CONTEXT])
+        ASK_TRY(
+            members_blame(rows_json_row(a, &m->at[CONTEXT], row, err), "context", err));
+    if (m->name[USER]) {
+        bool is_row = jsonin_peek(user) == JSONIN_OBJECT && !ask_is_coded(user);
+        ASK_TRY(members_blame((is_row ? read_user_row : read_user_id)(a, user, row, err),
+                              "user", err));
+    }
+    return m->name[EVENTS] ? rows_json_events(a, &m->at[EVENTS], err) : ASK_OK;
+}
+
+/* ---- what is asked for ---- */
+
+static enum ask_status read_text(struct ask *a, struct members *m, enum member member,
+                                 const char **out, struct error *err)
+{
+    struct text t;
+    if (!m->name[member]) return ASK_OK;
+    if (!jsonin_string(&m->at[member], &t)) return members_not_json(m, member, err);
+    return members_blame(keep_name(a, t, out, err), m->name[member], err);
+}
+
+static enum ask_status read_excluded(struct ask *a, struct jsonin *r, struct error *err)
+{
+    struct mtps_query *q = &a->recommend->query;
+    struct jsonin ahead = *r;
+    for (jsonin_array(&ahead); jsonin_item(&ahead); q->n_excluded++)
+        jsonin_skip_unread(&ahead);
+    if (ahead.why) return ask_not_json(&ahead, err);
+    ASK_TRY(ask_count(a, q->n_excluded, err));
+    struct mtps_value *id = pad_take(a->pad, q->n_excluded + 1, sizeof *id);
+    if (!(q->excluded = id)) return ask_no_memory(err);
+    for (jsonin_array(r); jsonin_item(r); id++) ask_scalar(r, id);
+    return r->why ? ask_not_json(r, err) : ASK_OK;
+}
+
+static enum ask_status read_limits(struct ask *a, struct jsonin *r, struct error *err)
+{
+    struct mtps_query *q = &a->recommend->query;
+    struct text key;
+    q->limits = a->recommend->limits;
+    for (jsonin_object(r); jsonin_key(r, &key);) {
+        if (jsonin_passed_null(r)) continue;
+        if (q->n_limits == MTPS_MAX_LIMITS)
+            return ask_bad(err, "a request can limit at most %d columns",
+                           MTPS_MAX_LIMITS);
+        struct mtps_limit *limit = &a->recommend->limits[q->n_limits++];
+        ASK_TRY(keep_name(a, key, &limit->column, err));
+        if (!members_next_count(r, &limit->most))
+            return ask_bad(err, "expected a whole number for each column");
+    }
+    return r->why ? ask_not_json(r, err) : ASK_OK;
+}
+
+static enum ask_status read_sizes(struct ask *a, struct members *m, struct error *err)
+{
+    struct mtps_query *q = &a->recommend->query;
+    size_t most = a->limits->rows;
+    q->top_k = RECOMMEND_DEFAULT_TOP_K < most ? RECOMMEND_DEFAULT_TOP_K : most;
+    ASK_TRY(members_read_count(m, TOP_K, &q->top_k, err));
+    ASK_TRY(members_read_count(m, CANDIDATES, &q->n_candidates, err));
+    if (q->top_k > most || q->n_candidates > most) return ask_too_many(err, "rows", most);
+    return ASK_OK;
+}
+
+enum ask_status recommend_json_read(struct ask *a, const struct ask_body *body,
+                                    struct error *err)
+{
+    struct members m = {0};
+    bool keeps_seen = false;
+    if (loaded_catalogue_check(a->names->model, err) != ST_OK) return ASK_BAD;
+    ASK_TRY(members_find(&list_form, body, &m, err));
+    ASK_TRY(read_user(a, &m, err));
+    struct mtps_query *q = &a->recommend->query;
+    ASK_TRY(read_sizes(a, &m, err));
+    ASK_TRY(read_text(a, &m, BY, &q->by, err));
+    ASK_TRY(read_text(a, &m, FILTER, &q->filter, err));
+    ASK_TRY(members_read_flag(&m, KEEP_SEEN, &keeps_seen, err));
+    if (m.name[PARAMS]) ASK_TRY(params_json_read(a, &m.at[PARAMS], err));
+    if (m.name[EXCLUDE])
+        ASK_TRY(members_blame(read_excluded(a, &m.at[EXCLUDE], err), "exclude", err));
+    if (m.name[MAX_PER])
+        ASK_TRY(members_blame(read_limits(a, &m.at[MAX_PER], err), "max_per", err));
+    q->keeps_seen = keeps_seen;
+    q->params = a->params;
+    return ASK_OK;
+}
+
+enum ask_status recommend_json_read_vector(struct ask *a, const struct ask_body *body,
+                                           struct error *err)
+{
+    struct members m = {0};
+    if (sides_check(a->names->model, err) != ST_OK) return ASK_BAD;
+    ASK_TRY(members_find(&vector_form, body, &m, err));
+    ASK_TRY(read_user(a, &m, err));
+    a->recommend->vector = pad_take(a->pad, sides_width(a->names->model), sizeof(float));
+    return a->recommend->vector ? ASK_OK : ask_no_memory(err);
+}
+
+/* ---- the answer ---- */
+
+enum mtps_status recommend_json_answer(struct ask *a, struct mtps_scorer *scorer,
+                                       struct mtps_error *error)
+{
+    struct ask_recommend *r = a->recommend;
+    struct mtps_recommendations *list = &r->list;
+    enum mtps_status code =
+        r->vector ? mtps_user_vector(scorer, r->query.user, r->vector, error)
+                  : mtps_recommend(scorer, &r->query, list, error);
+    if (code != MTPS_OK) return code == MTPS_USAGE ? MTPS_DATA : code;
+    a->n_rows = r->vector ? 1 : list->n_candidates;
+    /* The texts of the ids are the model's, which the request holds. */
+    list->items = copy_of(a, list->items, list->n * sizeof *list->items);
+    list->scores = copy_of(a, list->scores,
+                           list->n * names_n_outputs(a->names) * sizeof *list->scores);
+    return list->items && list->scores ? MTPS_OK : MTPS_NOMEM;
+}
+
+static void write_list(const struct ask *a, struct jsonout *out)
+{
+    const struct mtps_recommendations *list = &a->recommend->list;
+    jsonout_text_of(out, "by", names_output(a->names, list->by));
+    jsonout_text_of(out, "retrieved_by", list->is_popular ? "popularity" : "model");
+    jsonout_key(out, "items");
+    jsonout_begin(out, '[');
+    for (size_t i = 0; i < list->n; i++) {
+        jsonout_begin(out, '{');
+        jsonout_key(out, "id");
+        jsonout_string(out, (struct text){list->items[i].u.text, list->items[i].n});
+        rank_json_write_scores(a->names, list->scores + i * names_n_outputs(a->names),
+                               out);
+        jsonout_finish(out, '}');
+    }
+    jsonout_finish(out, ']');
+}
+
+static void write_vector(const struct ask *a, struct jsonout *out)
+{
+    jsonout_key(out, "vector");
+    jsonout_begin(out, '[');
+    for (size_t i = 0; i < sides_width(a->names->model); i++)
+        jsonout_float(out, a->recommend->vector[i]);
+    jsonout_finish(out, ']');
+}
+
+void recommend_json_write(const struct ask *a, struct jsonout *out)
+{
+    jsonout_begin(out, '{');
+    (a->recommend->vector ? write_vector : write_list)(a, out);
+    jsonout_finish(out, '}');
+}

@@ -1,0 +1,267 @@
+#include "serve/infer/recommend/items.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/smaller.h"
+#include "serve/infer/recommend/sides.h"
+#include "serve/infer/scorer.h"
+
+enum { NO_ROW = UINT32_MAX };
+
+/* ---- texts ---- */
+
+static struct text cell_of(const struct item_index *items, size_t item, size_t table,
+                           size_t cell)
+{
+    uint32_t row = items->rows[table][item];
+    return side_table_cell(items->model->catalogue.tables[table].table,
+                           row == NO_ROW ? SIZE_MAX : row, cell);
+}
+
+struct text items_id(const struct item_index *items, size_t item)
+{
+    const struct loaded_catalogue *c = &items->model->catalogue;
+    if (items->rows[0][item] != NO_ROW) return cell_of(items, item, 0, 0);
+    return cell_of(items, item, c->listing_table,
+                   c->tables[c->listing_table].table->n_cells - 1);
+}
+
+struct text items_value(const struct item_index *items, size_t item, size_t column)
+{
+    const struct item_cell *c = &items->model->catalogue.columns[column];
+    if (column == 0) return items_id(items, item);
+    struct text t = cell_of(items, item, c->table, c->cell);
+    if (t.s && c->source->trim) t = raw_text_trim(t);
+    bool is_there =
+        t.n && values_present(c->source->values, &c->source->missing, false, &t);
+    return is_there ? t : (struct text){NULL, 0};
+}
+
+struct mtps_value items_input(const struct item_index *items, size_t item, size_t cell)
+{
+    struct text t = cell ? cell_of(items, item, 0, cell) : items_id(items, item);
+    if (!t.n) return (struct mtps_value){.kind = MTPS_MISSING};
+    return (struct mtps_value){.kind = MTPS_TEXT, .n = t.n, .u.text = t.s};
+}
+
+static uint64_t key_of(const struct item_index *items, struct text id)
+{
+    char digits[VALUES_ID];
+    return side_table_hash(side_key(&items->model->settings->data.values, id, digits));
+}
+
+uint32_t items_find(const struct item_index *items, struct text id)
+{
+    return key_set_find(&items->keys, key_of(items, id));
+}
+
+/* ---- which items there are ---- */
+
+/* Of a dated table, the latest row counts, as it does for a request without a time. */
+static uint32_t find_row(const struct item_index *items, size_t table, struct text key)
+{
+    const struct mtps_model *m = items->model;
+    if (!key.n) return NO_ROW;
+    size_t row = side_table_find(m->catalogue.tables[table].table,
+                                 &m->settings->data.values, key, INFINITY)
+                     .row;
+    return row == SIZE_MAX ? NO_ROW : (uint32_t)row;
+}
+
+/* Adds an item unless it is there already, or the table of items lacks it. */
+static enum status add_item(struct item_index *items, struct text id, uint32_t own_row,
+                            struct error *err)
+{
+    size_t listing = items->model->catalogue.listing_table;
+    uint32_t row = listing ? find_row(items, listing, id) : own_row;
+    if (!id.n || row == NO_ROW) return ST_OK;
+    uint32_t item = key_set_add(&items->keys, key_of(items, id));
+    if (item == SET_NONE) return mem_error(err, "items", items->n * sizeof(uint64_t));
+    if (item < items->n) return ST_OK;
+    items->rows[0][item] = own_row;
+    items->rows[listing][item] = row;
+    items->n++;
+    return ST_OK;
+}
+
+static enum status list_items(struct item_index *items, struct error *err)
+{
+    const struct loaded_catalogue *c = &items->model->catalogue;
+    const struct side_table *listing = c->tables[c->listing_table].table;
+    size_t n_listed = c->listing_table ? listing->n_rows : 0;
+    size_t most = c->cells.n_rows + n_listed;
+    if (most >= NO_ROW)
+        return error_set(err, ST_DATA, "the catalogue has too many items");
+    if (ARENA_ARRAY(&items->arena, items->rows, c->n_tables))
+        for (size_t t = 0; t < c->n_tables; t++)
+            ARENA_WITH(mem_array, &items->arena, items->rows[t], most);
+    TRY(arena_status(&items->arena, "items", err));
+    for (uint32_t row = 0; row < c->cells.n_rows; row++)
+        TRY(add_item(items, side_table_cell(&c->cells, row, 0), row, err));
+    for (size_t row = 0; row < n_listed; row++)
+        TRY(add_item(items, side_table_cell(listing, row, listing->n_cells - 1), NO_ROW,
+                     err));
+    /* The key of a table is a column of an earlier one. */
+    for (size_t t = 1; t < c->n_tables; t++)
+        for (size_t i = 0; t != c->listing_table && i < items->n; i++)
+            items->rows[t][i] =
+                find_row(items, t, items_value(items, i, c->tables[t].key));
+    return ST_OK;
+}
+
+/* ---- vectors ---- */
+
+struct embedding {
+    struct item_index *items;
+    struct mtps_scorer *scorer;
+    struct row_part part;
+    struct mtps_value *row;      /* [n_wide] */
+    float *vectors;              /* [CHUNK_ROWS, sides_width()] */
+    size_t in_chunk[CHUNK_ROWS]; /* the item of each row */
+    struct arena arena;
+};
+
+static enum status add_row(struct embedding *e, size_t item, struct error *err)
+{
+    struct item_index *items = e->items;
+    const struct loaded_catalogue *c = &items->model->catalogue;
+    char shown[160];
+    for (size_t cell = 0; cell < c->cells.n_cells; cell++)
+        if (c->places[cell] != SIZE_MAX)
+            e->row[c->places[cell]] = items_input(items, item, cell);
+    e->in_chunk[e->scorer->chunk.n_rows] = item;
+    enum status st =
+        row_parser_add(&e->scorer->parser, e->row, &e->part, &e->scorer->chunk, err);
+    if (st != ST_DATA) return st;
+    items->biases[item] = NAN;
+    if (items->n_unfit++) return ST_OK;
+    raw_text_print(items_id(items, item), 40, shown, sizeof shown);
+    error_set(&items->unfit, st, "item %s: %s", shown, err->text);
+    return ST_OK;
+}
+
+static enum status run_chunk(struct embedding *e, struct error *err)
+{
+    size_t n = e->scorer->chunk.n_rows, d = model_retrieval_width(e->items->model->model);
+    if (n) TRY(sides_run_chunk(e->scorer, SIDE_ITEM, e->vectors, err));
+    for (size_t i = 0; i < n; i++) {
+        const float *vector = e->vectors + i * (d + 1);
+        memcpy(e->items->vectors + e->in_chunk[i] * d, vector, d * sizeof *vector);
+        e->items->biases[e->in_chunk[i]] = vector[d];
+    }
+    return ST_OK;
+}
+
+static enum status embed_all(struct embedding *e, struct error *err)
+{
+    struct item_index *items = e->items;
+    const struct mtps_model *m = items->model;
+    size_t d = model_retrieval_width(m->model);
+    ARENA_WITH(mem_hot, &items->arena, items->vectors, items->n * d);
+    ARENA_ARRAY(&items->arena, items->biases, items->n);
+    TRY(arena_status(&items->arena, "the vectors of items", err));
+    ARENA_ARRAY(&e->arena, e->row, m->inputs.n_wide);
+    ARENA_ARRAY(&e->arena, e->vectors, CHUNK_ROWS * (d + 1));
+    TRY(sides_whole_item(m, &e->arena, &e->part, err));
+    for (size_t i = 0; i < items->n; i++) {
+        TRY(add_row(e, i, err));
+        if (e->scorer->chunk.n_rows == CHUNK_ROWS) TRY(run_chunk(e, err));
+    }
+    TRY(run_chunk(e, err));
+    const struct scan_items all = {items->n, d, items->vectors, items->biases};
+    if (d <= SCAN_MAX_DIM) return scan_index_create(&all, &items->index, err);
+    return error_set(err, ST_DATA, "the vectors of items have more than %d numbers",
+                     SCAN_MAX_DIM);
+}
+
+static enum status embed(struct item_index *items, struct mtps_scorer *s,
+                         struct error *err)
+{
+    struct embedding e = {.items = items, .scorer = s};
+    size_t width = s->parser.width;
+    locale_t before = uselocale(s->model->plain);
+    s->parser.width = s->model->inputs.n_wide;
+    enum status st = embed_all(&e, err);
+    s->parser.width = width;
+    uselocale(before);
+    chunk_empty(&s->chunk);
+    arena_close(&e.arena);
+    return st;
+}
+
+/* ---- popular items ---- */
+
+static int ascending(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return (x > y) - (x < y);
+}
+
+static enum status sort_by_count(struct item_index *items, struct error *err)
+{
+    size_t n = 0;
+    ARENA_WITH(mem_array, &items->arena, items->popular, items->n);
+    TRY(arena_status(&items->arena, "popular items", err));
+    uint64_t *order = mem_array(items->n, sizeof *order);
+    if (!order) return mem_error(err, "popular items", items->n * sizeof *order);
+    for (size_t i = 0; i < items->n; i++) {
+        uint32_t row = items->rows[0][i];
+        uint32_t count = row == NO_ROW ? 0 : items->model->catalogue.counts[row];
+        if (!isnan(items->biases[i]))
+            order[n++] = (uint64_t)(UINT32_MAX - count) << 32 | i;
+    }
+    items->n_unfit = items->n - n;
+    qsort(order, n, sizeof *order, ascending);
+    for (size_t i = 0; i < n; i++) items->popular[i] = (uint32_t)order[i];
+    mem_free(order);
+    return ST_OK;
+}
+
+/* ---- the whole ---- */
+
+static enum status create(struct mtps_scorer *s, struct item_index **out,
+                          struct error *err)
+{
+    struct item_index *items = mem_zeroed(1, sizeof *items);
+    if (!items) return mem_error(err, "items", sizeof *items);
+    items->model = s->model;
+    enum status st = list_items(items, err);
+    if (st == ST_OK) st = embed(items, s, err);
+    if (st == ST_OK) st = sort_by_count(items, err);
+    if (st == ST_OK && *items->unfit.text)
+        error_wrap(&items->unfit, ST_DATA,
+                   "%zu of the %zu items have an invalid value and are never recommended",
+                   items->n_unfit, items->n);
+    if (st == ST_OK)
+        *out = items;
+    else
+        items_destroy(items);
+    return st;
+}
+
+enum status items_get(struct mtps_scorer *s, const struct item_index **out,
+                      struct error *err)
+{
+    struct loaded_catalogue *c = &s->model->catalogue;
+    pthread_mutex_lock(&c->lock);
+    enum status st = c->items ? ST_OK : create(s, &c->items, err);
+    *out = c->items;
+    pthread_mutex_unlock(&c->lock);
+    return st;
+}
+
+const char *items_warning(const struct item_index *items)
+{
+    return *items->unfit.text ? items->unfit.text : NULL;
+}
+
+void items_destroy(struct item_index *items)
+{
+    if (!items) return;
+    scan_index_destroy(items->index);
+    key_set_close(&items->keys);
+    arena_close(&items->arena);
+    mem_free(items);
+}

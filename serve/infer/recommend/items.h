@@ -1,0 +1,51 @@
+/* The items that an open model can recommend, with their vectors.
+ *
+ * A bundle stores no vectors. They are computed here from its catalogue, its side tables and
+ * its own weights. So they always fit the user's side, an item that is new in a side table
+ * has one, and publishing a version does not write them all again.
+ *
+ * Items keep the order of the catalogue. With `catalogue: table`, those that have left the
+ * table are left out, and its new ones come last.
+ *
+ * They are made once for a model. Then any number of threads may read them. */
+#ifndef MTPS_SERVE_INFER_RECOMMEND_ITEMS_H
+#define MTPS_SERVE_INFER_RECOMMEND_ITEMS_H
+
+#include "common/base/containers/sets.h"
+#include "common/math/scan/scan.h"
+#include "serve/infer/loaded.h"
+
+struct item_index {
+    const struct mtps_model *model;
+    size_t n;
+    struct key_set keys; /* the hashes of the ids, numbered like the items */
+    uint32_t **rows;     /* [catalogue.n_tables][n] in each table; UINT32_MAX: none */
+    /* An item with a value that does not fit its feature is never recommended. */
+    size_t n_unfit;
+    struct error unfit; /* says so, and what is wrong with the first of them */
+    uint32_t *popular;  /* [n - n_unfit] by falling count */
+    float *vectors;     /* [n, model_retrieval_width()] */
+    float *biases;      /* [n]; NaN for an unfit item */
+    struct scan_index *index;
+    struct arena arena;
+};
+
+/* Gives the model's items. The first caller makes them with its scorer, and others wait for
+ * that. The model has passed loaded_catalogue_check(). */
+enum status items_get(struct mtps_scorer *s, const struct item_index **out,
+                      struct error *err) MUST_USE;
+void items_destroy(struct item_index *items);
+
+/* What the user should be told about unfit items, or NULL. */
+const char *items_warning(const struct item_index *items);
+
+/* Texts are those of the bundle. */
+struct text items_id(const struct item_index *items, size_t item);
+/* One of catalogue.columns. The s of a missing value is NULL. */
+struct text items_value(const struct item_index *items, size_t item, size_t column);
+/* The value that a request would send for one of the catalogue's own columns. */
+struct mtps_value items_input(const struct item_index *items, size_t item, size_t cell);
+/* The item with this id, or SET_NONE. */
+uint32_t items_find(const struct item_index *items, struct text id);
+
+#endif

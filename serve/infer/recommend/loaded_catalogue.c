@@ -1,0 +1,185 @@
+/* The shapes of the sections are checked here. Their contents need no check for a lookup to
+ * stay inside them (data/feature/values/side_table.h). */
+#include "serve/infer/recommend/loaded_catalogue.h"
+
+#include <string.h>
+
+#include "data/feature/schema_index.h"
+#include "serve/infer/loaded_impl.h"
+#include "serve/infer/recommend/items.h"
+
+size_t loaded_catalogue_find(const struct loaded_catalogue *c, const char *name)
+{
+    for (size_t i = 0; i < c->n_columns; i++)
+        if (!strcmp(c->names[i], name)) return i;
+    return SIZE_MAX;
+}
+
+static size_t schema_column_of(const struct mtps_model *m, const char *name)
+{
+    return name_index_find(&m->schema->plan->index->columns, name);
+}
+
+/* ---- the catalogue's own table ---- */
+
+static enum status open_sections(struct mtps_model *m, size_t n_cells, struct error *err)
+{
+    const struct bundle_section *counts, *offsets, *bytes;
+    const struct bundle *b = m->bundle;
+    TRY(lookup_section(b, CATALOGUE_MEMBER, "counts", SECTION_U32, SIZE_MAX, 0, &counts,
+                       err));
+    TRY(lookup_section(b, CATALOGUE_MEMBER, "offsets", SECTION_U64,
+                       counts->rows * n_cells + 1, 0, &offsets, err));
+    TRY(lookup_section(b, CATALOGUE_MEMBER, "bytes", SECTION_U8, SIZE_MAX, 0, &bytes,
+                       err));
+    m->catalogue.counts = counts->data;
+    m->catalogue.cells = (struct side_table){.n_rows = counts->rows,
+                                             .n_cells = n_cells,
+                                             .stride = n_cells,
+                                             .offsets = offsets->data,
+                                             .bytes = bytes->data,
+                                             .n_bytes = bytes->rows};
+    return ST_OK;
+}
+
+static void add_table(struct loaded_catalogue *c, struct item_table table,
+                      const char *const *names, const struct source_cfg *source)
+{
+    for (size_t cell = 0; cell < table.table->n_cells; cell++) {
+        if (loaded_catalogue_find(c, names[cell]) != SIZE_MAX) continue;
+        c->names[c->n_columns] = names[cell];
+        c->columns[c->n_columns++] = (struct item_cell){c->n_tables, cell, source};
+    }
+    c->tables[c->n_tables++] = table;
+}
+
+static enum status open_cells(struct mtps_model *m, struct error *err)
+{
+    struct loaded_catalogue *c = &m->catalogue;
+    const struct data_cfg *data = &m->settings->data;
+    struct raw_columns own;
+    TRY(loaded_columns(m, CATALOGUE_MEMBER, &own, err));
+    if (!own.n || strcmp(own.names[0], m->settings->retrieve->item_column) != 0)
+        return loaded_fault(m, err, "header: catalogue: the first column must be the id");
+    size_t most = own.n;
+    for (size_t j = 0; m->inputs.joins && j < data->n_joins; j++)
+        most += m->inputs.joins[j].table.n_cells;
+    c->tables = arena_take(m->arena, data->n_joins + 1, sizeof *c->tables);
+    c->places = arena_take(m->arena, own.n, sizeof *c->places);
+    c->columns = arena_take(m->arena, most, sizeof *c->columns);
+    c->names = arena_take(m->arena, most, sizeof *c->names);
+    if (!c->tables || !c->places || !c->columns || !c->names)
+        return loaded_no_memory(err);
+    TRY(open_sections(m, own.n, err));
+    add_table(c, (struct item_table){&c->cells, SIZE_MAX, 0}, own.names, &data->train);
+    if (c->n_columns == own.n) return ST_OK;
+    return loaded_fault(m, err, "header: catalogue: a column is named twice");
+}
+
+/* ---- side tables ---- */
+
+static enum status find_tables(struct mtps_model *m, struct error *err)
+{
+    struct loaded_catalogue *c = &m->catalogue;
+    const struct data_cfg *data = &m->settings->data;
+    bool needs_listing = m->settings->retrieve->catalogue == CATALOGUE_TABLE;
+    for (size_t j = 0; m->inputs.joins && j < data->n_joins; j++) {
+        struct loaded_join *join = &m->inputs.joins[j];
+        const char *key_name = data->joins[j].key.text;
+        size_t key = loaded_catalogue_find(c, key_name), n_cells = join->table.n_cells;
+        if (key == SIZE_MAX || !n_cells) continue;
+        if (needs_listing && !c->listing_table && key == 0 &&
+            !strcmp(join->names[n_cells - 1], key_name))
+            c->listing_table = c->n_tables;
+        join->used = true;
+        add_table(c, (struct item_table){&join->table, j, key}, join->names,
+                  &data->joins[j].source);
+    }
+    if (!needs_listing || c->listing_table) return ST_OK;
+    return loaded_fault(m, err, "header: joins: the side table of the items is missing");
+}
+
+/* ---- seen items ---- */
+
+static enum status find_seen(struct mtps_model *m, struct error *err)
+{
+    struct loaded_catalogue *c = &m->catalogue;
+    const char *name = m->settings->retrieve->seen.text;
+    if (!name) return ST_OK;
+    c->seen_column = schema_column_of(m, name);
+    if (c->seen_column != SIZE_MAX || !loaded_history_counter(&m->history, name))
+        return ST_OK;
+    c->seen_column = c->unscored_column = schema_column_add(m->schema, name, NULL, err);
+    return c->seen_column == SIZE_MAX ? ST_NOMEM : ST_OK;
+}
+
+/* ---- the whole ---- */
+
+enum status loaded_catalogue_open(struct mtps_model *m, struct error *err)
+{
+    struct loaded_catalogue *c = &m->catalogue;
+    c->seen_column = c->unscored_column = SIZE_MAX;
+    if (!node_get(m->bundle->header, CATALOGUE_MEMBER)) return ST_OK;
+    if (!m->settings->retrieve)
+        return loaded_fault(m, err, "header: catalogue: the model has no retrieval task");
+    pthread_mutex_init(&c->lock, NULL);
+    c->is_there = true;
+    TRY(open_cells(m, err));
+    TRY(find_tables(m, err));
+    return find_seen(m, err);
+}
+
+/* A column that no feature reads may still be the key of a side table. */
+static size_t place_of(const struct mtps_model *m, const char *name)
+{
+    for (size_t i = 0; i < m->inputs.n_wide; i++)
+        if (!strcmp(m->inputs.v[i].name, name)) return i;
+    return SIZE_MAX;
+}
+
+enum status loaded_catalogue_link(struct mtps_model *m, struct error *err)
+{
+    struct loaded_catalogue *c = &m->catalogue;
+    if (!c->is_there) return ST_OK;
+    c->is_item_input =
+        arena_take(m->arena, m->inputs.n_wide + 1, sizeof *c->is_item_input);
+    if (!c->is_item_input) return loaded_no_memory(err);
+    for (size_t i = 0; i < m->inputs.n_wide; i++)
+        c->is_item_input[i] = loaded_catalogue_find(c, m->inputs.v[i].name) != SIZE_MAX;
+    for (size_t i = 0; i < c->cells.n_cells; i++) c->places[i] = place_of(m, c->names[i]);
+    c->id_column = schema_column_of(m, c->names[0]);
+    if (c->seen_column != SIZE_MAX && m->inputs.columns[c->seen_column].sent == SIZE_MAX)
+        c->seen_column = SIZE_MAX;
+    if (c->id_column != SIZE_MAX && c->places[0] != SIZE_MAX) return ST_OK;
+    return loaded_fault(m, err,
+                        "header: catalogue: the model does not read the item's id");
+}
+
+void loaded_catalogue_close(struct loaded_catalogue *c)
+{
+    if (!c->is_there) return;
+    items_destroy(c->items);
+    pthread_mutex_destroy(&c->lock);
+}
+
+enum status loaded_catalogue_check(const struct mtps_model *m, struct error *err)
+{
+    const struct settings *s = m->settings;
+    if (!s->retrieve) {
+        error_set(err, ST_USAGE,
+                  "the model cannot recommend, because it has no retrieval task");
+        return error_hint(err, ST_USAGE,
+                          "add a task with `retrieve`, or send candidates to be ranked");
+    }
+    if (!m->catalogue.is_there) {
+        error_set(err, ST_USAGE,
+                  "the model cannot recommend, because it has no catalogue");
+        return error_hint(err, ST_USAGE, "export a checkpoint that training has written");
+    }
+    if (m->outputs.index[m->outputs.n - 1] == s->n_ranking_tasks) return ST_OK;
+    return error_set(
+        err, ST_USAGE,
+        "this version cannot recommend, because the new task %s is not fit to "
+        "be served yet",
+        s->tasks[s->n_ranking_tasks].name);
+}

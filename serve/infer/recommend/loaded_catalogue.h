@@ -1,0 +1,77 @@
+/* What a bundle says about the items that it can recommend
+ * (docs/internals/bundle-format.md). It has the catalogue of training as a table of texts:
+ *
+ *   catalogue/counts   [n]          the positive training rows of each item
+ *   catalogue/offsets  [n * c + 1]  as in a side table, for the c columns of the header
+ *   catalogue/bytes    [bytes]
+ *
+ * The first column is the id, and the others are the item's columns in the log. A side
+ * table *belongs to the item* if its key is one of these, or a column of a table that does.
+ *
+ * The arrays are in the model's arena. */
+#ifndef MTPS_SERVE_INFER_RECOMMEND_LOADED_CATALOGUE_H
+#define MTPS_SERVE_INFER_RECOMMEND_LOADED_CATALOGUE_H
+
+#include <pthread.h>
+
+#include "data/feature/values/side_table.h"
+#include "serve/infer/bundle.h"
+
+/* The member of the header that names the columns, and the prefix of the sections. */
+#define CATALOGUE_MEMBER "catalogue"
+
+/* The catalogue, or a side table that belongs to the item. */
+struct item_table {
+    const struct side_table *table;
+    size_t join; /* SIZE_MAX: it is the catalogue */
+    size_t key;  /* among the item's columns */
+};
+
+/* A column that filters and limits can read. */
+struct item_cell {
+    size_t table, cell; /* among the item's tables, and in a row of that one */
+    const struct source_cfg *source;
+};
+
+struct loaded_catalogue {
+    bool is_there;
+    struct side_table cells; /* without keys */
+    const uint32_t *counts;
+    size_t
+        *places; /* [cells.n_cells] in a wide row; SIZE_MAX: the model does not read it */
+    size_t id_column; /* among the schema's */
+
+    struct item_table *tables; /* [n_tables] the catalogue first */
+    size_t n_tables;
+    /* With `catalogue: table`, the table whose keys are the items; otherwise 0. Its last
+     * cell is the text of its key. */
+    size_t listing_table;
+    struct item_cell *columns; /* [n_columns] the catalogue's first */
+    const char **names;
+    size_t n_columns;
+    bool *is_item_input; /* [n_wide] it has the name of one of these */
+
+    /* The schema's column with the items that the user has seen; SIZE_MAX if a request can
+     * neither send it nor get it from the bundle. */
+    size_t seen_column;
+    size_t unscored_column; /* the same if only recommending reads it; else SIZE_MAX */
+
+    /* The first scorer that recommends makes the items (items.h) under this lock. */
+    pthread_mutex_t lock;
+    struct item_index *items;
+};
+
+struct mtps_model;
+/* The first step comes after loaded_open_sources(). It may add a column to m->schema. */
+enum status loaded_catalogue_open(struct mtps_model *m, struct error *err) MUST_USE;
+/* The second comes once the model's inputs have their places. */
+enum status loaded_catalogue_link(struct mtps_model *m, struct error *err) MUST_USE;
+void loaded_catalogue_close(struct loaded_catalogue *c);
+
+/* ST_USAGE says why the model cannot recommend. */
+enum status loaded_catalogue_check(const struct mtps_model *m,
+                                   struct error *err) MUST_USE;
+/* The item's column of this name, or SIZE_MAX. */
+size_t loaded_catalogue_find(const struct loaded_catalogue *c, const char *name);
+
+#endif

@@ -1,0 +1,343 @@
+#include "serve/infer/recommend/recommender.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/smaller.h"
+#include "common/math/vec.h"
+#include "serve/infer/rank/choice.h"
+#include "serve/infer/recommend/sides.h"
+#include "serve/infer/recommend/user.h"
+#include "serve/infer/scorer.h"
+
+struct candidate {
+    double key; /* the score to order by */
+    uint32_t item;
+    uint32_t place; /* in the order of retrieval, over all rounds */
+};
+
+struct recommender {
+    struct asking_user user;
+    struct item_rules rules;
+    struct scan_work scan;
+    /* The items of the list so far, and behind them the candidates of this round. */
+    struct candidate *candidates;
+    size_t max_candidates;
+    float *scores; /* [candidates of all rounds, mtps_n_scores] by their places */
+    size_t max_scores;
+    /* A round as a request to rank. */
+    size_t *inputs, max_inputs;
+    struct mtps_value *values;
+    size_t max_values;
+    double *keys;
+    size_t max_keys;
+    /* The result. */
+    struct mtps_value *ids;
+    size_t max_ids;
+    float *listed_scores;
+    size_t max_listed_scores;
+};
+
+void recommender_destroy(struct recommender *r)
+{
+    if (!r) return;
+    user_close(&r->user);
+    rules_close(&r->rules);
+    scan_work_close(&r->scan);
+    mem_free(r->candidates);
+    mem_free(r->scores);
+    mem_free(r->inputs);
+    mem_free(r->values);
+    mem_free(r->keys);
+    mem_free(r->ids);
+    mem_free(r->listed_scores);
+    mem_free(r);
+}
+
+/* One request. */
+struct job {
+    struct mtps_scorer *s;
+    struct recommender *r;
+    const struct mtps_query *query;
+    const struct item_index *items;
+    size_t by, width; /* among the scores, and their number */
+    bool keeps_order; /* of retrieval, because the list is by that task */
+    size_t n_listed;  /* items so far */
+    size_t n_earlier; /* candidates of the earlier rounds */
+    size_t n;         /* and of this one */
+    size_t n_walked;  /* popular items */
+    struct error *err;
+};
+
+static struct candidate *round_of(const struct job *j)
+{
+    return j->r->candidates + j->n_listed;
+}
+
+/* ---- retrieving ---- */
+
+static void add_candidate(struct job *j, uint32_t item)
+{
+    round_of(j)[j->n] = (struct candidate){0, item, (uint32_t)(j->n_earlier + j->n)};
+    j->n++;
+    rules_drop(&j->r->rules, item);
+}
+
+static void retrieve_popular(struct job *j, size_t wanted)
+{
+    while (j->n < wanted && j->n_walked < j->items->n - j->items->n_unfit) {
+        uint32_t item = j->items->popular[j->n_walked++];
+        if (rules_allow(&j->r->rules, item)) add_candidate(j, item);
+    }
+}
+
+static enum status retrieve_nearest(struct job *j, size_t wanted)
+{
+    struct recommender *r = j->r;
+    const struct scan_query q = {r->user.vector, wanted, rules_allow, &r->rules, NULL};
+    TRY(scan_best(j->items->index, &q, &r->scan, j->err));
+    for (size_t i = 0; i < r->scan.n_hits; i++) add_candidate(j, r->scan.hits[i].item);
+    return ST_OK;
+}
+
+static enum status retrieve(struct job *j, size_t wanted)
+{
+    struct recommender *r = j->r;
+    j->n = 0;
+    TRY(ARRAY_NEED(r->candidates, r->max_candidates, j->n_listed + wanted, "candidates",
+                   j->err));
+    if (r->user.is_known)
+        TRY(retrieve_nearest(j, wanted));
+    else
+        retrieve_popular(j, wanted);
+    if (r->rules.status != ST_OK) *j->err = r->rules.err;
+    return r->rules.status;
+}
+
+/* ---- scoring ---- */
+
+/* A candidate brings the columns that the log had for it. Side tables add theirs. */
+static enum status describe_candidates(const struct job *j, struct mtps_request *q)
+{
+    const struct loaded_catalogue *c = &j->s->model->catalogue;
+    struct recommender *r = j->r;
+    size_t n_cells = c->cells.n_cells;
+    TRY(ARRAY_NEED(r->inputs, r->max_inputs, n_cells, "candidates", j->err));
+    TRY(ARRAY_NEED(r->values, r->max_values, j->n * n_cells, "candidates", j->err));
+    *q = (struct mtps_request){r->user.row, r->inputs, 0,
+                               r->values,   j->n,      j->query->params};
+    for (size_t cell = 0; cell < n_cells; cell++)
+        if (c->places[cell] != SIZE_MAX) r->inputs[q->n_inputs++] = c->places[cell];
+    struct mtps_value *value = r->values;
+    for (size_t i = 0; i < j->n; i++)
+        for (size_t cell = 0; cell < n_cells; cell++)
+            if (c->places[cell] != SIZE_MAX)
+                *value++ = items_input(j->items, round_of(j)[i].item, cell);
+    return ST_OK;
+}
+
+static enum status run_ranker(const struct job *j, float *scores)
+{
+    struct recommender *r = j->r;
+    struct mtps_request q;
+    char shown[160];
+    size_t at;
+    TRY(describe_candidates(j, &q));
+    TRY(ARRAY_NEED(r->keys, r->max_keys, j->n, "candidates", j->err));
+    const struct ranker_keys keys = {j->by, r->keys};
+    enum status st = ranker_score(j->s, &q, scores, &keys, &at, j->err);
+    for (size_t i = 0; st == ST_OK && !j->keeps_order && i < j->n; i++)
+        round_of(j)[i].key = r->keys[i];
+    if (st == ST_OK || at == SIZE_MAX) return st;
+    raw_text_print(items_id(j->items, round_of(j)[at].item), 40, shown, sizeof shown);
+    return error_wrap(j->err, st, "item %s", shown);
+}
+
+/* A list by the retrieval task shows the scores that have ordered it, which differ from the
+ * ranker's by rounding. A model without other scores needs no ranker. */
+static enum status score(const struct job *j)
+{
+    struct recommender *r = j->r;
+    size_t d = model_retrieval_width(j->s->model->model);
+    TRY(ARRAY_NEED(r->scores, r->max_scores, (j->n_earlier + j->n) * j->width, "scores",
+                   j->err));
+    float *scores = r->scores + j->n_earlier * j->width;
+    if (j->width > 1) TRY(run_ranker(j, scores));
+    for (size_t i = 0; j->keeps_order && i < j->n; i++) {
+        size_t item = round_of(j)[i].item;
+        scores[i * j->width + j->by] =
+            vec_dot(d, r->user.vector, j->items->vectors + item * d) +
+            j->items->biases[item];
+    }
+    return ST_OK;
+}
+
+/* ---- the list ---- */
+
+/* NaN comes last, and equal scores keep the order of retrieval. */
+static int best_first(const void *a, const void *b)
+{
+    const struct candidate *x = a, *y = b;
+    if (x->key < y->key || x->key > y->key) return x->key < y->key ? 1 : -1;
+    if (!isnan(x->key) != !isnan(y->key)) return isnan(x->key) ? 1 : -1;
+    return (x->place > y->place) - (x->place < y->place);
+}
+
+static enum status take_best(struct job *j)
+{
+    struct recommender *r = j->r;
+    struct candidate *round = round_of(j);
+    if (!j->keeps_order) qsort(round, j->n, sizeof *round, best_first);
+    for (size_t i = 0; i < j->n && j->n_listed < j->query->top_k; i++) {
+        if (!rules_have_room(&r->rules, round[i].item)) continue;
+        TRY(rules_count(&r->rules, round[i].item, j->err));
+        r->candidates[j->n_listed++] = round[i];
+    }
+    j->n_earlier += j->n;
+    return ST_OK;
+}
+
+static size_t candidates_of_round(const struct job *j)
+{
+    const struct mtps_query *q = j->query;
+    size_t n = q->n_candidates ? q->n_candidates : MTPS_DEFAULT_CANDIDATES;
+    if (n < q->top_k || (j->keeps_order && !q->n_limits)) n = q->top_k;
+    return smaller(n, j->items->n);
+}
+
+/* The best candidate of a round always has room, so there are at most top_k rounds. */
+static enum status fill_list(struct job *j)
+{
+    size_t wanted = candidates_of_round(j);
+    while (j->n_listed < j->query->top_k) {
+        TRY(retrieve(j, wanted));
+        if (!j->n) break;
+        TRY(score(j));
+        TRY(take_best(j));
+        if (j->n < wanted) break;
+    }
+    if (j->n_earlier > wanted)
+        qsort(j->r->candidates, j->n_listed, sizeof *j->r->candidates, best_first);
+    return ST_OK;
+}
+
+static enum status write_list(const struct job *j, struct mtps_recommendations *out)
+{
+    struct recommender *r = j->r;
+    TRY(ARRAY_NEED(r->ids, r->max_ids, j->n_listed + 1, "items", j->err));
+    TRY(ARRAY_NEED(r->listed_scores, r->max_listed_scores, j->n_listed * j->width + 1,
+                   "scores", j->err));
+    for (size_t i = 0; i < j->n_listed; i++) {
+        r->ids[i] = items_input(j->items, r->candidates[i].item, 0);
+        memcpy(r->listed_scores + i * j->width,
+               r->scores + r->candidates[i].place * j->width,
+               j->width * sizeof *r->scores);
+    }
+    *out = (struct mtps_recommendations){.n = j->n_listed,
+                                         .items = r->ids,
+                                         .scores = r->listed_scores,
+                                         .by = j->by,
+                                         .n_candidates = j->n_earlier,
+                                         .is_popular = !r->user.is_known};
+    return ST_OK;
+}
+
+/* ---- a request ---- */
+
+/* The retrieval task is the last one. */
+static enum status choose_score(struct job *j)
+{
+    const struct mtps_model *m = j->s->model;
+    const char *name = j->query->by;
+    j->width = mtps_n_scores(m);
+    j->by = m->outputs.n - 1;
+    if (name || m->settings->ranking.scores.n)
+        TRY(choice_of_score(m, name ? raw_text_of(name) : (struct text){0}, &j->by,
+                            j->err));
+    j->keeps_order = j->by == m->outputs.n - 1;
+    return named_check_params(m, j->query->params, j->err);
+}
+
+void recommender_clear_item(const struct mtps_model *m, struct mtps_value *row)
+{
+    for (size_t i = 0; i < m->inputs.n_wide; i++)
+        if (m->catalogue.is_item_input[i]) row[i] = mtps_text(NULL);
+}
+
+static enum status check_user(const struct job *j)
+{
+    const struct mtps_model *m = j->s->model;
+    for (size_t i = 0; i < m->inputs.n_wide; i++) {
+        if (!m->catalogue.is_item_input[i] || j->r->user.row[i].kind == MTPS_MISSING)
+            continue;
+        error_set(j->err, ST_DATA, "user: %s: this column belongs to the items",
+                  m->inputs.v[i].name);
+        return error_hint(j->err, ST_DATA,
+                          "leave it out; a filter can select items by it");
+    }
+    return ST_OK;
+}
+
+static enum status run(struct job *j, size_t n_values, struct mtps_recommendations *out)
+{
+    struct recommender *r = j->r;
+    TRY(choose_score(j));
+    TRY(items_get(j->s, &j->items, j->err));
+    TRY(rules_begin(&r->rules, j->items, j->query, j->err));
+    TRY(user_read(&r->user, j->s, j->query->user, n_values, j->err));
+    TRY(check_user(j));
+    if (!j->query->keeps_seen) TRY(user_drop_seen(&r->user, j->s, &r->rules, j->err));
+    TRY(user_drop_ids(&r->user, j->s, j->query, &r->rules, j->err));
+    TRY(fill_list(j));
+    return write_list(j, out);
+}
+
+/* What a scorer is given back with. Meanwhile its rows are wide, since an item's column may
+ * be an optional input. */
+struct borrowed_scorer {
+    size_t width;
+    locale_t locale;
+};
+
+static enum status borrow(struct mtps_scorer *s, struct borrowed_scorer *before,
+                          struct error *err)
+{
+    if (!s->recommender) s->recommender = mem_zeroed(1, sizeof *s->recommender);
+    if (!s->recommender) return mem_error(err, "recommending", sizeof *s->recommender);
+    *before = (struct borrowed_scorer){s->parser.width, uselocale(s->model->plain)};
+    s->parser.width = s->model->inputs.n_wide;
+    return ST_OK;
+}
+
+static enum status give_back(struct mtps_scorer *s, struct borrowed_scorer before,
+                             enum status st)
+{
+    chunk_empty(&s->chunk);
+    s->parser.width = before.width;
+    uselocale(before.locale);
+    return st;
+}
+
+enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *query,
+                            struct mtps_recommendations *out, struct error *err)
+{
+    struct borrowed_scorer before = {0};
+    TRY(loaded_catalogue_check(s->model, err));
+    TRY(borrow(s, &before, err));
+    struct job j = {.s = s, .r = s->recommender, .query = query, .err = err};
+    return give_back(s, before, run(&j, before.width, out));
+}
+
+enum status recommender_user_vector(struct mtps_scorer *s, const struct mtps_value *user,
+                                    float *vector, struct error *err)
+{
+    struct borrowed_scorer before = {0};
+    TRY(sides_check(s->model, err));
+    TRY(borrow(s, &before, err));
+    struct asking_user *u = &s->recommender->user;
+    enum status st = user_read(u, s, user, before.width, err);
+    if (st == ST_OK) memcpy(vector, u->vector, sides_width(s->model) * sizeof *vector);
+    return give_back(s, before, st);
+}

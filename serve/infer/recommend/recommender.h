@@ -1,0 +1,28 @@
+/* Makes one user's list. It works in rounds, each of which
+ *
+ *   1. retrieves the best candidates that the rules allow, or the most popular ones,
+ *   2. scores them, and
+ *   3. takes them in the order of the chosen score, as far as the limits leave room.
+ *
+ * Seen and filtered items never become candidates, so one round is enough unless the limits
+ * leave too few. The next round then retrieves among the groups that still have room. */
+#ifndef MTPS_SERVE_INFER_RECOMMEND_RECOMMENDER_H
+#define MTPS_SERVE_INFER_RECOMMEND_RECOMMENDER_H
+
+#include "serve/infer/loaded.h"
+
+/* The part of a scorer that recommends. It is made by the first request. */
+struct recommender;
+void recommender_destroy(struct recommender *r);
+
+/* Turns a row of a log, row[n_wide], into a user: it makes the item's columns missing. */
+void recommender_clear_item(const struct mtps_model *m, struct mtps_value *row);
+
+/* The pointers of the query are valid. */
+enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *query,
+                            struct mtps_recommendations *out, struct error *err) MUST_USE;
+/* Fills vector[sides_width()]. */
+enum status recommender_user_vector(struct mtps_scorer *s, const struct mtps_value *user,
+                                    float *vector, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,56 @@
+/* Which items a request allows: those that are not dropped, that pass its filter, and whose
+ * groups have not reached their limits.
+ *
+ * A filter is evaluated only for the items that are asked about. The last few filters are
+ * kept with their results, because requests repeat them. Rules belong to one scorer. */
+#ifndef MTPS_SERVE_INFER_RECOMMEND_RULES_H
+#define MTPS_SERVE_INFER_RECOMMEND_RULES_H
+
+#include "serve/infer/recommend/items.h"
+
+enum { RULES_KEPT_FILTERS = 8 };
+
+struct item_filter {
+    char *text; /* NULL: there is none */
+    struct expr *expr;
+    size_t *columns; /* [expr_n_columns] among the item's */
+    struct text *values;
+    uint64_t *is_known, *passes; /* a bit for each item */
+    struct arena arena;
+};
+
+struct group_limit {
+    size_t column, most;
+    struct text_set groups; /* the values that items of the list have */
+    size_t *counts, max_counts;
+};
+
+/* A zeroed struct is ready. */
+struct item_rules {
+    const struct item_index *items;
+    uint64_t *dropped; /* a bit for each item */
+    struct item_filter kept[RULES_KEPT_FILTERS];
+    size_t next_kept;           /* the one that is replaced next */
+    struct item_filter *filter; /* of this request, or NULL */
+    struct expr_scratch *scratch;
+    struct group_limit limits[MTPS_MAX_LIMITS];
+    size_t n_limits;
+    /* The first failure of the filter on an item. After it, no item is allowed. */
+    enum status status;
+    struct error err;
+};
+void rules_close(struct item_rules *r);
+
+/* Takes the filter and the limits of a request; no item is dropped yet. ST_USAGE says what is
+ * wrong with them. */
+enum status rules_begin(struct item_rules *r, const struct item_index *items,
+                        const struct mtps_query *query, struct error *err) MUST_USE;
+void rules_drop(struct item_rules *r, uint32_t item);
+/* The `accepts` of a scan. */
+bool rules_allow(void *rules, uint32_t item);
+/* Whether the item's groups all have room. An item without a value is in no group. */
+bool rules_have_room(const struct item_rules *r, uint32_t item);
+/* Counts an item that joins the list. */
+enum status rules_count(struct item_rules *r, uint32_t item, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,110 @@
+#include "serve/infer/recommend/user.h"
+
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "model/assemble/tables.h"
+#include "serve/infer/recommend/sides.h"
+#include "serve/infer/scorer.h"
+
+static enum status open_user(struct asking_user *u, const struct mtps_model *m,
+                             struct error *err)
+{
+    ARENA_ARRAY(&u->arena, u->row, m->inputs.n_wide);
+    ARENA_ARRAY(&u->arena, u->id_row, m->inputs.n_wide);
+    ARENA_ARRAY(&u->arena, u->vector, sides_width(m));
+    enum status st = sides_part(m, SIDE_USER, &u->arena, &u->part, err);
+    if (st != ST_OK) user_close(u);
+    return st;
+}
+
+void user_close(struct asking_user *u)
+{
+    mem_free(u->unquoted);
+    arena_close(&u->arena);
+    *u = (struct asking_user){0};
+}
+
+/* ---- the vector ---- */
+
+/* Whether the feature tells one user from another, which the hour or the country does not. */
+static bool is_personal(const struct mtps_model *m, size_t feature)
+{
+    const struct schema_feature *f = &m->schema->features[feature];
+    const struct feature_plan *p = &m->schema->plan->features[feature];
+    const char *user = m->settings->data.user.text;
+    if (!m->kinds->side[SIDE_USER][feature] || f->kind != FEATURE_ID) return false;
+    if (f->multi || !user) return true;
+    return p->from == FROM_COLUMN &&
+           !strcmp(m->schema->plan->columns[p->column].name, user);
+}
+
+/* The chunk has the user's row alone. */
+static bool is_known(const struct mtps_model *m, const struct chunk *chunk)
+{
+    bool has_personal = false;
+    for (size_t i = 0; i < m->schema->n_features; i++) {
+        if (!is_personal(m, i)) continue;
+        const struct chunk_ids *ids = &chunk->ids[m->schema->features[i].place];
+        for (size_t k = 0; k < ids->n; k++)
+            if (!loaded_is_unknown_id(m, i, ids->keys[k])) return true;
+        has_personal = true;
+    }
+    return !has_personal;
+}
+
+enum status user_read(struct asking_user *u, struct mtps_scorer *s,
+                      const struct mtps_value *values, size_t n_values, struct error *err)
+{
+    const struct mtps_model *m = s->model;
+    if (!u->row) TRY(open_user(u, m, err));
+    memset(u->row, 0, m->inputs.n_wide * sizeof *u->row);
+    if (values) memcpy(u->row, values, n_values * sizeof *values);
+    enum status st = row_parser_add(&s->parser, u->row, &u->part, &s->chunk, err);
+    if (st != ST_OK) return error_wrap(err, st, "user");
+    u->is_known = !m->settings->retrieve || is_known(m, &s->chunk);
+    return sides_run_chunk(s, SIDE_USER, u->vector, err);
+}
+
+/* ---- items to drop ---- */
+
+/* A list that was sent for a feature with `split` is one text. */
+static enum status drop_joined(struct asking_user *u, struct text list, const char *split,
+                               struct item_rules *rules, struct error *err)
+{
+    TRY(ARRAY_NEED(u->unquoted, u->max_unquoted, list.n + 1, "seen items", err));
+    struct values_items walk = values_items(list, split);
+    for (struct text id; values_next(&walk, u->unquoted, &id);)
+        rules_drop(rules, items_find(rules->items, id));
+    return ST_OK;
+}
+
+enum status user_drop_seen(struct asking_user *u, const struct mtps_scorer *s,
+                           struct item_rules *rules, struct error *err)
+{
+    size_t column = s->model->catalogue.seen_column;
+    if (column == SIZE_MAX) return ST_OK;
+    const struct raw_field *seen = &s->parser.fields[column];
+    const char *split = s->model->inputs.columns[column].joint;
+    if (split && seen->n && !seen->typed)
+        return drop_joined(u, seen->v[0], split, rules, err);
+    for (size_t i = 0; i < seen->n; i++)
+        rules_drop(rules, items_find(rules->items, seen->v[i]));
+    return ST_OK;
+}
+
+enum status user_drop_ids(struct asking_user *u, struct mtps_scorer *s,
+                          const struct mtps_query *query, struct item_rules *rules,
+                          struct error *err)
+{
+    const struct loaded_catalogue *c = &s->model->catalogue;
+    const struct row_part id_alone = {&c->id_column, 1, .keeps_times = true};
+    const struct raw_field *id = &s->parser.fields[c->id_column];
+    for (size_t i = 0; i < query->n_excluded; i++) {
+        u->id_row[c->places[0]] = query->excluded[i];
+        enum status st = row_parser_read_part(&s->parser, u->id_row, &id_alone, err);
+        if (st != ST_OK) return error_wrap(err, st, "exclude: id %zu", i);
+        if (id->n) rules_drop(rules, items_find(rules->items, id->v[0]));
+    }
+    return ST_OK;
+}

@@ -1,0 +1,40 @@
+/* Reads the user of a request: the vector, whether the model knows the user, and which items
+ * the user has seen. It is a part of a scorer, whose parser and chunk it uses. */
+#ifndef MTPS_SERVE_INFER_RECOMMEND_USER_H
+#define MTPS_SERVE_INFER_RECOMMEND_USER_H
+
+#include "serve/infer/recommend/rules.h"
+#include "serve/infer/row_parser.h"
+
+/* A zeroed struct is ready. */
+struct asking_user {
+    /* Of the last request: */
+    struct mtps_value *row; /* [n_wide] */
+    float *vector;          /* [sides_width()] */
+    /* Whether the user's id, or an id in one of the user's lists, has an embedding row. It is
+     * also true if the user's side reads no such feature. */
+    bool is_known;
+    /* Private. */
+    struct row_part part;
+    struct mtps_value *id_row; /* [n_wide] only an item's id is ever set */
+    char *unquoted;
+    size_t max_unquoted;
+    struct arena arena;
+};
+void user_close(struct asking_user *u);
+
+/* The rows of the scorer's parser must be wide in all of these. */
+
+/* Reads values[n_values], which may be NULL. ST_DATA says what does not fit. */
+enum status user_read(struct asking_user *u, struct mtps_scorer *s,
+                      const struct mtps_value *values, size_t n_values,
+                      struct error *err) MUST_USE;
+/* Drops the seen items. It must come before the parser reads another row. */
+enum status user_drop_seen(struct asking_user *u, const struct mtps_scorer *s,
+                           struct item_rules *rules, struct error *err) MUST_USE;
+/* Drops the items with these ids, which are read like those of any request. */
+enum status user_drop_ids(struct asking_user *u, struct mtps_scorer *s,
+                          const struct mtps_query *query, struct item_rules *rules,
+                          struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+"""The two costs of recommending. Both count processor time on one core.
+
+tests/bench/recommend.py scan BENCH_SCAN [ITEMS]   the best 200 of a million items, against Faiss (needs faiss)
+tests/bench/recommend.py http MTPS [REQUESTS]      :recommend with 100,000 items and 200 ranked
+"""
+
+import http.client
+import json
+import random
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+from typing import Any
+
+DIM, K, QUERIES, ROUNDS = 64, 200, 50, 3
+ITEMS, USERS, ROWS = 100_000, 5000, 200_000
+CONFIG = """
+version: 2
+data: {train: rows.csv, user: user, joins: [{files: [items.csv], key: item}]}
+features: [{names: [user, item, author, category, hour]}]
+tables: {default: {dim: 64, init: {normal: 0.1}}}
+tasks:
+  click: {label: click}
+  like: {label: like}
+  next: {retrieve: {item: item, catalogue: table, item_side: {of: [item, author]}, negatives: 64}}
+model: {type: ple}
+ranking: {scores: {feed: "click + 4 * like"}}
+"""
+FORMS = {
+    "plain": {},
+    "a filter that keeps half, and 2 for each author": {"filter": "category < 50", "max_per": {"author": 2}},
+    "a filter that keeps 1 %": {"filter": "category == 7"},
+}
+
+
+def scan(work: Path, program: str, n: int = 1_000_000) -> None:
+    import faiss
+    import numpy as np
+
+    draw = np.random.default_rng(1)
+    items, queries = (draw.standard_normal((rows, DIM), np.float32) for rows in (n, QUERIES))
+    items.tofile(work / "items")
+    queries.tofile(work / "queries")
+    faiss.omp_set_num_threads(1)
+    index = faiss.IndexFlatIP(DIM)
+    index.add(items)
+    ours, theirs, wanted = [], [], []
+    for _ in range(ROUNDS):
+        command = [program, str(DIM), str(K), "items", "queries", "found"]
+        ours += map(float, subprocess.run(command, cwd=work, check=True, capture_output=True).stdout.split())
+        for query in queries:
+            begun = time.process_time()
+            wanted.append(index.search(query[None], K)[1][0])
+            theirs.append(time.process_time() - begun)
+    found = np.fromfile(work / "found", np.uint32).reshape(QUERIES, K)
+    share = np.mean([np.isin(best, own).mean() for best, own in zip(wanted[:QUERIES], found, strict=True)])
+    a, b = statistics.median(ours) * 1e3, statistics.median(theirs) * 1e3
+    print(f"mtps {a:.2f} ms, Faiss IndexFlatIP {b:.2f} ms: {b / a:.1f} times as fast, with {100 * share:.2f} % of its items")
+
+
+def make_bundle(mtps: str, work: Path) -> None:
+    draw = random.Random(1).randrange
+    rows = (f"{draw(USERS)},{draw(ITEMS)},{draw(24)},{draw(2)},{int(draw(10) == 0)}\n" for _ in range(ROWS))
+    (work / "rows.csv").write_text("user,item,hour,click,like\n" + "".join(rows))
+    (work / "items.csv").write_text("item,author,category\n" + "".join(f"{i},{draw(5000)},{draw(100)}\n" for i in range(ITEMS)))
+    (work / "feed.yaml").write_text(CONFIG)
+    for command in ("train -c feed.yaml --run-dir run", "export run -o bundle --with-counters"):
+        subprocess.run([mtps, *command.split(), "-q"], cwd=work, check=True, stdout=subprocess.DEVNULL)
+
+
+def processor_ns(pid: int) -> int:
+    return sum(int(path.read_text().split()[0]) for path in Path(f"/proc/{pid}/task").glob("*/schedstat"))
+
+
+def ask(connection: http.client.HTTPConnection, members: dict[str, Any], n: int) -> list[float]:
+    """The seconds of each request. Every one has another user."""
+    seconds = []
+    for user in random.Random(n).choices(range(USERS), k=n):
+        body = json.dumps({"user": user, "context": {"hour": user % 24}, "top_k": 20, "candidates": K} | members)
+        begun = time.perf_counter()
+        connection.request("POST", "/v1/models/m:recommend", body, {"Content-Type": "application/json"})
+        answer = connection.getresponse().read()
+        seconds.append(time.perf_counter() - begun)
+        assert len(json.loads(answer)["items"]) == 20, answer
+    return seconds
+
+
+def over_http(work: Path, mtps: str, n: int = 3000) -> None:
+    make_bundle(mtps, work)
+    command = [mtps, "serve", "--bundle", "m=bundle", "--port", "0", "--json", "--threads", "1", "-q"]
+    with subprocess.Popen(command, cwd=work, stdout=subprocess.PIPE, text=True) as server:
+        try:
+            assert server.stdout
+            connection = http.client.HTTPConnection("127.0.0.1", json.loads(server.stdout.readline())["port"])
+            print(f"the server has started in {processor_ns(server.pid) / 1e9:.2f} s of processor time")
+            for name, members in FORMS.items():
+                ask(connection, members, 20)
+                before = processor_ns(server.pid)
+                centiles = statistics.quantiles(ask(connection, members, n), n=100)
+                spent = (processor_ns(server.pid) - before) / n / 1e6
+                print(f"{name}: {spent:.2f} ms of processor time, p50 {centiles[49] * 1e3:.2f} ms, p99 {centiles[98] * 1e3:.2f} ms")
+            connection.close()
+        finally:
+            server.terminate()
+
+
+def main() -> None:
+    if len(sys.argv) < 3 or sys.argv[1] not in ("scan", "http"):
+        sys.exit(__doc__)
+    with tempfile.TemporaryDirectory() as folder:
+        measure = scan if sys.argv[1] == "scan" else over_http
+        measure(Path(folder), str(Path(sys.argv[2]).resolve()), *map(int, sys.argv[3:4]))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,125 @@
+/* serve/infer/include/mtps.h: recommending. The bundle is the one that
+ * tests/fuzz/recommending_bundle.sh describes. Its score `feed` puts longer videos first, and
+ * user 1 has seen the videos 1, 4, 7 and 10. */
+#include "serve/infer/include/mtps.h"
+
+#include <pthread.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/mem.h"
+
+enum { MOST = 8, THREADS = 4 };
+
+struct asking {
+    struct mtps_model *model;
+    enum mtps_status status;
+    char ids[64];
+};
+
+/* Videos from 12 on have no author. Of the others, 11 is excluded, and 10 and 7 are seen. */
+static const char expected[] = "13 12 9 8 6 3 ";
+
+static void *ask(void *asking)
+{
+    struct asking *a = asking;
+    struct mtps_value user[MOST] = {0}, excluded = mtps_integer(11);
+    const struct mtps_limit limit = {"author", 1};
+    const struct mtps_query query = {.user = user,
+                                     .top_k = 10,
+                                     .filter = "length < 14",
+                                     .excluded = &excluded,
+                                     .n_excluded = 1,
+                                     .limits = &limit,
+                                     .n_limits = 1};
+    struct mtps_scorer *scorer;
+    struct mtps_recommendations list = {0};
+    user[mtps_find_user_input(a->model)] = mtps_integer(1);
+    a->status = mtps_scorer_create(a->model, &scorer, NULL);
+    if (a->status == MTPS_OK) a->status = mtps_recommend(scorer, &query, &list, NULL);
+    for (size_t i = 0, n = 0; i < list.n; i++, n = strlen(a->ids))
+        snprintf(a->ids + n, sizeof a->ids - n, "%.*s ", (int)list.items[i].n,
+                 list.items[i].u.text);
+    mtps_scorer_destroy(scorer);
+    return NULL;
+}
+
+static struct mtps_model *open_model(const char *path)
+{
+    struct mtps_model *model;
+    assert_int_equal(mtps_open(path, 0, &model, NULL), MTPS_OK);
+    return model;
+}
+
+/* Whichever thread comes first makes the vectors for all. */
+static void first_requests_may_come_at_once(UNUSED void **state)
+{
+    struct mtps_model *model = open_model(BUNDLES "/recommending");
+    struct asking asking[THREADS];
+    pthread_t threads[THREADS];
+    for (size_t i = 0; i < THREADS; i++) {
+        asking[i] = (struct asking){.model = model};
+        assert_int_equal(pthread_create(&threads[i], NULL, ask, &asking[i]), 0);
+    }
+    for (size_t i = 0; i < THREADS; i++) pthread_join(threads[i], NULL);
+    for (size_t i = 0; i < THREADS; i++) assert_string_equal(asking[i].ids, expected);
+    mtps_close(model);
+}
+
+/* A failure leaks nothing, and the model answers the next request. */
+static void any_allocation_may_fail(UNUSED void **state)
+{
+    uint64_t before = mem_live_bytes();
+    bool has_failed = true;
+    for (uint64_t k = 1; has_failed; k++) {
+        struct asking a = {.model = open_model(BUNDLES "/recommending")};
+        uint64_t calls = mem_calls();
+        mem_fail_at(k);
+        ask(&a);
+        mem_fail_at(0);
+        has_failed = mem_calls() - calls >= k;
+        assert_true(a.status == MTPS_OK || (a.status == MTPS_NOMEM && has_failed));
+        if (a.status != MTPS_OK) ask(&a);
+        assert_string_equal(a.ids, expected);
+        mtps_close(a.model);
+        assert_int_equal(mem_live_bytes(), before);
+    }
+}
+
+static void misuse_is_named(UNUSED void **state)
+{
+    struct mtps_model *model = open_model(BUNDLES "/counted");
+    struct mtps_recommendations list;
+    struct mtps_scorer *scorer;
+    struct mtps_error err;
+    float vector[MOST];
+    assert_int_equal(mtps_scorer_create(model, &scorer, NULL), MTPS_OK);
+    assert_false(mtps_can_recommend(model) || mtps_can_recommend(NULL));
+    assert_int_equal(mtps_vector_width(model) + mtps_vector_width(NULL), 0);
+    assert_int_equal(mtps_find_user_input(NULL), -1);
+    assert_int_equal(mtps_recommend(scorer, &(struct mtps_query){0}, &list, &err),
+                     MTPS_USAGE);
+    assert_non_null(strstr(err.text, "no retrieval task"));
+    assert_int_equal(
+        mtps_recommend(scorer, &(struct mtps_query){.n_limits = 1}, &list, &err),
+        MTPS_USAGE);
+    assert_non_null(strstr(err.text, "query.limits is NULL"));
+    assert_int_equal(mtps_recommend(NULL, NULL, NULL, NULL), MTPS_USAGE);
+    assert_int_equal(mtps_user_vector(scorer, NULL, vector, &err), MTPS_USAGE);
+    assert_non_null(strstr(err.text, "no vectors"));
+    mtps_scorer_destroy(scorer);
+    mtps_close(model);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(first_requests_may_come_at_once),
+                                       cmocka_unit_test(any_allocation_may_fail),
+                                       cmocka_unit_test(misuse_is_named)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
