@@ -19,10 +19,11 @@
 #include "serve/infer/bundle.h"
 
 enum {
+    START_WAIT_MS = 3000,
     MOST_SERVERS = 1024, /* of one address that share a cache */
     MOST_REFUSALS = 4096 /* that are remembered, so as to report each only once */
 };
-/* For a server that has something to serve. The next look tries again anyway. */
+/* The next look tries again anyway. */
 static const double PATIENCE_S = 5;
 
 struct bucket_watch {
@@ -147,24 +148,19 @@ enum status bucket_watch_start(struct bucket_watch *w, struct models *models,
             w->spec.address);
     atomic_fetch_add(&item->refused, w->refused.n);
     atomic_store(&item->fetch_fails, w->failure != ST_OK);
-    w->requests = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    if (w->requests < 0)
-        return error_set(err, ST_IO, "cannot watch for new versions: %s",
-                         strerror(errno));
     return background_start(&w->thread, "fetch", "the thread that fetches new versions",
                             watch, w, err);
 }
 
 void bucket_watch_look(struct bucket_watch *w)
 {
-    if (!w) return;
     atomic_store(&w->look, true);
     (void)eventfd_write(w->requests, 1);
 }
 
 void bucket_watch_stop(struct bucket_watch *w)
 {
-    if (!w || !w->thread.running) return;
+    if (!w->thread.running) return;
     atomic_store(&w->stop, true);
     (void)eventfd_write(w->requests, 1);
     background_join(&w->thread);
@@ -203,19 +199,61 @@ static enum status take_folder(struct bucket_watch *w, struct error *err)
     return st;
 }
 
-static enum status fetch_first(struct bucket_watch *w, struct error *err)
+/* ---- the start ---- */
+
+struct first_update {
+    struct bucket_watch *watch;
+    enum status status;
+    struct error *err;
+};
+
+static void *update_first(void *arg)
 {
+    struct first_update *u = arg;
+    struct bucket_watch *w = u->watch;
     const struct bucket_reader reader = {
         .n_versions = w->spec.n_versions, .refuse = refuse, .arg = w};
+    remote_set_patience((struct remote_patience){.stop = &w->stop});
+    u->status = bucket_cache_update(&w->cache, &reader, u->err);
+    (void)eventfd_write(w->requests, 1);
+    return NULL;
+}
+
+/* A server that has versions from an earlier start waits only a moment for newer ones, whether the
+ * store is down or they are large. The watch then goes on where this has stopped. */
+static enum status fetch_first(struct bucket_watch *w, struct error *err)
+{
+    struct first_update update = {.watch = w, .err = err};
+    struct pollfd done = {w->requests, POLLIN, 0};
+    eventfd_t count;
     bool has_version = bundle_newest_version(w->cache.files.dir) != 0;
-    struct remote_patience before = remote_set_patience(
-        (struct remote_patience){.seconds = has_version ? PATIENCE_S : 0});
-    enum status st = bucket_cache_update(&w->cache, &reader, err);
-    remote_set_patience(before);
-    if (st != ST_OK && !has_version) return st;
+    TRY(background_start(&w->thread, "fetch", "the thread that fetches new versions",
+                         update_first, &update, err));
+    bool is_late = has_version && poll(&done, 1, START_WAIT_MS) == 0;
+    atomic_store(&w->stop, is_late);
+    background_join(&w->thread);
+    atomic_store(&w->stop, false);
+    (void)eventfd_read(w->requests, &count);
+    if (update.status != ST_OK && !has_version) return update.status;
     say(w, false, "%s: versions are kept in %s", w->spec.address, w->cache.files.dir);
-    report(w, st, err);
+    if (!is_late) report(w, update.status, err);
+    if (is_late && update.status != ST_OK)
+        say(w, true,
+            "%s: the server starts with the versions in its cache, and goes on looking "
+            "for newer ones",
+            w->spec.address);
     return ST_OK;
+}
+
+static enum status open_watch(struct bucket_watch *w, struct error *err)
+{
+    w->requests = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    if (w->requests < 0)
+        return error_set(err, ST_IO, "cannot watch for new versions: %s",
+                         strerror(errno));
+    enum status st = take_folder(w, err);
+    if (st == ST_OK) return fetch_first(w, err);
+    return error_hint(err, st, "name a folder for fetched versions with --cache");
 }
 
 enum status bucket_watch_open(const struct bucket_watch_spec *spec,
@@ -224,11 +262,8 @@ enum status bucket_watch_open(const struct bucket_watch_spec *spec,
     struct bucket_watch *w = mem_zeroed(1, sizeof *w);
     if (!w) return mem_error(err, spec->address, sizeof *w);
     w->spec = *spec;
-    w->requests = w->cache.files.lock = -1;
-    enum status st = take_folder(w, err);
-    if (st != ST_OK)
-        error_hint(err, st, "name a folder for fetched versions with --cache");
-    if (st == ST_OK) st = fetch_first(w, err);
+    w->cache.files.lock = -1;
+    enum status st = open_watch(w, err);
     if (st == ST_OK)
         *out = w;
     else

@@ -18,7 +18,8 @@ struct bucket_watch_spec {
 
 struct bucket_watch;
 /* Takes a folder of the cache that no other server uses, and fetches the newest versions. If the
- * store fails, that is an error only when the folder has no version from an earlier start. */
+ * folder has a version from an earlier start, this takes at most seconds, and a store that fails is no
+ * error. */
 enum status bucket_watch_open(const struct bucket_watch_spec *spec,
                               struct bucket_watch **out, struct error *err) MUST_USE;
 const char *bucket_watch_folder(const struct bucket_watch *w);
@@ -28,9 +29,9 @@ void bucket_watch_close(struct bucket_watch *w); /* NULL is fine */
  * The item may stay without a version. Call it before any other thread looks at the models. */
 enum status bucket_watch_start(struct bucket_watch *w, struct models *models,
                                struct models_item *item, struct error *err) MUST_USE;
-/* Requests a look, also at versions that could not be used. NULL is fine. */
+/* Requests a look, also at versions that could not be used. */
 void bucket_watch_look(struct bucket_watch *w);
-/* Abandons a download, and ends the thread. NULL is fine. */
+/* Abandons a download, and ends the thread. */
 void bucket_watch_stop(struct bucket_watch *w);
 
 #endif

@@ -59,12 +59,14 @@ struct model_server {
     struct service service;
     struct http *http;
     struct folder_watch *watch;
+    struct bucket_watch **buckets; /* [n_buckets] borrowed */
+    size_t n_buckets;
 };
 
 void server_look(struct model_server *s)
 {
     folder_watch_look(s->watch);
-    for (size_t i = 0; i < s->spec.n_places; i++) bucket_watch_look(s->spec.places[i].bucket);
+    for (size_t i = 0; i < s->n_buckets; i++) bucket_watch_look(s->buckets[i]);
 }
 
 /* ---- parts ---- */
@@ -129,12 +131,16 @@ static enum status open_places(struct model_server *s, bool *waits, struct error
 static enum status open_buckets(struct model_server *s, struct error *err)
 {
     struct models *m = s->service.models;
-    const struct server_place *end = s->spec.places + s->spec.n_places;
-    size_t item = m->n_items;
-    for (const struct server_place *p = s->spec.places; p < end; p++)
-        if (p->bucket) TRY(models_expect(m, p->name, p->path, err));
-    for (const struct server_place *p = s->spec.places; p < end; p++)
-        if (p->bucket) TRY(bucket_watch_start(p->bucket, m, &m->items[item++], err));
+    size_t first = m->n_items;
+    s->buckets = mem_array(s->spec.n_places, sizeof(struct bucket_watch *));
+    if (!s->buckets) return mem_error(err, "models", s->spec.n_places);
+    for (size_t i = 0; i < s->spec.n_places; i++) {
+        const struct server_place *p = &s->spec.places[i];
+        if (!p->bucket) continue;
+        TRY(models_expect(m, p->name, p->path, err));
+        s->buckets[s->n_buckets++] = p->bucket;
+    }
+    for (size_t i = 0; i < s->n_buckets; i++) TRY(bucket_watch_start(s->buckets[i], m, &m->items[first + i], err));
     return ST_OK;
 }
 
@@ -223,7 +229,8 @@ void server_stop(struct model_server *s)
     batcher_destroy(s->service.batcher); /* wakes what waits: nothing is suspended after it */
     http_stop(s->http);
     folder_watch_stop(s->watch);
-    for (size_t i = 0; i < s->spec.n_places; i++) bucket_watch_stop(s->spec.places[i].bucket);
+    for (size_t i = 0; i < s->n_buckets; i++) bucket_watch_stop(s->buckets[i]);
+    mem_free(s->buckets);
     models_destroy(s->service.models);
     mem_free(s);
 }

@@ -5,9 +5,11 @@
 #include "serve/publish/bucket_publisher.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/background.h"
 #include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "serve/bucket/bucket_cache.h"
@@ -16,7 +18,15 @@
 #define CLAIM_FILE "STARTED"
 
 /* Training waits for an upload, so a job that can try again later does not insist. */
-static const double PATIENCE_S = 5, PATIENCE_IN_OUTAGE_S = 1;
+static const double PATIENCE_S = 5;
+
+/* After the store has failed, a thread waits for it to answer again. Until then uploads fail at once,
+ * since each could otherwise stop training for as long as a silent store takes to time out. */
+struct outage {
+    struct background thread; /* runs during an outage, and until its end is noticed */
+    atomic_bool is_over, stop;
+    struct error why;
+};
 
 struct bucket_publisher {
     char address[PATH_MAX];
@@ -25,8 +35,46 @@ struct bucket_publisher {
     char name[BUCKET_GENERATION_NAME], folder[PATH_MAX]; /* of the generation */
     struct bucket_index index; /* from just before the last upload, ... */
     uint64_t uploaded;         /* ... which was of this version */
-    bool has_failed;           /* the last upload has */
+    struct outage outage;
 };
+
+/* ---- outages ---- */
+
+static void *await_store(void *publisher)
+{
+    struct bucket_publisher *p = publisher;
+    struct bucket_index index;
+    struct error why;
+    remote_set_patience((struct remote_patience){INFINITY, &p->outage.stop});
+    enum status ignored = bucket_index_read(p->address, &index, &why);
+    (void)ignored; /* a refusal is an answer too, and the next upload reports it */
+    bucket_index_close(&index);
+    atomic_store(&p->outage.is_over, true);
+    return NULL;
+}
+
+static void begin_outage(struct bucket_publisher *p, const struct error *why)
+{
+    p->outage.why = *why;
+    *p->outage.why.hint = '\0'; /* it is about the patience of commands */
+    atomic_store(&p->outage.is_over, false);
+    atomic_store(&p->outage.stop, false);
+    /* Without the thread, the next upload asks the store itself. */
+    enum status ignored =
+        background_start(&p->outage.thread, "outage", "a thread", await_store, p, NULL);
+    (void)ignored;
+}
+
+static void end_outage(struct bucket_publisher *p)
+{
+    atomic_store(&p->outage.stop, true);
+    background_join(&p->outage.thread);
+}
+
+static bool is_in_outage(const struct bucket_publisher *p)
+{
+    return p->outage.thread.running && !atomic_load(&p->outage.is_over);
+}
 
 /* ---- the start ---- */
 
@@ -95,6 +143,7 @@ enum status bucket_publisher_open(const char *address, const char *dir,
 void bucket_publisher_close(struct bucket_publisher *p)
 {
     if (!p) return;
+    end_outage(p);
     bucket_index_close(&p->index);
     bucket_cache_close(&p->cache);
     mem_free(p);
@@ -146,12 +195,7 @@ static enum status upload_part(const struct bucket_publisher *p, const char *id,
 static enum status upload(struct bucket_publisher *p, const struct bucket_publication *v,
                           struct error *err)
 {
-    struct remote_patience patience = {.seconds = v->is_tried_again ? PATIENCE_S : 0};
-    bool is_probe = v->is_tried_again && p->has_failed;
-    remote_set_patience(
-        is_probe ? (struct remote_patience){.seconds = PATIENCE_IN_OUTAGE_S} : patience);
     TRY(list(p, err));
-    remote_set_patience(patience);
     TRY(check_generation(p, err));
     TRY(check_exports(p, v->number, err));
     for (size_t i = 0; i < v->parts->n; i++) TRY(upload_part(p, v->parts->v[i], err));
@@ -161,12 +205,19 @@ static enum status upload(struct bucket_publisher *p, const struct bucket_public
 enum status bucket_publisher_upload(struct bucket_publisher *p,
                                     const struct bucket_publication *v, struct error *err)
 {
-    struct remote_patience before = remote_set_patience((struct remote_patience){0});
-    enum status st = upload(p, v, err);
-    remote_set_patience(before);
-    p->has_failed = st != ST_OK;
-    p->uploaded = v->number;
-    return st;
+    if (!v->is_tried_again || !is_in_outage(p)) {
+        const struct remote_patience patience = {v->is_tried_again ? PATIENCE_S : 0,
+                                                 NULL};
+        end_outage(p);
+        const struct remote_patience before = remote_set_patience(patience);
+        enum status st = upload(p, v, err);
+        remote_set_patience(before);
+        p->uploaded = v->number;
+        if (st != ST_IO || !v->is_tried_again) return st;
+        begin_outage(p, err);
+    }
+    *err = p->outage.why;
+    return ST_IO;
 }
 
 /* ---- removing ---- */

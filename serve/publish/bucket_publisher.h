@@ -25,7 +25,7 @@ struct bucket_publication {
     bool is_tried_again;          /* by the caller if it fails, so it is given up early */
 };
 /* Uploads the parts that the generation lacks, and then the version. ST_BUSY if a later job has
- * taken over the address. */
+ * taken over the address. err must not be NULL. */
 enum status bucket_publisher_upload(struct bucket_publisher *p,
                                     const struct bucket_publication *v,
                                     struct error *err) MUST_USE;

@@ -303,15 +303,16 @@ static enum status describe_interface(struct version_writer *w, const char *bund
     return mem_error(err, "model card", sizeof *m);
 }
 
-/* A followed job, which names itself in its versions, tries a failed one again. */
 static enum status upload_version(const struct version_writer *w,
                                   const struct version_contents *v, const char *temp,
                                   struct error *err)
 {
     struct part_ids parts = {0};
     if (!w->spec.project) list_parts(w, &parts);
-    const struct bucket_publication publication = {
-        .number = v->number, .temp = temp, .parts = &parts, .is_tried_again = *v->job};
+    const struct bucket_publication publication = {.number = v->number,
+                                                   .temp = temp,
+                                                   .parts = &parts,
+                                                   .is_tried_again = v->is_tried_again};
     return bucket_publisher_upload(w->bucket, &publication, err);
 }
 

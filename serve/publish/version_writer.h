@@ -61,6 +61,7 @@ void version_writer_forget_rows(struct version_writer *w);
 struct version_contents {
     uint64_t number, step;
     char job[SERVED_JOB];
+    bool is_tried_again;  /* if it fails, so it need not wait long for a store */
     const bool *withheld; /* [n_tasks] or NULL */
     /* If this is set, the model is only compared with the served one, and gets no number. */
     const struct served_comparison *comparison;

@@ -61,6 +61,7 @@ struct follow_run {
         uint64_t pass;             /* the stage's newest that was trained on, or 0 */
         uint64_t tried;            /* the version that it has last asked for, or 0 */
         bool has_failed;           /* the newest version could not be written */
+        bool is_last_try;          /* the job is finishing */
         double retry_at, retry_s;  /* by clock_seconds(), and the pause before that */
         bool is_uncontested;       /* as of the last contest_read() */
         struct table_watch *watch; /* of early_tables.c, or NULL */

@@ -97,6 +97,7 @@ static enum status publish(struct follow_run *f, const struct version_record *v,
     request.version = f->versions.tried = v->number;
     request.job = last_version(f)->job;
     request.withheld = withheld;
+    request.is_tried_again = !f->versions.is_last_try;
     return publisher_publish(f->spec->publisher, &request, err);
 }
 
@@ -376,6 +377,7 @@ enum status versions_end(struct follow_run *f, bool finishes, struct error *err)
     TRY(await_version(f, err));
     if (finishes) TRY(take_tables(f, true, err));
     if (!finishes || !f->versions.has_failed) return ST_OK;
+    f->versions.is_last_try = true;
     if (f->caught_up) TRY(versions_caught_up(f, err));
     enum status st = publisher_wait(f->spec->publisher, err);
     if (st == ST_OK) return ST_OK;

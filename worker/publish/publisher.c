@@ -302,6 +302,7 @@ static enum status begin_publication(struct publisher *p, const struct publish_r
     v->begun = begun;
     v->contents = (struct version_contents){.number = number,
                                             .step = r->step,
+                                            .is_tried_again = r->is_tried_again,
                                             .comparison = c,
                                             .feed = row_queue_feed,
                                             .arg = &v->queue,

@@ -49,6 +49,7 @@ struct publish_request {
     uint64_t step;
     const struct skew_profile *skew; /* or NULL */
     const char *job;                 /* the id of a followed job, or NULL */
+    bool is_tried_again; /* if it fails, so it need not wait long for a store */
     /* [n_tasks] tasks that clients do not get, never all; or NULL. */
     const bool *withheld;
     /* Its joins name the files of the side tables; NULL: the session's. */

@@ -9,6 +9,7 @@ from actors import (Gate, Job, Server, ask, case, deliver, mtps, predictions, pu
 
 MODELS = "s3://bucket/m"
 ONCE = ["--follow", "--set", "follow.stop_when_idle=0"]
+BRIEF = ["--run-dir", "brief", "--set", "data.train=third", "--set", "publish.keep=2", "--set", "publish.project=true"]
 
 
 def listed(address):
@@ -77,8 +78,7 @@ def check_fetching(store):
     address = "s3://bucket/brief"
     with case("a server whose version is removed while it fetches it takes the next, and reports nothing"):
         deliver(1, folder="third")
-        job = Job(address, "--run-dir", "brief", "--set", "data.train=third", "--set", "publish.keep=2",
-                  "--set", "publish.project=true")
+        job = Job(address, *BRIEF)
         job.until_published(1)
         server = Server(address, "--cache", "cache")
         server.until_serving(1)
@@ -100,7 +100,30 @@ def check_fetching(store):
         server.stop()
         assert not any("/5/model.mtps" in path for method, path, *_ in store.requests() if method == "GET")
         gate.open()
+        job.until_published(5)
         job.kill()
+
+
+def check_silent_store(store):
+    address = "s3://bucket/brief"
+    with case("a server starts from its cache while the store takes requests and gives no answer"):
+        gate = Gate(store, "GET", "prefix=brief")
+        server = Server(address, "--cache", "cache")
+        assert gate.reached.is_set() and server.versions() == [4]
+        gate.open()
+        server.until_serving(5)
+        server.stop()
+
+    with case("a job that is about to finish outlasts a short outage"):
+        deliver(6, folder="third")
+        gate = Gate(store, "PUT", "/6/model.mtps")
+        job = Job(address, *BRIEF, *ONCE)
+        gate.until_reached()
+        store.set(down=1)
+        gate.open()
+        job.until_logged("version 6 could not be written")
+        store.set(down=0)
+        assert job.child.wait() == 0 and listed(address) == [6, 5], job.log()
 
 
 def check_copied_folder(store):
@@ -151,4 +174,5 @@ with store_for_all() as the_store:
     check_replaced_job(the_store)
     check_guard()
     check_fetching(the_store)
+    check_silent_store(the_store)
     check_copied_folder(the_store)
