@@ -79,7 +79,8 @@ enum mtps_open_flags {
 
 /* path: a bundle's file, its folder, or a folder of versions (the highest number). The
  * file is read into memory, so it may be replaced or removed afterwards. flags: 0 or some of
- * mtps_open_flags; others are MTPS_USAGE. *model is NULL unless it is opened. */
+ * mtps_open_flags; others are MTPS_USAGE. *model is NULL unless it is opened. An address such
+ * as s3://bucket/model is MTPS_USAGE too; `mtps fetch` copies it into a folder. */
 MTPS_API enum mtps_status mtps_open(const char *path, unsigned flags,
                                     struct mtps_model **model, struct mtps_error *error);
 /* NULL is fine. Scorers that exist go on working. */

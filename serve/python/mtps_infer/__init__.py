@@ -342,6 +342,7 @@ class Recommendations(list[dict[str, Any]]):
 
 class Model:
     """An open bundle: a file, the folder of a version, or a folder of versions.
+    `mtps fetch` makes such a folder from an address in object storage.
 
     `inputs` are the columns that a row should have. `optional_inputs` are those that the bundle
     provides; a value that a row has for one is used in place of the bundle's.

@@ -1,5 +1,6 @@
 """The commands, jobs, servers and clients of the tests of bundles at addresses."""
 
+import atexit
 import collections
 import contextlib
 import json
@@ -12,7 +13,7 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-from store import Store, die_with_parent
+from store import Store
 
 MTPS = os.environ["MTPS"]
 PATIENCE = 150  # seconds after which something counts as hung
@@ -102,7 +103,8 @@ class Process:
         self.path = Path(f"process-{Process.count}.log")
         with self.path.open("w") as log:
             self.child = subprocess.Popen([MTPS, *map(str, words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                          stderr=log, preexec_fn=die_with_parent)
+                                          stderr=log)
+        atexit.register(self.kill)
 
     def log(self):
         return self.path.read_text()
