@@ -81,6 +81,13 @@ VALUES = {
     "name": ["drawn"],
     "run_dir": ["runs/drawn"],
     "seed": [0, 1, 7, 2**40],
+    "tasks.retrieve": [],  # only the task of ELEMENTS has it
+    "tasks.retrieve.columns": [["length"]],
+    "tasks.retrieve.seen": ["latest"],
+    "tasks.retrieve.negatives": [5, 40, "all"],
+    "tasks.retrieve.*.layers": [[4], [7, 4]],
+    "tasks.retrieve.user_side.of": [["user"], ["user", "latest"], ["user", "page", "hour"]],
+    "tasks.retrieve.item_side.of": [["item"], ["item", "shop"]],
     "*.columns": [["?"]],  # `repair` names them
     "*.delimiter": [";", "||"],
     "*.skip_lines": [1, 2],
@@ -271,6 +278,7 @@ ELEMENTS = {
         (0.15, {"odds": {"label": "play", "loss": "weighted_logistic"}}),
         (0.25, {"watch": {"label": "play", "loss": "completion", "duration": "length"}}),
         (0.15, {"log": {"label": "play", "loss": "log_mse"}}),
+        (0.3, {"next": {"label": "like", "loss": "softmax", "retrieve": {"item": "item"}}}),
         (1, {"share": {"label": "shared"}}),
     ],
     "tables": [(0.9, {"default": {}}), (0.4, {"item": {}}), (0.3, {"user": {}})],
@@ -316,6 +324,7 @@ CHANCES = {
     "data.joins": 0.6, "data.counters": 0.35, "data.negatives": 0.5, "data.negatives.keep": 0.8,
     "data.one_pass": 0.5, "data.group": 0.6,
     "*.format": 0.15, "*.columns": 0.1, "*.header": 0.1, "*.command": 0.05, "*.encoding": 0.1,
+    "tasks.retrieve.*_side": 1, "tasks.retrieve.*.of": 1,
     "model.*.of": 0.1, "tasks.*.of": 0.1,
     "model.bottom": 1, "model.experts": 1, "model.towers": 1, "model.user": 1, "model.item": 1,
     "model.wide": 1, "model.wide.features": 1, "model.cross": 0.4, "model.members": 0.35, "model.balance": 0.6,
@@ -576,6 +585,26 @@ def repair_model(c, _):
         drop(c.get("publish", {}), "shared")
 
 
+def repair_retrieval(c, _):
+    """The sides read features that are there. The task has no keys of a ranking task, and no ensemble or surgery."""
+    task, model = c["tasks"].get("next"), c["model"]
+    if not task:
+        return
+    retrieve, features = task["retrieve"], {name_of(f) for f in c["features"]}
+    drop(task, "loss_expression", "tower", "gate", "own")
+    drop(model, "members")
+    if model.get("balance", {}).keys() & {"pcgrad", "mgda"}:
+        del model["balance"]
+    for side in retrieve["user_side"], retrieve["item_side"]:
+        side["of"] = [name for name in side["of"] if name in features]
+    if "latest" not in features:
+        drop(retrieve, "seen")
+    if "shop" not in features or any("as_of" in join for join in c["data"].get("joins", [])):
+        drop(retrieve, "catalogue")
+    if model["type"] == "lr":
+        del c["tasks"]["next"]
+
+
 def repair_publish(c, _):
     """Only f32 rows that go straight into the first dense layer of a single model can be projected."""
     model, publish = c["model"], c.get("publish", {})
@@ -591,7 +620,8 @@ def repair_start(c, _):
         drop(c, "pretrain")
 
 
-RULES = [repair_columns, repair_counters, repair_needs, repair_epochs, repair_model, repair_features, repair_publish, repair_start]
+RULES = [repair_columns, repair_counters, repair_needs, repair_epochs, repair_model, repair_features, repair_retrieval,
+         repair_publish, repair_start]
 
 
 def draw(seed, to_train):

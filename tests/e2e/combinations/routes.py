@@ -38,8 +38,8 @@ TRAITS = """features.pool.attention features.training_only features.cross featur
     features.weight_split features.kind=one_hot features.table tasks.duration tasks.row_weight model.members
     model.cross model.funnel model.balance tables.admit tables.dtype=bf16 train.staleness train.precision=bf16
     data.joins data.joins.events data.counters data.negatives data.one_pass=True calibration ranking
-    checkpoint.increments hot_start pretrain follow""".split()
-EXCLUSIVE = {("hot_start", "pretrain"), ("data.one_pass=True", "follow")}
+    checkpoint.increments hot_start pretrain follow tasks.retrieve""".split()
+EXCLUSIVE = {("hot_start", "pretrain"), ("data.one_pass=True", "follow"), ("model.members", "tasks.retrieve")}
 
 
 def single(text):
@@ -100,7 +100,7 @@ class Trial:
         """The model of a hot start lacks a task and a feature, if the configuration can do without them."""
         earlier = copy.deepcopy(self.config)
         draw.drop(earlier, "hot_start", "follow", "calibration")
-        draw.drop(earlier["tasks"], "mse", "odds", "watch")
+        draw.drop(earlier["tasks"], "mse", "odds", "watch", "next")
         if earlier["model"]["type"] != "two_tower":
             earlier["features"] = [f for f in earlier["features"] if draw.name_of(f) not in ("tags", "vector")]
         self.write("earlier.yaml", earlier)

@@ -192,6 +192,26 @@ key tasks.finish.huber_delta 3
 on tasks.finish.label=play tasks.finish.loss=completion tasks.finish.duration=length
 key tasks.finish.duration '"length + 1"'
 
+retrieve=tasks.next.retrieve
+on data.user=user 'features.other={column: day}' "$retrieve={item: item, negatives: 20, user_side: {layers: [8, 6]}, item_side: {layers: [8, 6]}}"
+key $retrieve.item other
+key $retrieve.negatives 7 all
+key $retrieve.sampling 1
+key $retrieve.temperature 0.5
+key $retrieve.normalize false
+key $retrieve.bias false
+key $retrieve.user_side.of '[user, day]'
+key $retrieve.item_side.of '[item, price]'
+for side in user_side item_side; do
+    key "$retrieve.$side.layers" '[6]'
+    key "$retrieve.$side.activation" tanh
+    key "$retrieve.$side.norm" layer
+    key "$retrieve.$side.dropout" 0.3
+done
+for name in catalogue columns seen; do
+    elsewhere "$retrieve.$name" # they need other data: e2e.routes
+done
+
 # ---- training
 on
 key train.batch_size 64
