@@ -108,8 +108,13 @@ ALWAYS_INLINE void ftrl(const struct optim *o, size_t n, const float *restrict g
  * that depends on n alone. */
 ALWAYS_INLINE float mean_square(size_t n, const float *g)
 {
-    float s[8] = {0};
-    for (size_t i = 0; i < n; i++) s[i & 7] += g[i] * g[i];
+    typedef float v8 LOOSE_VECTOR_OF(32);
+    v8 sums = {0};
+    size_t whole = n / 8 * 8;
+    for (size_t i = 0; i < whole; i += 8) sums += *(const v8 *)(g + i) * *(const v8 *)(g + i);
+    float s[8];
+    memcpy(s, &sums, sizeof s);
+    for (size_t i = whole; i < n; i++) s[i - whole] += g[i] * g[i];
     for (size_t half = 4; half; half /= 2)
         for (size_t i = 0; i < half; i++) s[i] += s[i + half];
     return s[0] / (float)n;

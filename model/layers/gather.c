@@ -3,9 +3,11 @@
 #include <string.h>
 
 #include "common/base/compiler.h"
+#include "common/base/smaller.h"
 #include "common/math/vec.h"
 
-enum { AHEAD = 12 }; /* rows between a prefetch and its use */
+enum { AHEAD = 12, LIST_AHEAD = 32 }; /* rows between a prefetch and its use */
+enum { TILE = 64 };                   /* floats; rows of so many are wide */
 
 float gather_scale(enum pool pool, size_t n)
 {
@@ -42,12 +44,39 @@ void gather_pooled(const struct batch_id *f, const struct model_input *in,
         vec_scale(in->width, gather_scale(in->pool, end - first), out);
 }
 
+/* Columns [col, col + TILE) of a list's pooled vector, whose sums stay in registers. Meanwhile it
+ * asks for the same columns of later rows, because a large table's do not fit the cache. */
+ALWAYS_INLINE void pool_tile(const struct batch_id *f, const struct model_input *in, const struct model_rows *rows,
+                             struct range list, size_t col, float *out)
+{
+    typedef float v8 LOOSE_VECTOR_OF(32);
+    v8 sum[TILE / 8] = {0};
+    for (size_t o = list.first; o < list.end; o++) {
+        const float *row = gather_row(rows, in->table, f->row[f->idx[o]], in->width) + col;
+        const float *later = gather_row(rows, in->table, f->row[f->idx[smaller(o + LIST_AHEAD, f->n - 1)]], in->width) + col;
+#pragma GCC unroll 8
+        for (size_t j = 0; j < TILE / 8; j++) {
+            if (j % 2 == 0) PREFETCH_FAR(later + 8 * j);
+            sum[j] += ((const v8 *)row)[j];
+        }
+    }
+    const float scale = gather_scale(in->pool, list.end - list.first);
+#pragma GCC unroll 8
+    for (size_t j = 0; j < TILE / 8; j++) ((v8 *)(out + col))[j] = sum[j] * scale;
+}
+
 VECTOR_CLONES
 void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
                         const struct model_rows *rows, size_t first, size_t n, float *out,
                         size_t ld)
 {
     size_t width = in->width;
+    if (f->off != NULL && f->factor == NULL && rows->pooled == NULL && width % TILE == 0) {
+        for (size_t r = first; r < first + n; r++, out += ld)
+            for (size_t col = 0; col < width; col += TILE)
+                pool_tile(f, in, rows, (struct range){f->off[r], f->off[r + 1]}, col, out);
+        return;
+    }
     if (f->off != NULL || f->factor != NULL) {
         for (size_t r = 0; r < n; r++) gather_pooled(f, in, rows, first + r, out + r * ld);
         return;
@@ -57,6 +86,10 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
         const float *row = gather_row(rows, in->table, f->row[f->idx[r]], width);
         size_t j = 0;
         PREFETCH(out + AHEAD * ld);
+        if (width >= TILE && r + AHEAD < f->n) {
+            const float *later = gather_row(rows, in->table, f->row[f->idx[r + AHEAD]], width);
+            for (size_t at = 0; at < width; at += 16) PREFETCH_FAR(later + at);
+        }
         for (; j + 8 <= width; j += 8) *(v8 *)(out + j) = 0.0f + *(const v8 *)(row + j);
         for (; j < width; j++) out[j] = 0.0f + row[j];
     }

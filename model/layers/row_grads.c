@@ -5,10 +5,14 @@
 
 #include "common/base/compiler.h"
 #include "common/base/containers/array.h"
+#include "common/base/smaller.h"
 #include "common/math/vec.h"
 #include "model/layers/gather.h"
 
 enum { AHEAD = 16 }; /* occurrences between a prefetch and its use */
+enum { WIDE = 64 };  /* floats of a row that is worth a prefetch of all its lines */
+/* Floats of gradients that are cleared, summed and checked while they are in the cache. */
+enum { PIECE = 32 * 1024 };
 
 struct table_sources {
     struct row_source *v;
@@ -84,7 +88,9 @@ ALWAYS_INLINE void add_singles(size_t width, const struct row_source *s,
     }
     for (size_t o = id->t_off[distinct.first]; o < end; o++) {
         size_t r = example[o];
-        if (o + AHEAD < end) PREFETCH(d + example[o + AHEAD] * ld);
+        for (size_t at = 0; o + AHEAD < id->n && at < (width >= WIDE ? width : 1);
+             at += 16)
+            PREFETCH(d + example[o + AHEAD] * ld + at);
         add_row(width, 1, d + r * ld, to.rows + row[idx[r]] * to.ld);
     }
 }
@@ -106,6 +112,9 @@ static void add_pooled_clones(const struct row_source *s, const struct batch_id 
     for (size_t u = distinct.first; u < distinct.end; u++)
         for (size_t o = id->t_off[u]; o < id->t_off[u + 1]; o++) {
             size_t r = id->t_row[o];
+            for (size_t at = 0; width >= WIDE && o + AHEAD < id->n && at < width;
+                 at += 16)
+                PREFETCH(s->d + id->t_row[o + AHEAD] * s->ld + at);
             size_t length = gather_first(id, r + 1) - gather_first(id, r);
             float factor = id->factor != NULL ? id->t_factor[o]
                                               : gather_scale(s->input->pool, length);
@@ -254,6 +263,36 @@ static uint64_t cost_before(const void *arg, size_t row)
     return cost;
 }
 
+/* Other sources walk through all occurrences, however few of the ids they are asked for. */
+static bool all_are_pooled(const struct table_job *job)
+{
+    for (size_t i = 0; i < job->n_sources; i++) {
+        const struct batch_id *id;
+        if (source_of(job, i, &id)->add != add_pooled) return false;
+    }
+    return true;
+}
+
+static bool sum_rows(const struct table_job *job, struct range own, struct row_target to)
+{
+    /* Rows without gaps between them count as one. */
+    size_t rows = own.end - own.first, pieces = job->dim == to.ld ? 1 : rows;
+    size_t floats = rows / pieces * job->dim;
+    float *first = to.rows + own.first * to.ld;
+    for (size_t i = 0; i < pieces; i++)
+        memset(first + i * to.ld, 0, floats * sizeof *first);
+    for (size_t i = 0; i < job->n_sources; i++) {
+        const struct batch_id *id;
+        const struct row_source *s = source_of(job, i, &id);
+        struct range distinct = {ids_before(id, own.first), ids_before(id, own.end)};
+        if (distinct.first < distinct.end) s->add(s, id, distinct, to);
+    }
+    bool moderate = true;
+    for (size_t i = 0; i < pieces; i++)
+        moderate &= vec_is_moderate(floats, first + i * to.ld);
+    return moderate;
+}
+
 bool row_grads_of_table(const struct row_grads *g, const struct batch *b, size_t table,
                         size_t dim, struct row_target to, struct share *share)
 {
@@ -263,22 +302,11 @@ bool row_grads_of_table(const struct row_grads *g, const struct batch *b, size_t
         job.n_sources += job.of_pool->n;
     }
     struct range own = share_take_uneven(share, b->tables[table].n, cost_before, &job);
-    if (own.first == own.end) return true;
-    /* Rows without gaps between them count as one. */
-    size_t rows = own.end - own.first, pieces = dim == to.ld ? 1 : rows;
-    size_t floats = rows / pieces * dim;
-    float *first = to.rows + own.first * to.ld;
-    for (size_t i = 0; i < pieces; i++)
-        memset(first + i * to.ld, 0, floats * sizeof *first);
-    for (size_t i = 0; i < job.n_sources; i++) {
-        const struct batch_id *id;
-        const struct row_source *s = source_of(&job, i, &id);
-        struct range distinct = {ids_before(id, own.first), ids_before(id, own.end)};
-        if (distinct.first < distinct.end) s->add(s, id, distinct, to);
-    }
+    const size_t most = dim >= WIDE && all_are_pooled(&job) ? PIECE / dim + 1 : own.end;
     bool moderate = true;
-    for (size_t i = 0; i < pieces; i++)
-        moderate &= vec_is_moderate(floats, first + i * to.ld);
+    for (size_t first = own.first; first < own.end; first += most)
+        moderate &=
+            sum_rows(&job, (struct range){first, smaller(first + most, own.end)}, to);
     return moderate;
 }
 
