@@ -13,14 +13,15 @@ data:
   user: user
   shuffle_window: 4M              # shuffles all rows, because the file is sorted by user
   counters:
-    - {name: visited, of: user, last: 10000, value: item, others: 8}
+    - {name: visited, of: user, last: 10000, value: item, others: 32}
 
 features:
   - {names: [user, item]}
   - {name: visited, table: item, pool: mean}
 
 tables:
-  default: {dim: 128, init: {normal: 0.1}, optimizer: {adam: {lr: 0.03}}}
+  default: {dim: 128, init: {normal: 0.1}, optimizer: {rowwise_adagrad: {lr: 0.6, initial_accumulator: 0}}, l2: 1e-6}
+  item_bias: {l2: 0}
 
 model:
   blocks:
@@ -29,7 +30,7 @@ model:
 
 tasks:
   next:
-    retrieve: {item: item, user_side: {of: [own, history]}, negatives: 512, sampling: 0, temperature: 0.1}
+    retrieve: {item: item, user_side: {of: [own, history]}, negatives: 1024, temperature: 0.11}
 
 metrics: {top_k: [20]}
 

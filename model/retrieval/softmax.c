@@ -228,12 +228,9 @@ static double row_loss(const struct softmax *s, size_t row, float z, double weig
 {
     const struct batch_pool *pool = s->b->pool;
     float *p = s->p + s->rank[row] * s->ldp;
-    /* The own item stands for its masked draws, too, so it never counts less than once. */
-    const float own = pool->row_log_q[row] < 0 ? z - pool->row_log_q[row] : z;
-    float top = own;
+    float top = z;
     vec_mask_scores(s->v.in, pool->item, pool->row_item[row], p);
-    const double others = (double)vec_shares(s->v.in, p, &top),
-                 below = (double)(own - top);
+    const double others = (double)vec_shares(s->v.in, p, &top), below = (double)(z - top);
     const double all = others + fmath_exp(below);
     vec_scale(s->v.in, (float)(weight / all), p);
     *dz = (float)(-weight * others / all);

@@ -1,5 +1,5 @@
 /* The retrieval task: its place among the tasks, its sides, and the feature of the items' biases.
- * The graph checks the sides' inputs and widths (model/blocks/kinds/retrieve.c). */
+ * The graph checks the sides' inputs and widths (model/blocks/retrieval.c). */
 #include <string.h>
 
 #include "common/config/config.h"

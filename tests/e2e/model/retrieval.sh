@@ -107,7 +107,7 @@ expect_exit 0 "and the bundle scores as the checkpoint does" "$MTPS" verify-expo
 expect_exit 0 "the blocks are listed" "$MTPS" config blocks -c both.yaml
 check "with the task's score" grep -q 'logit of next: retrieve/score' "$out"
 expect_exit 0 "a job is planned" "$MTPS" plan -c both.yaml
-expect_exit 0 "a step is measured" "$MTPS" bench step -c both.yaml --steps 2 --rounds 1
+expect_exit 0 "a step is measured" "$MTPS" bench step -c both.yaml --set train.lanes=1 --steps 2 --rounds 1
 check "with the phase of the negatives" grep -q negatives "$out"
 expect_exit 0 "the report is written" "$MTPS" report runs/one -o report.html
 expect_exit 0 "features are ranked by importance" "$MTPS" importance --ckpt runs/one --set data.eval=eval.csv

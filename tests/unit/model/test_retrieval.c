@@ -58,7 +58,7 @@ struct toy {
     uint32_t user[MOST_ROWS], item[MOST_ROWS], history[MOST_ROWS * LIST],
         drawn[MOST_ROWS];
     float labels[MOST_ROWS * MOST_TASKS], weights[MOST_ROWS * MOST_TASKS];
-    float log_q[MOST_ROWS], row_log_q[MOST_ROWS], logits[MOST_ROWS * MOST_TASKS];
+    float log_q[MOST_ROWS], logits[MOST_ROWS * MOST_TASKS];
     uint64_t numbers[MOST_ROWS];
     double loss[MOST_TASKS];
 };
@@ -206,12 +206,10 @@ static void make_pool(struct toy *t, size_t spread, double luck)
             if (again <= i % spread) t->drawn[n++] = i;
     for (size_t j = 0; j < n; j++)
         t->log_q[j] = (float)log((double)(1 + t->drawn[j] % spread) / luck);
-    for (size_t r = 0; r < t->batch.n_rows; r++) t->row_log_q[r] = t->log_q[t->item[r]];
     t->pool = (struct batch_pool){.items = item_rows(t, t->drawn, n),
                                   .item = t->drawn,
                                   .row_item = t->item,
-                                  .log_q = t->log_q,
-                                  .row_log_q = t->row_log_q};
+                                  .log_q = t->log_q};
 }
 
 static struct toy *toy_open(const char *text, const char *set, size_t rows, bool bf16)
@@ -265,24 +263,18 @@ static double plain_score(const struct toy *t, size_t r, size_t item)
     return uv / sqrt(uu * vv) / 0.5 + (double)t->rows[BIASES][item];
 }
 
-/* The full softmax, in which the row's own item counts `own` times. */
-static double plain_loss(const struct toy *t, double (*own)(size_t item), double others)
+/* The full softmax, in which each item but the row's own counts `others` times. */
+static double plain_loss(const struct toy *t, double others)
 {
     double loss = 0;
     for (size_t r = 0; r < t->batch.n_rows; r++) {
-        double positive = own(t->item[r]) * exp(plain_score(t, r, t->item[r])),
-               all = positive;
+        double positive = exp(plain_score(t, r, t->item[r])), all = positive;
         for (size_t i = 0; i < IDS; i++)
             all += i == t->item[r] ? 0 : others * exp(plain_score(t, r, i));
         if (!isnan(t->labels[r]))
             loss -= SCALE[0] * (double)t->weights[r] * log(positive / all);
     }
     return loss;
-}
-
-static double once(UNUSED size_t item)
-{
-    return 1;
 }
 
 static void expect_near(double got, double want, double tolerance)
@@ -294,13 +286,13 @@ static void expect_near(double got, double want, double tolerance)
 static void expect_full_softmax(struct toy *t)
 {
     step(t, NULL);
-    expect_near(t->loss[0], plain_loss(t, once, 1), 1e-6);
+    expect_near(t->loss[0], plain_loss(t, 1), 1e-6);
     for (size_t table = 0; table <= BIASES; table++)
         for (float *x = t->rows[table]; x < t->rows[table] + IDS * t->dim[table]; x++) {
             const float at = *x, above = *x = at + 0x1p-12f;
-            double slope = plain_loss(t, once, 1);
+            double slope = plain_loss(t, 1);
             const float below = *x = at - 0x1p-12f;
-            slope = (slope - plain_loss(t, once, 1)) / (double)(above - below);
+            slope = (slope - plain_loss(t, 1)) / (double)(above - below);
             *x = at;
             expect_near(t->row_grad[table][x - t->rows[table]], 0.7 * slope, 1e-6);
         }
@@ -323,16 +315,11 @@ static void a_pool_as_expected_gives_the_full_softmax(UNUSED void **state)
     toy_close(t);
 }
 
-static double inverse_of_expected(size_t item)
-{
-    return 5 / (double)(1 + item % 4);
-}
-
-static void an_own_item_that_is_seldom_drawn_is_corrected_too(UNUSED void **state)
+static void a_draw_counts_for_as_many_as_it_stands_for(UNUSED void **state)
 {
     struct toy *t = toy_open(PLAIN, NULL, 37, false);
     step(t, NULL);
-    expect_near(t->loss[0], plain_loss(t, inverse_of_expected, 5), 1e-6);
+    expect_near(t->loss[0], plain_loss(t, 5), 1e-6);
     toy_close(t);
 }
 
@@ -485,7 +472,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_negatives_give_the_full_softmax),
         cmocka_unit_test(a_pool_as_expected_gives_the_full_softmax),
-        cmocka_unit_test(an_own_item_that_is_seldom_drawn_is_corrected_too),
+        cmocka_unit_test(a_draw_counts_for_as_many_as_it_stands_for),
         cmocka_unit_test(a_lane_without_positive_rows_gives_zeros),
         cmocka_unit_test(gradients_equal_finite_differences),
         cmocka_unit_test(threads_change_no_bit),
