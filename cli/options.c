@@ -61,7 +61,7 @@ enum status cli_refuse(struct cli_parser *p, const char *format, ...)
 /* One block holds the pointers and, behind them, the texts that are not in argv. */
 static enum status make_room_for_sets(struct parser *p, int argc, char **argv)
 {
-    size_t pointers = (size_t)argc * sizeof(char *), text = 0;
+    size_t pointers = ((size_t)argc + 1) * sizeof(char *), text = 0;
     for (int i = 0; i < argc; i++) text += settings_assign_bytes("", argv[i]) + KEY_ROOM;
     char *block = mem_zeroed(1, pointers + text);
     if (!block) return mem_error(p->shared.err, "command line", pointers + text);

@@ -104,6 +104,7 @@ static enum status maintain(struct train_run *r, uint32_t flags, struct error *e
     const struct every_cfg *reports = &r->settings->log.every;
     uint64_t step = r->state.step;
     bool is_last = step == r->total_steps;
+    TRY(mirror_check(r->spec->mirror, err));
     if (r->saving && saver_is_over(r->saving, flags & WIRE_SAVING))
         TRY(run_settle(r, err));
     if (dwa_ends(r->dwa, step)) TRY(trainer_settle(r->trainer, err));

@@ -20,6 +20,7 @@ struct run_spec {
     struct threads *threads;
     const char *run_dir;
     struct lock *lock;        /* leader */
+    struct mirror *mirror;    /* leader, with checkpoint.mirror; else NULL */
     struct report *report;    /* leader */
     struct publisher *publisher; /* leader, with --publish; else NULL */
     const char *run_uuid;     /* leader */

@@ -38,6 +38,7 @@ struct saver_spec run_saver(const struct train_run *r)
                                .client = r->spec->client,
                                .run_dir = r->spec->run_dir,
                                .lock = r->spec->lock,
+                               .mirror = r->spec->mirror,
                                .run_uuid = r->spec->run_uuid,
                                .build = r->spec->build,
                                .balance = dwa_state(r->dwa),
@@ -76,6 +77,7 @@ enum status run_settle(struct train_run *r, struct error *err)
     if (path) {
         mem_free(r->path);
         r->path = path;
+        mirror_update(r->spec->mirror);
     }
     if (waits) report_state(r->spec->report, "running", r->state.step, NULL);
     if (st != ST_OK) return note_failed_save(r, st, &why, r->must_save, step, err);
@@ -194,6 +196,7 @@ enum status run_open(struct train_run *r, struct error *err)
     const struct run_spec *spec = r->spec;
     struct ckpt *ckpt = spec->start_ckpt;
     TRY(prepare_run(r, err));
+    mirror_update(spec->mirror);
     if (leads(r)) TRY(skew_open(spec->session->schema, &r->skew, err));
     if (ckpt && leads(r))
         kernels_compare_resumed(&r->settings->train, ckpt_meta(ckpt)->kernels);

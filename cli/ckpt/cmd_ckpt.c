@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/store/ckpt/ckpt_merge.h"
+#include "common/store/mirror/fetch.h"
 
 struct args {
     struct common_args common;
@@ -36,7 +37,8 @@ static const struct cli_option options[] = {
 
 static const struct cli_syntax command_line = {
     .options = options,
-    .words = WORDS({AS_TEXT(verb)}, {AS_TEXT(path)}, {AS_TEXT(second)}),
+    .words = WORDS({AS_TEXT(verb)}, {AS_TEXT(path), .address = true},
+                   {AS_TEXT(second), .address = true}),
     .common = WITH_CONFIG,
     .check = check_options,
     .usage = "ls DIR\nshow PATH\nverify PATH\ndigest PATH\ndiff PATH PATH\nmerge PATH -o RUN\ndump --table T PATH\n"
@@ -441,6 +443,11 @@ static enum status run(struct args *a, struct error *err)
         error_set(err, ST_USAGE,
                   "ckpt %s: give the path of a checkpoint or run directory", a->verb);
         return error_hint(err, ST_USAGE, "%s", usage);
+    }
+    static char fetched[PATH_MAX];
+    if (!strcmp(a->verb, "ls") || !strcmp(a->verb, "verify")) {
+        TRY(fetch_for_reading(a->path, FETCH_ALL, fetched, err));
+        a->path = fetched;
     }
     if (!strcmp(a->verb, "ls")) return run_ls(a, err);
     if (!strcmp(a->verb, "merge")) return ckpt_use(a->path, cli_warn, merge, a, err);

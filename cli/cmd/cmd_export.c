@@ -60,7 +60,7 @@ static enum status check_options(struct cli_parser *p)
 
 static const int row_types[] = {SECTION_F32, SECTION_F16, SECTION_I8};
 static const struct cli_option options[] = {
-    {"ckpt", 'k', "PATH", AS_TEXT(spec.ckpt),
+    {"ckpt", 'k', "PATH", AS_TEXT(spec.ckpt), .address = true,
      .help = "checkpoint, or run directory (its best checkpoint, otherwise its newest)"},
     {"output", 'o', "DIR", AS_TEXT(spec.dir), .address = true,
      .help = "output folder, or an address such as s3://bucket/models/my; the model is "
@@ -140,7 +140,7 @@ static const struct cli_option options[] = {
 
 static const struct cli_syntax command_line = {
     .options = options,
-    .words = WORDS({AS_TEXT(spec.ckpt)}, {AS_CUSTOM(read_item_file)}),
+    .words = WORDS({AS_TEXT(spec.ckpt), .address = true}, {AS_CUSTOM(read_item_file)}),
     .common = WITH_JSON,
     .check = check_options,
     .usage = "PATH",

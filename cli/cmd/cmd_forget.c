@@ -12,6 +12,7 @@
 #include "common/base/text/number.h"
 #include "common/base/text/raw_text.h"
 #include "common/store/lock.h"
+#include "common/store/mirror/mirror.h"
 #include "worker/ckpt/erasure.h"
 
 enum { MOST_OPTIONS = 1024, MOST_FILE_BYTES = 256 << 20 };
@@ -195,13 +196,35 @@ static enum status rewrite_all(struct forgetting *f, struct error *err)
     return error_set(err, ST_NOINPUT, "%s: all checkpoints are damaged", folder);
 }
 
+/* The mirror is opened first, since it may have newer checkpoints than the directory. */
+static enum status rewrite_with_mirror(struct forgetting *f, const struct lock *lock,
+                                       struct error *err)
+{
+    struct mirror_spec spec = {.run_dir = f->args->request.run_dir, .lock = lock};
+    struct mirror *mirror = NULL;
+    char *address;
+    TRY(mirror_address_of(spec.run_dir, &address, err));
+    spec.address = address;
+    enum status st = address ? mirror_open(&spec, &mirror, err) : ST_OK;
+    if (st != ST_OK)
+        error_hint(err, st,
+                   "nothing is erased; if the run no longer has that mirror, delete "
+                   "mirror.json in its directory");
+    if (st == ST_OK) st = rewrite_all(f, err);
+    if (st == ST_OK && (st = mirror_secure_all(mirror, err)) != ST_OK)
+        error_hint(err, st, "the mirror still has the ids; run the command again");
+    mirror_close(mirror);
+    mem_free(address);
+    return st;
+}
+
 static enum status forget_finished(struct forgetting *f, struct error *err)
 {
     struct lock *lock;
     if (f->args->request.queues)
         return error_set(err, ST_USAGE, "--queue applies only to a job with --follow");
     TRY(lock_take(f->args->request.run_dir, 0, &lock, err));
-    enum status st = rewrite_all(f, err);
+    enum status st = rewrite_with_mirror(f, lock, err);
     lock_release(lock);
     f->is_counted = true;
     return st;

@@ -14,7 +14,7 @@ struct args {
 };
 
 static const struct cli_option options[] = {
-    {"from", 'f', "PATH", AS_TEXT(from),
+    {"from", 'f', "PATH", AS_TEXT(from), .address = true,
      .help = "checkpoint or run directory to start from; overrides hot_start.from"},
     {0}};
 

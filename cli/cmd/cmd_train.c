@@ -9,6 +9,7 @@
 #include "cli/plan/estimate.h"
 #include "cli/job/follow_job.h"
 #include "cli/job/job.h"
+#include "cli/job/job_mirror.h"
 #include "cli/job/layout.h"
 #include "cli/report/run_page.h"
 #include "cli/job/start_check.h"
@@ -30,19 +31,21 @@ struct args {
     struct common_args common;
     size_t servers; /* SIZE_MAX: as configured */
     enum resume_mode resume;
-    bool dry_run, requests_only, follow;
+    bool dry_run, requests_only, follow, is_restart;
     const char *replay;
     uint64_t until; /* 0: the end */
     uint64_t pause_fd; /* 0: none */
     bool pretraining; /* its result is not printed */
 };
 
-/* A replay usually has the file of a served job, so only the command line makes it publish.
- * Later assignments win, and `sets` has room for one that no argument gave. */
-static void ignore_publish_in_file(struct common_args *c)
+/* A replay usually has the file of a served job, so only the command line makes it publish or gives
+ * it a mirror. Later assignments win, and `sets` has room for two that no argument gave. */
+static void ignore_outputs_in_file(struct common_args *c)
 {
-    memmove(c->sets + 1, c->sets, c->n_sets++ * sizeof *c->sets);
+    memmove(c->sets + 2, c->sets, c->n_sets * sizeof *c->sets);
     c->sets[0] = "follow.publish=null";
+    c->sets[1] = "checkpoint.mirror=null";
+    c->n_sets += 2;
 }
 
 static enum status read_servers_on(struct cli_parser *p, char *hosts)
@@ -54,7 +57,7 @@ static enum status read_servers_on(struct cli_parser *p, char *hosts)
 static enum status check_options(struct cli_parser *p)
 {
     struct args *a = p->args;
-    if (a->replay) ignore_publish_in_file(&a->common);
+    if (a->replay) ignore_outputs_in_file(&a->common);
     return ST_OK;
 }
 
@@ -76,6 +79,7 @@ static const struct cli_option options[] = {
      .help = "write the model to this folder or address as numbered versions for 'mtps serve'"},
     {"requests-only", AS_FLAG(requests_only),
      .sets = "follow.stop_when_idle=0"}, /* for mtps passes: end after the requests */
+    {"restarted", AS_FLAG(is_restart)}, /* for mtps launch: see mirror_spec.yields */
     {"pause-fd", 0, "FD", AS_WHOLE(pause_fd, 3, INT_MAX)}, /* for mtps compare: see worker/pause.h */
     {"resume", 'r', "WHEN", AS_CHOICE(resume), .choices = "auto|require|never",
      .help = "whether to resume from the newest checkpoint in the run directory: auto resumes if there is "
@@ -97,6 +101,7 @@ static const struct cli_syntax command_line = {
 /* What the leader holds for the run directory. */
 struct place {
     struct lock *lock;
+    struct mirror *mirror; /* with checkpoint.mirror */
     struct report *report;
     struct publisher *publisher; /* with --publish */
     char uuid[40];
@@ -181,8 +186,12 @@ static enum status lock_run_dir(const struct args *a, struct job *j, struct plac
         log_line(LOG_WARN, "job", "%s: the file system has no locks; if this job freezes for "
                                   "%d s, a job on another host may take the run directory over",
                  s->run_dir, LOCK_SILENCE_S);
+    p->hot.in_run_dir = true;
+    const struct job_mirror_spec mirror = {p->lock, a->resume, a->is_restart};
+    if (!a->dry_run) TRY(job_mirror_open(j, mirror, &p->mirror, err));
     if (s->follow.publish && !p->publisher && !a->dry_run && !a->pretraining)
         TRY(publisher_open(s->follow.publish, s->run_dir, MTPS_BUILD_ID, &p->publisher, err));
+    if (p->publisher) publisher_await_mirror(p->publisher, p->mirror);
     make_uuid(p->uuid);
     return log_unused_keys(s, err);
 }
@@ -235,14 +244,16 @@ static void leave_place(const struct job *j, struct place *p, enum status st,
                         const struct error *err)
 {
     publisher_close(p->publisher);
+    mirror_close(p->mirror);
     if (st != ST_OK) report_end(p->report, st, err->text);
     if (job_aborts(j, st) && !p->report && j->settings)
         report_failed(j->settings->run_dir, st, err->text);
     if (st == ST_OK && p->report) write_page(j->settings->run_dir);
     report_close(p->report);
+    hot_start_close(&p->hot);
+    if (p->lock) hot_start_discard_fetched(j->settings->run_dir);
     lock_release(p->lock);
     mem_free(p->resume);
-    hot_start_close(&p->hot);
 }
 
 static void print_result(const struct args *a, json_t *result)
@@ -282,6 +293,7 @@ static enum status work(const struct args *a, struct job *j, struct place *p,
                             .threads = j->threads,
                             .run_dir = j->settings->run_dir,
                             .lock = p->lock,
+                            .mirror = p->mirror,
                             .report = p->report,
                             .publisher = p->publisher,
                             .run_uuid = p->uuid,
@@ -293,10 +305,10 @@ static enum status work(const struct args *a, struct job *j, struct place *p,
                             .until = a->until,
                             .pause_fd = j->net ? 0 : (int)a->pause_fd};
     json_t *result = NULL;
-    TRY(run_train(&spec, &result, err));
-    if (result && !a->pretraining) print_result(a, result);
+    enum status st = job_mirror_finish(p->mirror, run_train(&spec, &result, err), err);
+    if (st == ST_OK && result && !a->pretraining) print_result(a, result);
     json_decref(result);
-    return ST_OK;
+    return st;
 }
 
 static void describe(const struct job *j)
@@ -472,6 +484,7 @@ static enum status follow(const struct args *a, struct job *j, struct place *p, 
                                             .threads = j->threads,
                                             .run_dir = run_dir,
                                             .lock = p->lock,
+                                            .mirror = p->mirror,
                                             .publisher = p->publisher,
                                             .run_uuid = p->uuid,
                                             .build = MTPS_BUILD_ID},

@@ -115,13 +115,15 @@ static enum status write_config(struct crowd *w, const struct compare_run *r)
 {
     struct compare *c = w->c;
     const struct compare_cell *cell = &c->cells[r->cell];
-    size_t n = 1 + cell->n_sets;
+    size_t n = 2 + cell->n_sets;
     const char **sets = arena_take(c->arena, n + 3, sizeof *sets);
     const char *path = compare_run_file(c, r, "cell.yaml");
     if (!sets || !path) return mem_error(w->err, "run", n);
-    /* The file may be that of a served job, so only the command line makes a trial publish. */
+    /* The file may be that of a served job, so only the command line makes a trial publish. Trials
+     * would take a mirror from that job, and from each other. */
     sets[0] = "follow.publish=null";
     memcpy(sets + 1, cell->sets, cell->n_sets * sizeof *sets);
+    sets[n - 1] = "checkpoint.mirror=null";
     sets[n++] = arena_printf(c->arena, "seed=%llu", (unsigned long long)r->seed);
     sets[n++] = text_set(c->arena, "run_dir", r->dir);
     if (!cell->threads)

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "build_id.h"
+#include "cli/job/job_mirror.h"
 #include "cli/job/layout.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
@@ -143,6 +144,7 @@ static enum status await_columns(struct following *g, struct shared_start *out,
 {
     const struct stage *s = &g->stage;
     bool ready;
+    TRY(mirror_check(g->f->run.mirror, err));
     TRY(stage_await(&g->stage, g->journal, FOLLOW_TICK_S, &ready, err));
     prometheus_write(g->prometheus);
     char why[PATH_MAX];
@@ -287,6 +289,7 @@ static void close_stage(struct following *g)
     mem_free(g->plan);
     mem_free(g->start);
     hot_start_close(g->f->hot);
+    if (g->j->leader) hot_start_discard_fetched(g->wanted->run_dir);
     g->resumed = NULL;
     g->plan = NULL;
     g->start = NULL;
@@ -333,6 +336,20 @@ static void record_stop(struct journal *journal)
         log_line(LOG_WARN, "follow", "%s", why.text);
 }
 
+/* All ranks have the same outcome so far. */
+static enum status finish_mirror(const struct following *g, enum status outcome,
+                                 struct error *err)
+{
+    struct error why;
+    bool is_orderly = outcome == ST_OK || outcome == ST_STOPPED;
+    if (!is_orderly || !g->wanted->checkpoint.mirror) return outcome;
+    enum status st = job_mirror_finish(g->f->run.mirror, ST_OK, &why);
+    st = job_agree(g->j, st, "completing the mirror", &why);
+    if (st == ST_OK) return outcome;
+    *err = why;
+    return st;
+}
+
 enum status follow_job_run(const struct follow_job *f, json_t **result, struct error *err)
 {
     struct job *j = f->job;
@@ -347,6 +364,7 @@ enum status follow_job_run(const struct follow_job *f, json_t **result, struct e
         close_stage(&g);
     }
     if (g.journal && (st == ST_OK || st == ST_STOPPED)) record_stop(g.journal);
+    st = finish_mirror(&g, st, err);
     prometheus_close(g.prometheus);
     journal_close(g.journal);
     text_set_close(&g.change.files);

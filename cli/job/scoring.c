@@ -5,6 +5,8 @@
 
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/address.h"
+#include "common/base/os/launcher.h"
 #include "common/store/output.h"
 #include "data/raw/raw.h"
 #include "model/assemble/describe.h"
@@ -100,6 +102,13 @@ enum status scoring_settings(const struct scoring_args *a, char **path,
                              struct settings **out, struct error *err)
 {
     struct ckpt *ckpt;
+    if (address_is(a->ckpt) && launcher_size() > 1) {
+        error_set(err, ST_USAGE,
+                  "%s: several ranks need the checkpoint in a folder that they share",
+                  a->ckpt);
+        return error_hint(err, ST_USAGE,
+                          "fetch it first with `mtps ckpt merge ADDRESS -o FOLDER`");
+    }
     TRY((a->hash_first ? ckpt_resolve : ckpt_resolve_to_load)(a->ckpt, cli_warn, NULL,
                                                               path, err));
     TRY(ckpt_open(*path, false, &ckpt, err));

@@ -19,7 +19,7 @@ struct scoring_args {
 
 /* The rows of --ckpt and --servers, for a struct args with the field `scoring`. */
 #define SCORING_OPTIONS                                                                  \
-    {"ckpt", 'k', "PATH", AS_TEXT(scoring.ckpt),                                         \
+    {"ckpt", 'k', "PATH", AS_TEXT(scoring.ckpt), .address = true,                        \
      .help = "checkpoint, or run directory (its best checkpoint, otherwise its "         \
              "newest); a PATH "                                                          \
              "argument works without '--ckpt'"},                                         \
@@ -28,7 +28,7 @@ struct scoring_args {
 #define SCORING_WORDS                                                                    \
     {CONFIG_WORD},                                                                       \
     {                                                                                    \
-        AS_TEXT(scoring.ckpt),                                                           \
+        AS_TEXT(scoring.ckpt), .address = true,                                          \
             .missing = "--ckpt is missing: name a checkpoint or a run directory"         \
     }
 

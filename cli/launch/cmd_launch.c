@@ -87,11 +87,23 @@ struct launch {
 static enum status make_command(struct launch *l, int argc, char **argv,
                                 struct error *err)
 {
-    l->command = mem_zeroed((size_t)argc + 2, sizeof *l->command);
+    l->command = mem_zeroed((size_t)argc + 3, sizeof *l->command);
     if (!l->command) return mem_error(err, "command", (size_t)argc * sizeof *argv);
     l->command[0] = l->mpirun.self;
     memcpy(l->command + 1, argv, (size_t)argc * sizeof *argv);
     return ST_OK;
+}
+
+/* The job may have been given up for dead and started elsewhere. Its restart must then not take the
+ * mirror back. */
+static void mark_as_restart(struct launch *l)
+{
+    static char option[] = "--restarted";
+    if (l->command[2] == option) return;
+    size_t n = 2;
+    while (l->command[n]) n++;
+    memmove(l->command + 3, l->command + 2, (n - 2) * sizeof *l->command);
+    l->command[2] = option;
 }
 
 /* Appends a line to attempts.jsonl. */
@@ -233,6 +245,7 @@ static enum status run_attempts(struct launch *l, struct error *err)
                  "%llu in %.0f s",
                  l->n, a.seconds, (unsigned long long)a.step, a.message,
                  (unsigned long long)a.checkpoint, l->policy.pause_s);
+        if (l->policy.has_run && l->settings->checkpoint.mirror) mark_as_restart(l);
         pause_s(l->policy.pause_s);
         if (attempt_stopping()) return stopped("between two attempts", err);
     }

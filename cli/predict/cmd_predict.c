@@ -80,7 +80,7 @@ static const struct cli_option options[] = {
 
 static const struct cli_syntax command_line = {
     .options = options,
-    .words = WORDS({CONFIG_WORD}, {AS_CUSTOM(read_word)}),
+    .words = WORDS({CONFIG_WORD}, {AS_CUSTOM(read_word), .address = true}),
     .common = WITH_CONFIG,
     .check = check_options,
     .usage = "PATH [FILE...]",

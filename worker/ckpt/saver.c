@@ -286,7 +286,7 @@ static enum status write_files(struct saving *g, struct error *err)
     return st;
 }
 
-/* The best checkpoint and the newest ones stay. */
+/* The best checkpoint and the newest ones stay, and those that the mirror still needs. */
 static enum status retire(const struct saving *g, struct error *err)
 {
     const struct train_state *s = &g->state;
@@ -294,8 +294,11 @@ static enum status retire(const struct saving *g, struct error *err)
     checkpoints_dir(&g->spec, dir, sizeof dir);
     snprintf(best, sizeof best, "step-%012llu", (unsigned long long)s->best_step);
     if (is_best(s)) TRY(saver_mark_best(&g->spec, s, err));
-    return ckpt_retire(dir, g->spec.session->spec.settings->checkpoint.keep,
-                       s->has_best ? best : NULL, err);
+    const struct mirror_pins pins = mirror_pins(g->spec.mirror);
+    const char *spared[1 + MIRROR_PINS] = {s->has_best ? best : NULL};
+    for (size_t i = 0; i < MIRROR_PINS; i++) spared[1 + i] = pins.v[i].text;
+    return ckpt_retire_except(dir, g->spec.session->spec.settings->checkpoint.keep, spared,
+                              1 + MIRROR_PINS, err);
 }
 
 static void *write_checkpoint(void *arg)

@@ -7,6 +7,7 @@
 #include "common/store/ckpt/ckpt.h"
 #include "common/base/os/file.h"
 #include "common/store/lock.h"
+#include "common/store/mirror/mirror.h"
 #include "common/store/sha256.h"
 #include "worker/client/client.h"
 #include "worker/step/stale_state.h"
@@ -29,6 +30,7 @@ struct saver_spec {
     struct client *client;
     const char *run_dir;
     struct lock *lock; /* of the run directory */
+    struct mirror *mirror; /* or NULL */
     const char *run_uuid;
     const char *build; /* id of this program */
     const struct named_array *balance; /* more state, or NULL; copied */

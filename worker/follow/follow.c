@@ -242,6 +242,8 @@ static enum status do_chores(struct follow_run *f, bool waited, struct error *er
     struct train_run *r = &f->run;
     struct wire_stats servers = {0};
     assert(leads(r));
+    TRY(mirror_check(f->spec->mirror, err));
+    order_update_mirror(f);
     if (r->saving || (waited && f->spec->crew->net))
         TRY(client_stats(f->spec->client, &servers, err));
     if (r->saving && saver_is_over(r->saving, servers.saving)) TRY(run_settle(r, err));

@@ -56,6 +56,7 @@ struct follow_run {
 
     /* At the leader. */
     struct journal *journal;
+    uint64_t mirrored; /* its end when the mirror was last told of it */
     struct stage *stage;
     struct versions {
         uint64_t pass;             /* the stage's newest that was trained on, or 0 */
@@ -76,6 +77,8 @@ struct follow_run {
 /* orders.c, at the leader. It waits for at most FOLLOW_TICK_S. */
 enum status order_next(struct follow_run *f, struct order *out,
                        struct error *err) MUST_USE;
+/* Tells the mirror if the journal has grown. */
+void order_update_mirror(struct follow_run *f);
 /* Writes a new pass to the journal. */
 enum status order_record(struct follow_run *f, const struct follow_pass *p,
                          struct error *err) MUST_USE;

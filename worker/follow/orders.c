@@ -33,6 +33,12 @@ static void order_pass(struct follow_run *f, struct journal_record *record,
             fmax(out->pass.modified, 1e-9 * (double)files.v[i].modified_ns);
 }
 
+void order_update_mirror(struct follow_run *f)
+{
+    if (f->mirrored != journal_end(f->journal)) mirror_update(f->spec->mirror);
+    f->mirrored = journal_end(f->journal);
+}
+
 /* Only the job that holds the lock may write. A granted request is answered once its record is in
  * the journal. */
 static enum status add_record(struct follow_run *f, const struct journal_record *record,
@@ -44,6 +50,7 @@ static enum status add_record(struct follow_run *f, const struct journal_record 
             "%s: another job has taken the run directory over, or it was deleted",
             f->spec->run_dir);
     TRY(journal_add(f->journal, record, err));
+    order_update_mirror(f);
     if (!*f->granted) return ST_OK;
     enum status st = request_answer(f->spec->run_dir, f->granted, NULL, err);
     *f->granted = '\0';
@@ -209,13 +216,20 @@ static enum status serve_request(struct follow_run *f, const struct request *req
     return add_record(f, &record, err);
 }
 
-/* Answers once the version that is being written is there, or with the reason why it is not. */
+/* Answers once the version that is being written is there and the mirror is up to date, or with the
+ * reason why not. */
 static enum status serve_sync(const struct follow_run *f, const char *name,
                               struct error *err)
 {
     struct error why = {0};
     struct publisher *publisher = f->spec->publisher;
     bool failed = publisher && publisher_wait(publisher, &why) != ST_OK;
+    if (!failed && mirror_secure_all(f->spec->mirror, &why) != ST_OK) {
+        failed = true;
+        error_hint(&why, ST_IO,
+                   "the job has carried the request out, and goes on trying to copy it; "
+                   "until then it would be lost with the disk");
+    }
     return request_answer(f->spec->run_dir, name, failed ? &why : NULL, err);
 }
 

@@ -50,20 +50,28 @@ enum status stage_check_settings(const struct settings *s, struct error *err)
     return ST_OK;
 }
 
+/* The assignment of a text, or of null. The arena remembers a failure. */
+static const char *assign(struct arena *arena, const char *key, const char *value)
+{
+    if (!value) return arena_printf(arena, "%s=null", key);
+    char *set = arena_take(arena, settings_assign_bytes(key, value), 1);
+    if (set) settings_assign_text(key, value, set);
+    return set;
+}
+
 /* The stage's config.yaml is printed from what is parsed here, and `mtps passes` starts the job
- * from that file. So it must not name a folder of versions that the user has not asked for. */
-static enum status parse_config(const char *config, const char *publish,
+ * from that file. So it must name the folder of versions and the mirror that the user asks for. */
+static enum status parse_config(const char *config, const struct settings *wanted,
                                 struct settings **out, struct error *err)
 {
-    const char *name = "the journal's configuration", *key = "follow.publish";
-    if (!publish)
-        return settings_parse(config, name, &(const char *){"follow.publish=null"}, 1,
-                              out, err);
-    char *set = mem_alloc(settings_assign_bytes(key, publish));
-    if (!set) return mem_error(err, name, strlen(publish));
-    settings_assign_text(key, publish, set);
-    enum status st = settings_parse(config, name, &(const char *){set}, 1, out, err);
-    mem_free(set);
+    const char *name = "the journal's configuration";
+    struct arena arena = {0};
+    const char *sets[] = {assign(&arena, "follow.publish", wanted->follow.publish),
+                          assign(&arena, "checkpoint.mirror", wanted->checkpoint.mirror)};
+    enum status st = arena_status(&arena, name, err);
+    if (st == ST_OK)
+        st = settings_parse(config, name, sets, sizeof sets / sizeof *sets, out, err);
+    arena_close(&arena);
     return st;
 }
 
@@ -72,7 +80,7 @@ static enum status parse_config(const char *config, const char *publish,
 enum status stage_settings(const char *config, const struct settings *wanted,
                            struct settings **out, struct error *err)
 {
-    TRY(parse_config(config, wanted->follow.publish, out, err));
+    TRY(parse_config(config, wanted, out, err));
     struct settings *s = *out;
     enum wire_format wire = s->cluster.wire;
     s->run_dir = wanted->run_dir;

@@ -5,7 +5,9 @@
 
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/address.h"
 #include "common/math/perturb.h"
+#include "common/store/mirror/fetch.h"
 #include "worker/ckpt/dense.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/rates.h"
@@ -22,11 +24,32 @@ static void warn_skipped(void *unused, const char *text)
     log_line(LOG_WARN, "ckpt", "%s", text);
 }
 
+static void fetched_folder(const char *run_dir, char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/hot_start.fetched", run_dir);
+}
+
+void hot_start_discard_fetched(const char *run_dir)
+{
+    char folder[PATH_MAX];
+    struct error why;
+    fetched_folder(run_dir, folder);
+    if (file_remove_tree(folder, &why) != ST_OK) log_line(LOG_WARN, "ckpt", "%s", why.text);
+}
+
 enum status hot_start_find(const struct settings *s, bool hashes, struct hot_start *h, struct error *err)
 {
     const struct settings *pretrain = s->pretrain.settings;
     const char *from = pretrain ? pretrain->run_dir : s->hot_start.from;
+    char folder[PATH_MAX], local[PATH_MAX];
     if (!from) return ST_OK;
+    if (address_is(from)) {
+        fetched_folder(s->run_dir, folder);
+        enum status fetched = h->in_run_dir ? fetch_checkpoints(from, folder, FETCH_CHOSEN, local, err)
+                                            : fetch_for_reading(from, FETCH_CHOSEN, local, err);
+        if (fetched != ST_OK) return error_wrap(err, fetched, "hot_start.from");
+        from = local;
+    }
     enum status st = (hashes ? ckpt_resolve : ckpt_resolve_to_load)(from, warn_skipped, NULL, &h->path, err);
     if (st == ST_OK)
         st = hashes ? ckpt_open(h->path, true, &h->ckpt, err) : ckpt_open_to_load(h->path, &h->ckpt, err);
@@ -53,7 +76,7 @@ void hot_start_close(struct hot_start *h)
     hot_plan_destroy(h->plan);
     ckpt_close(h->ckpt);
     mem_free(h->path);
-    *h = (struct hot_start){0};
+    *h = (struct hot_start){.in_run_dir = h->in_run_dir};
 }
 
 /* ---- the plan ---- */
@@ -76,7 +99,7 @@ enum status hot_start_plan(struct hot_start *h, const struct session *s, struct 
 enum status hot_start_replace(struct hot_start *h, struct session *s, struct error *err)
 {
     struct hot_start damaged = *h;
-    *h = (struct hot_start){0};
+    *h = (struct hot_start){.in_run_dir = damaged.in_run_dir};
     enum status st = hot_start_find(s->spec.settings, true, h, err);
     if (st == ST_OK) st = saver_check_fallback(damaged.ckpt, h->ckpt, err);
     hot_start_close(&damaged);

@@ -19,6 +19,9 @@ struct hot_start {
     char *path;         /* of the checkpoint; NULL: mode cold without one */
     struct ckpt *ckpt;
     struct hot_plan *plan;
+    /* Set by a job that holds its run directory, and kept by hot_start_close(). An address is then
+     * fetched to there, where all ranks can read it, and otherwise to a temporary folder. */
+    bool in_run_dir;
 };
 
 /* ST_NOINPUT when there is no checkpoint, or a damaged or foreign one. Without `hashes` damage in
@@ -27,6 +30,8 @@ enum status hot_start_find(const struct settings *s, bool hashes, struct hot_sta
                            struct error *err) MUST_USE;
 enum status hot_start_open(const char *path, struct hot_start *h, struct error *err) MUST_USE;
 void hot_start_close(struct hot_start *h);
+/* Deletes what has been fetched to the run directory. */
+void hot_start_discard_fetched(const char *run_dir);
 
 enum status hot_start_plan(struct hot_start *h, const struct session *s,
                            struct error *err) MUST_USE;

@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/notice.h"
 #include "common/base/os/address.h"
+#include "common/store/mirror/mirror.h"
 #include "model/assemble/calibration.h"
 #include "serve/publish/version_writer.h"
 #include "worker/ckpt/dense.h"
@@ -35,6 +36,7 @@ struct publication {
 
 struct publisher {
     struct version_writer *writer;
+    struct mirror *mirror; /* or NULL */
     uint64_t requested; /* the highest number so far */
     uint64_t failed;    /* the last number that could not be written */
     _Atomic uint64_t newest;
@@ -61,6 +63,11 @@ enum status publisher_open(const char *place, const char *run_dir, const char *b
     row_queue_init(&p->current.queue);
     *out = p;
     return ST_OK;
+}
+
+void publisher_await_mirror(struct publisher *p, struct mirror *mirror)
+{
+    p->mirror = mirror;
 }
 
 /* Waits for the version that is on its way, if any, and makes room for the next. */
@@ -152,8 +159,12 @@ static void *write_version(void *arg)
     struct publisher *p = arg;
     struct publication *v = &p->current;
     const struct version_contents *c = &v->contents;
-    uint64_t bytes;
-    v->status = version_writer_write(p->writer, c, &bytes, &v->err);
+    uint64_t bytes = 0;
+    v->status = c->comparison ? ST_OK : mirror_secure_journal(p->mirror, &v->err);
+    if (v->status == ST_OK)
+        v->status = version_writer_write(p->writer, c, &bytes, &v->err);
+    else
+        version_writer_forget_rows(p->writer);
     row_queue_end(&v->queue);
     if (v->status == ST_OK && !c->comparison) {
         atomic_store(&p->newest, c->number);

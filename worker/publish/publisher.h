@@ -27,6 +27,11 @@ enum status publisher_open(const char *place, const char *run_dir, const char *b
 /* Waits for the version that is being written. NULL is fine. */
 void publisher_close(struct publisher *p);
 
+/* From now on a version is written only once the mirror has the journal with its record, and no
+ * later start has taken over. The mirror is borrowed, and may be NULL. */
+struct mirror;
+void publisher_await_mirror(struct publisher *p, struct mirror *mirror);
+
 /* Finds errors in the keys under `publish` before any time is spent on training. */
 enum status publisher_check(struct publisher *p, const struct session *session,
                             struct error *err) MUST_USE;

@@ -22,6 +22,14 @@ static enum status check_source(const char *key, const struct source_cfg *source
     return ST_OK;
 }
 
+static enum status check_mirror(const char *text, struct error *err)
+{
+    if (!text || address_is(text)) return check_path_or_address("checkpoint.mirror", text, err);
+    error_set(err, ST_USAGE, "checkpoint.mirror: expected an address, but got the path %s", text);
+    return error_hint(err, ST_USAGE, "give one such as s3://bucket/runs/NAME; for a folder that "
+                                     "outlives the machine, set run_dir instead");
+}
+
 enum status settings_check_paths(const struct settings *s, struct error *err)
 {
     TRY(check_source("data.train", &s->data.train, err));
@@ -31,7 +39,8 @@ enum status settings_check_paths(const struct settings *s, struct error *err)
         TRY(check_source("data.joins", &s->data.joins[i].source, err));
     TRY(check_source("pretrain.data", &s->pretrain.data, err));
     TRY(check_path("data.cache", s->data.cache, err));
-    TRY(check_path("hot_start.from", s->hot_start.from, err));
+    TRY(check_path_or_address("hot_start.from", s->hot_start.from, err));
+    TRY(check_mirror(s->checkpoint.mirror, err));
     TRY(check_path_or_address("follow.publish", s->follow.publish, err));
     return check_path("run_dir", s->run_dir, err);
 }

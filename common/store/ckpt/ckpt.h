@@ -131,6 +131,9 @@ void ckpt_abandon(struct ckpt_save *s);
 /* Keep the newest `keep` (at least 2 valid ones), the one named best (its path or name,
  * or NULL), the bases that these need, and the two newest full ones. */
 enum status ckpt_retire(const char *dir, size_t keep, const char *best, struct error *err) MUST_USE;
+/* The same with several in the place of best. */
+enum status ckpt_retire_except(const char *dir, size_t keep, const char *const *spared, size_t n_spared,
+                               struct error *err) MUST_USE;
 /* A run goes on from `resumed`, the newest valid one of dir. ckpt_retire() reads no contents, so
  * the newer ones get a mark by which it knows that they do not count. */
 struct ckpt;
@@ -149,7 +152,8 @@ struct ckpt; /* an open, verified checkpoint; read-only */
 bool ckpt_is(const char *path);
 /* Path of a checkpoint folder, or of a run directory (then its best checkpoint
  * when one is named in best.json, else the newest valid one; warn as below). Of a run that
- * follows a log, those that were rolled back are skipped, and warn says if the job is ahead. */
+ * follows a log, those that were rolled back are skipped, and warn says if the job is ahead.
+ * An address is fetched first (fetch_for_reading() in common/store/mirror/fetch.h). */
 enum status ckpt_resolve(const char *path, void (*warn)(void *, const char *), void *arg,
                          char **ckpt_path, struct error *err) MUST_USE;
 /* Newest valid checkpoint below DIR; *path NULL when there is none. Each one

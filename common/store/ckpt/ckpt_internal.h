@@ -78,6 +78,9 @@ enum status ckpt_in_threads(size_t first, size_t end,
 /* "step-" and at least 12 digits; gives the step. */
 bool ckpt_parse_name(const char *name, uint64_t *step);
 
+/* Whether its files have the sizes in its manifest, and no run has skipped it as damaged. */
+bool ckpt_looks_whole(const char *path, struct manifest *m);
+
 /* Rows of a table in some of a checkpoint's own files, in order, some at a time. */
 enum ckpt_part {
     CKPT_ROWS,

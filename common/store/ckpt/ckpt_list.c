@@ -9,9 +9,11 @@
 
 #include <jansson.h>
 
+#include "common/base/os/address.h"
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/unique.h"
 #include "common/store/history.h"
+#include "common/store/mirror/fetch.h"
 
 struct entry {
     uint64_t step;
@@ -269,11 +271,14 @@ static enum status find_in_run(const char *path, struct search how, struct ckpt 
 }
 
 /* One of the two: the path of the one that is named, or that of a run, open. */
-static enum status find(const char *path, const struct search *how,
+static enum status find(const char *given, const struct search *how,
                         char **named, struct ckpt **newest, struct error *err)
 {
+    char local[PATH_MAX];
     *named = NULL;
     *newest = NULL;
+    if (address_is(given)) TRY(fetch_for_reading(given, FETCH_CHOSEN, local, err));
+    const char *path = address_is(given) ? local : given;
     if (!file_is_dir(path)) {
         error_set(err, ST_NOINPUT, "%s: no such folder", path);
         return error_hint(err, ST_NOINPUT, "name a run directory, or a checkpoint in its "
@@ -366,6 +371,14 @@ void ckpt_unmark_skipped(const struct ckpt *c)
         if (manifest_path(ckpt_path(c), skipped_name, mark, sizeof mark, NULL) == ST_OK) unlink(mark);
 }
 
+bool ckpt_looks_whole(const char *path, struct manifest *m)
+{
+    bool ok = !was_skipped(path);
+    for (size_t i = 0; i < m->n_files && ok; i++)
+        ok = manifest_check_file(path, &m->files[i], false, NULL) == ST_OK;
+    return ok;
+}
+
 /* Manifest and sizes only: retention runs after every save. Gives the base's name, "" for none. */
 static bool looks_valid(const char *dir, const char *name, char base[CKPT_BASE_NAME])
 {
@@ -374,9 +387,7 @@ static bool looks_valid(const char *dir, const char *name, char base[CKPT_BASE_N
     base[0] = '\0';
     if (manifest_path(dir, name, path, sizeof path, NULL) != ST_OK) return false;
     if (manifest_read(path, &m, NULL) != ST_OK) return false;
-    bool ok = !was_skipped(path);
-    for (size_t i = 0; i < m.n_files && ok; i++)
-        ok = manifest_check_file(path, &m.files[i], false, NULL) == ST_OK;
+    bool ok = ckpt_looks_whole(path, &m);
     if (m.meta.base) snprintf(base, CKPT_BASE_NAME, "%s", m.meta.base);
     manifest_close(&m);
     return ok;
@@ -426,7 +437,20 @@ static bool is_full(const char *dir, const char *name)
     return looks_valid(dir, name, base) && !base[0];
 }
 
+static bool is_among(const char *name, const char *const *paths, size_t n)
+{
+    while (n--)
+        if (paths[n] && !strcmp(base_name(paths[n]), name)) return true;
+    return false;
+}
+
 enum status ckpt_retire(const char *dir, size_t keep, const char *best, struct error *err)
+{
+    return ckpt_retire_except(dir, keep, &best, 1, err);
+}
+
+enum status ckpt_retire_except(const char *dir, size_t keep, const char *const *spared, size_t n_spared,
+                               struct error *err)
 {
     enum { LEAST = 2 };
     struct listing l;
@@ -436,14 +460,13 @@ enum status ckpt_retire(const char *dir, size_t keep, const char *best, struct e
     TRY(list_steps(dir, &l, err));
     /* From the newest on, so that none is without its base at any moment. */
     for (size_t i = 0; i < l.n && st == ST_OK; i++) {
-        bool is_best = best && !strcmp(base_name(best), l.v[i].name);
         if (full < LEAST && is_full(dir, l.v[i].name)) {
             l.v[i].needed = true; /* damage in one base must not cost the whole run */
             full++;
         }
         if (valid < keep)
             valid += mark_needed(dir, &l, i);
-        else if (is_best)
+        else if (is_among(l.v[i].name, spared, n_spared))
             (void)mark_needed(dir, &l, i);
         else if (!l.v[i].needed)
             st = remove_checkpoint(dir, l.v[i].name, err);

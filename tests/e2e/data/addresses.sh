@@ -13,7 +13,6 @@ before=$(find . | sort)
 refused() { expect_error 64 'is an address' "$*" timeout 60 "$MTPS" "$@"; }
 for key in data.train data.eval data.valid.files data.cache run_dir; do refused train -c job.yaml --set "$key=s3://b/x"; done
 refused train -c job.yaml --set 'data.joins=[{files: "gs://b/users.csv", key: user}]'
-refused train -c job.yaml --set hot_start.from=hdfs:/runs/a --set hot_start.mode=all
 refused train -c job.yaml --follow --set 'data.train=[log.csv, "s3a://b/logs/*"]'
 refused train -c job.yaml --run-dir=s3://b/run
 refused train -c including.yaml

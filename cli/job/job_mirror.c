@@ -1,0 +1,104 @@
+#include "cli/job/job_mirror.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/remote/remote.h"
+#include "worker/session/signals.h"
+
+struct claimant {
+    const struct settings *settings;
+    enum resume_mode resume;
+};
+
+/* The rules are those of a resume, which would apply them only after the takeover. A followed job
+ * may change anything with a hot start, so its name must then show that it is the same job. */
+static enum status compare_jobs(struct settings *then, const struct settings *now,
+                                struct error *err)
+{
+    char *differences = NULL;
+    size_t n = 0;
+    if (then->follow.enabled != now->follow.enabled)
+        return error_set(err, ST_MISMATCH, "this is the mirror of a job %s --follow",
+                         then->follow.enabled ? "with" : "without");
+    if (now->follow.enabled && now->hot_start.given && !strcmp(then->name, now->name))
+        return ST_OK;
+    TRY(settings_set_lanes(then, now->train.lanes, err));
+    enum status st = settings_diff_resume(then, now, &differences, &n, err);
+    if (st == ST_OK && n)
+        st = error_set(err, ST_MISMATCH,
+                       "this is the mirror of a job with another configuration: %s",
+                       differences);
+    mem_free(differences);
+    return st;
+}
+
+static enum status accept_copy(void *claimant, const char *config, struct error *err)
+{
+    const struct claimant *c = claimant;
+    struct settings *then;
+    if (c->resume == RESUME_NEVER) {
+        error_set(err, ST_CANTCREATE, "--resume never: a run is mirrored there already");
+        return error_hint(err, ST_CANTCREATE, "name another address");
+    }
+    TRY(settings_parse(config, "its configuration", NULL, 0, &then, err));
+    enum status st = compare_jobs(then, c->settings, err);
+    bool may_change = then->follow.enabled && c->settings->follow.enabled;
+    settings_destroy(then);
+    if (st != ST_MISMATCH) return st;
+    return error_hint(err, st, "give this job its own checkpoint.mirror, or %s",
+                      may_change ? "keep the name and add --set hot_start.mode=all to "
+                                   "continue that one with the change"
+                                 : "undo the change");
+}
+
+/* The other ranks wait for the leader as long as it makes progress. */
+static enum status beat(void *job, struct error *err)
+{
+    const struct job *j = job;
+    const struct remote_counts counts = remote_counts();
+    if (j->net) transport_progress(j->net, counts.requests);
+    if (!signals_stopping()) return ST_OK;
+    return error_set(err, ST_STOPPED, "stopped while the mirror was being fetched");
+}
+
+/* A pretraining is a run of its own, in a folder of the mirror as in the run directory. */
+enum status job_mirror_open(struct job *j, struct job_mirror_spec spec,
+                            struct mirror **out, struct error *err)
+{
+    const struct settings *s = j->settings;
+    const char *given = s->checkpoint.mirror;
+    char address[PATH_MAX], *config;
+    if (!given) return ST_OK;
+    size_t n = strlen(given);
+    while (n && given[n - 1] == '/') n--;
+    snprintf(address, sizeof address, "%.*s%s", (int)n, given,
+             s->made_of ? "/pretrain" : "");
+    TRY(settings_print(s, false, &config, err));
+    const struct mirror_spec mirror = {.address = address,
+                                       .run_dir = s->run_dir,
+                                       .lock = spec.lock,
+                                       .config = config,
+                                       .accepts = accept_copy,
+                                       .arg = &(struct claimant){s, spec.resume},
+                                       .yields = spec.is_restart && !s->made_of,
+                                       .pulse = {beat, j}};
+    enum status st = mirror_open(&mirror, out, err);
+    mem_free(config);
+    return st;
+}
+
+enum status job_mirror_finish(struct mirror *m, enum status outcome, struct error *err)
+{
+    struct error why;
+    if (outcome != ST_OK && outcome != ST_STOPPED) return outcome;
+    enum status st = mirror_secure_all(m, &why);
+    if (st == ST_OK) return outcome;
+    *err = why;
+    if (st != ST_IO) return st;
+    return error_hint(err, st,
+                      "the training is saved in the run directory; run the same command "
+                      "again there to complete the mirror");
+}

@@ -1,0 +1,24 @@
+/* The mirror of a job (common/store/mirror/mirror.h), as the configuration asks for it. */
+#ifndef MTPS_CLI_JOB_JOB_MIRROR_H
+#define MTPS_CLI_JOB_JOB_MIRROR_H
+
+#include "cli/job/job.h"
+#include "common/store/mirror/mirror.h"
+
+struct job_mirror_spec {
+    const struct lock *lock; /* of the run directory */
+    enum resume_mode resume;
+    bool is_restart; /* by mtps launch */
+};
+
+/* At the leader, before it looks at the run directory. *out stays NULL without checkpoint.mirror.
+ * The job must outlive the mirror. */
+enum status job_mirror_open(struct job *j, struct job_mirror_spec spec,
+                            struct mirror **out, struct error *err) MUST_USE;
+
+/* A job that has finished or has been stopped completes its copy, or fails. Any other outcome is
+ * given back as it is. */
+enum status job_mirror_finish(struct mirror *m, enum status outcome,
+                              struct error *err) MUST_USE;
+
+#endif

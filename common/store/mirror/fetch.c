@@ -1,0 +1,282 @@
+#include "common/store/mirror/fetch.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "common/base/os/file.h"
+#include "common/remote/remote.h"
+#include "common/store/ckpt/ckpt_internal.h"
+#include "common/store/journal.h"
+#include "common/store/mirror/index.h"
+#include "common/store/mirror/transfer.h"
+
+enum { FETCH_ATTEMPTS = 4, MOST_BEST_BYTES = 1 << 16 };
+
+/* The name that a checkpoint gets whose folder is not named by its step. */
+static const struct checkpoint_name UNNAMED = {"single"};
+
+struct fetch {
+    const char *folder;
+    char root[PATH_MAX];          /* the address without the next two */
+    bool is_inner;                /* it went on with /checkpoints, ... */
+    struct checkpoint_name named; /* ... and with this */
+    struct index_name index; /* of a mirror; "" if the files were uploaded as they are */
+    struct mirror_files files;
+};
+
+/* ---- what the address has ---- */
+
+/* Cuts the last part off if it is this one. */
+static bool cut(char *address, const char *last)
+{
+    char *slash = strrchr(address, '/');
+    bool fits = slash && slash[-1] != '/' && !strcmp(slash + 1, last);
+    if (fits) *slash = '\0';
+    return fits;
+}
+
+static void split_address(struct fetch *f, const char *address)
+{
+    uint64_t step;
+    size_t n = strlen(address);
+    while (n && address[n - 1] == '/') n--;
+    snprintf(f->root, sizeof f->root, "%.*s", (int)n, address);
+    const char *slash = strrchr(f->root, '/');
+    if (slash && ckpt_parse_name(slash + 1, &step)) {
+        snprintf(f->named.text, sizeof f->named.text, "%s", slash + 1);
+        if (!cut(f->root, f->named.text)) f->named = (struct checkpoint_name){""};
+    }
+    f->is_inner = cut(f->root, "checkpoints");
+}
+
+/* Adds the files in a folder of the address, or in its folders, to a folder of the run. */
+static enum status add_uploaded(struct fetch *f, const char *from, const char *to,
+                                struct error *err)
+{
+    char text[2 * PATH_MAX], object[2 * PATH_MAX];
+    struct remote_listing all = {0};
+    snprintf(text, sizeof text, "%s/%s", f->root, from);
+    enum status st =
+        remote_list(text, REMOTE_DESCENDANTS | REMOTE_WITHOUT_TAGS, &all, err);
+    for (size_t i = 0; st == ST_OK && i < all.n; i++) {
+        const char *name = all.v[i].name;
+        if (*name == '.' || strstr(name, "/.")) continue;
+        snprintf(text, sizeof text, "%s%s", to, name);
+        snprintf(object, sizeof object, "%s%s", from, name);
+        const struct mirror_file file = {
+            .path = text, .bytes = all.v[i].info.bytes, .object = object};
+        st = mirror_files_add(&f->files, file, err);
+    }
+    remote_listing_close(&all);
+    return st;
+}
+
+/* The root is a run directory, a checkpoint, or a folder of checkpoints. */
+static enum status list_uploaded(struct fetch *f, struct error *err)
+{
+    char text[2 * PATH_MAX];
+    struct remote_info info;
+    bool may_be_run = f->is_inner || !*f->named.text;
+    if (may_be_run) TRY(add_uploaded(f, MIRROR_CHECKPOINTS, MIRROR_CHECKPOINTS, err));
+    if (f->files.n) return add_uploaded(f, JOURNAL_FOLDER "/", JOURNAL_FOLDER "/", err);
+    if (f->is_inner) return ST_OK;
+    snprintf(text, sizeof text, "%s/" MANIFEST_NAME, f->root);
+    enum status st = *f->named.text ? ST_NOINPUT : remote_stat(text, &info, err);
+    if (st == ST_NOINPUT) return add_uploaded(f, "", MIRROR_CHECKPOINTS, err);
+    TRY(st);
+    f->named = UNNAMED;
+    snprintf(text, sizeof text, MIRROR_CHECKPOINTS "%s/", UNNAMED.text);
+    return add_uploaded(f, "", text, err);
+}
+
+static enum status list_files(struct fetch *f, struct error *err)
+{
+    struct mirror_index *index;
+    TRY(index_read(f->root, &f->index, &index, err));
+    enum status st = index ? ST_OK : list_uploaded(f, err);
+    for (size_t i = 0; index && st == ST_OK && i < index->files.n; i++)
+        st = mirror_files_add(&f->files, index->files.v[i], err);
+    mem_free(index);
+    mirror_files_sort(&f->files);
+    return st;
+}
+
+/* ---- fetching ---- */
+
+static enum status fetch_under(const struct fetch *f, const char *prefix, bool tolerant,
+                               struct error *err)
+{
+    const struct transfer transfer = {.run_dir = f->folder, .address = f->root};
+    struct mirror_files some = {.v = mirror_files_under(&f->files, prefix)};
+    if (!some.v) return ST_OK;
+    const struct mirror_file *end = f->files.v + f->files.n;
+    while (some.v + some.n < end && mirror_file_is_under(some.v + some.n, prefix))
+        some.n++;
+    return transfer_download(&transfer, &some, tolerant, err);
+}
+
+/* Bases are older, so the chain has an end. */
+static enum status fetch_chain(const struct fetch *f, struct checkpoint_name name,
+                               struct error *err)
+{
+    char prefix[64], path[PATH_MAX];
+    struct manifest m;
+    snprintf(prefix, sizeof prefix, MIRROR_CHECKPOINTS "%s/", name.text);
+    if (!mirror_files_under(&f->files, prefix))
+        return error_set(err, ST_NOINPUT, "%s: has no checkpoint %s", f->root, name.text);
+    TRY(fetch_under(f, prefix, false, err));
+    snprintf(path, sizeof path, "%s/" MIRROR_CHECKPOINTS "%s", f->folder, name.text);
+    TRY(manifest_read(path, &m, err));
+    struct checkpoint_name base = {""};
+    if (m.meta.base) snprintf(base.text, sizeof base.text, "%s", m.meta.base);
+    manifest_close(&m);
+    bool has_base = *base.text && strcmp(base.text, name.text) < 0;
+    return has_base ? fetch_chain(f, base, err) : ST_OK;
+}
+
+/* Whether the checkpoint is valid, and not undone by a rollback. If it is not, it is deleted. */
+static enum status try_checkpoint(const struct fetch *f, struct checkpoint_name name,
+                                  struct error *err)
+{
+    char path[PATH_MAX], *chosen = NULL;
+    snprintf(path, sizeof path, "%s/" MIRROR_CHECKPOINTS "%s", f->folder, name.text);
+    enum status st = fetch_chain(f, name, err);
+    if (st == ST_OK) st = ckpt_resolve(f->folder, NULL, NULL, &chosen, err);
+    if (st == ST_OK && !file_is_same(chosen, path))
+        st = error_set(err, ST_NOINPUT, "it is damaged, or has been rolled back");
+    mem_free(chosen);
+    if (st != ST_NOINPUT) return st;
+    TRY(file_remove_tree(path, err));
+    return error_wrap(err, st, "checkpoint %s", name.text);
+}
+
+/* The checkpoint that best.json names, or none. */
+static struct checkpoint_name read_best(const struct fetch *f)
+{
+    char path[PATH_MAX], *text;
+    size_t n;
+    struct checkpoint_name best = {""};
+    snprintf(path, sizeof path, "%s/" MIRROR_BEST, f->folder);
+    if (file_read_all(path, &text, &n, MOST_BEST_BYTES, NULL) != ST_OK) return best;
+    const char *name = strstr(text, "step-");
+    if (name)
+        snprintf(best.text, sizeof best.text, "%.*s", (int)strcspn(name, "\""), name);
+    mem_free(text);
+    return best;
+}
+
+static bool has_moved_on(const struct fetch *f)
+{
+    struct index_name now;
+    struct mirror_index *index;
+    if (!*f->index.text || index_read(f->root, &now, &index, NULL) != ST_OK) return false;
+    mem_free(index);
+    return strcmp(now.text, f->index.text) != 0;
+}
+
+/* Tries the best checkpoint, and then all from the newest on. */
+static enum status fetch_chosen(const struct fetch *f, struct error *err)
+{
+    struct checkpoint_name name = read_best(f), last = {""};
+    for (size_t i = f->files.n;; name = last) {
+        enum status st = *name.text ? try_checkpoint(f, name, err) : ST_NOINPUT;
+        if (st != ST_NOINPUT || (*name.text && has_moved_on(f))) return st;
+        if (*name.text) log_line(LOG_WARN, "ckpt", "%s: %s", f->root, err->text);
+        do {
+            if (!i)
+                return error_set(err, ST_NOINPUT, "%s: contains no usable checkpoint",
+                                 f->root);
+            name = mirror_file_checkpoint(&f->files.v[--i]);
+        } while (!*name.text || !strcmp(name.text, last.text));
+        last = name;
+    }
+}
+
+static enum status fetch_listed(const struct fetch *f, enum fetch_scope scope,
+                                struct error *err)
+{
+    const struct mirror_files none = {0};
+    if (!*f->named.text && !mirror_files_under(&f->files, MIRROR_CHECKPOINTS "step-")) {
+        error_set(err, ST_NOINPUT, "%s: contains no checkpoint", f->root);
+        return error_hint(err, ST_NOINPUT,
+                          "name the address of a job's checkpoint.mirror, or of an "
+                          "uploaded run directory or checkpoint");
+    }
+    log_line(LOG_INFO, "ckpt", "fetching from %s to %s", f->root, f->folder);
+    TRY(transfer_prune(f->folder, &none, err));
+    TRY(fetch_under(f, JOURNAL_FOLDER "/", false, err));
+    if (*f->named.text) return fetch_chain(f, f->named, err);
+    if (scope == FETCH_ALL) return fetch_under(f, MIRROR_CHECKPOINTS, true, err);
+    TRY(fetch_under(f, MIRROR_BEST, false, err));
+    return fetch_chosen(f, err);
+}
+
+/* A running job may delete the objects of an index once it has written the next. */
+enum status fetch_checkpoints(const char *address, const char *folder,
+                              enum fetch_scope scope, char out[PATH_MAX],
+                              struct error *err)
+{
+    TRY(address_check(address, err));
+    for (int attempt = 1;; attempt++) {
+        struct fetch f = {.folder = folder};
+        split_address(&f, address);
+        enum status st = list_files(&f, err);
+        if (st == ST_OK) st = fetch_listed(&f, scope, err);
+        mirror_files_close(&f.files);
+        snprintf(out, PATH_MAX, "%s%s%s", folder,
+                 *f.named.text ? "/" MIRROR_CHECKPOINTS : "", f.named.text);
+        if (st != ST_NOINPUT || attempt == FETCH_ATTEMPTS || !has_moved_on(&f)) return st;
+    }
+}
+
+/* ---- for one process ---- */
+
+static char scratch[PATH_MAX / 2];
+static pid_t scratch_owner;
+
+static void remove_scratch(void)
+{
+    if (getpid() == scratch_owner && file_remove_tree(scratch, NULL) != ST_OK)
+        log_line(LOG_WARN, "ckpt", "%s could not be deleted", scratch);
+}
+
+static enum status make_scratch(struct error *err)
+{
+    const char *base = getenv("TMPDIR");
+    if (scratch_owner) return ST_OK;
+    snprintf(scratch, sizeof scratch, "%s/mtps-checkpoint-XXXXXX",
+             base && *base ? base : "/tmp");
+    if (!mkdtemp(scratch)) {
+        file_error(ST_CANTCREATE, err, "cannot be created", scratch);
+        return error_hint(err, ST_CANTCREATE, "set TMPDIR to a folder with room for it");
+    }
+    scratch_owner = getpid();
+    atexit(remove_scratch);
+    return ST_OK;
+}
+
+/* A link in the temporary folder remembers the outcome of each fetch. */
+enum status fetch_for_reading(const char *path, enum fetch_scope scope,
+                              char out[PATH_MAX], struct error *err)
+{
+    char folder[PATH_MAX], link[PATH_MAX];
+    snprintf(out, PATH_MAX, "%s", path);
+    if (!address_is(path)) return ST_OK;
+    TRY(make_scratch(err));
+    uint64_t name = hash_bytes(path, strlen(path), scope);
+    snprintf(folder, sizeof folder, "%s/%016" PRIx64, scratch, name);
+    snprintf(link, sizeof link, "%s/%016" PRIx64 ".fetched", scratch, name);
+    ssize_t n = readlink(link, out, PATH_MAX - 1);
+    if (n > 0) {
+        out[n] = '\0';
+        return ST_OK;
+    }
+    TRY(fetch_checkpoints(path, folder, scope, out, err));
+    return symlink(out, link) ? file_error(ST_CANTCREATE, err, "cannot be created", link)
+                              : ST_OK;
+}

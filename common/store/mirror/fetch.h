@@ -1,0 +1,30 @@
+/* Fetches checkpoints for whoever only reads them, such as a hot start. The job that writes them is
+ * not disturbed, and may go on meanwhile.
+ *
+ * The address is that of a mirror, or of a run directory that was uploaded as it is. It may go on
+ * with /checkpoints, or with /checkpoints/step-N to name one. The address of a single uploaded
+ * checkpoint is accepted too. */
+#ifndef MTPS_STORE_MIRROR_FETCH_H
+#define MTPS_STORE_MIRROR_FETCH_H
+
+#include <limits.h>
+
+#include "common/base/status.h"
+
+enum fetch_scope {
+    FETCH_CHOSEN, /* the checkpoint that ckpt_resolve() would choose, with its bases */
+    FETCH_ALL
+};
+
+/* Makes `folder` a run directory with these checkpoints and the journal. `out` is the path that
+ * stands for the address. */
+enum status fetch_checkpoints(const char *address, const char *folder,
+                              enum fetch_scope scope, char out[PATH_MAX],
+                              struct error *err) MUST_USE;
+
+/* The same into a temporary folder, which goes when the process exits. An address is fetched once
+ * in a process. A path is given back as it is. Only the main thread may call this. */
+enum status fetch_for_reading(const char *path, enum fetch_scope scope,
+                              char out[PATH_MAX], struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,58 @@
+/* Lists of the files of a run, each with the object that holds its copy. */
+#ifndef MTPS_STORE_MIRROR_FILES_H
+#define MTPS_STORE_MIRROR_FILES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/mem.h"
+
+#define MIRROR_CHECKPOINTS "checkpoints/"
+#define MIRROR_BEST MIRROR_CHECKPOINTS "best.json"
+
+/* The folders of a run directory that are mirrored. NULL ends them. */
+extern const char *const MIRROR_FOLDERS[];
+
+/* A whole file, or a piece of a file of the journal, which grows. */
+struct mirror_file {
+    const char *path; /* within the run directory */
+    uint64_t offset, bytes;
+    const char *sha256; /* NULL for an object that no index lists */
+    const char *object; /* within the address; NULL until it is stored */
+    uint64_t stamp;     /* of the local file when it was hashed (mirror_stamp); 0: none */
+};
+
+/* A zeroed list is empty. */
+struct mirror_files {
+    struct mirror_file *v;
+    size_t n, capacity;
+    struct arena arena;
+};
+
+/* Appends a copy of the entry and its texts. */
+enum status mirror_files_add(struct mirror_files *l, struct mirror_file file,
+                             struct error *err) MUST_USE;
+/* Sorts by path and offset, which also puts checkpoints in the order of their steps. */
+void mirror_files_sort(struct mirror_files *l);
+void mirror_files_close(struct mirror_files *l);
+
+/* The next two search a sorted list, and may give NULL. */
+struct mirror_file *mirror_files_find(const struct mirror_files *l, const char *path,
+                                      uint64_t offset);
+/* The first entry whose path begins with the prefix. */
+struct mirror_file *mirror_files_under(const struct mirror_files *l, const char *prefix);
+
+bool mirror_file_is_under(const struct mirror_file *f, const char *prefix);
+bool mirror_file_is_piece(const struct mirror_file *f);
+
+/* The folder of a checkpoint, such as "step-000000012000"; "" is none. */
+struct checkpoint_name {
+    char text[32];
+};
+/* The checkpoint to which the file belongs, or none. */
+struct checkpoint_name mirror_file_checkpoint(const struct mirror_file *f);
+
+/* A number that changes when the file does, or 0 if there is no such file. *bytes is its size. */
+uint64_t mirror_stamp(const char *path, uint64_t *bytes);
+
+#endif

@@ -1,0 +1,38 @@
+/* Generations: every start of a job claims one at the address of its mirror, and writes only
+ * under its name. The start with the highest name owns the mirror.
+ *
+ * A name is a number and a random part, such as 000000000007-5f2c9a10, so names sort by age with
+ * strcmp(). Two starts that draw the same number still have an order, and the lower one learns of
+ * the higher by its next check. No conditional write is needed, only that a listing has what was
+ * written before it. */
+#ifndef MTPS_STORE_MIRROR_GENERATION_H
+#define MTPS_STORE_MIRROR_GENERATION_H
+
+#include <stdbool.h>
+
+#include "common/base/status.h"
+
+#define GENERATION_FOLDER "generations"
+enum { GENERATION_LENGTH = 12 + 1 + 8 };
+
+struct generation {
+    char name[GENERATION_LENGTH + 1]; /* "" is none, and older than all */
+};
+
+/* The generation with which the text begins, or none. */
+struct generation generation_of(const char *text);
+bool generation_is_older(struct generation a, struct generation b);
+/* A name above `last`. */
+struct generation generation_after(struct generation last);
+
+/* The highest claim at the address. */
+enum status generation_newest(const char *address, struct generation *out,
+                              struct error *err) MUST_USE;
+/* Writes the claim, and checks it. */
+enum status generation_claim(const char *address, struct generation own,
+                             struct error *err) MUST_USE;
+/* ST_BUSY if there is a higher claim, and ST_CANTCREATE if this one has been deleted. */
+enum status generation_check(const char *address, struct generation own,
+                             struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,36 @@
+/* A haul is the slow work on a mirror: it deletes what the copy no longer needs, and uploads one
+ * checkpoint. It has a thread of its own, so that the journal never waits behind it. Internal to
+ * this folder. */
+#ifndef MTPS_STORE_MIRROR_HAUL_H
+#define MTPS_STORE_MIRROR_HAUL_H
+
+#include "common/base/background.h"
+#include "common/base/containers/sets.h"
+#include "common/store/mirror/index.h"
+#include "common/store/mirror/transfer.h"
+
+/* Its owner fills a zeroed one in, starts it, and reads it again once it is over. */
+struct haul {
+    struct transfer transfer;
+    struct mirror_files upload; /* as for transfer_upload() */
+    struct sweep {
+        /* A check of the generation has followed this index. "": nothing is deleted. */
+        struct index_name index;
+        struct text_set needed; /* objects, including all that the index lists */
+        uint64_t next_object;   /* this generation's objects from here on stay too */
+    } sweep;
+    void (*ended)(void *arg); /* called by its thread, once it is over */
+    void *arg;
+
+    struct background thread;
+    atomic_bool is_over;
+    bool has_swept;
+    enum status status;
+    struct error err;
+};
+
+enum status haul_start(struct haul *h, struct error *err) MUST_USE;
+/* Waits for it, frees it and zeroes it. */
+void haul_close(struct haul *h);
+
+#endif

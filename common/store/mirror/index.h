@@ -1,0 +1,50 @@
+/* The two records of a mirror (docs/internals/mirror.md): the index at the address, which lists
+ * one state of the run, and the marker in the run directory, which says what state that has. */
+#ifndef MTPS_STORE_MIRROR_INDEX_H
+#define MTPS_STORE_MIRROR_INDEX_H
+
+#include "common/store/codec.h"
+#include "common/store/mirror/files.h"
+#include "common/store/mirror/generation.h"
+
+#define INDEX_FOLDER "index"
+#define OBJECT_FOLDER "files"
+#define MARKER_FILE "mirror.json"
+
+/* GENERATION-NUMBER.json. These names sort by age too, and "" is none. */
+struct index_name {
+    char text[GENERATION_LENGTH + 32];
+};
+struct index_name index_name(struct generation g, uint64_t number);
+
+struct mirror_index {
+    uint64_t version;
+    const char *run;           /* a random id, which all generations of a run share */
+    const char *config;        /* of the start that wrote it */
+    struct mirror_files files; /* sorted, and all stored */
+};
+
+/* The text of an index, whose version is filled in. */
+enum status index_print(struct mirror_index index, struct buffer *out,
+                        struct error *err) MUST_USE;
+/* *out is one block (mem_free). ST_DATA unless each file lies in a mirrored folder. */
+enum status index_parse(struct text json, struct mirror_index **out,
+                        struct error *err) MUST_USE;
+/* Reads the newest index. *out is NULL if the address has none. */
+enum status index_read(const char *address, struct index_name *name,
+                       struct mirror_index **out, struct error *err) MUST_USE;
+
+struct mirror_marker {
+    const char *address, *run;
+    const char *generation; /* the last that this directory has claimed */
+    const char *index;      /* the directory has at least what this one lists */
+    bool restoring;         /* it has only a part of the copy so far */
+};
+
+/* *out is one block (mem_free), or NULL if the directory has no marker. */
+enum status marker_read(const char *run_dir, struct mirror_marker **out,
+                        struct error *err) MUST_USE;
+enum status marker_write(const char *run_dir, const struct mirror_marker *marker,
+                         struct error *err) MUST_USE;
+
+#endif

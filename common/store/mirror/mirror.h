@@ -1,0 +1,65 @@
+/* The mirror of a run: a copy, at an address, of all that a resume needs (checkpoint.mirror).
+ * docs/internals/mirror.md has its layout, and says why it is safe.
+ *
+ * A thread of the leader keeps the copy up to date while training goes on. Any state of the copy
+ * is one in which a kill could have left the run directory. Whatever takes effect outside the job,
+ * such as a version, must wait for mirror_secure_journal(), so that a successor knows of it.
+ *
+ * Any thread may call the functions between mirror_open() and mirror_close(). They all accept a
+ * NULL mirror, and then do nothing. */
+#ifndef MTPS_STORE_MIRROR_MIRROR_H
+#define MTPS_STORE_MIRROR_MIRROR_H
+
+#include "common/store/lock.h"
+#include "common/store/mirror/transfer.h"
+
+/* The texts are copied. */
+struct mirror_spec {
+    const char *address, *run_dir;
+    const struct lock *lock; /* of the run directory */
+    const char *config;      /* of this start; NULL: the copy keeps its own */
+    /* Refuses a copy that was made with this configuration, before the job that made it is
+     * disturbed. It is not asked if the copy was made from this directory. May be NULL. */
+    enum status (*accepts)(void *arg, const char *config, struct error *err);
+    void *arg;
+    /* The job is restarted automatically, and must yield if it has been started elsewhere. */
+    bool yields;
+    struct mirror_pulse
+        pulse; /* beats while files are fetched, and in mirror_secure_all() */
+};
+
+/* Claims a generation, and makes the run directory equal to the copy if it is empty or older.
+ * ST_MISMATCH if the copy belongs to another run. Nothing is copied before the first
+ * mirror_update(), so a start that the job refuses leaves the copy as it was. */
+struct mirror;
+enum status mirror_open(const struct mirror_spec *spec, struct mirror **out,
+                        struct error *err) MUST_USE;
+/* Abandons what is being copied. */
+void mirror_close(struct mirror *m);
+
+/* The address at which the run directory was last mirrored (mem_free), or NULL. */
+enum status mirror_address_of(const char *run_dir, char **out,
+                              struct error *err) MUST_USE;
+
+/* Says that the run directory has changed. It does not wait. */
+void mirror_update(struct mirror *m);
+
+/* Fails once a later start has taken over (ST_BUSY), or the copy was deleted. It is cheap. */
+enum status mirror_check(struct mirror *m, struct error *err) MUST_USE;
+
+/* Waits until the copy has the journal as it is now, with all that its passes need, and no later
+ * start can have missed that. During an outage it fails at once. */
+enum status mirror_secure_journal(struct mirror *m, struct error *err) MUST_USE;
+/* The same with all checkpoints, and until the address has lost what the run directory has. It
+ * makes a new attempt even during an outage. */
+enum status mirror_secure_all(struct mirror *m, struct error *err) MUST_USE;
+
+/* The checkpoints that must not be deleted yet. They are being copied, or the copy of the journal
+ * goes on from them. During an outage there are none, so the disk does not fill. */
+enum { MIRROR_PINS = 3 };
+struct mirror_pins {
+    struct checkpoint_name v[MIRROR_PINS];
+};
+struct mirror_pins mirror_pins(struct mirror *m);
+
+#endif

@@ -1,0 +1,24 @@
+/* Lists what a resume needs of a run directory, while its job goes on changing it. */
+#ifndef MTPS_STORE_MIRROR_SCAN_H
+#define MTPS_STORE_MIRROR_SCAN_H
+
+#include "common/store/mirror/files.h"
+
+/* The journal is stored in pieces of this size, so that a new record costs only the last one. */
+enum { MIRROR_PIECE_BYTES = 256 << 10 };
+
+/* Fills the empty list *out, sorted. A file that `known` has with the same contents gets its
+ * object, and is not read again if its stamp is the same too.
+ *
+ * The list is a state from which the job can resume, also without any number of its newest
+ * checkpoints but the oldest. Checkpoints that are known to be damaged are left out. A scan fails
+ * if the job deletes something under its hands, and is then worth another try. Close *out also
+ * after a failure. */
+enum status mirror_scan(const char *run_dir, const struct mirror_files *known,
+                        struct mirror_files *out, struct error *err) MUST_USE;
+
+/* Reads the bytes of a piece. */
+enum status mirror_read_piece(const char *run_dir, const struct mirror_file *piece,
+                              void *into, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,25 @@
+/* The start of a job with a mirror: takes the copy over, and finds the newer of the copy and the
+ * run directory. Internal to this folder. */
+#ifndef MTPS_STORE_MIRROR_START_H
+#define MTPS_STORE_MIRROR_START_H
+
+#include "common/store/mirror/index.h"
+#include "common/store/mirror/mirror.h"
+
+/* What a start owns. Its texts are in the arena. */
+struct mirror_tenure {
+    struct arena arena;
+    const char *address, *run_dir, *run, *config;
+    struct generation generation;
+    struct mirror_files inherited; /* what the address has stored, sorted */
+};
+
+/* Close the tenure also after a failure. */
+enum status mirror_start(const struct mirror_spec *spec, struct mirror_tenure *out,
+                         struct error *err) MUST_USE;
+/* Notes in the run directory that it has at least what this index lists. */
+enum status mirror_tenure_mark(const struct mirror_tenure *t, struct index_name index,
+                               bool restoring, struct error *err) MUST_USE;
+void mirror_tenure_close(struct mirror_tenure *t);
+
+#endif
