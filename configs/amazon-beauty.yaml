@@ -1,5 +1,5 @@
 # The next item of a user, from self-attention over the earlier ones (SASRec, Kang and McAuley 2018):
-# Amazon Beauty reviews. Each user's last event is the test. It was tuned on the events before those.
+# Amazon Beauty reviews. Each user's last event is the test.
 #
 #   mtps train -c configs/amazon-beauty.yaml --set vars.dir=DIR
 #   mtps train -c configs/amazon-beauty.yaml --set vars.dir=DIR --set vars.held_out=2    # to tune

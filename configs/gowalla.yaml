@@ -1,5 +1,5 @@
 # Retrieval from pairs of a user and an item, without times or labels: Gowalla check-ins in the split of
-# LightGCN. It was tuned on a tenth of the training pairs.
+# LightGCN. To tune it, add --set data.eval=null --set data.valid.fraction=0.1.
 #
 #   mtps train -c configs/gowalla.yaml --set vars.dir=DIR
 version: 2

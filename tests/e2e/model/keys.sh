@@ -193,8 +193,8 @@ on tasks.finish.label=play tasks.finish.loss=completion tasks.finish.duration=le
 key tasks.finish.duration '"length + 1"'
 
 retrieve=tasks.next.retrieve
-on data.user=user 'features.other={column: day}' "$retrieve={item: item, negatives: 20, user_side: {layers: [8, 6]}, item_side: {layers: [8, 6]}}"
-key $retrieve.item other
+on data.user=user features.bucket.bucketize=null "$retrieve={item: item, negatives: 20, user_side: {layers: [8, 6]}, item_side: {layers: [8, 6]}}"
+key $retrieve.item bucket
 key $retrieve.negatives 7 all
 key $retrieve.sampling 1
 key $retrieve.temperature 0.5
