@@ -3,14 +3,14 @@ mtps_library(worker
     early_stop.c loop.c loss_warning.c pause.c progress.c resume.c run.c skew_meter.c train_run.c validation.c
     bench/bench.c bench/bench_cluster.c bench/bench_data.c bench/bench_phases.c
     calibrate/calibrator.c calibrate/histograms.c calibrate/map_fit.c calibrate/maps.c calibrate/renewal.c
-    ckpt/ckpt_import.c ckpt/dense.c ckpt/erasure.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
+    ckpt/ckpt_import.c ckpt/dense.c ckpt/erasure.c ckpt/erasure_retrieval.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
     eval/evaluator.c eval/recall.c eval/top_items.c eval/importance.c eval/scorer.c eval/slices.c
     eval/named_scores.c eval/unseen_ids.c
     guard/baseline.c guard/fitness.c guard/guard.c guard/profile.c guard/rules.c guard/sample.c guard/seen.c
-    guard/pass_groups.c guard/periods.c guard/review.c guard/series.c
+    guard/pass_groups.c guard/periods.c guard/retrieval.c guard/review.c guard/series.c
     follow/log_state.c
-    follow/follow.c follow/orders.c follow/requests.c
+    follow/follow.c follow/orders.c follow/pass_items.c follow/requests.c
     follow/retention.c follow/stage.c follow/start.c follow/verdicts.c follow/versions.c follow/contest.c
     follow/early_tables.c
     hot/hot_coverage.c hot/hot_report.c hot/hot_start.c

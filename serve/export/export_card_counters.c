@@ -48,7 +48,10 @@ static void put_counter(struct buffer *b, const struct counter_cfg *c)
         export_put_code(b, c->of.v[k]);
     }
     buffer_puts(b, " | ");
-    export_put_code(b, c->time.text);
+    if (c->time.text)
+        export_put_code(b, c->time.text);
+    else
+        buffer_puts(b, "none");
     if (c->gap > 0)
         buffer_printf(b, " | %.15g s |\n", c->gap);
     else

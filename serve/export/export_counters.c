@@ -13,6 +13,9 @@
 #include "data/raw/join/raw_counters.h"
 #include "serve/export/export_impl.h"
 
+/* Those of data.counters, and the one that retrieve.seen may add. */
+enum { MOST_COUNTERS = 256 + 1 };
+
 static const char *option_name(const struct export *e)
 {
     return e->ckpt ? "--with-counters" : "publish.with_counters";
@@ -165,6 +168,7 @@ enum status export_states_of_counts(const struct export *e, const struct counts 
     TRY(state_lists_open(e->counters.n, out, err));
     for (size_t i = 0; i < out->n; i++) {
         size_t counter = e->counters.which[i];
+        if (counter_is_untimed(e->counters.v[i])) continue;
         TRY(counts_visit(counts, counter, only_changed, list_group,
                          &(struct listing){out, i}, err));
         out->until = fmax(out->until, counts_until(counts, counter));
@@ -230,9 +234,13 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
         sources[n++] = &data->eval;
     struct text_cfg where = {0};
     TRY(find_earlier_rows(e, data, &where, err));
+    size_t timed[MOST_COUNTERS], n_timed = 0;
+    for (size_t i = 0; i < e->counters.n; i++)
+        if (!counter_is_untimed(e->counters.v[i]))
+            timed[n_timed++] = e->counters.which[i];
     const struct raw_counters_states spec = {.data = data,
-                                             .which = e->counters.which,
-                                             .n = e->counters.n,
+                                             .which = timed,
+                                             .n = n_timed,
                                              .sources = sources,
                                              .n_sources = n,
                                              .before = &e->counters.before,
@@ -242,6 +250,7 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
                                              .arg = &listing};
     double latest;
     TRY(state_lists_open(e->counters.n, out, err));
+    if (!n_timed) return ST_OK;
     enum status st = raw_counters_final_states(&spec, &latest, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", option_name(e));
     out->until = fmax(out->until, latest);
@@ -260,17 +269,23 @@ static enum status states_of_job(const struct export *e, struct stored_joins sav
     return st;
 }
 
-enum status export_read_counters(struct export *e, struct error *err)
+static enum status read_timed(struct export *e, struct error *err)
 {
     struct state_lists *states = &e->counters.states;
     const struct stored_joins saved = join_state_stored(e->ckpt);
-    if (!e->counters.n) return ST_OK;
     if (!saved.state.n)
         return export_states_of_files(e, &e->settings->data, ckpt_erased_ids(e->ckpt),
                                       states, err);
     if (!e->spec->counters_before) return states_of_job(e, saved, states, err);
     error_set(err, ST_USAGE, "--counters-before applies only to a finished run");
     return error_hint(err, ST_USAGE, "export an earlier checkpoint of this followed job");
+}
+
+enum status export_read_counters(struct export *e, struct error *err)
+{
+    if (!e->counters.n) return ST_OK;
+    TRY(read_timed(e, err));
+    return export_read_histories(e, err);
 }
 
 enum status export_subtract_counters(struct export *e, const struct mtps_model *base,

@@ -108,6 +108,13 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
 enum status export_read_counters(struct export *e, struct error *err) MUST_USE;
 enum status export_subtract_counters(struct export *e, const struct mtps_model *base,
                                      struct error *err) MUST_USE;
+/* export_histories.c: adds the states of the lists without times, which the functions for counts and
+ * files leave empty. The second takes them from the checkpoint. */
+struct histories;
+enum status export_add_histories(const struct export *e, const struct histories *h,
+                                 bool only_changed, struct state_lists *out,
+                                 struct error *err) MUST_USE;
+enum status export_read_histories(struct export *e, struct error *err) MUST_USE;
 /* Whether the model has a retrieval task, and the export is a bundle. */
 bool export_recommends(const struct export *e);
 /* Whether the side table belongs to that task's items. The bundle then has all its columns. */

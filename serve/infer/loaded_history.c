@@ -112,6 +112,8 @@ static enum status describe_counter(struct mtps_model *m, size_t i, struct error
         if (!c->reads_event_log || wait < c->wait) c->wait = wait;
         c->reads_event_log = true;
     }
+    c->clock = SIZE_MAX;
+    if (counter_is_untimed(c->cfg)) return ST_OK;
     return add_clock(m, &c->cfg->time, &c->clock, err);
 }
 

@@ -21,7 +21,7 @@ struct loaded_clock {
 struct loaded_counter {
     const struct counter_cfg *cfg;
     const struct counter_states *states;
-    size_t clock;
+    size_t clock;        /* SIZE_MAX for a list without times */
     size_t *of, n_of;    /* the columns that `of` reads */
     enum column_use use; /* of its own columns */
     bool takes_events;   /* of a request */

@@ -58,11 +58,17 @@ void row_history_narrow(struct row_history *h, struct valid_times span)
     if (span.until < h->span.until) h->span.until = span.until;
 }
 
+/* A list without times is asked after all events, whatever the time of the row is. */
+static double asked_time(const struct row_history *h, const struct loaded_counter *c)
+{
+    return c->clock == SIZE_MAX ? COUNTER_UNTIMED + 1 : h->times[c->clock];
+}
+
 /* A row without a time comes just after the latest row that the bundle or the request has. The
  * host's clock is not asked, so all replicas agree, and an old bundle keeps its values. */
 static double time_of(const struct row_history *h, const struct loaded_counter *c)
 {
-    if (isfinite(h->times[c->clock])) return h->times[c->clock];
+    if (isfinite(asked_time(h, c))) return asked_time(h, c);
     double latest = fmax(h->model->counters.until, h->events.latest);
     return isfinite(latest) ? nextafter(latest, INFINITY) : 0;
 }
@@ -113,9 +119,9 @@ static enum status compute(struct row_history *h, const struct loaded_counter *c
     TRY(counter_walk_value(&r->walk, time, r->prior_value, &value, err));
     TRY(set_field(r, c->use, &value, err));
     if (c->is_steady) r->span = span_of(h, c, state, r->prior, time);
-    h->has_early_row |= time <= h->model->counters.until;
+    h->has_early_row |= c->clock != SIZE_MAX && time <= h->model->counters.until;
     r->key = key;
-    r->time = h->times[c->clock];
+    r->time = asked_time(h, c);
     return ST_OK;
 }
 
@@ -144,7 +150,7 @@ enum status row_history_count(struct row_history *h, const struct loaded_counter
     *out = (struct raw_field){0};
     if (!in_batch) TRY(counter_read_key(h->reading, i, &key, err));
     if (!is_group(c, key)) return ST_OK;
-    if (key != r->key || h->times[c->clock] != r->time) {
+    if (key != r->key || asked_time(h, c) != r->time) {
         const struct text state =
             in_batch ? h->batch_states[at] : counter_states_find(c->states, key);
         TRY(compute(h, c, key, state, err));
@@ -276,7 +282,7 @@ static enum status add_to_counter(struct row_history *h, size_t i,
 {
     const struct loaded_history *history = &h->model->history;
     const struct loaded_counter *c = &history->counters[i];
-    double time = h->times[c->clock];
+    double time = c->clock == SIZE_MAX ? COUNTER_UNTIMED : h->times[c->clock];
     struct counter_row row;
     if (isinf(time))
         return error_set(err, ST_DATA, "%s: an event needs its time", c->cfg->time.text);
@@ -329,7 +335,7 @@ enum status row_history_open(struct row_history *h, const struct mtps_model *m,
     h->model = m;
     h->batch_row = SIZE_MAX;
     request_events_clear(&h->events);
-    if (!history->n_clocks) return ST_OK;
+    if (!history->n_clocks && !history->n_counters) return ST_OK;
     ARENA_ARRAY(&h->arena, h->times, history->n_clocks);
     ARENA_ARRAY(&h->arena, h->texts, m->schema->plan->n_columns + 1);
     ARENA_ARRAY(&h->arena, h->reader_fields, history->n_reader_columns + 1);

@@ -10,8 +10,12 @@
 #include <sys/stat.h>
 
 #include "common/base/notice.h"
+#include "common/base/text/raw_text.h"
+#include "common/config/config.h"
 #include "common/config/tree/flow.h"
+#include "data/feature/values/values.h"
 #include "serve/infer/rank/choice.h"
+#include "serve/infer/recommend/recommender.h"
 #include "serve/score/score_rows.h"
 
 enum { OPEN_LIGHTLY = MTPS_SKIP_BIG_CHECKS | MTPS_MMAP };
@@ -157,16 +161,23 @@ void served_check_clients(const char *dir, const struct mtps_model *candidate,
 
 /* ---- scores ---- */
 
+/* Each of these costs a search of both catalogues. */
+enum { MOST_RETRIEVALS = 4096 };
+
 /* The files are read once, for the candidate, so that the rows of both models pair up. */
 struct comparing {
     const struct served_comparison *spec;
     struct mtps_model *candidate, *served;
     struct mtps_scorer *scorer; /* of the served model, like the next four */
     const char **names;         /* [n_inputs] the columns that are kept for it */
+    size_t n_kept;              /* those, and the item's column of a retrieval task */
     ptrdiff_t *shared;          /* [n_wide] their places in the candidate, or -1 */
     struct mtps_value *request; /* [n_wide] */
     float *scores;              /* [n_outputs] */
     size_t *output;             /* [n_tasks of the candidate] the same task's, if any */
+    /* With a retrieval task: */
+    struct mtps_scorer *recommender; /* of the candidate */
+    struct mtps_value *user;         /* [n_wide of the candidate] */
     struct arena arena;
 };
 
@@ -174,7 +185,7 @@ struct comparing {
 static bool ask_served(struct comparing *c, const struct scored_block *b, size_t row)
 {
     for (size_t i = 0, n = c->served->inputs.n; i < n; i++) {
-        const struct text kept = b->kept[row * n + i];
+        const struct text kept = b->kept[row * c->n_kept + i];
         c->request[i] = (struct mtps_value){kept.s ? MTPS_TEXT : MTPS_MISSING, kept.n,
                                             .u.text = kept.s};
         if (c->shared[i] < 0) continue;
@@ -191,6 +202,41 @@ static bool ask_served(struct comparing *c, const struct scored_block *b, size_t
     return mtps_score(c->scorer, c->request, 1, c->scores, NULL) == MTPS_OK;
 }
 
+/* Whether a model retrieves this item for the user of a wide row, which loses the item's columns. */
+static float retrieves(struct mtps_scorer *scorer, const struct mtps_model *m,
+                       struct mtps_value *row, struct text item, size_t k)
+{
+    const struct mtps_query query = {.user = row,
+                                     .top_k = k,
+                                     .n_candidates = k,
+                                     .by = m->outputs.tasks[m->outputs.n - 1].name,
+                                     .keeps_seen = true};
+    struct mtps_recommendations list;
+    recommender_clear_item(m, row);
+    if (mtps_recommend(scorer, &query, &list, NULL) != MTPS_OK) return 0;
+    for (size_t i = 0; i < list.n; i++)
+        if (raw_text_equal((struct text){list.items[i].u.text, list.items[i].n}, item))
+            return 1;
+    return 0;
+}
+
+/* It follows ask_served(). The last kept column is the item's. */
+static void pair_lists(struct comparing *c, const struct scored_block *b, size_t row,
+                       struct paired_scores *task)
+{
+    const struct settings *s = c->spec->settings;
+    char room[VALUES_ID];
+    struct text item = b->kept[(row + 1) * c->n_kept - 1];
+    if (!item.s || task->n == MOST_RETRIEVALS) return;
+    item = values_id_by(&s->data.values, item, room);
+    for (size_t i = 0; i < c->candidate->inputs.n_wide; i++)
+        c->user[i] = i < b->n_values ? b->values[row * b->n_values + i] : mtps_text(NULL);
+    size_t k = s->metrics.top_k.v[0];
+    task->rows[task->n++] = (struct paired_row){
+        1, 1, retrieves(c->recommender, c->candidate, c->user, item, k),
+        retrieves(c->scorer, c->served, c->request, item, k)};
+}
+
 static enum status pair_block(void *comparing, const struct scored_block *b,
                               struct error *err)
 {
@@ -203,6 +249,10 @@ static enum status pair_block(void *comparing, const struct scored_block *b,
         for (size_t k = 0, i = row * n_tasks; k < n_tasks; k++, i++) {
             struct paired_scores *task = &c->spec->tasks[k];
             if (!task->is_served || isnan(b->labels[i]) || b->weights[i] == 0) continue;
+            if (k == c->spec->settings->n_ranking_tasks) {
+                pair_lists(c, b, row, task);
+                continue;
+            }
             task->rows[task->n++] = (struct paired_row){
                 b->labels[i], b->weights[i], b->scores[i], c->scores[c->output[k]]};
         }
@@ -235,6 +285,9 @@ static enum status match_names(struct comparing *c, struct error *err)
         const char *name = served->inputs.v[i].name;
         bool is_counter = loaded_history_counter(&served->history, name) != NULL;
         c->shared[i] = is_counter ? find_value(own, name) : -1;
+        const struct counter_cfg *counter = counter_named(&served->settings->data, name);
+        if (counter && counter_is_untimed(counter))
+            c->shared[i] = -1; /* no file has it */
     }
     mtps_scorer_set_wide_rows(c->scorer, true);
     for (size_t k = 0; k < own->outputs.n; k++) {
@@ -244,6 +297,20 @@ static enum status match_names(struct comparing *c, struct error *err)
             i < served->outputs.n &&
             served->outputs.tasks[i].kind == own->outputs.tasks[k].kind;
     }
+    return ST_OK;
+}
+
+static enum status prepare_lists(struct comparing *c, struct error *err)
+{
+    const struct settings *s = c->spec->settings;
+    c->n_kept = c->served->inputs.n;
+    if (!s->retrieve) return ST_OK;
+    c->names[c->n_kept++] = s->retrieve->item_column;
+    c->spec->tasks[s->n_ranking_tasks].is_served &= mtps_can_recommend(c->served) != 0;
+    ARENA_ARRAY(&c->arena, c->user, c->candidate->inputs.n_wide);
+    if (!c->user || mtps_scorer_create(c->candidate, &c->recommender, NULL) != MTPS_OK)
+        return mem_error(err, "the served version", sizeof *c);
+    mtps_scorer_set_wide_rows(c->recommender, true);
     return ST_OK;
 }
 
@@ -258,11 +325,12 @@ static enum status compare(struct comparing *c, const char *dir, const char *can
     if (mtps_scorer_create(c->served, &c->scorer, NULL) != MTPS_OK)
         return mem_error(err, "the served version", sizeof *c);
     TRY(match_names(c, err));
+    TRY(prepare_lists(c, err));
     const struct score_rows_spec rows = {.settings = c->spec->settings,
                                          .source = c->spec->source,
                                          .first_row = c->spec->first_row,
                                          .keep = c->names,
-                                         .n_keep = c->served->inputs.n,
+                                         .n_keep = c->n_kept,
                                          .keep_option = "its inputs",
                                          .model = c->candidate,
                                          .values = true,
@@ -278,6 +346,7 @@ enum status served_compare(const char *dir, const char *candidate,
     struct comparing c = {.spec = spec};
     enum status st = compare(&c, dir, candidate, err);
     mtps_scorer_destroy(c.scorer);
+    mtps_scorer_destroy(c.recommender);
     loaded_release(c.candidate);
     loaded_release(c.served);
     arena_close(&c.arena);

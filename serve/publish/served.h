@@ -25,7 +25,9 @@ void served_read(const char *dir, struct served_version *out);
 void served_check_clients(const char *dir, const struct mtps_model *candidate,
                           struct buffer *head);
 
-/* The scores that both models give to the rows that have a label for one task. */
+/* The scores that both models give to the rows that have a label for one task. For a retrieval task
+ * a score is 1 if the row's item is among the model's best K for its user, and else 0. K is the first
+ * of metrics.top_k. Seen items stay in both lists, since the two models know different ones. */
 struct paired_scores {
     bool is_served; /* the served version has a task of this name and kind */
     size_t n;

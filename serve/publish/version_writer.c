@@ -12,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "common/config/tree/flow.h"
+#include "data/prepared/retrieval/histories.h"
 #include "data/raw/counts/counts.h"
 #include "data/raw/raw.h"
 #include "serve/publish/bucket_publisher.h"
@@ -139,10 +140,12 @@ enum status version_writer_list_counters(const struct version_writer *w,
     const struct export *model = &w->model;
     if (!model->counters.n) return ST_OK;
     assert(all || source.counts);
-    if (!source.counts)
-        return export_states_of_files(model, source.data, source.erased, out, err);
-    TRY(export_states_of_counts(model, source.counts, !all, out, err));
-    counts_restart_changes(source.counts);
+    TRY(source.counts
+            ? export_states_of_counts(model, source.counts, !all, out, err)
+            : export_states_of_files(model, source.data, source.erased, out, err));
+    TRY(export_add_histories(model, source.histories, !all, out, err));
+    if (source.counts) counts_restart_changes(source.counts);
+    histories_restart_changes(source.histories);
     return ST_OK;
 }
 

@@ -46,6 +46,7 @@ struct counter_source {
     struct counts *counts;       /* of a followed job; else NULL, and ... */
     const struct data_cfg *data; /* ... they are computed from its files, */
     struct erased_ids erased;    /* without these ids */
+    struct histories *histories; /* of the lists without times */
 };
 /* With publish.with_counters, copies all states or those that have changed since the last call.
  * Close *out also after a failure. */

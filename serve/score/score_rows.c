@@ -10,6 +10,7 @@
 #include "common/base/smaller.h"
 #include "common/base/text/nearest.h"
 #include "common/base/threads.h"
+#include "common/config/config.h"
 #include "data/feature/counters/cell.h"
 #include "data/feature/values/values.h"
 #include "data/raw/join/counter_warnings.h"
@@ -148,6 +149,18 @@ static bool can_be_joined(const struct scoring *s, const char *name)
     return owner >= 0 && is_own_column(s, s->files.data.joins[owner].key.text);
 }
 
+/* A list without times cannot be computed from the scored files. */
+static bool is_untimed(const struct scoring *s, const char *name)
+{
+    const struct counter_cfg *c = counter_named(&s->model->settings->data, name);
+    return c && counter_is_untimed(c);
+}
+
+static bool takes_states(const struct scoring *s, const char *name)
+{
+    return (s->spec->as_requests || is_untimed(s, name)) && is_counted(s, name);
+}
+
 /* Side tables are the model's own, unless the files are a table of users or items themselves. A
  * column of the files wins over a counter's state. */
 static bool is_sent(const struct scoring *s, size_t place)
@@ -160,14 +173,25 @@ static bool is_sent(const struct scoring *s, size_t place)
     if (!score_columns_need(&s->files, place)) return place < s->model->inputs.n && can_be_joined(s, name);
     if (place < s->model->inputs.n) return true;
     if (!loaded_history_counter(&s->model->history, name)) return false;
-    return !s->spec->as_requests || !is_counted(s, name);
+    return !takes_states(s, name);
+}
+
+static enum status check_untimed(const struct scoring *s, struct error *err)
+{
+    for (size_t i = 0; i < s->model->inputs.n; i++) {
+        const char *name = s->model->inputs.v[i].name;
+        if (!is_untimed(s, name) || !is_counted(s, name) || !is_sent(s, i)) continue;
+        error_set(err, ST_USAGE, "the model reads the list %s, which neither the bundle nor the files have", name);
+        return error_hint(err, ST_USAGE, "export the bundle with --with-counters");
+    }
+    return ST_OK;
 }
 
 /* The model's column for a counter whose values come from the bundle's states, or else SIZE_MAX. */
 static size_t column_of_states(const struct scoring *s, const char *name)
 {
     const struct mtps_model *m = s->model;
-    if (!s->spec->as_requests || !is_counted(s, name)) return SIZE_MAX;
+    if (!takes_states(s, name)) return SIZE_MAX;
     for (size_t c = 0; c < m->schema->plan->n_columns; c++) {
         const struct loaded_counter *counter = m->inputs.columns[c].counter;
         if (counter && !strcmp(counter->cfg->name, name)) return c;
@@ -238,6 +262,7 @@ static enum status open_columns(struct scoring *s, struct error *err)
     struct score_columns *files = &s->files;
     TRY(score_columns_read(spec, files, err));
     TRY(score_columns_check(files, spec, err));
+    TRY(check_untimed(s, err));
     enum status st = schema_build_tasks(spec->settings, &files->columns,
                                         spec->labels_optional, &s->schema, err);
     if (st == ST_OK) st = parse_where(s, err);

@@ -9,6 +9,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/config/config.h"
 #include "common/store/ckpt/ckpt_merge.h"
 #include "data/feature/schema_plan.h"
 #include "data/feature/values/values.h"
@@ -89,7 +90,8 @@ static void warn_of_remains(const struct erasure_model *m, const char *column)
                      s->features[i].name, column);
     for (const struct counter_cfg *c = data->counters;
          c < data->counters + data->n_counters; c++)
-        if (c->kind == COUNTER_LIST && !strcmp(c->value.text, column))
+        if (c->kind == COUNTER_LIST && !counter_is_untimed(c) &&
+            !strcmp(c->value.text, column))
             log_line(LOG_WARN, "forget",
                      "counter %s lists values of %s, and the lists of other groups keep "
                      "these ids until newer ones push them out",
@@ -254,8 +256,16 @@ static enum status list_erased_ids(struct erasing *g, struct error *err)
 static enum status erase_from_counters(struct erasing *g, struct error *err)
 {
     const struct stored_joins joins = join_state_stored(g->ckpt);
-    if (!g->model.settings->data.n_counters) return ST_OK;
+    if (!counters_read_earlier_rows(&g->model.settings->data)) return ST_OK;
     return joins.state.n ? erase_groups(g, joins, err) : list_erased_ids(g, err);
+}
+
+static enum status erase_from_retrieval(struct erasing *g, struct error *err)
+{
+    for (struct named_array *a = g->state; a < g->state + g->n_state; a++)
+        TRY(erasure_rewrite_retrieval(g->erasure, g->model.settings, &g->arena, a,
+                                      &g->done.groups, err));
+    return ST_OK;
 }
 
 /* ---- the whole ---- */
@@ -271,6 +281,7 @@ static enum status rewrite(struct erasing *g, const char *run_dir, struct error 
             TRY(count_rows(g, t, err));
     TRY(copy_state(g, err));
     TRY(erase_from_counters(g, err));
+    TRY(erase_from_retrieval(g, err));
     set_array(g, ckpt_erasure_array(&g->done));
     const struct ckpt_rewrite changes = {.config = ckpt_meta(g->ckpt)->config,
                                          .state = g->state,

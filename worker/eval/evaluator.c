@@ -85,7 +85,7 @@ enum status evaluate(const struct scorer_spec *spec, struct metric_result *resul
 {
     const struct settings *s = spec->session->spec.settings;
     if (s->n_ranking_tasks) TRY(evaluate_exchanged(spec, NULL, results, err));
-    return s->retrieve ? recall_measure(spec, 1, &results[s->n_ranking_tasks], err)
+    return s->retrieve ? recall_measure(spec, 1, &results[s->n_ranking_tasks], NULL, err)
                        : ST_OK;
 }
 

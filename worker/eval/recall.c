@@ -6,9 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/smaller.h"
 #include "common/math/fmath.h"
 #include "common/math/gemm/gemm.h"
+#include "common/math/optim.h"
 #include "data/prepared/items/queries.h"
 #include "worker/eval/top_items.h"
 
@@ -25,6 +27,7 @@ struct hits {
 
 struct totals {
     uint64_t users, rows;
+    uint64_t not_finite; /* workers that have met such a number */
     struct {
         uint64_t recall, ndcg;
     } sums[N_RANKERS][MOST_TOP_K];
@@ -50,6 +53,7 @@ struct recall {
     size_t n_threads;
     atomic_size_t next; /* query */
     struct totals totals;
+    struct user_recall *by_user; /* of this worker */
     struct arena arena;
 };
 
@@ -144,7 +148,11 @@ static enum status compute_vectors(struct recall *r, struct error *err)
     TRY(compute_side(r, items, vectors, bias, err));
     if (n_packed) threads_run(r->spec->threads, "retrieve", pack_items, r);
     const struct side_rows users = {r->queries.store, SIDE_USER};
-    return compute_side(r, users, r->users, NULL, err);
+    TRY(compute_side(r, users, r->users, NULL, err));
+    r->totals.not_finite = !optim_is_finite(n * width, vectors) ||
+                           !optim_is_finite(n, bias) ||
+                           !optim_is_finite(r->queries.n * width, r->users);
+    return ST_OK;
 }
 
 /* ---- the lists of the queries ---- */
@@ -209,14 +217,32 @@ static void rank_queries(void *recall, size_t thread)
 
 /* ---- adding up ---- */
 
+/* sums[N_RANKERS, top_k.n] are those of the user's queries. */
+static void add_user(struct recall *r, size_t user, const struct hits *sums,
+                     double targets)
+{
+    const size_t n = r->top_k.n;
+    for (size_t ranker = 0; ranker < N_RANKERS; ranker++)
+        for (size_t k = 0; k < n; k++) {
+            const struct hits *h = &sums[ranker * n + k];
+            r->totals.sums[ranker][k].recall +=
+                (uint64_t)(h->found / targets * UNIT + 0.5);
+            r->totals.sums[ranker][k].ndcg += (uint64_t)(h->gain / targets * UNIT + 0.5);
+        }
+    r->by_user[user] = (struct user_recall){
+        r->queries.users.keys[user], (float)(sums[BY_MODEL * n].found / targets),
+        (float)(sums[BY_POPULARITY * n].found / targets)};
+}
+
 static enum status add_users(struct recall *r, struct error *err)
 {
     const struct queries *queries = &r->queries;
-    const size_t n = N_RANKERS * r->top_k.n;
+    const size_t n = N_RANKERS * r->top_k.n, n_users = queries->users.n;
     struct hits *sums;
     double *targets;
-    ARENA_ARRAY(&r->arena, sums, queries->n_users * n);
-    ARENA_ARRAY(&r->arena, targets, queries->n_users);
+    ARENA_ARRAY(&r->arena, sums, n_users * n);
+    ARENA_ARRAY(&r->arena, targets, n_users);
+    ARENA_ARRAY(&r->arena, r->by_user, n_users);
     TRY(arena_status(&r->arena, WHAT, err));
     for (size_t q = 0; q < queries->n; q++) {
         size_t user = queries->v[q].user;
@@ -226,16 +252,9 @@ static enum status add_users(struct recall *r, struct error *err)
             sums[user * n + i].gain += r->hits[q * n + i].gain;
         }
     }
-    for (size_t user = 0; user < queries->n_users; user++)
-        for (size_t i = 0; i < n; i++) {
-            const struct hits *h = &sums[user * n + i];
-            size_t ranker = i / r->top_k.n, k = i % r->top_k.n;
-            r->totals.sums[ranker][k].recall +=
-                (uint64_t)(h->found / targets[user] * UNIT + 0.5);
-            r->totals.sums[ranker][k].ndcg +=
-                (uint64_t)(h->gain / targets[user] * UNIT + 0.5);
-        }
-    r->totals.users = queries->n_users;
+    for (size_t user = 0; user < n_users; user++)
+        add_user(r, user, sums + user * n, targets[user]);
+    r->totals.users = n_users;
     r->totals.rows = queries->n_rows;
     return ST_OK;
 }
@@ -276,6 +295,7 @@ static enum status take_share(void *recall, size_t from, struct text bytes,
     if (!from) return ST_OK;
     r->totals.users += other->users;
     r->totals.rows += other->rows;
+    r->totals.not_finite += other->not_finite;
     for (size_t ranker = 0; ranker < N_RANKERS; ranker++)
         for (size_t k = 0; k < r->top_k.n; k++) {
             r->totals.sums[ranker][k].recall += other->sums[ranker][k].recall;
@@ -333,8 +353,45 @@ static enum status combine(struct recall *r, const struct team *team,
     return st;
 }
 
+void user_recalls_close(struct user_recalls *u)
+{
+    mem_free(u->v);
+    *u = (struct user_recalls){0};
+}
+
+static enum status take_users(void *user_recalls, UNUSED size_t from, struct text bytes,
+                              struct error *err)
+{
+    struct user_recalls *all = user_recalls;
+    size_t n = bytes.n / sizeof *all->v;
+    TRY(ARRAY_NEED(all->v, all->capacity, all->n + n, WHAT, err));
+    if (n) memcpy(all->v + all->n, bytes.s, bytes.n);
+    all->n += n;
+    return ST_OK;
+}
+
+static int compare_users(const void *a, const void *b)
+{
+    const struct user_recall *x = a, *y = b;
+    return (x->user > y->user) - (x->user < y->user);
+}
+
+static enum status gather_users(const struct recall *r, const struct team *team,
+                                struct user_recalls *out, struct error *err)
+{
+    struct buffer message = {0};
+    buffer_add(&message, r->by_user, r->queries.users.n * sizeof *r->by_user);
+    out->n = 0;
+    out->is_finite = !r->totals.not_finite;
+    enum status st = team_gather(team, &message, take_users, out, err);
+    if (out->n) qsort(out->v, out->n, sizeof *out->v, compare_users);
+    buffer_close(&message);
+    return st;
+}
+
 enum status recall_measure(const struct scorer_spec *spec, uint64_t one_in,
-                           struct metric_result *out, struct error *err)
+                           struct metric_result *out, struct user_recalls *users,
+                           struct error *err)
 {
     const struct session *s = spec->session;
     const struct team team = crew_team(spec->crew);
@@ -346,6 +403,7 @@ enum status recall_measure(const struct scorer_spec *spec, uint64_t one_in,
         if (r.top_k.v[i] > r.longest) r.longest = r.top_k.v[i];
     enum status st = team_agree(&team, measure_share(&r, one_in, err), err);
     if (st == ST_OK) st = combine(&r, &team, out, err);
+    if (st == ST_OK && users) st = gather_users(&r, &team, users, err);
     for (size_t i = 0; i < r.n_threads; i++) top_items_close(&r.threads[i].top);
     queries_close(&r.queries);
     arena_close(&r.arena);

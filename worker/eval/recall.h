@@ -16,9 +16,22 @@
 #include "model/metrics/metric.h"
 #include "worker/eval/scorer.h"
 
-/* Collective. Measures the users of spec->data whose hash is divisible by `one_in`. */
+/* The recall of each user at the first K. A zeroed struct is empty. */
+struct user_recalls {
+    struct user_recall {
+        uint64_t user; /* a hash, by which they are sorted */
+        float model, popular;
+    } * v;
+    size_t n, capacity;
+    bool is_finite; /* all vectors and biases are */
+};
+void user_recalls_close(struct user_recalls *u);
+
+/* Collective. Measures the users of spec->data whose hash is divisible by `one_in`. The leader's
+ * `users` are replaced, unless the pointer is NULL at all workers. */
 enum status recall_measure(const struct scorer_spec *spec, uint64_t one_in,
-                           struct metric_result *out, struct error *err) MUST_USE;
+                           struct metric_result *out, struct user_recalls *users,
+                           struct error *err) MUST_USE;
 
 /* The result of a retrieval task without any metric. */
 struct metric_result recall_unmeasured(uint64_t rows);

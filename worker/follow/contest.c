@@ -153,6 +153,14 @@ static float output_of(enum loss_kind loss, float score)
     return (float)target_logit(loss, fmin(fmax((double)score, 1e-7), 1 - 1e-7));
 }
 
+static struct loss_pair recalls_of(const struct paired_scores *hits)
+{
+    struct loss_pair p = {0};
+    for (const struct paired_row *r = hits->rows; r < hits->rows + hits->n; r++)
+        loss_pair_add_recalls(&p, (double)r->candidate, (double)r->served);
+    return p;
+}
+
 /* The two models may have been trained with different losses, so a number is judged by its
  * squared error. `rows` is scratch. */
 static struct loss_pair losses_of(const struct task_cfg *task,
@@ -162,6 +170,7 @@ static struct loss_pair losses_of(const struct task_cfg *task,
     const struct task_cfg plain = {.loss = task->loss == LOSS_BCE ? LOSS_BCE : LOSS_MSE};
     struct task_evidence e;
     assert(scores->n <= SERVED_MOST_ROWS);
+    if (task->loss == LOSS_SOFTMAX) return recalls_of(scores);
     for (size_t i = 0; i < scores->n; i++) {
         const struct paired_row *r = &scores->rows[i];
         rows[i] = (struct scored_row){.target = r->label,
@@ -211,8 +220,9 @@ static void judge_round(const struct settings *s, struct round *r)
         const struct loss_pair before = earlier_losses(r, name);
         struct loss_pair sums = before;
         char why[VERDICT_TEXT / 2];
-        bool matches = task_matches(&sums, &more, needs_proof && !has_few_labels,
-                                    s->guard.tolerance, why, sizeof why);
+        bool matches = task_matches(&sums, &more, s->tasks[k].loss == LOSS_SOFTMAX,
+                                    needs_proof && !has_few_labels, s->guard.tolerance,
+                                    why, sizeof why);
         r->outcome.tasks.v[r->outcome.tasks.n++] =
             (struct task_losses){name, r->is_fresh ? sums : before};
         has_evidence |= sums.rows > 0;

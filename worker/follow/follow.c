@@ -12,6 +12,7 @@
 #include "data/prepared/follow/pass_file.h"
 #include "worker/calibrate/renewal.h"
 #include "worker/follow/follow_run.h"
+#include "worker/follow/pass_items.h"
 #include "worker/follow/retention.h"
 #include "worker/follow/verdicts.h"
 #include "worker/follow/versions.h"
@@ -194,11 +195,13 @@ static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
     /* A model that has learnt nothing says nothing about a pass. */
     bool is_blank = f->run.state.past.steps + f->run.state.step == 0;
     if (!is_blank) TRY(measure_skew(f, p, false, err));
+    TRY(pass_items_before(f, p, err));
     TRY(train_pass(f, err));
     if (is_blank) TRY(measure_skew(f, p, true, err));
     TRY(evict_rows(f, err));
     if (leads(&f->run)) log_pass(f, p);
     TRY(verdicts_after_pass(f, p, err));
+    TRY(pass_items_after(f, p, err));
     return versions_after_pass(f, p, err);
 }
 

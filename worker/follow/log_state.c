@@ -53,6 +53,7 @@ void log_state_close(struct log_state *s)
     join_state_close(s->joins);
     mem_free(s->timeline);
     buffer_close(&s->counted_files);
+    buffer_close(&s->joined_files);
     arena_close(&s->lists);
 }
 
@@ -103,6 +104,13 @@ enum status log_state_evict(struct log_state *s, const struct session *session,
     enum status st = any ? client_expire(client, orders, err) : ST_OK;
     mem_free(orders);
     return st;
+}
+
+uint64_t log_state_expired(const struct log_state *s, double period)
+{
+    const struct timeline *t = s->timeline;
+    if (!s->time.is_present || !t->n) return 0;
+    return expiry_of(t, t->marks[t->n - 1].time, period).min_step;
 }
 
 static enum status count_lists(struct log_state *s, const struct data_cfg *data,

@@ -23,6 +23,7 @@ struct log_state {
     struct ckpt_erasure erasure; /* the newest, which each checkpoint passes on */
     struct buffer counted_files; /* the side tables that `lists` describes */
     struct arena lists;
+    struct buffer joined_files; /* those that the catalogue has read (pass_items.h) */
 };
 
 /* `past` is a checkpoint of this run, with its state read, or NULL. Close the result also after a
@@ -38,6 +39,10 @@ void log_state_report_time(const struct log_state *s, uint64_t pass);
 enum status log_state_evict(struct log_state *s, const struct session *session,
                             struct client *client, uint64_t step,
                             struct error *err) MUST_USE;
+
+/* After log_state_evict(): the steps before this one lie further back than the period, in seconds.
+ * It is 0 while the present is not known, and without a period. */
+uint64_t log_state_expired(const struct log_state *s, double period);
 
 /* Appends up to four arrays for a checkpoint, valid until the next call, and gives the session the
  * statistics of the current side tables' lists. It also sets s->groups, which later passes leave as it

@@ -162,7 +162,7 @@ static void add_broken(struct broken *b, const struct reading *r, struct finding
 /* The scores cannot match the labels of ids that the model has not learnt. */
 static bool is_effect_of(const struct broken *cause, const struct reading *r)
 {
-    return r->rule == RULE_SIGNAL && cause->n && cause->first->rule == RULE_KNOWN;
+    return rule_needs_model(r->rule) && cause->n && cause->first->rule == RULE_KNOWN;
 }
 
 static void explain_findings(const struct broken *b, struct verdict *v)
@@ -228,7 +228,7 @@ static void add_sound_pass(struct baseline *base, const struct readings *r, bool
         assert(t); /* check_reading() has made it */
         if (!t->direction)
             series_add(&t->usual, point_now(base, own));
-        else if (own->rule == RULE_KNOWN || own->rule == RULE_SIGNAL)
+        else if (own->rule == RULE_KNOWN || rule_needs_model(own->rule))
             *t = (struct track){0}; /* these recover once the new rows are learnt */
         else
             *t = (struct track){.usual = t->changed};

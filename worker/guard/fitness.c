@@ -21,6 +21,8 @@ static const double MOST_HARM =
 static const double LEAP = 5;
 enum { LEAST_UNLEARNT = 100 }; /* rows that can vouch for a leap */
 enum { LEAST_ROWS = 20 };
+/* It is added to every recall, so that a model that finds nothing can still be compared. */
+static const double RECALL_FLOOR = 1e-4;
 
 /* ---- evidence ---- */
 
@@ -48,6 +50,21 @@ static void add_losses(struct loss_pair *p, const struct task_cfg *task,
     double rate = fmath_sigmoid(other_logit);
     double gap = weight * fmin(fabs(own_logit - other_logit), most);
     p->noise += rate * (1 - rate) * gap * gap;
+}
+
+void loss_pair_add_recalls(struct loss_pair *p, double own, double other)
+{
+    p->rows++;
+    p->weight++;
+    p->own += other + RECALL_FLOOR;
+    p->other += own + RECALL_FLOOR;
+    p->squares += (own - other) * (own - other);
+}
+
+/* The mean recall of a side of such a pair. */
+static double recall_of(const struct loss_pair *p, double sum)
+{
+    return fmax(sum / p->weight - RECALL_FLOOR, 0);
 }
 
 /* The most by which one row may count as worse. The losses of real labels have no natural unit,
@@ -185,7 +202,8 @@ static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e
     if (is_biased(e)) return unfit_by_bias(e, why, size);
     if (s->rows >= LEAST_ROWS && s->other - s->own > CLEARLY_BETTER * deviation(s))
         return true;
-    snprintf(why, size, "is not yet clearly better than a constant score");
+    snprintf(why, size, "is not yet clearly better than %s",
+             e->is_recall ? "the most popular items" : "a constant score");
     return false;
 }
 
@@ -197,8 +215,10 @@ static bool pass_did_no_harm(const struct task_evidence *e, double tolerance, ch
     const struct loss_pair *p =
         is_worse(&e->unlearnt, tolerance) ? &e->unlearnt : &e->learnt;
     if (is_worse(p, tolerance)) {
-        snprintf(why, size, "has a loss of %.4g, against %.4g before the pass",
-                 p->own / p->weight, p->other / p->weight);
+        snprintf(why, size, "has a %s of %.4g, against %.4g before the pass",
+                 e->is_recall ? "recall" : "loss",
+                 e->is_recall ? recall_of(p, p->other) : p->own / p->weight,
+                 e->is_recall ? recall_of(p, p->own) : p->other / p->weight);
         return false;
     }
     bool has_moved_away = fabs(e->after - e->labels) > fabs(e->before - e->labels);
@@ -234,10 +254,11 @@ static bool matches_served(const struct task_record *r, const struct task_eviden
                         fmax(served * (1 + tolerance), 1));
     double slack = deviation(s) * (r->state == TASK_DOUBTED ? CLEARLY_WORSE : 1);
     if (s->own - slack <= limit * s->other) return true;
-    snprintf(
-        why, size,
-        "has %.3g times the loss of a constant score, against %.3g for the served model",
-        s->own / s->other, served);
+    snprintf(why, size, "has %.3g times the %s, against %.3g for the served model",
+             e->is_recall ? s->other / s->own : s->own / s->other,
+             e->is_recall ? "recall of the most popular items"
+                          : "loss of a constant score",
+             e->is_recall ? 1 / served : served);
     return false;
 }
 
@@ -290,14 +311,16 @@ bool task_is_sound(const struct task_evidence *e, double tolerance)
 
 /* Rows accumulate only until they show the model to be worse, since it keeps learning. Proof
  * takes a margin for noise, or so many rows that more would make a rare label wait for ever. */
-bool task_matches(struct loss_pair *recent, const struct loss_pair *more,
+bool task_matches(struct loss_pair *recent, const struct loss_pair *more, bool is_recall,
                   bool needs_proof, double tolerance, char *why, size_t size)
 {
     if (more->rows > 0 && is_worse(recent, tolerance)) *recent = (struct loss_pair){0};
     add_recent(recent, more, RECENT_ROWS);
-    snprintf(why, size,
-             "has a loss of %.4g on %.0f rows, against %.4g for the served one",
-             recent->own / recent->weight, recent->rows, recent->other / recent->weight);
+    snprintf(why, size, "has a %s of %.4g on %.0f rows, against %.4g for the served one",
+             is_recall ? "recall" : "loss",
+             is_recall ? recall_of(recent, recent->other) : recent->own / recent->weight,
+             recent->rows,
+             is_recall ? recall_of(recent, recent->own) : recent->other / recent->weight);
     if (!needs_proof) return !is_worse(recent, tolerance);
     if (recent->rows < LEAST_UNLEARNT) return false;
     double margin =

@@ -40,7 +40,12 @@ struct task_evidence {
      * difference; otherwise 0. */
     double labels, before, after, variance;
     double movement; /* the loss that the pass has added if its changes were noise */
+    bool is_recall;  /* the pairs are of loss_pair_add_recalls() */
 };
+
+/* Adds the recalls that two rankers have for one user. More is better here, so each takes the
+ * other's place in the pair. */
+void loss_pair_add_recalls(struct loss_pair *p, double own, double other);
 
 void task_evidence_of(const struct task_cfg *task, const struct scored_row *rows,
                       size_t n, struct task_evidence *out);
@@ -75,7 +80,7 @@ bool task_is_sound(const struct task_evidence *e, double tolerance);
 
 /* Adds the losses of a model and of the served one to those on `recent` rows, and returns
  * whether the model matches it. Unless it `needs_proof`, only a clear difference counts. */
-bool task_matches(struct loss_pair *recent, const struct loss_pair *more,
+bool task_matches(struct loss_pair *recent, const struct loss_pair *more, bool is_recall,
                   bool needs_proof, double tolerance, char *why, size_t size);
 
 #endif

@@ -64,6 +64,7 @@ void guard_destroy(struct guard *g)
     if (!g) return;
     progressive_destroy(g->progressive);
     pass_groups_close(&g->groups);
+    retrieval_check_close(&g->retrieval);
     buffer_close(&g->late_rows);
     buffer_close(&g->census);
     baseline_close(&g->baseline);
@@ -227,7 +228,8 @@ static enum status find_verdict(struct guard *g, uint64_t pass,
         explain_repeat(g->seen->overlap, v);
         return ST_OK;
     }
-    TRY(profile_read(g->profile, g->seen, g->before, g->records, &readings, err));
+    TRY(profile_read(g->profile, g->seen, g->before, g->records,
+                     retrieval_check_point(&g->retrieval), &readings, err));
     if (order == GUARD_ACCEPTED) return baseline_approve(&g->baseline, readings, err);
 
     const struct period_news news = periods_add(&g->periods, from, (double)census->rows);
@@ -282,6 +284,7 @@ enum status guard_judge(struct guard *g, uint64_t pass, struct dataset *data,
     g->spec.data = data;
     g->shift = sample_shift(dataset_rows(data));
     buffer_clear(&g->late_rows);
+    TRY(retrieval_check_before(&g->retrieval, &g->spec, err));
     TRY(team_agree(
         &team, is_leader(g) ? judge_pass(g, pass, from, order, out, err) : ST_OK, err));
     return crew_tell(g->spec.crew, &out->aside, sizeof out->aside, "the guard's verdict",

@@ -7,6 +7,7 @@
 #include "worker/guard/guard.h"
 #include "worker/guard/pass_groups.h"
 #include "worker/guard/profile.h"
+#include "worker/guard/retrieval.h"
 
 struct guard {
     struct scorer_spec spec;
@@ -16,6 +17,7 @@ struct guard {
     struct progressive *progressive;
     struct pass_groups groups;
     struct metric_result *metrics;
+    struct retrieval_check retrieval;
     struct buffer
         late_rows; /* this worker's: an index in the sample, then n_tasks logits */
     /* The rest is the leader's. */

@@ -15,7 +15,7 @@
 
 enum { LEAST_ROWS = 20 }; /* for a correlation */
 /* The most readings of the whole pass, of one feature, and of one task. */
-enum { PASS_READINGS = 2, FEATURE_READINGS = 4, TASK_READINGS = 6 };
+enum { PASS_READINGS = 3, FEATURE_READINGS = 4, TASK_READINGS = 6 };
 
 /* Sums over numbers x with weights w. */
 struct tally {
@@ -550,9 +550,19 @@ static void read_task(struct profile *p, size_t task)
     add_reading(p, r, RULE_SIGNAL, correlation, t->high.w);
 }
 
+/* Rows whose items do not belong to their users look sound in every other way. */
+static void read_recall(struct profile *p, size_t task, struct point recall)
+{
+    const struct task_profile *t = &p->tasks[task];
+    const struct reading r = {
+        .name = t->leak.name, .subject = t->subject, .point.variance = 1};
+    if (t->checked && t->is_scored && recall.n >= LEAST_ROWS)
+        add_reading(p, r, RULE_RECALL, (double)recall.value, (double)recall.n);
+}
+
 enum status profile_read(struct profile *p, const struct seen *seen, const float *logits,
-                         const struct task_record *records, struct readings **out,
-                         struct error *err)
+                         const struct task_record *records, struct point recall,
+                         struct readings **out, struct error *err)
 {
     const struct seen_rows *rows = &seen->rows[BY_FEATURES];
     p->readings.n = 0;
@@ -568,6 +578,7 @@ enum status profile_read(struct profile *p, const struct seen *seen, const float
         if (p->features[f].checked) TRY(read_feature(p, f, seen, err));
     for (size_t k = 0; k < p->settings->n_tasks; k++)
         if (p->tasks[k].checked) read_task(p, k);
+    if (p->settings->retrieve) read_recall(p, p->settings->n_ranking_tasks, recall);
     *out = &p->readings;
     return ST_OK;
 }

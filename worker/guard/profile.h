@@ -25,10 +25,10 @@ enum status profile_measure(struct profile *p, const struct dataset *pass,
 
 /* Gives the readings of the measured pass, except those of guard.ignore. They are valid until
  * the next call. `seen` has compared the pass. The logits [sample rows, n_tasks] are used for
- * the tasks that records[n_tasks] trusts. */
+ * the tasks that records[n_tasks] trusts, and so is the recall of a retrieval task. */
 enum status profile_read(struct profile *p, const struct seen *seen, const float *logits,
-                         const struct task_record *records, struct readings **out,
-                         struct error *err) MUST_USE;
+                         const struct task_record *records, struct point recall,
+                         struct readings **out, struct error *err) MUST_USE;
 
 /* Adds the ids of the measured pass. */
 void profile_remember(const struct profile *p, struct seen *seen);

@@ -105,7 +105,10 @@ static void review_task(struct guard *g, size_t k)
     struct task_evidence e;
     char why[VERDICT_TEXT / 2];
     bool is_new = r->state == TASK_NEW;
-    task_evidence_of(task, g->rows, guard_collect_rows(g, k), &e);
+    if (task->loss == LOSS_SOFTMAX)
+        retrieval_check_evidence(&g->retrieval, &e);
+    else
+        task_evidence_of(task, g->rows, guard_collect_rows(g, k), &e);
     /* Any first model is better than none. */
     bool is_ignored = settings_names_fit(&g->settings->guard.ignore, task->name);
     bool exempt =
@@ -142,6 +145,9 @@ enum status guard_review(struct guard *g, struct error *err)
     const struct team team = crew_team(g->spec.crew);
     TRY(progressive_take(g->progressive, &team, g->metrics, err));
     TRY(pass_groups_take(&g->groups, g->spec.session, g->metrics, err));
+    TRY(retrieval_check_after(&g->retrieval, &g->spec, err));
+    if (g->settings->retrieve)
+        g->metrics[g->settings->n_ranking_tasks] = g->retrieval.metrics;
     TRY(team_gather(&team, &g->late_rows, take_late_rows, g, err));
     return team_agree(&team, is_leader(g) ? review_model(g, err) : ST_OK, err);
 }

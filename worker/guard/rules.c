@@ -34,6 +34,7 @@ static const struct {
     [RULE_LEAK] = {"label_leak", 11, SERIES_SHARE},
     [RULE_TOO_GOOD] = {"too_good", 12, SERIES_SHARE},
     [RULE_SIGNAL] = {"label_signal", 9, SERIES_RELATIVE},
+    [RULE_RECALL] = {"low_recall", 13, SERIES_SHARE},
 };
 
 const char *rule_name(enum rule rule)
@@ -76,6 +77,8 @@ static int large_change(const struct reading *r, const struct series *history,
     case RULE_KNOWN:
     case RULE_LABELLED:
         return -(value < 0.5 * usual);
+    case RULE_RECALL:
+        return -(value < 0.4 * usual);
     case RULE_FILLED:
         return -(value < 0.6 * usual && usual >= 0.05);
     case RULE_VARIED:
@@ -131,14 +134,14 @@ static struct finding check_level(const struct reading *r, const struct series *
     if (!may_be_broken(r, history)) return holds;
     /* No drift leads to equal labels. The correlation drifts because the model learns, which it
      * does not from passes that are set aside. */
-    uint32_t most = r->all_equal || r->rule == RULE_SIGNAL ? 1 : MOST_DRIFT;
+    bool is_of_model = rule_needs_model(r->rule);
+    uint32_t most = r->all_equal || is_of_model ? 1 : MOST_DRIFT;
     uint32_t last = history->points[history->n - 1].turn;
     struct point next = r->point;
     if (next.turn > last + most) next.turn = last + most;
     struct forecast f = series_forecast(history, rules[r->rule].kind, next);
     int direction = large_change(r, history, f.level);
-    bool of_labels =
-        r->rule == RULE_RATE || r->rule == RULE_SIZE || r->rule == RULE_SIGNAL;
+    bool of_labels = r->rule == RULE_RATE || r->rule == RULE_SIZE || is_of_model;
     double most_chance = of_labels ? LABEL_CHANCE / (double)n_tasks : OTHER_CHANCE;
     bool may_be_noise = f.chance > most_chance;
     if (!direction || may_be_noise) return holds;
@@ -310,6 +313,12 @@ void rule_explain(const struct reading *r, struct finding f, char *out, size_t s
         return;
     case RULE_RATE:
         explain_share("task ", r, "has", "positive labels", f.usual, out, size);
+        return;
+    case RULE_RECALL:
+        snprintf(out, size,
+                 "the items of task %s do not match their users: its recall is %.3g, but "
+                 "%.3g is usual",
+                 r->name, value, f.usual);
         return;
     case RULE_SIZE:
         if (r->all_equal)

@@ -24,8 +24,15 @@ enum rule {
     RULE_LEAK, /* the largest share of the labels' variance that one feature explains */
     RULE_TOO_GOOD, /* the share of it that the model's scores explain */
     RULE_SIGNAL,   /* the correlation of a task's labels with the model's scores */
+    RULE_RECALL,   /* the recall of the retrieval task */
     N_RULES
 };
+
+/* Whether the rule asks that the model does as well on the pass as on earlier ones. */
+static inline bool rule_needs_model(enum rule rule)
+{
+    return rule == RULE_SIGNAL || rule == RULE_RECALL;
+}
 
 /* One measurement of a pass. For RULE_LEAK, point.variance counts the features that the pass had
  * enough rows to examine. */

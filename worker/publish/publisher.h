@@ -47,7 +47,7 @@ const struct served_version *publisher_served(struct publisher *p);
 
 /* Everything is borrowed only during the call. */
 struct publish_request {
-    const struct session *session;
+    struct session *session; /* its histories note what has been published */
     struct client *client;
     /* 0: the next. One that is not above the folder's newest is skipped. */
     uint64_t version;

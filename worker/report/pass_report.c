@@ -68,6 +68,10 @@ static void set_tasks(const struct pass_report *r, const struct review *review)
         prometheus_set(p, PROM_PCOC, task, m->pcoc);
         prometheus_set(p, PROM_MAE, task, m->mae);
         prometheus_set(p, PROM_RMSE, task, m->rmse);
+        if (m->retrieval.users) {
+            prometheus_set(p, PROM_RECALL, task, m->top[0].recall);
+            prometheus_set(p, PROM_POPULAR_RECALL, task, m->retrieval.popular[0].recall);
+        }
         prometheus_set(p, PROM_LABEL_MEAN, task, m->label_mean);
     }
 }
@@ -232,6 +236,9 @@ static void log_metrics(struct pass_report *r, const struct pass_summary *p)
         if (isfinite(m->rmse)) buffer_printf(b, " rmse %.4g", m->rmse);
         if (isfinite(m->pcoc)) buffer_printf(b, " pcoc %.2f", m->pcoc);
         if (isfinite(m->gauc)) buffer_printf(b, " gauc %.4f", m->gauc);
+        if (m->retrieval.users)
+            buffer_printf(b, " recall@%zu %.4f popular %.4f", m->top[0].k,
+                          m->top[0].recall, m->retrieval.popular[0].recall);
     }
     if (!p->replayed) buffer_printf(b, "  lag %s", duration_text(lag_of(p), lag));
     if (p->version && !p->replayed) buffer_printf(b, "  version %" PRIu64, p->version);

@@ -41,6 +41,8 @@ static const struct {
     [PROM_LOGLOSS] = {"logloss", "task", HELD_OUT},
     [PROM_PCOC] = {"pcoc", "task", HELD_OUT},
     [PROM_MAE] = {"mae", "task", HELD_OUT},
+    [PROM_RECALL] = {"recall", "task", HELD_OUT},
+    [PROM_POPULAR_RECALL] = {"popular_recall", "task", HELD_OUT},
     [PROM_RMSE] = {"rmse", "task", HELD_OUT},
     [PROM_LABEL_MEAN] = {"label_mean", "task", HELD_OUT},
     [PROM_WITHHELD] = {"task_withheld", "task",

@@ -30,6 +30,8 @@ enum prometheus_family {
     PROM_LOGLOSS,
     PROM_PCOC,
     PROM_MAE,
+    PROM_RECALL,
+    PROM_POPULAR_RECALL,
     PROM_RMSE,
     PROM_LABEL_MEAN,
     PROM_WITHHELD,

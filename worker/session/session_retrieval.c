@@ -28,7 +28,7 @@ static enum status load(struct session *s, struct ckpt *ckpt, struct error *err)
     if (retrieves && !catalogue.n) return lacks(ckpt, CATALOGUE_ARRAY, err);
     enum status st = ST_OK;
     if (s->histories.n)
-        st = histories_merge(&s->histories, histories, HISTORIES_OWN_STEPS, err);
+        st = histories_merge(&s->histories, histories, HISTORIES_OWN_TURNS, err);
     if (st == ST_OK && retrieves) st = catalogue_unpack(catalogue, &s->catalogue, err);
     return st == ST_OK ? st : error_wrap(err, st, "%s", ckpt_path(ckpt));
 }
@@ -55,7 +55,7 @@ static enum status inherit(struct session *s, struct error *err)
     const struct text catalogue = stored_bytes(s->hot, CATALOGUE_ARRAY);
     enum status st = ST_OK;
     if (histories.n)
-        st = histories_merge(&s->histories, histories, HISTORIES_OWN_STEPS, err);
+        st = histories_merge(&s->histories, histories, HISTORIES_OWN_TURNS, err);
     if (st == ST_OK && catalogue.n && s->catalogue) st = inherit_items(s, catalogue, err);
     return st == ST_OK ? st : error_wrap(err, st, "%s", ckpt_path(s->hot));
 }
@@ -126,9 +126,9 @@ static enum status check_catalogue(const struct session *s, struct error *err)
 static enum status collect(struct session *s, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
-    const struct collection into = {s->catalogue, &s->histories, 0};
     bool is_table = s->catalogue && settings->retrieve->catalogue == CATALOGUE_TABLE;
     if (is_table) TRY(session_join_items(s, &settings->data, err));
+    const struct collection into = {s->catalogue, &s->histories, 0};
     TRY(collect_rows(s->train, &into, err));
     if (!is_table) TRY(session_join_items(s, &settings->data, err));
     return s->catalogue ? check_catalogue(s, err) : ST_OK;

@@ -11,7 +11,8 @@ enum status session_open_retrieval(struct session *s, struct ckpt *ckpt,
                                    struct error *err) MUST_USE;
 void session_close_retrieval(struct session *s);
 
-/* Collective. Gives the catalogue what the side tables of `data` say, which only the leader needs. */
+/* Collective. Gives the catalogue what the side tables of `data` say, which only the leader needs.
+ * It may replace s->catalogue. */
 enum status session_join_items(struct session *s, const struct data_cfg *data,
                                struct error *err) MUST_USE;
 /* Makes s->items again, after the catalogue has changed. No stream may be open. */

@@ -480,6 +480,7 @@ static double known_at(const struct counter_reading *x, const struct read_counte
                        double time)
 {
     double known = time;
+    if (c->time == NO_TERM) return known;
     for (size_t k = 0; x->happened && k < c->n_logs; k++) {
         const struct events_cfg *log = &x->reader->data->joins[c->logs[k]].events;
         double happened = x->happened[c->logs[k]];

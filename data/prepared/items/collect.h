@@ -10,7 +10,7 @@
 struct collection {
     struct catalogue *catalogue; /* either may be NULL */
     struct histories *histories;
-    uint64_t step; /* that the items and groups of these rows get */
+    uint64_t step; /* that the items of these rows get */
 };
 
 /* Collective. Adds the selected rows of a data set, so no held-out row. Each worker reads a share,

@@ -21,6 +21,7 @@ struct collector {
     const char **names;            /* [n_columns] of the catalogue, that the rows have */
     size_t *columns, n_columns;    /* of a page */
     struct kept_counter *counters; /* [into->histories->n] */
+    uint64_t turn;                 /* of these rows in the histories */
     /* The share at work. */
     struct catalogue *catalogue;
     struct histories histories;
@@ -57,6 +58,7 @@ static enum status find_columns(struct collector *c, struct error *err)
 static enum status open_collector(struct collector *c, struct error *err)
 {
     if (c->into->catalogue) TRY(find_columns(c, err));
+    if (c->into->histories) c->turn = histories_next_turn(c->into->histories);
     ARENA_ARRAY(&c->arena, c->counters, n_counters(c));
     TRY(arena_status(&c->arena, WHAT, err));
     for (size_t i = 0; i < n_counters(c); i++)
@@ -181,7 +183,7 @@ static enum status merge_share(const struct collector *c, const struct packed_sh
 {
     const struct collection *into = c->into;
     if (into->histories)
-        TRY(histories_merge(into->histories, s->histories, into->step, err));
+        TRY(histories_merge(into->histories, s->histories, c->turn, err));
     if (!into->catalogue) return ST_OK;
     const struct catalogue_merging how = {
         .adds_items = c->layout->schema->settings->retrieve->catalogue == CATALOGUE_LOG,

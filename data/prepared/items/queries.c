@@ -24,7 +24,7 @@ struct finder {
     struct kept_counter seen_reader;
     size_t user_column; /* of a page, or SIZE_MAX */
     size_t list; /* the feature that reads the timed list of seen items, or SIZE_MAX */
-    struct key_set identities, users;
+    struct key_set identities;
     struct target *targets;
     size_t max_queries, max_targets, n_listed, max_listed;
     size_t n_stored;
@@ -110,7 +110,7 @@ static enum status add_query(struct finder *f, const struct page_slice *s, size_
                              const struct asking *a, struct error *err)
 {
     struct queries *q = f->out;
-    uint32_t user = key_set_add(&f->users, a->user);
+    uint32_t user = key_set_add(&q->users, a->user);
     struct query *query = ARRAY_PUSH(q->v, q->n, f->max_queries);
     if (!query || user == SET_NONE) return mem_error(err, WHAT, q->n * sizeof *q->v);
     *query = (struct query){.user = user,
@@ -257,7 +257,6 @@ static enum status find(struct finder *f, struct error *err)
     f->seen = histories_named(f->spec->histories, schema->settings->retrieve->seen.text);
     if (f->seen) TRY(open_seen(f, err));
     TRY(walk(f, find_in_slice, err));
-    q->n_users = f->users.n;
     TRY(group_targets(f, err));
     TRY(record_open(schema, f->spec->fit, 1, &q->record, err));
     TRY(store_create(&q->record, 1, &q->store, err));
@@ -274,7 +273,6 @@ enum status queries_open(const struct queries_spec *spec, struct queries *out,
     enum status st = find(&f, err);
     kept_counter_close(&f.seen_reader);
     key_set_close(&f.identities);
-    key_set_close(&f.users);
     mem_free(f.targets);
     return st;
 }
@@ -283,6 +281,7 @@ void queries_close(struct queries *q)
 {
     store_destroy(q->store);
     record_close(&q->record);
+    key_set_close(&q->users);
     mem_free(q->v);
     mem_free(q->places);
     mem_free(q->listed);

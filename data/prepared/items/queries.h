@@ -34,8 +34,9 @@ struct query {
 
 struct queries {
     struct query *v; /* [n] in the order of their first rows */
-    size_t n, n_users;
-    uint64_t n_rows; /* positive ones */
+    size_t n;
+    struct key_set users; /* their hashes */
+    uint64_t n_rows;      /* positive ones */
     struct record record;
     struct store *store; /* row i is the first row of query i */
     uint32_t *places, *listed;

@@ -2,6 +2,7 @@
 #include "data/prepared/retrieval/histories.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
@@ -12,7 +13,7 @@
 
 #define WHAT "the histories of a list counter"
 
-enum { FORMAT = 1, LEAST_CAPACITY = 16 };
+enum { FORMAT = 1, LEAST_CAPACITY = 16, GROUP_BYTES = 128 };
 
 enum status histories_open(const struct settings *s, struct histories *out,
                            struct error *err)
@@ -31,6 +32,7 @@ static void close_counter(struct counter_histories *c)
     for (size_t i = 0; i < c->groups.n; i++) mem_free(c->v[i].codes);
     text_set_close(&c->ids);
     key_set_close(&c->groups);
+    key_set_close(&c->forgotten);
     mem_free(c->keys);
     mem_free(c->v);
     mem_free(c->parts);
@@ -147,7 +149,7 @@ static enum status copy_group(struct counter_histories *to,
                                         .event.id =
                                             text_set_get(&from->ids, g->codes[j])};
         TRY(histories_add(to, &row, err));
-        to->v[to->groups.n - 1].step = g->step;
+        to->v[to->groups.n - 1].turn = g->turn;
     }
     return ST_OK;
 }
@@ -155,14 +157,82 @@ static enum status copy_group(struct counter_histories *to,
 enum status histories_remove(struct counter_histories *c,
                              const struct histories_removal *what, struct error *err)
 {
-    struct counter_histories kept = {.cfg = c->cfg};
+    struct counter_histories kept = {.cfg = c->cfg, .changed_since = c->changed_since};
     enum status st = ST_OK;
-    for (size_t i = 0; st == ST_OK && i < c->groups.n; i++)
+    for (size_t i = 0; st == ST_OK && i < c->groups.n; i++) {
         if (!what->group_leaves || !what->group_leaves(what->arg, c, i))
             st = copy_group(&kept, c, i, what, err);
-    close_counter(st == ST_OK ? c : &kept);
-    if (st == ST_OK) *c = kept;
+        else if (c->changed_since &&
+                 key_set_add(&c->forgotten, c->groups.keys[i]) == SET_NONE)
+            st = mem_error(err, WHAT, c->forgotten.n * sizeof(uint64_t));
+    }
+    if (st != ST_OK) {
+        close_counter(&kept);
+        return st;
+    }
+    kept.forgotten = c->forgotten;
+    c->forgotten = (struct key_set){0};
+    close_counter(c);
+    *c = kept;
+    return ST_OK;
+}
+
+/* This depends on what a checkpoint has alone, and not on how the arrays have grown. */
+static uint64_t bytes_of(const struct group_history *g)
+{
+    return GROUP_BYTES + 2 * sizeof *g->codes * g->n;
+}
+
+static int compare_newest_first(const void *a, const void *b, void *groups)
+{
+    const struct group_history *v = groups;
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    if (v[x].turn != v[y].turn) return v[x].turn > v[y].turn ? -1 : 1;
+    return (x < y) - (x > y);
+}
+
+static bool is_older(void *last_kept, const struct counter_histories *c, size_t group)
+{
+    return compare_newest_first(&(uint32_t){(uint32_t)group}, last_kept, c->v) > 0;
+}
+
+enum status histories_limit(struct counter_histories *c, uint64_t bytes,
+                            struct error *err)
+{
+    uint64_t used = 0;
+    size_t n = c->groups.n, last = 0;
+    for (size_t i = 0; i < n; i++) used += bytes_of(&c->v[i]);
+    if (used <= bytes) return ST_OK;
+    uint32_t *order = mem_array(n, sizeof *order);
+    if (!order) return mem_error(err, WHAT, n * sizeof *order);
+    for (uint32_t i = 0; i < n; i++) order[i] = i;
+    qsort_r(order, n, sizeof *order, compare_newest_first, c->v);
+    for (used = bytes_of(&c->v[order[0]]); last + 1 < n; last++) {
+        used += bytes_of(&c->v[order[last + 1]]);
+        if (used > bytes / 4 * 3) break;
+    }
+    const struct histories_removal old = {.group_leaves = is_older, .arg = &order[last]};
+    enum status st = histories_remove(c, &old, err);
+    mem_free(order);
     return st;
+}
+
+uint64_t histories_next_turn(const struct histories *h)
+{
+    uint64_t newest = 0;
+    for (const struct counter_histories *c = h->v; c < h->v + h->n; c++)
+        for (size_t i = 0; i < c->groups.n; i++)
+            if (c->v[i].turn > newest) newest = c->v[i].turn;
+    return newest + 1;
+}
+
+void histories_restart_changes(struct histories *h)
+{
+    uint64_t turn = histories_next_turn(h);
+    for (struct counter_histories *c = h->v; c < h->v + h->n; c++) {
+        c->changed_since = turn;
+        key_set_clear(&c->forgotten);
+    }
 }
 
 /* ---- as bytes ----
@@ -172,7 +242,7 @@ enum status histories_remove(struct counter_histories *c,
  * are numbered in the order in which the groups have them. */
 
 struct packed_group {
-    uint64_t key, step, n;
+    uint64_t key, turn, n;
 };
 
 /* numbers[c->ids.n] are 0, and become the packed code + 1 of each id that is in use. */
@@ -200,7 +270,7 @@ static void pack_counter(const struct counter_histories *c, struct buffer *out)
     if (numbers) pack_ids(c, numbers, out);
     for (size_t i = 0; numbers && i < c->groups.n; i++) {
         const struct group_history *g = &c->v[i];
-        const struct packed_group head = {c->groups.keys[i], g->step, g->n};
+        const struct packed_group head = {c->groups.keys[i], g->turn, g->n};
         pack(out, &head, sizeof head);
         pack(out, c->parts + i * n_parts, n_parts * sizeof *c->parts);
         uint32_t *codes = pack_space(out, g->n * sizeof *codes);
@@ -231,7 +301,7 @@ static enum status damaged(struct error *err)
 struct merging {
     struct counter_histories *to;
     struct unpacker bytes;
-    uint64_t step, n_ids;
+    uint64_t turn, n_ids;
     uint32_t *codes; /* [n_ids] in `to` */
 };
 
@@ -244,7 +314,7 @@ static enum status merge_history(struct merging *m, struct error *err)
     if (!codes || !head->key || !head->n || head->n > cfg->last) return damaged(err);
     struct group_history *g;
     TRY(add_group(m->to, head->key, parts, &g, err));
-    g->step = m->step == HISTORIES_OWN_STEPS ? head->step : m->step;
+    g->turn = m->turn == HISTORIES_OWN_TURNS ? head->turn : m->turn;
     for (size_t j = 0; j < head->n; j++) {
         if (codes[j] >= m->n_ids) return damaged(err);
         TRY(append(g, m->codes[codes[j]], cfg->last, err));
@@ -266,7 +336,7 @@ static enum status merge_counter(struct merging *m, struct error *err)
     return ST_OK;
 }
 
-enum status histories_merge(struct histories *h, struct text bytes, uint64_t step,
+enum status histories_merge(struct histories *h, struct text bytes, uint64_t turn,
                             struct error *err)
 {
     struct unpacker u = {bytes.s, bytes.n, false};
@@ -278,7 +348,7 @@ enum status histories_merge(struct histories *h, struct text bytes, uint64_t ste
         size_t i = 0;
         while (i < h->n && counter_definition(h->v[i].cfg) != definition) i++;
         if (i == h->n) continue;
-        struct merging m = {&h->v[i], {packed.s, packed.n, false}, .step = step};
+        struct merging m = {&h->v[i], {packed.s, packed.n, false}, .turn = turn};
         enum status st = merge_counter(&m, err);
         mem_free(m.codes);
         TRY(st);

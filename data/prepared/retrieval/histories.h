@@ -19,7 +19,7 @@
 struct group_history {
     uint32_t *codes; /* [n] of its ids, the oldest first */
     uint32_t n, capacity;
-    uint64_t step; /* of the histories_merge() that has last changed it */
+    uint64_t turn; /* of the histories_merge() that has last changed it */
 };
 
 /* Those of one counter. */
@@ -34,6 +34,10 @@ struct counter_histories {
     struct group_history *v; /* [groups.n] */
     uint64_t *parts;         /* [groups.n, cfg->of.n] of their keys (counters/key.h) */
     size_t max_keys, max_groups, max_parts;
+    /* Since histories_restart_changes(), the groups with at least this turn have changed, and
+     * these have been removed. Before the first call the turn is 0, and none is listed. */
+    uint64_t changed_since;
+    struct key_set forgotten;
 };
 
 struct histories {
@@ -73,15 +77,24 @@ enum status histories_remove(struct counter_histories *c,
                              const struct histories_removal *what,
                              struct error *err) MUST_USE;
 
+/* If they take more than about so many bytes, removes the groups that have changed least recently,
+ * until a quarter of that memory is free. */
+enum status histories_limit(struct counter_histories *c, uint64_t bytes,
+                            struct error *err) MUST_USE;
+/* The turn for the next rows, which is above those of all groups. */
+uint64_t histories_next_turn(const struct histories *h);
+/* For whoever has copied all changes so far. */
+void histories_restart_changes(struct histories *h);
+
 /* ---- as bytes ---- */
 
 /* Equal histories give equal bytes, which have only the ids that some group holds. */
 void histories_pack(const struct histories *h, struct buffer *out);
-/* As the step of histories_merge(): the groups keep the packed ones. */
-#define HISTORIES_OWN_STEPS UINT64_MAX
+/* As the turn of histories_merge(): the groups keep the packed ones. */
+#define HISTORIES_OWN_TURNS UINT64_MAX
 /* Adds the packed histories of later rows, aligned to 8. Those of a counter whose definition has
  * changed are ignored. ST_DATA if the bytes are damaged. */
-enum status histories_merge(struct histories *h, struct text bytes, uint64_t step,
+enum status histories_merge(struct histories *h, struct text bytes, uint64_t turn,
                             struct error *err) MUST_USE;
 
 #endif

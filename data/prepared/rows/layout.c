@@ -127,15 +127,13 @@ static enum status add_history(struct choice *c, const struct data_cfg *data, si
 }
 
 /* A catalogue reads its side tables itself. A followed job does so only when they change, so there a
- * new item of the log brings its joined cells along. */
+ * row brings the joined cells of its item along. */
 static enum status add_items(struct choice *c, const struct schema *s, struct error *err)
 {
-    bool brings_joined =
-        c->is_followed && s->settings->retrieve->catalogue == CATALOGUE_LOG;
     struct item_columns item;
     enum status st = item_columns_find(s, &item, NULL);
     for (size_t k = 0; st == ST_OK && k < item.n; k++)
-        if (!k || item.owner[k] < 0 || brings_joined)
+        if (!k || item.owner[k] < 0 || c->is_followed)
             st = add_staying(c, item.names[k], NULL);
     item_columns_close(&item);
     if (st == ST_NOMEM) return mem_error(err, "kept columns", 0);

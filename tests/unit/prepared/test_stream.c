@@ -28,8 +28,8 @@ static struct stream *open_stream(struct data_sample *s, struct stream_spec spec
     return stream;
 }
 
-static const struct batch *batch_at(struct data_sample *s, struct stream *stream, uint64_t step,
-                                    size_t lane)
+static const struct batch *batch_at(struct data_sample *s, struct stream *stream,
+                                    uint64_t step, size_t lane)
 {
     const struct batch *b;
     bool ended;
@@ -44,7 +44,8 @@ static uint64_t lane_hash(struct data_sample *s, size_t n_lanes, size_t first,
                           size_t last, size_t lane, size_t batch, uint64_t start,
                           uint64_t end)
 {
-    struct stream_spec spec = {5, n_lanes, first, last, batch, start, end, 0, NULL, NULL};
+    struct stream_spec spec = {5,   n_lanes, first, last, batch, start,
+                               end, 0,       NULL,  NULL, NULL};
     struct stream *stream = open_stream(s, spec);
     uint64_t h = 0;
     for (uint64_t step = start; step < end; step++)
@@ -69,8 +70,9 @@ static void test_each_row_once(void **state)
         uint64_t per_epoch = stream_steps_per_epoch(8000, 64, lanes), same = 0;
         static uint32_t seen[3][ROWS], place[3][ROWS];
         memset(seen, 0, sizeof seen);
-        struct stream *stream = open_stream(
-            s, (struct stream_spec){5, lanes, 0, lanes, 64, 0, 3 * per_epoch, 0, NULL, NULL});
+        struct stream *stream =
+            open_stream(s, (struct stream_spec){5, lanes, 0, lanes, 64, 0, 3 * per_epoch,
+                                                0, NULL, NULL, NULL});
         for (uint64_t step = 0; step < 3 * per_epoch; step++)
             for (size_t l = 0; l < lanes; l++) {
                 const struct batch *b = batch_at(s, stream, step, l);
@@ -115,13 +117,15 @@ static void test_file_order(void **state)
     data_sample_rows(s, "a.csv", 0, ROWS);
     static const char *const windows[] = {
         "data.shuffle_window=65536", "data.shuffle_window=700", "data.shuffle_window=1"};
-    static const struct stream_spec specs[] = {{5, 1, 0, 1, 100, 0, 0, 0, NULL, NULL},
-                                               {6, 8, 0, 8, 192, 0, 0, 0, NULL, NULL},
-                                               {7, 8, 5, 8, 192, 40, 0, 0, NULL, NULL},
-                                               {8, 4, 2, 4, 20000, 1, 0, 0, NULL, NULL}};
+    static const struct stream_spec specs[] = {
+        {5, 1, 0, 1, 100, 0, 0, 0, NULL, NULL, NULL},
+        {6, 8, 0, 8, 192, 0, 0, 0, NULL, NULL, NULL},
+        {7, 8, 5, 8, 192, 40, 0, 0, NULL, NULL, NULL},
+        {8, 4, 2, 4, 20000, 1, 0, 0, NULL, NULL, NULL}};
     for (size_t w = 0; w < 3; w++) {
         data_sample_train(
-            s, BODY, SETS("data.shuffle=false", "data.train.where=row % 5 > 0", windows[w]));
+            s, BODY,
+            SETS("data.shuffle=false", "data.train.where=row % 5 > 0", windows[w]));
         for (size_t i = 0; i < 4; i++) expect_file_order(s, specs[i]);
     }
 }
@@ -154,7 +158,7 @@ static void test_resuming(void **state)
     data_sample_rows(s, "a.csv", 0, 3000);
     data_sample_train(s, BODY, SETS("data.shuffle_window=200"));
     uint64_t per_epoch = stream_steps_per_epoch(3000, 64, 4);
-    struct stream_spec spec = {5, 4, 0, 4, 64, 0, 3 * per_epoch, 0, NULL, NULL};
+    struct stream_spec spec = {5, 4, 0, 4, 64, 0, 3 * per_epoch, 0, NULL, NULL, NULL};
     struct stream *stream = open_stream(s, spec);
     uint64_t *h = calloc(3 * per_epoch, sizeof *h);
     for (uint64_t step = 0; step < 3 * per_epoch; step++)
@@ -188,8 +192,8 @@ static void test_seeds(void **state)
     data_sample_train(s, BODY, NULL);
     uint64_t h[2];
     for (uint64_t seed = 0; seed < 2; seed++) {
-        struct stream *stream =
-            open_stream(s, (struct stream_spec){seed, 1, 0, 1, 64, 0, 1, 0, NULL, NULL});
+        struct stream *stream = open_stream(
+            s, (struct stream_spec){seed, 1, 0, 1, 64, 0, 1, 0, NULL, NULL, NULL});
         h[seed] = batch_hash(batch_at(s, stream, 0, 0), 0);
         stream_close(stream);
     }
@@ -204,17 +208,21 @@ static void test_each_window_has_its_order(void **state)
     uint64_t place[2][N];
     data_sample_rows(s, "a.csv", 0, N);
     data_sample_train(s, BODY, SETS("data.shuffle_window=100"));
-    struct stream *stream = open_stream(s, (struct stream_spec){5, LANES, 0, LANES, 100, 0, 2 * N / 100, 0, NULL, NULL});
+    struct stream *stream =
+        open_stream(s, (struct stream_spec){5, LANES, 0, LANES, 100, 0, 2 * N / 100, 0,
+                                            NULL, NULL, NULL});
     for (size_t step = 0; step < 2 * WINDOWS; step++)
         for (size_t l = 0; l < LANES; l++) {
             const struct batch *b = batch_at(s, stream, step, l);
-            uint64_t *to = place[step / WINDOWS] + l * N / LANES + step % WINDOWS * 100 / LANES;
+            uint64_t *to =
+                place[step / WINDOWS] + l * N / LANES + step % WINDOWS * 100 / LANES;
             for (size_t r = 0; r < b->n_rows; r++) to[r] = b->row[r] % 100;
         }
     stream_close(stream);
     for (size_t a = 0; a < 2 * WINDOWS; a++)
         for (size_t b = 0; b < a; b++)
-            assert_memory_not_equal(place[0] + a * 100, place[0] + b * 100, 100 * sizeof **place);
+            assert_memory_not_equal(place[0] + a * 100, place[0] + b * 100,
+                                    100 * sizeof **place);
 }
 
 /* Epochs do not begin with the same block of the file. */
@@ -225,8 +233,9 @@ static void test_each_epoch_has_its_order_of_blocks(void **state)
     data_sample_train(s, BODY, SETS("data.shuffle_window=1"));
     uint64_t per_epoch = stream_steps_per_epoch(ROWS, 500, 1), blocks = 0;
     for (uint64_t epoch = 0; epoch < 12; epoch++) {
-        struct stream *stream =
-            open_stream(s, (struct stream_spec){5, 1, 0, 1, 500, epoch * per_epoch, epoch * per_epoch + 1, 0, NULL, NULL});
+        struct stream *stream = open_stream(
+            s, (struct stream_spec){5, 1, 0, 1, 500, epoch * per_epoch,
+                                    epoch * per_epoch + 1, 0, NULL, NULL, NULL});
         const struct batch *b = batch_at(s, stream, epoch * per_epoch, 0);
         blocks |= UINT64_C(1) << b->row[0] / 4096;
         stream_close(stream);
@@ -241,7 +250,8 @@ static void test_fewer_rows_than_lanes(void **state)
     data_sample_rows(s, "a.csv", 0, 6);
     data_sample_train(s, BODY, NULL);
     assert_int_equal(stream_steps_per_epoch(6, 64, 16), 1);
-    struct stream *stream = open_stream(s, (struct stream_spec){5, 16, 0, 16, 64, 0, 2, 0, NULL, NULL});
+    struct stream *stream =
+        open_stream(s, (struct stream_spec){5, 16, 0, 16, 64, 0, 2, 0, NULL, NULL, NULL});
     for (uint64_t step = 0; step < 2; step++) {
         size_t n = 0;
         for (size_t l = 0; l < 16; l++) {
@@ -265,7 +275,8 @@ static void test_short_ends(void **state)
     static const size_t want[3][4] = {{16, 16, 16, 16}, {16, 16, 16, 16}, {0, 1, 0, 1}};
     assert_int_equal(stream_steps_per_epoch(130, 64, 4), 3);
     assert_int_equal(stream_steps_per_epoch(128, 64, 4), 2);
-    struct stream *stream = open_stream(s, (struct stream_spec){5, 4, 0, 4, 64, 0, 6, 0, NULL, NULL});
+    struct stream *stream =
+        open_stream(s, (struct stream_spec){5, 4, 0, 4, 64, 0, 6, 0, NULL, NULL, NULL});
     for (size_t step = 0; step < 6; step++)
         for (size_t l = 0; l < 4; l++) {
             const struct batch *b = batch_at(s, stream, step, l);
@@ -280,7 +291,8 @@ static void test_slots(void **state)
     struct data_sample *s = *state;
     data_sample_rows(s, "a.csv", 0, 1000);
     data_sample_train(s, BODY, NULL);
-    struct stream *stream = open_stream(s, (struct stream_spec){5, 2, 0, 2, 64, 0, 15, 0, NULL, NULL});
+    struct stream *stream =
+        open_stream(s, (struct stream_spec){5, 2, 0, 2, 64, 0, 15, 0, NULL, NULL, NULL});
     const struct batch *b[2][STREAM_SLOTS];
     uint64_t h[2][STREAM_SLOTS];
     for (size_t slot = 0; slot < STREAM_SLOTS; slot++)
@@ -305,7 +317,8 @@ static void test_no_allocation(void **state)
         data_sample_train(s, BODY, SETS(windows[w]));
         uint64_t per_epoch = stream_steps_per_epoch(ROWS, 64, 4), calls = 0;
         struct stream *stream =
-            open_stream(s, (struct stream_spec){5, 4, 0, 4, 64, 0, 3 * per_epoch, 0, NULL, NULL});
+            open_stream(s, (struct stream_spec){5, 4, 0, 4, 64, 0, 3 * per_epoch, 0, NULL,
+                                                NULL, NULL});
         for (uint64_t step = 0; step < 3 * per_epoch; step++) {
             for (size_t l = 0; l < 4; l++) batch_at(s, stream, step, l);
             if (step == 2 * per_epoch) calls = mem_calls();
@@ -350,7 +363,7 @@ static void test_threads(void **state)
         {"data.shuffle_window=11000", "data.shuffle=false"}};
     for (size_t i = 0; i < sizeof orders / sizeof *orders; i++) {
         size_t lanes = i == 1 ? 1 : 2;
-        struct stream_spec spec = {5, lanes, 0, lanes, 1000, 0, 40, 0, NULL, NULL};
+        struct stream_spec spec = {5, lanes, 0, lanes, 1000, 0, 40, 0, NULL, NULL, NULL};
         uint64_t want[MOST_BATCHES] = {0};
         for (size_t threads = 1; threads < 30; threads *= 3) {
             uint64_t got[MOST_BATCHES] = {0};
@@ -369,8 +382,8 @@ static void test_closing_early(void **state)
     data_sample_rows(s, "a.csv", 0, ROWS);
     data_sample_train(s, BODY, SETS("data.shuffle_window=128"));
     for (uint64_t i = 0; i < 20; i++) {
-        struct stream *stream =
-            open_stream(s, (struct stream_spec){5, 4, 0, 4, 64, 0, 1000, 0, NULL, NULL});
+        struct stream *stream = open_stream(
+            s, (struct stream_spec){5, 4, 0, 4, 64, 0, 1000, 0, NULL, NULL, NULL});
         for (uint64_t k = 0; k < i; k++) batch_at(s, stream, k, 0);
         stream_close(stream);
     }
@@ -382,7 +395,7 @@ static void test_failing_allocations(void **state)
     struct data_sample *s = *state;
     data_sample_rows(s, "a.csv", 0, 200);
     data_sample_train(s, BODY, NULL);
-    struct stream_spec spec = {5, 4, 0, 4, 64, 0, 0, 0, NULL, NULL};
+    struct stream_spec spec = {5, 4, 0, 4, 64, 0, 0, 0, NULL, NULL, NULL};
     uint64_t live = mem_live_bytes();
     for (uint64_t k = 1;; k++) {
         struct stream *stream = NULL;

@@ -219,7 +219,7 @@ static bool matches(struct trial *t, struct model_like m, size_t n, bool needs_p
     struct task_evidence e;
     draw(t, good, good, m);
     task_evidence_of(&click, t->rows, n, &e);
-    return task_matches(&t->record.skill, &e.learnt, needs_proof, 0.02, t->why,
+    return task_matches(&t->record.skill, &e.learnt, false, needs_proof, 0.02, t->why,
                         sizeof t->why);
 }
 

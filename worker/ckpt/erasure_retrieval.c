@@ -1,0 +1,111 @@
+/* An erased item leaves the catalogue and every history. An erased user loses the histories, and an
+ * erased value of another column, such as an author, leaves the cells of its items. */
+#include <string.h>
+
+#include "common/base/hash.h"
+#include "data/feature/values/values.h"
+#include "data/prepared/retrieval/catalogue.h"
+#include "data/prepared/retrieval/histories.h"
+#include "worker/ckpt/erasure.h"
+
+static bool has_id(const struct erasure *e, struct text id)
+{
+    return erased_has(e->hashes, e->n, hash_id(id.s, id.n));
+}
+
+/* ---- the catalogue ---- */
+
+static bool is_erased_item(void *erasure, const struct catalogue *c, size_t place)
+{
+    return has_id(erasure, catalogue_id(c, place));
+}
+
+static enum status erase_cells(const struct erasure *e, const struct settings *s,
+                               struct catalogue *c, size_t column, struct error *err)
+{
+    for (size_t place = 0; place < catalogue_size(c); place++) {
+        char room[VALUES_ID];
+        const struct text cell = catalogue_cell(c, place, column);
+        if (cell.s && has_id(e, values_id_by(&s->data.values, cell, room)))
+            TRY(catalogue_set_cell(c, place, column, (struct text){NULL, 0}, err));
+    }
+    return ST_OK;
+}
+
+static enum status rewrite_catalogue(struct erasure e, const struct settings *s,
+                                     struct text bytes, struct buffer *out,
+                                     struct error *err)
+{
+    struct catalogue *c;
+    TRY(catalogue_unpack(bytes, &c, err));
+    size_t column = catalogue_column(c, e.column);
+    enum status st = ST_OK;
+    if (!column)
+        st = catalogue_remove(c, is_erased_item, &e, err);
+    else if (column != SIZE_MAX)
+        st = erase_cells(&e, s, c, column, err);
+    catalogue_pack(c, out);
+    catalogue_destroy(c);
+    return st;
+}
+
+/* ---- histories ---- */
+
+static bool is_erased_group(void *erasure, const struct counter_histories *c,
+                            size_t group)
+{
+    const struct erasure *e = erasure;
+    const struct list_cfg *of = &c->cfg->of;
+    for (size_t k = 0; k < of->n; k++)
+        if (!strcmp(of->v[k], e->column) &&
+            erased_has(e->hashes, e->n, c->parts[group * of->n + k]))
+            return true;
+    return false;
+}
+
+static bool is_erased_value(void *erasure, const struct counter_histories *c, size_t code)
+{
+    const struct erasure *e = erasure;
+    return !strcmp(c->cfg->value.text, e->column) &&
+           erased_has(e->hashes, e->n, c->keys[code].hash);
+}
+
+static enum status rewrite_histories(struct erasure e, const struct settings *s,
+                                     struct text bytes, struct buffer *out,
+                                     uint64_t *n_groups, struct error *err)
+{
+    const struct histories_removal erased = {is_erased_group, is_erased_value, &e};
+    struct histories h;
+    enum status st = histories_open(s, &h, err);
+    if (st == ST_OK) st = histories_merge(&h, bytes, HISTORIES_OWN_TURNS, err);
+    for (size_t i = 0; st == ST_OK && i < h.n; i++) {
+        size_t n = h.v[i].groups.n;
+        st = histories_remove(&h.v[i], &erased, err);
+        /* A counter with times has its groups counted elsewhere. */
+        if (counter_is_untimed(h.v[i].cfg)) *n_groups += n - h.v[i].groups.n;
+    }
+    histories_pack(&h, out);
+    histories_close(&h);
+    return st;
+}
+
+enum status erasure_rewrite_retrieval(const struct erasure *e, const struct settings *s,
+                                      struct arena *arena, struct named_array *array,
+                                      uint64_t *n_groups, struct error *err)
+{
+    const struct text bytes = {array->data, array->rows};
+    struct buffer rewritten = {0};
+    enum status st;
+    if (array->type != DTYPE_U8) return ST_OK;
+    if (!strcmp(array->name, CATALOGUE_ARRAY))
+        st = rewrite_catalogue(*e, s, bytes, &rewritten, err);
+    else if (!strcmp(array->name, HISTORIES_ARRAY))
+        st = rewrite_histories(*e, s, bytes, &rewritten, n_groups, err);
+    else
+        return ST_OK;
+    if (st != ST_OK || rewritten.failed) buffer_close(&rewritten);
+    TRY(st);
+    array->rows = rewritten.n;
+    array->data = arena_own(arena, rewritten.text, rewritten.n + 1, 1);
+    return arena_status(arena, array->name, err);
+}

@@ -1,0 +1,104 @@
+/* After each pass, every item has the cells that the current side tables give it. Reading the
+ * tables again therefore changes nothing, and a stage may begin with that. */
+#include "worker/follow/pass_items.h"
+
+#include <string.h>
+
+#include "common/base/notice.h"
+#include "data/prepared/items/collect.h"
+#include "worker/session/session_retrieval.h"
+
+/* Counted like the last_step of embedding rows. */
+static uint64_t current_step(const struct follow_run *f)
+{
+    return f->run.state.past.steps + f->run.state.step;
+}
+
+/* ---- before a pass ---- */
+
+/* At the leader. The name of a copy tells its contents. A pass that is accepted later may have
+ * been joined with older tables. */
+static enum status find_tables(struct follow_run *f, const struct follow_pass *p,
+                               const struct data_cfg **data, bool *is_due,
+                               struct error *err)
+{
+    struct buffer files = {0}, *before = &f->stage->log.joined_files;
+    TRY(join_state_tables(f->stage->log.joins, false, data, err));
+    for (size_t j = 0; j < (*data)->n_joins; j++)
+        if (!(*data)->joins[j].events.given)
+            buffer_printf(&files, "%s\n", (*data)->joins[j].source.files.v[0]);
+    if (files.failed) return mem_error(err, "the catalogue's side tables", files.n);
+    *is_due =
+        files.n && (p->accepted || !before->n || strcmp(files.text, before->text) != 0);
+    buffer_close(before);
+    *before = files;
+    return ST_OK;
+}
+
+enum status pass_items_before(struct follow_run *f, const struct follow_pass *p,
+                              struct error *err)
+{
+    struct session *s = f->spec->session;
+    const struct data_cfg *tables = NULL;
+    bool is_due = false;
+    if (!s->catalogue) return ST_OK;
+    enum status st = leads(&f->run) ? find_tables(f, p, &tables, &is_due, err) : ST_OK;
+    TRY(team_agree(s->team, st, err));
+    TRY(crew_tell(f->spec->crew, &is_due, sizeof is_due, "the catalogue", err));
+    if (is_due && f->settings->retrieve->catalogue == CATALOGUE_TABLE)
+        TRY(session_join_items(s, tables, err));
+    const struct collection into = {.catalogue = s->catalogue, .step = current_step(f)};
+    TRY(collect_rows(p->data, &into, err));
+    if (is_due) TRY(session_join_items(s, tables, err));
+    return team_agree(s->team, session_renew_items(s, err), err);
+}
+
+/* ---- after it ---- */
+
+static bool is_old(void *least_step, const struct catalogue *c, size_t place)
+{
+    return catalogue_step(c, place) < *(const uint64_t *)least_step;
+}
+
+/* An item of the log leaves when its embedding row would, had it not been a negative. */
+static enum status remove_old_items(struct follow_run *f, struct error *err)
+{
+    struct session *s = f->spec->session;
+    const char *table =
+        s->schema->table_names[s->schema->features[item_feature(s->schema)].table];
+    bool is_log = f->settings->retrieve->catalogue == CATALOGUE_LOG;
+    double period = is_log ? model_tables_cfg(f->settings, table).evict.unseen : 0;
+    uint64_t least = leads(&f->run) ? log_state_expired(&f->stage->log, period) : 0;
+    size_t n = catalogue_size(s->catalogue);
+    TRY(crew_tell(f->spec->crew, &least, sizeof least, "the catalogue", err));
+    enum status st = catalogue_remove(s->catalogue, is_old, &least, err);
+    if (st == ST_OK && catalogue_size(s->catalogue) < n) st = session_renew_items(s, err);
+    return team_agree(s->team, st, err);
+}
+
+static enum status limit_histories(struct follow_run *f, struct error *err)
+{
+    struct histories *h = &f->spec->session->histories;
+    for (struct counter_histories *c = h->v; c < h->v + h->n; c++) {
+        size_t n = c->groups.n;
+        TRY(histories_limit(c, f->settings->data.join_memory / h->n, err));
+        if (c->groups.n < n && leads(&f->run))
+            notice(NOTICE_COUNTERS_FULL,
+                   "counter %s has reached data.join_memory, so the %zu groups that had "
+                   "a row least recently are forgotten",
+                   c->cfg->name, n - c->groups.n);
+    }
+    return ST_OK;
+}
+
+enum status pass_items_after(struct follow_run *f, const struct follow_pass *p,
+                             struct error *err)
+{
+    struct session *s = f->spec->session;
+    const struct collection into = {.histories = &s->histories};
+    if (s->histories.n) {
+        TRY(collect_rows(p->data, &into, err));
+        TRY(team_agree(s->team, limit_histories(f, err), err));
+    }
+    return s->catalogue ? remove_old_items(f, err) : ST_OK;
+}

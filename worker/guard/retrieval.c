@@ -1,0 +1,54 @@
+/* Each user costs a product with the whole catalogue, so a pass gives only a sample of them. */
+#include "worker/guard/retrieval.h"
+
+#include <assert.h>
+
+enum { MOST_ROWS = 4096 }; /* positive ones, on average */
+
+void retrieval_check_close(struct retrieval_check *c)
+{
+    user_recalls_close(&c->before);
+    user_recalls_close(&c->after);
+}
+
+static enum status measure(const struct scorer_spec *spec, struct metric_result *metrics,
+                           struct user_recalls *users, struct error *err)
+{
+    const struct session *s = spec->session;
+    if (!s->catalogue) return ST_OK;
+    double positive = fit_presence(s->fit, s->spec.settings->n_ranking_tasks);
+    double rows = (double)dataset_rows(spec->data) * (positive < 1 ? positive : 1);
+    return recall_measure(spec, 1 + (uint64_t)(rows / MOST_ROWS), metrics, users, err);
+}
+
+enum status retrieval_check_before(struct retrieval_check *c,
+                                   const struct scorer_spec *spec, struct error *err)
+{
+    return measure(spec, &c->metrics, &c->before, err);
+}
+
+enum status retrieval_check_after(struct retrieval_check *c,
+                                  const struct scorer_spec *spec, struct error *err)
+{
+    struct metric_result flattered;
+    return measure(spec, &flattered, &c->after, err);
+}
+
+struct point retrieval_check_point(const struct retrieval_check *c)
+{
+    return (struct point){.value = c->before.n ? (float)c->metrics.top[0].recall : 0,
+                          .n = (float)c->before.n};
+}
+
+void retrieval_check_evidence(const struct retrieval_check *c, struct task_evidence *out)
+{
+    assert(c->before.n == c->after.n);
+    *out = (struct task_evidence){.finite = c->after.is_finite, .is_recall = true};
+    for (size_t i = 0; i < c->after.n; i++) {
+        const struct user_recall *before = &c->before.v[i], *after = &c->after.v[i];
+        loss_pair_add_recalls(&out->learnt, (double)after->model, (double)before->model);
+        loss_pair_add_recalls(&out->skill, (double)before->model,
+                              (double)before->popular);
+        loss_pair_add_recalls(&out->worth, (double)after->model, (double)after->popular);
+    }
+}

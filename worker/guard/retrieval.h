@@ -1,0 +1,33 @@
+/* What the guard knows of the retrieval task: the recall of a sample of a pass's users, at the
+ * first K of metrics.top_k. It is measured before the pass is learnt and afterwards, and the most
+ * popular items stand where other tasks have a constant score.
+ *
+ * A struct loss_pair of recalls has them the other way round: `own` is the recall of the other
+ * model. So for both kinds, a model is worse if `own` is larger. */
+#ifndef MTPS_WORKER_GUARD_RETRIEVAL_H
+#define MTPS_WORKER_GUARD_RETRIEVAL_H
+
+#include "worker/eval/recall.h"
+#include "worker/guard/fitness.h"
+#include "worker/guard/rules.h"
+
+/* A zeroed struct is ready. Only the leader has the users. */
+struct retrieval_check {
+    struct metric_result metrics; /* before the pass */
+    struct user_recalls before, after;
+};
+void retrieval_check_close(struct retrieval_check *c);
+
+/* Both are collective, and do nothing without a retrieval task. spec->data is the pass. */
+enum status retrieval_check_before(struct retrieval_check *c,
+                                   const struct scorer_spec *spec,
+                                   struct error *err) MUST_USE;
+enum status retrieval_check_after(struct retrieval_check *c,
+                                  const struct scorer_spec *spec,
+                                  struct error *err) MUST_USE;
+
+/* The mean recall before the pass, whose precision is that of `n` users. */
+struct point retrieval_check_point(const struct retrieval_check *c);
+void retrieval_check_evidence(const struct retrieval_check *c, struct task_evidence *out);
+
+#endif
