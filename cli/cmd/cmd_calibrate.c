@@ -34,7 +34,7 @@ static const struct cli_option options[] = {
 
 static const struct cli_syntax command_line = {
     .options = options,
-    .words = WORDS(SCORING_WORDS, {AS_LIST(files, n_files, "files")}),
+    .words = WORDS(SCORING_WORDS, {AS_LIST(files, n_files, "files"), .address = true}),
     .common = WITH_CONFIG,
     .usage = "PATH [FILE...] -o RUN",
     .about = "Calibrate the probabilities of a trained model on data.valid, or on all "

@@ -56,7 +56,7 @@ static const struct cli_option options[] = {
     SCORING_OPTIONS,
     {"bundle", 'u', "DIR", AS_TEXT(scoring.ckpt), .address = true,
      .help = "bundle from 'mtps export' instead of a checkpoint; a PATH argument works without '--bundle'"},
-    {"data", 'i', "FILE...", AS_LIST(files, n_files, "files"),
+    {"data", 'i', "FILE...", AS_LIST(files, n_files, "files"), .address = true,
      .help = "files to evaluate on, or - for standard input; file arguments work without '--data'"},
     {"input", AS_ALIAS, .help = ""},
     {"by", 'b', "EXPR", AS_TEXT(by),
@@ -70,7 +70,7 @@ static const struct cli_option options[] = {
 
 static const struct cli_syntax command_line = {
     .options = options,
-    .words = WORDS(SCORING_WORDS, {AS_LIST(files, n_files, "files")}),
+    .words = WORDS(SCORING_WORDS, {AS_LIST(files, n_files, "files"), .address = true}),
     .common = WITH_CONFIG,
     .check = check_options,
     .usage = "PATH [FILE...]",

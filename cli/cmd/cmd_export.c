@@ -23,7 +23,7 @@ struct args {
     enum { TO_BUNDLE, TO_ONNX, TO_TRITON } to;
 };
 
-#define ITEM_FILES AS_LIST(item_files, spec.n_item_files, "files for --item-vectors")
+#define ITEM_FILES AS_LIST(item_files, spec.n_item_files, "files for --item-vectors"), .address = true
 
 static enum status read_item_file(struct cli_parser *p, char *value)
 {
@@ -140,7 +140,8 @@ static const struct cli_option options[] = {
 
 static const struct cli_syntax command_line = {
     .options = options,
-    .words = WORDS({AS_TEXT(spec.ckpt), .address = true}, {AS_CUSTOM(read_item_file)}),
+    .words = WORDS({AS_TEXT(spec.ckpt), .address = true},
+                   {AS_CUSTOM(read_item_file), .address = true}),
     .common = WITH_JSON,
     .check = check_options,
     .usage = "PATH",

@@ -46,7 +46,7 @@ static enum status check_options(struct cli_parser *p)
 
 #define VALUES "values for one option"
 static const struct cli_option options[] = {
-    {"data", 'd', "FILE...", AS_LIST(files.v, files.n, VALUES), .several = true,
+    {"data", 'd', "FILE...", AS_LIST(files.v, files.n, VALUES), .address = true, .several = true,
      .help = "training files, folders or glob patterns (CSV, JSON Lines, Parquet, libsvm and more, "
              "optionally compressed); - reads standard input"},
     {"command", 0, "ARGS", AS_TEXT(command),
@@ -56,9 +56,9 @@ static const struct cli_option options[] = {
      .help = "the labels to predict, one task each: a column, an expression, or NAME=EXPRESSION (default: "
              "detected from the columns)"},
     {"each-class", AS_FLAG(each_class), .help = "turn a multi-class label into one binary task per class"},
-    {"eval", 0, "FILE...", AS_LIST(eval.v, eval.n, VALUES), .several = true,
+    {"eval", 0, "FILE...", AS_LIST(eval.v, eval.n, VALUES), .address = true, .several = true,
      .help = "evaluation files (default: hold out a part of --data)"},
-    {"join", 0, "FILE:KEY...", AS_LIST(joins.v, joins.n, VALUES), .several = true,
+    {"join", 0, "FILE:KEY...", AS_LIST(joins.v, joins.n, VALUES), .address = true, .several = true,
      .help = "join the side table FILE on the column KEY, which both it and the training data must have"},
     {"columns", 0, "NAME,...", AS_NAMES(columns.v, columns.n, VALUES),
      .help = "column names, for files without a header line"},

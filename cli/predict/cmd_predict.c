@@ -23,7 +23,7 @@ struct args {
     bool escape_formulas, mmap;
 };
 
-#define INPUT_FILES AS_LIST(input, n_input, "input files")
+#define INPUT_FILES AS_LIST(input, n_input, "input files"), .address = true
 
 /* The first word is the checkpoint, unless an option has named the model. */
 static enum status read_word(struct cli_parser *p, char *value)

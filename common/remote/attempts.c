@@ -18,6 +18,7 @@ static const double DEFAULT_PATIENCE = 60, FIRST_PAUSE = 0.05, LONGEST_PAUSE = 4
 static const double NOTICE_AFTER = 5; /* seconds without any answer */
 
 static _Thread_local struct remote_patience patience;
+static _Thread_local bool (*give_up_test)(void);
 static struct {
     _Atomic uint64_t requests, retries, failures, bytes_read, bytes_written;
     atomic_bool has_answered;
@@ -161,9 +162,14 @@ static enum status patience_seconds(double *seconds, struct error *err)
                      "MTPS_STORE_PATIENCE: '%s' is not a number of seconds", text);
 }
 
+void remote_give_up_when(bool (*gives_up)(void))
+{
+    give_up_test = gives_up;
+}
+
 static bool is_stopped(void)
 {
-    return patience.stop && *patience.stop;
+    return (patience.stop && *patience.stop) || (give_up_test && give_up_test());
 }
 
 /* The pause varies, so that the requests of a throttled job do not all come back at once. */

@@ -97,6 +97,9 @@ struct remote_patience {
 };
 /* Sets the patience of the calling thread, and gives the one it had. */
 struct remote_patience remote_set_patience(struct remote_patience patience);
+/* The calling thread repeats no failed request once this function, if it is not NULL, returns
+ * true. Unlike `stop`, it lets requests finish. */
+void remote_give_up_when(bool (*gives_up)(void));
 
 /* The totals of this process. While calls have been failing for several seconds, the notice
  * NOTICE_STORE_UNAVAILABLE lasts. */

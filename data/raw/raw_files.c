@@ -1,4 +1,5 @@
 /* The files of a finished source: all that the listing finds, in order and each once. */
+#include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,9 @@
 #include "common/base/os/installed.h"
 #include "data/raw/listing/listing.h"
 #include "data/raw/raw.h"
+
+/* A command lists its sources many times, but a store only once in so many seconds. */
+static const double REUSED_SECONDS = 60;
 
 void found_files_close(struct found_files *f)
 {
@@ -54,13 +58,13 @@ static enum status add(void *files, const struct listed_file *f, struct error *e
         return ST_OK;
     }
     int code = strcmp(f->path, SOURCE_STREAM) != 0 ? storage_stat(f->path, &info) : 0;
-    if (code && f->table) {
+    if (code && code != EREMOTEIO && f->table) {
         error_set(err, ST_NOINPUT, "%s: %s, but %s lists it as a file of %s", f->path,
                   strerror(code), f->table->log, f->table->name);
         return error_hint(err, ST_NOINPUT,
                           "if the folder is being copied, wait until the copy is complete");
     }
-    if (code) return error_set(err, ST_NOINPUT, "%s: %s", f->path, strerror(code));
+    if (code) return storage_error(f->path, code, err);
     TRY(ARRAY_NEED(list->v, list->capacity, list->n + 1, "input files", err));
     const char *path = arena_strdup(&list->arena, f->path);
     if (!path) return mem_error(err, "input files", strlen(f->path));
@@ -109,9 +113,10 @@ static enum status sort_once(struct found_files *list, struct error *err)
 }
 
 enum status listing_find(const struct source_cfg *source, const struct list_cfg *done_files,
-                         struct found_files *out, struct error *err)
+                         double reused_seconds, struct found_files *out, struct error *err)
 {
-    const struct listing l = {.done_files = done_files, .visit = add, .arg = out};
+    const struct listing l = {
+        .done_files = done_files, .visit = add, .arg = out, .reused_seconds = reused_seconds};
     if (source->files.n == 0) return error_set(err, ST_NOINPUT, "no input files are given");
     for (size_t i = 0; i < source->files.n; i++) TRY(add_pattern(&l, source->files.v[i], err));
     return source->as_listed ? ST_OK : sort_once(out, err);
@@ -138,7 +143,7 @@ enum status raw_expand(const struct source_cfg *source, const char ***files, siz
                        struct error *err)
 {
     struct found_files list = {0};
-    enum status st = listing_find(source, NULL, &list, err);
+    enum status st = listing_find(source, NULL, REUSED_SECONDS, &list, err);
     if (st == ST_OK) st = pack(&list, files, err);
     if (st == ST_OK) *n = list.n;
     found_files_close(&list);
@@ -151,8 +156,8 @@ enum status raw_common_files(const struct source_cfg *a, const struct source_cfg
     struct found_files of_a = {0}, of_b = {0};
     struct text_set known = {0};
     *common = 0;
-    enum status st = listing_find(a, NULL, &of_a, err);
-    if (st == ST_OK) st = listing_find(b, NULL, &of_b, err);
+    enum status st = listing_find(a, NULL, REUSED_SECONDS, &of_a, err);
+    if (st == ST_OK) st = listing_find(b, NULL, REUSED_SECONDS, &of_b, err);
     for (size_t i = 0; st == ST_OK && i < of_a.n; i++)
         if (of_a.v[i].state.inode && text_set_add(&known, IDENTITY(of_a.v[i])) == SET_NONE)
             st = mem_error(err, "input files", i * sizeof(struct identity));

@@ -34,6 +34,8 @@ struct raw_kind {
     enum status (*split)(const struct raw_form *form, const char *path,
                          const struct raw_range *whole, uint64_t range_bytes,
                          struct raw_range_list *out, struct error *err);
+    /* Implements raw_range_expect(). */
+    void (*expect)(const char *path, const struct raw_range *range, uint64_t bytes);
     enum status (*hash)(const struct raw_form *form, const char *path,
                         const struct raw_range *range, struct source_hash *out,
                         struct error *err);

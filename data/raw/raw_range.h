@@ -15,6 +15,7 @@ struct raw_range {
     uint64_t begin, end; /* bytes or row groups; 0 and UINT64_MAX for a whole file */
     uint64_t bytes;      /* on disk */
     bool one_process; /* only the listing process can read it, as with standard input */
+    bool parquet;     /* begin and end count row groups */
     bool unhashed;    /* nobody needs the hash that raw_range_finish() gives */
 };
 
@@ -30,6 +31,10 @@ struct raw_ranges {
 enum status raw_ranges_list(const struct source_cfg *source, uint64_t range_bytes,
                             struct raw_ranges *out, struct error *err) MUST_USE;
 void raw_ranges_close(struct raw_ranges *r);
+
+/* Says that the first `bytes` of a range will soon be read. For an object they are fetched from
+ * now on; for a file it does nothing. */
+void raw_range_expect(const char *path, const struct raw_range *range, uint64_t bytes);
 
 /* Makes a reader from raw_share() give the rows of a range. It may be left unfinished,
  * and any thread may continue it. Bad rows go to the reader's ledger, with line numbers

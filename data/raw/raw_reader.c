@@ -7,6 +7,8 @@
 #include "data/raw/format/raw_text_rows.h"
 #include "data/raw/raw_path.h"
 
+enum { FILES_AHEAD = 8, EXPECTED_BYTES = 1 << 20 }; /* that a store fetches before they are read */
+
 struct raw_reader {
     /* A shared reader borrows these four from the one that it was made from. */
     struct raw_wanted want; /* without partition columns */
@@ -132,6 +134,9 @@ enum status raw_reader_next(struct raw_reader *r, bool *got, struct error *err)
         if (r->row.fields) break;
         if (r->next_file == r->spec.n_files) return ST_OK;
         const struct raw_range whole = {.file = r->next_file++, .end = UINT64_MAX};
+        /* Not before the second file, since many readers want only the first rows. */
+        for (size_t i = 1; whole.file && i <= FILES_AHEAD && whole.file + i < r->spec.n_files; i++)
+            r->kind->expect(r->files[whole.file + i], &whole, EXPECTED_BYTES);
         TRY(raw_reader_take(r, r->files[whole.file], &whole, err));
     }
     if (r->paths) {

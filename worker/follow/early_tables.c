@@ -183,7 +183,7 @@ enum status early_tables_look(struct follow_run *f, bool waits, struct arena *ar
     for (size_t j = 0; j < f->settings->data.n_joins; j++) {
         struct side_watch *w = &f->versions.watch->sides[j];
         uint64_t copies = w->n_copies;
-        w->unsettled = !waits;
+        w->unsettled = w->is_idle = !waits;
         TRY(look_at(f, w, arena, &early, changed, err));
         has_copied |= w->n_copies != copies;
     }

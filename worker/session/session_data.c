@@ -8,6 +8,7 @@
 #include "common/base/text/duration.h"
 #include "data/prepared/fit/lists.h"
 #include "data/raw/convert/raw_command.h"
+#include "data/raw/objects/object_patience.h"
 #include "data/raw/join/counter_warnings.h"
 #include "data/raw/schema_check.h"
 #include "model/assemble/describe.h"
@@ -297,6 +298,7 @@ enum status session_open_data(struct session *s, struct error *err)
     const struct data_cfg *data = &s->spec.settings->data;
     unsigned uses = s->spec.uses;
     raw_command_stop_when(signals_stopping);
+    object_stop_when(signals_stopping);
     if (session_follows(s)) {
         enum status st =
             schema_build(s->spec.settings, s->spec.columns, false, &s->schema, err);

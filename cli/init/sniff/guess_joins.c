@@ -3,7 +3,8 @@
 #include <string.h>
 
 #include "cli/init/sniff/guess_layout.h"
-#include "common/base/os/file.h"
+#include "common/base/os/address.h"
+#include "data/raw/io/source_guard.h"
 
 enum { MAX_SIDES = 2 };
 
@@ -60,9 +61,9 @@ static enum status inspect_table(struct guess *g, const struct side_table *side,
 static void add_memory(struct guess *g, const struct side_table *side)
 {
     for (size_t i = 0; i < side->files.n; i++) {
-        uint64_t bytes = 0;
-        if (file_size(side->files.v[i], &bytes, NULL) == ST_OK)
-            g->data.join_memory += 3 * bytes;
+        struct source_guard state;
+        if (source_guard_take(side->files.v[i], &state, NULL) == ST_OK)
+            g->data.join_memory += 3 * state.bytes;
     }
 }
 
@@ -73,7 +74,7 @@ static enum status parse_join(struct guess *g, const char *text, struct side_tab
                               struct error *err)
 {
     const char *colon = strrchr(text, ':');
-    if (!colon || colon == text || !colon[1])
+    if (!colon || colon == text || !colon[1] || (address_is(text) && colon[1] == '/'))
         return error_set(err, ST_USAGE,
                          "--join '%s': expected FILE:KEY, for example users.csv:user_id",
                          text);
@@ -97,12 +98,12 @@ static enum status find_recbole_tables(struct guess *g, const char *path,
     const char *part = memrchr(name, '.', (size_t)(end - name));
     for (size_t k = 0; k < 2; k++) {
         const char *file = NULL;
-        for (size_t way = 0; way < 4 && (!file || !file_exists(file)); way++) {
+        for (size_t way = 0; way < 4 && (!file || !source_exists(file)); way++) {
             const char *stop = way & 2 && part ? part : end;
             file = guess_print(g, "%.*s%s%s", (int)(stop - path), path, ends[k],
                                way & 1 ? "" : end + strlen(".inter"));
         }
-        if (!file_exists(file)) continue;
+        if (!source_exists(file)) continue;
         TRY(guess_copy_list(g, &file, 1, &sides[*n].files, err));
         sides[(*n)++].key = NULL;
     }
@@ -119,7 +120,7 @@ static enum status find_aliccp_table(struct guess *g, const char *path,
     const char *file = at ? guess_print(g, "%.*scommon_features%s", (int)(at - path),
                                         path, at + sizeof rows - 1)
                           : "";
-    if (!*file || !file_exists(file) || has_name(&side->files, file)) return ST_OK;
+    if (!*file || !source_exists(file) || has_name(&side->files, file)) return ST_OK;
     const char **v = arena_take(g->arena, side->files.n + 1, sizeof *v);
     if (!v) return guess_no_memory(err);
     if (side->files.n) memcpy(v, side->files.v, side->files.n * sizeof *v);

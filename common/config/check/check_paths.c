@@ -8,7 +8,7 @@ static enum status check_path(const char *key, const char *path, struct error *e
     return st == ST_OK ? st : error_wrap(err, st, "%s", key);
 }
 
-UNUSED static enum status check_path_or_address(const char *key, const char *text, struct error *err)
+static enum status check_path_or_address(const char *key, const char *text, struct error *err)
 {
     enum status st = address_check(text, err);
     return st == ST_OK ? st : error_wrap(err, st, "%s", key);
@@ -18,7 +18,7 @@ static enum status check_source(const char *key, const struct source_cfg *source
                                 struct error *err)
 {
     for (size_t i = 0; i < source->files.n; i++)
-        TRY(check_path(key, source->files.v[i], err));
+        TRY(check_path_or_address(key, source->files.v[i], err));
     return ST_OK;
 }
 

@@ -45,10 +45,10 @@ static bool has_time(const struct memo *m, int64_t time)
  * these contents, and the same sample of bytes. The sample costs a read, so it comes last. */
 static bool is_unchanged(const char *path, const struct memo *m)
 {
-    struct stat s;
+    struct source_guard state;
     uint64_t sample;
-    if (stat(path, &s) || (uint64_t)s.st_size != m->bytes) return false;
-    if (!has_time(m, s.st_mtim.tv_sec)) return false;
+    if (!source_guard_of_file(path, &state) || state.bytes != m->bytes) return false;
+    if (!has_time(m, source_guard_seconds(&state))) return false;
     return source_sample(path, &sample) && sample == m->sample;
 }
 

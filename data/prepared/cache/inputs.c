@@ -1,39 +1,35 @@
 /* Lists a source's files, and hashes what its rows depend on. */
 #include "data/prepared/cache/inputs.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <unistd.h>
 
-#include "common/base/os/input.h"
+#include "common/base/os/address.h"
 #include "common/config/config.h"
 #include "data/prepared/cache/contents.h"
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/raw/convert/raw_convert.h"
+#include "data/raw/io/source_input.h"
 #include "data/raw/join/counter_history.h"
 #include "data/raw/join/stored_stats.h"
+#include "data/raw/parquet/parquet_file.h"
 
 /* One pass shuffles ranges, so they are small, but not more than this many. */
 enum { ONE_PASS_RANGE_BYTES = 1 << 20, ONE_PASS_RANGES = 1 << 20 };
 
 /* ---- hashes of whole files ---- */
 
-static enum status read_hash(const struct dataset_spec *spec, const char *path, int fd,
+static enum status read_hash(const struct dataset_spec *spec, struct source_input *in,
                              struct source_hash *out, struct error *err)
 {
     char *chunk = mem_alloc(SOURCE_HASH_CHUNK);
     enum status st = chunk ? ST_OK : mem_error(err, "reading a file", SOURCE_HASH_CHUNK);
-    *out = source_hash_contents();
-    for (size_t n = SOURCE_HASH_CHUNK; st == ST_OK && n == SOURCE_HASH_CHUNK;) {
-        ssize_t got = 1;
-        for (n = 0; n < SOURCE_HASH_CHUNK && got > 0; n += got > 0 ? (size_t)got : 0)
-            got = read(fd, chunk + n, SOURCE_HASH_CHUNK - n);
-        if (n) source_hash_add(out, chunk, n);
-        st = got < 0 ? error_set(err, ST_NOINPUT, "%s: cannot be read: %s", path,
-                                 strerror(errno))
-                     : dataset_check_stop(spec, err);
+    size_t n = SOURCE_HASH_CHUNK;
+    for (uint64_t at = 0; st == ST_OK && n == SOURCE_HASH_CHUNK; at += n) {
+        bool is_read = source_input_read(in, at, chunk, SOURCE_HASH_CHUNK, &n, err) == ST_OK;
+        if (is_read && n) source_hash_add(out, chunk, n);
+        st = is_read ? dataset_check_stop(spec, err) : ST_NOINPUT;
     }
     mem_free(chunk);
     return st;
@@ -45,18 +41,19 @@ static enum status hash_file(const struct dataset_spec *spec, const char *path,
     const struct data_cfg *data = &spec->schema->settings->data;
     const struct contents_key key = {.cache = data->cache, .path = path};
     struct source_guard before;
-    const char *why;
+    struct source_input in;
     TRY(source_guard_take(path, &before, err));
     out->bytes = before.bytes;
+    out->hash = source_hash_contents();
+    if (address_is(path)) return source_hash_object(path, &out->hash, err);
     bool remembered =
         before.bytes > SOURCE_SAMPLE; /* a smaller file's sample is all of it */
     if (remembered && !data->verify &&
         contents_recall(&key, &out->hash) == CONTENTS_KNOWN)
         return ST_OK;
-    int fd = input_open(path, &why);
-    if (fd < 0) return error_set(err, ST_NOINPUT, "%s: cannot be read: %s", path, why);
-    enum status st = read_hash(spec, path, fd, &out->hash, err);
-    close(fd);
+    TRY(source_input_open(path, &in, err));
+    enum status st = read_hash(spec, &in, &out->hash, err);
+    source_input_close(&in);
     if (st == ST_OK && remembered) contents_remember(&key, &before, out->hash);
     return st;
 }
@@ -83,6 +80,8 @@ static enum status add_files(const struct dataset_spec *spec,
         const struct raw_converted *converted;
         struct raw_converted plain;
         *parquet |= form.parquet;
+        if (i + SOURCE_FILES_AHEAD < n)
+            source_expect(files[i + SOURCE_FILES_AHEAD], 0, PARQUET_MAGIC_BYTES);
         st = raw_convert_find(&form, files[i], &converted, err);
         if (st == ST_OK && !converted) st = hash_file(spec, files[i], &plain, err);
         if (st == ST_OK) add_file(h, files[i], converted ? converted : &plain);
@@ -183,15 +182,14 @@ static void pack_files(const struct dataset_spec *spec, const char *const *paths
                        size_t n, struct buffer *out)
 {
     for (size_t i = 0; i < n; i++) {
-        struct stat info;
         struct source_guard guard = {0};
         uint64_t sample = 0;
-        bool regular =
-            strcmp(paths[i], "-") != 0 && !stat(paths[i], &info) && S_ISREG(info.st_mode);
-        if (regular) guard = source_guard_of(&info);
+        bool regular = strcmp(paths[i], "-") != 0 && source_guard_of_file(paths[i], &guard);
         /* The other workers compare their copies with a sample. One pass goes without: it
          * must start at once, however many files there are. */
         bool wants_sample = regular && team_size(spec->team) > 1 && !spec->one_pass;
+        if (wants_sample && i + SOURCE_FILES_AHEAD < n)
+            source_expect(paths[i + SOURCE_FILES_AHEAD], 0, 0);
         if (wants_sample && !source_sample(paths[i], &sample)) sample = 0;
         pack_string(out, paths[i]);
         pack(out, &guard, sizeof guard);
@@ -374,4 +372,26 @@ void inputs_join_ranges(struct inputs *in, const bool *whole)
         in->ranges[n - 1].bytes += r.bytes;
     }
     in->n_ranges = n;
+}
+
+void inputs_expect(const struct inputs *in, size_t range, uint64_t bytes)
+{
+    raw_range_expect(in->files[in->ranges[range].file].path, &in->ranges[range], bytes);
+}
+
+/* The second check is the one that counts: until the range is open, a fetch for another one may
+ * show a new version, which this one would then read. */
+enum status inputs_parse(const struct inputs *in, struct parsers *parsers, size_t range,
+                         struct parser **out, struct error *err)
+{
+    const struct raw_range *r = &in->ranges[range];
+    *out = NULL;
+    TRY(inputs_check(in, r->file, r->file + 1, err));
+    TRY(parser_open(parsers, in->files[r->file].path, r, out, err));
+    if (!address_is(in->files[r->file].path)) return ST_OK;
+    enum status st = inputs_check(in, r->file, r->file + 1, err);
+    if (st == ST_OK) return ST_OK;
+    parser_close(*out);
+    *out = NULL;
+    return st;
 }

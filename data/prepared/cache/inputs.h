@@ -4,6 +4,7 @@
 #define MTPS_DATA_PREPARED_CACHE_INPUTS_H
 
 #include "data/prepared/dataset.h"
+#include "data/prepared/rows/parser.h"
 #include "data/raw/io/source_guard.h"
 
 struct input_file {
@@ -36,6 +37,13 @@ void inputs_close(struct inputs *in);
  * changed since, or if this host has a different copy. */
 enum status inputs_check(const struct inputs *in, size_t first, size_t end,
                          struct error *err) MUST_USE;
+
+/* Opens a parser for a range of a file that is as the leader listed it. *out is NULL after a
+ * failure. */
+enum status inputs_parse(const struct inputs *in, struct parsers *parsers, size_t range,
+                         struct parser **out, struct error *err) MUST_USE;
+/* Says that this worker will soon read so many bytes of a range (raw_range_expect()). */
+void inputs_expect(const struct inputs *in, size_t range, uint64_t bytes);
 
 /* Adds how a source's files are read. */
 void inputs_hash_form(struct source_hash *h, const struct source_cfg *s);

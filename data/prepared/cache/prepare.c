@@ -22,6 +22,7 @@
 #include "data/prepared/cache/cache_file.h"
 #include "data/prepared/cache/contents.h"
 #include "data/prepared/cache/segment.h"
+#include "data/raw/io/source_input.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/rows/parser.h"
 
@@ -94,6 +95,9 @@ static enum status progress(struct preparation *p, double bytes, uint64_t rows,
 
 /* ---- one range ---- */
 
+/* A store begins to fetch the first bytes of so many ranges before a thread takes them. */
+enum { RANGES_AHEAD = 8, EXPECTED_BYTES = 4 << 20 };
+
 struct range_job {
     size_t index;
     const struct raw_range *range;
@@ -132,6 +136,17 @@ static void name_segment(const struct preparation *p, struct range_job *j,
     cache_path(p->data->cache, j->name, SEGMENT_SUFFIX, j->path);
 }
 
+/* A small file is hashed, and of a large one the sample is compared. */
+static void expect_check(const struct preparation *p, size_t i)
+{
+    if (i >= p->n_own) return;
+    const struct input_file *file = &p->in->files[p->in->ranges[p->own[i]].file];
+    if (file->guard.bytes > SOURCE_SAMPLE)
+        source_expect(file->path, 0, 0);
+    else
+        inputs_expect(p->in, p->own[i], SOURCE_SAMPLE);
+}
+
 /* A range whose hash was never remembered counts as new, and is not hashed for nothing. A
  * damaged segment counts as missing. */
 static enum status look_up(void *arg, UNUSED size_t thread, size_t i, struct error *err)
@@ -141,6 +156,7 @@ static enum status look_up(void *arg, UNUSED size_t thread, size_t i, struct err
     struct source_hash contents;
     TRY(begin_range(p, i, &j, err));
     TRY(progress(p, (double)j.range->bytes, 0, "checking", err));
+    expect_check(p, i + SOURCE_FILES_AHEAD);
     enum contents known =
         j.remembered ? contents_recall(&j.key, &contents) : CONTENTS_CHANGED;
     if (known == CONTENTS_NEW) return ST_OK;
@@ -217,7 +233,9 @@ static enum status parse(void *arg, UNUSED size_t thread, size_t i, struct error
     struct buffer report = {0};
     if (p->own[i] > p->abandoned) return ST_OK;
     TRY(begin_range(p, i, &j, err));
-    TRY(parser_open(p->parsers, j.key.path, j.range, &parser, err));
+    for (size_t k = i; k < p->n_own && k <= i + p->spec->threads + RANGES_AHEAD; k++)
+        inputs_expect(p->in, p->own[k], EXPECTED_BYTES);
+    TRY(inputs_parse(p->in, p->parsers, j.index, &parser, err));
     enum status st = write_segment(p, &j, parser, &writer, &report, err);
     segment_writer_close(&writer);
     buffer_close(&report);

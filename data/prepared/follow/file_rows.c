@@ -5,12 +5,14 @@
 
 #include <assert.h>
 
+#include "common/base/os/address.h"
 #include "common/base/parallel.h"
 #include "data/raw/io/source_guard.h"
 
 enum {
     RANGE_BYTES = 1 << 20,
     SLOTS_OF_THREAD = 4,
+    RANGES_AHEAD = 8, /* which a store fetches before they are read */
     PAGES_OF_WAVE = 64 /* for each slot, which matters for compressed files */
 };
 
@@ -25,6 +27,7 @@ struct slot {
 struct file_rows {
     struct file_rows_spec spec;
     struct raw_ranges ranges;
+    struct source_guard guard; /* of the file when its ranges were listed */
     uint64_t end;       /* of the rows that are wanted; UINT64_MAX: that of the file */
     struct slot *slots; /* range i has slot i % n_slots */
     size_t n_slots, current;
@@ -68,6 +71,7 @@ static enum status open_at_position(struct file_rows *r, struct error *err)
 {
     const struct file_position *from = &r->spec.from;
     TRY(list_ranges(r, err));
+    TRY(source_guard_take(r->ranges.files[0], &r->guard, err));
     r->skip_to = from->row;
     for (size_t i = 1; i < r->ranges.n; i++) {
         if (r->ranges.v[i].begin != from->range_begin) continue;
@@ -128,6 +132,17 @@ static enum status parse_page(struct slot *s, struct error *err)
     return packed_status(&s->pages, "parsed rows", err);
 }
 
+/* A file may grow while it is read, but an object is only ever replaced. */
+static enum status open_range(const struct file_rows *r, size_t range, struct parser **out,
+                              struct error *err)
+{
+    const char *path = r->ranges.files[0];
+    for (size_t i = range; i < r->ranges.n && i <= range + RANGES_AHEAD; i++)
+        raw_range_expect(path, &r->ranges.v[i], 2 * (uint64_t)RANGE_BYTES);
+    TRY(parser_open(r->spec.parsers, path, &r->ranges.v[range], out, err));
+    return address_is(path) ? source_guard_check(&r->guard, path, err) : ST_OK;
+}
+
 /* Parses more pages of the i-th range from the current one, unless its slot still has some. */
 static enum status fill_slot(void *arg, UNUSED size_t thread, size_t i, struct error *err)
 {
@@ -136,9 +151,7 @@ static enum status fill_slot(void *arg, UNUSED size_t thread, size_t i, struct e
     assert(i < r->n_slots && range < r->ranges.n);
     struct slot *s = &r->slots[range % r->n_slots];
     if (s->complete || s->unread.left) return ST_OK;
-    if (!s->parser)
-        TRY(parser_open(r->spec.parsers, r->ranges.files[0], &r->ranges.v[range],
-                        &s->parser, err));
+    if (!s->parser) TRY(open_range(r, range, &s->parser, err));
     buffer_clear(&s->pages);
     for (size_t n = 0; n < PAGES_OF_WAVE && !s->complete; n++) {
         if (*r->spec.cancelled) return error_set(err, ST_STOPPED, "stopped on request");

@@ -124,6 +124,8 @@ static enum status skip_file(struct intake *in, const char *path, enum status st
     struct journal_record *record;
     bool retries = st != ST_DATA && st != ST_USAGE,
          named = strstr(why->text, path) != NULL;
+    /* A store that was away while the job stopped has said nothing of the file. */
+    if (st == ST_STOPPED) return error_set(err, st, "%s", why->text);
     if (!watch_fail(in->watch, retries)) return ST_OK;
     notice(NOTICE_FILE_SKIPPED, "%s%s%s; the file is left out until %s",
            named ? "" : path, named ? "" : ": ", why->text,

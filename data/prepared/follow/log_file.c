@@ -3,24 +3,21 @@
 #include "data/prepared/follow/log_file.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "common/base/hash.h"
-#include "common/base/os/input.h"
 #include "common/store/journal.h"
 #include "data/raw/io/source_archive.h"
 
-enum { N_SAMPLES = 16, SAMPLE_BYTES = 16 << 10, HEAD_BYTES = 64 << 10 };
+enum { N_SAMPLES = 16, SAMPLE_BYTES = 16 << 10, HEAD_BYTES = 64 << 10, FETCHED_WHOLE = 1 << 20 };
 
 /* Reads forwards. After a failure it gives nothing, and close_reader() reports it. */
 struct reader {
     const char *path;
-    int fd;
+    struct source_input input;
     struct source_archive *archive; /* NULL: it gives the bytes as they are stored */
     uint64_t at;
     enum status status;
@@ -48,9 +45,9 @@ static size_t read_block(struct reader *r, size_t n)
             if (damage) fail(r, ST_DATA, damage);
             continue;
         }
-        ssize_t result = pread(r->fd, r->block + total, n - total, (off_t)r->at);
-        if (result < 0) fail(r, ST_NOINPUT, strerror(errno));
-        if (result > 0) got = (size_t)result;
+        r->status =
+            source_input_read(&r->input, r->at, r->block + total, n - total, &got, r->err);
+        if (r->status == ST_IO) r->status = ST_NOINPUT;
     }
     return total;
 }
@@ -59,18 +56,17 @@ static size_t read_block(struct reader *r, size_t n)
 static void open_reader(struct reader *r, const char *path, bool as_text,
                         struct error *err)
 {
-    const char *why;
-    *r = (struct reader){.path = path, .fd = input_open(path, &why), .err = err};
-    if (r->fd < 0) fail(r, ST_NOINPUT, why);
+    *r = (struct reader){.path = path, .err = err};
+    r->status = source_input_open(path, &r->input, err);
     if (as_text && source_archive_knows((unsigned char *)r->block, read_block(r, 8)))
-        r->status = source_archive_open(path, r->fd, &r->archive, err);
+        r->status = source_archive_open(&r->input, &r->archive, err);
     r->at = 0;
 }
 
 static enum status close_reader(struct reader *r)
 {
     source_archive_close(r->archive);
-    if (r->fd >= 0) close(r->fd);
+    source_input_close(&r->input);
     return r->status;
 }
 
@@ -86,15 +82,28 @@ static uint64_t hash_until(struct reader *r, uint64_t end)
     return hash;
 }
 
+static uint64_t sample_offset(uint64_t bytes, uint64_t i)
+{
+    bool whole = bytes <= (uint64_t)N_SAMPLES * SAMPLE_BYTES;
+    return whole ? i * SAMPLE_BYTES : (bytes - SAMPLE_BYTES) * i / (N_SAMPLES - 1);
+}
+
+/* A small object is fetched whole, since its rows are read next. */
+static void expect_samples(const char *path, uint64_t bytes)
+{
+    if (bytes <= FETCHED_WHOLE && bytes) source_expect(path, 0, bytes);
+    for (uint64_t i = 0; bytes > FETCHED_WHOLE && i < N_SAMPLES; i++)
+        source_expect(path, sample_offset(bytes, i), SAMPLE_BYTES);
+}
+
 /* Computes log_file.hash of the first `bytes` bytes. A file that is shorter gives another
  * hash. */
 static uint64_t hash_samples(struct reader *r, uint64_t bytes)
 {
-    bool whole = bytes <= (uint64_t)N_SAMPLES * SAMPLE_BYTES;
     uint64_t hash = bytes;
+    if (r->status == ST_OK && !r->archive) expect_samples(r->path, bytes);
     for (uint64_t i = 0; i < N_SAMPLES && i * SAMPLE_BYTES < bytes; i++) {
-        uint64_t at =
-            whole ? i * SAMPLE_BYTES : (bytes - SAMPLE_BYTES) * i / (N_SAMPLES - 1);
+        uint64_t at = sample_offset(bytes, i);
         if (r->archive) hash_until(r, at); /* it cannot seek, so it reads up to there */
         r->at = at;
         size_t n = read_block(r, bytes - at < SAMPLE_BYTES ? bytes - at : SAMPLE_BYTES);

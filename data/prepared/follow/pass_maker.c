@@ -16,6 +16,7 @@
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/rows/filter.h"
 #include "data/raw/convert/raw_convert.h"
+#include "data/raw/io/source_guard.h"
 
 /* A share as the limit of bad rows must not cost a small file for a single line. */
 enum { ALWAYS_TOLERATED = 10 };
@@ -368,10 +369,10 @@ static enum status add_rows(struct pass_maker *m, struct log_file *f, uint64_t m
 enum status pass_maker_add(struct pass_maker *m, struct log_file *f, uint64_t most,
                            struct error *err)
 {
-    uint64_t bytes;
-    TRY(file_size(f->path, &bytes, err));
+    struct source_guard state;
+    TRY(source_guard_take(f->path, &state, err));
     bool may_be_longer = m->rows || joiner_has_waited_for(m->spec.joiner, f);
-    if (bytes == f->bytes || (may_be_longer && log_file_check(f, NULL) == ST_OK))
+    if (state.bytes == f->bytes || (may_be_longer && log_file_check(f, NULL) == ST_OK))
         return add_rows(m, f, most, true, err);
     return error_set(err, ST_NOINPUT, "%s: the file changed while it was being read",
                      f->path);

@@ -20,12 +20,14 @@
 #include "common/config/config.h"
 #include "data/prepared/follow/joins/scan.h"
 #include "data/prepared/follow/known_files.h"
+#include "data/raw/io/source_input.h"
 #include "data/raw/listing/listing.h"
 
 enum {
     IDLE_PER_SCAN = 200, /* seconds without a scan, for each second that one takes */
     IDLE_PER_PROMPTED_SCAN = 4,
     RETRY_S = 60,
+    FILES_READ_AHEAD = 4,
     SETTLES_OF_OPEN_LINE = 10,
     SETTLES_TO_KEEP_ORDER = 2, /* for which later files wait for an earlier one */
     LATE_S = 600,              /* a done file is late after so long without a change */
@@ -85,7 +87,7 @@ enum status watch_open(const struct list_cfg *patterns, const struct follow_cfg 
     struct watch *w = mem_zeroed(1, sizeof *w);
     if (!w) return mem_error(err, "the followed folder", sizeof *w);
     *w = (struct watch){.patterns = patterns, .cfg = cfg};
-    enum status st = storage_changes_open(&w->changes, err);
+    enum status st = storage_changes_open(cfg->poll_s, &w->changes, err);
     if (st == ST_OK)
         *out = w;
     else
@@ -408,6 +410,12 @@ static size_t delivery_end(const struct watch *w, size_t i)
     return i;
 }
 
+/* Has a store begin to fetch the first bytes of the file at place i of the queue. */
+static void expect_head(const struct watch *w, size_t i)
+{
+    if (i < w->n_queued) source_expect(w->queue[i].e->listed.path, 0, SOURCE_PEEK);
+}
+
 /* Learns what orders a file in a backlog: whether it continues a file that has been read, or else
  * the time of its first rows. That opens the file, so it is done once for each state. */
 static void rank_entry(const struct watch *w, struct entry *e)
@@ -477,6 +485,7 @@ static void order_deliveries(struct watch *w)
         bool continues = false;
         end = delivery_end(w, i);
         for (const struct queued *q = w->queue + i; q < w->queue + end; q++) {
+            expect_head(w, (size_t)(q - w->queue) + SOURCE_FILES_AHEAD);
             rank_entry(w, q->e);
             earliest = fmin(earliest, q->e->time);
             continues |= q->e->continues;
@@ -550,8 +559,12 @@ static void note_unavailable(void *watch, const struct error *why)
  * shorter of two scans counts, so that one hiccup does not cause a long pause. */
 static enum status list_files(struct watch *w, struct error *err)
 {
-    const struct listing l = {true,        &w->cfg->done_files, w->changes,
-                              note_listed, note_unavailable,    w};
+    const struct listing l = {.followed = true,
+                              .done_files = &w->cfg->done_files,
+                              .changes = w->changes,
+                              .visit = note_listed,
+                              .unavailable = note_unavailable,
+                              .arg = w};
     w->thorough = w->now >= w->next_thorough_scan;
     storage_changes_await(w->changes, 0);
     for (size_t i = 0; i < w->patterns->n; i++)
@@ -706,6 +719,7 @@ enum status watch_next(struct watch *w, struct arrival *out, struct error *err)
         bool continued = watch_delivery_continues(w);
         if (!continued) TRY(begin_delivery(w, err));
         struct entry *e = w->queue[w->head++].e;
+        expect_head(w, w->head + FILES_READ_AHEAD);
         if (refresh(w, e)) TRY(fill_arrival(w, e, out, err));
         /* The caller must hear that a delivery has ended, even if its last file gives nothing. */
         bool ends_empty = continued && !out->file.path && !watch_delivery_continues(w);

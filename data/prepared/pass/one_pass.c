@@ -9,6 +9,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/log.h"
+#include "common/base/os/address.h"
 #include "common/base/parallel.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/pass/feed.h"
@@ -17,6 +18,9 @@
 
 enum {
     FIRST_PASS_ROWS = 1 << 17, /* passes double from here, so that training starts soon */
+    TURNS_AHEAD = 32,          /* of one worker, which a store fetches before they are read */
+    EXPECTED_BYTES = 2 << 20,  /* of each */
+    WAITING_THREADS = 8,       /* for Parquet objects, whose columns cannot be fetched ahead */
     MOST_PER_SELECTED =
         8,          /* accepted rows that are read for each row that a pass wants */
     LEAST_OPEN = 16 /* large ranges that a shuffled pass mixes, if there are so many */
@@ -49,8 +53,9 @@ struct one_pass {
     struct parse_report total;
     size_t n_logged; /* bad rows */
     struct buffer message;
-    pthread_mutex_t lock; /* guards n_parsed */
+    pthread_mutex_t lock; /* guards the next two */
     uint64_t n_parsed;
+    uint64_t expected; /* the first turn that no store has been told of */
 };
 
 static const struct raw_range *range_of(const struct one_pass *f, const struct share *s)
@@ -123,6 +128,20 @@ static bool is_own(const struct one_pass *f, const struct share *s)
     return one_pass_worker(f->spec.d, f->order[s->turn], s->turn) == team_self(f->team);
 }
 
+/* Keeps a store fetching this worker's ranges from that turn on, also those of later passes. */
+static void expect_turns(struct one_pass *f, uint64_t turn)
+{
+    uint64_t end = turn + TURNS_AHEAD * team_size(f->team);
+    if (end > f->in->n_ranges) end = f->in->n_ranges;
+    pthread_mutex_lock(&f->lock);
+    if (turn < f->expected) turn = f->expected;
+    if (f->expected < end) f->expected = end;
+    pthread_mutex_unlock(&f->lock);
+    for (; turn < end; turn++)
+        if (is_own(f, &(struct share){.turn = turn}))
+            inputs_expect(f->in, f->order[turn], EXPECTED_BYTES);
+}
+
 /* Where the selected rows of a share go. */
 struct selecting {
     struct filter filter;
@@ -165,13 +184,11 @@ static enum status read_share(void *arg, UNUSED size_t thread, size_t i,
     struct one_pass *f = arg;
     const struct dataset_spec *spec = &f->spec.d->spec;
     struct share *s = &f->shares[i];
-    const struct raw_range *range = range_of(f, s);
     buffer_clear(&f->parts[i].slices);
     if (!is_own(f, s)) return ST_OK;
     if (!s->parser) {
-        TRY(inputs_check(f->in, range->file, range->file + 1, err));
-        TRY(parser_open(f->parsers, f->in->files[range->file].path, range, &s->parser,
-                        err));
+        expect_turns(f, s->turn);
+        TRY(inputs_parse(f->in, f->parsers, f->order[s->turn], &s->parser, err));
         if (s->skip) TRY(parse_rows(f, s, s->skip, NULL, err)); /* after a resume */
     }
     struct selecting to = {.slices = &f->parts[i].slices};
@@ -196,7 +213,10 @@ static enum status read_pass(struct feed *feed, struct error *err)
         TRY(inputs_check(f->in, f->in->n_files, f->in->n_all, err));
     }
     TRY(plan_pass(f, err));
-    return parallel_for(d->spec.threads, f->n_shares, read_share, f, err);
+    size_t threads = d->spec.threads;
+    if (threads < WAITING_THREADS && f->in->ranges->parquet && address_is(f->in->files->path))
+        threads = WAITING_THREADS;
+    return parallel_for(threads, f->n_shares, read_share, f, err);
 }
 
 /* ---- finishing ---- */

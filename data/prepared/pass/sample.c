@@ -18,6 +18,7 @@
 enum {
     SAMPLE_ROWS = 1 << 17,
     N_STRETCHES = 64,
+    EXPECTED_BYTES = 1 << 20, /* of each range */
     MOST_ROUNDS = 4,   /* unless no row has been selected yet */
     PARSED_PER_ROW = 8 /* at most, for each row that is wanted */
 };
@@ -84,12 +85,11 @@ static enum status sample_into(struct sample_job *j, size_t i, struct range_samp
     const struct inputs *in = &j->d->inputs;
     const struct raw_range *range = &in->ranges[j->ranges[i]];
     struct report_summary summary;
-    TRY(inputs_check(in, range->file, range->file + 1, err));
     TRY(filter_open(&in->layout, in->spec->source, in->spec->use, &r->filter, err));
     TRY(page_writer_open(&in->layout, &r->writer, err));
     TRY(page_open(&in->layout, &r->page, err));
     TRY(segment_writer_open(NULL, &r->segment, err));
-    TRY(parser_open(j->parsers, in->files[range->file].path, range, &r->parser, err));
+    TRY(inputs_parse(in, j->parsers, j->ranges[i], &r->parser, err));
     TRY(take_rows(j, j->ranges[i], r, err));
     buffer_clear(&r->bytes);
     TRY(parser_report(r->parser, &r->bytes, &summary, err));
@@ -138,6 +138,7 @@ static bool choose_ranges(struct sample_job *j, size_t round)
 static enum status read_own(struct sample_job *j, struct buffer *out, struct error *err)
 {
     const struct dataset *d = j->d;
+    for (size_t i = 0; i < j->n; i++) inputs_expect(&d->inputs, j->ranges[i], EXPECTED_BYTES);
     if (j->n && !j->parsers)
         TRY(parsers_open(&d->inputs.layout, d->spec.source, &d->limit, &j->parsers, err));
     enum status st = parallel_for(d->spec.threads, j->n, sample_range, j, err);

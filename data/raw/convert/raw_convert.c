@@ -14,15 +14,16 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/os/address.h"
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
-#include "common/base/os/input.h"
 #include "common/base/mem.h"
 #include "common/base/os/scratch.h"
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/convert/raw_items.h"
 #include "data/raw/io/source_compress.h"
 #include "data/raw/io/source_guard.h"
+#include "data/raw/io/source_input.h"
 #include "data/raw/parquet/parquet_file.h"
 
 enum {
@@ -53,24 +54,36 @@ static struct raw_convert_hold *holds;
 
 /* ---- kinds of files ---- */
 
-static bool starts_as_parquet(const char *path)
+static enum status starts_as_parquet(const char *path, bool *out, struct error *err)
 {
     char head[PARQUET_MAGIC_BYTES];
-    const char *why;
-    int fd = input_open(path, &why);
-    if (fd < 0) return false;
-    ssize_t n = pread(fd, head, sizeof head, 0);
-    close(fd);
-    return n > 0 && parquet_file_has_magic(head, (size_t)n);
+    struct source_input in;
+    size_t n = 0;
+    *out = false;
+    TRY(source_input_open(path, &in, err));
+    enum status st = source_input_read(&in, 0, head, sizeof head, &n, err);
+    source_input_close(&in);
+    *out = st == ST_OK && parquet_file_has_magic(head, n);
+    return st;
 }
 
+/* Without a look at the file, which alone tells PARQUET from PLAIN_TEXT. */
 static enum input_kind kind_of(const struct source_cfg *source, const char *file)
 {
     if (source->items.given) return FROM_ITEMS;
     if (!strcmp(file, SOURCE_STREAM))
         return source_is_command(source) ? FROM_COMMAND : FROM_STDIN;
-    if (source_command_takes_file(source)) return FROM_COMMAND;
-    return starts_as_parquet(file) ? PARQUET : PLAIN_TEXT;
+    return source_command_takes_file(source) ? FROM_COMMAND : PLAIN_TEXT;
+}
+
+/* The reader of a file reports that it cannot be read. A store is not asked twice. */
+static enum status is_parquet(const struct source_cfg *source, const char *file, bool *out,
+                              struct error *err)
+{
+    *out = false;
+    if (kind_of(source, file) != PLAIN_TEXT) return ST_OK;
+    enum status st = starts_as_parquet(file, out, err);
+    return address_is(file) ? st : ST_OK;
 }
 
 static bool needs_conversion(enum input_kind kind)
@@ -86,8 +99,8 @@ static const struct source_cfg *origin_of(const struct source_cfg *source)
 
 static bool is_empty(const char *file)
 {
-    struct stat s;
-    return stat(file, &s) == 0 && s.st_size == 0;
+    struct source_guard state;
+    return source_guard_take(file, &state, NULL) == ST_OK && state.bytes == 0;
 }
 
 enum status raw_convert_form(const struct source_cfg *source, const char *const *files,
@@ -101,7 +114,7 @@ enum status raw_convert_form(const struct source_cfg *source, const char *const 
         out->source = raw_items_source(out->rows);
         return ST_OK;
     }
-    out->parquet = n && kind_of(source, out->first) == PARQUET;
+    if (n) TRY(is_parquet(source, out->first, &out->parquet, err));
     if (!out->parquet) return ST_OK;
     if (source->format == SOURCE_SLOT)
         return error_set(err, ST_USAGE,
@@ -113,8 +126,9 @@ enum status raw_convert_form(const struct source_cfg *source, const char *const 
 enum status raw_convert_check(const struct raw_form *form, const char *file,
                               struct error *err)
 {
-    if ((kind_of(form->rows, file) == PARQUET) == form->parquet || is_empty(file))
-        return ST_OK;
+    bool parquet;
+    TRY(is_parquet(form->rows, file, &parquet, err));
+    if (parquet == form->parquet || is_empty(file)) return ST_OK;
     struct source_guard state;
     if (form->parquet) TRY(source_guard_take(file, &state, err)); /* it may be gone */
     return error_set(
@@ -128,10 +142,10 @@ enum status raw_convert_check(const struct raw_form *form, const char *file,
 
 static void add_state(struct source_hash *h, const char *path)
 {
-    struct stat s;
+    struct source_guard guard;
     char state[SOURCE_STATE];
-    if (stat(path, &s)) return;
-    source_state(path, &s, state);
+    if (source_guard_take(path, &guard, NULL) != ST_OK) return;
+    source_state(path, &guard, state);
     source_hash_text(h, state);
 }
 
@@ -154,20 +168,22 @@ static void add_recipe(struct source_hash *h, const struct source_cfg *source,
 /* Returns false if a later change of the file might go unnoticed. */
 static bool add_contents(struct source_hash *h, const char *path)
 {
-    struct stat s;
-    if (stat(path, &s) || !S_ISREG(s.st_mode)) return false;
-    if (s.st_size > HASH_LIMIT) {
+    struct source_guard state;
+    struct source_input in;
+    size_t n = 0;
+    if (!source_guard_of_file(path, &state)) return false;
+    if (address_is(path)) return source_hash_object(path, h, NULL) == ST_OK;
+    if (state.bytes > HASH_LIMIT) {
         add_state(h, path);
-        return llabs((long long)clock_unix_seconds() - s.st_mtim.tv_sec) > SETTLED_S;
+        return llabs((long long)clock_unix_seconds() - source_guard_seconds(&state)) > SETTLED_S;
     }
-    const char *why;
-    int fd = input_open(path, &why);
-    char *bytes = mem_alloc((size_t)s.st_size + 1);
-    ssize_t n = fd >= 0 && bytes ? pread(fd, bytes, (size_t)s.st_size + 1, 0) : -1;
-    if (n >= 0) source_hash_add(h, bytes, (size_t)n);
+    char *bytes = mem_alloc(state.bytes + 1);
+    bool is_read = source_input_open(path, &in, NULL) == ST_OK && bytes &&
+                   source_input_read(&in, 0, bytes, state.bytes + 1, &n, NULL) == ST_OK;
+    if (is_read) source_hash_add(h, bytes, n);
     mem_free(bytes);
-    if (fd >= 0) close(fd);
-    return n == s.st_size;
+    source_input_close(&in);
+    return is_read && n == state.bytes;
 }
 
 /* The key also covers files that the command names, such as its script. Returns false
@@ -228,20 +244,22 @@ static const char *safe_name(const char *file, char *buffer, size_t size)
     return buffer;
 }
 
+/* `path` has the bytes of `file`. */
 static enum status run_command(const struct source_cfg *source, const char *file,
-                               struct source_compressor *compressor, struct error *err)
+                               const char *path, struct source_compressor *compressor,
+                               struct error *err)
 {
     static const char placeholder[] = "{file}";
     const struct list_cfg *command = &source->command;
     char dashed[PATH_MAX + 8];
-    const char *name = safe_name(file, dashed, sizeof dashed);
+    const char *name = safe_name(path, dashed, sizeof dashed);
     struct arena arena = {0};
     const char **argv = arena_take(&arena, command->n + 1, sizeof *argv);
     for (size_t i = 0; argv && i < command->n; i++) {
         const char *at = strstr(command->v[i], placeholder);
         int before = at ? (int)(at - command->v[i]) : 0;
         argv[i] = at ? arena_printf(&arena, "%.*s%s", before, command->v[i],
-                                    before ? file : name)
+                                    before ? path : name)
                      : command->v[i];
     }
     const struct raw_command c = {argv, source_is_command(source) ? "data.command" : file,
@@ -249,6 +267,27 @@ static enum status run_command(const struct source_cfg *source, const char *file
     enum status st = arena_status(&arena, "command", err);
     if (st == ST_OK) st = raw_command_run(&c, err);
     arena_close(&arena);
+    return st;
+}
+
+/* A command takes paths, so it gets a copy of an object, under the object's name. */
+static enum status run_on_copy(const struct source_cfg *source, const char *address,
+                               struct source_compressor *compressor, struct error *err)
+{
+    const char *temporary = getenv("TMPDIR");
+    char folder[PATH_MAX], path[2 * PATH_MAX];
+    struct source_hash unused = {0};
+    snprintf(folder, sizeof folder, "%s/mtps-XXXXXX",
+             temporary && *temporary ? temporary : "/var/tmp");
+    if (!mkdtemp(folder)) {
+        file_error(ST_CANTCREATE, err, "cannot be created", folder);
+        return error_hint(err, ST_CANTCREATE, "set TMPDIR to a writable folder");
+    }
+    snprintf(path, sizeof path, "%s%s", folder, strrchr(address, '/'));
+    enum status st = source_copy(address, path, &unused, err);
+    if (st == ST_OK) st = run_command(source, address, path, compressor, err);
+    unlink(path);
+    rmdir(folder);
     return st;
 }
 
@@ -262,7 +301,8 @@ static enum status write_text(const struct source_cfg *source, enum input_kind k
     enum status st = kind == FROM_STDIN ? read_input(compressor, err)
                      : kind == FROM_ITEMS
                          ? raw_items_write(source, file, compress, compressor, err)
-                         : run_command(source, file, compressor, err);
+                     : address_is(file) ? run_on_copy(source, file, compressor, err)
+                                        : run_command(source, file, file, compressor, err);
     if (st == ST_OK)
         st = source_compress_end(compressor, &m->text.bytes, &m->text.hash, err);
     source_compress_close(compressor);
@@ -464,12 +504,12 @@ void raw_convert_release(struct raw_convert_hold *h)
 uint64_t raw_convert_bytes(const struct source_cfg *source, const char *file)
 {
     struct source_hash key;
-    struct stat s;
+    struct source_guard state;
     source = origin_of(source);
     enum input_kind kind = kind_of(source, file);
     pthread_mutex_lock(&lock);
     struct conversion *m =
         needs_conversion(kind) ? look_up(source, kind, file, &key) : NULL;
     pthread_mutex_unlock(&lock);
-    return stat(m ? m->path : file, &s) ? 0 : (uint64_t)s.st_size;
+    return source_guard_take(m ? m->path : file, &state, NULL) == ST_OK ? state.bytes : 0;
 }

@@ -56,12 +56,11 @@ static void close_probe(struct probe *p)
     source_lines_close(p->lines);
 }
 
-static enum status start_probe(struct probe *p, uint64_t offset, size_t bytes,
-                               struct error *err)
+static void start_probe(struct probe *p, uint64_t offset, size_t bytes)
 {
     *p = (struct probe){.lines = p->lines, .csv = p->csv};
     raw_csv_set_number(p->csv, false, SIZE_MAX);
-    return source_lines_seek(p->lines, offset, offset + bytes, err);
+    source_lines_seek(p->lines, offset, offset + bytes);
 }
 
 static enum status read_record(struct probe *p, struct error *err)
@@ -98,13 +97,13 @@ static enum status meet(struct probe *a, struct probe *b, bool *met, struct erro
 static enum status close_quote(struct probe *p, uint64_t offset, enum raw_split_end *end,
                                struct error *err)
 {
-    TRY(start_probe(p, offset, SOURCE_LINE_MAX, err));
+    start_probe(p, offset, SOURCE_LINE_MAX);
     TRY(raw_csv_skip_quoted(p->csv, p->lines, NEAR, end, err));
     if (*end != SPLIT_OPEN) return ST_OK;
-    TRY(start_probe(p, offset, NEAR, err));
+    start_probe(p, offset, NEAR);
     while (!p->ended) TRY(read_record(p, err));
     if (p->n_bad * ROWS_PER_BAD <= p->n_one_line) return ST_OK;
-    TRY(start_probe(p, offset, SOURCE_LINE_MAX, err));
+    start_probe(p, offset, SOURCE_LINE_MAX);
     return raw_csv_skip_quoted(p->csv, p->lines, SOURCE_LINE_MAX, end, err);
 }
 
@@ -118,7 +117,7 @@ static enum status leave_quotes(struct search *s, uint64_t *offset, struct error
     if (end == SPLIT_OPEN) return ST_OK;
     uint64_t after_quote = source_lines_offset(inside->lines);
     if (!outside->lines) TRY(open_probe(s, outside, err));
-    TRY(start_probe(outside, *offset, SOURCE_LINE_MAX, err));
+    start_probe(outside, *offset, SOURCE_LINE_MAX);
     while (!outside->ended &&
            source_lines_count(outside->lines) < source_lines_count(inside->lines))
         TRY(read_record(outside, err));
@@ -140,7 +139,7 @@ static enum status find_line(const struct search *s, uint64_t *offset, struct er
     bool escapes = s->first.csv && s->source->backslash;
     enum source_line kind;
     struct text line;
-    TRY(source_lines_seek(lines, *offset - 1, UINT64_MAX, err));
+    source_lines_seek(lines, *offset - 1, UINT64_MAX);
     TRY(source_lines_next(lines, &kind, &line, err));
     /* The backslash of that partial line may come before the offset. */
     for (bool skip = escapes; skip;) {
@@ -167,7 +166,7 @@ static enum status hash_header(const struct search *s, struct raw_bounds *out,
     struct source_file *file = source_lines_file(s->first.lines);
     const uint64_t offsets[] = {out->begin, out->end};
     uint64_t n;
-    TRY(source_file_seek(file, 0, err));
+    source_file_seek(file, 0, s->rows);
     TRY(source_file_hash(file, s->rows, err));
     TRY(source_file_hashed(file, &out->header, &n, err));
     source_hash_add(&out->header, offsets, sizeof offsets);

@@ -14,6 +14,7 @@
 #include "data/raw/format/raw_boundary.h"
 #include "data/raw/io/source_decode.h"
 #include "data/raw/io/source_guard.h"
+#include "data/raw/io/source_input.h"
 
 enum {
     NAMES_FROM_ROWS = 10000,   /* rows that give the columns of a format without header */
@@ -86,6 +87,16 @@ static enum status split(const struct raw_form *form, const char *path,
     return ST_OK;
 }
 
+/* A reader looks at the header and at both ends of its range before it reads the rows. */
+static void expect(const char *path, const struct raw_range *range, uint64_t bytes)
+{
+    const uint64_t begin = range->begin ? range->begin - 1 : 0;
+    const bool is_all = !is_whole(range) && range->end - begin <= bytes;
+    source_expect(path, begin, is_all ? range->end - begin + SOURCE_PEEK : bytes);
+    if (!is_all && !is_whole(range)) source_expect(path, range->end - 1, SOURCE_PEEK);
+    source_expect(path, 0, SOURCE_PEEK);
+}
+
 /* bounds is NULL for a whole file. */
 static enum status end_hash(struct source_file *file, const struct raw_bounds *bounds,
                             struct source_hash *out, struct error *err)
@@ -99,7 +110,7 @@ static enum status end_hash(struct source_file *file, const struct raw_bounds *b
 static enum status hash_file(struct source_file *file, const struct raw_bounds *bounds,
                              struct source_hash *out, struct error *err)
 {
-    if (bounds) TRY(source_file_seek(file, bounds->begin, err));
+    if (bounds) source_file_seek(file, bounds->begin, bounds->end);
     TRY(source_file_hash(file, bounds ? bounds->end : UINT64_MAX, err));
     return end_hash(file, bounds, out, err);
 }
@@ -222,7 +233,7 @@ static enum status start_part(struct text_rows *r, const struct raw_range *range
     TRY(raw_boundary_find(r->source, r->path, range, &r->bounds, err));
     r->offset = range->begin ? r->bounds.begin : 0;
     r->lines_before = range->begin ? 0 : r->bounds.header_lines;
-    TRY(source_lines_seek(r->lines, r->bounds.begin, r->bounds.end, err));
+    source_lines_seek(r->lines, r->bounds.begin, r->bounds.end);
     return r->hashed ? source_file_hash(source_lines_file(r->lines), r->bounds.end, err)
                      : ST_OK;
 }
@@ -541,6 +552,7 @@ struct raw_slot *raw_text_rows_slot(void *self)
 }
 
 const struct raw_kind raw_text_kind = {.split = split,
+                                       .expect = expect,
                                        .hash = hash,
                                        .create = create,
                                        .destroy = destroy,

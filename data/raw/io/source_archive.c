@@ -26,11 +26,12 @@ struct source_archive {
     struct source_gzip *gzip; /* feeds libarchive, which unpacks what is inside; or NULL */
     char reason[128];
     /* the compressed bytes */
-    const char *path; /* borrowed */
-    int fd;
+    const char *path;           /* borrowed */
+    struct source_input *input; /* borrowed */
     uint64_t start, at; /* where this decoder began; what it gets next */
-    uint64_t n_read;    /* the offset of fd: an earlier decoder may have read beyond `at` */
-    int failed; /* errno of a read that failed: not damage, but a disk or a network */
+    uint64_t n_read;    /* the bytes read in order: an earlier decoder may have read beyond `at` */
+    enum status failed; /* a read has: that is not damage, but a disk or a network */
+    struct error why;
     char *in;   /* [READ_BLOCK] */
     struct source_hashing *hashing; /* gets them too; NULL: nobody asks */
 };
@@ -72,22 +73,27 @@ static void set_damaged(struct source_archive *a)
     a->damaged = true;
 }
 
+/* Up to n bytes of the file, aside from the decoder; none after a failure. */
+static size_t peek(struct source_archive *a, uint64_t at, void *to, size_t n)
+{
+    size_t got = 0;
+    if (a->failed == ST_OK) a->failed = source_input_read(a->input, at, to, n, &got, &a->why);
+    return a->failed == ST_OK ? got : 0;
+}
+
 /* The next bytes of the file; none at its end and after a failure. */
 static size_t read_file(void *arg, const void **block)
 {
     struct source_archive *a = arg;
-    ssize_t n;
     size_t again = a->n_read - a->at < READ_BLOCK ? (size_t)(a->n_read - a->at) : READ_BLOCK;
-    do n = again ? pread(a->fd, a->in, again, (off_t)a->at) : read(a->fd, a->in, READ_BLOCK);
-    while (n < 0 && errno == EINTR);
-    if (n < 0) a->failed = errno;
-    if (n > 0) a->at += (uint64_t)n;
-    if (n > 0 && !again) {
+    size_t n = peek(a, a->at, a->in, again ? again : READ_BLOCK);
+    a->at += n;
+    if (n && !again) {
         a->n_read = a->at;
-        if (a->hashing) source_hashing_add(a->hashing, a->in, (size_t)n);
+        if (a->hashing) source_hashing_add(a->hashing, a->in, n);
     }
     *block = a->in;
-    return n > 0 ? (size_t)n : 0;
+    return n;
 }
 
 static la_ssize_t read_in(struct archive *archive, void *arg, const void **block)
@@ -101,7 +107,8 @@ static la_ssize_t read_in(struct archive *archive, void *arg, const void **block
 static enum status check_reads(const struct source_archive *a, struct error *err)
 {
     if (a->failed) {
-        error_set(err, ST_IO, "%s: cannot read it: %s", a->path, strerror(a->failed));
+        if (err) *err = a->why;
+        if (a->failed != ST_IO) return a->failed;
         return error_hint(err, ST_IO,
                           "run the command again; no partial result was cached");
     }
@@ -124,16 +131,6 @@ static bool set_up(struct archive *a)
            archive_read_support_filter_bzip2(a) == ARCHIVE_OK &&
            archive_read_support_format_raw(a) == ARCHIVE_OK &&
            archive_read_support_format_empty(a) == ARCHIVE_OK;
-}
-
-/* Up to n bytes of the file, aside from the decoder. */
-static size_t peek(struct source_archive *a, uint64_t at, void *to, size_t n)
-{
-    ssize_t got;
-    do got = pread(a->fd, to, n, (off_t)at);
-    while (got < 0 && errno == EINTR);
-    if (got < 0) a->failed = errno;
-    return got < 0 ? 0 : (size_t)got;
 }
 
 /* libarchive hands on as plain bytes what has a broken header. Only bzip2's "BZh" may be text,
@@ -197,13 +194,13 @@ static enum status begin(struct source_archive *a, struct error *err)
     return begin_at(a, skip_frames(a, 0), err);
 }
 
-enum status source_archive_open(const char *path, int fd, struct source_archive **out,
+enum status source_archive_open(struct source_input *input, struct source_archive **out,
                                 struct error *err)
 {
     struct source_archive *a = mem_zeroed(1, sizeof *a);
     if (!a) return mem_error(err, "decompression", sizeof *a);
-    a->path = path;
-    a->fd = fd;
+    a->path = input->path;
+    a->input = input;
     a->in = mem_alloc(READ_BLOCK);
     enum status st = a->in ? begin(a, err) : mem_error(err, "decompression", READ_BLOCK);
     if (st == ST_OK)
@@ -315,9 +312,10 @@ enum status source_archive_read(struct source_archive *a, char *to, size_t capac
     return ST_OK;
 }
 
-void source_archive_hash(struct source_archive *a, struct source_hashing *to)
+uint64_t source_archive_hash(struct source_archive *a, struct source_hashing *to)
 {
     a->hashing = to;
+    return a->n_read;
 }
 
 uint64_t source_archive_bytes_in(const struct source_archive *a)

@@ -10,14 +10,14 @@
 
 #include "common/base/status.h"
 #include "data/raw/io/source_hash.h"
+#include "data/raw/io/source_input.h"
 
 /* True when the first n bytes of a file are those of a compression we read. */
 bool source_archive_knows(const unsigned char *head, size_t n);
 
 struct source_archive;
-/* fd: the file at its start, open for reading; borrowed until source_archive_close.
- * path is for error texts. */
-enum status source_archive_open(const char *path, int fd, struct source_archive **out,
+/* The input is borrowed until source_archive_close. */
+enum status source_archive_open(struct source_input *input, struct source_archive **out,
                                 struct error *err) MUST_USE;
 void source_archive_close(struct source_archive *a);
 
@@ -27,8 +27,9 @@ void source_archive_close(struct source_archive *a);
 enum status source_archive_read(struct source_archive *a, char *to, size_t capacity, size_t *n,
                                 const char **damage, struct error *err) MUST_USE;
 
-/* From now on `to` gets the compressed bytes as they are read; borrowed. */
-void source_archive_hash(struct source_archive *a, struct source_hashing *to);
+/* From now on `to` gets the compressed bytes as they are read; borrowed. Returns the offset of
+ * the first of them. */
+uint64_t source_archive_hash(struct source_archive *a, struct source_hashing *to);
 
 /* Compressed bytes read so far. */
 uint64_t source_archive_bytes_in(const struct source_archive *a);

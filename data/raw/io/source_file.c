@@ -1,22 +1,18 @@
 #include "data/raw/io/source_file.h"
 
-#include <errno.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "common/base/os/input.h"
 #include "common/base/mem.h"
 #include "data/raw/io/source_archive.h"
 #include "data/raw/io/source_decode.h"
 #include "data/raw/io/source_foreign.h"
-#include "data/raw/io/source_guard.h"
+#include "data/raw/io/source_input.h"
 
 enum { HEAD = 6, LATIN1_BLOCK = 64 * 1024 };
 
 struct source_file {
     const char *path;
-    int fd;
-    struct source_guard guard; /* the file as it was opened */
+    struct source_input input;
     bool unguarded;
     struct source_archive *archive; /* NULL: plain */
     uint64_t bytes_in;              /* plain */
@@ -33,13 +29,12 @@ struct source_file {
 static enum status look_at_head(struct source_file *f, struct error *err)
 {
     unsigned char head[HEAD];
-    struct stat info;
-    if (fstat(f->fd, &info)) return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
-    f->guard = source_guard_of(&info);
-    ssize_t n = pread(f->fd, head, sizeof head, 0);
-    if (n < 0) return error_set(err, ST_NOINPUT, "%s: %s", f->path, strerror(errno));
-    if (!source_archive_knows(head, (size_t)n)) return ST_OK;
-    return source_archive_open(f->path, f->fd, &f->archive, err);
+    size_t n;
+    enum status st = source_input_read(&f->input, 0, head, sizeof head, &n, err);
+    /* A file that gives not even its first bytes is no usable input. */
+    if (st != ST_OK) return st == ST_IO && !f->input.object ? ST_NOINPUT : st;
+    if (!source_archive_knows(head, n)) return ST_OK;
+    return source_archive_open(&f->input, &f->archive, err);
 }
 
 enum status source_file_open(const char *path, enum encoding encoding, struct source_file **out,
@@ -48,14 +43,8 @@ enum status source_file_open(const char *path, enum encoding encoding, struct so
     struct source_file *f = mem_zeroed(1, sizeof *f);
     if (!f) return mem_error(err, "input file", sizeof *f);
     *f = (struct source_file){.path = path, .at_start = true};
-    const char *why;
-    f->fd = input_open(path, &why);
-    if (f->fd < 0) {
-        error_set(err, ST_NOINPUT, "%s: %s", path, why);
-        source_file_close(f);
-        return ST_NOINPUT;
-    }
-    enum status st = look_at_head(f, err);
+    enum status st = source_input_open(path, &f->input, err);
+    if (st == ST_OK) st = look_at_head(f, err);
     if (st == ST_OK && encoding > ENCODING_LATIN1) st = source_decode_open(encoding, &f->decode, err);
     if (st == ST_OK && encoding == ENCODING_LATIN1) {
         f->latin1 = mem_alloc(LATIN1_BLOCK);
@@ -73,7 +62,7 @@ void source_file_close(struct source_file *f)
 {
     if (!f) return;
     source_archive_close(f->archive);
-    if (f->fd >= 0) close(f->fd);
+    source_input_close(&f->input);
     source_decode_close(f->decode);
     source_hashing_close(&f->hashing);
     mem_free(f->latin1);
@@ -88,11 +77,7 @@ void source_file_unguard(struct source_file *f)
 static enum status read_plain(struct source_file *f, char *to, size_t capacity, size_t *n,
                               struct error *err)
 {
-    ssize_t got;
-    do got = read(f->fd, to, capacity);
-    while (got < 0 && errno == EINTR);
-    if (got < 0) return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
-    *n = (size_t)got;
+    TRY(source_input_read(&f->input, f->bytes_in, to, capacity, n, err));
     if (f->hashing.chunk && f->bytes_in < f->hash_end) {
         uint64_t left = f->hash_end - f->bytes_in;
         source_hashing_add(&f->hashing, to, left < *n ? (size_t)left : *n);
@@ -109,8 +94,8 @@ static enum status read_bytes(struct source_file *f, char *to, size_t capacity, 
     enum status st = f->archive ? source_archive_read(f->archive, to, capacity, n, damage, err)
                                 : read_plain(f, to, capacity, n, err);
     if (!f->unguarded) {
-        TRY(source_guard_check_open(&f->guard, f->fd, f->path, err));
-        if (st == ST_OK && !*n) TRY(source_guard_check(&f->guard, f->path, err));
+        TRY(source_input_check(&f->input, err));
+        if (st == ST_OK && !*n) TRY(source_guard_check(&f->input.guard, f->path, err));
     }
     if (st == ST_OK && f->at_start) st = source_foreign_check(f->path, to, *n, err);
     return st;
@@ -229,12 +214,11 @@ static enum status hash_bytes_at(struct source_file *f, uint64_t from, uint64_t 
     char block[64 * 1024];
     for (*at = from; *at < end;) {
         size_t n = end - *at < sizeof block ? (size_t)(end - *at) : sizeof block;
-        ssize_t got = pread(f->fd, block, n, (off_t)*at);
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0) return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
+        size_t got;
+        TRY(source_input_read(&f->input, *at, block, n, &got, err));
         if (!got) break;
-        source_hashing_add(&f->hashing, block, (size_t)got);
-        *at += (uint64_t)got;
+        source_hashing_add(&f->hashing, block, got);
+        *at += got;
     }
     return ST_OK;
 }
@@ -248,10 +232,7 @@ enum status source_file_hash(struct source_file *f, uint64_t end, struct error *
     if (!source_hashing_begin(&f->hashing)) return mem_error(err, f->path, SOURCE_HASH_CHUNK);
     if (!f->archive) return ST_OK;
     /* The decoder has begun to read. */
-    off_t done = lseek(f->fd, 0, SEEK_CUR);
-    if (done < 0) return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
-    source_archive_hash(f->archive, &f->hashing);
-    return hash_bytes_at(f, 0, (uint64_t)done, &at, err);
+    return hash_bytes_at(f, 0, source_archive_hash(f->archive, &f->hashing), &at, err);
 }
 
 enum status source_file_hashed(struct source_file *f, struct source_hash *hash, uint64_t *bytes,
@@ -260,7 +241,7 @@ enum status source_file_hashed(struct source_file *f, struct source_hash *hash, 
     /* What stands behind a compressed stream, or behind damage. */
     TRY(hash_bytes_at(f, f->hash_begin + f->hashing.bytes, f->hash_end, bytes, err));
     *hash = source_hashing_end(&f->hashing);
-    return f->unguarded ? ST_OK : source_guard_check(&f->guard, f->path, err);
+    return f->unguarded ? ST_OK : source_guard_check(&f->input.guard, f->path, err);
 }
 
 bool source_file_can_seek(const struct source_file *f)
@@ -268,11 +249,10 @@ bool source_file_can_seek(const struct source_file *f)
     return !f->archive && !f->decode && !f->cr;
 }
 
-enum status source_file_seek(struct source_file *f, uint64_t offset, struct error *err)
+void source_file_seek(struct source_file *f, uint64_t offset, uint64_t end)
 {
     f->bytes_in = offset;
-    if (lseek(f->fd, (off_t)offset, SEEK_SET) >= 0) return ST_OK;
-    return error_set(err, ST_IO, "%s: %s", f->path, strerror(errno));
+    source_input_limit(&f->input, end);
 }
 
 static bool is_continuation(char c)

@@ -37,8 +37,8 @@ enum status source_file_hashed(struct source_file *f, struct source_hash *hash, 
 
 /* After the first read: the text can also be read from the start of any line on. */
 bool source_file_can_seek(const struct source_file *f);
-/* Continues reading such a file at the start of a line. */
-enum status source_file_seek(struct source_file *f, uint64_t offset, struct error *err) MUST_USE;
+/* Continues reading such a file at the start of a line. Little will be read beyond `end`. */
+void source_file_seek(struct source_file *f, uint64_t offset, uint64_t end);
 /* Converts between the length of the last bytes read from such a file, which end at `end` as
  * text, and their length in the file. */
 uint64_t source_file_length_on_disk(const struct source_file *f, const char *end, size_t n);

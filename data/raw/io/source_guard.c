@@ -4,6 +4,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "common/base/hash.h"
+#include "data/raw/objects/object_tree.h"
+
 /* Wraps around for dates after the year 2262, which is harmless in a comparison. */
 static int64_t nanoseconds(struct timespec t)
 {
@@ -19,16 +22,64 @@ struct source_guard source_guard_of(const struct stat *info)
                                  .changed_ns = nanoseconds(info->st_ctim)};
 }
 
+struct source_guard source_guard_of_object(const char *address,
+                                           const struct object_version *version)
+{
+    const int64_t time = nanoseconds((struct timespec){.tv_sec = version->info.modified});
+    return (struct source_guard){.inode = hash_id(address, strlen(address)),
+                                 .bytes = version->info.bytes,
+                                 .modified_ns = time,
+                                 .changed_ns = time + version->rewrites};
+}
+
+/* *exists is false also for a folder. */
+static enum status find_object(const char *address, struct source_guard *out, bool *exists,
+                               struct error *err)
+{
+    enum object_kind kind;
+    struct object_version version;
+    TRY(object_tree_find(address, &kind, &version, err));
+    *exists = kind == OBJECT_FILE;
+    if (*exists) *out = source_guard_of_object(address, &version);
+    return ST_OK;
+}
+
+bool source_guard_of_file(const char *path, struct source_guard *out)
+{
+    struct stat info;
+    bool exists = false;
+    if (address_is(path)) return find_object(path, out, &exists, NULL) == ST_OK && exists;
+    if (stat(path, &info) || !S_ISREG(info.st_mode)) return false;
+    *out = source_guard_of(&info);
+    return true;
+}
+
+bool source_exists(const char *path)
+{
+    struct source_guard unused;
+    return source_guard_of_file(path, &unused);
+}
+
 bool source_guard_equal(const struct source_guard *a, const struct source_guard *b)
 {
     return a->device == b->device && a->inode == b->inode && a->bytes == b->bytes &&
            a->modified_ns == b->modified_ns && a->changed_ns == b->changed_ns;
 }
 
+static enum status take_of_object(const char *address, struct source_guard *out,
+                                  struct error *err)
+{
+    struct object_version version;
+    TRY(object_tree_file(address, &version, err));
+    *out = source_guard_of_object(address, &version);
+    return ST_OK;
+}
+
 enum status source_guard_take(const char *path, struct source_guard *out,
                               struct error *err)
 {
     struct stat info;
+    if (address_is(path)) return take_of_object(path, out, err);
     if (stat(path, &info))
         return error_set(err, ST_NOINPUT, "%s: %s", path, strerror(errno));
     *out = source_guard_of(&info);
@@ -58,7 +109,11 @@ enum status source_guard_check(const struct source_guard *guard, const char *pat
                                struct error *err)
 {
     struct stat info;
-    return compare(guard, stat(path, &info), &info, path, err);
+    struct source_guard now;
+    bool exists = false;
+    if (!address_is(path)) return compare(guard, stat(path, &info), &info, path, err);
+    TRY(find_object(path, &now, &exists, err));
+    return exists && source_guard_equal(guard, &now) ? ST_OK : source_guard_error(path, err);
 }
 
 enum status source_guard_check_open(const struct source_guard *guard, int fd,

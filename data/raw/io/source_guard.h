@@ -5,7 +5,8 @@
  * file, however often it was opened in between. source_file.h does this for each open file.
  *
  * Device and inode numbers differ between hosts, so a guard is valid only on the host that
- * took it. Thread-safe. */
+ * took it. The state of an object is the last one that this process has seen, so it costs no
+ * request; its readers see to it that a change is seen. Thread-safe. */
 #ifndef MTPS_DATA_RAW_IO_SOURCE_GUARD_H
 #define MTPS_DATA_RAW_IO_SOURCE_GUARD_H
 
@@ -21,7 +22,20 @@ struct source_guard {
 };
 
 struct source_guard source_guard_of(const struct stat *info);
+/* The address takes the place of the inode, and the times are those of the store. */
+struct object_version;
+struct source_guard source_guard_of_object(const char *address,
+                                           const struct object_version *version);
+/* False unless the path leads to a regular file or an object. */
+bool source_guard_of_file(const char *path, struct source_guard *out);
+bool source_exists(const char *path);
 bool source_guard_equal(const struct source_guard *a, const struct source_guard *b);
+
+/* The time of modification in whole seconds, rounded down. */
+static inline int64_t source_guard_seconds(const struct source_guard *g)
+{
+    return g->modified_ns / 1000000000 - (g->modified_ns % 1000000000 < 0);
+}
 
 /* ST_NOINPUT if the file does not exist. */
 enum status source_guard_take(const char *path, struct source_guard *out,

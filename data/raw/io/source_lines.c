@@ -311,8 +311,7 @@ bool source_lines_overran(const struct source_lines *l)
     return l->overran;
 }
 
-enum status source_lines_seek(struct source_lines *l, uint64_t begin, uint64_t end,
-                              struct error *err)
+void source_lines_seek(struct source_lines *l, uint64_t begin, uint64_t end)
 {
     *l = (struct source_lines){.file = l->file,
                                .buffer = l->buffer,
@@ -320,5 +319,5 @@ enum status source_lines_seek(struct source_lines *l, uint64_t begin, uint64_t e
                                .stop_offset = end,
                                .stop = begin < end ? SIZE_MAX : 0,
                                .progress = (double)begin};
-    return source_file_seek(l->file, begin, err);
+    source_file_seek(l->file, begin, end);
 }

@@ -76,8 +76,7 @@ uint64_t source_lines_offset(const struct source_lines *l);
 uint64_t source_lines_count(const struct source_lines *l);
 /* Continues at the offset `begin` with line 1. No record starts at or after `end`, but an earlier
  * one may be extended beyond it. */
-enum status source_lines_seek(struct source_lines *l, uint64_t begin, uint64_t end,
-                              struct error *err) MUST_USE;
+void source_lines_seek(struct source_lines *l, uint64_t begin, uint64_t end);
 /* Whether a record has asked for a line at or after `end`, even if it was cut back. */
 bool source_lines_overran(const struct source_lines *l);
 

@@ -2,10 +2,10 @@
 #include "data/raw/join/counter_history.h"
 
 #include <string.h>
-#include <sys/stat.h>
 
 #include "common/base/containers/sets.h"
 #include "common/base/text/raw_text.h"
+#include "data/raw/io/source_guard.h"
 
 static bool lists_same_files(const struct source_cfg *a, const struct source_cfg *b)
 {
@@ -36,11 +36,11 @@ size_t counter_earlier_sources(const struct data_cfg *data,
 static enum status note_file(struct text_set *seen, const char *path, bool *is_new,
                              struct error *err)
 {
-    struct stat info;
+    struct source_guard state;
     size_t before = seen->n;
     *is_new = true;
-    if (!strcmp(path, SOURCE_STREAM) || stat(path, &info) != 0) return ST_OK;
-    const uint64_t identity[] = {(uint64_t)info.st_dev, (uint64_t)info.st_ino};
+    if (!strcmp(path, SOURCE_STREAM) || !source_guard_of_file(path, &state)) return ST_OK;
+    const uint64_t identity[] = {state.device, state.inode};
     if (text_set_add(seen, (struct text){(const char *)identity, sizeof identity}) ==
         SET_NONE)
         return mem_error(err, "input files", sizeof identity);

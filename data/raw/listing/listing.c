@@ -4,16 +4,19 @@
 
 #include <errno.h>
 #include <fnmatch.h>
+#include <math.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/os/address.h"
 #include "data/raw/listing/names.h"
 
 struct walk {
     const struct listing *l;
+    double since; /* what was seen of a store before this time is asked for again */
     bool is_glob;
     bool takes_folders; /* that the glob matches */
     size_t n_files, n_matches;
@@ -62,11 +65,11 @@ static enum status unreadable(const struct walk *w, bool is_root, bool by_glob, 
 {
     struct error why;
     bool is_missing = code == ENOENT || code == ENOTDIR;
-    if (w->l->followed ? is_missing && !is_root
+    /* A prefix exists only while there are objects below it. */
+    if (w->l->followed ? is_missing && (!is_root || address_is(w->path))
                        : by_glob && (is_missing || code == EACCES))
         return ST_OK;
-    error_set(&why, ST_NOINPUT, "%s: %s", *w->path ? w->path : ".", strerror(code));
-    return report(w, code == ENOMEM ? ST_NOMEM : ST_NOINPUT, &why, err);
+    return report(w, storage_error(*w->path ? w->path : ".", code, &why), &why, err);
 }
 
 /* ---- tables ---- */
@@ -253,7 +256,8 @@ static enum status walk_folder(struct walk *w, struct folder *f, bool may_be_in_
     struct storage_folder entries;
     f->length = strlen(w->path);
     const char *path = f->length ? w->path : ".";
-    int code = storage_stat(path, &info);
+    int code = storage_survey(path, !f->rest || strchr(f->rest, '/'), w->since);
+    if (!code) code = storage_stat(path, &info);
     if (code) return unreadable(w, !f->outer, f->rest, code, err);
     f->state = info.state;
     if (is_inside_itself(f)) return ST_OK;
@@ -297,8 +301,12 @@ static enum status walk_named(struct walk *w, struct error *err)
 {
     struct storage_info info;
     char path[PATH_MAX];
-    int code = storage_stat(w->path, &info);
+    int code = storage_survey(w->path, true, w->since);
+    if (!code) code = storage_stat(w->path, &info);
     if (code && w->l->followed) return unreadable(w, true, false, code, err);
+    if (code == ENOENT && address_is(w->path))
+        return error_set(err, ST_NOINPUT, "%s: there is no such object or folder", w->path);
+    if (code && address_is(w->path)) return storage_error(w->path, code, err);
     if (code) {
         error_set(err, ST_NOINPUT, "%s: %s", w->path,
                   code == ENOENT ? "no such file" : strerror(code));
@@ -345,19 +353,37 @@ static enum status nothing_found(const struct walk *w, const char *pattern,
                       "temporary names such as *.tmp");
 }
 
+/* Sets *is_known unless the store has never answered. After that, the objects that are known
+ * still count while it is away. */
+static enum status follow_store(struct walk *w, const char *pattern, bool *is_known,
+                                struct error *err)
+{
+    struct error why;
+    fixed_part(pattern, w->path);
+    enum status st = storage_changes_follow(w->l->changes, w->path, &why);
+    *is_known = st == ST_OK || storage_changes_has_listed(w->l->changes, w->path);
+    if (st == ST_USAGE && err) *err = why;
+    return st == ST_OK || st == ST_USAGE ? st : report(w, st, &why, err);
+}
+
 enum status listing_walk(const struct listing *l, const char *pattern, struct error *err)
 {
-    struct walk w = {.l = l};
+    const double reused = l->followed ? INFINITY : l->reused_seconds;
+    struct walk w = {.l = l, .since = clock_seconds() - reused};
+    bool is_known = true;
     struct storage_info info;
     char glob[PATH_MAX];
     bool is_glob = strpbrk(pattern, "*?[") != NULL;
     bool wants_folders = is_glob && pattern[strlen(pattern) - 1] == '/';
-    TRY(address_refuse(pattern, err));
+    TRY(address_check(pattern, err));
+    if (l->followed && address_is(pattern)) TRY(follow_store(&w, pattern, &is_known, err));
+    if (!is_known) return ST_OK;
     snprintf(glob, sizeof glob, "%s%s", pattern, wants_folders ? "*" : "");
     if (is_glob && !l->followed && !wants_folders) TRY(walk_glob(&w, glob, false, err));
     if (is_glob && !w.n_files) TRY(walk_glob(&w, glob, true, err));
     /* The name of a file or folder may have the signs of a glob in it. */
-    if (!is_glob || (!w.n_files && !storage_stat(pattern, &info))) {
+    bool may_be_name = !w.n_files && !(l->followed && address_is(pattern));
+    if (!is_glob || (may_be_name && !storage_stat(pattern, &info))) {
         snprintf(w.path, sizeof w.path - 1, "%s", pattern);
         TRY(walk_named(&w, err));
     }
@@ -368,6 +394,7 @@ enum absence listing_absence(const struct list_cfg *patterns, const char *path)
 {
     char folder[PATH_MAX];
     struct storage_info info;
+    storage_survey_beside(path);
     if (storage_stat(path, &info) != ENOENT) return ABSENCE_NONE;
     const char *slash = strrchr(path, '/');
     snprintf(folder, sizeof folder, "%.*s.", slash ? (int)(slash - path) + 1 : 0, path);

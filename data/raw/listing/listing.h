@@ -44,6 +44,9 @@ struct listing {
      * first of them ends the walk. */
     void (*unavailable)(void *arg, const struct error *why);
     void *arg;
+    /* A listing of a store that is younger than this is used again. That of a followed source is
+     * kept up to date by `changes`. */
+    double reused_seconds;
 };
 
 /* Visits the files of a pattern, in no particular order. ST_USAGE for a table whose files cannot
@@ -64,9 +67,10 @@ struct found_files {
     struct arena arena;
 };
 /* Lists a finished source in the order of raw_expand(), and warns of temporary files. A file
- * that a table's log names and that is missing is ST_NOINPUT. done_files may be NULL. */
-enum status listing_find(const struct source_cfg *source,
-                         const struct list_cfg *done_files, struct found_files *out,
+ * that a table's log names and that is missing is ST_NOINPUT. done_files may be NULL, and
+ * reused_seconds is that of struct listing. */
+enum status listing_find(const struct source_cfg *source, const struct list_cfg *done_files,
+                         double reused_seconds, struct found_files *out,
                          struct error *err) MUST_USE;
 void found_files_close(struct found_files *f);
 

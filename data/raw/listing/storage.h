@@ -1,5 +1,5 @@
-/* All that a listing asks of the file system, so that another kind of storage needs only
- * these functions. Those that return an int give 0 or an errno value. */
+/* All that a listing asks of the file system or of an object store. Every path may be an address.
+ * The functions that return an int give 0 or an errno value. */
 #ifndef MTPS_DATA_RAW_LISTING_STORAGE_H
 #define MTPS_DATA_RAW_LISTING_STORAGE_H
 
@@ -10,6 +10,16 @@
 #include "data/raw/io/source_guard.h"
 
 enum storage_kind { STORAGE_UNKNOWN, STORAGE_FILE, STORAGE_FOLDER, STORAGE_OTHER };
+
+/* Sets the error for such a value. A store's own words are kept until this thread's next call. */
+enum status storage_error(const char *path, int code, struct error *err);
+
+/* For an address the other functions answer from what this process has seen. This makes sure that
+ * it has seen an object, or the list of a folder, since that time of clock_seconds(). `deep` says
+ * that the subfolders will be wanted too. It does nothing for a path. */
+int storage_survey(const char *path, bool deep, double since);
+/* The same for the folder of a file of which nothing is known, since more will be asked for. */
+void storage_survey_beside(const char *path);
 
 struct storage_info {
     enum storage_kind kind;
@@ -53,9 +63,16 @@ struct file_progress storage_progress(const char *path);
 /* Hears of the changes that this host makes in some folders. Those of other hosts are found
  * only by listing again. One thread at a time, except for storage_changes_interrupt(). */
 struct storage_changes;
-enum status storage_changes_open(struct storage_changes **out,
+enum status storage_changes_open(double poll_seconds, struct storage_changes **out,
                                  struct error *err) MUST_USE;
 void storage_changes_close(struct storage_changes *c);
+/* Has the objects at and below an address looked for from now on, at most every
+ * `poll_seconds`. Each call gives the outcome of the last look. It does nothing for a path.
+ * ST_USAGE only if the first look is refused. */
+enum status storage_changes_follow(struct storage_changes *c, const char *path,
+                                   struct error *err) MUST_USE;
+/* Whether such a look has ever succeeded. */
+bool storage_changes_has_listed(const struct storage_changes *c, const char *path);
 /* Adds a folder, and gives its number. c may be NULL here and in the next function. */
 int storage_changes_add(struct storage_changes *c, const char *folder);
 

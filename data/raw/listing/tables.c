@@ -1,7 +1,6 @@
 /* Recognises a table by its log, and finds the files of the log that make its newest state. */
 #include "data/raw/listing/tables.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -122,10 +121,11 @@ enum status tables_read(const struct table_format *format, const char *root,
     }
     struct storage_folder files;
     enum status st;
+    char path[LOG_PATH];
+    snprintf(path, sizeof path, "%s/%s", root, format->log);
     int why = list_log(format, root, &files);
     if (why)
-        st = error_set(err, why == ENOMEM ? ST_NOMEM : ST_NOINPUT, "%s/%s: %s", root,
-                       format->log, strerror(why));
+        st = storage_error(path, why, err);
     else if (format == &formats[DELTA])
         st = read_delta(root, &files, log, err);
     else

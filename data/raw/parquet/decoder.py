@@ -33,6 +33,10 @@ DICTIONARY_BYTES = 12  # for each row of a batch
 KEPT_SAMPLES = 256
 NEXT = b"n"
 READ_BYTES = 256 << 10  # of a column at a time
+SPANS = 6  # the kind of message
+SPAN_BYTES = 32 << 20  # of a sparse file at a time, unless one row group has more
+SPAN_GAP = 4 << 10  # so many bytes cost less than another request
+SPAN_PADDING = 100  # old versions of parquet-mr understate a chunk by the header of its dictionary
 QUERY_ROWS = 1 << 17  # duckdb keeps the result of a query in memory
 
 
@@ -98,9 +102,20 @@ class Pyarrow:
             yield path
 
     def extent(self, group: int) -> tuple[int, int]:
-        chunks = map(self.meta.row_group(group).column, range(self.meta.num_columns))
-        spans = [(c.dictionary_page_offset or c.data_page_offset, c.total_compressed_size) for c in chunks]
+        spans = self.spans(range(self.meta.num_columns), group)
         return min((at for at, _ in spans), default=0), max((at + size for at, size in spans), default=0)
+
+    def spans(self, used: Iterable[int], group: int) -> list[tuple[int, int]]:
+        """The offsets and sizes of these columns' chunks."""
+        chunks = map(self.meta.row_group(group).column, used)
+        return [(c.dictionary_page_offset or c.data_page_offset, c.total_compressed_size) for c in chunks]
+
+    def used(self, chosen: list[str]) -> list[int]:
+        """The indices of the leaf columns that these names need."""
+        wanted = set(chosen)
+        return [
+            i for i, path in enumerate(self.leaves) if any(".".join(path[: k + 1]) in wanted for k in range(len(path)))
+        ]
 
     def _members(self, fields: Any, outer: str = "") -> Iterator[tuple[str, Any]]:
         for member in fields:
@@ -146,10 +161,7 @@ class Pyarrow:
         return batch.from_arrays(columns, batch.schema.names)
 
     def batches(self, chosen: list[str], groups: range) -> Iterator[Column]:
-        wanted = set(chosen)
-        used = [
-            i for i, path in enumerate(self.leaves) if any(".".join(path[: k + 1]) in wanted for k in range(len(path)))
-        ]
+        used = self.used(chosen)
         # One row group at a time: pyarrow cannot join the dictionaries of nested columns.
         for group in groups:
             rows, dictionaries = self._plan(used, group)
@@ -226,9 +238,11 @@ class Duckdb:
         self.formats = stored_formats(stored[0][0]) if stored else {}
         # duckdb renames a column whose name differs from another one only in case.
         self.names: list[str] = []
+        self.leaves: list[str] = []  # the name of the column that each is in
         inside = 0
         for name, n_children in self._query("name, num_children FROM parquet_schema(?)")[1:]:
             self.names += [] if inside else [name]
+            self.leaves += [] if n_children else self.names[-1:]
             inside += (n_children or 0) - bool(inside)
         self.kinds = self.connection.sql(f"FROM read_parquet('{path}')").types
 
@@ -237,6 +251,21 @@ class Duckdb:
 
     def extent(self, group: int) -> tuple[int, int]:
         return int(self.groups[group][1]), int(self.groups[group][2])
+
+    @functools.cached_property
+    def _chunks(self) -> dict[tuple[int, int], tuple[int, int]]:
+        found = self._query(
+            "row_group_id, column_id, coalesce(nullif(dictionary_page_offset, 0), data_page_offset),"
+            " total_compressed_size FROM parquet_metadata(?)"
+        )
+        return {(group, column): (at, size) for group, column, at, size in found}
+
+    def spans(self, used: Iterable[int], group: int) -> list[tuple[int, int]]:
+        return [self._chunks[group, i] for i in used]
+
+    def used(self, chosen: list[str]) -> list[int]:
+        wanted = set(chosen)
+        return [i for i, name in enumerate(self.leaves) if name in wanted]
 
     def maps(self) -> list[str]:
         return [c.name for c in self.empty().children if any(inner.format == "+m" for inner in c.walk())]
@@ -302,12 +331,41 @@ class Connection:
             sys.exit()
 
 
-def send_rows(to: Connection, file: Pyarrow | Duckdb, chosen: list[str], groups: range, limit: float) -> None:
+def joined(spans: list[tuple[int, int]]) -> list[bytes]:
+    """Turns offsets and sizes into the parts of a SPANS message."""
+    ends: list[list[int]] = []
+    for at, size in sorted(span for span in spans if min(span) >= 0):
+        if not ends or at > ends[-1][1] + SPAN_GAP:
+            ends.append([at, at])
+        ends[-1][1] = max(ends[-1][1], at + size + SPAN_PADDING)
+    return [struct.pack("=2Q", *span) for span in ends]
+
+
+def sparse_batches(to: Connection, file: Pyarrow | Duckdb, chosen: list[str], groups: range) -> Iterator[Column]:
+    """Has mtps fetch the chosen columns of some row groups at a time, and then decodes those."""
+    used, first, size = file.used(chosen), groups.start, 0
+    spans: list[tuple[int, int]] = []
+    for group in groups:
+        more = file.spans(used, group)
+        spans += more
+        size += sum(n for _, n in more)
+        # The first group comes alone, since a look at the first rows needs no more.
+        if size < SPAN_BYTES and group not in (0, groups[-1]):
+            continue
+        to.send(SPANS, joined(spans))
+        to.wait()
+        yield from file.batches(chosen, range(first, group + 1))
+        first, size, spans = group + 1, 0, []
+
+
+def send_rows(to: Connection, file: Pyarrow | Duckdb, chosen: list[str], groups: range, request: dict[str, Any]) -> None:
+    limit = request.get("sample", float("inf"))
+    batches = functools.partial(sparse_batches, to, file) if "sparse" in request else file.batches
     rows = sum(file.rows[groups.start : groups.stop])
     if not chosen:
         for first in range(0, rows, BATCH_ROWS):
             to.send(BATCH, encode(Column("+s", min(BATCH_ROWS, rows - first))))
-    for i, batch in enumerate(file.batches(chosen, groups) if chosen and rows else ()):
+    for i, batch in enumerate(batches(chosen, groups) if chosen and rows else ()):
         if file.formats:
             retype(batch, file.formats)
         to.send(BATCH, encode(batch))
@@ -330,14 +388,14 @@ def answer(to: Connection, library: type[Pyarrow | Duckdb], descriptor: int, req
         empty = list(encode(file.empty()))
         to.send(BATCH, empty)
         if maps := file.maps():
-            send_rows(to, file, maps, groups, request["sample"])
-        elif len(to.samples) < KEPT_SAMPLES:
+            send_rows(to, file, maps, groups, request)
+        elif len(to.samples) < KEPT_SAMPLES and "sparse" not in request:
             to.samples[version] = [b"".join(empty)]
         return
     before = struct.pack("=Q", sum(file.rows[: groups.start]))
     to.send(GROUPS, [before, *(struct.pack("=3Q", file.rows[g], *file.extent(g)) for g in groups)])
     if "columns" in request:
-        send_rows(to, file, file.choose(request["columns"]), groups, float("inf"))
+        send_rows(to, file, file.choose(request["columns"]), groups, request)
 
 
 def first_line(why: BaseException) -> bytes:

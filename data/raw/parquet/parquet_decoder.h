@@ -9,6 +9,9 @@
  *   "columns": [...]  GROUPS, then batches with the columns that these names need
  *   "sample": N       an empty batch with all columns, then about N rows of the maps
  *
+ * With "sparse": true the file has only its footer. MESSAGE_SPANS then says which bytes the next
+ * batches need, and the decoder reads them once it is asked for another message.
+ *
  * Requests go over a socket. The decoder prepares one message ahead, and copies it into
  * shared memory when it is asked for it. Different threads may use different connections. */
 #ifndef MTPS_DATA_RAW_PARQUET_PARQUET_DECODER_H
@@ -26,7 +29,8 @@ enum parquet_message_kind {
     MESSAGE_END,
     MESSAGE_ERROR,  /* a line of text */
     MESSAGE_GROUPS, /* the rows before the first group, then a parquet_group for each */
-    MESSAGE_NO_LIBRARY
+    MESSAGE_NO_LIBRARY,
+    MESSAGE_SPANS /* parquet_span in ascending order */
 };
 enum { MESSAGE_FROM_FRAME = 1 };
 
@@ -38,6 +42,10 @@ struct parquet_message {
 struct parquet_group {
     uint64_t rows;
     uint64_t begin, end; /* its bytes in the file */
+};
+
+struct parquet_span {
+    uint64_t begin, end;
 };
 
 struct parquet_connection;

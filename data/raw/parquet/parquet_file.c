@@ -1,13 +1,11 @@
 /* Reads messages from the decoder, or from the file of a data frame. */
 #include "data/raw/parquet/parquet_file.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <unistd.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/containers/buffer.h"
-#include "common/base/os/input.h"
 #include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
 
@@ -42,18 +40,13 @@ static enum status damaged(const struct parquet_file *f, struct text why,
                       f->is_frame ? "" : "; if it is intact, install a recent pyarrow");
 }
 
-static enum status read_at(const struct parquet_file *f, void *to, size_t n, uint64_t at,
+static enum status read_at(struct parquet_file *f, void *to, size_t n, uint64_t at,
                            struct error *err)
 {
-    for (size_t done = 0; done < n;) {
-        ssize_t got = pread(f->fd, (char *)to + done, n - done, (off_t)(at + done));
-        if (got > 0)
-            done += (size_t)got;
-        else if (got == 0 || errno != EINTR)
-            return damaged(f, raw_text_of(got ? strerror(errno) : "it is truncated"),
-                           err);
-    }
-    return ST_OK;
+    size_t got;
+    enum status st = source_input_read(&f->input, at, to, n, &got, err);
+    if (st != ST_OK) return st == ST_IO && !f->input.object ? ST_NOINPUT : st;
+    return got == n ? ST_OK : damaged(f, raw_text_of("it is truncated"), err);
 }
 
 static enum status reserve_buffer(struct parquet_file *f, uint64_t bytes,
@@ -111,8 +104,13 @@ static void release_connection(struct parquet_file *f)
 static enum status receive(struct parquet_file *f, struct parquet_message *m,
                            struct error *err)
 {
-    if (!parquet_decoder_next(f->connection, m, &f->message))
-        return damaged(f, raw_text_of("the decoder crashed or ran out of memory"), err);
+    for (;;) {
+        if (!parquet_decoder_next(f->connection, m, &f->message))
+            return damaged(f, raw_text_of("the decoder crashed or ran out of memory"), err);
+        if (m->kind != MESSAGE_SPANS || !f->input.object) break;
+        TRY(parquet_sparse_fill(&f->input, &f->sparse, (struct text){f->message, m->bytes},
+                                err));
+    }
     enum status st = ST_OK;
     if (m->kind == MESSAGE_ERROR)
         st = damaged(f, (struct text){f->message, m->bytes}, err);
@@ -140,9 +138,10 @@ static enum status ask(struct parquet_file *f, const struct parquet_selection *s
         }
         buffer_puts(&b, "]");
     }
-    buffer_puts(&b, "}");
+    buffer_puts(&b, f->input.object ? ",\"sparse\":true}" : "}");
+    const int fd = f->input.object ? f->sparse.fd : f->input.fd;
     enum status st = b.failed ? mem_error(err, "column names", b.n)
-                              : parquet_decoder_ask(f->fd, (struct text){b.text, b.n},
+                              : parquet_decoder_ask(fd, (struct text){b.text, b.n},
                                                     &f->connection, err);
     buffer_close(&b);
     return st == ST_OK ? st : error_wrap(err, st, "%s", f->path);
@@ -178,7 +177,8 @@ static void leave(struct parquet_file *f)
 {
     if (f->path) {
         release_connection(f);
-        close(f->fd);
+        if (f->sparse.fd >= 0) close(f->sparse.fd);
+        source_input_close(&f->input);
     }
     f->path = NULL;
     f->n_groups = f->next_group = 0;
@@ -188,17 +188,17 @@ static void leave(struct parquet_file *f)
 
 static enum status open_file(struct parquet_file *f, const char *path, struct error *err)
 {
-    const char *why;
-    struct stat info;
     char head[PARQUET_MAGIC_BYTES];
-    f->fd = input_open(path, &why);
-    if (f->fd < 0) return error_set(err, ST_NOINPUT, "%s: %s", path, why);
+    parquet_sparse_expect(path);
+    TRY(source_input_open(path, &f->input, err));
     f->path = path;
-    ssize_t n = fstat(f->fd, &info) ? -1 : pread(f->fd, head, sizeof head, 0);
-    if (n < 0) return error_set(err, ST_NOINPUT, "%s: %s", path, strerror(errno));
-    f->guard = source_guard_of(&info);
-    f->is_frame = is_frame(head, (size_t)n);
-    return ST_OK;
+    f->guard = f->input.guard;
+    f->sparse.fd = -1;
+    const size_t n = f->guard.bytes < sizeof head ? f->guard.bytes : sizeof head;
+    TRY(read_at(f, head, n, 0, err));
+    f->is_frame = is_frame(head, n);
+    return f->input.object && !f->is_frame ? parquet_sparse_open(&f->input, &f->sparse, err)
+                                           : ST_OK;
 }
 
 enum status parquet_file_open(struct parquet_file *f, const char *path,
@@ -236,7 +236,7 @@ enum status parquet_file_next(struct parquet_file *f, const struct arrow_batch *
     if (st == ST_DATA) return damaged(f, raw_text_of(why.text), err);
     if (st != ST_OK) return error_set(err, st, "%s: %s", f->path, why.text);
     /* No row of a changed file is delivered, because one pass trains on it at once. */
-    TRY(source_guard_check_open(&f->guard, f->fd, f->path, err));
+    TRY(source_input_check(&f->input, err));
     f->batch.from_frame = m.flags & MESSAGE_FROM_FRAME;
     f->rows_read += f->batch.columns->n;
     f->ended = false;
@@ -262,6 +262,12 @@ enum status parquet_file_hash(struct parquet_file *f, struct source_hash *out,
     enum { TRAILER = 8 }; /* the footer's length and the magic number */
     uint64_t size = f->guard.bytes;
     *out = source_hash_contents();
+    /* The columns that nobody reads must not be fetched for this. */
+    if (f->input.object) {
+        source_hash_add(out, f->groups, f->n_groups * sizeof *f->groups);
+        TRY(source_hash_object(f->path, out, err));
+        return check_unchanged(f, err);
+    }
     for (size_t i = 0; i < f->n_groups; i++)
         TRY(hash_span(f, f->groups[i].begin, f->groups[i].end, out, err));
     if (!f->is_frame && size >= TRAILER) {

@@ -11,6 +11,7 @@
 #include "data/raw/io/source_hash.h"
 #include "data/raw/parquet/arrow_batch.h"
 #include "data/raw/parquet/parquet_decoder.h"
+#include "data/raw/parquet/parquet_sparse.h"
 
 /* Whether the first n bytes of a file are those of Parquet or of a stored data frame. */
 enum { PARQUET_MAGIC_BYTES = 8 };
@@ -34,7 +35,8 @@ struct parquet_file {
 
     /* private */
     const char *path; /* NULL: no file is open */
-    int fd;
+    struct source_input input;
+    struct parquet_sparse sparse; /* of an object */
     struct parquet_connection *connection;
     bool is_frame, ended;
     size_t next_group, groups_capacity;
@@ -52,7 +54,8 @@ enum status parquet_file_open(struct parquet_file *f, const char *path,
 /* The batch is valid until the next call. It is NULL at the end. */
 enum status parquet_file_next(struct parquet_file *f, const struct arrow_batch **batch,
                               struct error *err) MUST_USE;
-/* Hashes the bytes of the selected row groups and the footer. */
+/* Hashes the bytes of the selected row groups and the footer. For an object, its checksum
+ * stands for them. */
 enum status parquet_file_hash(struct parquet_file *f, struct source_hash *out,
                               struct error *err) MUST_USE;
 void parquet_file_close(struct parquet_file *f);

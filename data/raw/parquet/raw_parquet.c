@@ -41,7 +41,7 @@ static enum status add_ranges(const struct parquet_file *f, const struct raw_ran
                               uint64_t size, struct raw_range_list *out,
                               struct error *err)
 {
-    struct raw_range range = {.file = whole->file};
+    struct raw_range range = {.file = whole->file, .parquet = true};
     for (size_t i = 0; i < f->n_groups; i++) {
         const struct parquet_group *g = &f->groups[i];
         range.bytes += g->end - g->begin;
@@ -50,7 +50,7 @@ static enum status add_ranges(const struct parquet_file *f, const struct raw_ran
         if (!range.begin && i + 1 == f->n_groups) break;
         range.end = i + 1;
         TRY(raw_range_list_add(out, &range, err));
-        range = (struct raw_range){.file = whole->file, .begin = i + 1};
+        range = (struct raw_range){.file = whole->file, .begin = i + 1, .parquet = true};
     }
     if (range.begin) return ST_OK;
     range = *whole;
@@ -79,6 +79,12 @@ static enum status hash(const struct raw_form *form UNUSED, const char *path,
     if (st == ST_OK) st = parquet_file_hash(&f, out, err);
     parquet_file_close(&f);
     return st;
+}
+
+/* Only the decoder knows where the columns are. */
+static void expect(const char *path, UNUSED const struct raw_range *range, UNUSED uint64_t bytes)
+{
+    parquet_sparse_expect(path);
 }
 
 /* ---- readers ---- */
@@ -138,6 +144,8 @@ static enum status names(void *self, struct raw_names *out, struct error *err)
     size_t n = r->spec.n_files;
     size_t step = raw_parquet_names_are_complete(n) ? 1 : n / SPREAD_FILES + 1;
     uint64_t rows = 0;
+    for (size_t i = 0; i < n; i++)
+        if (i % step == 0 || i + LAST_FILES >= n) parquet_sparse_expect(r->spec.files[i]);
     for (size_t i = 0; i < n; i++)
         if (i % step == 0 || i + LAST_FILES >= n || !out->n)
             TRY(add_names(r, r->spec.files[i], &rows, out, err));
@@ -224,6 +232,7 @@ static enum status finish(void *self, struct raw_range_end *out, struct error *e
 }
 
 const struct raw_kind raw_parquet_kind = {.split = split,
+                                          .expect = expect,
                                           .hash = hash,
                                           .create = create,
                                           .destroy = destroy,

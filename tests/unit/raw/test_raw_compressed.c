@@ -465,7 +465,8 @@ static void test_read_that_fails(void **state)
     struct error err;
     int fd = open("/proc/self/mem", O_RDONLY | O_CLOEXEC); /* nothing is mapped at its start */
     assert_true(fd >= 0);
-    assert_int_equal(source_archive_open("log.csv.gz", fd, &a, &err), ST_IO);
+    struct source_input input = {.path = "log.csv.gz", .fd = fd};
+    assert_int_equal(source_archive_open(&input, &a, &err), ST_IO);
     assert_string_equal(err.text, "log.csv.gz: cannot read it: Input/output error");
     close(fd);
 }

@@ -2,7 +2,6 @@
 #include "data/prepared/follow/joins/copies.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -10,7 +9,6 @@
 #include <unistd.h>
 
 #include "common/base/os/file.h"
-#include "common/base/os/input.h"
 #include "common/base/text/raw_text.h"
 #include "data/prepared/follow/log_file.h"
 #include "data/raw/io/source_guard.h"
@@ -41,26 +39,6 @@ static void path_of(const char *run_dir, const char *hash, size_t i, const char 
     }
 }
 
-/* With `out` below 0 it only hashes the bytes. */
-static enum status copy_bytes(int in, const char *from, int out, const char *to,
-                              struct source_hash *hash, struct error *err)
-{
-    char *chunk = mem_alloc(SOURCE_HASH_CHUNK);
-    enum status st = chunk ? ST_OK : mem_error(err, "copying a file", SOURCE_HASH_CHUNK);
-    for (size_t n = SOURCE_HASH_CHUNK; st == ST_OK && n == SOURCE_HASH_CHUNK;) {
-        ssize_t got = 1;
-        for (n = 0; n < SOURCE_HASH_CHUNK && got > 0; n += got > 0 ? (size_t)got : 0)
-            got = read(in, chunk + n, SOURCE_HASH_CHUNK - n);
-        source_hash_add(hash, chunk, n);
-        if (got < 0) st = file_error(ST_NOINPUT, err, "cannot be read", from);
-        if (st == ST_OK && out >= 0) st = file_write_all(out, to, chunk, n, err);
-    }
-    mem_free(chunk);
-    if (st == ST_OK && out >= 0 && fsync(out))
-        return file_error(ST_IO, err, "cannot be written", to);
-    return st;
-}
-
 /* Syncs the folders from that of the file up to the one of length `top`. */
 static enum status sync_folders(char *path, size_t top, struct error *err)
 {
@@ -74,21 +52,12 @@ static enum status sync_folders(char *path, size_t top, struct error *err)
 static enum status copy_file(const char *from, char *to, struct source_hash *hash,
                              struct error *err)
 {
-    struct source_guard before;
-    const char *why;
     char *slash = strrchr(to, '/');
-    TRY(source_guard_take(from, &before, err));
     *slash = '\0';
     TRY(file_mkdirs(to, err));
     *slash = '/';
-    int in = input_open(from, &why);
-    if (in < 0) return error_set(err, ST_NOINPUT, "%s: cannot be read: %s", from, why);
-    int out = open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
-    enum status st = out < 0 ? file_error(ST_CANTCREATE, err, "cannot be created", to)
-                             : copy_bytes(in, from, out, to, hash, err);
-    close(in);
-    if (out >= 0) close(out);
-    return st == ST_OK ? source_guard_check(&before, from, err) : st;
+    TRY(source_copy(from, to, hash, err));
+    return file_fsync(to, err);
 }
 
 /* Reads the originals or, with a replayed run, its copy of them. */
@@ -148,14 +117,8 @@ enum status copies_check(const char *run_dir, struct copy copy, struct error *er
     char text[COPY_HASH_TEXT];
     if (!copy.hash || copies_exist(run_dir, copy)) return ST_OK;
     for (size_t i = 0; i < copy.files.n; i++) {
-        const char *path = copy.files.v[i], *why;
-        int in = input_open(path, &why);
-        if (in < 0)
-            return error_set(err, ST_NOINPUT, "%s: cannot be read: %s", path, why);
-        source_hash_text(&hash, path);
-        enum status st = copy_bytes(in, path, -1, NULL, &hash, err);
-        close(in);
-        TRY(st);
+        source_hash_text(&hash, copy.files.v[i]);
+        TRY(source_copy(copy.files.v[i], NULL, &hash, err));
     }
     print_hash(hash, text);
     return compare_hash(copy, text, err);

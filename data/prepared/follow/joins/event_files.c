@@ -11,7 +11,6 @@
 #include "common/base/clock.h"
 #include "common/base/containers/array.h"
 #include "common/base/notice.h"
-#include "common/base/os/file.h"
 #include "data/prepared/follow/joins/side_watch.h"
 #include "data/raw/io/source_guard.h"
 
@@ -213,7 +212,7 @@ enum status event_log_poll(struct event_log *l, struct error *err)
     l->has_polled = true;
     /* A broken file holds rows back until it is deleted. A folder that is away deletes nothing. */
     for (size_t i = l->n_pending; !watch_backlog(l->watch).away && i-- > 0;)
-        if (l->pending[i].broken && !file_exists(l->pending[i].batch.file.path))
+        if (l->pending[i].broken && !source_exists(l->pending[i].batch.file.path))
             remove_pending(l, i);
     return ST_OK;
 }
@@ -227,7 +226,7 @@ enum status event_log_sample(const struct event_log *l, const char **path,
         if (!p->broken && (!best || !best->n)) best = &p->batch;
     /* While the log stalls, the ledger may have taken all of its files. */
     for (size_t i = read.n; !best && !*l->mismatch.text && i-- > 0;)
-        if (read.v[i].n && file_exists(read.v[i].file.path)) best = &read.v[i];
+        if (read.v[i].n && source_exists(read.v[i].file.path)) best = &read.v[i];
     *path = best ? best->file.path : NULL;
     if (best || !*l->mismatch.text) return ST_OK;
     if (err) *err = l->mismatch;

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "common/base/notice.h"
-#include "common/base/os/file.h"
 #include "data/prepared/follow/joins/copies.h"
+#include "data/raw/io/source_guard.h"
 
 enum { KEPT_AHEAD_S = 24 * 3600 }; /* events that lie further ahead are not held */
 
@@ -46,9 +46,9 @@ static bool is_pending(const struct event_log *l, const struct file_entry *file)
 static bool is_deleted(const struct event_log *l, const char *path)
 {
     const struct event_batches read = event_log_state(l).batches;
-    if (file_exists(path) || watch_backlog(l->watch).away) return false;
+    if (source_exists(path) || watch_backlog(l->watch).away) return false;
     for (size_t i = read.n + l->n_pending; i-- > 0;)
-        if (file_exists(event_log_file_at(l, &read, i)->file.path)) return true;
+        if (source_exists(event_log_file_at(l, &read, i)->file.path)) return true;
     return false;
 }
 
@@ -67,7 +67,7 @@ static enum status recall_files(struct event_log *l, const struct event_request 
         enum status st = log_file_check(&f, err);
         if (st == ST_OK) TRY(event_files_push(l, b, err));
         /* The rows wait for a file whose folder is only away, until the request gives up. */
-        bool is_awaited = !r->gives_up && !file_exists(f.path) && !is_deleted(l, f.path);
+        bool is_awaited = !r->gives_up && !source_exists(f.path) && !is_deleted(l, f.path);
         if (is_awaited) TRY(st);
     }
     return ST_OK;

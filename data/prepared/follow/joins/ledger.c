@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/base/os/file.h"
 #include "common/base/text/raw_text.h"
 #include "data/prepared/follow/joins/copies.h"
+#include "data/raw/io/source_guard.h"
 #include "data/raw/io/source_hash.h"
 #include "data/raw/join/stretches.h"
 
@@ -467,13 +467,13 @@ static void forget_deleted(struct ledger_log *log)
     bool is_there = false;
     size_t n = 0;
     for (size_t i = all->n; i-- > 0;) {
-        is_there = is_there || file_exists(all->v[i].file.path);
+        is_there = is_there || source_exists(all->v[i].file.path);
         if (all->v[i].last < log->from) latest = fmax(latest, all->v[i].last);
     }
     if (!is_there) return;
     for (size_t i = 0; i < all->n; i++)
         if (all->v[i].hash || all->v[i].last >= latest ||
-            file_exists(all->v[i].file.path))
+            source_exists(all->v[i].file.path))
             all->v[n++] = all->v[i];
     all->n = n;
 }

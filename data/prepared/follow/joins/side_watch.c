@@ -11,6 +11,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/notice.h"
+#include "common/remote/remote.h"
 #include "data/feature/feature.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/follow/joins/copies.h"
@@ -49,14 +50,26 @@ static bool has_own_done_file(const struct found_file *f)
     return !storage_stat(path, &done) && done.state.modified_ns >= f->state.modified_ns;
 }
 
+/* An idle job looks again and again, so it spares a store, and does not wait for one. */
+static enum status find_files(const struct side_watch *w, struct found_files *out,
+                              struct error *err)
+{
+    static const double IDLE_REUSED_SECONDS = 5, IDLE_PATIENCE_SECONDS = 2;
+    const struct remote_patience outer = remote_set_patience(
+        (struct remote_patience){.seconds = w->is_idle ? IDLE_PATIENCE_SECONDS : 0});
+    enum status st = listing_find(&join_of(w)->source, &w->settings->follow.done_files,
+                                  w->is_idle ? IDLE_REUSED_SECONDS : 0, out, err);
+    remote_set_patience(outer);
+    return st;
+}
+
 static enum status list_files(const struct side_watch *w, struct side_files *f,
                               struct error *err)
 {
     struct source_hash h = {0};
     found_files_close(&f->found);
     *f = (struct side_files){.age = INFINITY, .marked_done = true, .folder_done = true};
-    TRY(listing_find(&join_of(w)->source, &w->settings->follow.done_files, &f->found,
-                     err));
+    TRY(find_files(w, &f->found, err));
     ARENA_ARRAY(&f->found.arena, f->v, f->found.n);
     TRY(arena_status(&f->found.arena, "side table", err));
     for (const struct found_file *e = f->found.v; f->n < f->found.n; e++) {

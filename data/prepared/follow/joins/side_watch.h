@@ -20,6 +20,7 @@ struct side_watch {
     uint64_t refused;  /* the state of the files when they were last refused */
     bool retries;      /* that was for a failed read or write, which may pass by itself */
     bool unsettled;    /* they were still being written at the last check */
+    bool is_idle;      /* no rows wait for the answer */
     /* The state of the files when it last waited, and since when it has known that state. */
     uint64_t awaited;
     double awaited_since; /* by clock_seconds() */

@@ -1,0 +1,41 @@
+/* The stored bytes of one input, which is a regular file or an object in a store. Everything
+ * that reads input does it here, and so takes paths and addresses alike. An input is used by one
+ * thread at a time. */
+#ifndef MTPS_DATA_RAW_IO_SOURCE_INPUT_H
+#define MTPS_DATA_RAW_IO_SOURCE_INPUT_H
+
+#include <stddef.h>
+
+#include "data/raw/io/source_guard.h"
+
+struct source_input {
+    const char *path;             /* borrowed; NULL while it is closed */
+    struct source_guard guard;    /* as it was opened */
+    int fd;                       /* of a file, or -1 */
+    struct object_reader *object; /* of an object, or NULL */
+};
+
+/* ST_NOINPUT if it is missing or no regular file. After a failure *in is closed. */
+enum status source_input_open(const char *path, struct source_input *in,
+                              struct error *err) MUST_USE;
+void source_input_close(struct source_input *in);
+
+/* Reads n bytes, or fewer at the end. */
+enum status source_input_read(struct source_input *in, uint64_t offset, void *to, size_t n,
+                              size_t *got, struct error *err) MUST_USE;
+/* ST_NOINPUT unless all bytes that were read so far are of the version that was opened. */
+enum status source_input_check(const struct source_input *in, struct error *err) MUST_USE;
+
+/* ---- hints, which hide the delay of a store and do nothing for a file ---- */
+
+/* Reading in order will end at this offset. */
+void source_input_limit(struct source_input *in, uint64_t end);
+/* Some reader will soon want these bytes; n may reach beyond the end. With n = 0 it will want
+ * source_sample(). */
+void source_expect(const char *path, uint64_t offset, uint64_t n);
+enum {
+    SOURCE_PEEK = 64 << 10, /* the bytes that a look at a header, or at an offset, takes */
+    SOURCE_FILES_AHEAD = 16 /* a loop over files expects so many before it needs them */
+};
+
+#endif

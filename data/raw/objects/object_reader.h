@@ -1,0 +1,32 @@
+/* Reads one version of an object at any offsets, as a file would be read.
+ *
+ * Bytes are fetched in ranges, on several threads and ahead of a reader that reads in order. The
+ * readers of a process share them, so the header of a file is fetched once. No byte is given out
+ * until the store, asked after that byte has arrived, has confirmed the version. So bytes of two
+ * versions never mix, and a changed object is ST_NOINPUT.
+ *
+ * A reader is used by one thread at a time. */
+#ifndef MTPS_DATA_RAW_OBJECTS_OBJECT_READER_H
+#define MTPS_DATA_RAW_OBJECTS_OBJECT_READER_H
+
+#include "data/raw/objects/object_tree.h"
+
+enum { OBJECT_LEAST_FETCH = 64 << 10 }; /* a shorter read fetches so many bytes */
+
+struct object_reader;
+/* Opens the version that object_tree.h knows. */
+enum status object_reader_open(const char *address, struct object_reader **out,
+                               struct object_version *version, struct error *err) MUST_USE;
+void object_reader_close(struct object_reader *r);
+
+/* Reads n bytes, or fewer at the end. */
+enum status object_reader_read(struct object_reader *r, uint64_t offset, void *to, size_t n,
+                               size_t *got, struct error *err) MUST_USE;
+/* Nothing from this offset on is fetched until it is read. */
+void object_reader_limit(struct object_reader *r, uint64_t end);
+
+/* Begins to fetch exactly these bytes, which some reader will want soon, unless much is waiting
+ * to be read already. With n = 0 it only asks for the tag. A failure is left to that reader. */
+void object_expect(const char *address, uint64_t offset, uint64_t n);
+
+#endif

@@ -1,0 +1,62 @@
+/* What this process knows of the objects and folders in stores. A listing costs requests, and
+ * readers look at a file many times, so they all ask here, and only what is unknown is asked of
+ * the store. The knowledge may be out of date. That is safe, because object_reader.h checks every
+ * byte against the version that is known, and corrects it. Thread-safe.
+ *
+ * Errors are those of common/remote/remote.h. */
+#ifndef MTPS_DATA_RAW_OBJECTS_OBJECT_TREE_H
+#define MTPS_DATA_RAW_OBJECTS_OBJECT_TREE_H
+
+#include "common/remote/remote.h"
+
+struct object_version {
+    struct remote_info info; /* its tag counts only with `has_tag` */
+    uint32_t rewrites;       /* seen replacements that kept the size and the second */
+    bool has_tag;            /* the store was asked for it; it may still be 0 */
+};
+bool object_version_equal(const struct object_version *a, const struct object_version *b);
+
+enum object_kind { OBJECT_MISSING, OBJECT_FILE, OBJECT_FOLDER };
+/* *version is set for a file. */
+enum status object_tree_find(const char *address, enum object_kind *kind,
+                             struct object_version *version, struct error *err) MUST_USE;
+
+/* For an object that should exist, and that another worker may have listed later than this one.
+ * ST_NOINPUT if the store does not have it either. */
+enum status object_tree_file(const char *address, struct object_version *out,
+                             struct error *err) MUST_USE;
+/* Whether object_tree_find() takes no request. */
+bool object_tree_knows(const char *address);
+/* Takes a folder that may not be listed for an empty one. */
+void object_tree_rule_out(const char *folder);
+
+/* The next two always ask the store, and set *changed if the answer was news. */
+/* ST_NOINPUT if there is no such object. */
+enum status object_tree_stat(const char *address, struct object_version *out, bool *changed,
+                             struct error *err) MUST_USE;
+/* With `deep` all that is below the folder is listed, at one request for REMOTE_PAGE objects. */
+enum status object_tree_list(const char *folder, bool deep, bool *changed,
+                             struct error *err) MUST_USE;
+/* Makes sure that an object, or the list of a folder, has been looked at since that time of
+ * clock_seconds(). */
+enum status object_tree_refresh(const char *address, bool deep, double since,
+                                struct error *err) MUST_USE;
+
+/* ---- the tree itself ---- */
+
+struct object_node {
+    char *name;
+    bool is_file, is_folder;       /* neither: it was looked for, and is not there */
+    struct object_version version; /* of a file */
+    double seen_at;                /* when the last request about it began */
+    struct object_folder {
+        struct object_node *v; /* sorted by strcmp() of the names */
+        size_t n, capacity;
+        double listed_at; /* 0: never, so other children may exist */
+    } * folder;           /* or NULL */
+};
+/* Locks the tree and gives a node, or NULL. Nothing above may be called until it is unlocked. */
+const struct object_node *object_tree_lock(const char *address);
+void object_tree_unlock(void);
+
+#endif
