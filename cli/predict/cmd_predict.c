@@ -107,6 +107,12 @@ static enum status check_vectors(const struct args *a, const struct model *m,
                                  struct error *err)
 {
     if (a->vectors == N_SIDES || model_vector_width(m) > 0) return ST_OK;
+    if (model_retrieval_width(m)) {
+        error_set(err, ST_USAGE, "--vectors does not write those of a retrieval task");
+        return error_hint(err, ST_USAGE,
+                          "'mtps export --item-vectors' writes the items' vectors, and "
+                          "the server and the libraries give a user's");
+    }
     error_set(err, ST_USAGE, "--vectors: this model has no user or item vectors");
     return error_hint(
         err, ST_USAGE,

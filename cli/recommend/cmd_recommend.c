@@ -111,13 +111,12 @@ static const struct cli_syntax command_line = {
     .common = WITH_CONFIG,
     .check = check_options,
     .usage = "PATH -i FILE...",
-    .about =
-        "Recommend items for each user of a file, with a model that has a retrieval "
-        "task. The output has a line for each user and item, best first, with the "
-        "item's rank and scores. With a run, a user has seen the items of the training "
-        "and validation rows, but not those of data.eval.\v"
-        "Example:\n"
-        "  mtps recommend runs/my -i users.csv --top-k 20 -o lists.csv"};
+    .about = "Recommend items for each user of a file, with a model that has a retrieval "
+             "task. The output has a line for each user and item, best first, with the "
+             "item's rank and scores. With a run, the users' histories leave out the "
+             "rows of data.eval, so that those can test the lists.\v"
+             "Example:\n"
+             "  mtps recommend runs/my -i users.csv --top-k 20 -o lists.csv"};
 
 /* ---- the model ---- */
 

@@ -148,6 +148,16 @@ static void check_outputs(const struct mtps_model *served, const struct mtps_mod
                  "is gone, and requests that set it will be refused");
 }
 
+static void check_item_columns(const struct mtps_model *served,
+                               const struct mtps_model *next)
+{
+    for (size_t i = 0; next->catalogue.is_there && i < served->catalogue.n_columns; i++)
+        if (loaded_catalogue_find(&next->catalogue, served->catalogue.names[i]) ==
+            SIZE_MAX)
+            warn("item's column", served->catalogue.names[i],
+                 "is gone, and filters and limits that read it will be refused");
+}
+
 void served_check_clients(const char *dir, const struct mtps_model *candidate,
                           struct buffer *head)
 {
@@ -156,6 +166,7 @@ void served_check_clients(const char *dir, const struct mtps_model *candidate,
     if (loaded_open_to_score(dir, OPEN_LIGHTLY, NULL, 0, &served, NULL) != ST_OK) return;
     retire_inputs(served, candidate, check_inputs(served, candidate), head);
     check_outputs(served, candidate);
+    check_item_columns(served, candidate);
     loaded_release(served);
 }
 

@@ -18,3 +18,4 @@ mtps_e2e(follow_alerts metrics ARGS promtool EXTENDED "needs promtool" ROOMS lau
 mtps_e2e(follow_released released ROOMS common/store worker)
 mtps_e2e(follow_counter_versions counter_versions EXTENDED "the default set has a shorter test of it" COST 10 ROOMS serve worker)
 mtps_e2e(follow_forget forget EXTENDED "the default set has a shorter test of it" COST 10)
+mtps_e2e(follow_recommending recommending ROOMS serve worker)

@@ -27,11 +27,18 @@ ACCEPTED = {
         {"user": None, "inputs": {"item": ["i3", None]}, "candidates": None, "by": None, "params": {"a": 1}},
         {"user": USER, "candidates": [{"item": "new", "boost": 2}], "events": None, "with_features": True},
     ],
+    ":recommend": [
+        {"user": 1, "context": {"t": None}, "top_k": 3, "filter": "length < 9", "exclude": [2, "3"], "max_per": {"author": 1}},
+        {"user": {"user": "new"}, "by": "next", "params": {"a": 1}, "candidates": 5, "keep_seen": True, "events": None},
+    ],
+    ":user_vector": [{"user": "1", "context": None}, {}],
     "/infer": [{"id": None, "inputs": [TENSOR], "outputs": None, "parameters": {"params.a": None}}],
 }
 REFUSED = {
     ":predict": [{"instances": [{"user": {"id": 1}}]}, {"instances": [{}], "params": {"a": [1]}}, {"rows": []}],
     ":rank": [{"candidates": 7}, {"candidates": [], "top_k": -1}],
+    ":recommend": [{"candidates": [1]}, {"max_per": {"author": 0}}, {"filter": 1}],
+    ":user_vector": [{"top_k": 1}],
     "/infer": [{"inputs": [TENSOR | {"datatype": "TEXT"}]}, {}],
 }
 
@@ -54,7 +61,8 @@ def faults(described, value):
 
 def exchange(url, path, body=None):
     """Checks the response against the page, and returns its status."""
-    request = urllib.request.Request(url + path.format(model="m", version=3))
+    names = {"model": "feed", "version": 1} if path.endswith((":recommend", ":user_vector")) else {"model": "m", "version": 3}
+    request = urllib.request.Request(url + path.format(**names))
     if body is not None:
         request.data = json.dumps(body).encode()
         request.add_header("Content-Type", "application/json")

@@ -11,7 +11,8 @@ check_page() { "$python" -B "$TOP/tests/e2e/serve/openapi.py" "$TOP/docs/openapi
 expect_exit 0 "the page is a valid description" check_page
 expect_exit 0 "a model" "$MTPS" train -c rank.yaml
 expect_exit 0 "its bundle" "$MTPS" export runs/rank -o bundle --with-joins --version 3
-in_background "$MTPS" serve --bundle m=bundle --port 0 --json --threads 1
+mkdir -p feed/1 && cp "$TOP/tests/fuzz/corpus/bundle/recommending" feed/1/model.mtps
+in_background "$MTPS" serve --bundle m=bundle --bundle feed=feed --port 0 --json --threads 1
 until_true grep -q '"url"' "$out"
 expect_exit 0 "requests and responses fit its schemas" check_page "$(json url <"$out")"
 kill "$job"
