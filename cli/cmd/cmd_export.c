@@ -28,11 +28,8 @@ struct args {
 static enum status read_item_file(struct cli_parser *p, char *value)
 {
     struct args *a = p->args;
-    if (a->spec.n_item_files)
-        return cli_store(p, &(struct cli_option){ITEM_FILES}, value);
-    return cli_refuse(
-        p, "unexpected argument '%s': to name item files, put --item-vectors before them",
-        value);
+    if (a->spec.n_item_files) return cli_store(p, &(struct cli_option){ITEM_FILES}, value);
+    return cli_refuse(p, "unexpected argument '%s': to name item files, put --item-vectors before them", value);
 }
 
 static enum status check_options(struct cli_parser *p)
@@ -40,13 +37,11 @@ static enum status check_options(struct cli_parser *p)
     struct args *a = p->args;
     struct export_spec *s = &a->spec;
     /* In `--item-vectors FILE RUN` the list has taken the run, which is a folder. */
-    bool run_is_last = !s->ckpt && s->n_item_files > 1 &&
-                       file_is_dir(a->item_files[s->n_item_files - 1]);
+    bool run_is_last = !s->ckpt && s->n_item_files > 1 && file_is_dir(a->item_files[s->n_item_files - 1]);
     if (run_is_last) s->ckpt = a->item_files[--s->n_item_files];
     s->onnx = a->to != TO_BUNDLE;
     s->triton = a->to == TO_TRITON;
-    if (!s->ckpt)
-        return cli_refuse(p, "--ckpt is missing: name a checkpoint or a run directory");
+    if (!s->ckpt) return cli_refuse(p, "--ckpt is missing: name a checkpoint or a run directory");
     if (!s->dir)
         return cli_refuse(p, "-o is missing: name the output folder, which gets one "
                              "subfolder for each version");
@@ -66,24 +61,18 @@ static const struct cli_option options[] = {
      .help = "output folder, or an address such as s3://bucket/models/my; the model is "
              "written to DIR/VERSION"},
     {"to", 0, "bundle|onnx|triton", AS_CHOICE(to),
-     .help = "output format (default: bundle); triton writes ONNX and a config.pbtxt, so "
-             "that DIR is a "
+     .help = "output format (default: bundle); triton writes ONNX and a config.pbtxt, so that DIR is a "
              "model in a Triton repository"},
     {"onnx-rows", 0, "N", AS_WHOLE(spec.onnx_rows, 0, INT64_MAX),
-     .help = "with --to onnx: store the embedding tables inside the ONNX file if they "
-             "have at most N rows "
+     .help = "with --to onnx: store the embedding tables inside the ONNX file if they have at most N rows "
              "in total, otherwise in separate files (default: 2000000)"},
     {"version", 0, "N", AS_WHOLE(spec.version, 1, INT64_MAX),
-     .help = "version number (default: the checkpoint's step, plus the steps of the runs "
-             "that it "
-             "hot-started from; at least 1; if DIR has that version with another "
-             "calibration, the number "
+     .help = "version number (default: the checkpoint's step, plus the steps of the runs that it "
+             "hot-started from; at least 1; if DIR has that version with another calibration, the number "
              "after the highest one)"},
     {"set", 0, "KEY=VALUE", AS_LIST(sets, spec.n_sets, "values for --set"),
-     .help = "change a named score or a parameter, as in ranking.params.a=4 "
-             "(repeatable); if DIR has the "
-             "checkpoint's version already, the export gets the number after the highest "
-             "one"},
+     .help = "change a named score or a parameter, as in ranking.params.a=4 (repeatable); if DIR has the "
+             "checkpoint's version already, the export gets the number after the highest one"},
     {"rows", 0, "f32|f16|int8", AS_CHOICE(spec.rows), .codes = row_types,
      .help = "data type of the exported embedding rows (default: f32)"},
     {"min-count", 0, "N", AS_WHOLE(spec.min_count, 1, INT64_MAX),
@@ -91,34 +80,24 @@ static const struct cli_option options[] = {
     {"max-age", 0, "STEPS", AS_WHOLE(spec.max_age, 1, INT64_MAX),
      .help = "drop ids that did not occur in the last STEPS training steps"},
     {"with-joins", AS_FLAG(spec.with_joins),
-     .help = "include the side tables of data.joins in the bundle, so that requests do "
-             "not have to send "
+     .help = "include the side tables of data.joins in the bundle, so that requests do not have to send "
              "their columns"},
     {"with-counters", AS_FLAG(spec.with_counters),
-     .help = "include the states of data.counters in the bundle, so that requests do not "
-             "have to send their "
-             "values. The bundle then holds the histories of users. A finished run's "
-             "files are read again"},
-    {"counters-before", 0, "TIME", AS_TEXT(spec.counters_before),
-     .needs = "with-counters",
-     .help = "with --with-counters: count only the rows before this time, for example to "
-             "compare served "
+     .help = "include the states of data.counters in the bundle, so that requests do not have to send their "
+             "values. The bundle then holds the histories of users. A finished run's files are read again"},
+    {"counters-before", 0, "TIME", AS_TEXT(spec.counters_before), .needs = "with-counters",
+     .help = "with --with-counters: count only the rows before this time, for example to compare served "
              "scores with those of later rows (finished runs only)"},
     {"recount", AS_FLAG(spec.recount), .needs = "with-joins",
-     .help = "with --with-joins: recompute the statistics of list columns from the "
-             "current files (default: "
+     .help = "with --with-joins: recompute the statistics of list columns from the current files (default: "
              "keep those from training)"},
-    {"mmap", AS_FLAG(spec.mmap), .needs = "delta-from",
-     .help = "with --delta-from: " CLI_MMAP_HELP},
+    {"mmap", AS_FLAG(spec.mmap), .needs = "delta-from", .help = "with --delta-from: " CLI_MMAP_HELP},
     {"project", AS_FLAG(spec.project),
-     .help = "also store the embedding rows premultiplied by the first layer; scoring "
-             "gets faster, the file "
+     .help = "also store the embedding rows premultiplied by the first layer; scoring gets faster, the file "
              "gets larger, and scores change by at most 1e-6"},
     {"shared", 0, "FEATURE,...", AS_NAMES(shared, spec.shared.n, "names for --shared"),
-     .help = "features that have the same value in all rows of a ranking request, such "
-             "as user features; "
-             "patterns such as user_* work. Their part of the first layer is computed "
-             "once for consecutive "
+     .help = "features that have the same value in all rows of a ranking request, such as user features; "
+             "patterns such as user_* work. Their part of the first layer is computed once for consecutive "
              "rows, and scores change by at most 1e-6"},
     {"delta-from", 0, "PATH", AS_TEXT(spec.delta_from), .address = true,
      .help =
@@ -145,12 +124,10 @@ static const struct cli_syntax command_line = {
     .common = WITH_JSON,
     .check = check_options,
     .usage = "PATH",
-    .about =
-        "Export a checkpoint for inference. The default format is a bundle, which has "
-        "everything "
-        "that 'mtps serve', 'mtps predict --bundle' and the inference library need.\v"
-        "Example:\n"
-        "  mtps export runs/my -o models/my"};
+    .about = "Export a checkpoint for inference. The default format is a bundle, which has everything "
+             "that 'mtps serve', 'mtps predict --bundle' and the inference library need.\v"
+             "Example:\n"
+             "  mtps export runs/my -o models/my"};
 
 static void print_counters(const struct export_result *r)
 {
@@ -159,25 +136,21 @@ static void print_counters(const struct export_result *r)
     const time_t until = isfinite(r->counters_until) ? (time_t)r->counters_until : 0;
     bool has_time = isfinite(r->counters_until) && gmtime_r(&until, &parts) &&
                     strftime(text, sizeof text, " up to %Y-%m-%d %H:%M:%S UTC", &parts);
-    printf("%llu states of counters%s, ", (unsigned long long)r->counter_states,
-           has_time ? text : "");
+    printf("%llu states of counters%s, ", (unsigned long long)r->counter_states, has_time ? text : "");
 }
 
 static void print_result(const struct args *a, const struct export_result *r)
 {
     if (!a->common.json) {
-        printf("%llu of %llu embedding rows, ", (unsigned long long)r->rows,
-               (unsigned long long)r->rows_all);
+        printf("%llu of %llu embedding rows, ", (unsigned long long)r->rows, (unsigned long long)r->rows_all);
         if (r->has_counters) print_counters(r);
         printf("%llu bytes: %s\n", (unsigned long long)r->bytes, r->path);
         return;
     }
-    json_t *doc =
-        json_pack("{s:s, s:s*, s:I, s:I, s:I, s:I, s:o*}", "path", r->path, "id",
-                  *r->id ? r->id : NULL, "version", (json_int_t)r->version, "step",
-                  (json_int_t)r->step, "rows", (json_int_t)r->rows, "bytes",
-                  (json_int_t)r->bytes, "counter_states",
-                  r->has_counters ? json_integer((json_int_t)r->counter_states) : NULL);
+    json_t *doc = json_pack("{s:s, s:s*, s:I, s:I, s:I, s:I, s:o*}", "path", r->path, "id", *r->id ? r->id : NULL, "version",
+                            (json_int_t)r->version, "step", (json_int_t)r->step, "rows", (json_int_t)r->rows, "bytes",
+                            (json_int_t)r->bytes, "counter_states",
+                            r->has_counters ? json_integer((json_int_t)r->counter_states) : NULL);
     cli_print_json(doc, 0, NULL);
 }
 

@@ -21,54 +21,39 @@ static enum status check_model(const struct settings *then, const struct setting
     size_t n = 0;
     TRY(settings_diff_model(then, now, &diff, &n, err));
     enum status st = ST_OK;
-    if (n)
-        st = error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", path,
-                       diff);
+    if (n) st = error_set(err, ST_MISMATCH, "%s does not match the configuration: %s", path, diff);
     mem_free(diff);
     return st;
 }
 
-static bool same_calibration(const struct calibration_cfg *a,
-                             const struct calibration_cfg *b)
+static bool same_calibration(const struct calibration_cfg *a, const struct calibration_cfg *b)
 {
     if (!a->given || !b->given) return a->given == b->given;
     bool same = a->min_rows == b->min_rows && a->tasks.n == b->tasks.n &&
                 !strcmp(a->by.text ? a->by.text : "", b->by.text ? b->by.text : "");
-    for (size_t i = 0; same && i < a->tasks.n; i++)
-        same = !strcmp(a->tasks.v[i], b->tasks.v[i]);
+    for (size_t i = 0; same && i < a->tasks.n; i++) same = !strcmp(a->tasks.v[i], b->tasks.v[i]);
     return same;
 }
 
 /* A model brings its calibration along. A file given with -c may be older than that, so it gets only a warning. */
-static enum status check_calibration_kept(const struct common_args *c,
-                                          const struct settings *then,
-                                          const struct settings *now, const char *what,
-                                          struct error *err)
+static enum status check_calibration_kept(const struct common_args *c, const struct settings *then,
+                                          const struct settings *now, const char *what, struct error *err)
 {
     if (same_calibration(&then->calibration, &now->calibration)) return ST_OK;
     for (size_t i = 0; i < c->n_sets; i++) {
         size_t n = strcspn(c->sets[i], ".=");
-        if (n != strlen("calibration") || strncmp(c->sets[i], "calibration", n) != 0)
-            continue;
-        error_set(err, ST_USAGE,
-                  "--set %.100s: this command cannot change the calibration of %s",
-                  c->sets[i], what);
-        return error_hint(err, ST_USAGE,
-                          "`mtps calibrate RUN -o NEW` fits another one, and `mtps eval "
-                          "--uncalibrated` "
-                          "measures the scores without it");
+        if (n != strlen("calibration") || strncmp(c->sets[i], "calibration", n) != 0) continue;
+        error_set(err, ST_USAGE, "--set %.100s: this command cannot change the calibration of %s", c->sets[i], what);
+        return error_hint(err, ST_USAGE, "`mtps calibrate RUN -o NEW` fits another one, and `mtps eval --uncalibrated` "
+                                         "measures the scores without it");
     }
     if (c->config && then->calibration.given)
-        log_line(LOG_WARN, "ckpt",
-                 "%s keeps its own calibration, which differs from that in %s", what,
-                 c->config);
+        log_line(LOG_WARN, "ckpt", "%s keeps its own calibration, which differs from that in %s", what, c->config);
     return ST_OK;
 }
 
-static enum status settings_from(const struct common_args *c, bool calibrates,
-                                 const char *text, const char *what,
-                                 struct lists_source lists, struct settings **out,
-                                 struct error *err)
+static enum status settings_from(const struct common_args *c, bool calibrates, const char *text, const char *what,
+                                 struct lists_source lists, struct settings **out, struct error *err)
 {
     struct settings *then = NULL, *now = NULL;
     enum status st = settings_parse(text, what, NULL, 0, &then, err);
@@ -91,15 +76,14 @@ static enum status settings_from(const struct common_args *c, bool calibrates,
     return ST_OK;
 }
 
-enum status scoring_settings_from(const struct common_args *c, const char *text,
-                                  const char *what, struct lists_source lists,
-                                  struct settings **out, struct error *err)
+enum status scoring_settings_from(const struct common_args *c, const char *text, const char *what,
+                                  struct lists_source lists, struct settings **out, struct error *err)
 {
     return settings_from(c, false, text, what, lists, out, err);
 }
 
-enum status scoring_settings(const struct scoring_args *a, char **path,
-                             struct settings **out, struct error *err)
+enum status scoring_settings(const struct scoring_args *a, char **path, struct settings **out,
+                             struct error *err)
 {
     struct ckpt *ckpt;
     if (address_is(a->ckpt) && launcher_size() > 1) {
@@ -112,8 +96,8 @@ enum status scoring_settings(const struct scoring_args *a, char **path,
     TRY((a->hash_first ? ckpt_resolve : ckpt_resolve_to_load)(a->ckpt, cli_warn, NULL,
                                                               path, err));
     TRY(ckpt_open(*path, false, &ckpt, err));
-    enum status st = settings_from(&a->common, a->calibrates, ckpt_meta(ckpt)->config,
-                                   *path, lists_of_ckpt(ckpt), out, err);
+    enum status st =
+        settings_from(&a->common, a->calibrates, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), out, err);
     ckpt_close(ckpt);
     return st;
 }
@@ -177,8 +161,7 @@ static enum status load(struct job *j, struct ckpt *ckpt, const char *given,
     if (!saver_may_be_damage(st)) return st;
     TRY(ckpt_open_resolved(given, cli_warn, NULL, &valid, err));
     st = saver_check_fallback(ckpt, valid, err);
-    if (st == ST_OK)
-        st = saver_load(j->session, j->client, ckpt_path(valid), valid, NULL, err);
+    if (st == ST_OK) st = saver_load(j->session, j->client, ckpt_path(valid), valid, NULL, err);
     if (st == ST_OK) st = session_read_calibration(j->session, valid, err);
     ckpt_close(valid);
     return st;
@@ -191,8 +174,7 @@ enum status scoring_open(struct job *j, const struct session_spec *data, const c
     return scoring_load(j, path, given, err);
 }
 
-enum status scoring_load(struct job *j, const char *path, const char *given,
-                         struct error *err)
+enum status scoring_load(struct job *j, const char *path, const char *given, struct error *err)
 {
     struct ckpt *ckpt = NULL;
     enum status st = j->is_server ? ST_OK : ckpt_open_to_load(path, &ckpt, err);
@@ -205,14 +187,12 @@ enum status scoring_load(struct job *j, const char *path, const char *given,
         st = crew_tell(&j->crew, &ready, sizeof ready, "the tables", err);
     /* The leader may have loaded an older checkpoint. */
     if (st == ST_OK && !j->is_server) st = session_share_calibration(j->session, err);
-    if (st == ST_OK && j->leader && !j->session->spec.calibrates)
-        session_warn_uncalibrated(j->session, path);
+    if (st == ST_OK && j->leader && !j->session->spec.calibrates) session_warn_uncalibrated(j->session, path);
     ckpt_close(ckpt);
     return st;
 }
 
-json_t *scoring_metrics_json(const struct settings *s,
-                             const struct metric_result *results)
+json_t *scoring_metrics_json(const struct settings *s, const struct metric_result *results)
 {
     json_t *tasks = json_object();
     for (size_t k = 0; k < s->n_scores; k++)
@@ -220,8 +200,7 @@ json_t *scoring_metrics_json(const struct settings *s,
     return tasks;
 }
 
-void scoring_print_metrics(const struct settings *s, const struct metric_result *results,
-                           const char *indent)
+void scoring_print_metrics(const struct settings *s, const struct metric_result *results, const char *indent)
 {
     for (size_t k = 0; k < s->n_scores; k++) {
         char *line = report_metric_line(s->scores[k].name, &results[k]);
@@ -230,8 +209,8 @@ void scoring_print_metrics(const struct settings *s, const struct metric_result 
     }
 }
 
-void scoring_print_result(const struct common_args *c, const struct settings *s,
-                          uint64_t rows, const struct metric_result *results)
+void scoring_print_result(const struct common_args *c, const struct settings *s, uint64_t rows,
+                          const struct metric_result *results)
 {
     if (!c->json) {
         if (results) scoring_print_metrics(s, results, "");

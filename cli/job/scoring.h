@@ -35,13 +35,12 @@ struct scoring_args {
 /* Configuration of the checkpoint with -c and --set applied: ST_MISMATCH when
  * they change the model. *path (mem_free): the checkpoint folder. Joins have the checkpoint's
  * statistics of lists (lists_attach). */
-enum status scoring_settings(const struct scoring_args *a, char **path,
-                             struct settings **out, struct error *err) MUST_USE;
+enum status scoring_settings(const struct scoring_args *a, char **path, struct settings **out,
+                             struct error *err) MUST_USE;
 
 /* The same for a configuration that came with a model as text; what: for messages. */
-enum status scoring_settings_from(const struct common_args *c, const char *text,
-                                  const char *what, struct lists_source lists,
-                                  struct settings **out, struct error *err) MUST_USE;
+enum status scoring_settings_from(const struct common_args *c, const char *text, const char *what,
+                                  struct lists_source lists, struct settings **out, struct error *err) MUST_USE;
 
 /* Other files than data.eval's (or data.train's where that is not given), read like them:
  * every row. option: what gave them, for messages. */
@@ -63,12 +62,10 @@ enum status scoring_load(struct job *j, const char *path, const char *given,
                          struct error *err) MUST_USE;
 
 /* results[n_scores] as an object with a key for each score, or as a line for each. */
-json_t *scoring_metrics_json(const struct settings *s,
-                             const struct metric_result *results);
-void scoring_print_metrics(const struct settings *s, const struct metric_result *results,
-                           const char *indent);
+json_t *scoring_metrics_json(const struct settings *s, const struct metric_result *results);
+void scoring_print_metrics(const struct settings *s, const struct metric_result *results, const char *indent);
 /* Prints those lines, or with --json an object that also has the number of rows. results may be NULL. */
-void scoring_print_result(const struct common_args *c, const struct settings *s,
-                          uint64_t rows, const struct metric_result *results);
+void scoring_print_result(const struct common_args *c, const struct settings *s, uint64_t rows,
+                          const struct metric_result *results);
 
 #endif

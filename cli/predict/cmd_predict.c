@@ -29,8 +29,7 @@ struct args {
 static enum status read_word(struct cli_parser *p, char *value)
 {
     struct args *a = p->args;
-    if (a->scoring.ckpt || a->bundle)
-        return cli_store(p, &(struct cli_option){INPUT_FILES}, value);
+    if (a->scoring.ckpt || a->bundle) return cli_store(p, &(struct cli_option){INPUT_FILES}, value);
     a->scoring.ckpt = value;
     return ST_OK;
 }
@@ -39,9 +38,7 @@ static enum status check_options(struct cli_parser *p)
 {
     const struct args *a = p->args;
     if (!a->scoring.ckpt == !a->bundle)
-        return cli_refuse(
-            p,
-            "give exactly one of --ckpt (a checkpoint or a run directory) and --bundle");
+        return cli_refuse(p, "give exactly one of --ckpt (a checkpoint or a run directory) and --bundle");
     if (a->escape_formulas && a->format == SCORE_JSONL)
         return cli_refuse(p, "--escape-formulas requires --format csv or tsv");
     return ST_OK;
@@ -52,30 +49,24 @@ static const struct cli_option options[] = {
     {"bundle", 'u', "DIR", AS_TEXT(bundle), .address = true,
      .help = "score with a bundle from 'mtps export' instead of a checkpoint"},
     {"input", 'i', "FILE...", INPUT_FILES,
-     .help = "files to score (default: data.eval), or - for standard input; labels are "
-             "optional; file "
+     .help = "files to score (default: data.eval), or - for standard input; labels are optional; file "
              "arguments work without '--input'"},
     {"data", AS_ALIAS, .help = ""},
     {"where", 'w', "EXPR", AS_TEXT(where), .needs = "input",
      .help = "score only the rows of --input for which this expression is true"},
     {"keep", 'e', "COL,...", AS_NAMES(keep, n_keep, "columns for --keep"),
-     .help = "input columns to copy to the output, before the scores; put a name that "
-             "contains commas in "
+     .help = "input columns to copy to the output, before the scores; put a name that contains commas in "
              "double quotes; a column with the name of a task is written as NAME_input"},
     {"escape-formulas", AS_FLAG(escape_formulas),
-     .help = "for spreadsheets: put an apostrophe before text that begins with =, +, -, "
-             "@, a tab or a CR; "
+     .help = "for spreadsheets: put an apostrophe before text that begins with =, +, -, @, a tab or a CR; "
              "negative numbers are not changed"},
-    {"output", 'o', "FILE", AS_TEXT(output),
-     .help = "file to write (default: standard output)"},
-    {"format", 'f', "csv|tsv|jsonl", AS_CHOICE(format),
-     .help = "output format (default: csv)"},
-    {"precision", 0, "f32|bf16", AS_CHOICE(precision), .codes = cli_precisions,
-     .needs = "bundle", .help = "with --bundle: " CLI_PRECISION_HELP},
+    {"output", 'o', "FILE", AS_TEXT(output), .help = "file to write (default: standard output)"},
+    {"format", 'f', "csv|tsv|jsonl", AS_CHOICE(format), .help = "output format (default: csv)"},
+    {"precision", 0, "f32|bf16", AS_CHOICE(precision), .codes = cli_precisions, .needs = "bundle",
+     .help = "with --bundle: " CLI_PRECISION_HELP},
     {"mmap", AS_FLAG(mmap), .needs = "bundle", .help = CLI_MMAP_HELP},
     {"vectors", 0, "user|item", AS_CHOICE(vectors),
-     .help = "two_tower models: write the user or item vector of each task instead of "
-             "scores"},
+     .help = "two_tower models: write the user or item vector of each task instead of scores"},
     {0}};
 
 static const struct cli_syntax command_line = {
@@ -84,10 +75,8 @@ static const struct cli_syntax command_line = {
     .common = WITH_CONFIG,
     .check = check_options,
     .usage = "PATH [FILE...]",
-    .about = "Score every row, in input order. The output has a header line, the columns "
-             "named by --keep, "
-             "and one column for each task and named score. With --bundle, metrics are "
-             "also printed if the "
+    .about = "Score every row, in input order. The output has a header line, the columns named by --keep, "
+             "and one column for each task and named score. With --bundle, metrics are also printed if the "
              "rows have labels.\v"
              "Example:\n"
              "  mtps predict runs/my new.csv -o scores.csv"};
@@ -114,28 +103,24 @@ static enum status check_vectors(const struct args *a, const struct model *m,
                           "the server and the libraries give a user's");
     }
     error_set(err, ST_USAGE, "--vectors: this model has no user or item vectors");
-    return error_hint(
-        err, ST_USAGE,
-        "only two_tower models and blocks of kind match have vectors; omit --vectors to "
-        "get scores");
+    return error_hint(err, ST_USAGE, "only two_tower models and blocks of kind match have vectors; omit --vectors to "
+                                     "get scores");
 }
 
 /* Describes the file. Only a process that writes it checks that it can. model: its path. */
-static enum status plan_file(struct args *a, const struct settings *s,
-                             const struct source_cfg *input, const char *model,
-                             bool writes, struct score_file_spec *file, struct error *err)
+static enum status plan_file(struct args *a, const struct settings *s, const struct source_cfg *input,
+                             const char *model, bool writes, struct score_file_spec *file, struct error *err)
 {
     /* Of a row that cannot be read, nobody knows whether a condition would have selected it. */
     bool selects = a->n_input ? a->where : s->data.eval.where.text;
-    *file =
-        (struct score_file_spec){.settings = s,
-                                 .path = a->output,
-                                 .format = a->format,
-                                 .escape_formulas = a->escape_formulas,
-                                 .keep = a->keep,
-                                 .n_keep = a->n_keep,
-                                 .vectors = a->vectors == N_SIDES ? NULL : &a->vectors,
-                                 .every_row = !selects};
+    *file = (struct score_file_spec){.settings = s,
+                                     .path = a->output,
+                                     .format = a->format,
+                                     .escape_formulas = a->escape_formulas,
+                                     .keep = a->keep,
+                                     .n_keep = a->n_keep,
+                                     .vectors = a->vectors == N_SIDES ? NULL : &a->vectors,
+                                     .every_row = !selects};
     TRY(score_file_name_kept(file, &a->arena, err));
     return writes
                ? scoring_check_output(a->output, &a->scoring.common, s, input, model, err)
@@ -152,8 +137,7 @@ static void print_result(const struct args *a, const struct settings *s, uint64_
                          const struct metric_result *metrics)
 {
     if (output_is_stdout(a->output)) return;
-    if (!a->scoring.common.json)
-        printf("%llu rows scored: %s\n", (unsigned long long)rows, a->output);
+    if (!a->scoring.common.json) printf("%llu rows scored: %s\n", (unsigned long long)rows, a->output);
     scoring_print_result(&a->scoring.common, s, rows, metrics);
 }
 
@@ -176,8 +160,8 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
     TRY(scoring_open(j, &data, path, a->scoring.ckpt, err));
     if (j->is_server) return ST_OK;
     TRY(check_vectors(a, j->session->model, err));
-    struct scorer_spec scorer = {j->session, j->session->eval, j->client,
-                                 &j->crew,   j->threads,       .vectors = file.vectors};
+    struct scorer_spec scorer = {j->session, j->session->eval, j->client, &j->crew, j->threads,
+                                 .vectors = file.vectors};
     TRY(unseen_create(j->session, &scorer.unseen, err));
     st = from_checkpoint_write(&scorer, &file, err);
     if (st == ST_OK && j->leader) {
@@ -198,8 +182,7 @@ static enum status run_bundle(struct args *a, struct error *err)
     struct score_file_spec file;
     const struct from_bundle_spec spec = {.model = model,
                                           .settings = settings,
-                                          .source =
-                                              a->n_input ? &input : &settings->data.eval,
+                                          .source = a->n_input ? &input : &settings->data.eval,
                                           .what = name_of_rows(a),
                                           .labels_optional = a->n_input > 0,
                                           .as_requests = a->n_input > 0,
@@ -208,11 +191,9 @@ static enum status run_bundle(struct args *a, struct error *err)
     uint64_t rows;
     enum status st = ST_OK;
     if (!spec.source->files.n)
-        st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"),
-                        "name the files to score with --input");
+        st = error_hint(err, error_set(err, ST_USAGE, "data.eval is not given"), "name the files to score with --input");
     if (st == ST_OK) st = check_vectors(a, model->model, err);
-    if (st == ST_OK)
-        st = plan_file(a, settings, &input, model->bundle->path, true, &file, err);
+    if (st == ST_OK) st = plan_file(a, settings, &input, model->bundle->path, true, &file, err);
     if (st == ST_OK) st = from_bundle_score(&spec, &rows, &metrics, err);
     if (st == ST_OK) print_result(a, settings, rows, metrics);
     mem_free(metrics);
@@ -223,18 +204,15 @@ static enum status run_bundle(struct args *a, struct error *err)
 
 int cmd_predict(int argc, char **argv)
 {
-    static struct args a = {
-        .scoring = {.servers = SIZE_MAX}, .output = "-", .vectors = N_SIDES};
+    static struct args a = {.scoring = {.servers = SIZE_MAX}, .output = "-", .vectors = N_SIDES};
     struct settings *settings = NULL;
     struct error err = {0};
     struct job job;
     char *path = NULL;
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
-    if (st == ST_OK && !a.bundle)
-        st = scoring_settings(&a.scoring, &path, &settings, &err);
+    if (st == ST_OK && !a.bundle) st = scoring_settings(&a.scoring, &path, &settings, &err);
     /* A path without a checkpoint may be a bundle. */
-    if (st == ST_NOINPUT && a.scoring.ckpt && !path &&
-        from_bundle_exists(a.scoring.ckpt)) {
+    if (st == ST_NOINPUT && a.scoring.ckpt && !path && from_bundle_exists(a.scoring.ckpt)) {
         a.bundle = a.scoring.ckpt;
         err = (struct error){0};
         st = ST_OK;

@@ -41,8 +41,8 @@ struct verifying {
     FILE *trainer; /* its scores as tsv */
     char *line;
     size_t line_room;
-    float *want;                /* [n_outputs] of one row */
-    float *again;               /* [SCORE_ROWS_BLOCK, n_tasks] */
+    float *want;  /* [n_outputs] of one row */
+    float *again; /* [SCORE_ROWS_BLOCK, n_tasks] */
     size_t n_tasks, n_outputs;  /* the outputs are the tasks, then the named scores */
     struct difference *library; /* [n_outputs] */
     struct verify_onnx *onnx;   /* NULL: not compared, `why` */
@@ -50,7 +50,7 @@ struct verifying {
     uint64_t onnx_rows;
     char why[256];
     uint64_t rows;
-    const char *path;                  /* of the trainer's scores */
+    const char *path; /* of the trainer's scores */
     struct counters_compared counters; /* if the bundle has their states */
     struct lists_compared lists;       /* if it can recommend */
 };
@@ -73,8 +73,7 @@ static const struct cli_option options[] = {
     {"precision", 0, "f32|bf16", AS_CHOICE(precision), .codes = cli_precisions,
      .help = "for the inference library: " CLI_PRECISION_HELP},
     {"tolerance", 't', "X", AS_CUSTOM(read_tolerance),
-     .help =
-         "largest difference that passes (default: depends on the bundle, see above)"},
+     .help = "largest difference that passes (default: depends on the bundle, see above)"},
     {0}};
 
 static const struct cli_syntax command_line = {
@@ -82,10 +81,8 @@ static const struct cli_syntax command_line = {
     .words = WORDS(SCORING_WORDS),
     .common = WITH_CONFIG,
     .usage = "PATH",
-    .about = "Check that an exported bundle gives the same scores as its checkpoint. "
-             "Scores data.eval with "
-             "the checkpoint and with the inference library, at many batch sizes, and "
-             "prints the largest "
+    .about = "Check that an exported bundle gives the same scores as its checkpoint. Scores data.eval with "
+             "the checkpoint and with the inference library, at many batch sizes, and prints the largest "
              "difference for each task and named score.\n"
              "The tolerance is 0 for f32 embedding rows, and 1e-6 for a bundle exported "
              "with --project or "
@@ -105,31 +102,26 @@ static const struct cli_syntax command_line = {
              "  mtps verify-export runs/my --bundle models/my"};
 
 /* A published version has no checkpoint of its own; one of the same step has its weights. */
-static enum status check_step(const struct mtps_model *model, const char *path,
-                              struct error *err)
+static enum status check_step(const struct mtps_model *model, const char *path, struct error *err)
 {
     struct ckpt *ckpt;
     TRY(ckpt_open(path, false, &ckpt, err));
     unsigned long long step = ckpt_meta(ckpt)->step, published = model->info.step;
     ckpt_close(ckpt);
     if (step == published) return ST_OK;
-    error_set(err, ST_MISMATCH,
-              "%s was published at step %llu, but %s is a checkpoint of step %llu",
+    error_set(err, ST_MISMATCH, "%s was published at step %llu, but %s is a checkpoint of step %llu",
               model->info.path, published, path, step);
-    return error_hint(err, ST_MISMATCH,
-                      "name a version and a checkpoint of the same step");
+    return error_hint(err, ST_MISMATCH, "name a version and a checkpoint of the same step");
 }
 
 /* A difference says something only about a bundle and the checkpoint that it was made of. */
-static enum status check_checkpoint(const struct mtps_model *model, const char *path,
-                                    struct error *err)
+static enum status check_checkpoint(const struct mtps_model *model, const char *path, struct error *err)
 {
     const char *of;
     struct ckpt *ckpt;
     struct digest digest;
     char hex[33];
-    if (node_get(model->bundle->header, PARTS_OF_ROWS))
-        return check_step(model, path, err);
+    if (node_get(model->bundle->header, PARTS_OF_ROWS)) return check_step(model, path, err);
     TRY(bundle_text(model->bundle, "checkpoint", &of, err));
     TRY(ckpt_open(path, false, &ckpt, err));
     enum status st = ckpt_digest(ckpt, &digest, err);
@@ -137,13 +129,10 @@ static enum status check_checkpoint(const struct mtps_model *model, const char *
     TRY(st);
     digest_hex(&digest, hex);
     if (!strcmp(of, hex)) return ST_OK;
-    error_set(err, ST_MISMATCH,
-              "%s was exported from another checkpoint: its source has digest "
-              "%s, but %s has digest %s",
-              model->info.path, of, path, hex);
-    return error_hint(err, ST_MISMATCH,
-                      "name the checkpoint of step %llu ('mtps ckpt digest' "
-                      "prints a checkpoint's digest), or export this checkpoint",
+    error_set(err, ST_MISMATCH, "%s was exported from another checkpoint: its source has digest "
+                                "%s, but %s has digest %s", model->info.path, of, path, hex);
+    return error_hint(err, ST_MISMATCH, "name the checkpoint of step %llu ('mtps ckpt digest' "
+                                        "prints a checkpoint's digest), or export this checkpoint",
                       (unsigned long long)model->info.step);
 }
 
@@ -152,22 +141,17 @@ static enum status check_checkpoint(const struct mtps_model *model, const char *
 static enum status score_with_trainer(struct job *j, const char *ckpt, const char *path,
                                       struct arena *arena, struct error *err)
 {
-    struct session_spec data = {
-        .settings = j->settings, .net = j->net, .uses = SESSION_EVAL};
+    struct session_spec data = {.settings = j->settings, .net = j->net, .uses = SESSION_EVAL};
     if (!j->settings->data.eval.files.n) {
-        error_set(err, ST_USAGE,
-                  "data.eval is not given, so there are no rows to compare the "
-                  "scores on");
-        return error_hint(err, ST_USAGE,
-                          "name its files: --set 'data.eval={files: [FILE]}'");
+        error_set(err, ST_USAGE, "data.eval is not given, so there are no rows to compare the "
+                                 "scores on");
+        return error_hint(err, ST_USAGE, "name its files: --set 'data.eval={files: [FILE]}'");
     }
     TRY(named_scores_keep_in(&data, arena, err));
     TRY(scoring_open(j, &data, ckpt, ckpt, err));
     if (j->is_server) return ST_OK;
-    const struct scorer_spec scorer = {j->session, j->session->eval, j->client, &j->crew,
-                                       .threads = j->threads};
-    const struct score_file_spec file = {
-        .settings = j->settings, .path = path, .format = SCORE_TSV};
+    const struct scorer_spec scorer = {j->session, j->session->eval, j->client, &j->crew, .threads = j->threads};
+    const struct score_file_spec file = {.settings = j->settings, .path = path, .format = SCORE_TSV};
     return from_checkpoint_write(&scorer, &file, err);
 }
 
@@ -176,9 +160,8 @@ static enum status score_with_trainer(struct job *j, const char *ckpt, const cha
 static enum status next_line(struct verifying *v, float *want, struct error *err)
 {
     if (getline(&v->line, &v->line_room, v->trainer) <= 0)
-        return error_set(err, ST_MISMATCH,
-                         "the inference library scored more rows than the "
-                         "checkpoint (which scored at least %llu)",
+        return error_set(err, ST_MISMATCH, "the inference library scored more rows than the "
+                                           "checkpoint (which scored at least %llu)",
                          (unsigned long long)v->rows);
     char *rest = v->line;
     size_t n_scores = v->model->settings->n_scores;
@@ -194,17 +177,14 @@ static enum status next_line(struct verifying *v, float *want, struct error *err
 
 static const char *output_name(const struct verifying *v, size_t k)
 {
-    return k < v->n_tasks ? mtps_task(v->model, k)->name
-                          : mtps_named_score(v->model, k - v->n_tasks)->name;
+    return k < v->n_tasks ? mtps_task(v->model, k)->name : mtps_named_score(v->model, k - v->n_tasks)->name;
 }
 
 static void compare(struct verifying *v, const struct scored_block *b, size_t row)
 {
     for (size_t k = 0; k < v->n_outputs; k++) {
-        float got =
-            k < v->n_tasks
-                ? v->again[row * v->n_tasks + k]
-                : ranking_float(b->named[row * v->model->named.n + k - v->n_tasks]);
+        float got = k < v->n_tasks ? v->again[row * v->n_tasks + k]
+                                   : ranking_float(b->named[row * v->model->named.n + k - v->n_tasks]);
         double d = verify_difference(got, v->want[k]);
         struct difference *x = &v->library[k];
         if (d == 0) continue;
@@ -214,15 +194,13 @@ static void compare(struct verifying *v, const struct scored_block *b, size_t ro
 }
 
 /* Batches of 1, 2, 3, ... rows through the C interface. */
-static enum status score_again(struct verifying *v, const struct scored_block *b,
-                               struct error *err)
+static enum status score_again(struct verifying *v, const struct scored_block *b, struct error *err)
 {
     struct mtps_error api;
     mtps_scorer_set_wide_rows(v->scorer, b->n_values > mtps_n_inputs(v->model));
     for (size_t first = 0, n = 1; first < b->n; first += n, n++) {
         if (n > b->n - first) n = b->n - first;
-        enum mtps_status st = mtps_score(v->scorer, b->values + first * b->n_values, n,
-                                         v->again + first * v->n_tasks, &api);
+        enum mtps_status st = mtps_score(v->scorer, b->values + first * b->n_values, n, v->again + first * v->n_tasks, &api);
         if (st != MTPS_OK) return error_set(err, ST_INTERNAL, "mtps_score: %s", api.text);
     }
     return ST_OK;
@@ -238,11 +216,9 @@ static enum status take_block(void *arg, const struct scored_block *b, struct er
         TRY(verify_lists_add(&v->lists, v->scorer, b->values + i * b->n_values,
                              b->n_values, err));
         if (v->onnx)
-            TRY(verify_onnx_add(v->onnx, v->scorer, b->values + i * b->n_values, v->want,
-                                err));
+            TRY(verify_onnx_add(v->onnx, v->scorer, b->values + i * b->n_values, v->want, err));
         /* The block's own scores went through in other batches. */
-        if (memcmp(b->scores + i * v->n_tasks, v->again + i * v->n_tasks,
-                   v->n_tasks * sizeof(float)) != 0)
+        if (memcmp(b->scores + i * v->n_tasks, v->again + i * v->n_tasks, v->n_tasks * sizeof(float)) != 0)
             return error_set(err, ST_INTERNAL,
                              "row %llu: the inference library gives different scores for "
                              "different batch sizes",
@@ -252,8 +228,8 @@ static enum status take_block(void *arg, const struct scored_block *b, struct er
     return ST_OK;
 }
 
-static enum status open_verifying(struct verifying *v, struct mtps_model *model,
-                                  const char *path, struct error *err)
+static enum status open_verifying(struct verifying *v, struct mtps_model *model, const char *path,
+                                  struct error *err)
 {
     *v = (struct verifying){.model = model, .n_tasks = mtps_n_tasks(model), .path = path};
     v->n_outputs = v->n_tasks + model->named.n;
@@ -263,8 +239,7 @@ static enum status open_verifying(struct verifying *v, struct mtps_model *model,
     ARENA_ARRAY(&v->arena, v->by_onnx, v->n_outputs);
     TRY(arena_status(&v->arena, "scores", err));
     struct mtps_error api;
-    if (mtps_scorer_create(model, &v->scorer, &api) != MTPS_OK)
-        return error_set(err, ST_NOMEM, "%s", api.text);
+    if (mtps_scorer_create(model, &v->scorer, &api) != MTPS_OK) return error_set(err, ST_NOMEM, "%s", api.text);
     v->trainer = fopen(path, "re");
     if (!v->trainer || getline(&v->line, &v->line_room, v->trainer) < 0)
         return error_set(err, ST_IO, "%s: cannot read it", path);
@@ -280,8 +255,7 @@ static void close_verifying(struct verifying *v)
     arena_close(&v->arena);
 }
 
-static enum status score_with_library(struct verifying *v, const struct settings *s,
-                                      struct error *err)
+static enum status score_with_library(struct verifying *v, const struct settings *s, struct error *err)
 {
     struct bad_rows bad;
     uint64_t rows;
@@ -293,14 +267,11 @@ static enum status score_with_library(struct verifying *v, const struct settings
                                    .arg = v};
     TRY(score_rows(&spec, &bad, &rows, err));
     if (getline(&v->line, &v->line_room, v->trainer) < 0) return ST_OK;
-    return error_set(err, ST_MISMATCH,
-                     "the checkpoint scored more rows than the inference "
-                     "library (which scored %llu)",
-                     (unsigned long long)rows);
+    return error_set(err, ST_MISMATCH, "the checkpoint scored more rows than the inference "
+                                       "library (which scored %llu)", (unsigned long long)rows);
 }
 
-static enum status compare_counters(struct verifying *v, const char *path,
-                                    struct error *err)
+static enum status compare_counters(struct verifying *v, const char *path, struct error *err)
 {
     struct ckpt *ckpt;
     TRY(ckpt_open(path, false, &ckpt, err));
@@ -328,8 +299,7 @@ static double promise_of(const struct args *a, const struct mtps_model *model)
 static bool onnx_is_kept(const struct verifying *v, double promise)
 {
     bool kept = true;
-    for (size_t k = 0; k < v->n_outputs; k++)
-        kept &= v->by_onnx[k] <= fmax(promise, ONNX_PROMISE);
+    for (size_t k = 0; k < v->n_outputs; k++) kept &= v->by_onnx[k] <= fmax(promise, ONNX_PROMISE);
     return kept;
 }
 
@@ -338,8 +308,7 @@ static bool onnx_is_kept(const struct verifying *v, double promise)
 static double largest_difference(const struct verifying *v, double promise)
 {
     double largest = 0;
-    for (size_t k = 0; k < (promise == 0 ? v->n_outputs : v->n_tasks); k++)
-        largest = fmax(largest, v->library[k].most);
+    for (size_t k = 0; k < (promise == 0 ? v->n_outputs : v->n_tasks); k++) largest = fmax(largest, v->library[k].most);
     return largest;
 }
 
@@ -368,29 +337,23 @@ static void print_verdict(const struct verifying *v, double promise)
                "tolerance %g\n",
                fmax(promise, LISTS_PROMISE));
     else if (!onnx_is_kept(v, promise))
-        printf("FAILED: ONNX Runtime's scores differ by more than the tolerance %g\n",
-               fmax(promise, ONNX_PROMISE));
+        printf("FAILED: ONNX Runtime's scores differ by more than the tolerance %g\n", fmax(promise, ONNX_PROMISE));
     else if (promise >= 0)
         printf("OK: largest difference %.3g (tolerance %g)\n", largest, promise);
     else
-        printf("largest difference %.3g; no tolerance applies, because embedding rows "
-               "were dropped or "
-               "numbers rounded (set one with --tolerance)\n",
-               largest);
+        printf("largest difference %.3g; no tolerance applies, because embedding rows were dropped or "
+               "numbers rounded (set one with --tolerance)\n", largest);
 }
 
 static void print_library(const struct verifying *v)
 {
-    printf("%llu rows; largest difference between the inference library and the "
-           "checkpoint:\n",
+    printf("%llu rows; largest difference between the inference library and the checkpoint:\n",
            (unsigned long long)v->rows);
     for (size_t k = 0; k < v->n_outputs; k++)
         printf("%-13s %.3g in %llu rows%s\n", output_name(v, k), v->library[k].most,
-               (unsigned long long)v->library[k].n_different,
-               v->library[k].n_different ? "" : ": bit-identical");
+               (unsigned long long)v->library[k].n_different, v->library[k].n_different ? "" : ": bit-identical");
     if (v->model->counters.n)
-        printf("%llu states of counters; %llu differ in the bundle\n",
-               (unsigned long long)v->counters.states,
+        printf("%llu states of counters; %llu differ in the bundle\n", (unsigned long long)v->counters.states,
                (unsigned long long)v->counters.different);
     if (v->lists.lists)
         printf("%llu lists out of %llu items; their scores differ from those of whole "
@@ -408,8 +371,7 @@ static void print_onnx(const struct verifying *v, double promise)
     }
     printf("ONNX Runtime, on the %llu rows without unknown ids (tolerance %g):\n",
            (unsigned long long)v->onnx_rows, fmax(promise, ONNX_PROMISE));
-    for (size_t k = 0; k < v->n_outputs; k++)
-        printf("%-13s %.3g\n", output_name(v, k), v->by_onnx[k]);
+    for (size_t k = 0; k < v->n_outputs; k++) printf("%-13s %.3g\n", output_name(v, k), v->by_onnx[k]);
 }
 
 /* failed: what ONNX Runtime did, or NULL. */
@@ -418,11 +380,9 @@ static void print_json(const struct verifying *v, double promise, const char *fa
     json_t *tasks = json_object(), *named = json_object();
     for (size_t k = 0; k < v->n_outputs; k++)
         json_object_set_new(k < v->n_tasks ? tasks : named, output_name(v, k),
-                            json_pack("{s:f, s:I}", "library", v->library[k].most,
-                                      "different",
+                            json_pack("{s:f, s:I}", "library", v->library[k].most, "different",
                                       (json_int_t)v->library[k].n_different));
-    json_t *doc = json_pack("{s:I, s:b, s:o}", "rows", (json_int_t)v->rows, "ok",
-                            !failed && is_kept(v, promise), "tasks", tasks);
+    json_t *doc = json_pack("{s:I, s:b, s:o}", "rows", (json_int_t)v->rows, "ok", !failed && is_kept(v, promise), "tasks", tasks);
     if (promise >= 0) json_object_set_new(doc, "promise", json_real(promise));
     if (v->model->counters.n)
         json_object_set_new(doc, "counters",
@@ -438,27 +398,23 @@ static void print_json(const struct verifying *v, double promise, const char *fa
     bool compared = !failed && !*v->why;
     if (failed) json_object_set_new(doc, "onnx_failed", json_string(failed));
     if (*v->why) json_object_set_new(doc, "onnx_skipped", json_string(v->why));
-    if (compared)
-        json_object_set_new(doc, "onnx_rows", json_integer((json_int_t)v->onnx_rows));
+    if (compared) json_object_set_new(doc, "onnx_rows", json_integer((json_int_t)v->onnx_rows));
     for (size_t k = 0; k < v->n_outputs && compared; k++)
-        json_object_set_new(
-            json_object_get(k < v->n_tasks ? tasks : named, output_name(v, k)), "onnx",
-            json_real(v->by_onnx[k]));
+        json_object_set_new(json_object_get(k < v->n_tasks ? tasks : named, output_name(v, k)), "onnx",
+                            json_real(v->by_onnx[k]));
     if (v->model->named.n) json_object_set(doc, "named_scores", named);
     json_decref(named);
     cli_print_json(doc, JSON_REAL_PRECISION(12), NULL);
 }
 
 /* What the library gave, first: it stands whatever ONNX Runtime does. */
-static enum status show(const struct args *a, struct verifying *v, double promise,
-                        struct error *err)
+static enum status show(const struct args *a, struct verifying *v, double promise, struct error *err)
 {
     bool json = a->scoring.common.json;
     struct error why;
     enum status st = ST_OK;
     if (!json) print_library(v);
-    if (v->onnx)
-        st = verify_onnx_run(v->onnx, v->scorer, v->by_onnx, &v->onnx_rows, v->why, &why);
+    if (v->onnx) st = verify_onnx_run(v->onnx, v->scorer, v->by_onnx, &v->onnx_rows, v->why, &why);
     if (st != ST_OK) *err = why;
     if (json) print_json(v, promise, st == ST_OK ? NULL : why.text);
     if (json || st != ST_OK) return st;
@@ -467,9 +423,8 @@ static enum status show(const struct args *a, struct verifying *v, double promis
     return ST_OK;
 }
 
-static enum status verify(struct args *a, struct mtps_model *model,
-                          const struct settings *s, const char *path, const char *ckpt,
-                          bool *kept, struct error *err)
+static enum status verify(struct args *a, struct mtps_model *model, const struct settings *s, const char *path,
+                          const char *ckpt, bool *kept, struct error *err)
 {
     struct verifying v;
     double promise = promise_of(a, model);
@@ -489,8 +444,7 @@ static enum status temp_file(char *out, size_t size, struct error *err)
     int fd = mkstemp(out);
     if (fd < 0) {
         *out = '\0';
-        return error_set(err, ST_CANTCREATE, "cannot make a temporary file in %s",
-                         dir && *dir ? dir : "/tmp");
+        return error_set(err, ST_CANTCREATE, "cannot make a temporary file in %s", dir && *dir ? dir : "/tmp");
     }
     close(fd);
     return ST_OK;
@@ -508,8 +462,7 @@ int cmd_verify_export(int argc, char **argv)
     bool kept = true;
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     unsigned flags = a.precision | (a.mmap ? MTPS_MMAP : 0);
-    if (st == ST_OK)
-        st = from_bundle_open(a.bundle, flags, &a.scoring.common, &model, &own, &err);
+    if (st == ST_OK) st = from_bundle_open(a.bundle, flags, &a.scoring.common, &model, &own, &err);
     a.scoring.hash_first = true; /* as export has chosen */
     if (st == ST_OK) st = scoring_settings(&a.scoring, &path, &settings, &err);
     if (st == ST_OK) settings->ranking = own->ranking; /* an export may have changed it */
@@ -517,8 +470,7 @@ int cmd_verify_export(int argc, char **argv)
     if (st == ST_OK) st = temp_file(scores, sizeof scores, &err);
     st = job_open(&job, settings, a.scoring.servers, st, &err);
     if (st == ST_OK) st = score_with_trainer(&job, path, scores, &arena, &err);
-    if (st == ST_OK && job.leader)
-        st = verify(&a, model, settings, scores, path, &kept, &err);
+    if (st == ST_OK && job.leader) st = verify(&a, model, settings, scores, path, &kept, &err);
     int code = job_close(&job, st, &err);
     if (*scores) unlink(scores);
     settings_destroy(settings);

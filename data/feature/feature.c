@@ -87,8 +87,7 @@ static size_t not_a_number(const struct values_cfg *values, const struct schema_
 }
 
 /* Evaluates an expression some of whose inputs are typed; x->inputs has the others. */
-static enum status evaluate_typed(const struct schema_expr *e,
-                                  const struct raw_field *fields,
+static enum status evaluate_typed(const struct schema_expr *e, const struct raw_field *fields,
                                   struct feature_scratch *x, struct value *out,
                                   struct error *err)
 {
@@ -102,8 +101,8 @@ static enum status evaluate_typed(const struct schema_expr *e,
 }
 
 static enum status evaluate(const struct schema *s, const struct schema_expr *e,
-                            const struct raw_field *fields, struct feature_scratch *x,
-                            struct value *out, struct error *err)
+                            const struct raw_field *fields, struct feature_scratch *x, struct value *out,
+                            struct error *err)
 {
     bool typed = false;
     for (size_t i = 0; i < e->n; i++) {
@@ -137,9 +136,8 @@ static struct text result_id(const struct values_cfg *values, struct text t, cha
 
 /* The value of an expression as an id; s == NULL: missing. buf: ID_TEXT bytes. */
 static enum status expression_id(const struct schema *s, const struct schema_expr *e,
-                                 const struct raw_field *fields,
-                                 struct feature_scratch *x, char *buf, struct text *out,
-                                 struct error *err)
+                                 const struct raw_field *fields, struct feature_scratch *x,
+                                 char *buf, struct text *out, struct error *err)
 {
     struct value v;
     TRY(evaluate(s, e, fields, x, &v, err));
@@ -158,8 +156,7 @@ static enum status feature_text(const struct schema *s, size_t feature,
         *out = first_text(&fields[p->column]);
         if (!out->s || !values_normalized(values_of(s))) return ST_OK;
         struct text id = values_id_by(values_of(s), *out, buf);
-        if (id.s == buf && !values_of(s)->hex_ids)
-            feature_note_hex(s, x, p->column, *out);
+        if (id.s == buf && !values_of(s)->hex_ids) feature_note_hex(s, x, p->column, *out);
         *out = id;
         return ST_OK;
     }
@@ -250,8 +247,7 @@ enum status feature_level(const struct schema *s, size_t feature,
     struct text t;
     TRY(feature_text(s, feature, fields, x, buf, &t, err));
     *present = t.s != NULL;
-    if (t.s && x->notes)
-        feature_note_id(s, x, column_at_fault(&s->plan->features[feature]), t);
+    if (t.s && x->notes) feature_note_id(s, x, column_at_fault(&s->plan->features[feature]), t);
     *key = t.s ? hash_id(t.s, t.n) : 0;
     return ST_OK;
 }
@@ -319,8 +315,8 @@ static bool cut_items(struct feature_scratch *x, const struct text *v, size_t n,
 
 /* The weights of x->pieces into x->weights, their ids back into x->pieces. Items that weigh
  * nothing are none, and neither is a weight without an id. */
-static enum status take_weights(const struct schema *s, size_t feature,
-                                struct feature_scratch *x, size_t *n, struct error *err)
+static enum status take_weights(const struct schema *s, size_t feature, struct feature_scratch *x,
+                                size_t *n, struct error *err)
 {
     const struct schema_feature *f = &s->features[feature];
     const struct values_cfg *values = values_of(s);
@@ -335,9 +331,7 @@ static enum status take_weights(const struct schema *s, size_t feature,
             return st;
         }
         if (values_normalized(values)) item = values_trim(item);
-        if (x->weights[kept] == 0 || !item.n ||
-            (values_normalized(values) && values_missing(item)))
-            continue;
+        if (x->weights[kept] == 0 || !item.n || (values_normalized(values) && values_missing(item))) continue;
         x->pieces[kept++] = item;
     }
     *n = kept;
@@ -392,8 +386,7 @@ static enum status copy_keys(const struct feature_cfg *c, const struct raw_typed
     out->n = 0;
     out->weights = NULL;
     TRY(ARRAY_NEED(out->v, out->max, n, "items of a list", err));
-    memcpy(out->v, list->keys + (c->keep == KEEP_LAST ? list->n - n : 0),
-           n * sizeof *out->v);
+    memcpy(out->v, list->keys + (c->keep == KEEP_LAST ? list->n - n : 0), n * sizeof *out->v);
     out->n = n;
     return ST_OK;
 }
@@ -406,19 +399,16 @@ enum status feature_ids(const struct schema *s, size_t feature,
     char buf[ID_TEXT];
     size_t n;
     const struct feature_plan *p = &s->plan->features[feature];
-    const struct raw_typed *typed =
-        p->from == FROM_COLUMN ? fields[p->column].typed : NULL;
+    const struct raw_typed *typed = p->from == FROM_COLUMN ? fields[p->column].typed : NULL;
     if (typed && typed->keys) return copy_keys(c, typed, out, err);
     TRY(list_pieces(s, feature, fields, x, buf, &n, err));
     const struct text *pieces = kept_pieces(c, x, &n);
     out->n = 0;
     TRY(ARRAY_NEED(out->v, out->max, n, "items of a list", err));
     for (size_t i = 0; i < n; i++)
-        TRY(text_key(s, feature, values_id_by(values_of(s), pieces[i], buf), x,
-                     &out->v[i], err));
+        TRY(text_key(s, feature, values_id_by(values_of(s), pieces[i], buf), x, &out->v[i], err));
     out->n = n;
-    out->weights =
-        s->features[feature].weighted ? x->weights + (pieces - x->pieces) : NULL;
+    out->weights = s->features[feature].weighted ? x->weights + (pieces - x->pieces) : NULL;
     return ST_OK;
 }
 
@@ -463,8 +453,7 @@ enum status feature_texts(const struct schema *s, size_t feature,
     else
         for (size_t i = 0; i < 2; i++)
             TRY(single_text(s, p->cross[i], fields, x, buf + i * ID_TEXT, n, err));
-    if (p->store == STORE_MULTI && values_normalized(values_of(s)) &&
-        !show_ids(values_of(s), x, *n))
+    if (p->store == STORE_MULTI && values_normalized(values_of(s)) && !show_ids(values_of(s), x, *n))
         return mem_error(err, "texts", *n * VALUES_ID);
     *out = kept_pieces(s->features[feature].cfg, x, n);
     *weights = s->features[feature].weighted ? x->weights + (*out - x->pieces) : NULL;
@@ -473,9 +462,8 @@ enum status feature_texts(const struct schema *s, size_t feature,
 
 /* ---- numbers ---- */
 
-static enum status text_float(const struct schema *s, struct text t, size_t column,
-                              const char *name, struct feature_scratch *x, float *out,
-                              struct error *err)
+static enum status text_float(const struct schema *s, struct text t, size_t column, const char *name,
+                              struct feature_scratch *x, float *out, struct error *err)
 {
     struct value v;
     double d;
@@ -486,15 +474,13 @@ static enum status text_float(const struct schema *s, struct text t, size_t colu
     enum values_result fit = values_number(values_of(s), t, &v);
     *out = NAN;
     if (fit == VALUES_NONE) return ST_OK;
-    if (fit != VALUES_OK || !value_number(&v, &d))
-        return bad(x, column, err, values_why(fit, false), name);
+    if (fit != VALUES_OK || !value_number(&v, &d)) return bad(x, column, err, values_why(fit, false), name);
     *out = (float)d;
     return isfinite(*out) ? ST_OK : bad(x, column, err, "number out of range", name);
 }
 
-static enum status value_float(const struct schema *s, const struct value *v,
-                               const char *name, struct feature_scratch *x, float *out,
-                               struct error *err)
+static enum status value_float(const struct schema *s, const struct value *v, const char *name,
+                               struct feature_scratch *x, float *out, struct error *err)
 {
     double d;
     if (v->kind == VALUE_STRING) return text_float(s, v->s, SIZE_MAX, name, x, out, err);
@@ -507,9 +493,9 @@ static enum status value_float(const struct schema *s, const struct value *v,
 }
 
 /* The number of a field that is not missing. */
-static enum status field_float(const struct schema *s, const struct raw_field *f,
-                               size_t column, const char *name, struct feature_scratch *x,
-                               float *out, struct error *err)
+static enum status field_float(const struct schema *s, const struct raw_field *f, size_t column,
+                               const char *name, struct feature_scratch *x, float *out,
+                               struct error *err)
 {
     if (!f->typed) return text_float(s, f->v[0], column, name, x, out, err);
     const struct value *v = &f->typed->number;
@@ -522,8 +508,7 @@ static enum status wrong_width(const struct schema *s, size_t feature, size_t fo
 {
     const struct feature_plan *p = &s->plan->features[feature];
     x->bad_column = p->column;
-    return error_set(err, ST_DATA,
-                     "%s: found %zu number%s, expected %zu (the feature's width)",
+    return error_set(err, ST_DATA, "%s: found %zu number%s, expected %zu (the feature's width)",
                      s->features[feature].name, found, found == 1 ? "" : "s", p->width);
 }
 
@@ -537,8 +522,7 @@ static enum status text_vector(const struct schema *s, size_t feature, struct te
         char shown[160];
         raw_text_print(v.element, 40, shown, sizeof shown);
         x->bad_column = p->column;
-        return error_set(err, ST_DATA,
-                         "%s: element %zu of the vector, '%s', is not a float32 number",
+        return error_set(err, ST_DATA, "%s: element %zu of the vector, '%s', is not a float32 number",
                          s->features[feature].name, v.n, shown);
     }
     for (size_t i = 0; !v.n && i < p->width; i++) out[i] = NAN;
@@ -546,8 +530,8 @@ static enum status text_vector(const struct schema *s, size_t feature, struct te
 }
 
 static enum status typed_vector(const struct schema *s, size_t feature,
-                                const struct raw_typed *v, struct feature_scratch *x,
-                                float *out, struct error *err)
+                                const struct raw_typed *v, struct feature_scratch *x, float *out,
+                                struct error *err)
 {
     size_t width = s->plan->features[feature].width;
     if (v->n && v->n != width) return wrong_width(s, feature, v->n, x, err);
@@ -567,8 +551,7 @@ static enum status any_numbers(const struct schema *s, size_t feature,
         return value_float(s, &v, name, x, out, err);
     }
     const struct raw_field *f = &fields[p->column];
-    if (f->n == 1 && p->width == 1)
-        return field_float(s, f, p->column, name, x, out, err);
+    if (f->n == 1 && p->width == 1) return field_float(s, f, p->column, name, x, out, err);
     if (f->typed) return typed_vector(s, feature, f->typed, x, out, err);
     if (f->n == 1) return text_vector(s, feature, f->v[0], x, out, err);
     if (f->n && f->n != p->width) return wrong_width(s, feature, f->n, x, err);
@@ -585,8 +568,7 @@ enum status feature_numbers(const struct schema *s, size_t feature,
                             float *out, struct error *err)
 {
     const struct feature_plan *p = &s->plan->features[feature];
-    if (p->from != FROM_COLUMN || p->width != 1)
-        return any_numbers(s, feature, fields, x, out, err);
+    if (p->from != FROM_COLUMN || p->width != 1) return any_numbers(s, feature, fields, x, out, err);
     const struct raw_field *f = &fields[p->column];
     int64_t digits;
     if (!f->n)
@@ -603,9 +585,9 @@ enum status feature_numbers(const struct schema *s, size_t feature,
 /* ---- labels ---- */
 
 /* An expression as a number; NaN when missing. A bare column is a number here. */
-static enum status expr_float(const struct schema *s, const struct schema_expr *e,
-                              const struct raw_field *fields, const char *name,
-                              struct feature_scratch *x, float *out, struct error *err)
+static enum status expr_float(const struct schema *s, const struct schema_expr *e, const struct raw_field *fields,
+                              const char *name, struct feature_scratch *x, float *out,
+                              struct error *err)
 {
     if (expr_is_column(e->expr)) {
         const struct raw_field *f = &fields[e->inputs[0]];
@@ -618,9 +600,8 @@ static enum status expr_float(const struct schema *s, const struct schema_expr *
 }
 
 /* A bare column of a bce label may say yes or no, too. */
-static enum status label_float(const struct schema *s, size_t task,
-                               const struct raw_field *fields, struct feature_scratch *x,
-                               float *out, struct error *err)
+static enum status label_float(const struct schema *s, size_t task, const struct raw_field *fields,
+                               struct feature_scratch *x, float *out, struct error *err)
 {
     const struct task_cfg *t = &s->settings->tasks[task];
     const struct schema_expr *e = &s->plan->tasks[task].label;
@@ -632,9 +613,8 @@ static enum status label_float(const struct schema *s, size_t task,
     return ST_OK;
 }
 
-static enum status is_present(const struct schema *s, const struct schema_expr *e,
-                              const struct raw_field *fields, struct feature_scratch *x,
-                              bool *present, struct error *err)
+static enum status is_present(const struct schema *s, const struct schema_expr *e, const struct raw_field *fields,
+                              struct feature_scratch *x, bool *present, struct error *err)
 {
     *present = true;
     if (!e->expr) return ST_OK;
@@ -709,8 +689,7 @@ static enum status label_and_weight(const struct schema *s, size_t task,
     if (target_is_time(t->loss)) TRY(check_time(s, task, fields, x, &y, err));
     if (t->loss == LOSS_SOFTMAX) y = y > 0 ? 1 : NAN;
     if (isnan(y)) return ST_OK;
-    if (p->weight.expr && !reads_absent(x, &p->weight))
-        TRY(expr_float(s, &p->weight, fields, t->name, x, &w, err));
+    if (p->weight.expr && !reads_absent(x, &p->weight)) TRY(expr_float(s, &p->weight, fields, t->name, x, &w, err));
     if (isnan(w)) return ST_OK;
     if (w < 0)
         return bad(x, p->weight.n == 1 ? p->weight.inputs[0] : SIZE_MAX, err,

@@ -12,8 +12,7 @@
 struct feature_keys {
     uint64_t *v;
     size_t n, max;
-    const float
-        *weights; /* [n] of a feature whose items have weights, valid until the next
+    const float *weights; /* [n] of a feature whose items have weights, valid until the next
                              call; NULL: others */
 };
 
@@ -35,11 +34,10 @@ struct feature_scratch {
     size_t max_pieces, max_weights;
     char *room, *shown; /* bytes of its items: with escapes; as ids */
     size_t max_room, max_shown;
-    const bool *absent;         /* [columns] that the files lack, or NULL. Borrowed */
-    size_t bad_column;          /* index into the schema's columns */
+    const bool *absent; /* [columns] that the files lack, or NULL. Borrowed */
+    size_t bad_column; /* index into the schema's columns */
     struct feature_note *notes; /* [columns]; NULL: values are normalized */
-    char hex_note
-        [FEATURE_HEX_NOTE]; /* the first hexadecimal id that was read as a number */
+    char hex_note[FEATURE_HEX_NOTE]; /* the first hexadecimal id that was read as a number */
 };
 
 enum status feature_scratch_create(const struct schema *s, struct feature_scratch **out,
@@ -47,8 +45,8 @@ enum status feature_scratch_create(const struct schema *s, struct feature_scratc
 void feature_scratch_destroy(struct feature_scratch *x);
 /* What the rows since its creation have to say about data.values, a line a column, and
  * the names in `except` that are no column. */
-void feature_tell(const struct schema *s, const struct feature_scratch *x,
-                  void (*tell)(void *arg, const char *line), void *arg);
+void feature_tell(const struct schema *s, const struct feature_scratch *x, void (*tell)(void *arg, const char *line),
+                  void *arg);
 
 /* Key that stands for a missing single id: that of the text `missing`. */
 uint64_t feature_missing_key(void);

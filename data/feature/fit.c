@@ -119,8 +119,7 @@ bool fit_spread(const struct fit *f, size_t k, struct fit_spread *out)
     const struct fit_column *c = &f->columns[k];
     const struct fit_observed *o = &f->observed[k];
     size_t t = 0;
-    while (t < c->cfg->n_transforms && c->cfg->transform[t].kind != TRANSFORM_STANDARDIZE)
-        t++;
+    while (t < c->cfg->n_transforms && c->cfg->transform[t].kind != TRANSFORM_STANDARDIZE) t++;
     if (t == c->cfg->n_transforms || o->count <= 0) return false;
     double mean = c->stat[t][0], deviation = c->stat[t][1];
     double below = mean - fit_transform_first(c, o->low, t);
@@ -130,8 +129,7 @@ bool fit_spread(const struct fit *f, size_t k, struct fit_spread *out)
     *out = (struct fit_spread){.count = o->count,
                                .extreme = below > above ? o->low : o->high,
                                .distance = distance,
-                               .values = o->count * (deviation / distance) *
-                                         (deviation / distance)};
+                               .values = o->count * (deviation / distance) * (deviation / distance)};
     return true;
 }
 

@@ -23,10 +23,10 @@ enum { FIT_COUNT_UNKNOWN = -1 }; /* in bundles and in older checkpoints */
 
 struct fit {
     const struct schema *schema;
-    struct fit_column *columns;    /* [n_dense] */
+    struct fit_column *columns; /* [n_dense] */
     struct fit_observed *observed; /* [n_number]: dense columns, then bucketized ones */
-    float **borders;               /* [n_features] of bucketized ones: [bucketize - 1] */
-    uint64_t **levels;             /* [n_one_hot] keys, most frequent first */
+    float **borders;            /* [n_features] of bucketized ones: [bucketize - 1] */
+    uint64_t **levels;          /* [n_one_hot] keys, most frequent first */
     size_t *n_levels;
     double *presence, *base;               /* [n_tasks] */
     enum fit_labels *labels;               /* [n_tasks] */

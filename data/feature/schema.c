@@ -68,8 +68,7 @@ size_t schema_column_add(struct schema *s, const char *name,
         no_memory(err);
         return SIZE_MAX;
     }
-    if (name_index_add(&p->index->columns, name, p->n_columns, err) != ST_OK)
-        return SIZE_MAX;
+    if (name_index_add(&p->index->columns, name, p->n_columns, err) != ST_OK) return SIZE_MAX;
     if (last != SIZE_MAX) p->columns[last].next = p->n_columns;
     p->columns[p->n_columns] =
         (struct schema_column){copy, SIZE_MAX, missing, schema_owner(p, name), false};
@@ -132,8 +131,7 @@ static enum status unknown_column(const struct schema *s, const struct origin *a
                                   const char *what, const char *name, const char *column,
                                   struct error *err)
 {
-    config_fail(err, *at, "%s%s%s: column \"%s\" is not in the data", what,
-                *name ? " " : "", name, column);
+    config_fail(err, *at, "%s%s%s: column \"%s\" is not in the data", what, *name ? " " : "", name, column);
     const char *near = nearest_word(column, s->plan->known, s->plan->n_known);
     if (near) error_hint(err, ST_USAGE, "did you mean \"%s\"?", near);
     if (has_members(s->plan, column))
@@ -165,8 +163,7 @@ static enum status resolve(struct schema *s, struct expr *expr,
 static enum status parse_known(const struct schema_plan *p, const struct text_cfg *text,
                                struct expr **out, struct error *err)
 {
-    return expr_parse_indexed(text, p->known, p->n_known, &p->index->known.names, out,
-                              err);
+    return expr_parse_indexed(text, p->known, p->n_known, &p->index->known.names, out, err);
 }
 
 static enum status parse(struct schema *s, const struct text_cfg *text,
@@ -175,8 +172,7 @@ static enum status parse(struct schema *s, const struct text_cfg *text,
 {
     struct expr *expr, *any;
     enum status st = parse_known(s->plan, text, &expr, err);
-    enum status syntax =
-        st == ST_USAGE ? expr_parse(text, NULL, 0, &any, NULL) : ST_USAGE;
+    enum status syntax = st == ST_USAGE ? expr_parse(text, NULL, 0, &any, NULL) : ST_USAGE;
     if (syntax == ST_NOMEM) return no_memory(err);
     if (syntax == ST_OK) {
         expr_destroy(any); /* only a column is unknown */
@@ -199,8 +195,8 @@ static int joint_owner(const struct schema_plan *p, const struct schema_expr *e)
 
 /* The label may be the name of an absent column, such as "is like", so even a syntax error
  * only means that the rows have no label. A label that --set changes must parse. */
-static enum status find_label(const struct schema *s, const struct task_cfg *t,
-                              bool *absent, struct error *err)
+static enum status find_label(const struct schema *s, const struct task_cfg *t, bool *absent,
+                              struct error *err)
 {
     struct expr *label = NULL;
     enum status st = parse_known(s->plan, &t->label, &label, NULL);
@@ -216,8 +212,7 @@ static enum status find_label(const struct schema *s, const struct task_cfg *t,
 /* An expression of a task. Without features the configuration is that of a bundle, whose
  * lines nobody sees: the setting is named, too. */
 static enum status parse_of(struct schema *s, const struct task_cfg *t, const char *key,
-                            const struct text_cfg *text, struct schema_expr *out,
-                            struct error *err)
+                            const struct text_cfg *text, struct schema_expr *out, struct error *err)
 {
     enum status st = parse(s, text, NULL, out, err);
     bool named = st != ST_OK && !s->plan->has_features;
@@ -244,15 +239,13 @@ static bool lacks_column(const struct schema *s, const struct text_cfg *text)
     return lacks;
 }
 
-static enum status build_task(struct schema *s, const struct task_cfg *t,
-                              enum purpose purpose, struct task_plan *plan,
-                              struct error *err)
+static enum status build_task(struct schema *s, const struct task_cfg *t, enum purpose purpose,
+                              struct task_plan *plan, struct error *err)
 {
     struct schema_plan *p = s->plan;
     if (t->duration.text && p->labels_optional && !p->has_features) {
         TRY(parse_if_there(s, &t->duration, &plan->duration, err));
-        if (!plan->duration.expr)
-            return ST_OK; /* a label without it would not be a completion's */
+        if (!plan->duration.expr) return ST_OK; /* a label without it would not be a completion's */
     } else if (t->duration.text) {
         TRY(parse_of(s, t, "duration", &t->duration, &plan->duration, err));
     }
@@ -264,8 +257,7 @@ static enum status build_task(struct schema *s, const struct task_cfg *t,
     if (p->labels_optional) /* nothing is learned from these rows */
         return parse_if_there(s, &t->present, &plan->present, err);
     if (t->present.text) TRY(parse_of(s, t, "present", &t->present, &plan->present, err));
-    if (t->row_weight.text &&
-        (purpose == FOR_TRAINING || !lacks_column(s, &t->row_weight)))
+    if (t->row_weight.text && (purpose == FOR_TRAINING || !lacks_column(s, &t->row_weight)))
         TRY(parse_of(s, t, "row_weight", &t->row_weight, &plan->weight, err));
     if (plan->weight.expr) p->row_weights = true;
     return ST_OK;
@@ -482,8 +474,7 @@ static int by_name(const void *a, const void *b)
 
 static size_t table_index(const struct schema *s, const char *name)
 {
-    const char **found =
-        bsearch(&name, s->table_names, s->n_tables, sizeof name, by_name);
+    const char **found = bsearch(&name, s->table_names, s->n_tables, sizeof name, by_name);
     return (size_t)(found - s->table_names);
 }
 
@@ -499,8 +490,7 @@ static enum status build_tables(struct schema *s, struct error *err)
     if (!s->table_names || !s->tables) return no_memory(err);
     size_t n = 0;
     for (size_t i = 0; i < s->n_features; i++)
-        if (s->features[i].cfg->kind == FEATURE_ID)
-            s->table_names[n++] = table_of(&s->features[i]);
+        if (s->features[i].cfg->kind == FEATURE_ID) s->table_names[n++] = table_of(&s->features[i]);
     qsort(s->table_names, n, sizeof *s->table_names, by_name);
     for (size_t i = 0; i < n; i++)
         if (!i || strcmp(s->table_names[i], s->table_names[s->n_tables - 1]) != 0)
@@ -530,17 +520,15 @@ static enum status place_dense(struct schema *s, struct schema_feature *f,
     if (f->width == 1) return ST_OK;
     enum source_format format = s->settings->data.train.format;
     if (p->from != FROM_COLUMN)
-        return config_fail(
-            err, c->at,
-            "feature %s: an expression gives one number, so width %zu needs "
-            "`column` instead of `expr`",
-            f->name, f->width);
+        return config_fail(err, c->at,
+                           "feature %s: an expression gives one number, so width %zu needs "
+                           "`column` instead of `expr`",
+                           f->name, f->width);
     if (p->owner < 0 && source_is_sparse(format) && format != SOURCE_SLOT)
-        return config_fail(
-            err, c->at,
-            "feature %s: width %zu needs a column of vectors, but a column of "
-            "this format contains one number; list the columns in `names`",
-            f->name, f->width);
+        return config_fail(err, c->at,
+                           "feature %s: width %zu needs a column of vectors, but a column of "
+                           "this format contains one number; list the columns in `names`",
+                           f->name, f->width);
     return ST_OK;
 }
 
@@ -553,8 +541,7 @@ static void place_id(struct schema *s, struct schema_feature *f, struct feature_
     f->table = table_index(s, table_of(f));
     f->width = s->tables[f->table]->dim;
     bool is_list = p->from == FROM_COLUMN && schema_column_is_list(s, p->column);
-    f->multi =
-        (c->multi || c->split || is_list) && !c->bucketize && p->from != FROM_CROSS;
+    f->multi = (c->multi || c->split || is_list) && !c->bucketize && p->from != FROM_CROSS;
     f->weighted = f->multi && c->weight_split;
     f->pool = c->pool;
     if (c->bucketize) {
@@ -614,8 +601,7 @@ static enum status find_group(struct schema *s, struct error *err)
     bool is_unknown = is_name && known_index(s->plan, group->text) == SIZE_MAX;
     if (s->plan->labels_optional)
         return is_unknown ? ST_OK : parse_if_there(s, group, &s->plan->group, err);
-    if (is_unknown)
-        return unknown_column(s, &group->at, "data.group", "", group->text, err);
+    if (is_unknown) return unknown_column(s, &group->at, "data.group", "", group->text, err);
     return parse(s, group, NULL, &s->plan->group, err);
 }
 
@@ -635,10 +621,8 @@ static enum status check_no_events(const struct schema *s, size_t f, struct erro
         const struct schema_column *column = &s->plan->columns[inputs[i]];
         if (!is_event_log(s, column->owner)) continue;
         config_fail(err, s->features[f].cfg->at,
-                    "feature \"%s\": column %s comes from an event log, so it is not "
-                    "known when a "
-                    "row is scored",
-                    s->features[f].name, column->name);
+                    "feature \"%s\": column %s comes from an event log, so it is not known when a "
+                    "row is scored", s->features[f].name, column->name);
         return error_hint(err, ST_USAGE, "use the columns of events only in tasks");
     }
     return ST_OK;
@@ -660,8 +644,7 @@ static enum status check_scores(struct schema *s, struct error *err)
     return ST_OK;
 }
 
-static enum status build_features(struct schema *s, enum purpose purpose,
-                                  struct error *err)
+static enum status build_features(struct schema *s, enum purpose purpose, struct error *err)
 {
     TRY(expand(s, purpose, err));
     for (size_t f = 0; f < s->n_features; f++) TRY(check_no_events(s, f, err));
@@ -686,17 +669,16 @@ static enum status build(struct schema *s, const struct raw_columns *columns,
     if (features) TRY(build_features(s, purpose, err));
     TRY(find_group(s, err));
     if (purpose == FOR_TRAINING) TRY(check_user(s, err));
-    if (s->settings->ranking.scores.n && purpose != FOR_SCORING)
-        TRY(check_scores(s, err));
+    if (s->settings->ranking.scores.n && purpose != FOR_SCORING) TRY(check_scores(s, err));
     TRY(schema_check_counters(s, err));
     schema_mark_training_columns(s);
     s->plan->text = schema_describe(s);
     return s->plan->text ? ST_OK : no_memory(err);
 }
 
-static enum status create(const struct settings *settings,
-                          const struct raw_columns *columns, enum purpose purpose,
-                          bool features, struct schema **out, struct error *err)
+static enum status create(const struct settings *settings, const struct raw_columns *columns,
+                          enum purpose purpose, bool features, struct schema **out,
+                          struct error *err)
 {
     struct schema *s = mem_zeroed(1, sizeof *s);
     if (!s) return no_memory(err);
@@ -714,13 +696,12 @@ enum status schema_build(const struct settings *settings,
                          const struct raw_columns *columns, bool labels_optional,
                          struct schema **out, struct error *err)
 {
-    return create(settings, columns, labels_optional ? FOR_SCORING : FOR_TRAINING, true,
-                  out, err);
+    return create(settings, columns, labels_optional ? FOR_SCORING : FOR_TRAINING, true, out, err);
 }
 
 enum status schema_build_evaluation(const struct settings *settings,
-                                    const struct raw_columns *columns,
-                                    struct schema **out, struct error *err)
+                                    const struct raw_columns *columns, struct schema **out,
+                                    struct error *err)
 {
     return create(settings, columns, FOR_EVALUATION, true, out, err);
 }
@@ -729,8 +710,7 @@ enum status schema_build_tasks(const struct settings *settings,
                                const struct raw_columns *columns, bool labels_optional,
                                struct schema **out, struct error *err)
 {
-    return create(settings, columns, labels_optional ? FOR_SCORING : FOR_EVALUATION,
-                  false, out, err);
+    return create(settings, columns, labels_optional ? FOR_SCORING : FOR_EVALUATION, false, out, err);
 }
 
 void schema_destroy(struct schema *s)
@@ -750,7 +730,6 @@ void schema_destroy(struct schema *s)
 
 struct raw_columns schema_columns(const struct schema *s)
 {
-    return (struct raw_columns){.names = s->plan->known,
-                                .owner = (int *)s->plan->known_owner,
-                                .n = s->plan->n_known};
+    return (struct raw_columns){
+        .names = s->plan->known, .owner = (int *)s->plan->known_owner, .n = s->plan->n_known};
 }

@@ -62,12 +62,11 @@ struct raw {
     struct counted counted;
     struct name_index known, wanted; /* columns by name, while plan() runs */
     struct owned_column *columns;
-    size_t n,
-        n_asked; /* the columns that were asked for, then those of `moments` and `lookup` */
-    bool *absent; /* [n_asked] of raw_open_uncounted(), while it runs; or NULL */
+    size_t n, n_asked; /* the columns that were asked for, then those of `moments` and `lookup` */
+    bool *absent;      /* [n_asked] of raw_open_uncounted(), while it runs; or NULL */
     const struct raw_followed *followed; /* or NULL */
     struct counts_lookup lookup;         /* of followed counters */
-    struct moments moments; /* of event logs; a shared reader has a view of them */
+    struct moments moments;              /* of event logs; a shared reader has a view of them */
     struct moment_scratch scratch;
     struct moment *now; /* [moments.n] of the current row */
     struct bad_rows *bad;
@@ -77,10 +76,10 @@ struct raw {
     struct raw_row row;
     uint64_t join_bytes;
     enum column_use *uses; /* [n_main], or NULL */
-    bool plain;            /* raw_allow_plain() has taken effect */
-    bool direct;           /* the columns are those of the main rows, in their order */
-    bool rejected;         /* the last row, after the limit was last checked */
-    bool shared;           /* the side tables are another's */
+    bool plain;    /* raw_allow_plain() has taken effect */
+    bool direct;   /* the columns are those of the main rows, in their order */
+    bool rejected; /* the last row, after the limit was last checked */
+    bool shared;   /* the side tables are another's */
 };
 
 void raw_close(struct raw *r)
@@ -205,10 +204,9 @@ static enum status plan_key(struct raw *r, const struct raw_columns *known, bool
     const struct join_cfg *cfg = &r->data->joins[j];
     int owner = owner_of(r, known, sparse, cfg->key.text);
     if (owner >= (int)j || owner < -1 || is_event_log(r, owner)) {
-        config_fail(
-            err, cfg->key.at,
-            "join key '%s' is not a column of the main rows or of an earlier join%s%s",
-            cfg->key.text, *known->found ? "; " : "", known->found);
+        config_fail(err, cfg->key.at,
+                    "join key '%s' is not a column of the main rows or of an earlier join%s%s",
+                    cfg->key.text, *known->found ? "; " : "", known->found);
         if (owner > (int)j)
             return error_hint(err, ST_USAGE,
                               "move the join that provides this column before this join");
@@ -233,8 +231,7 @@ static enum status plan_time(struct raw *r, const struct raw_columns *known, boo
         r->time.is_needed |= r->joins[j].n && r->data->joins[j].as_of.text;
     for (size_t i = 0; r->time.is_needed && i < r->time.n; i++) {
         const char *name = expr_column(r->time.expr, i);
-        if (owner_of(r, known, sparse, name) != -1)
-            return row_time_lacks(r->data, name, err);
+        if (owner_of(r, known, sparse, name) != -1) return row_time_lacks(r->data, name, err);
         r->time.places[i] = want(r, -1, name, NULL, true);
     }
     return ST_OK;
@@ -253,21 +250,18 @@ static enum status plan_lookup(struct raw *r, const struct raw_columns *known,
         while (strcmp(r->data->counters[which[n]].name, names[i]) != 0) which[n]++;
         n++;
     }
-    const struct counter_reader_spec spec = {
-        .data = r->data, .which = which, .n = n, .known = known};
+    const struct counter_reader_spec spec = {.data = r->data, .which = which, .n = n, .known = known};
     return counts_lookup_open(&r->lookup, &spec, err);
 }
 
 /* ways[n_joins]: for each event log that is wanted, the index of its moment + 1. */
 static enum status plan_moments(struct raw *r, const struct raw_columns *known,
-                                const char *const *names, size_t n, size_t *ways,
-                                struct error *err)
+                                const char *const *names, size_t n, size_t *ways, struct error *err)
 {
     for (size_t i = 0; i < n; i++) {
         int j = owner_of(r, known, false, names[i]);
         if (!is_event_log(r, j) || ways[j]) continue;
-        TRY(moments_add_events(&r->moments, &r->data->joins[j], &r->data->time, known,
-                               err));
+        TRY(moments_add_events(&r->moments, &r->data->joins[j], &r->data->time, known, err));
         ways[j] = r->moments.n;
     }
     return ST_OK;
@@ -283,8 +277,8 @@ static enum status borrow_events(struct raw *r, size_t j, struct error *err)
     return arena_status(&r->arena, "joined columns", err);
 }
 
-static enum status plan_moment_columns(struct raw *r, const struct raw_columns *known,
-                                       bool sparse, struct error *err)
+static enum status plan_moment_columns(struct raw *r, const struct raw_columns *known, bool sparse,
+                                       struct error *err)
 {
     size_t first_counted = r->n - r->lookup.n_columns;
     for (size_t i = r->n_asked; i < r->n; i++) {
@@ -292,10 +286,8 @@ static enum status plan_moment_columns(struct raw *r, const struct raw_columns *
                                              : r->lookup.columns[i - first_counted];
         int owner = owner_of(r, known, sparse, name);
         if (owner < -1 || (i < first_counted && is_event_log(r, owner)))
-            return error_set(err, ST_USAGE,
-                             "column '%s' is part of a key or a time, so it must "
-                             "come from the rows or from an ordinary side table",
-                             name);
+            return error_set(err, ST_USAGE, "column '%s' is part of a key or a time, so it must "
+                                            "come from the rows or from an ordinary side table", name);
         r->columns[i] = (struct owned_column){owner, want(r, owner, name, NULL, true)};
     }
     r->direct &= !r->moments.n;
@@ -329,15 +321,13 @@ static enum status plan(struct raw *r, const struct raw_columns *known, bool spa
             return no_column(known, names[i], err);
         if (r->absent) r->absent[i] = absent;
         r->columns[i] = (struct owned_column){
-            owner,
-            absent ? 0 : want(r, owner, names[i], missing ? missing[i] : NULL, again)};
+            owner, absent ? 0 : want(r, owner, names[i], missing ? missing[i] : NULL, again)};
         r->direct = (r->direct || !i) && owner == -1 && r->columns[i].place == i;
     }
     TRY(plan_moment_columns(r, known, sparse, err));
     /* From the last join on: a key may make an earlier join needed. */
     for (size_t j = r->data->n_joins; j-- > 0;)
-        if (r->joins[j].n && !is_event_log(r, (int)j))
-            TRY(plan_key(r, known, sparse, j, err));
+        if (r->joins[j].n && !is_event_log(r, (int)j)) TRY(plan_key(r, known, sparse, j, err));
     return plan_time(r, known, sparse, err);
 }
 
@@ -346,8 +336,7 @@ static enum status read_events(struct raw *r, size_t j, struct error *err)
 {
     const struct join_cfg *cfg = &r->data->joins[j];
     struct joined *join = &r->joins[j];
-    TRY(events_create(cfg, join->names, join->n, r->data->join_memory, &join->events,
-                      err));
+    TRY(events_create(cfg, join->names, join->n, r->data->join_memory, &join->events, err));
     return events_read_finished(join->events, r->bad, err);
 }
 
@@ -379,8 +368,7 @@ static enum status set_up(struct raw *r, const struct source_cfg *source,
     bool sparse = source_is_sparse(source->format);
     struct raw_columns known = {0};
     if (!r->followed) TRY(raw_columns_read(r->data, source, &known, err));
-    enum status st = plan(r, r->followed ? &r->followed->columns : &known, sparse,
-                          columns, missing, err);
+    enum status st = plan(r, r->followed ? &r->followed->columns : &known, sparse, columns, missing, err);
     name_index_close(&r->known);
     name_index_close(&r->wanted);
     raw_columns_close(&known);
@@ -405,8 +393,7 @@ enum status raw_switch(struct raw *r, const struct source_cfg *source, struct er
     return st;
 }
 
-static enum status create(const struct data_cfg *data,
-                          const struct raw_followed *followed,
+static enum status create(const struct data_cfg *data, const struct raw_followed *followed,
                           const struct source_cfg *source, const char *const *columns,
                           const struct list_cfg *const *missing, bool *absent, size_t n,
                           struct bad_rows *bad, struct raw **out, struct error *err)
@@ -428,20 +415,17 @@ static enum status create(const struct data_cfg *data,
     return ST_OK;
 }
 
-enum status raw_open_uncounted(const struct data_cfg *data,
-                               const struct source_cfg *source,
-                               const char *const *columns,
-                               const struct list_cfg *const *missing, bool *absent,
-                               size_t n, struct bad_rows *bad, struct raw **out,
+enum status raw_open_uncounted(const struct data_cfg *data, const struct source_cfg *source,
+                               const char *const *columns, const struct list_cfg *const *missing,
+                               bool *absent, size_t n, struct bad_rows *bad, struct raw **out,
                                struct error *err)
 {
     return create(data, NULL, source, columns, missing, absent, n, bad, out, err);
 }
 
-enum status raw_open_followed(const struct raw_followed *f,
-                              const struct source_cfg *source, const char *const *columns,
-                              const struct list_cfg *const *missing, size_t n,
-                              struct bad_rows *bad, struct raw **out, struct error *err)
+enum status raw_open_followed(const struct raw_followed *f, const struct source_cfg *source,
+                              const char *const *columns, const struct list_cfg *const *missing,
+                              size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
 {
     return create(f->data, f, source, columns, missing, NULL, n, bad, out, err);
 }
@@ -452,11 +436,10 @@ bool raw_has_counters(const struct raw *r)
 }
 
 enum status raw_count(struct raw *r, const struct source_cfg *source,
-                      const struct raw_assignment *assignment, bool *cut,
-                      struct error *err)
+                      const struct raw_assignment *assignment, bool *cut, struct error *err)
 {
-    const struct raw_counters_spec spec = {r->data, source, r->counted.which,
-                                           r->counted.n, r->counted.uses};
+    const struct raw_counters_spec spec = {r->data, source, r->counted.which, r->counted.n,
+                                           r->counted.uses};
     raw_counters_destroy(r->counted.table);
     r->counted.table = NULL;
     return raw_counters_create(&spec, assignment, cut, &r->counted.table, err);
@@ -468,10 +451,8 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
 {
     struct raw *r = NULL;
     TRY(raw_open_uncounted(data, source, columns, missing, NULL, n, bad, &r, err));
-    const struct raw_counters_spec spec = {data, source, r->counted.which, r->counted.n,
-                                           NULL};
-    enum status st =
-        spec.n ? raw_counters_of_files(&spec, &r->counted.table, err) : ST_OK;
+    const struct raw_counters_spec spec = {data, source, r->counted.which, r->counted.n, NULL};
+    enum status st = spec.n ? raw_counters_of_files(&spec, &r->counted.table, err) : ST_OK;
     if (st == ST_OK)
         *out = r;
     else
@@ -488,8 +469,7 @@ static void set_counter_uses(struct raw *r, const enum column_use *uses)
         if (r->columns[i].owner == COLUMN_OF_COUNTER) own[r->columns[i].place] = uses[i];
     for (size_t i = 0; i < r->n_asked; i++)
         if (r->columns[i].owner == COLUMN_OF_COUNTER)
-            own[r->columns[i].place] =
-                feature_uses_merge(own[r->columns[i].place], uses[i]);
+            own[r->columns[i].place] = feature_uses_merge(own[r->columns[i].place], uses[i]);
 }
 
 enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct error *err)
@@ -504,14 +484,11 @@ enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct erro
     for (size_t i = 0; i < r->n; i++) {
         struct owned_column c = r->columns[i];
         if (c.owner != -1) continue;
-        main[c.place] =
-            i < r->n_asked ? feature_uses_merge(main[c.place], uses[i]) : COLUMN_TEXT;
+        main[c.place] = i < r->n_asked ? feature_uses_merge(main[c.place], uses[i]) : COLUMN_TEXT;
     }
     for (size_t j = 0; j < r->data->n_joins; j++)
-        if (r->joins[j].table && r->joins[j].key_owner < 0)
-            main[r->joins[j].key] = COLUMN_TEXT;
-    for (size_t i = 0; r->time.is_needed && i < r->time.n; i++)
-        main[r->time.places[i]] = COLUMN_TEXT;
+        if (r->joins[j].table && r->joins[j].key_owner < 0) main[r->joins[j].key] = COLUMN_TEXT;
+    for (size_t i = 0; r->time.is_needed && i < r->time.n; i++) main[r->time.places[i]] = COLUMN_TEXT;
     r->uses = main;
     return raw_reader_set_uses(r->main, main, r->n_main, err);
 }
@@ -598,8 +575,7 @@ static void side_cells(const struct joined *join, uint32_t side)
 }
 
 /* Find the side rows of the main row just read and their cells. ST_DATA means a bad row. */
-static enum status join_row(struct raw *r, const struct raw_field *main,
-                            struct error *err)
+static enum status join_row(struct raw *r, const struct raw_field *main, struct error *err)
 {
     double time = NAN;
     if (r->time.is_needed) TRY(row_time_read(&r->time, main, &time, err));
@@ -628,8 +604,8 @@ static enum status next_main(struct raw *r, bool *got, struct error *err)
         r->row.happened = r->happened;
         if (c->table) TRY(raw_counters_get(c->table, &c->place, &r->row, &c->row, err));
         if (!c->row.fault) return ST_OK;
-        bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0,
-                           c->row.fault, (struct text){0});
+        bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, c->row.fault,
+                           (struct text){0});
         TRY(bad_rows_check(r->bad, false, err));
     }
 }
@@ -646,11 +622,9 @@ static void gather(struct raw *r, const struct raw_field *main, size_t first, si
 }
 
 /* Looks up events. ST_DATA means a bad row. */
-static enum status join_moments(struct raw *r, const struct raw_field *main,
-                                struct error *err)
+static enum status join_moments(struct raw *r, const struct raw_field *main, struct error *err)
 {
-    static const uint32_t sides[] = {
-        [EVENT_NONE] = RAW_NO_MATCH, [EVENT_UNKNOWN] = RAW_UNKNOWN};
+    static const uint32_t sides[] = {[EVENT_NONE] = RAW_NO_MATCH, [EVENT_UNKNOWN] = RAW_UNKNOWN};
     gather(r, main, r->n_asked, r->n - r->lookup.n_columns);
     TRY(moments_read(&r->moments, r->fields + r->n_asked, &r->scratch, r->now, err));
     for (size_t j = 0; j < r->data->n_joins; j++) {
@@ -663,13 +637,12 @@ static enum status join_moments(struct raw *r, const struct raw_field *main,
 }
 
 /* Looks up followed counters, which may read events. ST_DATA means a bad row. */
-static enum status join_counts(struct raw *r, const struct raw_field *main,
-                               struct error *err)
+static enum status join_counts(struct raw *r, const struct raw_field *main, struct error *err)
 {
     size_t first = r->n - r->lookup.n_columns;
     gather(r, main, first, r->n);
-    return counts_lookup_row(&r->lookup, r->followed->counts, r->fields + first,
-                             r->happened, r->counted.row.fields, err);
+    return counts_lookup_row(&r->lookup, r->followed->counts, r->fields + first, r->happened,
+                             r->counted.row.fields, err);
 }
 
 /* The next main row whose moments can be read, with its joins. */
@@ -678,12 +651,9 @@ static enum status next_joined(struct raw *r, bool *got, struct error *err)
     for (struct error why;;) {
         TRY(next_main(r, got, err));
         if (!*got) return ST_OK;
-        enum status st =
-            r->data->n_joins ? join_row(r, raw_reader_fields(r->main), &why) : ST_OK;
-        if (st == ST_OK && r->moments.n)
-            st = join_moments(r, raw_reader_fields(r->main), &why);
-        if (st == ST_OK && r->lookup.n)
-            st = join_counts(r, raw_reader_fields(r->main), &why);
+        enum status st = r->data->n_joins ? join_row(r, raw_reader_fields(r->main), &why) : ST_OK;
+        if (st == ST_OK && r->moments.n) st = join_moments(r, raw_reader_fields(r->main), &why);
+        if (st == ST_OK && r->lookup.n) st = join_counts(r, raw_reader_fields(r->main), &why);
         if (st != ST_DATA) return st == ST_OK ? st : error_set(err, st, "%s", why.text);
         bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, why.text,
                            (struct text){0});
@@ -723,8 +693,7 @@ void raw_reject(struct raw *r, size_t column, const char *why)
     char text[512];
     if (c.owner == -1) {
         raw_reader_place(r->main, c.place, &line, &at);
-    } else if (c.owner >= 0 && r->joins[c.owner].table &&
-               r->side[c.owner] != RAW_NO_MATCH) {
+    } else if (c.owner >= 0 && r->joins[c.owner].table && r->side[c.owner] != RAW_NO_MATCH) {
         uint64_t side_line;
         const char *file =
             raw_join_place(r->joins[c.owner].table, r->side[c.owner], &side_line);
@@ -756,8 +725,7 @@ uint64_t raw_ignored_values(const struct raw *r)
     return slot ? raw_slot_ignored_values(slot) : 0;
 }
 
-enum status raw_ignored(const struct raw *r, uint64_t **hashes, size_t *n,
-                        struct error *err)
+enum status raw_ignored(const struct raw *r, uint64_t **hashes, size_t *n, struct error *err)
 {
     const struct raw_slot *slot = raw_reader_slot(r->main);
     *hashes = NULL;

@@ -47,10 +47,10 @@ struct metric_named {
 struct metric_result {
     double auc, logloss, pcoc, gauc, mae, rmse, xauc, gxauc;
     double label_mean, label_variance; /* weighted; they describe a constant predictor */
-    double positives;                  /* sum of labels, unweighted */
-    uint64_t rows;                     /* with a label */
-    uint64_t groups;                   /* that count in gauc */
-    uint64_t ungrouped;                /* rows with a label whose group is missing */
+    double positives; /* sum of labels, unweighted */
+    uint64_t rows;    /* with a label */
+    uint64_t groups;  /* that count in gauc */
+    uint64_t ungrouped; /* rows with a label whose group is missing */
     struct metric_top top[MOST_TOP_K]; /* [n_top], as metric_set_top_k asked */
     size_t n_top;
     /* Of a retrieval task, whose `top` is over the whole catalogue (worker/eval/recall.h). Any
@@ -86,7 +86,8 @@ void metric_set_named(struct metric *m, size_t n, size_t n_tasks);
  * are no groups (then in all blocks). Copied, unless no row has a label. */
 enum status metric_add(struct metric *m, uint64_t block, size_t n, const float *scores,
                        const float *logits, const float *labels, const float *weights,
-                       const uint64_t *group, struct error *err) MUST_USE;
+                       const uint64_t *group,
+                       struct error *err) MUST_USE;
 
 /* Follows metric_add, with the named scores[n, n_named] of the same block. NaN ranks last. */
 void metric_add_named(struct metric *m, uint64_t block, const double *named);
@@ -96,8 +97,7 @@ uint64_t metric_n_rows(const struct metric *m);
 /* Appends the blocks so far, for a member of the same build that finalizes them alone. */
 void metric_pack(const struct metric *m, struct buffer *out);
 /* Adds the blocks that begin at *bytes, and advances it. */
-enum status metric_unpack(struct metric *m, const char **bytes,
-                          struct error *err) MUST_USE;
+enum status metric_unpack(struct metric *m, const char **bytes, struct error *err) MUST_USE;
 
 /* Collective; sets out[n_tasks] at every member. A member adds its blocks in any order, but
  * their indices must exceed those of the members before it. ST_INTERNAL if they do not, or

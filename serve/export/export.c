@@ -43,17 +43,13 @@ void export_close(struct export *e)
 enum status export_columns(struct export *e, struct error *err)
 {
     const struct named_array *a = ckpt_find_state(e->ckpt, "columns");
-    if (a && a->type == DTYPE_U8)
-        return raw_columns_unpack(a->data, a->rows, &e->columns, err);
+    if (a && a->type == DTYPE_U8) return raw_columns_unpack(a->data, a->rows, &e->columns, err);
     const struct data_cfg *d = &e->settings->data;
     enum status st = raw_columns_read(d, &d->train, &e->columns, err);
     if (st == ST_OK) return ST_OK;
-    error_wrap(err, st,
-               "the checkpoint does not record the column names of its training data");
-    return error_hint(err, st,
-                      "export on a machine that has the files of data.train, or save a "
-                      "new checkpoint with "
-                      "this version of mtps");
+    error_wrap(err, st, "the checkpoint does not record the column names of its training data");
+    return error_hint(err, st, "export on a machine that has the files of data.train, or save a new checkpoint with "
+                               "this version of mtps");
 }
 
 static void use_expr(bool *used, const struct schema_expr *e)
@@ -70,8 +66,7 @@ static enum status find_used(struct export *e, struct error *err)
         if (p->features[i].from == FROM_COLUMN) e->used[p->features[i].column] = true;
         if (p->features[i].from == FROM_EXPR) use_expr(e->used, &p->features[i].expr);
     }
-    for (size_t k = 0; k < e->settings->n_tasks; k++)
-        use_expr(e->used, &p->tasks[k].duration);
+    for (size_t k = 0; k < e->settings->n_tasks; k++) use_expr(e->used, &p->tasks[k].duration);
     return ST_OK;
 }
 
@@ -83,12 +78,9 @@ static enum status find_tables(struct export *e, struct error *err)
     if (!e->table || !e->kept || !e->dim) return mem_error(err, "tables", e->kinds->n);
     for (size_t t = 0; t < e->kinds->n; t++) {
         size_t i = 0;
-        while (i < ckpt_n_tables(e->ckpt) &&
-               strcmp(ckpt_table(e->ckpt, i)->name, e->kinds->name[t]) != 0)
-            i++;
+        while (i < ckpt_n_tables(e->ckpt) && strcmp(ckpt_table(e->ckpt, i)->name, e->kinds->name[t]) != 0) i++;
         if (i == ckpt_n_tables(e->ckpt))
-            return error_set(err, ST_MISMATCH, "checkpoint: table %s is missing",
-                             e->kinds->name[t]);
+            return error_set(err, ST_MISMATCH, "checkpoint: table %s is missing", e->kinds->name[t]);
         e->table[t] = i;
         e->dim[t] = ckpt_table(e->ckpt, i)->dim;
     }
@@ -109,21 +101,16 @@ static enum status check_shared(const struct export *e, struct error *err)
     const struct list_cfg *all = &e->spec->shared;
     const char *option = e->ckpt ? "--shared" : "publish.shared";
     const struct graph *g = e->kinds->graph;
-    const struct block *obstacle = graph_has_vectors(g) ? graph_first(g, &block_match)
-                                                        : graph_first(g, &block_linear);
+    const struct block *obstacle = graph_has_vectors(g) ? graph_first(g, &block_match) : graph_first(g, &block_linear);
     if (all->n && obstacle) {
-        error_set(err, ST_USAGE,
-                  "%s is not supported for model type %s, because of its block '%s' (%s)",
-                  option, settings_model_name(e->settings), obstacle->stem,
-                  obstacle->kind->name);
+        error_set(err, ST_USAGE, "%s is not supported for model type %s, because of its block '%s' (%s)", option,
+                  settings_model_name(e->settings), obstacle->stem, obstacle->kind->name);
         return error_hint(err, ST_USAGE, "remove %s", option);
     }
     for (size_t i = 0; i < all->n; i++) {
         const struct list_cfg one = {.v = all->v + i, .n = 1};
         size_t f = 0;
-        while (f < e->schema->n_features &&
-               !settings_names_fit(&one, e->schema->features[f].name))
-            f++;
+        while (f < e->schema->n_features && !settings_names_fit(&one, e->schema->features[f].name)) f++;
         if (f < e->schema->n_features) continue;
         error_set(err, ST_USAGE, "%s: no feature matches '%s'", option, all->v[i]);
         return error_hint(err, ST_USAGE, "'mtps config show' lists the features");
@@ -135,12 +122,9 @@ enum status export_describe(struct export *e, struct error *err)
 {
     TRY(schema_build(e->settings, &e->columns, true, &e->schema, err));
     TRY(model_tables_make(e->settings, e->schema, &e->kinds, err));
-    e->shape = (struct row_shape){.n_tables = e->kinds->n,
-                                  .name = e->kinds->name,
-                                  .dim = e->kinds->dim,
-                                  .type = e->spec->rows};
-    TRY(ranking_create(e->settings, e->schema->plan->known, e->schema->plan->n_known,
-                       &e->ranking, err));
+    e->shape = (struct row_shape){
+        .n_tables = e->kinds->n, .name = e->kinds->name, .dim = e->kinds->dim, .type = e->spec->rows};
+    TRY(ranking_create(e->settings, e->schema->plan->known, e->schema->plan->n_known, &e->ranking, err));
     TRY(find_used(e, err));
     TRY(export_make_counters(e, err));
     TRY(export_make_joins(e, err));
@@ -150,10 +134,8 @@ enum status export_describe(struct export *e, struct error *err)
 
 static bool same_array(const struct named_array *a, const struct named_array *b)
 {
-    if (!b || a->type != b->type || a->rows != b->rows || a->cols != b->cols)
-        return false;
-    return !a->rows || !memcmp(a->data, b->data,
-                               a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type));
+    if (!b || a->type != b->type || a->rows != b->rows || a->cols != b->cols) return false;
+    return !a->rows || !memcmp(a->data, b->data, a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type));
 }
 
 /* Whether the checkpoint's calibration is one that the version in this folder is not known to have. */
@@ -163,8 +145,7 @@ static bool is_recalibrated(const struct export *e, const char *folder)
     struct mtps_model *m;
     struct error ignored;
     snprintf(path, sizeof path, "%s/%s", folder, BUNDLE_FILE);
-    if (loaded_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, &ignored) != ST_OK)
-        return true;
+    if (loaded_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, &ignored) != ST_OK) return true;
     const struct calibration *c = m->calibration;
     bool same = c != NULL;
     for (size_t i = 0; same && i < c->n_arrays; i++)
@@ -191,17 +172,15 @@ static enum status avoid_taken_version(struct export *e, struct error *err)
 static void warn_uncalibrated(const struct export *e)
 {
     char text[PATH_MAX + sizeof CALIBRATION_MISSING];
-    if (!e->settings->calibration.given || !e->spec->warn ||
-        ckpt_find_state(e->ckpt, CALIBRATION_PREFIX "by"))
-        return;
+    if (!e->settings->calibration.given || !e->spec->warn || ckpt_find_state(e->ckpt, CALIBRATION_PREFIX "by")) return;
     snprintf(text, sizeof text, CALIBRATION_MISSING, ckpt_path(e->ckpt));
     e->spec->warn(NULL, text);
 }
 
 static enum status open_export(struct export *e, struct error *err)
 {
-    TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), e->spec->sets,
-                       e->spec->n_sets, &e->settings, err));
+    TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), e->spec->sets, e->spec->n_sets, &e->settings,
+                       err));
     TRY(ckpt_read_state(e->ckpt, err));
     warn_uncalibrated(e);
     TRY(export_columns(e, err));
@@ -258,9 +237,7 @@ static void put_columns(const struct export *e, struct buffer *b)
     /* Slot text has names beyond those seen at the start of the file. */
     for (size_t c = 0; c < p->n_columns; c++) {
         const char *name = p->columns[c].name;
-        if (name_index_find(&p->index->known, name) != SIZE_MAX ||
-            used_column(e, name) != c)
-            continue;
+        if (name_index_find(&p->index->known, name) != SIZE_MAX || used_column(e, name) != c) continue;
         buffer_puts(b, any ? ", [" : "[");
         flow_put_string(b, p->columns[c].name);
         buffer_puts(b, ", -1]");
@@ -317,8 +294,7 @@ static void put_shared(const struct export *e, struct buffer *b)
     if (e->spec->shared.n) buffer_puts(b, "], ");
 }
 
-enum status export_head(const struct export *e, bool projected, const char *own,
-                        char **out, struct error *err)
+enum status export_head(const struct export *e, bool projected, const char *own, char **out, struct error *err)
 {
     struct digest digest;
     char hex[33], *settings;
@@ -326,8 +302,8 @@ enum status export_head(const struct export *e, bool projected, const char *own,
     if (e->ckpt) TRY(ckpt_digest(e->ckpt, &digest, err));
     TRY(settings_print_flow(e->settings, &settings, err));
     export_put_member(&b, "name", e->settings->name);
-    buffer_printf(&b, "\"model_version\": %llu, \"step\": %llu, ",
-                  (unsigned long long)e->version, (unsigned long long)e->step);
+    buffer_printf(&b, "\"model_version\": %llu, \"step\": %llu, ", (unsigned long long)e->version,
+                  (unsigned long long)e->step);
     export_put_member(&b, "created_by", e->spec->build);
     export_put_member(&b, "trained_by", e->trained_by);
     if (e->ckpt) {
@@ -335,18 +311,15 @@ enum status export_head(const struct export *e, bool projected, const char *own,
         export_put_member(&b, "checkpoint", hex);
         export_put_member(&b, "manifest", ckpt_sha256(e->ckpt));
         uint64_t erasure = ckpt_last_erasure(e->ckpt).mark;
-        if (erasure)
-            buffer_printf(&b, "\"erasure\": %llu, ", (unsigned long long)erasure);
+        if (erasure) buffer_printf(&b, "\"erasure\": %llu, ", (unsigned long long)erasure);
     }
     export_put_member(&b, "rows", section_type_name(e->spec->rows));
     buffer_printf(&b, "\"projected\": %d, ", projected);
-    buffer_printf(&b, "\"min_count\": %llu, \"max_age\": %llu,\n",
-                  (unsigned long long)e->spec->min_count,
+    buffer_printf(&b, "\"min_count\": %llu, \"max_age\": %llu,\n", (unsigned long long)e->spec->min_count,
                   (unsigned long long)e->spec->max_age);
     if (e->base) {
         export_put_member(&b, "base", e->base->info.id);
-        buffer_printf(&b, "\"base_version\": %llu, ",
-                      (unsigned long long)e->base->info.version);
+        buffer_printf(&b, "\"base_version\": %llu, ", (unsigned long long)e->base->info.version);
     }
     buffer_puts(&b, own);
     put_needs(e, &b);
@@ -362,14 +335,10 @@ enum status export_head(const struct export *e, bool projected, const char *own,
     return buffer_take(&b, out, err);
 }
 
-static enum status write_file(struct export *e, const char *path, struct stored_part *out,
-                              struct error *err)
+static enum status write_file(struct export *e, const char *path, struct stored_part *out, struct error *err)
 {
     char *head;
-    const struct table_source rows = {.shape = &e->shape,
-                                      .counts = e->kept,
-                                      .feed = export_feed_rows,
-                                      .arg = e,
+    const struct table_source rows = {.shape = &e->shape, .counts = e->kept, .feed = export_feed_rows, .arg = e,
                                       .states = state_lists_source(&e->counters.states)};
     struct contents c = {.shares = e->shares_sides,
                          .sides = e->sides,
@@ -388,8 +357,7 @@ static enum status write_file(struct export *e, const char *path, struct stored_
 
 /* ---- the folder ---- */
 
-static enum status join_path(char out[PATH_MAX], const char *dir, const char *name,
-                             struct error *err)
+static enum status join_path(char out[PATH_MAX], const char *dir, const char *name, struct error *err)
 {
     int n = snprintf(out, PATH_MAX, "%s/%s", dir, name);
     if (n > 0 && n < PATH_MAX) return ST_OK;
@@ -422,9 +390,8 @@ static enum status write_sums(const char *temp, struct error *err)
 }
 
 /* bundle: the file to describe, which is not the one that is left when that is a graph. */
-static enum status write_card(const struct export *e, const char *temp,
-                              const char *bundle, const struct stored_part *file,
-                              struct error *err)
+static enum status write_card(const struct export *e, const char *temp, const char *bundle,
+                              const struct stored_part *file, struct error *err)
 {
     char *interface;
     struct buffer b = {0};
@@ -440,8 +407,8 @@ static enum status write_card(const struct export *e, const char *temp,
 
 /* A projected bundle and an ONNX file are both made from a plain bundle, which is written first
  * and removed again. */
-static enum status fill_folder(struct export *e, const char *temp,
-                               struct export_result *out, struct error *err)
+static enum status fill_folder(struct export *e, const char *temp, struct export_result *out,
+                               struct error *err)
 {
     char path[PATH_MAX], plain[PATH_MAX];
     TRY(join_path(path, temp, BUNDLE_FILE, err));
@@ -468,17 +435,14 @@ static enum status fill_folder(struct export *e, const char *temp,
 static enum status exists(const char *path, struct error *err)
 {
     error_set(err, ST_CANTCREATE, "%s: this version already exists", path);
-    return error_hint(err, ST_CANTCREATE,
-                      "choose another version number with --version N");
+    return error_hint(err, ST_CANTCREATE, "choose another version number with --version N");
 }
 
-static enum status publish(const char *dir, const char *temp, const char *final,
-                           struct error *err)
+static enum status publish(const char *dir, const char *temp, const char *final, struct error *err)
 {
     if (file_rename_new(temp, final)) return file_fsync(dir, err);
     if (errno == EEXIST) return exists(final, err);
-    return error_set(err, ST_IO, "%s: cannot move the exported files to this path: %s",
-                     final, strerror(errno));
+    return error_set(err, ST_IO, "%s: cannot move the exported files to this path: %s", final, strerror(errno));
 }
 
 /* Who serves the folder takes the highest number. */
@@ -487,16 +451,13 @@ static void warn_of_newer(const struct export *e)
     uint64_t newest = bundle_newest_version(e->spec->dir);
     if (!e->spec->warn || newest <= e->version) return;
     char text[256];
-    snprintf(text, sizeof text,
-             "the output folder also has version %llu, and the highest version is the "
-             "one that is "
-             "served; to serve this export instead, repeat it with --version %llu",
+    snprintf(text, sizeof text, "the output folder also has version %llu, and the highest version is the one that is "
+                                "served; to serve this export instead, repeat it with --version %llu",
              (unsigned long long)newest, (unsigned long long)newest + 1);
     e->spec->warn(NULL, text);
 }
 
-static enum status write_folder(struct export *e, struct export_result *out,
-                                struct error *err)
+static enum status write_folder(struct export *e, struct export_result *out, struct error *err)
 {
     const char *dir = e->spec->dir;
     char final[PATH_MAX], temp[PATH_MAX], name[64];
@@ -506,16 +467,10 @@ static enum status write_folder(struct export *e, struct export_result *out,
     snprintf(name, sizeof name, ".tmp-%llu-XXXXXX", (unsigned long long)e->version);
     TRY(join_path(temp, dir, name, err));
     enum status made = file_mkdirs(dir, err);
-    if (made != ST_OK)
-        return error_hint(err, made,
-                          "-o must be a folder that exists or can be created; each "
-                          "exported version becomes a subfolder of it");
-    if (!mkdtemp(temp))
-        return error_set(err, ST_CANTCREATE, "%s: cannot create a subfolder: %s", dir,
-                         strerror(errno));
-    enum status st = chmod(temp, 0755)
-                         ? error_set(err, ST_CANTCREATE, "%s: %s", temp, strerror(errno))
-                         : ST_OK;
+    if (made != ST_OK) return error_hint(err, made, "-o must be a folder that exists or can be created; each "
+                                                    "exported version becomes a subfolder of it");
+    if (!mkdtemp(temp)) return error_set(err, ST_CANTCREATE, "%s: cannot create a subfolder: %s", dir, strerror(errno));
+    enum status st = chmod(temp, 0755) ? error_set(err, ST_CANTCREATE, "%s: %s", temp, strerror(errno)) : ST_OK;
     if (st == ST_OK) st = fill_folder(e, temp, out, err);
     if (st == ST_OK) st = publish(dir, temp, final, err);
     if (st != ST_OK) {
@@ -533,9 +488,7 @@ static enum status check_sets(const struct export_spec *s, struct error *err)
     for (size_t i = 0; i < s->n_sets; i++) {
         size_t n = strcspn(s->sets[i], ".=");
         if (n == strlen("ranking") && !strncmp(s->sets[i], "ranking", n)) continue;
-        error_set(err, ST_USAGE,
-                  "--set: '%.100s' is not a key under `ranking`, and an export can "
-                  "change no other",
+        error_set(err, ST_USAGE, "--set: '%.100s' is not a key under `ranking`, and an export can change no other",
                   s->sets[i]);
         return error_hint(err, ST_USAGE, "for example --set ranking.params.a=4");
     }
@@ -551,45 +504,33 @@ static enum status check_spec(const struct export_spec *s, struct error *err)
 {
     const enum status wrong = ST_USAGE;
     if (s->project && s->delta_from) {
-        error_set(err, wrong,
-                  "--project cannot be combined with --delta-from, because every "
-                  "projected embedding row "
-                  "changes in each training step");
+        error_set(err, wrong, "--project cannot be combined with --delta-from, because every projected embedding row "
+                              "changes in each training step");
         return error_hint(err, wrong, "remove either --project or --delta-from");
     }
     if (s->project && s->rows != SECTION_F32) {
-        error_set(err, wrong,
-                  "--project supports only f32 embedding rows, but --rows is %s",
-                  section_type_name(s->rows));
+        error_set(err, wrong, "--project supports only f32 embedding rows, but --rows is %s", section_type_name(s->rows));
         return error_hint(err, wrong, "remove either --project or --rows");
     }
     if (s->onnx && s->rows != SECTION_F32) {
-        error_set(err, wrong,
-                  "--to onnx supports only f32 embedding rows, but --rows is %s",
-                  section_type_name(s->rows));
+        error_set(err, wrong, "--to onnx supports only f32 embedding rows, but --rows is %s", section_type_name(s->rows));
         return error_hint(err, wrong, "remove --rows");
     }
     if (s->onnx && (s->project || s->delta_from || s->with_joins)) {
-        error_set(
-            err, wrong,
-            "--to onnx cannot be combined with --project, --delta-from or --with-joins");
-        return error_hint(err, wrong,
-                          "remove these options, or remove --to to export a bundle");
+        error_set(err, wrong, "--to onnx cannot be combined with --project, --delta-from or --with-joins");
+        return error_hint(err, wrong, "remove these options, or remove --to to export a bundle");
     }
     if (s->onnx && s->with_counters) {
         error_set(err, wrong, "--to onnx cannot be combined with --with-counters");
-        return error_hint(err, wrong,
-                          "remove this option, or remove --to to export a bundle");
+        return error_hint(err, wrong, "remove this option, or remove --to to export a bundle");
     }
     if (s->onnx && s->shared.n) {
         error_set(err, wrong, "--to onnx cannot be combined with --shared");
-        return error_hint(err, wrong,
-                          "remove this option, or remove --to to export a bundle");
+        return error_hint(err, wrong, "remove this option, or remove --to to export a bundle");
     }
     if (s->onnx && s->n_item_files) {
         error_set(err, wrong, "--to onnx cannot be combined with --item-vectors");
-        return error_hint(err, wrong,
-                          "remove this option, or remove --to to export a bundle");
+        return error_hint(err, wrong, "remove this option, or remove --to to export a bundle");
     }
     if (s->item_key && !s->n_item_files) {
         error_set(err, wrong, VECTORS_NEED_BOTH);
@@ -638,8 +579,7 @@ static enum status export_from(void *arg, struct ckpt *ckpt, struct error *err)
             out->rows_all += ckpt_table_rows(e.ckpt, e.table[t]);
         }
         if (spec->delta_from && out->rows > out->rows_all && spec->warn)
-            spec->warn(NULL, "this delta has more embedding rows than a full version "
-                             "would; export without "
+            spec->warn(NULL, "this delta has more embedding rows than a full version would; export without "
                              "--delta-from to save space");
         st = write_folder(&e, out, err);
     }
@@ -653,19 +593,16 @@ enum status export_bundle(const struct export_spec *spec, struct export_result *
     *out = (struct export_result){0};
     TRY(check_spec(spec, err));
     TRY(check_sets(spec, err));
-    return ckpt_use(spec->ckpt, spec->warn, export_from, &(struct request){spec, out},
-                    err);
+    return ckpt_use(spec->ckpt, spec->warn, export_from, &(struct request){spec, out}, err);
 }
 
-static enum status compare_counters(struct export *e, const struct mtps_model *m,
-                                    struct counters_compared *out, struct error *err)
+static enum status compare_counters(struct export *e, const struct mtps_model *m, struct counters_compared *out,
+                                    struct error *err)
 {
-    TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), NULL, 0,
-                       &e->settings, err));
+    TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), NULL, 0, &e->settings, err));
     TRY(ckpt_read_state(e->ckpt, err));
     TRY(export_columns(e, err));
-    e->settings->ranking =
-        m->settings->ranking; /* the export may have set other named scores */
+    e->settings->ranking = m->settings->ranking; /* the export may have set other named scores */
     TRY(export_describe(e, err));
     TRY(lists_attach(e->settings, lists_of_ckpt(e->ckpt), e->settings, err));
     TRY(export_read_counters(e, err));
@@ -675,8 +612,8 @@ static enum status compare_counters(struct export *e, const struct mtps_model *m
     return ST_OK;
 }
 
-enum status export_compare_counters(struct ckpt *ckpt, const struct mtps_model *m,
-                                    struct counters_compared *out, struct error *err)
+enum status export_compare_counters(struct ckpt *ckpt, const struct mtps_model *m, struct counters_compared *out,
+                                    struct error *err)
 {
     struct export_spec spec = {.rows = SECTION_F32, .with_counters = true};
     if (node_get(m->bundle->header, COUNTERS_BEFORE_MEMBER))

@@ -8,22 +8,18 @@
 
 struct export_spec {
     const char *ckpt; /* checkpoint or run directory */
-    void (*warn)(
-        void *,
-        const char *); /* of checkpoints passed over and items left out, or NULL */
+    void (*warn)(void *, const char *); /* of checkpoints passed over and items left out, or NULL */
     const char *dir;
-    uint64_t version; /* 0: the steps of the run and of those that it hot-started from */
+    uint64_t version;       /* 0: the steps of the run and of those that it hot-started from */
     enum section_type rows; /* SECTION_F32, SECTION_F16 or SECTION_I8 */
     uint64_t min_count;     /* rows of ids that occurred less often are left out */
-    uint64_t max_age; /* and those last changed more steps ago than this; 0: any age */
-    const char *
-        delta_from; /* only rows that differ from this version in dir are written: a bundle, its
+    uint64_t max_age;       /* and those last changed more steps ago than this; 0: any age */
+    const char *delta_from; /* only rows that differ from this version in dir are written: a bundle, its
                                folder, a folder of versions (the newest complete one), or the checkpoint or run
                                that a complete one was exported from */
-    bool mmap;    /* that version is mapped instead of read into memory */
-    bool project; /* rows x layer 1 go into it: faster, larger, within 1e-6; f32 only */
-    struct list_cfg
-        shared; /* names and patterns of features that rows to be ranked have in common: their part of
+    bool mmap;              /* that version is mapped instead of read into memory */
+    bool project;           /* rows x layer 1 go into it: faster, larger, within 1e-6; f32 only */
+    struct list_cfg shared; /* names and patterns of features that rows to be ranked have in common: their part of
                                layer 1 is computed once for them; scores within 1e-6; empty: none */
     bool with_joins; /* side tables go into the bundle */
     bool
@@ -52,8 +48,7 @@ struct export_spec {
 
 struct export_result {
     char *path; /* of the version's folder; mem_free */
-    char
-        id[BUNDLE_ID]; /* of the bundle; empty for ONNX, whose SHA-256 is in SHA256SUMS */
+    char id[BUNDLE_ID]; /* of the bundle; empty for ONNX, whose SHA-256 is in SHA256SUMS */
     uint64_t version, step, bytes;
     uint64_t rows, rows_all; /* kept, of the checkpoint */
     bool has_counters;
@@ -75,8 +70,7 @@ struct counters_compared {
 };
 struct mtps_model;
 struct ckpt;
-enum status export_compare_counters(struct ckpt *ckpt, const struct mtps_model *m,
-                                    struct counters_compared *out,
+enum status export_compare_counters(struct ckpt *ckpt, const struct mtps_model *m, struct counters_compared *out,
                                     struct error *err) MUST_USE;
 
 #endif

@@ -23,11 +23,9 @@ struct export_counters {
     struct state_lists states; /* of a checkpoint */
 };
 
-struct export
-{
+struct export {
     const struct export_spec *spec;
-    struct ckpt
-        *ckpt; /* NULL for a version that a running job publishes (serve/publish) */
+    struct ckpt *ckpt; /* NULL for a version that a running job publishes (serve/publish) */
     struct settings *settings;
     struct schema *schema;
     struct model_tables *kinds; /* the model's tables */
@@ -36,14 +34,13 @@ struct export
     struct ranking *ranking;
     struct row_shape shape;
     uint64_t version, step;
-    const char *trained_by;  /* a build */
-    uint64_t steps;          /* of this run and of those that it started from */
-    uint64_t *kept;          /* [kinds->n] rows */
-    size_t *table;           /* [kinds->n] the checkpoint's number of it */
-    size_t *dim;             /* [kinds->n] in the checkpoint */
+    const char *trained_by; /* a build */
+    uint64_t steps; /* of this run and of those that it started from */
+    uint64_t *kept; /* [kinds->n] rows */
+    size_t *table;  /* [kinds->n] the checkpoint's number of it */
+    size_t *dim;    /* [kinds->n] in the checkpoint */
     struct mtps_model *base; /* of a delta; else NULL */
-    const struct ckpt
-        *since; /* that the base was exported from, when the checkpoint holds the changes
+    const struct ckpt *since; /* that the base was exported from, when the checkpoint holds the changes
                                  since then: others need not be read; else NULL */
     struct export_join *joins;   /* [data.n_joins] */
     struct side_contents *sides; /* [data.n_joins] of those that were read */
@@ -69,8 +66,7 @@ void export_put_member(struct buffer *b, const char *key, const char *text);
 /* Counts the rows that are written. */
 enum status export_count_rows(struct export *e, struct error *err) MUST_USE;
 /* The row_feed of a checkpoint; its argument is the struct export. */
-enum status export_feed_rows(void *arg, size_t table, struct table_output *out,
-                             struct error *err) MUST_USE;
+enum status export_feed_rows(void *arg, size_t table, struct table_output *out, struct error *err) MUST_USE;
 /* The base of a delta, with spec.delta_from: ST_MISMATCH when it is of another model. */
 enum status export_open_base(struct export *e, struct error *err) MUST_USE;
 /* Side tables: which columns are stored (without spec.with_joins, only those of items), then their rows and
@@ -79,31 +75,25 @@ enum status export_make_joins(struct export *e, struct error *err) MUST_USE;
 enum status export_read_joins(struct export *e, struct error *err) MUST_USE;
 void export_close_joins(struct export *e);
 /* One of them, into sides[join]; cfg is borrowed until export_drop_join(). *used: bytes of side tables in memory. */
-enum status export_read_join(struct export *e, const struct data_cfg *data, size_t join,
-                             const struct join_cfg *cfg, uint64_t *used,
-                             struct error *err) MUST_USE;
+enum status export_read_join(struct export *e, const struct data_cfg *data, size_t join, const struct join_cfg *cfg,
+                             uint64_t *used, struct error *err) MUST_USE;
 void export_drop_join(struct export *e, size_t join);
 bool export_has_dated_join(const struct export *e); /* inside the bundle */
-void export_put_joins(const struct export *e,
-                      struct buffer *b);                      /* members of the header */
-int export_owner(const struct export *e, const char *column); /* its side table, or -1 */
-int export_side_table_of(const struct export *e,
-                         const char *column); /* the same, but no event log */
-bool export_has_join(const struct export *e, size_t join); /* it is inside */
+void export_put_joins(const struct export *e, struct buffer *b); /* members of the header */
+int export_owner(const struct export *e, const char *column);    /* its side table, or -1 */
+int export_side_table_of(const struct export *e, const char *column); /* the same, but no event log */
+bool export_has_join(const struct export *e, size_t join);       /* it is inside */
 /* Counters: which have their states stored (none without spec.with_counters). It comes before export_make_joins(). */
 enum status export_make_counters(struct export *e, struct error *err) MUST_USE;
 void export_close_counters(struct export *e);
-void export_put_counters(const struct export *e,
-                         struct buffer *b);         /* members of the header */
-bool export_needs_counters(const struct export *e); /* that release 0.3.0 does not know */
+void export_put_counters(const struct export *e, struct buffer *b); /* members of the header */
+bool export_needs_counters(const struct export *e);                 /* that release 0.3.0 does not know */
 /* Their states, from a followed job or from the files that `data` names. Close *out also after a failure. */
 struct counts;
-enum status export_states_of_counts(const struct export *e, const struct counts *counts,
-                                    bool only_changed, struct state_lists *out,
-                                    struct error *err) MUST_USE;
-enum status export_states_of_files(const struct export *e, const struct data_cfg *data,
-                                   struct erased_ids erased, struct state_lists *out,
-                                   struct error *err) MUST_USE;
+enum status export_states_of_counts(const struct export *e, const struct counts *counts, bool only_changed,
+                                    struct state_lists *out, struct error *err) MUST_USE;
+enum status export_states_of_files(const struct export *e, const struct data_cfg *data, struct erased_ids erased,
+                                   struct state_lists *out, struct error *err) MUST_USE;
 /* Fills counters.states with those of the checkpoint, and reduces them to their differences from a model's. */
 enum status export_read_counters(struct export *e, struct error *err) MUST_USE;
 enum status export_subtract_counters(struct export *e, const struct mtps_model *base,
@@ -130,8 +120,8 @@ void export_warn_of_seen(const struct export *e);
 /* The bundle `plain` as FOLDER/model.onnx, with files of ids and vectors beside it when
  * there are more rows than go inside; with spec.triton DIR/config.pbtxt, too: one that is
  * there must say the same inputs and outputs (ST_MISMATCH). */
-enum status export_onnx(const struct export *e, const char *plain, const char *folder,
-                        struct export_result *out, struct error *err) MUST_USE;
+enum status export_onnx(const struct export *e, const char *plain, const char *folder, struct export_result *out,
+                        struct error *err) MUST_USE;
 /* Are the tables inside the graph? */
 bool export_onnx_has_tables(const struct export *e);
 /* Name of a table's file: part "ids" or "vectors". */
@@ -140,24 +130,19 @@ void export_onnx_file(const struct export *e, size_t table, const char *part, ch
 /* The column that names an item in spec.item_files. */
 const char *export_item_key(const struct export *e);
 /* item_ids.txt and item_vectors.f32 in FOLDER from the bundle at `path`. */
-enum status export_vectors(const struct export *e, const char *path, const char *folder,
-                           struct error *err) MUST_USE;
+enum status export_vectors(const struct export *e, const char *path, const char *folder, struct error *err) MUST_USE;
 /* ST_USAGE, with the reason, unless this model's rows can be projected. */
-enum status export_check_project(const struct export *e, const struct model *model,
-                                 const struct infer *infer, struct error *err) MUST_USE;
+enum status export_check_project(const struct export *e, const struct model *model, const struct infer *infer,
+                                 struct error *err) MUST_USE;
 /* The bundle `plain` with projected rows, as a new file that needs no parts. `plain` may have one part of rows. */
-enum status export_project(const struct export *e, const char *plain, const char *path,
-                           const char *own, struct stored_part *out,
-                           struct error *err) MUST_USE;
+enum status export_project(const struct export *e, const char *plain, const char *path, const char *own,
+                           struct stored_part *out, struct error *err) MUST_USE;
 /* Writes FOLDER/MODEL_CARD.md about this file. interface: the text of export_card_interface(). */
-enum status export_card(const struct export *e, const char *interface,
-                        const struct stored_part *file, const char *folder,
-                        struct error *err) MUST_USE;
+enum status export_card(const struct export *e, const char *interface, const struct stored_part *file,
+                        const char *folder, struct error *err) MUST_USE;
 /* Its sections about inputs, counters and outputs. */
-void export_card_interface(const struct export *e, const struct mtps_model *m,
-                           struct buffer *b);
-void export_card_counters(const struct export *e, const struct mtps_model *m,
-                          struct buffer *b);
+void export_card_interface(const struct export *e, const struct mtps_model *m, struct buffer *b);
+void export_card_counters(const struct export *e, const struct mtps_model *m, struct buffer *b);
 /* Its sections about training. */
 void export_card_training(const struct export *e, struct buffer *b);
 void export_card_metrics(const struct export *e, struct buffer *b);

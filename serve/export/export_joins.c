@@ -32,8 +32,7 @@ static void add_name(struct export_join *j, const char *name)
 int export_owner(const struct export *e, const char *name)
 {
     for (size_t i = 0; i < e->columns.n; i++)
-        if (!strcmp(e->columns.names[i], name) && e->columns.owner[i] >= 0)
-            return e->columns.owner[i];
+        if (!strcmp(e->columns.names[i], name) && e->columns.owner[i] >= 0) return e->columns.owner[i];
     return -1;
 }
 
@@ -70,8 +69,7 @@ enum status export_make_joins(struct export *e, struct error *err)
                                                  e->counters.n_columns + n + 1;
     e->joins = mem_zeroed(n + 1, sizeof *e->joins);
     e->sides = mem_zeroed(n + 1, sizeof *e->sides);
-    if (!e->joins || !e->sides)
-        return mem_error(err, "side tables", n * sizeof *e->joins);
+    if (!e->joins || !e->sides) return mem_error(err, "side tables", n * sizeof *e->joins);
     for (size_t j = 0; j < n; j++) {
         struct export_join *x = &e->joins[j];
         x->names = mem_zeroed(most, sizeof *x->names);
@@ -81,8 +79,7 @@ enum status export_make_joins(struct export *e, struct error *err)
     add_item_tables(e);
     if (!e->spec->with_joins) return ST_OK;
     for (size_t c = 0; c < p->n_columns; c++)
-        if (e->used[c] && p->columns[c].owner >= 0)
-            add_name(&e->joins[p->columns[c].owner], p->columns[c].name);
+        if (e->used[c] && p->columns[c].owner >= 0) add_name(&e->joins[p->columns[c].owner], p->columns[c].name);
     for (size_t c = 0; c < e->ranking->n_columns; c++) {
         int owner = export_owner(e, e->ranking->columns[c]);
         if (owner >= 0) add_name(&e->joins[owner], e->ranking->columns[c]);
@@ -116,16 +113,14 @@ static enum status recount(struct settings *s, struct error *err)
 static void warn_empty_table(const struct export *e, const struct join_cfg *join)
 {
     char text[1024];
-    snprintf(text, sizeof text,
-             "%s: the side table joined on %s has no rows, so all of its columns "
-             "are missing for every request",
+    snprintf(text, sizeof text, "%s: the side table joined on %s has no rows, so all of its columns "
+                                "are missing for every request",
              e->ckpt ? "--with-joins" : "publish.with_joins", join->key.text);
     if (e->spec->warn) e->spec->warn(NULL, text);
 }
 
-enum status export_read_join(struct export *e, const struct data_cfg *data, size_t join,
-                             const struct join_cfg *cfg, uint64_t *used,
-                             struct error *err)
+enum status export_read_join(struct export *e, const struct data_cfg *data, size_t join, const struct join_cfg *cfg,
+                             uint64_t *used, struct error *err)
 {
     struct export_join *x = &e->joins[join];
     struct bad_rows bad;
@@ -168,14 +163,11 @@ static bool base_has_lists(const struct export *e, const struct side_contents *s
 {
     char name[64];
     snprintf(name, sizeof name, "state/" LISTS_PREFIX "%zu", side->join);
-    const struct bundle_section *s =
-        bundle_find(loaded_side_file(e->base, name, NULL), name);
-    return side->lists && s && s->bytes == side->lists_bytes &&
-           !memcmp(s->data, side->lists, s->bytes);
+    const struct bundle_section *s = bundle_find(loaded_side_file(e->base, name, NULL), name);
+    return side->lists && s && s->bytes == side->lists_bytes && !memcmp(s->data, side->lists, s->bytes);
 }
 
-static bool is_same_row(const struct side_table *a, const struct side_table *b,
-                        size_t place)
+static bool is_same_row(const struct side_table *a, const struct side_table *b, size_t place)
 {
     for (size_t c = 0; c < a->n_cells; c++) {
         struct text in_a = side_table_cell(a, side_table_row(a, place), c);
@@ -188,22 +180,17 @@ static bool is_same_row(const struct side_table *a, const struct side_table *b,
 static bool has_same_index(const struct side_table *a, const struct side_table *b)
 {
     size_t n_keys = a->keys.n;
-    if (n_keys != b->keys.n || a->n_rows != b->n_rows || !a->first != !b->first)
-        return false;
-    if (memcmp(a->keys.keys, b->keys.keys, n_keys * sizeof *a->keys.keys) != 0)
-        return false;
+    if (n_keys != b->keys.n || a->n_rows != b->n_rows || !a->first != !b->first) return false;
+    if (memcmp(a->keys.keys, b->keys.keys, n_keys * sizeof *a->keys.keys) != 0) return false;
     return !a->first || (!memcmp(a->first, b->first, n_keys * sizeof *a->first) &&
                          !memcmp(a->times, b->times, a->n_rows * sizeof *a->times));
 }
 
 static bool base_has_table(const struct export *e, const struct side_contents *side)
 {
-    bool base_has_join =
-        e->base->inputs.joins && side->join < e->base->settings->data.n_joins;
-    if (!side->table || !base_has_join || !e->base->inputs.joins[side->join].used)
-        return false;
-    const struct side_table *a = side->table,
-                            *b = &e->base->inputs.joins[side->join].table;
+    bool base_has_join = e->base->inputs.joins && side->join < e->base->settings->data.n_joins;
+    if (!side->table || !base_has_join || !e->base->inputs.joins[side->join].used) return false;
+    const struct side_table *a = side->table, *b = &e->base->inputs.joins[side->join].table;
     if (a->n_cells != b->n_cells || !has_same_index(a, b)) return false;
     for (size_t place = 0; place < a->n_rows; place++)
         if (!is_same_row(a, b, place)) return false;
@@ -222,10 +209,8 @@ enum status export_read_joins(struct export *e, struct error *err)
 {
     const struct data_cfg *d = &e->settings->data;
     uint64_t used = 0;
-    if (e->spec->recount)
-        TRY(recount(e->settings, err));
-    else
-        TRY(lists_attach(e->settings, lists_of_ckpt(e->ckpt), e->settings, err));
+    if (e->spec->recount) TRY(recount(e->settings, err));
+    else TRY(lists_attach(e->settings, lists_of_ckpt(e->ckpt), e->settings, err));
     for (size_t j = 0; j < d->n_joins; j++) {
         TRY(export_read_join(e, d, j, &d->joins[j], &used, err));
         if (e->base) leave_to_base(e, &e->sides[j]);
@@ -259,8 +244,7 @@ void export_put_joins(const struct export *e, struct buffer *b)
     buffer_puts(b, "\"joins\": [");
     for (size_t j = 0; j < e->settings->data.n_joins; j++) {
         const struct export_join *x = &e->joins[j];
-        buffer_printf(b, "%s[%d, [", j ? ", " : "",
-                      export_owner(e, e->settings->data.joins[j].key.text));
+        buffer_printf(b, "%s[%d, [", j ? ", " : "", export_owner(e, e->settings->data.joins[j].key.text));
         for (size_t c = 0; c < x->n; c++) {
             buffer_puts(b, c ? ", " : "");
             flow_put_string(b, x->names[c]);

@@ -29,17 +29,12 @@ static enum status take_block(void *arg, const struct scored_block *b, struct er
     for (size_t i = 0; i < b->n; i++) {
         struct text id = b->kept[i];
         if (!id.n || memchr(id.s, '\n', id.n))
-            return error_set(err, ST_DATA,
-                             "--item-vectors: the item id in row %llu is missing or "
-                             "contains a line break",
+            return error_set(err, ST_DATA, "--item-vectors: the item id in row %llu is missing or contains a line break",
                              (unsigned long long)(b->index * SCORE_ROWS_BLOCK + i));
-        if (fwrite(id.s, 1, id.n, w->ids) != id.n || fputc('\n', w->ids) == EOF)
-            return cannot_write(w, err);
+        if (fwrite(id.s, 1, id.n, w->ids) != id.n || fputc('\n', w->ids) == EOF) return cannot_write(w, err);
     }
     size_t n = b->n * w->width;
-    return fwrite(b->vectors, sizeof *b->vectors, n, w->vectors) == n
-               ? ST_OK
-               : cannot_write(w, err);
+    return fwrite(b->vectors, sizeof *b->vectors, n, w->vectors) == n ? ST_OK : cannot_write(w, err);
 }
 
 static FILE *open_file(const struct writing *w, const char *name)
@@ -61,8 +56,8 @@ static void warn_bad_rows(const struct export_spec *spec, const struct bad_rows 
 {
     char text[128];
     if (!b->n_bad || !spec->warn) return;
-    snprintf(text, sizeof text, "--item-vectors: skipped %llu invalid rows out of %llu",
-             (unsigned long long)b->n_bad, (unsigned long long)(b->n_bad + b->n_good));
+    snprintf(text, sizeof text, "--item-vectors: skipped %llu invalid rows out of %llu", (unsigned long long)b->n_bad,
+             (unsigned long long)(b->n_bad + b->n_good));
     spec->warn(NULL, text);
     for (size_t i = 0; i < b->n_shown; i++) spec->warn(NULL, b->shown[i]);
 }
@@ -83,8 +78,7 @@ static enum status write_rows(const struct export *e, struct mtps_model *m,
     struct source_cfg source = d->train;
     struct bad_rows bad;
     uint64_t rows;
-    source.files =
-        (struct list_cfg){(const char **)e->spec->item_files, e->spec->n_item_files, at};
+    source.files = (struct list_cfg){(const char **)e->spec->item_files, e->spec->n_item_files, at};
     source.as_listed = true;
     source.where = (struct text_cfg){.at = at};
     struct score_rows_spec spec = {.settings = e->settings,
@@ -103,18 +97,15 @@ static enum status write_rows(const struct export *e, struct mtps_model *m,
     return ST_OK;
 }
 
-enum status export_vectors(const struct export *e, const char *path, const char *folder,
-                           struct error *err)
+enum status export_vectors(const struct export *e, const char *path, const char *folder, struct error *err)
 {
     struct writing w = {.folder = folder};
     struct mtps_model *m;
-    static const struct ranking_cfg
-        none; /* files of items lack the columns of named scores */
+    static const struct ranking_cfg none; /* files of items lack the columns of named scores */
     TRY(loaded_open_ranked(path, MTPS_SKIP_BIG_CHECKS | MTPS_MMAP, &none, &m, err));
     w.ids = open_file(&w, "item_ids.txt");
     w.vectors = open_file(&w, "item_vectors.f32");
-    enum status st =
-        w.ids && w.vectors ? write_rows(e, m, &w, err) : cannot_write(&w, err);
+    enum status st = w.ids && w.vectors ? write_rows(e, m, &w, err) : cannot_write(&w, err);
     bool closed = close_file(w.ids) & close_file(w.vectors);
     if (st == ST_OK && !closed) st = cannot_write(&w, err);
     loaded_release(m);

@@ -43,12 +43,12 @@ bool bundle_section_bytes(const struct bundle_section *s, uint64_t *out)
 
 /* A number is infinite or NaN when all bits of its exponent are 1. Without branches: big tables
  * are read as fast as memory is. */
-#define ALL_FINITE(type, exponent)                                                       \
-    static bool all_finite_##type(const type *bits, size_t n)                            \
-    {                                                                                    \
-        type bad = 0;                                                                    \
-        for (size_t i = 0; i < n; i++) bad |= (bits[i] & (exponent)) == (exponent);      \
-        return !bad;                                                                     \
+#define ALL_FINITE(type, exponent)                                     \
+    static bool all_finite_##type(const type *bits, size_t n)          \
+    {                                                                  \
+        type bad = 0;                                                  \
+        for (size_t i = 0; i < n; i++) bad |= (bits[i] & (exponent)) == (exponent); \
+        return !bad;                                                   \
     }
 ALL_FINITE(uint16_t, 0x7c00)
 ALL_FINITE(uint32_t, 0x7f800000)
@@ -98,11 +98,8 @@ enum status bundle_locate(const char *path, char *out, size_t size, struct error
     struct stat s;
     if (stat(path, &s)) {
         error_set(err, ST_NOINPUT, "%s: cannot open it: %s", path, strerror(errno));
-        return error_hint(
-            err, ST_NOINPUT,
-            "give the folder that 'mtps export -o' wrote, one of its version folders, "
-            "or a %s file",
-            BUNDLE_FILE);
+        return error_hint(err, ST_NOINPUT, "give the folder that 'mtps export -o' wrote, one of its version folders, "
+                                           "or a %s file", BUNDLE_FILE);
     }
     int n = snprintf(out, size, "%s", path);
     if (S_ISDIR(s.st_mode)) {
@@ -110,12 +107,9 @@ enum status bundle_locate(const char *path, char *out, size_t size, struct error
         if (n > 0 && (size_t)n < size && access(out, F_OK)) {
             unsigned long version = bundle_newest_version(path);
             if (!version) {
-                error_set(err, ST_NOINPUT,
-                          "%s: contains neither %s nor a numbered version folder", path,
+                error_set(err, ST_NOINPUT, "%s: contains neither %s nor a numbered version folder", path,
                           BUNDLE_FILE);
-                return error_hint(err, ST_NOINPUT,
-                                  "create a version with 'mtps export --ckpt PATH -o %s'",
-                                  path);
+                return error_hint(err, ST_NOINPUT, "create a version with 'mtps export --ckpt PATH -o %s'", path);
             }
             n = snprintf(out, size, "%s/%lu/%s", path, version, BUNDLE_FILE);
         }
@@ -128,8 +122,8 @@ static enum status map_contents(struct bundle *b, int fd, struct error *err)
 {
     void *map = mmap(NULL, b->bytes, PROT_READ, MAP_SHARED, fd, 0);
     if (map == MAP_FAILED)
-        return error_set(err, ST_IO, "%s: cannot map %llu bytes: %s", b->path,
-                         (unsigned long long)b->bytes, strerror(errno));
+        return error_set(err, ST_IO, "%s: cannot map %llu bytes: %s", b->path, (unsigned long long)b->bytes,
+                         strerror(errno));
     b->contents = map;
     return ST_OK;
 }
@@ -140,15 +134,12 @@ static enum status changed(const struct bundle *b, struct error *err)
     return error_hint(err, ST_DATA, "copy a bundle to a temporary name, then rename it");
 }
 
-static enum status read_start(const struct bundle *b, int fd, void *to, size_t bytes,
-                              struct error *err)
+static enum status read_start(const struct bundle *b, int fd, void *to, size_t bytes, struct error *err)
 {
     for (size_t done = 0; done < bytes;) {
         ssize_t n = pread(fd, (char *)to + done, bytes - done, (off_t)done);
         if (n == 0) return changed(b, err);
-        if (n < 0 && errno != EINTR)
-            return error_set(err, ST_IO, "%s: cannot read it: %s", b->path,
-                             strerror(errno));
+        if (n < 0 && errno != EINTR) return error_set(err, ST_IO, "%s: cannot read it: %s", b->path, strerror(errno));
         if (n > 0) done += (size_t)n;
     }
     return ST_OK;
@@ -156,24 +147,20 @@ static enum status read_start(const struct bundle *b, int fd, void *to, size_t b
 
 /* before: the state of the file when it was opened. Checksums may be skipped, so they cannot be relied on
  * to find a write that overlaps the copy. */
-static enum status copy_contents(struct bundle *b, int fd, const struct stat *before,
-                                 struct error *err)
+static enum status copy_contents(struct bundle *b, int fd, const struct stat *before, struct error *err)
 {
     struct stat after;
     unsigned char *copy = mem_alloc(b->bytes);
     if (!copy) {
         mem_error(err, b->path, b->bytes);
-        return error_hint(
-            err, ST_NOMEM,
-            "map the bundle instead of reading it into memory (--mmap, or MTPS_MMAP "
-            "in the library), or export it with --rows f16 or int8");
+        return error_hint(err, ST_NOMEM, "map the bundle instead of reading it into memory (--mmap, or MTPS_MMAP "
+                                         "in the library), or export it with --rows f16 or int8");
     }
     b->contents = copy;
     mem_large(copy, b->bytes);
     TRY(read_start(b, fd, copy, b->bytes, err));
     bool same = fstat(fd, &after) == 0 && after.st_size == before->st_size &&
-                after.st_mtim.tv_sec == before->st_mtim.tv_sec &&
-                after.st_mtim.tv_nsec == before->st_mtim.tv_nsec;
+                after.st_mtim.tv_sec == before->st_mtim.tv_sec && after.st_mtim.tv_nsec == before->st_mtim.tv_nsec;
     return same ? ST_OK : changed(b, err);
 }
 
@@ -187,45 +174,31 @@ static bool all_zero(const void *bytes, size_t n)
     return true;
 }
 
-static enum status read_prefix(const struct bundle *b, int fd, struct bundle_prefix *p,
-                               struct error *err)
+static enum status read_prefix(const struct bundle *b, int fd, struct bundle_prefix *p, struct error *err)
 {
-    if (b->bytes < BUNDLE_PREFIX)
-        return damaged(b, err, "the file is too short to be a bundle (under 64 bytes)");
+    if (b->bytes < BUNDLE_PREFIX) return damaged(b, err, "the file is too short to be a bundle (under 64 bytes)");
     TRY(read_start(b, fd, p, sizeof *p, err));
-    if (memcmp(p->magic, bundle_magic, sizeof p->magic) != 0)
-        return damaged(b, err,
-                       "not a bundle: the file does not start with a bundle's signature");
+    if (memcmp(p->magic, bundle_magic, sizeof p->magic) != 0) return damaged(b, err,
+            "not a bundle: the file does not start with a bundle's signature");
     if (p->version != BUNDLE_VERSION && p->version != BUNDLE_VERSION_SHARED)
-        return error_set(err, ST_DATA,
-                         "%s: the bundle has format version %llu, but this program reads "
-                         "versions %d and %d",
-                         b->path, (unsigned long long)p->version, BUNDLE_VERSION,
-                         BUNDLE_VERSION_SHARED);
-    if (!all_zero(p->zero, sizeof p->zero))
-        return damaged(
-            b, err,
+        return error_set(err, ST_DATA, "%s: the bundle has format version %llu, but this program reads versions %d and %d",
+                         b->path, (unsigned long long)p->version, BUNDLE_VERSION, BUNDLE_VERSION_SHARED);
+    if (!all_zero(p->zero, sizeof p->zero)) return damaged(b, err,
             "corrupt bundle: the reserved bytes at the start of the file are not 0");
     if (p->file_bytes != b->bytes)
-        return error_set(
-            err, ST_DATA,
-            "%s: truncated or corrupt bundle: the file has %llu bytes, but should have "
-            "%llu",
-            b->path, (unsigned long long)b->bytes, (unsigned long long)p->file_bytes);
+        return error_set(err, ST_DATA, "%s: truncated or corrupt bundle: the file has %llu bytes, but should have "
+                                       "%llu", b->path,
+                         (unsigned long long)b->bytes, (unsigned long long)p->file_bytes);
     if (p->header_bytes > BUNDLE_MAX_HEADER || p->header_bytes > b->bytes - BUNDLE_PREFIX)
-        return damaged(
-            b, err,
-            "corrupt bundle: the header's length exceeds the file size or 16 MiB");
+        return damaged(b, err, "corrupt bundle: the header's length exceeds the file size or 16 MiB");
     return ST_OK;
 }
 
 /* The prefix comes first, so that a foreign or incomplete file costs no memory. */
-static enum status read_contents(struct bundle *b, int fd, struct bundle_prefix *p,
-                                 struct error *err)
+static enum status read_contents(struct bundle *b, int fd, struct bundle_prefix *p, struct error *err)
 {
     struct stat s;
-    if (fstat(fd, &s) || !S_ISREG(s.st_mode))
-        return error_set(err, ST_NOINPUT, "%s: not a regular file", b->path);
+    if (fstat(fd, &s) || !S_ISREG(s.st_mode)) return error_set(err, ST_NOINPUT, "%s: not a regular file", b->path);
     b->bytes = (uint64_t)s.st_size;
     TRY(read_prefix(b, fd, p, err));
     /* A bundle that does not fit in memory can only be mapped. */
@@ -233,8 +206,7 @@ static enum status read_contents(struct bundle *b, int fd, struct bundle_prefix 
     if (available && b->bytes > available) b->mapped = true;
     TRY(b->mapped ? map_contents(b, fd, err) : copy_contents(b, fd, &s, err));
     if (hash_bytes(b->contents + BUNDLE_PREFIX, p->header_bytes, 0) != p->header_checksum)
-        return damaged(b, err,
-                       "corrupt bundle: the checksum of the header does not match");
+        return damaged(b, err, "corrupt bundle: the checksum of the header does not match");
     return ST_OK;
 }
 
@@ -248,8 +220,7 @@ enum status bundle_text(const struct bundle *b, const char *key, const char **ou
                         struct error *err)
 {
     const struct node *n = node_get(b->header, key);
-    if (!n || n->kind != NODE_SCALAR || n->plain)
-        return header_fault(b, key, "expected a string", err);
+    if (!n || n->kind != NODE_SCALAR || n->plain) return header_fault(b, key, "expected a string", err);
     *out = n->text;
     return ST_OK;
 }
@@ -316,8 +287,7 @@ bool bundle_header_id(const char *header, size_t n, char id[BUNDLE_ID])
     sha256_add(&s, zeros, sizeof zeros);
     sha256_add(&s, header + HEAD + DIGITS, n - HEAD - DIGITS);
     sha256_end(&s, digest);
-    for (size_t i = 0; i < DIGITS; i++)
-        id[i] = digits[i % 2 ? digest[i / 2] & 15 : digest[i / 2] >> 4];
+    for (size_t i = 0; i < DIGITS; i++) id[i] = digits[i % 2 ? digest[i / 2] & 15 : digest[i / 2] >> 4];
     id[DIGITS] = '\0';
     return true;
 }
@@ -328,8 +298,7 @@ static enum status section_fault(const struct bundle *b, size_t i, const char *w
                                  struct error *err)
 {
     const char *name = b->sections[i].name;
-    return error_set(err, ST_DATA, "%s: section %zu (%.100s): %s", b->path, i,
-                     name ? name : "?", what);
+    return error_set(err, ST_DATA, "%s: section %zu (%.100s): %s", b->path, i, name ? name : "?", what);
 }
 
 static bool read_type(const struct node *n, enum section_type *out)
@@ -349,35 +318,27 @@ static enum status read_section(struct bundle *b, const struct node *list, size_
     struct bundle_section *s = &b->sections[i];
     const struct node *e = list->items[i];
     uint64_t rows, cols, limit = UINT64_C(1) << 40;
-    if (e->kind != NODE_LIST || e->n != 5)
-        return section_fault(
-            b, i, "expected five values (name, type, rows, columns, checksum)", err);
+    if (e->kind != NODE_LIST || e->n != 5) return section_fault(b, i,
+            "expected five values (name, type, rows, columns, checksum)", err);
     if (e->items[0]->kind != NODE_SCALAR || !bundle_good_name(e->items[0]->text))
         return section_fault(b, i, "invalid name", err);
     s->name = e->items[0]->text;
     if (i && strcmp(b->sections[i - 1].name, s->name) >= 0)
-        return section_fault(
-            b, i, "the section names are not in strictly increasing order", err);
-    if (!read_type(e->items[1], &s->type))
-        return section_fault(b, i, "unknown type", err);
-    if (!bundle_whole(e->items[2], &rows) || !bundle_whole(e->items[3], &cols) ||
-        rows > limit || cols > limit)
+        return section_fault(b, i, "the section names are not in strictly increasing order", err);
+    if (!read_type(e->items[1], &s->type)) return section_fault(b, i, "unknown type", err);
+    if (!bundle_whole(e->items[2], &rows) || !bundle_whole(e->items[3], &cols) || rows > limit || cols > limit)
         return section_fault(b, i, "invalid shape", err);
     s->rows = rows;
     s->cols = cols;
-    if (!hex16(e->items[4], &s->checksum))
-        return section_fault(b, i, "invalid checksum", err);
+    if (!hex16(e->items[4], &s->checksum)) return section_fault(b, i, "invalid checksum", err);
     s->offset = *at;
     if (!bundle_section_bytes(s, &s->bytes) || s->bytes > b->bytes - *at)
         return section_fault(b, i, "extends past the end of the file", err);
     s->data = b->contents + *at;
     uint64_t end = s->offset + s->bytes;
     *at = bundle_align(end);
-    if (*at > b->bytes)
-        return section_fault(b, i, "the file ends before the section's padding does",
-                             err);
-    if (!all_zero(b->contents + end, *at - end))
-        return section_fault(b, i, "the padding after the section is not 0", err);
+    if (*at > b->bytes) return section_fault(b, i, "the file ends before the section's padding does", err);
+    if (!all_zero(b->contents + end, *at - end)) return section_fault(b, i, "the padding after the section is not 0", err);
     return ST_OK;
 }
 
@@ -385,15 +346,12 @@ static enum status read_sections(struct bundle *b, uint64_t at, struct error *er
 {
     const struct node *list = node_get(b->header, "sections");
     if (!list || list->kind != NODE_LIST || list->n > BUNDLE_MAX_SECTIONS)
-        return header_fault(b, "sections", "expected a list of at most 65536 entries",
-                            err);
+        return header_fault(b, "sections", "expected a list of at most 65536 entries", err);
     b->n_sections = list->n;
     b->sections = arena_take(b->arena, list->n + 1, sizeof *b->sections);
     if (!b->sections) return mem_error(err, b->path, list->n * sizeof *b->sections);
     for (size_t i = 0; i < list->n; i++) TRY(read_section(b, list, i, &at, err));
-    return at == b->bytes
-               ? ST_OK
-               : damaged(b, err, "corrupt bundle: extra bytes follow the last section");
+    return at == b->bytes ? ST_OK : damaged(b, err, "corrupt bundle: extra bytes follow the last section");
 }
 
 static enum status check_sections(const struct bundle *b, unsigned flags,
@@ -402,24 +360,18 @@ static enum status check_sections(const struct bundle *b, unsigned flags,
     for (size_t i = 0; i < b->n_sections; i++) {
         const struct bundle_section *s = &b->sections[i];
         if (flags & BUNDLE_CHECK_SMALL && s->bytes > BUNDLE_SMALL) continue;
-        if (hash_bytes(s->data, s->bytes, 0) != s->checksum)
-            return section_fault(
-                b, i, "the checksum does not match; the bundle is corrupt", err);
+        if (hash_bytes(s->data, s->bytes, 0) != s->checksum) return section_fault(b, i, "the checksum does not match; the bundle is corrupt", err);
     }
     return ST_OK;
 }
 
 /* It names the contents, so that a delta's base is what it was. */
-static enum status check_id(struct bundle *b, const char *header, size_t n,
-                            struct error *err)
+static enum status check_id(struct bundle *b, const char *header, size_t n, struct error *err)
 {
     const char *id = NULL;
     TRY(bundle_text(b, "id", &id, err));
-    if (!bundle_header_id(header, n, b->id))
-        return header_fault(b, "id", "must be at the start of the header", err);
-    return strcmp(id, b->id) == 0
-               ? ST_OK
-               : header_fault(b, "id", "does not match the header's contents", err);
+    if (!bundle_header_id(header, n, b->id)) return header_fault(b, "id", "must be at the start of the header", err);
+    return strcmp(id, b->id) == 0 ? ST_OK : header_fault(b, "id", "does not match the header's contents", err);
 }
 
 static bool is_known_need(const char *name)
@@ -436,20 +388,14 @@ static enum status check_needs(const struct bundle *b, struct error *err)
 {
     const struct node *needs = node_get(b->header, "needs");
     if (!needs) return ST_OK;
-    if (needs->kind != NODE_LIST)
-        return header_fault(b, "needs", "expected a list of names", err);
+    if (needs->kind != NODE_LIST) return header_fault(b, "needs", "expected a list of names", err);
     for (size_t i = 0; i < needs->n; i++) {
         const struct node *need = needs->items[i];
-        if (need->kind != NODE_SCALAR)
-            return header_fault(b, "needs", "expected a list of names", err);
+        if (need->kind != NODE_SCALAR) return header_fault(b, "needs", "expected a list of names", err);
         if (is_known_need(need->text)) continue;
-        error_set(
-            err, ST_DATA,
-            "%s: the bundle needs the feature '%.100s', which this version of mtps lacks",
-            b->path, need->text);
-        return error_hint(
-            err, ST_DATA,
-            "upgrade the server or the library to the release that wrote the bundle");
+        error_set(err, ST_DATA, "%s: the bundle needs the feature '%.100s', which this version of mtps lacks", b->path,
+                  need->text);
+        return error_hint(err, ST_DATA, "upgrade the server or the library to the release that wrote the bundle");
     }
     return ST_OK;
 }
@@ -460,25 +406,19 @@ static enum status parse_header(struct bundle *b, const struct bundle_prefix *p,
     struct node *header;
     const char *text = (const char *)b->contents + BUNDLE_PREFIX;
     struct error inner;
-    enum status st =
-        flow_parse(b->arena, text, p->header_bytes, "header", &header, &inner);
+    enum status st = flow_parse(b->arena, text, p->header_bytes, "header", &header, &inner);
     if (st == ST_NOMEM) return mem_error(err, b->path, p->header_bytes);
     if (st != ST_OK) return damaged(b, err, inner.text);
-    if (header->kind != NODE_MAP)
-        return damaged(b, err, "corrupt bundle: the header is not a JSON object");
+    if (header->kind != NODE_MAP) return damaged(b, err, "corrupt bundle: the header is not a JSON object");
     b->header = header;
     const char *format = NULL;
     TRY(bundle_text(b, "format", &format, err));
-    if (strcmp(format, "mtps-bundle") != 0)
-        return header_fault(b, "format", "expected mtps-bundle", err);
+    if (strcmp(format, "mtps-bundle") != 0) return header_fault(b, "format", "expected mtps-bundle", err);
     TRY(check_needs(b, err));
     b->format = p->version;
-    bool shares = node_get(header, "part") || node_get(header, "row_parts") ||
-                  node_get(header, "base");
+    bool shares = node_get(header, "part") || node_get(header, "row_parts") || node_get(header, "base");
     if (b->format == BUNDLE_VERSION_SHARED && !shares)
-        return damaged(
-            b, err,
-            "corrupt bundle: it has format version 2, but neither parts nor a base");
+        return damaged(b, err, "corrupt bundle: it has format version 2, but neither parts nor a base");
     if (!node_get(header, "part")) TRY(bundle_text(b, "settings", &b->settings, err));
     return check_id(b, text, p->header_bytes, err);
 }
@@ -499,13 +439,10 @@ enum status bundle_open_file(const char *file, int *fd, struct error *err)
 {
     /* Neither a link nor a pipe that would wait. */
     *fd = open(file, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    return *fd >= 0 ? ST_OK
-                    : error_set(err, ST_NOINPUT, "%s: cannot open it: %s", file,
-                                strerror(errno));
+    return *fd >= 0 ? ST_OK : error_set(err, ST_NOINPUT, "%s: cannot open it: %s", file, strerror(errno));
 }
 
-enum status bundle_read(const char *file, int fd, unsigned flags, struct bundle **out,
-                        struct error *err)
+enum status bundle_read(const char *file, int fd, unsigned flags, struct bundle **out, struct error *err)
 {
     struct arena *arena;
     TRY(arena_create(&arena, err));

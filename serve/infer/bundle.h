@@ -30,15 +30,14 @@
 #define BUNDLE_NEEDS_DATED_TABLES "dated_side_tables"
 
 enum {
-    BUNDLE_VERSION = 1, /* of a bundle that has all its sections itself */
-    BUNDLE_VERSION_SHARED =
-        2, /* of one that leaves some to its parts or its base, and of a part */
+    BUNDLE_VERSION = 1,        /* of a bundle that has all its sections itself */
+    BUNDLE_VERSION_SHARED = 2, /* of one that leaves some to its parts or its base, and of a part */
     BUNDLE_ALIGN = 64,
     BUNDLE_PREFIX = 64,
     BUNDLE_MAX_HEADER = 16 << 20,
     BUNDLE_MAX_SECTIONS = 65536,
     BUNDLE_MAX_NAME = 1024, /* of a section; each part between '/' has 255 at most */
-    BUNDLE_ID = 33          /* hexadecimal digits and the final 0 */
+    BUNDLE_ID = 33 /* hexadecimal digits and the final 0 */
 };
 
 enum section_type {
@@ -79,11 +78,10 @@ struct bundle {
 };
 
 enum bundle_flags {
-    BUNDLE_CHECK_ALL = 0, /* every section's checksum */
-    BUNDLE_CHECK_SMALL =
-        1,            /* only those of sections up to BUNDLE_SMALL bytes, so damage in
+    BUNDLE_CHECK_ALL = 0,   /* every section's checksum */
+    BUNDLE_CHECK_SMALL = 1, /* only those of sections up to BUNDLE_SMALL bytes, so damage in
                                big tables is not noticed */
-    BUNDLE_MAPPED = 2 /* mmap instead of a copy. The file must stay as it is: writing to
+    BUNDLE_MAPPED = 2       /* mmap instead of a copy. The file must stay as it is: writing to
                                it changes scores, and truncating it raises SIGBUS */
 };
 enum { BUNDLE_SMALL = 16 << 20 };
@@ -95,8 +93,7 @@ enum status bundle_open(const char *path, unsigned flags, struct bundle **out,
                         struct error *err) MUST_USE;
 void bundle_close(struct bundle *b);
 /* The three steps of bundle_open(). The caller closes fd. */
-enum status bundle_locate(const char *path, char *file, size_t size,
-                          struct error *err) MUST_USE;
+enum status bundle_locate(const char *path, char *file, size_t size, struct error *err) MUST_USE;
 enum status bundle_open_file(const char *file, int *fd, struct error *err) MUST_USE;
 enum status bundle_read(const char *file, int fd, unsigned flags, struct bundle **out,
                         struct error *err) MUST_USE;

@@ -25,8 +25,7 @@ struct loaded_options {
     const struct ranking_cfg *ranking; /* NULL: the bundle's */
 };
 
-enum mtps_status loaded_fail(enum status st, const struct error *err,
-                             struct mtps_error *out)
+enum mtps_status loaded_fail(enum status st, const struct error *err, struct mtps_error *out)
 {
     if (out) {
         snprintf(out->text, sizeof out->text, "%s", err->text);
@@ -36,8 +35,8 @@ enum mtps_status loaded_fail(enum status st, const struct error *err,
     return (enum mtps_status)status_exit_code(st);
 }
 
-static enum status open_model(const char *path, const struct loaded_options *options,
-                              size_t above, struct mtps_model **out, struct error *err);
+static enum status open_model(const char *path, const struct loaded_options *options, size_t above,
+                              struct mtps_model **out, struct error *err);
 
 enum status loaded_no_memory(struct error *err)
 {
@@ -67,14 +66,13 @@ bool loaded_owner(const struct node *e, size_t n, int *out)
     return true;
 }
 
-static enum status member_fault(const struct mtps_model *m, const char *member,
-                                const char *what, struct error *err)
+static enum status member_fault(const struct mtps_model *m, const char *member, const char *what, struct error *err)
 {
     return error_set(err, ST_DATA, "%s: header: %s: %s", m->bundle->path, member, what);
 }
 
-enum status loaded_columns(const struct mtps_model *m, const char *member,
-                           struct raw_columns *out, struct error *err)
+enum status loaded_columns(const struct mtps_model *m, const char *member, struct raw_columns *out,
+                           struct error *err)
 {
     const struct node *list = node_get(m->bundle->header, member);
     if (!list || list->kind != NODE_LIST || list->n > LOADED_MAX_FEATURES)
@@ -84,16 +82,12 @@ enum status loaded_columns(const struct mtps_model *m, const char *member,
     if (!names || !owner) return loaded_no_memory(err);
     for (size_t i = 0; i < list->n; i++) {
         const struct node *e = list->items[i];
-        bool pair = e->kind == NODE_LIST && e->n == 2 &&
-                    e->items[0]->kind == NODE_SCALAR && e->items[1]->kind == NODE_SCALAR;
-        if (!pair)
-            return member_fault(
-                m, member, "each entry must be a name and the index of its source table",
-                err);
+        bool pair = e->kind == NODE_LIST && e->n == 2 && e->items[0]->kind == NODE_SCALAR &&
+                    e->items[1]->kind == NODE_SCALAR;
+        if (!pair) return member_fault(m, member, "each entry must be a name and the index of its source table", err);
         names[i] = e->items[0]->text;
         if (!loaded_owner(e->items[1], m->settings->data.n_joins, &owner[i]))
-            return member_fault(
-                m, member, "the index of a column's source table is out of range", err);
+            return member_fault(m, member, "the index of a column's source table is out of range", err);
     }
     *out = (struct raw_columns){.names = names, .owner = owner, .n = list->n};
     return ST_OK;
@@ -104,17 +98,12 @@ static enum status make_schema(struct mtps_model *m, struct error *err)
     const char *text = m->bundle->settings;
     if (!text) {
         loaded_fault(m, err, "this file is only a part of a published version");
-        return error_hint(err, ST_DATA,
-                          "give the folder that contains the numbered versions");
+        return error_hint(err, ST_DATA, "give the folder that contains the numbered versions");
     }
-    enum status st =
-        settings_parse_flow(text, strlen(text), "settings", &m->settings, err);
+    enum status st = settings_parse_flow(text, strlen(text), "settings", &m->settings, err);
     const char *by;
     if (st == ST_USAGE && bundle_text(m->bundle, "created_by", &by, NULL) == ST_OK)
-        error_hint(
-            err, st,
-            "the bundle was written by mtps %s; open it with that version or a newer one",
-            by);
+        error_hint(err, st, "the bundle was written by mtps %s; open it with that version or a newer one", by);
     TRY(as_fault(m, st, err));
     struct raw_columns columns;
     TRY(loaded_columns(m, "columns", &columns, err));
@@ -131,20 +120,16 @@ struct statistics {
 /* A calibration checks its own numbers, because a map that is missing is no error. */
 static const struct named_array *find_state(void *arg, const char *name)
 {
-    static const enum dtype types[SECTION_TYPES] = {DTYPE_U8,    DTYPE_U32,  DTYPE_U64,
-                                                    DTYPE_I64,   DTYPE_F32,  DTYPE_F64,
-                                                    DTYPE_COUNT, DTYPE_COUNT};
+    static const enum dtype types[SECTION_TYPES] = {DTYPE_U8,  DTYPE_U32, DTYPE_U64,   DTYPE_I64,
+                                                    DTYPE_F32, DTYPE_F64, DTYPE_COUNT, DTYPE_COUNT};
     struct statistics *from = arg;
     const struct mtps_model *m = from->model;
     const char *full = arena_printf(m->arena, "state/%s", name);
     const struct bundle_section *s = full ? bundle_find(m->bundle, full) : NULL;
-    bool good = s && (bundle_is_finite(s) ||
-                      !strncmp(name, CALIBRATION_PREFIX, strlen(CALIBRATION_PREFIX)));
+    bool good = s && (bundle_is_finite(s) || !strncmp(name, CALIBRATION_PREFIX, strlen(CALIBRATION_PREFIX)));
     struct named_array *a = good ? arena_take(m->arena, 1, sizeof *a) : NULL;
     from->no_memory |= !full || (good && !a);
-    if (a)
-        *a = (struct named_array){name, types[s->type], s->rows, s->cols,
-                                  0,    (void *)s->data};
+    if (a) *a = (struct named_array){name, types[s->type], s->rows, s->cols, 0, (void *)s->data};
     return a;
 }
 
@@ -171,24 +156,18 @@ static enum status find_tensor(const struct mtps_model *m, const struct model_te
     const char *name = arena_printf(m->arena, "tensor/%s", t->name);
     if (!name) return loaded_no_memory(err);
     const struct bundle_section *s = *out = bundle_find(m->bundle, name);
-    if (!s)
-        return error_set(err, ST_DATA, "%s: section %s is missing", m->bundle->path,
-                         name);
+    if (!s) return error_set(err, ST_DATA, "%s: section %s is missing", m->bundle->path, name);
     if (s->type != SECTION_F32 || s->rows != t->rows || s->cols != t->cols)
-        return error_set(err, ST_DATA, "%s: section %s has an unexpected type or shape",
-                         m->bundle->path, name);
+        return error_set(err, ST_DATA, "%s: section %s has an unexpected type or shape", m->bundle->path, name);
     if (!bundle_is_finite(s))
-        return error_set(err, ST_DATA,
-                         "%s: section %s contains a number that is not finite",
-                         m->bundle->path, name);
+        return error_set(err, ST_DATA, "%s: section %s contains a number that is not finite", m->bundle->path, name);
     return ST_OK;
 }
 
 static void place_tensor(const struct model_tensor *t, const float *from, float *flat)
 {
     for (size_t r = 0; r < t->rows; r++)
-        memcpy(flat + t->offset + r * t->stride, from + r * t->cols,
-               t->cols * sizeof *flat);
+        memcpy(flat + t->offset + r * t->stride, from + r * t->cols, t->cols * sizeof *flat);
 }
 
 enum status loaded_params(struct mtps_model *m, float **out, struct error *err)
@@ -203,11 +182,9 @@ enum status loaded_params(struct mtps_model *m, float **out, struct error *err)
         floats += t[i].rows * t[i].cols;
     }
     if (model_n_params(m->model) / PADDED > floats + 65536)
-        return loaded_fault(
-            m, err, "the settings describe a larger model than the bundle contains");
+        return loaded_fault(m, err, "the settings describe a larger model than the bundle contains");
     float *flat = *out = mem_zeroed(model_n_params(m->model), sizeof *flat);
-    if (!flat)
-        return mem_error(err, "parameters", model_n_params(m->model) * sizeof *flat);
+    if (!flat) return mem_error(err, "parameters", model_n_params(m->model) * sizeof *flat);
     for (size_t i = 0; i < n; i++) place_tensor(&t[i], from[i]->data, flat);
     return ST_OK;
 }
@@ -224,8 +201,7 @@ static enum status make_infer(struct mtps_model *m, struct error *err)
 /* ---- bases, parts and levels ---- */
 
 /* The model with this id among the open ones and their bases, if m's chain of deltas has capacity for it. */
-static struct mtps_model *find_open(const struct mtps_model *m,
-                                    const struct loaded_options *options, const char *id)
+static struct mtps_model *find_open(const struct mtps_model *m, const struct loaded_options *options, const char *id)
 {
     for (size_t i = 0; i < options->n_open; i++) {
         struct mtps_model *found = options->open[i];
@@ -239,41 +215,32 @@ static struct mtps_model *find_open(const struct mtps_model *m,
 
 /* A delta's base is a version beside it. It must be there even if it is open already, because the next
  * process will need it. */
-static enum status open_base(struct mtps_model *m, const struct loaded_options *options,
-                             struct error *err)
+static enum status open_base(struct mtps_model *m, const struct loaded_options *options, struct error *err)
 {
     const char *id;
     uint64_t version;
     char path[PATH_MAX];
     if (!node_get(m->bundle->header, "base")) return ST_OK;
-    if (m->parts.n)
-        return loaded_fault(m, err,
-                            "header: base: a version with parts cannot have a base");
+    if (m->parts.n) return loaded_fault(m, err, "header: base: a version with parts cannot have a base");
     TRY(bundle_text(m->bundle, "base", &id, err));
     TRY(bundle_number(m->bundle, "base_version", &version, err));
     const char *own = m->bundle->path, *slash = strrchr(own, '/');
-    int n = snprintf(path, sizeof path, "%.*s/../%llu/%s", slash ? (int)(slash - own) : 1,
-                     slash ? own : ".", (unsigned long long)version, BUNDLE_FILE);
-    if (n < 0 || (size_t)n >= sizeof path)
-        return loaded_fault(m, err, "the path of this delta's base version is too long");
-    if (m->above == LOADED_MOST_BASES)
-        return loaded_fault(m, err,
-                            "the chain of deltas exceeds the maximum length of 16");
+    int n = snprintf(path, sizeof path, "%.*s/../%llu/%s", slash ? (int)(slash - own) : 1, slash ? own : ".",
+                     (unsigned long long)version, BUNDLE_FILE);
+    if (n < 0 || (size_t)n >= sizeof path) return loaded_fault(m, err, "the path of this delta's base version is too long");
+    if (m->above == LOADED_MOST_BASES) return loaded_fault(m, err, "the chain of deltas exceeds the maximum length of 16");
     if (access(path, F_OK) == 0 && (m->base = find_open(m, options, id))) {
         atomic_fetch_add(&m->base->holders, 1);
         return ST_OK;
     }
     enum status st = open_model(path, options, m->above + 1, &m->base, err);
     if (st == ST_NOINPUT && access(path, F_OK)) /* else it is a base of the base */
-        error_hint(err, st,
-                   "this is a delta, so its base, version %llu, must be in the same "
-                   "folder of versions",
-                   (unsigned long long)version);
+        error_hint(err, st, "this is a delta, so its base, version %llu, must be in the same folder of versions",
+                            (unsigned long long)version);
     TRY(st);
     if (strcmp(m->base->info.id, id) != 0)
-        return error_set(err, ST_DATA,
-                         "%s: this delta needs the base with id %s, but %s has id %s",
-                         own, id, path, m->base->info.id);
+        return error_set(err, ST_DATA, "%s: this delta needs the base with id %s, but %s has id %s",
+                                       own, id, path, m->base->info.id);
     return ST_OK;
 }
 
@@ -281,19 +248,16 @@ static struct shared_part *find_open_part(const void *arg, const char *id)
 {
     const struct loaded_options *options = arg;
     struct shared_part *part = NULL;
-    for (size_t i = 0; !part && i < options->n_open; i++)
-        part = version_parts_find(&options->open[i]->parts, id);
+    for (size_t i = 0; !part && i < options->n_open; i++) part = version_parts_find(&options->open[i]->parts, id);
     return part;
 }
 
-const struct bundle *loaded_side_file(const struct mtps_model *m, const char *section,
-                                      bool *is_new)
+const struct bundle *loaded_side_file(const struct mtps_model *m, const char *section, bool *is_new)
 {
     bool ignored;
     if (!is_new) is_new = &ignored;
     *is_new = true;
-    if (bundle_find(m->bundle, section) || m->bundle->format != BUNDLE_VERSION_SHARED)
-        return m->bundle;
+    if (bundle_find(m->bundle, section) || m->bundle->format != BUNDLE_VERSION_SHARED) return m->bundle;
     for (size_t i = m->parts.n_of_rows; i < m->parts.n; i++) {
         *is_new = m->parts.is_new[i];
         if (bundle_find(m->parts.v[i]->bundle, section)) return m->parts.v[i]->bundle;
@@ -304,8 +268,7 @@ const struct bundle *loaded_side_file(const struct mtps_model *m, const char *se
 
 static int by_key(const void *a, const void *b)
 {
-    uint64_t x = ((const struct loaded_level *)a)->key,
-             y = ((const struct loaded_level *)b)->key;
+    uint64_t x = ((const struct loaded_level *)a)->key, y = ((const struct loaded_level *)b)->key;
     return (x > y) - (x < y);
 }
 
@@ -339,21 +302,19 @@ static enum status describe(struct mtps_model *m, struct error *err)
     return bundle_number(b, "step", &m->info.step, err);
 }
 
-static enum status load_named(struct mtps_model *m, const struct ranking_cfg *other,
-                              struct error *err)
+static enum status load_named(struct mtps_model *m, const struct ranking_cfg *other, struct error *err)
 {
     if (other && !m->above) m->settings->ranking = *other;
     enum status st = named_load(m, err);
     return st == ST_USAGE && !other ? as_fault(m, st, err) : st;
 }
 
-static enum status load(struct mtps_model *m, const char *path,
-                        const struct loaded_options *options, struct error *err)
+static enum status load(struct mtps_model *m, const char *path, const struct loaded_options *options,
+                        struct error *err)
 {
     bool check = !(options->flags & BUNDLE_CHECK_SMALL);
     TRY(bundle_open(path, options->flags, &m->bundle, err));
-    TRY(version_parts_open(m->bundle, options->flags, find_open_part, options, &m->parts,
-                           err));
+    TRY(version_parts_open(m->bundle, options->flags, find_open_part, options, &m->parts, err));
     TRY(make_schema(m, err));
     TRY(make_model(m, err));
     TRY(make_infer(m, err));
@@ -393,8 +354,8 @@ static void destroy(struct mtps_model *m)
     mem_free(m);
 }
 
-static enum status load_plain(struct mtps_model *m, const char *path,
-                              const struct loaded_options *options, struct error *err)
+static enum status load_plain(struct mtps_model *m, const char *path, const struct loaded_options *options,
+                              struct error *err)
 {
     m->plain = newlocale(LC_ALL_MASK, "C", (locale_t)0);
     if (!m->plain) return loaded_no_memory(err);
@@ -405,8 +366,8 @@ static enum status load_plain(struct mtps_model *m, const char *path,
     return st;
 }
 
-static enum status open_model(const char *path, const struct loaded_options *options,
-                              size_t above, struct mtps_model **out, struct error *err)
+static enum status open_model(const char *path, const struct loaded_options *options, size_t above,
+                              struct mtps_model **out, struct error *err)
 {
     *out = NULL;
     struct mtps_model *m = mem_zeroed(1, sizeof *m);
@@ -423,26 +384,23 @@ static enum status open_model(const char *path, const struct loaded_options *opt
 }
 
 /* A job that publishes into the folder may remove the newest version between finding and opening it. */
-static enum status open_newest(const char *path, const struct loaded_options *options,
-                               struct mtps_model **out, struct error *err)
+static enum status open_newest(const char *path, const struct loaded_options *options, struct mtps_model **out,
+                               struct error *err)
 {
     for (uint64_t newest = bundle_newest_version(path);;) {
         enum status st = open_model(path, options, 0, out, err);
         uint64_t before = newest;
-        if (st != ST_NOINPUT || (newest = bundle_newest_version(path)) <= before)
-            return st;
+        if (st != ST_NOINPUT || (newest = bundle_newest_version(path)) <= before) return st;
     }
 }
 
-enum status loaded_open(const char *path, unsigned flags, struct mtps_model **out,
-                        struct error *err)
+enum status loaded_open(const char *path, unsigned flags, struct mtps_model **out, struct error *err)
 {
     return open_newest(path, &(struct loaded_options){.flags = flags}, out, err);
 }
 
-static enum status open_with_flags(const char *path, unsigned open_flags,
-                                   struct loaded_options options, struct mtps_model **out,
-                                   struct error *err)
+static enum status open_with_flags(const char *path, unsigned open_flags, struct loaded_options options,
+                                   struct mtps_model **out, struct error *err)
 {
     options.all_tasks = open_flags & LOADED_ALL_TASKS;
     if (open_flags & MTPS_SKIP_BIG_CHECKS) options.flags |= BUNDLE_CHECK_SMALL;
@@ -465,21 +423,16 @@ static enum status open_with_flags(const char *path, unsigned open_flags,
     return st;
 }
 
-enum status loaded_open_to_score(const char *path, unsigned open_flags,
-                                 struct mtps_model *const *open, size_t n_open,
-                                 struct mtps_model **out, struct error *err)
+enum status loaded_open_to_score(const char *path, unsigned open_flags, struct mtps_model *const *open,
+                                 size_t n_open, struct mtps_model **out, struct error *err)
 {
-    return open_with_flags(path, open_flags,
-                           (struct loaded_options){.open = open, .n_open = n_open}, out,
-                           err);
+    return open_with_flags(path, open_flags, (struct loaded_options){.open = open, .n_open = n_open}, out, err);
 }
 
-enum status loaded_open_ranked(const char *path, unsigned open_flags,
-                               const struct ranking_cfg *ranking, struct mtps_model **out,
-                               struct error *err)
+enum status loaded_open_ranked(const char *path, unsigned open_flags, const struct ranking_cfg *ranking,
+                               struct mtps_model **out, struct error *err)
 {
-    return open_with_flags(path, open_flags, (struct loaded_options){.ranking = ranking},
-                           out, err);
+    return open_with_flags(path, open_flags, (struct loaded_options){.ranking = ranking}, out, err);
 }
 
 void loaded_release(struct mtps_model *m)
@@ -487,8 +440,7 @@ void loaded_release(struct mtps_model *m)
     if (m && atomic_fetch_sub(&m->holders, 1) == 1) destroy(m);
 }
 
-void loaded_pick_outputs(const struct mtps_model *m, const float *all, size_t n_rows,
-                         float *out)
+void loaded_pick_outputs(const struct mtps_model *m, const float *all, size_t n_rows, float *out)
 {
     for (size_t r = 0; r < n_rows; r++, all += m->settings->n_tasks)
         for (size_t k = 0; k < m->outputs.n; k++) *out++ = all[m->outputs.index[k]];

@@ -38,8 +38,8 @@ struct mtps_model {
     _Atomic size_t holders; /* the caller, and every scorer */
     /* The files. */
     struct bundle *bundle;
-    struct mtps_model *base;    /* of a delta: holds the other rows; or NULL */
-    size_t above;               /* deltas that it was opened for, one on the other */
+    struct mtps_model *base; /* of a delta: holds the other rows; or NULL */
+    size_t above;            /* deltas that it was opened for, one on the other */
     struct version_parts parts; /* of a published version */
     /* The network, made of the bundle as training makes it of a configuration. */
     struct settings *settings;
@@ -48,10 +48,10 @@ struct mtps_model {
     struct calibration *calibration; /* or NULL */
     struct model *model;
     struct infer *infer;
-    struct model_tables *kinds;    /* the model's tables */
-    struct loaded_level **levels;  /* [n_one_hot] in order of keys */
+    struct model_tables *kinds;   /* the model's tables */
+    struct loaded_level **levels; /* [n_one_hot] in order of keys */
     struct mtps_feature *features; /* [n_features] as callers see them */
-    bool has_durations;            /* some score is a share of a duration */
+    bool has_durations; /* some score is a share of a duration */
     /* Its parts, each of which is filled by one step of opening. */
     struct loaded_inputs inputs;
     struct loaded_tables tables;
@@ -67,25 +67,21 @@ struct mtps_model {
 };
 
 /* flags: enum bundle_flags, which also apply to the bases of a delta. */
-enum status loaded_open(const char *path, unsigned flags, struct mtps_model **out,
-                        struct error *err) MUST_USE;
+enum status loaded_open(const char *path, unsigned flags, struct mtps_model **out, struct error *err) MUST_USE;
 /* An open flag beside those of mtps.h: withheld tasks are outputs too. */
 enum { LOADED_ALL_TASKS = 1 << 16 };
 /* mtps_open with the errors of this program. It shares its base and its parts with the models in open[n_open]
  * instead of loading them again; they must have been opened with the same flags. */
-enum status loaded_open_to_score(const char *path, unsigned open_flags,
-                                 struct mtps_model *const *open, size_t n_open,
-                                 struct mtps_model **out, struct error *err) MUST_USE;
+enum status loaded_open_to_score(const char *path, unsigned open_flags, struct mtps_model *const *open,
+                                 size_t n_open, struct mtps_model **out, struct error *err) MUST_USE;
 /* Opens a model with other named scores than its own. `ranking` is borrowed for as long as the model
  * is used. */
-enum status loaded_open_ranked(const char *path, unsigned open_flags,
-                               const struct ranking_cfg *ranking, struct mtps_model **out,
-                               struct error *err) MUST_USE;
+enum status loaded_open_ranked(const char *path, unsigned open_flags, const struct ranking_cfg *ranking,
+                               struct mtps_model **out, struct error *err) MUST_USE;
 void loaded_release(struct mtps_model *m);
 /* The file that has this section of a side table: the model's own, a part or a base. If none has
  * it, the model's own. *is_new (or NULL): no other model has checked that file. */
-const struct bundle *loaded_side_file(const struct mtps_model *m, const char *section,
-                                      bool *is_new);
+const struct bundle *loaded_side_file(const struct mtps_model *m, const char *section, bool *is_new);
 /* The dense parameters as the model lays them out (mem_free). */
 enum status loaded_params(struct mtps_model *m, float **out, struct error *err) MUST_USE;
 
@@ -93,7 +89,6 @@ enum status loaded_params(struct mtps_model *m, float **out, struct error *err) 
 size_t loaded_widest_feature(const struct mtps_model *m);
 
 /* Copies what fits. */
-enum mtps_status loaded_fail(enum status st, const struct error *err,
-                             struct mtps_error *out);
+enum mtps_status loaded_fail(enum status st, const struct error *err, struct mtps_error *out);
 
 #endif

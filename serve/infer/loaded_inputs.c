@@ -29,8 +29,7 @@ static size_t first_column(const struct mtps_model *m, const char *name)
 /* input_of() without a search: columns of one name share their input. */
 static size_t input_of_column(struct mtps_model *m, const char *name)
 {
-    for (size_t c = first_column(m, name); c != SIZE_MAX;
-         c = m->schema->plan->columns[c].next)
+    for (size_t c = first_column(m, name); c != SIZE_MAX; c = m->schema->plan->columns[c].next)
         if (m->inputs.columns[c].input != SIZE_MAX) return m->inputs.columns[c].input;
     m->inputs.v[m->inputs.n] = (struct mtps_input){.name = name};
     return m->inputs.n++;
@@ -69,15 +68,13 @@ static void use_column(struct mtps_model *m, size_t column, bool number)
     l->form.is_number |= number;
     if (l->join || l->counter) return;
     l->counter = loaded_history_counter(&m->history, l->form.name);
-    for (size_t k = 0; l->counter && k < l->counter->n_of; k++)
-        use_column(m, l->counter->of[k], false);
+    for (size_t k = 0; l->counter && k < l->counter->n_of; k++) use_column(m, l->counter->of[k], false);
     if (!l->counter) l->input = l->sent = input_of_column(m, l->form.name);
 }
 
 static void use_expr(struct mtps_model *m, const struct schema_expr *e)
 {
-    for (size_t i = 0; i < e->n; i++)
-        use_column(m, e->inputs[i], !expr_column_is_string(e->expr, i));
+    for (size_t i = 0; i < e->n; i++) use_column(m, e->inputs[i], !expr_column_is_string(e->expr, i));
 }
 
 /* A bare column is a number here, and a text where it is an id. */
@@ -100,8 +97,7 @@ static void use_feature(struct mtps_model *m, size_t i)
     use_column(m, p->column, p->store == STORE_NUMBER);
     struct loaded_column *l = &m->inputs.columns[p->column];
     bool vector = p->store == STORE_NUMBER && p->width > 1, many = f->multi || vector;
-    if (f->multi && !f->cfg->split)
-        l->list = true; /* the list of a counter has no separator */
+    if (f->multi && !f->cfg->split) l->list = true; /* the list of a counter has no separator */
     if (!l->list && f->multi) l->joint = f->cfg->split;
     if (!l->list && vector && !l->joint) l->joint = ",";
     if (f->weighted) l->pair = f->cfg->weight_split;
@@ -117,8 +113,7 @@ static void use_seen_items(struct mtps_model *m, size_t column)
 }
 
 /* A column that only n_items() or item() reads as a list takes lists too. */
-static enum status use_list_functions(struct mtps_model *m, const struct schema_expr *e,
-                                      struct error *err)
+static enum status use_list_functions(struct mtps_model *m, const struct schema_expr *e, struct error *err)
 {
     for (size_t i = 0; i < e->n; i++) {
         struct loaded_column *l = &m->inputs.columns[e->inputs[i]];
@@ -136,8 +131,7 @@ static void share_joints(struct mtps_model *m)
 {
     const struct schema_plan *p = m->schema->plan;
     for (size_t c = 0; c < p->n_columns; c++)
-        for (size_t d = first_column(m, p->columns[c].name); d != SIZE_MAX;
-             d = p->columns[d].next)
+        for (size_t d = first_column(m, p->columns[c].name); d != SIZE_MAX; d = p->columns[d].next)
             if (!m->inputs.columns[d].joint && m->inputs.columns[d].form.name) {
                 m->inputs.columns[d].joint = m->inputs.columns[c].joint;
                 m->inputs.columns[d].pair = m->inputs.columns[c].pair;
@@ -147,8 +141,7 @@ static void share_joints(struct mtps_model *m)
 /* A counter has one field for all its columns, so that is typed only if all of them allow it. */
 static void find_counter_uses(struct mtps_model *m, const enum column_use *uses)
 {
-    for (struct loaded_counter *c = m->history.counters;
-         c < m->history.counters + m->history.n_counters; c++) {
+    for (struct loaded_counter *c = m->history.counters; c < m->history.counters + m->history.n_counters; c++) {
         size_t first = first_column(m, c->cfg->name);
         for (size_t k = first; k != SIZE_MAX; k = m->schema->plan->columns[k].next) {
             enum column_use use = m->named.is_column[k] ? COLUMN_TEXT : uses[k];
@@ -165,17 +158,15 @@ static enum status find_typed(struct mtps_model *m, struct error *err)
     feature_uses(m->schema, uses);
     if (m->history.n_counters) find_counter_uses(m, uses);
     for (size_t c = 0; c < n; c++)
-        m->inputs.columns[c].vector = uses[c] == COLUMN_VECTOR &&
-                                      !m->inputs.columns[c].list &&
-                                      !m->named.is_column[c];
+        m->inputs.columns[c].vector = uses[c] == COLUMN_VECTOR && !m->inputs.columns[c].list && !m->named.is_column[c];
     return ST_OK;
 }
 
 /* ---- side tables ---- */
 
 /* `joins` of the header: for each side table the owner of its key, and its columns. */
-static enum status read_join(struct mtps_model *m, const struct node *e,
-                             struct loaded_join *join, struct error *err)
+static enum status read_join(struct mtps_model *m, const struct node *e, struct loaded_join *join,
+                             struct error *err)
 {
     bool is_pair = e->kind == NODE_LIST && e->n == 2;
     bool has_owner = is_pair && e->items[0]->kind == NODE_SCALAR;
@@ -187,14 +178,12 @@ static enum status read_join(struct mtps_model *m, const struct node *e,
             "header: joins: each entry must be the index of a side table and a list "
             "of its columns");
     if (!loaded_owner(e->items[0], join->index, &join->owner))
-        return loaded_fault(m, err,
-                            "header: joins: the index of a side table is out of range");
+        return loaded_fault(m, err, "header: joins: the index of a side table is out of range");
     join->names = arena_take(m->arena, e->items[1]->n + 1, sizeof *join->names);
     if (!join->names) return loaded_no_memory(err);
     for (; join->table.n_cells < e->items[1]->n; join->table.n_cells++) {
         const struct node *name = e->items[1]->items[join->table.n_cells];
-        if (name->kind != NODE_SCALAR)
-            return loaded_fault(m, err, "header: joins: expected a column name");
+        if (name->kind != NODE_SCALAR) return loaded_fault(m, err, "header: joins: expected a column name");
         join->names[join->table.n_cells] = name->text;
     }
     return ST_OK;
@@ -235,16 +224,13 @@ static void find_key(struct mtps_model *m, struct loaded_join *join)
     m->inputs.joins[join->owner].used = true;
 }
 
-static enum status find_cell(const struct mtps_model *m, struct loaded_column *c,
-                             struct error *err)
+static enum status find_cell(const struct mtps_model *m, struct loaded_column *c, struct error *err)
 {
     if (!c->join) return ST_OK;
-    while (c->cell < c->join->table.n_cells &&
-           strcmp(c->join->names[c->cell], c->side) != 0)
-        c->cell++;
+    while (c->cell < c->join->table.n_cells && strcmp(c->join->names[c->cell], c->side) != 0) c->cell++;
     if (c->cell < c->join->table.n_cells) return ST_OK;
-    return error_set(err, ST_DATA, "%s: header: joins: side table %zu has no column %s",
-                     m->bundle->path, c->join->index, c->side);
+    return error_set(err, ST_DATA, "%s: header: joins: side table %zu has no column %s", m->bundle->path,
+                     c->join->index, c->side);
 }
 
 /* Last tables first: their keys may stand in earlier ones. */
@@ -256,8 +242,7 @@ static enum status find_sides(struct mtps_model *m, bool check, struct error *er
         TRY(loaded_side_open(m, j, check, &m->inputs.joins[j].table, err));
         TRY(find_cell(m, &m->inputs.joins[j].key, err));
     }
-    for (size_t c = 0; c < m->schema->plan->n_columns; c++)
-        TRY(find_cell(m, &m->inputs.columns[c], err));
+    for (size_t c = 0; c < m->schema->plan->n_columns; c++) TRY(find_cell(m, &m->inputs.columns[c], err));
     return ST_OK;
 }
 
@@ -269,8 +254,7 @@ static void describe_history(struct mtps_model *m)
     for (size_t c = 0; c < m->schema->plan->n_columns; c++)
         if (h->events.columns[c]) describe_column(m, c);
     for (size_t i = 0; i < h->n_clocks; i++)
-        for (size_t k = 0; k < h->clocks[i].time.n; k++)
-            describe_column(m, h->clocks[i].time.inputs[k]);
+        for (size_t k = 0; k < h->clocks[i].time.n; k++) describe_column(m, h->clocks[i].time.inputs[k]);
 }
 
 /* The columns of the clocks are the last inputs, unless something else reads them too. */
@@ -289,35 +273,30 @@ static void add_time_inputs(struct mtps_model *m)
 
 /* Gives a column the place of its name in a wide row, which is a new one for the first column
  * of that name. The input there takes what any of its columns takes. */
-static enum status place_column(struct mtps_model *m, struct text_set *names,
-                                struct loaded_column *c, struct error *err)
+static enum status place_column(struct mtps_model *m, struct text_set *names, struct loaded_column *c,
+                                struct error *err)
 {
     if (!c->form.name) return ST_OK;
     uint32_t place = text_set_add(names, raw_text_of(c->form.name));
     if (place == SET_NONE) return loaded_no_memory(err);
     struct mtps_input *in = &m->inputs.v[c->sent = place];
-    *in = (struct mtps_input){c->form.name, in->is_list | c->form.is_list,
-                              in->is_number | c->form.is_number,
+    *in = (struct mtps_input){c->form.name, in->is_list | c->form.is_list, in->is_number | c->form.is_number,
                               in->is_weighted | c->form.is_weighted};
     return ST_OK;
 }
 
-static enum status place_columns(struct mtps_model *m, struct text_set *names,
-                                 struct error *err)
+static enum status place_columns(struct mtps_model *m, struct text_set *names, struct error *err)
 {
     struct loaded_inputs *in = &m->inputs;
     size_t n_columns = m->schema->plan->n_columns;
     for (size_t i = 0; i < in->n; i++)
-        if (text_set_add(names, raw_text_of(in->v[i].name)) == SET_NONE)
-            return loaded_no_memory(err);
+        if (text_set_add(names, raw_text_of(in->v[i].name)) == SET_NONE) return loaded_no_memory(err);
     for (size_t c = 0; c < n_columns; c++)
-        if (in->columns[c].join || in->columns[c].counter)
-            TRY(place_column(m, names, &in->columns[c], err));
+        if (in->columns[c].join || in->columns[c].counter) TRY(place_column(m, names, &in->columns[c], err));
     for (size_t j = 0; in->joins && j < m->settings->data.n_joins; j++)
         TRY(place_column(m, names, &in->joins[j].key, err));
     in->n_wide = names->n;
-    for (size_t c = 0; c < n_columns; c++)
-        TRY(place_column(m, names, &in->columns[c], err));
+    for (size_t c = 0; c < n_columns; c++) TRY(place_column(m, names, &in->columns[c], err));
     in->n_places = names->n;
     return ST_OK;
 }
@@ -343,17 +322,14 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
 {
     const struct schema_plan *p = m->schema->plan;
     m->inputs.columns = arena_take(m->arena, p->n_columns + 1, sizeof *m->inputs.columns);
-    m->inputs.v = arena_take(m->arena, p->n_columns + m->settings->data.n_joins + 1,
-                             sizeof *m->inputs.v);
+    m->inputs.v = arena_take(m->arena, p->n_columns + m->settings->data.n_joins + 1, sizeof *m->inputs.v);
     if (!m->inputs.columns || !m->inputs.v) return loaded_no_memory(err);
-    for (size_t c = 0; c < p->n_columns; c++)
-        m->inputs.columns[c].input = m->inputs.columns[c].sent = SIZE_MAX;
+    for (size_t c = 0; c < p->n_columns; c++) m->inputs.columns[c].input = m->inputs.columns[c].sent = SIZE_MAX;
     for (size_t i = 0; i < m->schema->n_features; i++) use_feature(m, i);
     for (size_t k = 0; k < m->settings->n_tasks; k++) {
         if (m->settings->tasks[k].loss != LOSS_COMPLETION) continue;
-        if (!p->tasks[k].duration.expr)
-            return loaded_fault(
-                m, err, "settings: a task with the loss completion has no duration");
+        if (!p->tasks[k].duration.expr) return loaded_fault(m, err,
+                "settings: a task with the loss completion has no duration");
         m->has_durations = true;
         use_duration(m, &p->tasks[k].duration);
     }
@@ -364,10 +340,8 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
     share_joints(m);
     TRY(find_typed(m, err));
     for (size_t i = 0; i < m->schema->n_features; i++)
-        if (p->features[i].from == FROM_EXPR)
-            TRY(use_list_functions(m, &p->features[i].expr, err));
-    for (size_t t = 0; t < m->named.ranking->n_terms; t++)
-        TRY(use_list_functions(m, &m->named.term_exprs[t], err));
+        if (p->features[i].from == FROM_EXPR) TRY(use_list_functions(m, &p->features[i].expr, err));
+    for (size_t t = 0; t < m->named.ranking->n_terms; t++) TRY(use_list_functions(m, &m->named.term_exprs[t], err));
     TRY(loaded_history_choose_columns(m, err));
     describe_history(m);
     TRY(find_sides(m, check, err));
@@ -381,8 +355,7 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
 static bool has_name(const struct node *list, const char *name)
 {
     for (size_t i = 0; list && i < list->n; i++)
-        if (list->items[i]->kind == NODE_SCALAR && !strcmp(list->items[i]->text, name))
-            return true;
+        if (list->items[i]->kind == NODE_SCALAR && !strcmp(list->items[i]->text, name)) return true;
     return false;
 }
 
@@ -398,21 +371,17 @@ enum status loaded_list_tasks(struct mtps_model *m, bool all, struct error *err)
     for (size_t k = 0; k < n; k++) {
         const struct task_cfg *task = &m->settings->tasks[k];
         if (has_name(withheld, task->name)) continue;
-        m->outputs.tasks[m->outputs.n] = (struct mtps_task){
-            task->name, task->loss == LOSS_BCE ? MTPS_PROBABILITY : MTPS_NUMBER};
+        m->outputs.tasks[m->outputs.n] = (struct mtps_task){task->name, task->loss == LOSS_BCE ? MTPS_PROBABILITY : MTPS_NUMBER};
         m->outputs.index[m->outputs.n++] = k;
     }
-    return m->outputs.n ? ST_OK
-                        : loaded_fault(m, err, "header: withheld: no task is left");
+    return m->outputs.n ? ST_OK : loaded_fault(m, err, "header: withheld: no task is left");
 }
 
 /* Levels are always texts. */
-static enum mtps_key_kind key_kind(const struct schema_feature *f,
-                                   const struct feature_plan *p)
+static enum mtps_key_kind key_kind(const struct schema_feature *f, const struct feature_plan *p)
 {
     if (p->from == FROM_CROSS) return MTPS_KEY_CROSS;
-    return f->kind == FEATURE_ID && f->cfg->key == KEY_UINT64 ? MTPS_KEY_NUMBER
-                                                              : MTPS_KEY_TEXT;
+    return f->kind == FEATURE_ID && f->cfg->key == KEY_UINT64 ? MTPS_KEY_NUMBER : MTPS_KEY_TEXT;
 }
 
 enum status loaded_list_features(struct mtps_model *m, struct error *err)
@@ -423,15 +392,14 @@ enum status loaded_list_features(struct mtps_model *m, struct error *err)
     for (size_t i = 0; i < n; i++) {
         const struct schema_feature *f = &m->schema->features[i];
         const struct feature_plan *p = &m->schema->plan->features[i];
-        m->features[i] = (struct mtps_feature){
-            .name = f->name,
-            .kind = p->store == STORE_NUMBER    ? MTPS_FEATURE_NUMBERS
-                    : p->store == STORE_ONE_HOT ? MTPS_FEATURE_LEVELS
-                                                : MTPS_FEATURE_KEYS,
-            .is_list = f->multi,
-            .width = p->store == STORE_NUMBER ? p->width : 0,
-            .key = key_kind(f, p),
-            .is_weighted = f->weighted};
+        m->features[i] = (struct mtps_feature){.name = f->name,
+                                               .kind = p->store == STORE_NUMBER    ? MTPS_FEATURE_NUMBERS
+                                                       : p->store == STORE_ONE_HOT ? MTPS_FEATURE_LEVELS
+                                                                                   : MTPS_FEATURE_KEYS,
+                                               .is_list = f->multi,
+                                               .width = p->store == STORE_NUMBER ? p->width : 0,
+                                               .key = key_kind(f, p),
+                                               .is_weighted = f->weighted};
     }
     return ST_OK;
 }
@@ -442,22 +410,19 @@ void loaded_choose_groups(const struct mtps_model *m, bool *columns)
 {
     for (size_t c = 0; c < m->schema->plan->n_columns; c++) {
         const struct loaded_counter *counter = m->inputs.columns[c].counter;
-        for (size_t k = 0; columns[c] && counter && k < counter->n_of; k++)
-            columns[counter->of[k]] = true;
+        for (size_t k = 0; columns[c] && counter && k < counter->n_of; k++) columns[counter->of[k]] = true;
     }
 }
 
 void loaded_choose_clocks(const struct mtps_model *m, bool *columns)
 {
     for (size_t i = 0; i < m->history.n_clocks; i++)
-        for (size_t k = 0; k < m->history.clocks[i].time.n; k++)
-            columns[m->history.clocks[i].time.inputs[k]] = true;
+        for (size_t k = 0; k < m->history.clocks[i].time.n; k++) columns[m->history.clocks[i].time.inputs[k]] = true;
 }
 
 void loaded_find_places(const struct mtps_model *m, const bool *columns, bool *is_read)
 {
     for (size_t i = 0; i < m->schema->plan->n_columns; i++)
-        for (const struct loaded_column *c = &m->inputs.columns[i]; columns[i] && c;
-             c = c->join ? &c->join->key : NULL)
+        for (const struct loaded_column *c = &m->inputs.columns[i]; columns[i] && c; c = c->join ? &c->join->key : NULL)
             is_read[c->sent] = true;
 }

@@ -29,8 +29,7 @@ static size_t value_bytes(const struct mtps_value *v, size_t joint)
     if (v->kind == MTPS_INTEGER || v->kind == MTPS_REAL) return NUMBER_TEXT + joint;
     if (v->kind == MTPS_TEXT) return joint ? 2 * v->n + 4 + joint : v->n;
     size_t bytes = 2;
-    for (size_t i = 0; v->kind == MTPS_LIST && i < v->n; i++)
-        bytes += value_bytes(&v->u.list[i], joint + 2);
+    for (size_t i = 0; v->kind == MTPS_LIST && i < v->n; i++) bytes += value_bytes(&v->u.list[i], joint + 2);
     return bytes;
 }
 
@@ -44,8 +43,7 @@ static size_t between(const struct loaded_column *c)
 static struct text large_real(struct row_parser *s, double v)
 {
     char shortest[NUMBER_TEXT], whole[VALUES_ID];
-    struct text t =
-        values_id(raw_text_of(number_print_real(v, shortest, sizeof shortest)), whole);
+    struct text t = values_id(raw_text_of(number_print_real(v, shortest, sizeof shortest)), whole);
     char *own = memcpy(s->digits + s->n_digits, t.s, t.n);
     s->n_digits += t.n;
     return (struct text){own, t.n};
@@ -69,8 +67,7 @@ static enum status scalar(struct row_parser *s, const struct mtps_value *v, size
     case MTPS_REAL:
         if (!isfinite(v->u.real)) return ST_OK; /* how numbers say that there is none */
         x = (struct value){.kind = VALUE_FLOAT, .f = v->u.real};
-        if (fabs(x.f) > 0x1p53 && s->model->settings->data.values.typed)
-            *out = large_real(s, x.f);
+        if (fabs(x.f) > 0x1p53 && s->model->settings->data.values.typed) *out = large_real(s, x.f);
         if (out->s) return ST_OK;
         break;
     case MTPS_LIST:
@@ -90,8 +87,7 @@ static void put_bytes(struct row_parser *s, const char *bytes, size_t n)
 }
 
 /* Where files write fractions with a comma, 1.234 in them is 1234. */
-static void use_comma(const struct row_parser *s, const struct values_cfg *values,
-                      struct text t)
+static void use_comma(const struct row_parser *s, const struct values_cfg *values, struct text t)
 {
     bool comma = values_normalized(values) && values->decimal == DECIMAL_COMMA;
     char *point = comma && t.s ? memchr(s->digits + (t.s - s->digits), '.', t.n) : NULL;
@@ -103,12 +99,10 @@ static bool needs_quotes(const struct loaded_column *c, const struct mtps_value 
 {
     if (v->kind == MTPS_LIST) { /* an id and its weight, which may have a comma */
         const struct mtps_value *id = v->n ? v->u.list : NULL;
-        return strchr(c->joint, ',') ||
-               (id && id->kind == MTPS_TEXT && needs_quotes(c, id));
+        return strchr(c->joint, ',') || (id && id->kind == MTPS_TEXT && needs_quotes(c, id));
     }
     if (v->kind != MTPS_TEXT || !v->n) return false;
-    return memmem(v->u.text, v->n, c->joint, strlen(c->joint)) ||
-           strchr("[({\"'", v->u.text[0]);
+    return memmem(v->u.text, v->n, c->joint, strlen(c->joint)) || strchr("[({\"'", v->u.text[0]);
 }
 
 static void put_escaped(struct row_parser *s, struct text t)
@@ -123,13 +117,10 @@ static void put_escaped(struct row_parser *s, struct text t)
 static enum status put_pair(struct row_parser *s, const struct mtps_value *v,
                             const struct loaded_column *c, bool quotes, struct error *err)
 {
-    if (!c->pair)
-        return misfit(s, c->sent, "got a list, but this input takes a single value", err);
+    if (!c->pair) return misfit(s, c->sent, "got a list, but this input takes a single value", err);
     if (v->n != 2)
-        return error_set(
-            err, ST_DATA,
-            "%s: expected an id and its weight, but got a list of %zu values",
-            s->model->inputs.v[c->sent].name, v->n);
+        return error_set(err, ST_DATA, "%s: expected an id and its weight, but got a list of %zu values",
+                         s->model->inputs.v[c->sent].name, v->n);
     for (size_t i = 0; i < 2; i++) {
         struct text t;
         if (i) put_bytes(s, c->pair, strlen(c->pair));
@@ -146,13 +137,11 @@ static enum status put_pair(struct row_parser *s, const struct mtps_value *v,
 
 /* A list as the one text that a file would hold. */
 static enum status join(struct row_parser *s, const struct mtps_value *v,
-                        const struct loaded_column *c, struct text *out,
-                        struct error *err)
+                        const struct loaded_column *c, struct text *out, struct error *err)
 {
     size_t start = s->n_digits;
     bool quotes = false;
-    for (size_t i = 0; values_normalized(c->values) && i < v->n; i++)
-        quotes |= needs_quotes(c, &v->u.list[i]);
+    for (size_t i = 0; values_normalized(c->values) && i < v->n; i++) quotes |= needs_quotes(c, &v->u.list[i]);
     if (quotes) put_bytes(s, "[", 1);
     for (size_t i = 0; i < v->n; i++) {
         const struct mtps_value *item = &v->u.list[i];
@@ -182,8 +171,7 @@ static bool is_missing(const struct loaded_column *c, struct text *t)
 
 /* A text of the request with its letters as a file's reader gives them: in room of its own, which
  * value_bytes() has asked for. */
-static struct text composed(struct row_parser *s, const struct values_cfg *values,
-                            struct text t)
+static struct text composed(struct row_parser *s, const struct values_cfg *values, struct text t)
 {
     if (!t.s || !values_normalized(values) || !values_may_compose(t)) return t;
     char *own = s->digits + s->n_digits;
@@ -199,22 +187,19 @@ static void put_text(struct row_parser *s, size_t column, struct text t)
 
 /* Gives a column the texts that a file would have for this value. A list stays several texts if
  * the column takes lists, and is joined into one if it has a separator instead. */
-static enum status fill_field(struct row_parser *s, size_t column,
-                              const struct mtps_value *v, struct error *err)
+static enum status fill_field(struct row_parser *s, size_t column, const struct mtps_value *v,
+                              struct error *err)
 {
     const struct loaded_column *c = &s->model->inputs.columns[column];
     if (c->vector && row_take_vector(s, column, v)) return ST_OK;
     struct text t;
-    bool list = v->kind == MTPS_LIST && c->list,
-         joined = v->kind == MTPS_LIST && !c->list && c->joint;
+    bool list = v->kind == MTPS_LIST && c->list, joined = v->kind == MTPS_LIST && !c->list && c->joint;
     size_t n = list ? v->n : 1;
-    if (!ARRAY_RESERVE(s->texts[column], s->max_texts[column], n))
-        return mem_error(err, "values", n * sizeof t);
+    if (!ARRAY_RESERVE(s->texts[column], s->max_texts[column], n)) return mem_error(err, "values", n * sizeof t);
     s->fields[column] = (struct raw_field){.v = s->texts[column], .n = 0};
     if (joined) {
         TRY(join(s, v, c, &t, err));
-        if (values_normalized(c->values))
-            t.n = values_compose(s->digits + (t.s - s->digits), t.n);
+        if (values_normalized(c->values)) t.n = values_compose(s->digits + (t.s - s->digits), t.n);
         put_text(s, column, t);
         return ST_OK;
     }
@@ -234,12 +219,10 @@ static enum status fill_field(struct row_parser *s, size_t column,
 }
 
 /* The value that a row has for a column, or NULL. */
-static const struct mtps_value *sent_value(const struct row_parser *s,
-                                           const struct mtps_value *values,
+static const struct mtps_value *sent_value(const struct row_parser *s, const struct mtps_value *values,
                                            const struct loaded_column *c)
 {
-    return c->sent < s->width && values[c->sent].kind != MTPS_MISSING ? &values[c->sent]
-                                                                      : NULL;
+    return c->sent < s->width && values[c->sent].kind != MTPS_MISSING ? &values[c->sent] : NULL;
 }
 
 /* ---- side tables ---- */
@@ -261,8 +244,7 @@ static void choose_sides(struct row_parser *s, size_t n_unsent)
         if (join) s->side[join->index] = 0;
     }
     for (size_t j = n; j-- > 0;)
-        if (s->side[j] != SIZE_MAX && m->inputs.joins[j].key.join)
-            s->side[m->inputs.joins[j].key.join->index] = 0;
+        if (s->side[j] != SIZE_MAX && m->inputs.joins[j].key.join) s->side[m->inputs.joins[j].key.join->index] = 0;
 }
 
 /* The row of each chosen side table that the row's keys lead to. */
@@ -284,8 +266,7 @@ static enum status find_sides(struct row_parser *s, const struct mtps_value *val
             t = side_text(s, &join->key);
         }
         if (is_missing(&join->key, &t)) continue;
-        const struct side_match match =
-            side_table_find(&join->table, join->key.values, t, time);
+        const struct side_match match = side_table_find(&join->table, join->key.values, t, time);
         row_history_narrow(&s->history, (struct valid_times){match.after, match.until});
         s->side[j] = match.row;
     }
@@ -294,8 +275,7 @@ static enum status find_sides(struct row_parser *s, const struct mtps_value *val
 
 static enum status fill_side(struct row_parser *s, size_t column, struct error *err)
 {
-    if (!ARRAY_RESERVE(s->texts[column], s->max_texts[column], 1))
-        return mem_error(err, "values", sizeof(struct text));
+    if (!ARRAY_RESERVE(s->texts[column], s->max_texts[column], 1)) return mem_error(err, "values", sizeof(struct text));
     s->fields[column] = (struct raw_field){.v = s->texts[column], .n = 0};
     put_text(s, column, side_text(s, &s->model->inputs.columns[column]));
     return ST_OK;
@@ -304,8 +284,7 @@ static enum status fill_side(struct row_parser *s, size_t column, struct error *
 /* ---- a row ---- */
 
 /* Most bytes that the texts of a row's values take. */
-static size_t row_bytes(const struct row_parser *s, const struct mtps_value *values,
-                        const struct row_part *part)
+static size_t row_bytes(const struct row_parser *s, const struct mtps_value *values, const struct row_part *part)
 {
     const struct loaded_inputs *in = &s->model->inputs;
     const struct mtps_value *v;
@@ -315,15 +294,14 @@ static size_t row_bytes(const struct row_parser *s, const struct mtps_value *val
         if ((v = sent_value(s, values, c))) bytes += value_bytes(v, between(c));
     }
     for (size_t j = 0; in->joins && j < s->model->settings->data.n_joins; j++)
-        if (in->joins[j].used && (v = sent_value(s, values, &in->joins[j].key)))
-            bytes += value_bytes(v, 0);
+        if (in->joins[j].used && (v = sent_value(s, values, &in->joins[j].key))) bytes += value_bytes(v, 0);
     return bytes;
 }
 
 /* Fills the chosen columns for which the row has values. Leaves in s->unsent[*n] the others that
  * the bundle can fill. An empty text says that a counter is missing, whatever its state. */
-static enum status fill_sent(struct row_parser *s, const struct mtps_value *values,
-                             const struct row_part *part, size_t *n, struct error *err)
+static enum status fill_sent(struct row_parser *s, const struct mtps_value *values, const struct row_part *part,
+                             size_t *n, struct error *err)
 {
     for (size_t k = 0; k < part->n_columns; k++) {
         size_t i = part->columns[k];
@@ -339,11 +317,9 @@ static enum status fill_sent(struct row_parser *s, const struct mtps_value *valu
     return ST_OK;
 }
 
-static enum status read_clocks(struct row_parser *s, size_t first, size_t end,
-                               struct error *err)
+static enum status read_clocks(struct row_parser *s, size_t first, size_t end, struct error *err)
 {
-    for (size_t i = first; i < end; i++)
-        TRY(row_history_read_clock(&s->history, i, s->fields, err));
+    for (size_t i = first; i < end; i++) TRY(row_history_read_clock(&s->history, i, s->fields, err));
     return ST_OK;
 }
 
@@ -351,8 +327,7 @@ static enum status fill_counters(struct row_parser *s, size_t n_unsent, struct e
 {
     bool has_begun = false;
     for (size_t i = 0; i < n_unsent; i++) {
-        const struct loaded_counter *counter =
-            s->model->inputs.columns[s->unsent[i]].counter;
+        const struct loaded_counter *counter = s->model->inputs.columns[s->unsent[i]].counter;
         if (!counter) continue;
         if (!has_begun) row_history_begin_counters(&s->history, s->fields);
         has_begun = true;
@@ -363,8 +338,8 @@ static enum status fill_counters(struct row_parser *s, size_t n_unsent, struct e
 
 /* Each step may read what the earlier ones have filled: the row's own values, the time for dated
  * side tables, the side tables, the other clocks, and the counters. */
-enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *values,
-                                 const struct row_part *part, struct error *err)
+enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *values, const struct row_part *part,
+                                 struct error *err)
 {
     const struct loaded_history *history = &s->model->history;
     size_t n_clocks = part->keeps_times ? 0 : history->n_clocks, n_unsent = 0;
@@ -372,8 +347,7 @@ enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *
     TRY(row_bytes_to_texts(s, &values, err));
     /* At once: texts that stand there already must not move. */
     size_t bytes = row_bytes(s, values, part);
-    if (!ARRAY_RESERVE(s->digits, s->max_digits, bytes))
-        return mem_error(err, "values", bytes);
+    if (!ARRAY_RESERVE(s->digits, s->max_digits, bytes)) return mem_error(err, "values", bytes);
     s->n_digits = 0;
     s->history.span = (struct valid_times){-(double)INFINITY, INFINITY};
     TRY(fill_sent(s, values, part, &n_unsent, err));
@@ -381,14 +355,13 @@ enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *
     choose_sides(s, n_unsent);
     TRY(find_sides(s, values, err));
     for (size_t i = 0; i < n_unsent; i++)
-        if (s->model->inputs.columns[s->unsent[i]].join)
-            TRY(fill_side(s, s->unsent[i], err));
+        if (s->model->inputs.columns[s->unsent[i]].join) TRY(fill_side(s, s->unsent[i], err));
     TRY(read_clocks(s, n_early_clocks, n_clocks, err));
     return fill_counters(s, n_unsent, err);
 }
 
 enum status row_parser_read(struct row_parser *s, const struct mtps_value *values,
-                            const bool *columns, struct error *err)
+                              const bool *columns, struct error *err)
 {
     struct row_part part = {.columns = s->chosen};
     for (size_t c = 0; c < s->model->schema->plan->n_columns; c++) {
@@ -402,8 +375,8 @@ enum status row_parser_read(struct row_parser *s, const struct mtps_value *value
 
 /* ---- events ---- */
 
-static enum status add_events(struct row_parser *s, const struct mtps_value *events,
-                              size_t n, size_t *at, struct error *err)
+static enum status add_events(struct row_parser *s, const struct mtps_value *events, size_t n, size_t *at,
+                              struct error *err)
 {
     const struct loaded_events *e = &s->model->history.events;
     for (*at = 0; *at < n; ++*at) {
@@ -415,8 +388,8 @@ static enum status add_events(struct row_parser *s, const struct mtps_value *eve
     return row_history_settle_events(&s->history, err);
 }
 
-enum status row_parser_set_events(struct row_parser *s, const struct mtps_value *events,
-                                  size_t n, size_t *at, struct error *err)
+enum status row_parser_set_events(struct row_parser *s, const struct mtps_value *events, size_t n, size_t *at,
+                                  struct error *err)
 {
     size_t width = s->width;
     s->width = s->model->inputs.n_places;
@@ -428,8 +401,7 @@ enum status row_parser_set_events(struct row_parser *s, const struct mtps_value 
 
 /* ---- the parser ---- */
 
-enum status row_parser_open(struct row_parser *s, const struct mtps_model *m,
-                            struct error *err)
+enum status row_parser_open(struct row_parser *s, const struct mtps_model *m, struct error *err)
 {
     size_t n_columns = m->schema->plan->n_columns;
     s->model = m;
@@ -450,10 +422,8 @@ enum status row_parser_open(struct row_parser *s, const struct mtps_model *m,
 
 void row_parser_close(struct row_parser *s)
 {
-    for (size_t c = 0; s->texts && c < s->model->schema->plan->n_columns; c++)
-        mem_free(s->texts[c]);
-    for (size_t c = 0; s->vectors && c < s->model->schema->plan->n_columns; c++)
-        mem_free(s->vectors[c].numbers);
+    for (size_t c = 0; s->texts && c < s->model->schema->plan->n_columns; c++) mem_free(s->texts[c]);
+    for (size_t c = 0; s->vectors && c < s->model->schema->plan->n_columns; c++) mem_free(s->vectors[c].numbers);
     row_history_close(&s->history);
     feature_scratch_destroy(s->scratch);
     mem_free(s->digits);

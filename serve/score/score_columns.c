@@ -34,8 +34,7 @@ static enum status read_columns(struct score_columns *c, struct error *err)
     return name_index_add_all(&c->index, c->columns.names, c->columns.n, err);
 }
 
-static enum status first_file(const struct source_cfg *source, char **out,
-                              struct error *err)
+static enum status first_file(const struct source_cfg *source, char **out, struct error *err)
 {
     const char **files;
     size_t n;
@@ -50,15 +49,13 @@ static bool is_provided(const struct score_columns *c, const char *name)
 {
     for (size_t i = 0; i < c->columns.n; i++) {
         int owner = c->columns.owner[i];
-        if (!strcmp(c->columns.names[i], name))
-            return owner < 0 || strcmp(c->data.joins[owner].key.text, name) != 0;
+        if (!strcmp(c->columns.names[i], name)) return owner < 0 || strcmp(c->data.joins[owner].key.text, name) != 0;
     }
     return false;
 }
 
 /* An input that training took from a side table is missed there, not in the rows. */
-static enum status check_side_tables(const struct score_columns *c,
-                                     const struct mtps_model *m, struct error *err)
+static enum status check_side_tables(const struct score_columns *c, const struct mtps_model *m, struct error *err)
 {
     const struct schema_plan *plan = m->schema->plan;
     for (size_t i = 0; i < plan->n_columns; i++) {
@@ -70,13 +67,10 @@ static enum status check_side_tables(const struct score_columns *c,
             continue;
         const struct source_cfg *side = &c->data.joins[column->owner].source;
         if (!side->files.n) continue;
-        error_set(err, ST_USAGE,
-                  "%s: this side table has no column '%s', which the model reads",
-                  side->files.v[0], column->name);
-        return error_hint(
-            err, ST_USAGE,
-            "check that the file has the separator and the header line that it had in "
-            "training, or export the bundle with --with-joins");
+        error_set(err, ST_USAGE, "%s: this side table has no column '%s', which the model reads", side->files.v[0],
+                  column->name);
+        return error_hint(err, ST_USAGE, "check that the file has the separator and the header line that it had in "
+                                         "training, or export the bundle with --with-joins");
     }
     return ST_OK;
 }
@@ -101,16 +95,14 @@ static enum status add_inputs(struct score_columns *c, const struct score_rows_s
     if (!c->inputs) return mem_error(err, "columns", m->inputs.n * sizeof *c->inputs);
     for (size_t i = 0; i < listed; i++) c->inputs[i] = c->source.columns.v[i];
     for (size_t i = 0; i < m->inputs.n; i++)
-        if (!score_columns_have(c, m->inputs.v[i].name))
-            c->inputs[listed++] = m->inputs.v[i].name;
+        if (!score_columns_have(c, m->inputs.v[i].name)) c->inputs[listed++] = m->inputs.v[i].name;
     c->source.columns = (struct list_cfg){c->inputs, listed, {0}};
     if (spec->warn) {
         char text[512], more[64] = "";
         if (m->inputs.n - there > 1)
             snprintf(more, sizeof more, " and %zu more", m->inputs.n - there - 1);
         snprintf(text, sizeof text,
-                 "%s: no row has the field '%s'%s, which the model reads; the values are "
-                 "treated as missing",
+                 "%s: no row has the field '%s'%s, which the model reads; the values are treated as missing",
                  c->first, absent, more);
         spec->warn(NULL, text);
     }
@@ -162,43 +154,34 @@ bool score_columns_have(const struct score_columns *c, const char *name)
 
 /* ---- what is not there ---- */
 
-static enum status lacks(const struct score_columns *c, const char *name,
-                         struct error *err)
+static enum status lacks(const struct score_columns *c, const char *name, struct error *err)
 {
     const char *near = nearest_word(name, c->columns.names, c->columns.n);
-    error_set(err, ST_USAGE, "%s: has no column '%s', which the model reads", c->first,
-              name);
+    error_set(err, ST_USAGE, "%s: has no column '%s', which the model reads", c->first, name);
     if (c->columns.cause[0]) return error_hint(err, ST_USAGE, "%s", c->columns.cause);
     if (near)
-        return error_hint(
-            err, ST_USAGE,
-            "the closest column name is '%s'; every column that the model reads must "
-            "exist, even if it is empty",
-            near);
-    return error_hint(err, ST_USAGE,
-                      "add the column, and leave it empty where values are unknown");
+        return error_hint(err, ST_USAGE, "the closest column name is '%s'; every column that the model reads must "
+                                         "exist, even if it is empty", near);
+    return error_hint(err, ST_USAGE, "add the column, and leave it empty where values are unknown");
 }
 
-enum status score_columns_check(const struct score_columns *c,
-                                const struct score_rows_spec *spec, struct error *err)
+enum status score_columns_check(const struct score_columns *c, const struct score_rows_spec *spec,
+                                struct error *err)
 {
     const struct mtps_model *m = spec->model;
-    if (source_is_sparse(spec->settings->data.train.format))
-        return ST_OK; /* any name may come */
+    if (source_is_sparse(spec->settings->data.train.format)) return ST_OK; /* any name may come */
     for (size_t i = 0; i < m->inputs.n; i++)
         if (score_columns_need(c, i) && !score_columns_have(c, m->inputs.v[i].name))
             return lacks(c, m->inputs.v[i].name, err);
     return ST_OK;
 }
 
-enum status score_columns_fault(const struct score_columns *c, enum status st,
-                                struct error *err)
+enum status score_columns_fault(const struct score_columns *c, enum status st, struct error *err)
 {
     if (st != ST_USAGE || !c->absent) return st;
-    return error_hint(err, st,
-                      "the column may be in a side table whose file, %s, was not found; "
-                      "the bundle contains only the side-table columns that the model "
-                      "reads",
+    return error_hint(err, st, "the column may be in a side table whose file, %s, was not found; "
+                               "the bundle contains only the side-table columns that the model "
+                               "reads",
                       c->absent);
 }
 
@@ -210,8 +193,7 @@ static bool reads_some(const struct score_columns *c, const struct text_cfg *tex
     bool some = false;
     if (text->text && score_columns_have(c, text->text)) return true;
     if (!text->text || expr_parse(text, NULL, 0, &e, NULL) != ST_OK) return false;
-    for (size_t i = 0; i < expr_n_columns(e); i++)
-        some |= score_columns_have(c, expr_column(e, i));
+    for (size_t i = 0; i < expr_n_columns(e); i++) some |= score_columns_have(c, expr_column(e, i));
     expr_destroy(e);
     return some;
 }
@@ -221,8 +203,7 @@ static bool reads_some(const struct score_columns *c, const struct text_cfg *tex
 static bool is_labelled(const struct score_columns *c, const struct settings *s)
 {
     for (size_t k = 0; k < s->n_tasks; k++)
-        if (reads_some(c, &s->tasks[k].label) || reads_some(c, &s->tasks[k].present))
-            return true;
+        if (reads_some(c, &s->tasks[k].label) || reads_some(c, &s->tasks[k].present)) return true;
     return false;
 }
 
@@ -244,13 +225,9 @@ void score_columns_warn(const struct score_columns *c, const struct score_rows_s
         if (t->label.expr && s->tasks[k].present.text && !t->present.expr)
             append(out, sizeof out, "`present` of ", s->tasks[k].name);
     }
-    if (s->data.group.text && !schema->plan->group.expr)
-        append(out, sizeof out, "data.group, ", s->data.group.text);
+    if (s->data.group.text && !schema->plan->group.expr) append(out, sizeof out, "data.group, ", s->data.group.text);
     if (!*out) return;
-    snprintf(
-        text, sizeof text,
-        "%s was not found, and no other file has the columns for: %s; the metrics are "
-        "computed without them",
-        c->absent, out);
+    snprintf(text, sizeof text, "%s was not found, and no other file has the columns for: %s; the metrics are "
+                                "computed without them", c->absent, out);
     spec->warn(NULL, text);
 }

@@ -21,8 +21,8 @@ struct score_columns {
 };
 
 /* Closed by score_columns_close(), also after a failure. */
-enum status score_columns_read(const struct score_rows_spec *spec,
-                               struct score_columns *out, struct error *err) MUST_USE;
+enum status score_columns_read(const struct score_rows_spec *spec, struct score_columns *out,
+                               struct error *err) MUST_USE;
 void score_columns_close(struct score_columns *c);
 
 bool score_columns_have(const struct score_columns *c, const char *name);
@@ -32,13 +32,11 @@ bool score_columns_need(const struct score_columns *c, size_t place);
 /* Every column that the model reads is in the files. Requests may leave an input out, and so may
  * rows of JSON Lines; a file without a whole column, or with none at all, is more often a
  * mistake. */
-enum status score_columns_check(const struct score_columns *c,
-                                const struct score_rows_spec *spec,
+enum status score_columns_check(const struct score_columns *c, const struct score_rows_spec *spec,
                                 struct error *err) MUST_USE;
 
 /* st, whose error says that a column is not there: the hint says why it may be. */
-enum status score_columns_fault(const struct score_columns *c, enum status st,
-                                struct error *err);
+enum status score_columns_fault(const struct score_columns *c, enum status st, struct error *err);
 
 /* Tells spec->warn which labels, and whether the group, are left out of rows with labels
  * because side tables' files are not there. schema: what was built of the columns. */

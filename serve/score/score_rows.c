@@ -45,18 +45,16 @@ struct scoring {
     const char **names;
     const struct list_cfg **missing;
     size_t n_names;
-    size_t *keep,
-        *inputs; /* places among them; SIZE_MAX for an optional input that is not read */
-    size_t *
-        keep_states; /* [n_keep] from column_of_states(); such a column has no place in `keep` */
-    size_t n_values; /* of a row of the model */
+    size_t *keep, *inputs; /* places among them; SIZE_MAX for an optional input that is not read */
+    size_t *keep_states;   /* [n_keep] from column_of_states(); such a column has no place in `keep` */
+    size_t n_values;       /* of a row of the model */
     struct raw *raw;
     struct threads *threads;
     struct share shares[MOST_SHARES];
     size_t n_shares, filling; /* the shares before `filling` wait to be scored */
     /* The first share's scorer parses the rows of all, so that its warnings are of all rows. */
     struct mtps_scorer *reader;
-    struct mtps_value *row;   /* [n_values] */
+    struct mtps_value *row; /* [n_values] */
     struct mtps_value *items; /* of lists of the row */
     size_t max_items;
     /* the block */
@@ -95,27 +93,21 @@ static enum status parse_where(struct scoring *s, struct error *err)
 {
     const struct text_cfg *text = &s->spec->source->where;
     if (!text->text) return ST_OK;
-    TRY(expr_parse(text, s->files.columns.names, s->files.columns.n, &s->where.expr,
-                   err));
+    TRY(expr_parse(text, s->files.columns.names, s->files.columns.n, &s->where.expr, err));
     s->where.n = expr_n_columns(s->where.expr);
     ARENA_ARRAY(&s->arena, s->where_inputs, s->where.n + 1);
     TRY(arena_status(&s->arena, "columns", err));
     return expr_scratch_create(&s->where_scratch, err);
 }
 
-static enum status unknown_kept(const struct scoring *s, const char *name,
-                                struct error *err)
+static enum status unknown_kept(const struct scoring *s, const char *name, struct error *err)
 {
     const struct raw_columns *c = &s->files.columns;
     const char *near = s->files.absent ? NULL : nearest_word(name, c->names, c->n);
-    error_set(err, ST_USAGE, "%s: column \"%s\" is not in the data", s->spec->keep_option,
-              name);
+    error_set(err, ST_USAGE, "%s: column \"%s\" is not in the data", s->spec->keep_option, name);
     if (near) return error_hint(err, ST_USAGE, "did you mean \"%s\"?", near);
-    if (c->n)
-        error_hint(
-            err, ST_USAGE,
-            "choose one of the data's columns (the first is \"%s\", the last \"%s\")",
-            c->names[0], c->names[c->n - 1]);
+    if (c->n) error_hint(err, ST_USAGE, "choose one of the data's columns (the first is \"%s\", the last \"%s\")",
+                                        c->names[0], c->names[c->n - 1]);
     return score_columns_fault(&s->files, ST_USAGE, err);
 }
 
@@ -123,8 +115,7 @@ static enum status check_keep(const struct scoring *s, struct error *err)
 {
     if (source_is_sparse(s->spec->settings->data.train.format)) return ST_OK;
     for (size_t i = 0; i < s->spec->n_keep; i++)
-        if (!score_columns_have(&s->files, s->spec->keep[i]))
-            return unknown_kept(s, s->spec->keep[i], err);
+        if (!score_columns_have(&s->files, s->spec->keep[i])) return unknown_kept(s, s->spec->keep[i], err);
     return ST_OK;
 }
 
@@ -224,14 +215,10 @@ static enum status list_columns(struct scoring *s, struct error *err)
         where[i] = need_column(s, expr_column(s->where.expr, i), NULL);
     for (size_t i = 0; i < s->spec->n_keep; i++) {
         s->keep_states[i] = column_of_states(s, s->spec->keep[i]);
-        s->keep[i] = s->keep_states[i] == SIZE_MAX
-                         ? need_column(s, s->spec->keep[i], NULL)
-                         : SIZE_MAX;
+        s->keep[i] = s->keep_states[i] == SIZE_MAX ? need_column(s, s->spec->keep[i], NULL) : SIZE_MAX;
     }
     for (size_t i = 0; i < s->n_values; i++)
-        s->inputs[i] = is_sent(s, i)
-                           ? need_column(s, s->model->inputs.v[i].name, &nothing)
-                           : SIZE_MAX;
+        s->inputs[i] = is_sent(s, i) ? need_column(s, s->model->inputs.v[i].name, &nothing) : SIZE_MAX;
     return ST_OK;
 }
 
@@ -285,8 +272,7 @@ static enum status open_shares(struct scoring *s, struct error *err)
     return threads_create(s->n_shares, &s->threads, err);
 }
 
-static enum status open_rows(struct scoring *s, struct bad_rows *ledger,
-                             struct error *err)
+static enum status open_rows(struct scoring *s, struct bad_rows *ledger, struct error *err)
 {
     TRY(open_columns(s, err));
     TRY(list_columns(s, err));
@@ -330,8 +316,7 @@ static enum status is_selected(struct scoring *s, const struct raw_row *row, boo
 {
     *out = true;
     if (!s->where.expr) return ST_OK;
-    for (size_t i = 0; i < s->where.n; i++)
-        s->where_inputs[i] = first_text(&row->fields[s->where.inputs[i]]);
+    for (size_t i = 0; i < s->where.n; i++) s->where_inputs[i] = first_text(&row->fields[s->where.inputs[i]]);
     struct value v;
     *column = s->where.n == 1 ? s->where.inputs[0] : SIZE_MAX;
     TRY(expr_eval(s->where.expr, s->where_inputs, s->where_scratch, &v, err));
@@ -344,12 +329,10 @@ static struct mtps_value value_of(struct text t)
 }
 
 /* A counter that the files leave missing is sent as an empty text, so that no state fills it. */
-static enum status fill_row(struct scoring *s, const struct raw_row *row,
-                            struct error *err)
+static enum status fill_row(struct scoring *s, const struct raw_row *row, struct error *err)
 {
     size_t n = 0;
-    for (size_t i = 0; i < s->n_values; i++)
-        n += s->inputs[i] == SIZE_MAX ? 0 : row->fields[s->inputs[i]].n;
+    for (size_t i = 0; i < s->n_values; i++) n += s->inputs[i] == SIZE_MAX ? 0 : row->fields[s->inputs[i]].n;
     TRY(ARRAY_NEED(s->items, s->max_items, n, "values", err));
     struct mtps_value *next = s->items;
     for (size_t i = 0; i < s->n_values; i++) {
@@ -357,8 +340,7 @@ static enum status fill_row(struct scoring *s, const struct raw_row *row,
         const struct raw_field *f = &row->fields[s->inputs[i]];
         bool has_items = s->spec->settings->data.train.format == SOURCE_SLOT || f->typed;
         if (!has_items || !s->model->inputs.v[i].is_list) {
-            s->row[i] =
-                f->n ? value_of(f->v[0]) : mtps_text(i < s->model->inputs.n ? NULL : "");
+            s->row[i] = f->n ? value_of(f->v[0]) : mtps_text(i < s->model->inputs.n ? NULL : "");
             continue;
         }
         for (size_t j = 0; j < f->n; j++) next[j] = value_of(f->v[j]);
@@ -369,26 +351,24 @@ static enum status fill_row(struct scoring *s, const struct raw_row *row,
 }
 
 /* The labels, and the group in which they are measured. */
-static enum status read_labels(struct scoring *s, const struct raw_row *row,
-                               size_t *column, struct error *err)
+static enum status read_labels(struct scoring *s, const struct raw_row *row, size_t *column,
+                               struct error *err)
 {
     size_t tasks = s->model->settings->n_tasks;
     for (size_t k = 0; k < tasks; k++) {
         size_t at = s->block.n * tasks + k;
-        enum status st = feature_label(s->schema, k, row->fields, s->scratch,
-                                       &s->labels[at], &s->weights[at], err);
+        enum status st = feature_label(s->schema, k, row->fields, s->scratch, &s->labels[at],
+                                       &s->weights[at], err);
         *column = s->scratch->bad_column;
         if (st != ST_OK) return st;
     }
     if (!s->schema->plan->group.expr) return ST_OK;
-    enum status st =
-        feature_group(s->schema, row->fields, s->scratch, &s->group[s->block.n], err);
+    enum status st = feature_group(s->schema, row->fields, s->scratch, &s->group[s->block.n], err);
     *column = s->scratch->bad_column;
     return st;
 }
 
-static enum status keep_text(struct scoring *s, struct text from, struct text *to,
-                             struct error *err)
+static enum status keep_text(struct scoring *s, struct text from, struct text *to, struct error *err)
 {
     *to = from;
     if (!from.s) return ST_OK;
@@ -396,17 +376,14 @@ static enum status keep_text(struct scoring *s, struct text from, struct text *t
     return to->s ? ST_OK : mem_error(err, "kept text", from.n);
 }
 
-static enum status keep_field(struct scoring *s, const struct raw_field *from,
-                              struct text *to, struct error *err)
+static enum status keep_field(struct scoring *s, const struct raw_field *from, struct text *to, struct error *err)
 {
     const struct text t = counter_field_text(from, &s->kept_list);
-    return s->kept_list.failed ? mem_error(err, "kept text", t.n)
-                               : keep_text(s, t, to, err);
+    return s->kept_list.failed ? mem_error(err, "kept text", t.n) : keep_text(s, t, to, err);
 }
 
 /* Keeps the value that a counter had on the row that was parsed last. A typed number has no text yet. */
-static enum status keep_counter(struct scoring *s, size_t column, struct text *to,
-                                struct error *err)
+static enum status keep_counter(struct scoring *s, size_t column, struct text *to, struct error *err)
 {
     const struct raw_field *f = &s->reader->parser.fields[column];
     char digits[VALUES_ID];
@@ -433,8 +410,7 @@ static enum status keep_value(struct scoring *s, struct mtps_value *v, struct er
 }
 
 /* What others will see of the row, once it is accepted. */
-static enum status keep_row(struct scoring *s, const struct raw_row *row,
-                            struct error *err)
+static enum status keep_row(struct scoring *s, const struct raw_row *row, struct error *err)
 {
     for (size_t i = 0; i < s->spec->n_keep; i++) {
         struct text *kept = &s->kept[s->block.n * s->spec->n_keep + i];
@@ -463,14 +439,12 @@ static struct chunk *open_chunk(const struct scoring *s)
 static enum status score_share(const struct scoring *s, struct share *share)
 {
     struct mtps_scorer *scorer = share->scorer;
-    size_t tasks = s->model->settings->n_tasks, n = scorer->chunk.n_rows,
-           first = share->first;
+    size_t tasks = s->model->settings->n_tasks, n = scorer->chunk.n_rows, first = share->first;
     if (s->spec->vectors)
         return sides_run_chunk(scorer, *s->spec->vectors, s->vectors + first * s->width,
                                &share->err);
     TRY(scorer_run_chunk(scorer, s->scores + first * tasks, &share->err));
-    const struct ranking_rows rows = {n, s->scores + first * tasks, tasks,
-                                      scorer->named.terms};
+    const struct ranking_rows rows = {n, s->scores + first * tasks, tasks, scorer->named.terms};
     if (s->n_named)
         memcpy(s->named + first * s->n_named, named_compute_exact(scorer, &rows, NULL),
                n * s->n_named * sizeof *s->named);
@@ -481,8 +455,7 @@ static enum status score_share(const struct scoring *s, struct share *share)
 static void score_in_thread(void *arg, size_t thread)
 {
     struct scoring *s = arg;
-    if (thread < s->filling)
-        s->shares[thread].status = score_share(s, &s->shares[thread]);
+    if (thread < s->filling) s->shares[thread].status = score_share(s, &s->shares[thread]);
 }
 
 /* Scores all rows that have been parsed. */
@@ -492,8 +465,7 @@ static enum status score_shares(struct scoring *s, struct error *err)
     if (!s->filling) return ST_OK;
     threads_run(s->threads, "scoring", score_in_thread, s);
     for (const struct share *share = s->shares; share < s->shares + s->filling; share++) {
-        if (share->status != ST_OK)
-            return error_set(err, share->status, "%s", share->err.text);
+        if (share->status != ST_OK) return error_set(err, share->status, "%s", share->err.text);
         if (!s->spec->vectors) score_warnings_add_chunk(&s->warnings, share->scorer);
     }
     s->filling = 0;
@@ -545,14 +517,11 @@ static enum status skip_rows(struct scoring *s, uint64_t n, const struct raw_row
             s->weights[k] = 0;
         }
         for (size_t k = at * s->width; k < (at + 1) * s->width; k++) s->vectors[k] = NAN;
-        for (size_t k = at * s->n_named; k < (at + 1) * s->n_named; k++)
-            s->named[k] = NAN;
+        for (size_t k = at * s->n_named; k < (at + 1) * s->n_named; k++) s->named[k] = NAN;
         s->group[at] = feature_missing_key();
         for (size_t i = 0; i < n_keep; i++)
-            TRY(keep_field(s,
-                           row && s->keep[i] != SIZE_MAX ? &row->fields[s->keep[i]]
-                                                         : &(struct raw_field){0},
-                           &s->kept[at * n_keep + i], err));
+            TRY(keep_field(s, row && s->keep[i] != SIZE_MAX ? &row->fields[s->keep[i]] : &(struct raw_field){0},
+                          &s->kept[at * n_keep + i], err));
         if (s->block.n == SCORE_ROWS_BLOCK) TRY(give_block(s, err));
     }
     return ST_OK;
@@ -589,12 +558,10 @@ static enum status add_terms(struct scoring *s, struct error *err)
     double *terms = s->shares[s->filling].scorer->named.terms;
     size_t n_terms = s->n_named ? s->model->named.ranking->n_terms : 0;
     if (!n_terms) return ST_OK;
-    return ranking_terms_of_file(s->reader->named.work, named_texts(s->reader),
-                                 terms + (open_chunk(s)->n_rows - 1) * n_terms, err);
+    return ranking_terms_of_file(s->reader->named.work, named_texts(s->reader), terms + (open_chunk(s)->n_rows - 1) * n_terms, err);
 }
 
-static enum status next_row(struct scoring *s, const struct raw_row *row,
-                            struct error *err)
+static enum status next_row(struct scoring *s, const struct raw_row *row, struct error *err)
 {
     bool selected;
     size_t column;
@@ -619,8 +586,7 @@ static enum status next_row(struct scoring *s, const struct raw_row *row,
 static void count_matches(struct scoring *s, const struct raw_row *row)
 {
     s->n_read++;
-    for (size_t j = 0; j < s->files.data.n_joins; j++)
-        s->n_matched[j] += row->side[j] != RAW_NO_MATCH;
+    for (size_t j = 0; j < s->files.data.n_joins; j++) s->n_matched[j] += row->side[j] != RAW_NO_MATCH;
 }
 
 static void warn_inputs(const struct scoring *s)
@@ -628,15 +594,13 @@ static void warn_inputs(const struct scoring *s)
     const struct data_cfg *data = &s->files.data;
     const char *what = s->spec->what;
     for (size_t j = 0; j < data->n_joins; j++)
-        if (raw_reads_side(s->raw, j))
-            join_warn_unmatched(&data->joins[j], s->n_matched[j], s->n_read, what);
+        if (raw_reads_side(s->raw, j)) join_warn_unmatched(&data->joins[j], s->n_matched[j], s->n_read, what);
     const char *bad_text = s->n_named ? ranking_warning(s->reader->named.work) : NULL;
     if (bad_text) s->spec->warn(NULL, bad_text);
     score_warnings_log_early(s->reader, what);
     if (s->spec->vectors) return; /* the other tower's columns may be empty */
     for (size_t j = 0; j < s->model->settings->data.n_joins; j++)
-        if (j >= data->n_joins || !raw_reads_side(s->raw, j))
-            score_warnings_log_join(&s->warnings, j, what);
+        if (j >= data->n_joins || !raw_reads_side(s->raw, j)) score_warnings_log_join(&s->warnings, j, what);
     score_warnings_log(&s->warnings, what);
 }
 
@@ -655,13 +619,12 @@ static enum status run(struct scoring *s, struct bad_rows *ledger, struct error 
     TRY(bad_rows_check(ledger, true, err));
     TRY(score_shares(s, err));
     if (s->spec->warn) warn_inputs(s);
-    if (s->spec->warn)
-        feature_tell(s->model->schema, s->reader->parser.scratch, s->spec->warn, NULL);
+    if (s->spec->warn) feature_tell(s->model->schema, s->reader->parser.scratch, s->spec->warn, NULL);
     return give_block(s, err);
 }
 
-enum status score_rows(const struct score_rows_spec *spec, struct bad_rows *ledger,
-                       uint64_t *rows, struct error *err)
+enum status score_rows(const struct score_rows_spec *spec, struct bad_rows *ledger, uint64_t *rows,
+                       struct error *err)
 {
     struct scoring s = {.spec = spec, .model = spec->model};
     bad_rows_init(ledger, &spec->settings->data);

@@ -29,11 +29,9 @@ struct scored_block {
 struct score_rows_spec {
     const struct settings *settings; /* how files are read, labels, group */
     const struct source_cfg *source;
-    const char *what; /* names the rows in warnings; needed with `warn` */
-    size_t
-        n_threads; /* that run the model, at most; 0 is 1. Scores do not depend on it. */
-    uint64_t
-        first_row; /* so many readable rows are passed over, counted before `where` */
+    const char *what;   /* names the rows in warnings; needed with `warn` */
+    size_t n_threads;   /* that run the model, at most; 0 is 1. Scores do not depend on it. */
+    uint64_t first_row; /* so many readable rows are passed over, counted before `where` */
     bool labels_optional;
     /* Each row is a request, which gets its counters from the states of the model, if that has
      * any. Otherwise counters are computed from the files, as in training, and are sent. */
@@ -53,7 +51,7 @@ struct score_rows_spec {
 };
 
 /* ledger: rows left out because they cannot be read, as in training. */
-enum status score_rows(const struct score_rows_spec *spec, struct bad_rows *ledger,
-                       uint64_t *rows, struct error *err) MUST_USE;
+enum status score_rows(const struct score_rows_spec *spec, struct bad_rows *ledger, uint64_t *rows,
+                       struct error *err) MUST_USE;
 
 #endif

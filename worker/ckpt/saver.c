@@ -19,15 +19,12 @@
 #include "worker/session/session_retrieval.h"
 
 enum {
-    TENSOR_BYTES = 500, /* in a file, beside its numbers */
-    FILE_BYTES =
-        256
-        << 20, /* of rows in a file, at most about: each is checked by a thread when it is read */
-    MOST_FILES = 16 /* of a server */
+    TENSOR_BYTES = 500,     /* in a file, beside its numbers */
+    FILE_BYTES = 256 << 20, /* of rows in a file, at most about: each is checked by a thread when it is read */
+    MOST_FILES = 16         /* of a server */
 };
 
-enum status saver_init(const struct session *session, struct client *client,
-                       struct error *err)
+enum status saver_init(const struct session *session, struct client *client, struct error *err)
 {
     const struct train_state fresh = {0};
     struct dense d;
@@ -58,7 +55,7 @@ struct saving {
     struct background thread;
     pthread_mutex_t lock;
     pthread_cond_t told;
-    bool servers_done; /* with these: */
+    bool servers_done;          /* with these: */
     enum status servers_status;
     struct error servers_err;
     atomic_bool over;
@@ -101,8 +98,7 @@ static bool may_build(const struct saver_spec *s, uint64_t changed)
            (double)(b->bytes + changed) <= cfg->increments_share * (double)b->full_bytes;
 }
 
-static enum status write_dense(struct saving *g, struct ckpt_file_info *info,
-                               struct error *err)
+static enum status write_dense(struct saving *g, struct ckpt_file_info *info, struct error *err)
 {
     const struct model *model = g->spec.session->model;
     size_t n;
@@ -112,8 +108,7 @@ static enum status write_dense(struct saving *g, struct ckpt_file_info *info,
     struct ckpt_slot slots[2 * OPTIM_MAX_SLOTS];
     dense_views(model, g->dense.params, views);
     size_t n_slots = dense_slots(model, &g->dense, views + n, slots);
-    enum status st =
-        ckpt_dense_write(ckpt_save_path(g->save), views, n, slots, n_slots, info, err);
+    enum status st = ckpt_dense_write(ckpt_save_path(g->save), views, n, slots, n_slots, info, err);
     mem_free(views);
     return st;
 }
@@ -149,8 +144,8 @@ static enum status write_state(const struct saving *g, struct ckpt_file_info *in
     memcpy(all, fit, n * sizeof *all);
     n += train_state_list(state, &memory, all + n);
     all[n++] = (struct named_array){"lanes_batch_size", DTYPE_U64, 2, 0, 0, shape};
-    all[n++] = (struct named_array){
-        "layer1_project", DTYPE_U8, session->schema->n_features, 0, 0, session->project};
+    all[n++] = (struct named_array){"layer1_project", DTYPE_U8, session->schema->n_features, 0, 0,
+                                    session->project};
     all[n++] = (struct named_array){"columns", DTYPE_U8, n_names, 0, 0, names};
     all[n++] = (struct named_array){"data_rows", DTYPE_U64, 1, 0, 0, &rows};
     for (size_t i = 0; i < session->n_lists; i++) all[n++] = session->lists[i];
@@ -160,8 +155,7 @@ static enum status write_state(const struct saving *g, struct ckpt_file_info *in
     for (size_t i = 0; i < s->n_more; i++) all[n++] = s->more[i];
     for (size_t i = 0; i < g->retrieval.n; i++) all[n++] = g->retrieval.arrays[i];
     if (s->lent) all[n++] = *s->lent;
-    enum status st =
-        s->stale_state ? stale_state_list(s->stale_state, all + n, err) : ST_OK;
+    enum status st = s->stale_state ? stale_state_list(s->stale_state, all + n, err) : ST_OK;
     if (s->stale_state) n += STALE_STATE_ARRAYS;
     if (st == ST_OK) st = ckpt_state_write(ckpt_save_path(g->save), all, n, info, err);
     mem_free(names);
@@ -175,9 +169,8 @@ static bool still_ours(void *lock)
 }
 
 /* Tables in order, then the ids that wait for a row of one, as the servers write them. */
-static enum status describe_tables(const struct session *s, struct arena *a,
-                                   struct ckpt_table **out, size_t *n_out,
-                                   struct error *err)
+static enum status describe_tables(const struct session *s, struct arena *a, struct ckpt_table **out,
+                                   size_t *n_out, struct error *err)
 {
     size_t n = s->tables->n;
     struct ckpt_table *tables = arena_take(a, 2 * n + 1, sizeof *tables);
@@ -240,8 +233,8 @@ static enum status commit(const struct saving *g, char **path, struct error *err
                                  .kernels = *kernels.text ? kernels.text : NULL,
                                  .base = g->changes ? g->base.name : NULL,
                                  .base_sha256 = g->base.sha256};
-        st = ckpt_commit(g->save, &meta, tables, n_tables, g->files, g->n_sparse + 2,
-                         still_ours, s->lock, path, err);
+        st = ckpt_commit(g->save, &meta, tables, n_tables, g->files, g->n_sparse + 2, still_ours,
+                         s->lock, path, err);
     }
     mem_free(config);
     arena_close(&arena);
@@ -265,8 +258,7 @@ static enum status expect_bytes(struct saving *g, uint64_t *out, struct error *e
     if (g->changes) g->base = *s->base;
     uint64_t rows = g->changes ? stats.changed_bytes : stats.file_bytes;
     g->how.files = 1 + rows / client_n_servers(s->client) / FILE_BYTES;
-    *out =
-        rows + 3 * (sizeof(float) * model_n_params(s->session->model) + TENSOR_BYTES * n);
+    *out = rows + 3 * (sizeof(float) * model_n_params(s->session->model) + TENSOR_BYTES * n);
     return ST_OK;
 }
 
@@ -327,8 +319,8 @@ static void saving_free(struct saving *g)
     mem_free(g);
 }
 
-static enum status copy_arrays(struct saving *g, const struct named_array **arrays,
-                               size_t n, struct error *err)
+static enum status copy_arrays(struct saving *g, const struct named_array **arrays, size_t n,
+                               struct error *err)
 {
     struct named_array *copies;
     if (!*arrays) return ST_OK;
@@ -356,8 +348,7 @@ static enum status add_calibration(struct saving *g, struct error *err)
     ARENA_ARRAY(&g->copies, all, s->n_more + s->calibration->n_arrays);
     TRY(arena_status(&g->copies, "the state of a checkpoint", err));
     if (s->n_more) memcpy(all, s->more, s->n_more * sizeof *all);
-    memcpy(all + s->n_more, s->calibration->arrays,
-           s->calibration->n_arrays * sizeof *all);
+    memcpy(all + s->n_more, s->calibration->arrays, s->calibration->n_arrays * sizeof *all);
     s->more = all;
     s->n_more += s->calibration->n_arrays;
     s->calibration = NULL;
@@ -373,15 +364,13 @@ static enum status take_snapshot(struct saving *g, struct error *err)
     TRY(copy_arrays(g, &g->spec.more, g->spec.n_more, err));
     TRY(session_store_retrieval(g->spec.session, &g->copies, &g->retrieval, err));
     TRY(dense_make(g->spec.session, &g->dense, err));
-    TRY(client_dense_get(g->spec.client, g->dense.params, g->dense.slots, &step, &updates,
-                         err));
+    TRY(client_dense_get(g->spec.client, g->dense.params, g->dense.slots, &step, &updates, err));
     return client_save_as(g->spec.client, ckpt_save_path(g->save), &g->how, err);
 }
 
 static enum status plan_files(struct saving *g, struct error *err)
 {
-    size_t n = client_n_servers(g->spec.client),
-           most = N_BUCKETS / n < MOST_FILES ? N_BUCKETS / n : MOST_FILES;
+    size_t n = client_n_servers(g->spec.client), most = N_BUCKETS / n < MOST_FILES ? N_BUCKETS / n : MOST_FILES;
     if (g->how.files > most) g->how.files = most ? most : 1;
     g->how.changes = g->changes;
     g->how.base = g->base.step;
@@ -411,9 +400,8 @@ static enum status begin_in(struct saving *g, const char *dir, struct error *err
     TRY(ckpt_begin(dir, g->state.step, lock_attempt(g->spec.lock), bytes, &g->save, err));
     enum status st = take_snapshot(g, err);
     if (st == ST_OK)
-        st = background_start(&g->thread, "checkpoint",
-                              "the thread that writes the checkpoint", write_checkpoint,
-                              g, err);
+        st = background_start(&g->thread, "checkpoint", "the thread that writes the checkpoint",
+                              write_checkpoint, g, err);
     if (st != ST_OK) ckpt_abandon(g->save);
     return st;
 }
@@ -475,11 +463,10 @@ enum status saver_end(struct saving *g, char **path, struct error *err)
     *path = g->path;
     for (size_t i = 0; i < g->n_sparse + 2; i++) bytes += g->files[i].bytes;
     if (g->path)
-        log_line(LOG_INFO, "ckpt",
-                 "committed step=%llu bytes=%llu secs=%.2f paused=%.3f %s%s%s",
-                 (unsigned long long)g->state.step, (unsigned long long)bytes,
-                 now - g->begun, g->paused_s + now - start, g->path,
-                 g->changes ? " since " : "", g->changes ? g->base.name : "");
+        log_line(LOG_INFO, "ckpt", "committed step=%llu bytes=%llu secs=%.2f paused=%.3f %s%s%s",
+                 (unsigned long long)g->state.step, (unsigned long long)bytes, now - g->begun,
+                 g->paused_s + now - start, g->path, g->changes ? " since " : "",
+                 g->changes ? g->base.name : "");
     if (g->path && g->spec.base) *g->spec.base = g->next;
     if (st != ST_OK && err) *err = g->err;
     saving_free(g);
@@ -514,18 +501,15 @@ enum status saver_mark_best(const struct saver_spec *s, const struct train_state
 static enum status place_tensor(const struct model_tensor *t, const struct named_array *a,
                                 const char *what, float *flat, struct error *err)
 {
-    if (!a)
-        return error_set(err, ST_MISMATCH, "checkpoint: %s%s is missing", what, t->name);
+    if (!a) return error_set(err, ST_MISMATCH, "checkpoint: %s%s is missing", what, t->name);
     if (a->type != DTYPE_F32 || a->rows != t->rows || a->cols != t->cols)
-        return error_set(
-            err, ST_MISMATCH,
-            "checkpoint: %s%s has shape [%zu, %zu], but the model expects [%zu, %zu]",
-            what, t->name, a->rows, a->cols, t->rows, t->cols);
+        return error_set(err, ST_MISMATCH,
+                         "checkpoint: %s%s has shape [%zu, %zu], but the model expects [%zu, %zu]",
+                         what, t->name, a->rows, a->cols, t->rows, t->cols);
     const float *from = a->data;
     size_t stride = a->stride ? a->stride : a->cols;
     for (size_t r = 0; r < t->rows; r++)
-        memcpy(flat + t->offset + r * t->stride, from + r * stride,
-               t->cols * sizeof *flat);
+        memcpy(flat + t->offset + r * t->stride, from + r * stride, t->cols * sizeof *flat);
     return ST_OK;
 }
 
@@ -537,19 +521,16 @@ static enum status place_all(const struct session *s, struct ckpt *ckpt, struct 
     const struct model_tensor *tensors = model_tensors(s->model, &n);
     TRY(ckpt_read_dense(ckpt, &stored, &n_stored, err));
     for (size_t i = 0; i < n; i++) {
-        TRY(place_tensor(&tensors[i], ckpt_find_tensor(ckpt, tensors[i].name), "",
-                         d->params, err));
+        TRY(place_tensor(&tensors[i], ckpt_find_tensor(ckpt, tensors[i].name), "", d->params, err));
         const struct optim_layout *layout = dense_layout(d, &tensors[i]);
         for (size_t k = 0; k < layout->n_slots; k++)
-            TRY(place_tensor(&tensors[i],
-                             ckpt_find_slot(ckpt, layout->name[k], tensors[i].name),
+            TRY(place_tensor(&tensors[i], ckpt_find_slot(ckpt, layout->name[k], tensors[i].name),
                              "optimiser state of ", d->slots[k], err));
     }
     return ST_OK;
 }
 
-static enum status check_tables(const struct session *s, struct ckpt *ckpt,
-                                struct error *err)
+static enum status check_tables(const struct session *s, struct ckpt *ckpt, struct error *err)
 {
     for (size_t t = 0; t < s->tables->n; t++) {
         const char *name = s->tables->name[t];
@@ -558,17 +539,15 @@ static enum status check_tables(const struct session *s, struct ckpt *ckpt,
         if (i == ckpt_n_tables(ckpt))
             return error_set(err, ST_MISMATCH, "checkpoint: table %s is missing", name);
         if (ckpt_table(ckpt, i)->dim != s->tables->dim[t])
-            return error_set(
-                err, ST_MISMATCH,
-                "checkpoint: table %s has dim %zu, but the model expects %zu", name,
-                ckpt_table(ckpt, i)->dim, s->tables->dim[t]);
+            return error_set(err, ST_MISMATCH,
+                             "checkpoint: table %s has dim %zu, but the model expects %zu", name,
+                             ckpt_table(ckpt, i)->dim, s->tables->dim[t]);
     }
     return ST_OK;
 }
 
-enum status saver_load(const struct session *session, struct client *client,
-                       const char *path, struct ckpt *ckpt, struct train_state *state,
-                       struct error *err)
+enum status saver_load(const struct session *session, struct client *client, const char *path,
+                       struct ckpt *ckpt, struct train_state *state, struct error *err)
 {
     struct train_state read;
     struct dense d;
@@ -577,7 +556,8 @@ enum status saver_load(const struct session *session, struct client *client,
     TRY(dense_make(session, &d, err));
     enum status st = place_all(session, ckpt, &d, err);
     if (st == ST_OK) st = client_load(client, path, err);
-    if (st == ST_OK) st = dense_put(session, client, &d, d.n_slots, &read, err);
+    if (st == ST_OK)
+        st = dense_put(session, client, &d, d.n_slots, &read, err);
     if (st == ST_OK && session->rates) st = rates_put(session->rates, client, err);
     dense_close(&d);
     if (st == ST_OK && state) *state = read;

@@ -21,18 +21,18 @@
 #define REDRAW_S 0.25 /* between two lines of progress on a terminal */
 
 enum report_file { FILE_METRICS, FILE_EVENTS, FILE_STATUS, FILE_ENVIRONMENT, N_FILES };
-static const char *const file_names[N_FILES] = {
-    RUN_LOG_METRICS, "the event file for TensorBoard", "status.json", "environment.json"};
+static const char *const file_names[N_FILES] = {RUN_LOG_METRICS, "the event file for TensorBoard", "status.json",
+                                                "environment.json"};
 
 struct report {
     const struct settings *settings; /* borrowed */
     char *dir;
     struct append_file metrics;
     struct tensorboard *tensorboard; /* the same for TensorBoard */
-    uint64_t step;                   /* where training is */
-    uint64_t total_steps;            /* of the run; 0: not known yet */
-    uint64_t first_step;             /* where this process began to train, at began_s */
-    double began_s, left_s; /* left_s: until the last step, at the speed since then */
+    uint64_t step; /* where training is */
+    uint64_t total_steps;      /* of the run; 0: not known yet */
+    uint64_t first_step;       /* where this process began to train, at began_s */
+    double began_s, left_s;    /* left_s: until the last step, at the speed since then */
     double epoch_steps, drawn_s;
     char measured[1024]; /* speed, losses and times of the latest report */
     char valid[256];     /* the latest validation, for terminals */
@@ -44,10 +44,8 @@ static void warn(struct report *r, enum report_file file, const char *why)
 {
     if (r->warned[file]) return;
     r->warned[file] = true;
-    log_line(
-        LOG_WARN, "report",
-        "%s cannot be written (%s); training continues, but the file may be incomplete",
-        file_names[file], why);
+    log_line(LOG_WARN, "report", "%s cannot be written (%s); training continues, but the file may be incomplete",
+             file_names[file], why);
 }
 
 /* Replaces a short file's contents without a new block, which a full disk does not have. A reader may see
@@ -63,8 +61,7 @@ static bool overwrite(const char *path, const char *text)
 
 /* With all digits, so that report_last_result gives the same numbers. last: no later write will correct
  * the file if this one fails. */
-static enum status put_json(const char *dir, const char *name, const json_t *doc,
-                            bool last, struct error *err)
+static enum status put_json(const char *dir, const char *name, const json_t *doc, bool last, struct error *err)
 {
     char path[4096];
     snprintf(path, sizeof path, "%s/%s", dir, name);
@@ -76,16 +73,13 @@ static enum status put_json(const char *dir, const char *name, const json_t *doc
     return st;
 }
 
-static void write_json(struct report *r, enum report_file file, const json_t *doc,
-                       bool last)
+static void write_json(struct report *r, enum report_file file, const json_t *doc, bool last)
 {
     struct error err;
-    if (put_json(r->dir, file_names[file], doc, last, &err) != ST_OK)
-        warn(r, file, err.text);
+    if (put_json(r->dir, file_names[file], doc, last, &err) != ST_OK) warn(r, file, err.text);
 }
 
-static void append_metrics(struct report *r, const char *kind, uint64_t step,
-                           json_t *line)
+static void append_metrics(struct report *r, const char *kind, uint64_t step, json_t *line)
 {
     tensorboard_add_scalars(r->tensorboard, line, kind, step, clock_unix_seconds());
     json_object_set_new(line, "t", json_real(floor(clock_unix_seconds() * 1e3) / 1e3));
@@ -93,8 +87,7 @@ static void append_metrics(struct report *r, const char *kind, uint64_t step,
     json_object_set_new(line, "step", json_integer((json_int_t)step));
     if (!run_log_add(&r->metrics, line, JSON_REAL_PRECISION(13) | JSON_SORT_KEYS))
         warn(r, FILE_METRICS, strerror(errno));
-    if (tensorboard_lost(r->tensorboard))
-        warn(r, FILE_EVENTS, strerror(tensorboard_lost(r->tensorboard)));
+    if (tensorboard_lost(r->tensorboard)) warn(r, FILE_EVENTS, strerror(tensorboard_lost(r->tensorboard)));
     json_decref(line);
 }
 
@@ -123,8 +116,8 @@ static enum status write_config(struct report *r, struct error *err)
     return st;
 }
 
-enum status report_open(const char *run_dir, const struct settings *s,
-                        struct report **out, struct error *err)
+enum status report_open(const char *run_dir, const struct settings *s, struct report **out,
+                        struct error *err)
 {
     struct report *r = mem_zeroed(1, sizeof *r);
     if (!r || !(r->dir = mem_strdup(run_dir))) {
@@ -140,8 +133,7 @@ enum status report_open(const char *run_dir, const struct settings *s,
     }
     char path[4096];
     snprintf(path, sizeof path, "%s/" RUN_LOG_METRICS, run_dir);
-    if (!append_file_open_lines(path, &r->metrics))
-        warn(r, FILE_METRICS, strerror(errno));
+    if (!append_file_open_lines(path, &r->metrics)) warn(r, FILE_METRICS, strerror(errno));
     r->tensorboard = tensorboard_open(run_dir, clock_unix_seconds());
     if (!r->tensorboard) warn(r, FILE_EVENTS, strerror(errno));
     tensorboard_add_hparams(r->tensorboard, s, clock_unix_seconds());
@@ -160,19 +152,16 @@ void report_close(struct report *r)
 }
 
 /* st: how the job ends; ST_COUNT while it runs. */
-static json_t *status_json(const char *state, json_int_t step, const char *message,
-                           enum status st)
+static json_t *status_json(const char *state, json_int_t step, const char *message, enum status st)
 {
-    json_t *doc = json_pack("{s:s, s:I, s:f, s:i, s:s}", "state", state, "step", step,
-                            "time", clock_unix_seconds(), "pid", (int)getpid(), "message",
-                            message ? message : "");
-    if (doc && st != ST_COUNT)
-        json_object_set_new(doc, "code", json_integer(status_exit_code(st)));
+    json_t *doc = json_pack("{s:s, s:I, s:f, s:i, s:s}", "state", state, "step", step, "time", clock_unix_seconds(),
+                            "pid", (int)getpid(), "message", message ? message : "");
+    if (doc && st != ST_COUNT) json_object_set_new(doc, "code", json_integer(status_exit_code(st)));
     return doc;
 }
 
-static void put_state(struct report *r, const char *state, uint64_t step,
-                      const char *message, enum status st)
+static void put_state(struct report *r, const char *state, uint64_t step, const char *message,
+                      enum status st)
 {
     r->step = step;
     json_t *doc = status_json(state, (json_int_t)step, message, st);
@@ -191,9 +180,7 @@ void report_state(struct report *r, const char *state, uint64_t step, const char
     if (!r->began_s && !strcmp(state, "running")) {
         r->began_s = clock_seconds();
         r->first_step = step;
-        tensorboard_start_at(
-            r->tensorboard, step + 1,
-            clock_unix_seconds()); /* a resumed run repeats later steps */
+        tensorboard_start_at(r->tensorboard, step + 1, clock_unix_seconds()); /* a resumed run repeats later steps */
     }
     put_state(r, state, step, message, strcmp(state, "done") ? ST_COUNT : ST_OK);
 }
@@ -220,8 +207,8 @@ void report_failed(const char *run_dir, enum status st, const char *message)
 
 static json_t *times_json(const struct stage_times *t)
 {
-    return json_pack("{s:f, s:f, s:f, s:f, s:f}", "read", t->read, "keys", t->keys,
-                     "wait", t->wait, "model", t->model, "apply", t->apply);
+    return json_pack("{s:f, s:f, s:f, s:f, s:f}", "read", t->read, "keys", t->keys, "wait",
+                     t->wait, "model", t->model, "apply", t->apply);
 }
 
 /* How long it takes, evaluations and checkpoints included; says it for people in out. */
@@ -239,8 +226,7 @@ static void tell_left(struct report *r, const struct progress *p, char *out, siz
     double epoch_s = step_s * (ceil(p->epoch) - p->epoch) * (double)p->step / p->epoch;
     int n = snprintf(out, size, "%s left", duration_text(r->left_s, run));
     if (epoch_s >= 1 && epoch_s < 0.99 * r->left_s)
-        snprintf(out + n, size - (size_t)n, ", %s in this epoch",
-                 duration_text(epoch_s, epoch));
+        snprintf(out + n, size - (size_t)n, ", %s in this epoch", duration_text(epoch_s, epoch));
 }
 
 /* logged: in pipes and the log file too. */
@@ -249,16 +235,12 @@ static void draw_progress(struct report *r, const struct progress *p, bool logge
     char left[2 * DURATION_SIZE + 32], text[sizeof r->measured + 128];
     tell_left(r, p, left, sizeof left);
     if (p->total_steps)
-        snprintf(text, sizeof text, "step %llu/%llu  epoch %.2f  %s",
-                 (unsigned long long)p->step, (unsigned long long)p->total_steps,
-                 p->epoch, r->measured);
+        snprintf(text, sizeof text, "step %llu/%llu  epoch %.2f  %s", (unsigned long long)p->step,
+                 (unsigned long long)p->total_steps, p->epoch, r->measured);
     else
-        snprintf(text, sizeof text, "step %llu  %s", (unsigned long long)p->step,
-                 r->measured);
-    if (logged)
-        log_progress("train", left, r->valid, text);
-    else
-        log_progress_again(left, r->valid, text);
+        snprintf(text, sizeof text, "step %llu  %s", (unsigned long long)p->step, r->measured);
+    if (logged) log_progress("train", left, r->valid, text);
+    else log_progress_again(left, r->valid, text);
     r->drawn_s = clock_seconds();
 }
 
@@ -316,23 +298,21 @@ void report_progress(struct report *r, const struct progress *p)
     r->epoch_steps = p->epoch > 0 ? round((double)p->step / p->epoch) : 0;
     say_progress(r, p);
     json_t *line = json_pack("{s:f, s:I, s:I, s:I, s:f, s:o}", "epoch", p->epoch, "rows",
-                             (json_int_t)p->rows, "updates", (json_int_t)p->updates,
-                             "skipped", (json_int_t)p->skipped, "rows_per_s",
-                             p->rows_per_s, "times", times_json(&p->times));
+                             (json_int_t)p->rows, "updates", (json_int_t)p->updates, "skipped",
+                             (json_int_t)p->skipped, "rows_per_s", p->rows_per_s, "times",
+                             times_json(&p->times));
     if (!line) return;
     json_object_set_new(line, "total_steps", json_integer((json_int_t)p->total_steps));
-    json_object_set_new(line, "batch_size",
-                        json_integer((json_int_t)r->settings->train.batch_size));
+    json_object_set_new(line, "batch_size", json_integer((json_int_t)r->settings->train.batch_size));
     json_object_set_new(line, "loss", per_task(r->settings, p->loss));
     json_object_set_new(line, "tables",
-                        json_pack("{s:I, s:I, s:I}", "rows", (json_int_t)p->servers->rows,
-                                  "bytes", (json_int_t)p->servers->bytes, "evicted",
-                                  (json_int_t)p->servers->evicted));
+                        json_pack("{s:I, s:I, s:I}", "rows", (json_int_t)p->servers->rows, "bytes",
+                                  (json_int_t)p->servers->bytes, "evicted", (json_int_t)p->servers->evicted));
     if (p->weight) json_object_set_new(line, "weights", per_task(r->settings, p->weight));
     if (r->settings->train.staleness || r->settings->train.network_staleness)
         json_object_set_new(line, "staleness",
-                            json_pack("{s:I, s:I}", "rows", (json_int_t)p->rows_lag,
-                                      "network", (json_int_t)p->network_lag));
+                            json_pack("{s:I, s:I}", "rows", (json_int_t)p->rows_lag, "network",
+                                      (json_int_t)p->network_lag));
     if (p->ranks) json_object_update(line, p->ranks);
     append_metrics(r, "train", p->step, line);
     report_state(r, "running", p->step, NULL);
@@ -343,8 +323,7 @@ static void set_number(json_t *object, const char *name, double v)
     if (isfinite(v)) json_object_set_new(object, name, json_real(v));
 }
 
-static void set_named(json_t *object, const struct metric_result *m,
-                      const struct metric_named *named)
+static void set_named(json_t *object, const struct metric_result *m, const struct metric_named *named)
 {
     char name[128 + TOP_NAME_BYTES];
     snprintf(name, sizeof name, "%s.gauc", named->name);
@@ -398,46 +377,40 @@ json_t *report_metric_json(const struct metric_result *m)
     return o;
 }
 
-json_t *report_members_json(const struct settings *s, const struct metric_result *results,
-                            size_t n)
+json_t *report_members_json(const struct settings *s, const struct metric_result *results, size_t n)
 {
     json_t *all = json_object();
     for (size_t k = 0; k < s->n_scores; k++) {
         json_t *own = json_array();
         for (size_t i = 0; i < n; i++)
-            json_array_append_new(
-                own, report_metric_json(&results[(i + 1) * s->n_scores + k]));
+            json_array_append_new(own, report_metric_json(&results[(i + 1) * s->n_scores + k]));
         json_object_set_new(all, s->scores[k].name, own);
     }
     return all;
 }
 
-char *report_members_line(const struct settings *s, const struct metric_result *results,
-                          size_t n, size_t score)
+char *report_members_line(const struct settings *s, const struct metric_result *results, size_t n,
+                          size_t score)
 {
     char text[1024];
     bool has_auc = isfinite(results[score].auc);
-    int at = snprintf(text, sizeof text, "%-12s  members %s", s->scores[score].name,
-                      has_auc ? "auc" : "mae");
+    int at = snprintf(text, sizeof text, "%-12s  members %s", s->scores[score].name, has_auc ? "auc" : "mae");
     for (size_t i = 0; i < n && at > 0 && (size_t)at < sizeof text; i++) {
         const struct metric_result *own = &results[(i + 1) * s->n_scores + score];
-        at += snprintf(text + at, sizeof text - (size_t)at, " %.5f",
-                       has_auc ? own->auc : own->mae);
+        at += snprintf(text + at, sizeof text - (size_t)at, " %.5f", has_auc ? own->auc : own->mae);
     }
     return mem_strdup(text);
 }
 
-json_t *report_calibration_json(const struct settings *s,
-                                const struct metric_result *results)
+json_t *report_calibration_json(const struct settings *s, const struct metric_result *results)
 {
     json_t *all = json_object();
     for (size_t k = 0; k < s->n_scores; k++) {
         if (!isfinite(results[k].auc) || results[k].rows < METRIC_TENTHS) continue;
         json_t *tenths = json_array();
         for (size_t t = 0; t < METRIC_TENTHS; t++)
-            json_array_append_new(tenths,
-                                  json_pack("[f, f]", results[k].tenths[t].prediction,
-                                            results[k].tenths[t].label));
+            json_array_append_new(tenths, json_pack("[f, f]", results[k].tenths[t].prediction,
+                                                    results[k].tenths[t].label));
         json_object_set_new(all, s->scores[k].name, tenths);
     }
     return all;
@@ -450,9 +423,8 @@ char *report_metric_line(const char *task, const struct metric_result *m)
     struct buffer line = {0};
     char *text;
     buffer_printf(&line, "%-12s", task);
-    json_object_foreach (metrics, name, value)
-        if (json_is_real(value))
-            buffer_printf(&line, "  %s %.5f", name, json_real_value(value));
+    json_object_foreach(metrics, name, value)
+        if (json_is_real(value)) buffer_printf(&line, "  %s %.5f", name, json_real_value(value));
     json_decref(metrics);
     if (m->retrieval.users)
         buffer_printf(&line, "  users %llu", (unsigned long long)m->retrieval.users);
@@ -487,29 +459,22 @@ void report_metrics(struct report *r, const char *kind, uint64_t step,
     for (size_t k = 0; k < r->settings->n_scores; k++) {
         const char *task = r->settings->scores[k].name;
         json_object_set_new(tasks, task, report_metric_json(&results[k]));
-        tensorboard_add_histogram(r->tensorboard, &results[k], kind, task, step,
-                                  clock_unix_seconds());
+        tensorboard_add_histogram(r->tensorboard, &results[k], kind, task, step, clock_unix_seconds());
         char *text = report_metric_line(task, &results[k]);
-        if (valid)
-            log_aside(kind, text ? text : task);
-        else
-            log_line(LOG_INFO, kind, "%s", text ? text : task);
+        if (valid) log_aside(kind, text ? text : task);
+        else log_line(LOG_INFO, kind, "%s", text ? text : task);
         mem_free(text);
         text = n_members ? report_members_line(r->settings, results, n_members, k) : NULL;
         if (text) log_line(LOG_INFO, kind, "%s", text);
         mem_free(text);
     }
     json_object_set_new(line, "tasks", tasks);
-    if (n_members)
-        json_object_set_new(line, "members",
-                            report_members_json(r->settings, results, n_members));
+    if (n_members) json_object_set_new(line, "members", report_members_json(r->settings, results, n_members));
     report_health_json(r->settings, health, line);
     char text[512];
     report_health_line(r->settings, health, text, sizeof text);
-    if (*text && valid)
-        log_aside(kind, text);
-    else if (*text)
-        log_line(LOG_INFO, kind, "%s", text);
+    if (*text && valid) log_aside(kind, text);
+    else if (*text) log_line(LOG_INFO, kind, "%s", text);
     if (valid) show_valid(r, results);
     append_metrics(r, kind, step, line);
 }
@@ -523,10 +488,8 @@ void report_commit(struct report *r, uint64_t step, const char *path, double sec
 
 void report_line(struct report *r, const char *kind, uint64_t step, json_t *line)
 {
-    if (r && line)
-        append_metrics(r, kind, step, line);
-    else
-        json_decref(line);
+    if (r && line) append_metrics(r, kind, step, line);
+    else json_decref(line);
 }
 
 /* Keeps the whole lines among the last `bytes`. */
@@ -538,14 +501,12 @@ static void keep_newest_metrics(struct report *r, const char *path, uint64_t byt
     enum status st = file_read_all(path, &text, &n, SIZE_MAX - 1, &err);
     if (st == ST_OK) {
         const char *end = n > bytes ? memchr(text + n - bytes, '\n', bytes) : NULL;
-        if (end)
-            st = file_write_atomic(path, end + 1, (size_t)(text + n - end - 1), &err);
+        if (end) st = file_write_atomic(path, end + 1, (size_t)(text + n - end - 1), &err);
         mem_free(text);
     }
     if (st != ST_OK) warn(r, FILE_METRICS, err.text);
     append_file_close(&r->metrics);
-    if (!append_file_open_lines(path, &r->metrics))
-        warn(r, FILE_METRICS, strerror(errno));
+    if (!append_file_open_lines(path, &r->metrics)) warn(r, FILE_METRICS, strerror(errno));
 }
 
 void report_trim(struct report *r, uint64_t max_bytes)
@@ -554,10 +515,8 @@ void report_trim(struct report *r, uint64_t max_bytes)
     struct stat s;
     if (!r) return;
     snprintf(path, sizeof path, "%s/" RUN_LOG_METRICS, r->dir);
-    if (stat(path, &s) == 0 && (uint64_t)s.st_size > max_bytes)
-        keep_newest_metrics(r, path, max_bytes / 2);
-    r->tensorboard =
-        tensorboard_trim(r->tensorboard, r->dir, max_bytes, clock_unix_seconds());
+    if (stat(path, &s) == 0 && (uint64_t)s.st_size > max_bytes) keep_newest_metrics(r, path, max_bytes / 2);
+    r->tensorboard = tensorboard_trim(r->tensorboard, r->dir, max_bytes, clock_unix_seconds());
 }
 
 enum status report_result(struct report *r, const json_t *result, struct error *err)
@@ -567,9 +526,7 @@ enum status report_result(struct report *r, const json_t *result, struct error *
     if (st == ST_OK) return ST_OK;
     snprintf(path, sizeof path, "%s/result.json", r->dir);
     unlink(path); /* the result of a shorter run would pass for this one's */
-    return error_hint(
-        err, ST_IO,
-        "the model is saved; repeat the command once the file can be written");
+    return error_hint(err, ST_IO, "the model is saved; repeat the command once the file can be written");
 }
 
 json_t *report_last_result(const char *run_dir)

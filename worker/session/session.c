@@ -14,8 +14,7 @@
 #include "worker/session/session_retrieval.h"
 #include "worker/state/epochs.h"
 
-enum status session_open(const struct session_spec *spec, struct session **out,
-                         struct error *err)
+enum status session_open(const struct session_spec *spec, struct session **out, struct error *err)
 {
     struct session *s = mem_zeroed(1, sizeof *s);
     if (!s) return mem_error(err, "session", sizeof *s);
@@ -72,12 +71,10 @@ static struct layer1_form_choice form_choice(const struct session *s, size_t fea
 {
     const struct schema_feature *f = &s->schema->features[feature];
     if (f->kind != FEATURE_ID)
-        return (struct layer1_form_choice){
-            .kind = f->kind == FEATURE_DENSE ? INPUT_DENSE : INPUT_ONE_HOT};
+        return (struct layer1_form_choice){.kind = f->kind == FEATURE_DENSE ? INPUT_DENSE : INPUT_ONE_HOT};
     return (struct layer1_form_choice){
         .kind = INPUT_ID,
-        .dim = s->tables->dim[s->tables->deep_table[f->table]] /
-               s->spec.settings->model.members,
+        .dim = s->tables->dim[s->tables->deep_table[f->table]] / s->spec.settings->model.members,
         .distinct_share = fit_distinct_share(s->fit, f->place),
         .mean_per_row = fit_mean_per_row(s->fit, f->place)};
 }
@@ -99,8 +96,7 @@ static enum status choose_forms(struct session *s, struct error *err)
     layer1_choose_forms(choices, in_x);
     for (size_t i = 0, j = 0; i < n; i++) {
         if (!s->tables->deep[i]) continue;
-        s->project[i] =
-            form == FORM_PROJECT ? choices[j].kind == INPUT_ID : choices[j].project;
+        s->project[i] = form == FORM_PROJECT ? choices[j].kind == INPUT_ID : choices[j].project;
         j++;
     }
     mem_free(choices);
@@ -117,15 +113,13 @@ static bool has_training_only(const struct settings *s)
 static enum status forms_from(struct session *s, struct ckpt *ckpt, struct error *err)
 {
     /* Scoring needs no forms, and may know fewer features than training did. */
-    if (!(s->spec.uses & SESSION_TRAIN) && has_training_only(s->spec.settings))
-        return ST_OK;
+    if (!(s->spec.uses & SESSION_TRAIN) && has_training_only(s->spec.settings)) return ST_OK;
     const struct named_array *forms = ckpt_find_state(ckpt, "layer1_project");
     if (!forms || forms->type != DTYPE_U8 || forms->rows != s->schema->n_features)
-        return error_set(
-            err, ST_MISMATCH,
-            "checkpoint: the array layer1_project is missing or does not match the "
-            "model's %zu features",
-            s->schema->n_features);
+        return error_set(err, ST_MISMATCH,
+                         "checkpoint: the array layer1_project is missing or does not match the "
+                         "model's %zu features",
+                         s->schema->n_features);
     memcpy(s->project, forms->data, forms->rows);
     return ST_OK;
 }
@@ -165,8 +159,8 @@ enum status session_model(struct session *s, struct ckpt *ckpt, struct error *er
     } else {
         struct hot_past past = {settings, s->hot};
         struct fit_source tasks = {hot_past_task, &past};
-        TRY(fit_compute(s->train, session_lane_rows(settings), s->hot ? &tasks : NULL,
-                        &s->fit, err));
+        TRY(fit_compute(s->train, session_lane_rows(settings), s->hot ? &tasks : NULL, &s->fit,
+                        err));
         if (!team_self(s->team)) warn_labels(s->fit, settings);
         if (!team_self(s->team)) warn_outliers(s->fit, schema);
         if (s->hot) TRY(hot_changes_make(schema, s->fit, s->hot, &s->changes, err));
@@ -203,8 +197,8 @@ enum status session_count_params(const struct session *s, const struct settings 
     return st;
 }
 
-enum status session_rates(struct session *s, struct ckpt *ckpt,
-                          const struct hot_plan *plan, struct error *err)
+enum status session_rates(struct session *s, struct ckpt *ckpt, const struct hot_plan *plan,
+                          struct error *err)
 {
     size_t n;
     const struct model_tensor *tensors = model_tensors(s->model, &n);
@@ -214,15 +208,13 @@ enum status session_rates(struct session *s, struct ckpt *ckpt,
                             .n_tensors = n,
                             .n_params = model_n_params(s->model),
                             .settings = s->spec.settings};
-    return ckpt ? rates_read(ckpt, &m, &s->rates, err)
-                : rates_make(plan, &m, &s->rates, err);
+    return ckpt ? rates_read(ckpt, &m, &s->rates, err) : rates_make(plan, &m, &s->rates, err);
 }
 
 uint64_t session_epoch_steps(const struct session *s)
 {
     const struct train_cfg *t = &s->spec.settings->train;
-    return stream_steps_per_epoch(dataset_expected_rows(s->train), t->batch_size,
-                                  t->lanes);
+    return stream_steps_per_epoch(dataset_expected_rows(s->train), t->batch_size, t->lanes);
 }
 
 uint64_t session_total_steps(const struct session *s)
@@ -235,8 +227,7 @@ uint64_t session_total_steps(const struct session *s)
 uint64_t session_step_limit(const struct session *s)
 {
     const struct settings *settings = s->spec.settings;
-    if (!settings->data.one_pass || settings->train.epochs < 1)
-        return session_total_steps(s);
+    if (!settings->data.one_pass || settings->train.epochs < 1) return session_total_steps(s);
     return settings->train.has_max_steps ? settings->train.max_steps : UINT64_MAX / 2;
 }
 
@@ -254,15 +245,14 @@ static void count_keys(const struct session *s, struct session_caps *c)
     for (size_t t = 0; t < tables->n; t++) c->max_keys[t] = of_source[tables->source[t]];
 }
 
-enum status session_caps_make(const struct session *s, const struct dataset *d,
-                              size_t rows, struct session_caps *out, struct error *err)
+enum status session_caps_make(const struct session *s, const struct dataset *d, size_t rows,
+                              struct session_caps *out, struct error *err)
 {
     size_t n = s->schema->n_ids;
     size_t *distinct = mem_zeroed(n, sizeof *distinct);
-    *out = (struct session_caps){
-        .caps = {rows, distinct},
-        .distinct = distinct,
-        .max_keys = mem_zeroed(s->tables->n + s->schema->n_tables, sizeof(size_t))};
+    *out = (struct session_caps){.caps = {rows, distinct},
+                                 .distinct = distinct,
+                                 .max_keys = mem_zeroed(s->tables->n + s->schema->n_tables, sizeof(size_t))};
     if (!distinct || !out->max_keys) {
         session_caps_close(out);
         return mem_error(err, "capacities", n * sizeof *distinct);
@@ -272,8 +262,7 @@ enum status session_caps_make(const struct session *s, const struct dataset *d,
     return ST_OK;
 }
 
-enum status session_caps_expected(const struct session *s, struct session_caps *out,
-                                  struct error *err)
+enum status session_caps_expected(const struct session *s, struct session_caps *out, struct error *err)
 {
     size_t rows = session_lane_rows(s->spec.settings);
     TRY(session_caps_make(s, s->train, rows, out, err));
@@ -286,13 +275,11 @@ enum status session_caps_expected(const struct session *s, struct session_caps *
     return ST_OK;
 }
 
-bool session_caps_grow(const struct session *s, const struct batch *b,
-                       struct session_caps *c)
+bool session_caps_grow(const struct session *s, const struct batch *b, struct session_caps *c)
 {
     bool grown = false;
     for (size_t i = 0; i < s->schema->n_ids; i++) {
-        bool attended =
-            s->schema->features[s->schema->plan->ids[i]].pool == POOL_ATTENTION;
+        bool attended = s->schema->features[s->schema->plan->ids[i]].pool == POOL_ATTENTION;
         size_t needed = attended ? b->ids[i].n : b->ids[i].n_distinct;
         if (b->pool)
             needed +=

@@ -12,12 +12,7 @@
 #include "model/assemble/tables.h"
 #include "worker/client/crew.h"
 
-enum session_use {
-    SESSION_TRAIN = 1,
-    SESSION_VALID = 2,
-    SESSION_EVAL = 4,
-    SESSION_INPUT = 8
-};
+enum session_use { SESSION_TRAIN = 1, SESSION_VALID = 2, SESSION_EVAL = 4, SESSION_INPUT = 8 };
 
 struct session_spec {
     const struct settings *settings; /* borrowed, as everything here */
@@ -25,11 +20,11 @@ struct session_spec {
     const struct crew *crew;         /* NULL: this process works alone */
     size_t threads;                  /* that read the data; 0: all cores */
     unsigned uses;
-    const struct source_cfg *input; /* SESSION_INPUT: rows to score */
-    const char *const *keep;        /* columns whose text is kept */
+    const struct source_cfg *input;  /* SESSION_INPUT: rows to score */
+    const char *const *keep;         /* columns whose text is kept */
     size_t n_keep;
-    const char *keep_option; /* who asks for them: "--keep" */
-    bool calibrates;         /* the command replaces the checkpoint's calibration */
+    const char *keep_option;         /* who asks for them: "--keep" */
+    bool calibrates;                 /* the command replaces the checkpoint's calibration */
     /* The columns of a followed log, or NULL. With them no data is opened: each pass becomes
      * the training data in turn. */
     const struct raw_columns *columns;
@@ -42,8 +37,7 @@ struct session {
     struct team workers;
     const struct team *team; /* the workers, or NULL without a crew */
     struct schema *schema;
-    struct dataset *train, *valid,
-        *eval; /* those in use; eval also holds SESSION_INPUT */
+    struct dataset *train, *valid, *eval; /* those in use; eval also holds SESSION_INPUT */
     struct fit *fit;
     struct model *model;
     /* These come with the model, and every worker has them (session_retrieval.h). */
@@ -54,18 +48,15 @@ struct session {
         *calibration; /* that scoring applies, or NULL: session_calibration.h */
     uint8_t *project; /* [n_features] form of layer 1, kept in checkpoints */
     struct model_tables *tables;
-    enum use preparing;               /* the source that is being prepared, ... */
-    double preparing_since;           /* ... and since when, by clock_seconds() */
-    bool advised;                     /* the log has advised data.one_pass */
+    enum use preparing;     /* the source that is being prepared, ... */
+    double preparing_since; /* ... and since when, by clock_seconds() */
+    bool advised;           /* the log has advised data.one_pass */
     char data_digest[SESSION_DIGEST]; /* of what training reads; "" in other sessions */
-    struct named_array
-        *lists;     /* [n_lists] statistics of lists for checkpoints, in the schema's */
-    size_t n_lists; /* arena; the leader of a training alone has them */
+    struct named_array *lists; /* [n_lists] statistics of lists for checkpoints, in the schema's */
+    size_t n_lists;            /* arena; the leader of a training alone has them */
     struct rates *rates; /* of a hot start, or NULL: everything learns plainly */
-    struct ckpt
-        *hot; /* borrowed: the checkpoint that training starts hot from, or NULL */
-    struct hot_changes
-        *changes; /* of features and tasks since that checkpoint, or NULL */
+    struct ckpt *hot;  /* borrowed: the checkpoint that training starts hot from, or NULL */
+    struct hot_changes *changes; /* of features and tasks since that checkpoint, or NULL */
 };
 
 static inline bool session_follows(const struct session *s)
@@ -75,8 +66,7 @@ static inline bool session_follows(const struct session *s)
 
 /* Reads the headers, and opens the data sets in use. A training with data.one_pass leaves
  * data.eval to session_open_eval(), so that its first step does not wait for it. */
-enum status session_open(const struct session_spec *spec, struct session **out,
-                         struct error *err) MUST_USE;
+enum status session_open(const struct session_spec *spec, struct session **out, struct error *err) MUST_USE;
 void session_close(struct session *s);
 bool session_has_eval(const struct session *s);
 enum status session_open_eval(struct session *s, struct error *err) MUST_USE;
@@ -84,29 +74,26 @@ enum status session_open_eval(struct session *s, struct error *err) MUST_USE;
 enum status session_open_data(struct session *s, struct error *err) MUST_USE;
 
 /* Collective. Builds the schema from the source's columns, which only the leader reads. */
-enum status session_schema(const struct settings *settings,
-                           const struct source_cfg *source, bool labels_optional,
-                           const struct team *team, struct schema **out,
+enum status session_schema(const struct settings *settings, const struct source_cfg *source,
+                           bool labels_optional, const struct team *team, struct schema **out,
                            struct error *err) MUST_USE;
 
 /* Statistics and model: from a checkpoint (its statistics and forms), or with
  * ckpt NULL fitted on the training rows. */
-enum status session_model(struct session *s, struct ckpt *ckpt,
-                          struct error *err) MUST_USE;
+enum status session_model(struct session *s, struct ckpt *ckpt, struct error *err) MUST_USE;
 
 /* Logs the parts of the model. */
 void session_log_model(const struct session *s);
 
 /* After session_model: the rates that a checkpoint of this run holds, or those of a plan. */
 struct hot_plan;
-enum status session_rates(struct session *s, struct ckpt *ckpt,
-                          const struct hot_plan *plan, struct error *err) MUST_USE;
+enum status session_rates(struct session *s, struct ckpt *ckpt, const struct hot_plan *plan,
+                          struct error *err) MUST_USE;
 
 /* Names the contents of all open data sets, as the same text in every release. The first 32
  * characters name the training data. */
 enum { SESSION_DATA_NAME = 4 * DATASET_DIGEST };
-enum status session_data_name(const struct session *s, char out[SESSION_DATA_NAME],
-                              struct error *err) MUST_USE;
+enum status session_data_name(const struct session *s, char out[SESSION_DATA_NAME], struct error *err) MUST_USE;
 
 /* ST_MISMATCH unless the session's training data (and validation data in files of
  * its own) is what the checkpoint was trained on. Only the leader checks. */
@@ -134,15 +121,12 @@ struct session_caps {
     size_t *distinct; /* caps.max_distinct, to write to */
     size_t *max_keys; /* [tables->n] distinct keys at most */
 };
-enum status session_caps_make(const struct session *s, const struct dataset *d,
-                              size_t rows, struct session_caps *out,
-                              struct error *err) MUST_USE;
+enum status session_caps_make(const struct session *s, const struct dataset *d, size_t rows,
+                              struct session_caps *out, struct error *err) MUST_USE;
 /* Capacities for the batches of a lane, with twice the usual distinct ids of lists. A batch may
  * exceed them, and then session_caps_grow() raises them and returns true. */
-enum status session_caps_expected(const struct session *s, struct session_caps *out,
-                                  struct error *err) MUST_USE;
-bool session_caps_grow(const struct session *s, const struct batch *b,
-                       struct session_caps *c);
+enum status session_caps_expected(const struct session *s, struct session_caps *out, struct error *err) MUST_USE;
+bool session_caps_grow(const struct session *s, const struct batch *b, struct session_caps *c);
 void session_caps_close(struct session_caps *c);
 
 #endif

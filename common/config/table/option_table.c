@@ -25,8 +25,8 @@ static const struct option step_rows[] = {
     {"every", OPTION_COUNT, .min = 1, .max = 1e15, .unit = "updates",
      AT(schedule_cfg, decay_every), .flags = OPTION_REQUIRED,
      .help = "Number of updates between two reductions of the learning rate."},
-    {"factor", OPTION_REAL, .def = "0.5", .min = 0, .max = 1,
-     AT(schedule_cfg, decay_factor), .flags = OPTION_ABOVE_MIN,
+    {"factor", OPTION_REAL, .def = "0.5", .min = 0, .max = 1, AT(schedule_cfg, decay_factor),
+     .flags = OPTION_ABOVE_MIN,
      .help = "Each reduction multiplies the learning rate by this factor."},
     {"floor", OPTION_REAL, .def = "0", .min = 0, .max = 1, AT(schedule_cfg, decay_floor),
      .unhashed = UNHASHED_ALWAYS,
@@ -46,8 +46,7 @@ static const struct option_group decay = {ROWS(decay_rows)};
 static const struct option schedule_rows[] = {
     {"warmup_steps", OPTION_COUNT, .def = "0", .max = 1e15, .unit = "updates",
      AT(schedule_cfg, warmup_steps),
-     .help = "Number of updates over which the learning rate rises linearly to its base "
-             "value."},
+     .help = "Number of updates over which the learning rate rises linearly to its base value."},
     {"decay", OPTION_CHOICE, .def = "none", .group = &decay, AT(schedule_cfg, decay),
      .offset_n = 0, .help = "Decay of the learning rate after the warm-up."},
 };
@@ -56,137 +55,113 @@ static const struct option_group schedule = {ROWS(schedule_rows)};
 static const struct option early_stop_rows[] = {
     {"task", OPTION_STRING, .def = "mean", AT(train_cfg, early_stop_task),
      .flags = OPTION_NOT_EMPTY,
-     .help =
-         "The task whose metric is monitored, or `mean` for the mean over all tasks."},
+     .help = "The task whose metric is monitored, or `mean` for the mean over all tasks."},
     {"metric", OPTION_STRING, .def = "auc", AT(train_cfg, early_stop_metric),
      .flags = OPTION_NOT_EMPTY,
-     .help =
-         "The monitored metric. For bce: auc, logloss or gauc. For other losses: mae, "
-         "rmse, "
-         "xauc or gxauc. Also ndcg@K and recall@K, with a K from metrics.top_k. gauc and "
-         "gxauc need data.group."},
+     .help = "The monitored metric. For bce: auc, logloss or gauc. For other losses: mae, rmse, "
+             "xauc or gxauc. Also ndcg@K and recall@K, with a K from metrics.top_k. gauc and "
+             "gxauc need data.group."},
     {"patience", OPTION_COUNT, .def = "2", .min = 0, .max = 1e6, .unit = "evaluations",
      AT(train_cfg, early_stop_patience),
-     .help =
-         "Training stops after this many consecutive validations without improvement."},
+     .help = "Training stops after this many consecutive validations without improvement."},
 };
 static const struct option_group early_stop = {ROWS(early_stop_rows)};
 
 static const struct option train_rows[] = {
     {"batch_size", OPTION_COUNT, .def = "1024", .min = 1, .max = 1 << 24, .unit = "rows",
      AT(train_cfg, batch_size),
-     .help = "Global batch size, over all workers. It does not depend on the number of "
-             "workers."},
+     .help = "Global batch size, over all workers. It does not depend on the number of workers."},
     {"lanes", OPTION_COUNT, .def = "auto", .min = 1, .max = 65536, .word = "auto",
      .unit = "lanes", AT(train_cfg, lanes),
-     .help = "Equal parts of a batch, which are divided among the workers: a power of "
-             "two that "
-             "divides batch_size. The threads of a worker share its lanes, and workers "
-             "beyond the "
-             "number of lanes are idle. With the same lanes, any number of workers and "
-             "threads "
-             "gives a bit-identical model. auto: chosen from the number of workers when "
-             "training "
-             "starts (1 for a single process), and stored in the checkpoints. Set it if "
-             "the run "
+     .help = "Equal parts of a batch, which are divided among the workers: a power of two that "
+             "divides batch_size. The threads of a worker share its lanes, and workers beyond the "
+             "number of lanes are idle. With the same lanes, any number of workers and threads "
+             "gives a bit-identical model. auto: chosen from the number of workers when training "
+             "starts (1 for a single process), and stored in the checkpoints. Set it if the run "
              "may later resume on more workers."},
     {"epochs", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, .unit = "epochs",
-     AT(train_cfg, epochs), .flags = OPTION_RESUMABLE,
-     .help =
-         "Number of passes over the training rows. Fractions such as 0.5 are allowed."},
+     AT(train_cfg, epochs),
+     .flags = OPTION_RESUMABLE,
+     .help = "Number of passes over the training rows. Fractions such as 0.5 are allowed."},
     {"max_steps", OPTION_COUNT, .max = 1e15, .unit = "steps", .def_text = "no limit",
-     AT(train_cfg, max_steps), FLAG(train_cfg, has_max_steps), .flags = OPTION_RESUMABLE,
+     AT(train_cfg, max_steps), FLAG(train_cfg, has_max_steps),
+     .flags = OPTION_RESUMABLE,
      .help = "Training stops after this many steps, even if epochs remain."},
     {"staleness", OPTION_COUNT, .def = "0", .min = 0, .max = 64, .unit = "updates",
-     AT(train_cfg, staleness), .unhashed = "0",
-     .help =
-         "Number of most recent updates that a step does not see yet. Above 0, "
-         "communication "
-         "overlaps with computation, and the model is still the same on every cluster "
-         "layout. 0: fully synchronous. On several hosts, 1 hides most of the network "
-         "time."},
+     AT(train_cfg, staleness),
+     .unhashed = "0",
+     .help = "Number of most recent updates that a step does not see yet. Above 0, communication "
+             "overlaps with computation, and the model is still the same on every cluster "
+             "layout. 0: fully synchronous. On several hosts, 1 hides most of the network time."},
     {"network_staleness", OPTION_COUNT, .min = 0, .max = 64, .unit = "updates",
      .def_text = "train.staleness", AT(train_cfg, network_staleness),
-     FLAG(train_cfg, has_network_staleness), .unhashed = "0",
-     .help = "Staleness of the dense parameters. The smaller of this and train.staleness "
-             "limits "
+     FLAG(train_cfg, has_network_staleness),
+     .unhashed = "0",
+     .help = "Staleness of the dense parameters. The smaller of this and train.staleness limits "
              "how far communication overlaps with computation."},
     {"fresh_steps", OPTION_COUNT, .def = "100", .min = 0, .max = 1e15, .unit = "steps",
-     AT(train_cfg, fresh_steps), .unhashed = "100",
-     .help =
-         "Number of initial steps that are fully synchronous, whatever the staleness. "
-         "Parameters change fastest at the start, where staleness hurts tasks with rare "
-         "labels most."},
+     AT(train_cfg, fresh_steps),
+     .unhashed = "100",
+     .help = "Number of initial steps that are fully synchronous, whatever the staleness. "
+             "Parameters change fastest at the start, where staleness hurts tasks with rare "
+             "labels most."},
     {"optimizer", OPTION_CHOICE, .def = "adam", .group = &option_dense_optimizer,
      AT(train_cfg, optimizer.kind), N_AT(train_cfg, optimizer),
-     .help = "Optimiser of the dense parameters, that is, everything except the "
-             "embedding tables."},
+     .help = "Optimiser of the dense parameters, that is, everything except the embedding tables."},
     {"schedule", OPTION_GROUP, .group = &schedule, AT(train_cfg, schedule),
      .help = "Learning rate schedule, for both dense parameters and embedding tables."},
     {"clip_norm", OPTION_REAL, .def = "0", .min = 0, .max = 1e9, AT(train_cfg, clip_norm),
-     .help = "Clips the gradient of the dense parameters to this global norm. 0: no "
-             "clipping."},
-    {"table_memory", OPTION_BYTES, .def = "0", UP_TO_ANY, .unit = "bytes",
-     AT(train_cfg, table_memory), .flags = OPTION_RESUMABLE, .unhashed = "0",
-     .help =
-         "Memory limit for all embedding tables together, divided evenly among the "
-         "servers. "
-         "Above it the least recently used rows of any table are evicted. 0: no limit "
-         "(docs/tables.md)."},
+     .help = "Clips the gradient of the dense parameters to this global norm. 0: no clipping."},
+    {"table_memory", OPTION_BYTES, .def = "0", UP_TO_ANY, .unit = "bytes", AT(train_cfg, table_memory),
+     .flags = OPTION_RESUMABLE, .unhashed = "0",
+     .help = "Memory limit for all embedding tables together, divided evenly among the servers. "
+             "Above it the least recently used rows of any table are evicted. 0: no limit "
+             "(docs/tables.md)."},
     {"form", OPTION_ENUM, .def = "auto", .names = forms, AT(train_cfg, form),
-     .help =
-         "How training computes the first layer for id features; only speed and rounding "
-         "differ. gather: concatenates each example's embeddings, then multiplies. "
-         "project: "
-         "multiplies each distinct embedding once, which is faster when ids repeat in a "
-         "batch. auto: chosen for each feature from data statistics, and stored in the "
-         "checkpoint."},
-    {"precision", OPTION_ENUM, .def = "f32", .names = precisions,
-     AT(train_cfg, precision), .flags = OPTION_RESUMABLE, .unhashed = "f32",
-     .help =
-         "Precision of the matrix products in the first layer, experts, gates and "
-         "towers. "
-         "bf16 rounds the operands to 8 significant bits and accumulates in f32. It is "
-         "faster on processors with AMX or AVX-512 BF16; other processors emulate it. "
-         "Weights, losses, output layers, optimisers, evaluation and scoring stay f32."},
-    {"products", OPTION_ENUM, .def = "own", .names = product_kinds,
-     AT(train_cfg, products), .flags = OPTION_RESUMABLE, .unhashed = "own",
-     .help = "Library for the f32 matrix products of training. own: the kernels of mtps, "
-             "which "
-             "give the same bits on every processor. blas: OpenBLAS, whose bits depend "
-             "on the "
+     .help = "How training computes the first layer for id features; only speed and rounding "
+             "differ. gather: concatenates each example's embeddings, then multiplies. project: "
+             "multiplies each distinct embedding once, which is faster when ids repeat in a "
+             "batch. auto: chosen for each feature from data statistics, and stored in the "
+             "checkpoint."},
+    {"precision", OPTION_ENUM, .def = "f32", .names = precisions, AT(train_cfg, precision),
+     .flags = OPTION_RESUMABLE, .unhashed = "f32",
+     .help = "Precision of the matrix products in the first layer, experts, gates and towers. "
+             "bf16 rounds the operands to 8 significant bits and accumulates in f32. It is "
+             "faster on processors with AMX or AVX-512 BF16; other processors emulate it. "
+             "Weights, losses, output layers, optimisers, evaluation and scoring stay f32."},
+    {"products", OPTION_ENUM, .def = "own", .names = product_kinds, AT(train_cfg, products),
+     .flags = OPTION_RESUMABLE, .unhashed = "own",
+     .help = "Library for the f32 matrix products of training. own: the kernels of mtps, which "
+             "give the same bits on every processor. blas: OpenBLAS, whose bits depend on the "
              "processor. It is usually slower, and serves as a cross-check."},
     {"eval_every", OPTION_PERIOD, .def_text = "1 epoch when data.valid is given",
-     AT(train_cfg, eval_every), .flags = OPTION_RESUMABLE,
-     .help = "How often the model is validated on data.valid. With early_stop, prefer "
-             "steps or "
-             "epochs: with a time interval, the best checkpoint depends on the machine's "
-             "speed."},
+     AT(train_cfg, eval_every),
+     .flags = OPTION_RESUMABLE,
+     .help = "How often the model is validated on data.valid. With early_stop, prefer steps or "
+             "epochs: with a time interval, the best checkpoint depends on the machine's speed."},
     {"early_stop", OPTION_GROUP, .group = &early_stop, FLAG(train_cfg, early_stop),
      .def_text = "no early stopping", .flags = OPTION_REPLACED | OPTION_RESUMABLE,
-     .help = "Stops training when a metric on data.valid stops improving. The best "
-             "checkpoint is "
+     .help = "Stops training when a metric on data.valid stops improving. The best checkpoint is "
              "kept and used for the final evaluation."},
 };
 static const struct option_group train = {ROWS(train_rows)};
 
 static const struct option checkpoint_rows[] = {
-    {"every", OPTION_PERIOD, .def = "10 min", AT(checkpoint_cfg, every), OPERATIONAL,
+    {"every", OPTION_PERIOD, .def = "10 min", AT(checkpoint_cfg, every),
+     OPERATIONAL,
      .help = "How often a checkpoint is saved. One is always saved at the end."},
     {"keep", OPTION_COUNT, .def = "3", .min = 1, .max = 1e6, .unit = "checkpoints",
-     AT(checkpoint_cfg, keep), OPERATIONAL,
-     .help =
-         "Number of most recent checkpoints to keep. The two newest full checkpoints are "
-         "always kept, so 1 acts like 2. The best checkpoint is also kept, and so are "
-         "the "
-         "bases of every incremental checkpoint that is kept."},
+     AT(checkpoint_cfg, keep),
+     OPERATIONAL,
+     .help = "Number of most recent checkpoints to keep. The two newest full checkpoints are "
+             "always kept, so 1 acts like 2. The best checkpoint is also kept, and so are the "
+             "bases of every incremental checkpoint that is kept."},
     {"increments", OPTION_COUNT, .def = "0", .max = 100, .unit = "checkpoints",
-     AT(checkpoint_cfg, increments), OPERATIONAL,
-     .help =
-         "Number of incremental checkpoints between two full ones. An incremental "
-         "checkpoint "
-         "stores only the embedding rows that changed since the previous checkpoint. 0: "
-         "every checkpoint is full. 8 suits tables of several gigabytes."},
+     AT(checkpoint_cfg, increments),
+     OPERATIONAL,
+     .help = "Number of incremental checkpoints between two full ones. An incremental checkpoint "
+             "stores only the embedding rows that changed since the previous checkpoint. 0: "
+             "every checkpoint is full. 8 suits tables of several gigabytes."},
     {"increments_share", OPTION_SHARE, .def = "20%", .min = 0, .max = 10,
      AT(checkpoint_cfg, increments_share), OPERATIONAL,
      .help =
@@ -207,84 +182,75 @@ static const char *const publish_row_types[] = {"f32", "f16", "int8", NULL};
 static const struct option publish_rows[] = {
     {"keep", OPTION_COUNT, .def = "8", .min = 2, .max = 1e6, .unit = "versions",
      AT(publish_cfg, keep), OPERATIONAL, .unhashed = UNHASHED_ALWAYS,
-     .help =
-         "Number of most recent published versions to keep. They share their embedding "
-         "rows on disk. Versions written by `mtps export` are never removed."},
+     .help = "Number of most recent published versions to keep. They share their embedding "
+             "rows on disk. Versions written by `mtps export` are never removed."},
     {"rows", OPTION_ENUM, .def = "f32", .names = publish_row_types, AT(publish_cfg, rows),
      OPERATIONAL, .unhashed = UNHASHED_ALWAYS,
      .help = "Data type of the published embedding rows, as `mtps export --rows`."},
     {"with_joins", OPTION_BOOL, .def = "true", AT(publish_cfg, with_joins), OPERATIONAL,
      .unhashed = UNHASHED_ALWAYS,
-     .help =
-         "Includes the side tables that features read, so that requests need only their "
-         "keys. false: requests must send those columns."},
+     .help = "Includes the side tables that features read, so that requests need only their "
+             "keys. false: requests must send those columns."},
     {"with_counters", OPTION_BOOL, .def = "false", AT(publish_cfg, with_counters),
      .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE | OPTION_BUNDLED,
      .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
-     .help =
-         "Includes the states of data.counters, so that requests need only ids, context "
-         "and time. Such versions hold users' histories (docs/publishing.md)."},
+     .help = "Includes the states of data.counters, so that requests need only ids, context "
+             "and time. Such versions hold users' histories (docs/publishing.md)."},
     {"shared", OPTION_STRINGS, .def = "[]", AT(publish_cfg, shared), OPERATIONAL,
      .unhashed = UNHASHED_ALWAYS,
      .help = "Features that have the same value in all rows of a ranking request, as "
              "`mtps export --shared`."},
     {"min_count", OPTION_COUNT, .def = "0", .min = 0, .max = 1e15, .unit = "occurrences",
-     AT(publish_cfg, min_count), OPERATIONAL, .unhashed = UNHASHED_ALWAYS,
-     .since = "0.4.0",
-     .help =
-         "Leaves out the embedding rows of ids that occurred less often in training, as "
-         "`mtps export --min-count`."},
+     AT(publish_cfg, min_count), OPERATIONAL, .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
+     .help = "Leaves out the embedding rows of ids that occurred less often in training, as "
+             "`mtps export --min-count`."},
     {"max_age", OPTION_COUNT, .def = "0", .min = 0, .max = 1e15, .unit = "steps",
      AT(publish_cfg, max_age), OPERATIONAL, .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help = "Leaves out the embedding rows that were last updated more steps ago, as "
              "`mtps export --max-age`. 0: no limit."},
     {"project", OPTION_BOOL, .def = "false", AT(publish_cfg, project), OPERATIONAL,
      .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
-     .help =
-         "Multiplies the embedding rows by the first layer, as `mtps export --project`. "
-         "Scoring is faster, but every version is larger and has all rows."},
+     .help = "Multiplies the embedding rows by the first layer, as `mtps export --project`. "
+             "Scoring is faster, but every version is larger and has all rows."},
 };
 static const struct option_group publish = {ROWS(publish_rows)};
 
 static const struct option cluster_rows[] = {
     {"servers", OPTION_COUNT, .def = "auto", .min = 1, .max = 65536, .word = "auto",
-     .unit = "ranks", AT(cluster_cfg, servers), OPERATIONAL,
-     .help =
-         "Number of MPI ranks that are parameter servers; the other ranks are workers. "
-         "Without mpirun, one process is both. auto: one server on each host that has at "
-         "least two ranks, otherwise one for every four hosts."},
-    {"servers_on", OPTION_STRINGS, .def = "[]", AT(cluster_cfg, servers_on), OPERATIONAL,
+     .unit = "ranks", AT(cluster_cfg, servers),
+     OPERATIONAL,
+     .help = "Number of MPI ranks that are parameter servers; the other ranks are workers. "
+             "Without mpirun, one process is both. auto: one server on each host that has at "
+             "least two ranks, otherwise one for every four hosts."},
+    {"servers_on", OPTION_STRINGS, .def = "[]", AT(cluster_cfg, servers_on),
+     OPERATIONAL,
      .help = "Hosts that may run parameter servers. []: any host. Same as --servers-on."},
     {"threads", OPTION_COUNT, .def = "auto", .min = 1, .max = 4096, .word = "auto",
-     .unit = "threads", AT(cluster_cfg, threads), OPERATIONAL,
-     .help =
-         "Compute threads per worker. auto: the available cores divided by the number of "
-         "workers that share them."},
+     .unit = "threads", AT(cluster_cfg, threads),
+     OPERATIONAL,
+     .help = "Compute threads per worker. auto: the available cores divided by the number of "
+             "workers that share them."},
     {"server_threads", OPTION_COUNT, .def = "auto", .min = 1, .max = 4096, .word = "auto",
-     .unit = "threads", AT(cluster_cfg, server_threads), OPERATIONAL,
-     .help = "Threads per parameter server. auto: the available cores divided by the "
-             "number of "
+     .unit = "threads", AT(cluster_cfg, server_threads),
+     OPERATIONAL,
+     .help = "Threads per parameter server. auto: the available cores divided by the number of "
              "servers that share them, at most 8."},
     {"wire", OPTION_ENUM, .def = "f32", .names = wire_formats, AT(cluster_cfg, wire),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE, .unhashed = UNHASHED_ALWAYS,
-     .help =
-         "Number format of the gradients, parameters and embeddings that workers and "
-         "servers "
-         "exchange. bf16 halves most messages; sums, stored parameters and optimiser "
-         "state "
-         "stay f32. A single process rounds in the same way, so the model is the same on "
-         "every cluster layout."},
+     .help = "Number format of the gradients, parameters and embeddings that workers and servers "
+             "exchange. bf16 halves most messages; sums, stored parameters and optimiser state "
+             "stay f32. A single process rounds in the same way, so the model is the same on "
+             "every cluster layout."},
     {"deadline", OPTION_SECONDS, .def = "120 s", .min = 0.1, .max = 604800, .unit = "s",
-     AT(cluster_cfg, deadline_s), OPERATIONAL,
-     .help = "A rank that sends no heartbeat for this long counts as lost, and the job "
-             "ends with "
-             "exit code 76. Ranks also send heartbeats while they read, compute or wait "
-             "for a "
+     AT(cluster_cfg, deadline_s),
+     OPERATIONAL,
+     .help = "A rank that sends no heartbeat for this long counts as lost, and the job ends with "
+             "exit code 76. Ranks also send heartbeats while they read, compute or wait for a "
              "disk, so this can be short."},
     {"storage_deadline", OPTION_SECONDS, .def = "10 min", .min = 0.1, .max = 604800,
-     .unit = "s", AT(cluster_cfg, storage_deadline_s), OPERATIONAL,
-     .help = "Timeout for a single read, write or sync of a file. When it expires, the "
-             "job ends "
+     .unit = "s", AT(cluster_cfg, storage_deadline_s),
+     OPERATIONAL,
+     .help = "Timeout for a single read, write or sync of a file. When it expires, the job ends "
              "with exit code 76."},
 };
 static const struct option_group cluster = {ROWS(cluster_rows)};
@@ -292,12 +258,11 @@ static const struct option_group cluster = {ROWS(cluster_rows)};
 static const struct option log_rows[] = {
     {"level", OPTION_ENUM, .def = "info", .names = log_levels, AT(log_cfg, level),
      OPERATIONAL,
-     .help = "Minimum severity of the messages that are logged. debug adds a few "
-             "diagnostics, "
+     .help = "Minimum severity of the messages that are logged. debug adds a few diagnostics, "
              "such as why a file is not cached. For a line per step, use log.every."},
-    {"every", OPTION_PERIOD, .def = "5 s", AT(log_cfg, every), OPERATIONAL,
-     .help = "How often a progress line is logged. With a time interval, steps 8, 16, 32 "
-             "and so "
+    {"every", OPTION_PERIOD, .def = "5 s", AT(log_cfg, every),
+     OPERATIONAL,
+     .help = "How often a progress line is logged. With a time interval, steps 8, 16, 32 and so "
              "on up to 1,024 are also logged, so that short runs have learning curves."},
 };
 static const struct option_group logging = {ROWS(log_rows)};
@@ -317,48 +282,42 @@ static const struct option_group metrics = {ROWS(metrics_rows)};
 static const struct option root_rows[] = {
     {"version", OPTION_VERSION, .def = "1", .min = 1, .max = SETTINGS_VERSION,
      AT(settings, version),
-     .help =
-         "Version of the configuration format. Write 2 in new files. The versions differ "
-         "only in the defaults of data.values, data.hex_ids and data.typed_values. The "
-         "outermost file decides; the version of an included file has no effect."},
+     .help = "Version of the configuration format. Write 2 in new files. The versions differ "
+             "only in the defaults of data.values, data.hex_ids and data.typed_values. The "
+             "outermost file decides; the version of an included file has no effect."},
     {"name", OPTION_STRING, .def_text = "the file name without its extension",
      AT(settings, name), .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
      .shapes = SHAPES_NOTHING,
      .help = "Name of the run. It gives the default run directory."},
     {"seed", OPTION_COUNT, .def = "42", UP_TO_ANY, AT(settings, seed),
      .shapes = SHAPES_DATA | SHAPES_MODEL,
-     .help =
-         "Seed of all random numbers, including the initial weights and the order of the "
-         "rows."},
+     .help = "Seed of all random numbers, including the initial weights and the order of the "
+             "rows."},
     {"run_dir", OPTION_STRING, .def_text = "runs/NAME", AT(settings, run_dir),
-     .flags = OPTION_NOT_EMPTY | OPTION_RESUMABLE, .shapes = SHAPES_NOTHING,
+     .flags = OPTION_NOT_EMPTY | OPTION_RESUMABLE,
+     .shapes = SHAPES_NOTHING,
      .help = "Directory for the run's checkpoints, logs and metrics. Same as --run-dir."},
     {"include", OPTION_PRELUDE, .def_text = "none",
-     .help =
-         "Base configuration files that this file overrides. Paths are relative to this "
-         "file's directory. Mappings are merged key by key, `features`, `counters` and "
-         "`freeze` by name, and `joins` by their files. Other lists, `data.valid` and "
-         "`train.early_stop` are replaced, and null removes a key. `train: FILE` is "
-         "merged "
-         "like {files: FILE}. A choice's word alone, such as `optimizer: adam`, also "
-         "removes "
-         "the base's settings of that choice."},
+     .help = "Base configuration files that this file overrides. Paths are relative to this "
+             "file's directory. Mappings are merged key by key, `features`, `counters` and "
+             "`freeze` by name, and `joins` by their files. Other lists, `data.valid` and "
+             "`train.early_stop` are replaced, and null removes a key. `train: FILE` is merged "
+             "like {files: FILE}. A choice's word alone, such as `optimizer: adam`, also removes "
+             "the base's settings of that choice."},
     {"vars", OPTION_PRELUDE, .def_text = "none",
-     .help =
-         "Variables. ${name} in any value is replaced by the variable; write $${ for a "
-         "literal ${. ${seed} is always defined."},
-    {"data", OPTION_GROUP, .group = &option_data, AT(settings, data),
-     .flags = OPTION_REQUIRED, .shapes = SHAPES_DATA,
-     .help = "The input data and its format. File format keys that are set here are the "
-             "defaults "
+     .help = "Variables. ${name} in any value is replaced by the variable; write $${ for a "
+             "literal ${. ${seed} is always defined."},
+    {"data", OPTION_GROUP, .group = &option_data, AT(settings, data), .flags = OPTION_REQUIRED,
+     .shapes = SHAPES_DATA,
+     .help = "The input data and its format. File format keys that are set here are the defaults "
              "of every source."},
     {"features", OPTION_LIST, .group = &option_feature, AT(settings, features),
      N_AT(settings, n_features), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
-     .shapes = SHAPES_DATA | SHAPES_MODEL, .help = "The input features of the model."},
-    {"tables", OPTION_NAMED, .group = &option_table, AT(settings, tables),
-     N_AT(settings, n_tables), .shapes = SHAPES_MODEL,
-     .help = "Settings of the embedding tables, by name. `default` applies to every "
-             "table, and "
+     .shapes = SHAPES_DATA | SHAPES_MODEL,
+     .help = "The input features of the model."},
+    {"tables", OPTION_NAMED, .group = &option_table, AT(settings, tables), N_AT(settings, n_tables),
+     .shapes = SHAPES_MODEL,
+     .help = "Settings of the embedding tables, by name. `default` applies to every table, and "
              "the other entries override it."},
     {"model", OPTION_GROUP, .group = &option_model, AT(settings, model),
      .flags = OPTION_REQUIRED, .shapes = SHAPES_MODEL,
@@ -366,8 +325,7 @@ static const struct option root_rows[] = {
     {"tasks", OPTION_NAMED, .group = &option_task, AT(settings, tasks),
      N_AT(settings, n_tasks), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
      .shapes = SHAPES_DATA | SHAPES_MODEL,
-     .help = "The prediction tasks, by name. A task's keys override the corresponding "
-             "keys of "
+     .help = "The prediction tasks, by name. A task's keys override the corresponding keys of "
              "`model`."},
     {"train", OPTION_GROUP, .group = &train, AT(settings, train),
      .shapes = SHAPES_TRAINING,
@@ -376,29 +334,24 @@ static const struct option root_rows[] = {
      FLAG(settings, pretrain.given), .def_text = "no pretraining",
      .shapes = SHAPES_TRAINING, .unhashed = "not given",
      .help = "Pretrains the embeddings on other data at the start of the run "
-             "(docs/pretraining.md). It is skipped when hot_start.from is set or "
-             "hot_start.mode "
+             "(docs/pretraining.md). It is skipped when hot_start.from is set or hot_start.mode "
              "is cold."},
     {"hot_start", OPTION_GROUP, .group = &option_hot_start, AT(settings, hot_start),
      FLAG(settings, hot_start.given), .def_text = "train from scratch",
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
-     .help =
-         "Initialises the model from a checkpoint of an earlier run (docs/hot-start.md). "
-         "These keys are ignored when a run resumes from its own checkpoint."},
+     .help = "Initialises the model from a checkpoint of an earlier run (docs/hot-start.md). "
+             "These keys are ignored when a run resumes from its own checkpoint."},
     {"guard", OPTION_GROUP, .group = &option_guard, AT(settings, guard),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
-     .help =
-         "With --follow: the checks of each pass and of each new model (docs/guard.md)."},
+     .help = "With --follow: the checks of each pass and of each new model (docs/guard.md)."},
     {"follow", OPTION_GROUP, .group = &option_follow, AT(settings, follow),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
      .help = "Continuous training on a folder that receives new files (docs/follow.md)."},
     {"metrics", OPTION_GROUP, .group = &metrics, AT(settings, metrics),
-     .def_text = "the usual metrics",
-     .help = "Additional evaluation metrics (docs/metrics.md)."},
+     .def_text = "the usual metrics", .help = "Additional evaluation metrics (docs/metrics.md)."},
     {"ranking", OPTION_GROUP, .group = &option_ranking, AT(settings, ranking),
      .def_text = "no named scores", .shapes = SHAPES_METRICS, .flags = OPTION_RESUMABLE,
-     .help = "Named scores that combine the tasks into one number to rank by "
-             "(docs/ranking.md)."},
+     .help = "Named scores that combine the tasks into one number to rank by (docs/ranking.md)."},
     {"calibration", OPTION_GROUP, .group = &option_calibration, AT(settings, calibration),
      FLAG(settings, calibration.given), .def_text = "no calibration",
      .shapes = SHAPES_TRAINING, .unhashed = "not given",

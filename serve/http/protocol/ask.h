@@ -32,15 +32,14 @@ struct ask {
     size_t n_events;
     /* of the answer */
     bool with_features;
-    struct text
-        *features; /* JSON for each row, or each ranked candidate (features_json.h) */
+    struct text *features; /* JSON for each row, or each ranked candidate (features_json.h) */
     bool has_id;
     struct text id;      /* KServe: comes back */
     size_t *outputs;     /* [n_outputs] in the order asked for */
     signed char *binary; /* [n_outputs] 1: as bytes behind the JSON */
     size_t n_outputs;
-    bool columns; /* predict: "inputs", not "instances" */
-    bool plain;   /* predict: the scores of a single task without its name */
+    bool columns;        /* predict: "inputs", not "instances" */
+    bool plain;          /* predict: the scores of a single task without its name */
 };
 
 /* A body: bytes[n] is 0 and may be changed. */
@@ -53,7 +52,7 @@ struct ask_body {
 /* Outcome of decoding: a status of HTTP. */
 enum ask_status {
     ASK_OK = 200,
-    ASK_BAD = 400, /* error says what and where */
+    ASK_BAD = 400,      /* error says what and where */
     ASK_TOO_LARGE = 413,
     ASK_NO_MEMORY = 503 /* the limit of all requests together */
 };
@@ -65,8 +64,7 @@ enum ask_status ask_no_memory(struct error *err);
 /* Of r->why: where in the JSON. */
 enum ask_status ask_not_json(const struct jsonin *r, struct error *err);
 /* For a member of an object that has no meaning here. known: the members that have one. */
-enum ask_status ask_unknown_member(struct text key, const char *object, const char *known,
-                                   struct error *err);
+enum ask_status ask_unknown_member(struct text key, const char *object, const char *known, struct error *err);
 /* Gives st; what is bad is bad in this row. */
 enum ask_status ask_at_row(enum ask_status st, size_t row, struct error *err);
 
@@ -83,10 +81,9 @@ struct mtps_value *ask_extra_row(struct ask *a);
 /* Events are read like rows, into a request of their own that counts toward a's limits. The first
  * function makes it, or says why the model takes no events. The second gives its rows to a, and
  * returns st. */
-enum ask_status ask_begin_events(const struct ask *a, struct ask *events,
-                                 struct error *err) MUST_USE;
-enum ask_status ask_end_events(struct ask *a, const struct ask *events,
-                               enum ask_status st, struct error *err) MUST_USE;
+enum ask_status ask_begin_events(const struct ask *a, struct ask *events, struct error *err) MUST_USE;
+enum ask_status ask_end_events(struct ask *a, const struct ask *events, enum ask_status st,
+                               struct error *err) MUST_USE;
 
 static inline size_t ask_width(const struct ask *a)
 {
@@ -115,10 +112,10 @@ bool ask_is_coded(const struct jsonin *r);
 /* The next scalar of a JSON text, null as missing; false (r->why) when it is none. */
 bool ask_scalar(struct jsonin *r, struct mtps_value *out);
 
-#define ASK_TRY(expr)                                                                    \
-    do {                                                                                 \
-        enum ask_status ask_st_ = (expr);                                                \
-        if (ask_st_ != ASK_OK) return ask_st_;                                           \
+#define ASK_TRY(expr)                               \
+    do {                                            \
+        enum ask_status ask_st_ = (expr);           \
+        if (ask_st_ != ASK_OK) return ask_st_;      \
     } while (0)
 
 #endif

@@ -42,9 +42,9 @@ extern "C" {
 /* Outcomes; the numbers are the exit codes of the command line. */
 enum mtps_status {
     MTPS_OK = 0,
-    MTPS_USAGE = 64,   /* an argument is not valid */
-    MTPS_DATA = 65,    /* a value of a row, or the bundle, is not valid */
-    MTPS_NOINPUT = 66, /* no bundle is there */
+    MTPS_USAGE = 64,    /* an argument is not valid */
+    MTPS_DATA = 65,     /* a value of a row, or the bundle, is not valid */
+    MTPS_NOINPUT = 66,  /* no bundle is there */
     MTPS_INTERNAL = 70,
     MTPS_NOMEM = 71,
     MTPS_IO = 74
@@ -67,8 +67,7 @@ struct mtps_model;
 enum mtps_open_flags {
     MTPS_SKIP_BIG_CHECKS = 1, /* no checksums of sections over 16 MiB: big tables open
                                  faster, and damage in them is not noticed */
-    MTPS_MMAP =
-        4, /* maps the file instead of reading it, so that processes share its pages.
+    MTPS_MMAP = 4, /* maps the file instead of reading it, so that processes share its pages.
                       One that does not fit in memory is always mapped. The file must then not be
                       overwritten while the model is open: that changes scores or raises SIGBUS */
     MTPS_BF16 = 2 /* matrix products of operands rounded to 8 significant bits, for
@@ -87,16 +86,16 @@ MTPS_API enum mtps_status mtps_open(const char *path, unsigned flags,
 MTPS_API void mtps_close(struct mtps_model *model);
 
 struct mtps_info {
-    const char *name; /* of the configuration */
-    const char *id;   /* 32 hexadecimal digits that name the contents */
-    const char *path; /* of the file */
-    const char *rows; /* "f32", "f16" or "i8": how embedding rows are kept */
+    const char *name;      /* of the configuration */
+    const char *id;        /* 32 hexadecimal digits that name the contents */
+    const char *path;      /* of the file */
+    const char *rows;      /* "f32", "f16" or "i8": how embedding rows are kept */
     const char *created_by;
-    int projected;    /* rows went through layer 1 at export: scores within 1e-6 */
-    uint64_t version; /* number of the exported version */
-    uint64_t step;    /* of training */
-    uint64_t n_rows;  /* of all tables */
-    uint64_t bytes;   /* of the file */
+    int projected;         /* rows went through layer 1 at export: scores within 1e-6 */
+    uint64_t version;      /* number of the exported version */
+    uint64_t step;         /* of training */
+    uint64_t n_rows;       /* of all tables */
+    uint64_t bytes;        /* of the file */
 };
 MTPS_API void mtps_describe(const struct mtps_model *model, struct mtps_info *info);
 
@@ -105,8 +104,8 @@ MTPS_API void mtps_describe(const struct mtps_model *model, struct mtps_info *in
 /* Inputs are the raw columns that features and named scores are made of (hourmin, not hour). */
 struct mtps_input {
     const char *name;
-    int is_list;     /* several values may be given */
-    int is_number;   /* its text must be a number */
+    int is_list;   /* several values may be given */
+    int is_number; /* its text must be a number */
     int is_weighted; /* values of the list may have weights: "id:0.5" (`weight_split`), or a
                         list of an id and its weight */
 };
@@ -131,14 +130,7 @@ MTPS_API const struct mtps_task *mtps_task(const struct mtps_model *model, size_
  * number as the shortest text that reads back (21, not 21.0); NaN and infinities are missing.
  * BYTES is given like TEXT, and means what a binary column of Parquet means: a binary id is not
  * trimmed. A vector is a LIST of numbers, in which a missing one keeps its position. */
-enum mtps_kind {
-    MTPS_MISSING,
-    MTPS_TEXT,
-    MTPS_INTEGER,
-    MTPS_REAL,
-    MTPS_LIST,
-    MTPS_BYTES
-};
+enum mtps_kind { MTPS_MISSING, MTPS_TEXT, MTPS_INTEGER, MTPS_REAL, MTPS_LIST, MTPS_BYTES };
 struct mtps_value {
     enum mtps_kind kind;
     size_t n; /* TEXT: bytes; LIST: values, none of them a list but with its weight */
@@ -156,17 +148,15 @@ MTPS_API struct mtps_value mtps_list(const struct mtps_value *values, size_t n);
 
 /* Memory of one thread. Holds on to the model. *scorer is NULL unless it is made. */
 struct mtps_scorer;
-MTPS_API enum mtps_status mtps_scorer_create(struct mtps_model *model,
-                                             struct mtps_scorer **scorer,
+MTPS_API enum mtps_status mtps_scorer_create(struct mtps_model *model, struct mtps_scorer **scorer,
                                              struct mtps_error *error);
 MTPS_API void mtps_scorer_destroy(struct mtps_scorer *scorer); /* NULL is fine */
 
 /* scores[n_rows][n_tasks] of rows[n_rows][n_inputs], borrowed. MTPS_DATA names the row
  * and the value when one does not fit its input; then no score counts. Allocates nothing
  * once rows as large were scored. */
-MTPS_API enum mtps_status mtps_score(struct mtps_scorer *scorer,
-                                     const struct mtps_value *rows, size_t n_rows,
-                                     float *scores, struct mtps_error *error);
+MTPS_API enum mtps_status mtps_score(struct mtps_scorer *scorer, const struct mtps_value *rows,
+                                     size_t n_rows, float *scores, struct mtps_error *error);
 
 /* ---- values that the bundle would provide ----
  *
@@ -178,11 +168,9 @@ MTPS_API enum mtps_status mtps_score(struct mtps_scorer *scorer,
  * Only *wide* rows hold them: the inputs, and then the optional inputs. */
 MTPS_API size_t mtps_n_optional_inputs(const struct mtps_model *model);
 /* NULL unless i < mtps_n_optional_inputs. Its place in a wide row is mtps_n_inputs + i. */
-MTPS_API const struct mtps_input *mtps_optional_input(const struct mtps_model *model,
-                                                      size_t i);
+MTPS_API const struct mtps_input *mtps_optional_input(const struct mtps_model *model, size_t i);
 /* Place of an optional input in a wide row; -1 when there is none. */
-MTPS_API ptrdiff_t mtps_find_optional_input(const struct mtps_model *model,
-                                            const char *name);
+MTPS_API ptrdiff_t mtps_find_optional_input(const struct mtps_model *model, const char *name);
 /* Says whether the rows of the scorer's later calls are wide; at first they are not. This holds
  * for all functions that take rows, and for `user` and `inputs` of a request to rank. */
 MTPS_API void mtps_scorer_set_wide_rows(struct mtps_scorer *scorer, int wide);
@@ -202,11 +190,9 @@ MTPS_API int mtps_is_time_input(const struct mtps_model *model, size_t i);
 /* 0 if the model takes no events. */
 MTPS_API size_t mtps_n_event_inputs(const struct mtps_model *model);
 /* NULL unless i < mtps_n_event_inputs. */
-MTPS_API const struct mtps_input *mtps_event_input(const struct mtps_model *model,
-                                                   size_t i);
+MTPS_API const struct mtps_input *mtps_event_input(const struct mtps_model *model, size_t i);
 /* Place of an input in an event; -1 when there is none. */
-MTPS_API ptrdiff_t mtps_find_event_input(const struct mtps_model *model,
-                                         const char *name);
+MTPS_API ptrdiff_t mtps_find_event_input(const struct mtps_model *model, const char *name);
 /* The names of all columns that the rows of training had, and NULL after the last. They tell a
  * column that events do not need from a misspelt one. A bundle without counters may list none. */
 MTPS_API const char *mtps_log_column(const struct mtps_model *model, size_t i);
@@ -215,8 +201,7 @@ MTPS_API const char *mtps_log_column(const struct mtps_model *model, size_t i);
  * removes them. After a failure the scorer has none, and after MTPS_DATA error->row is the event at
  * fault. MTPS_USAGE if the model takes no events. */
 MTPS_API enum mtps_status mtps_scorer_set_events(struct mtps_scorer *scorer,
-                                                 const struct mtps_value *events,
-                                                 size_t n_events,
+                                                 const struct mtps_value *events, size_t n_events,
                                                  struct mtps_error *error);
 
 /* ---- named scores ---- */
@@ -229,8 +214,7 @@ struct mtps_named_score {
 };
 MTPS_API size_t mtps_n_named_scores(const struct mtps_model *model);
 /* NULL unless i < mtps_n_named_scores. */
-MTPS_API const struct mtps_named_score *mtps_named_score(const struct mtps_model *model,
-                                                         size_t i);
+MTPS_API const struct mtps_named_score *mtps_named_score(const struct mtps_model *model, size_t i);
 
 struct mtps_param {
     const char *name;
@@ -250,10 +234,9 @@ MTPS_API ptrdiff_t mtps_find_param(const struct mtps_model *model, const char *n
  *
  * A result is NaN if it is missing, as when an input that it needs is missing, or is not
  * finite. Beyond the range of float it is FLT_MAX or -FLT_MAX. Faults as of mtps_score. */
-MTPS_API enum mtps_status mtps_combine(struct mtps_scorer *scorer,
-                                       const struct mtps_value *rows, const float *scores,
-                                       size_t n_rows, const double *params, float *named,
-                                       struct mtps_error *error);
+MTPS_API enum mtps_status mtps_combine(struct mtps_scorer *scorer, const struct mtps_value *rows,
+                                       const float *scores, size_t n_rows, const double *params,
+                                       float *named, struct mtps_error *error);
 
 /* The columns that named scores read as numbers. An exported graph has the input
  * "columns/NAME" for each. */
@@ -263,9 +246,8 @@ MTPS_API const char *mtps_score_column(const struct mtps_model *model, size_t i)
 /* Fills numbers[n_rows][n_score_columns] from rows[n_rows][n_inputs] and the bundle's side
  * tables; NaN is missing. Faults as of mtps_score. */
 MTPS_API enum mtps_status mtps_make_score_columns(struct mtps_scorer *scorer,
-                                                  const struct mtps_value *rows,
-                                                  size_t n_rows, double *numbers,
-                                                  struct mtps_error *error);
+                                                  const struct mtps_value *rows, size_t n_rows,
+                                                  double *numbers, struct mtps_error *error);
 
 /* ---- ranking the candidates of one user ----
  *
@@ -291,9 +273,8 @@ MTPS_API const char *mtps_score_name(const struct mtps_model *model, size_t i);
 MTPS_API ptrdiff_t mtps_find_score(const struct mtps_model *model, const char *name);
 /* The same with a reason: sets *by, or gives MTPS_USAGE if the score is unknown or withheld.
  * A NULL name means the default, which is the first named score or else the only task. */
-MTPS_API enum mtps_status mtps_choose_score(const struct mtps_model *model,
-                                            const char *name, size_t *by,
-                                            struct mtps_error *error);
+MTPS_API enum mtps_status mtps_choose_score(const struct mtps_model *model, const char *name,
+                                            size_t *by, struct mtps_error *error);
 
 struct mtps_request {
     /* [mtps_n_inputs] what all candidates have in common, with the candidates' own inputs
@@ -314,14 +295,13 @@ struct mtps_request {
  * After MTPS_DATA, error->row is the candidate at fault, or SIZE_MAX for a value of the user.
  * A scorer is fastest if its requests keep the same `inputs`. It then allocates nothing once
  * it has had requests as large. */
-MTPS_API enum mtps_status mtps_rank(struct mtps_scorer *scorer,
-                                    const struct mtps_request *request, size_t by,
-                                    size_t top_k, size_t *order, float *scores,
+MTPS_API enum mtps_status mtps_rank(struct mtps_scorer *scorer, const struct mtps_request *request,
+                                    size_t by, size_t top_k, size_t *order, float *scores,
                                     struct mtps_error *error);
 /* The same without sorting: fills scores[n_candidates][mtps_n_scores]. */
 MTPS_API enum mtps_status mtps_score_candidates(struct mtps_scorer *scorer,
-                                                const struct mtps_request *request,
-                                                float *scores, struct mtps_error *error);
+                                                const struct mtps_request *request, float *scores,
+                                                struct mtps_error *error);
 
 /* Limits the scorer's cache of items from its next request on; 0 switches it off. An item takes
  * 4 bytes for each output of the model's first layer, and about 140 more. */
@@ -425,8 +405,7 @@ struct mtps_feature {
 };
 MTPS_API size_t mtps_n_features(const struct mtps_model *model);
 /* NULL unless i < mtps_n_features. */
-MTPS_API const struct mtps_feature *mtps_feature(const struct mtps_model *model,
-                                                 size_t i);
+MTPS_API const struct mtps_feature *mtps_feature(const struct mtps_model *model, size_t i);
 /* Key of an id's or a level's text, for features of MTPS_KEY_TEXT. */
 MTPS_API uint64_t mtps_key(const char *text, size_t bytes);
 /* The same of a value that is no list, by the text that it counts as; one that is missing, or
@@ -449,8 +428,8 @@ struct mtps_column {
  * NULL: all 0. */
 MTPS_API enum mtps_status mtps_score_keys(struct mtps_scorer *scorer,
                                           const struct mtps_column *columns,
-                                          const float *durations, size_t n_rows,
-                                          float *scores, struct mtps_error *error);
+                                          const float *durations, size_t n_rows, float *scores,
+                                          struct mtps_error *error);
 
 /* What mtps_score makes of raw rows[n_rows][n_inputs], with expressions, splits and crosses:
  * fills columns[n_features] and, unless it is NULL, durations[n_rows, n_tasks], which
@@ -458,10 +437,9 @@ MTPS_API enum mtps_status mtps_score_keys(struct mtps_scorer *scorer,
  * `mtps export --to onnx` or `--to triton` writes (keys as int64). A level that is missing has
  * the key 0, which is none. What columns point to is the scorer's until its next call of this
  * function. Faults as of mtps_score. */
-MTPS_API enum mtps_status mtps_make_keys(struct mtps_scorer *scorer,
-                                         const struct mtps_value *rows, size_t n_rows,
-                                         struct mtps_column *columns, float *durations,
-                                         struct mtps_error *error);
+MTPS_API enum mtps_status mtps_make_keys(struct mtps_scorer *scorer, const struct mtps_value *rows,
+                                         size_t n_rows, struct mtps_column *columns,
+                                         float *durations, struct mtps_error *error);
 
 /* ---- the values that a row's features have ---- */
 
@@ -478,10 +456,8 @@ struct mtps_shown {
 };
 /* Fills shown[n_features] with what mtps_score makes of one row. What they point to is the
  * scorer's until its next call of this function. Faults as of mtps_score. */
-MTPS_API enum mtps_status mtps_show_features(struct mtps_scorer *scorer,
-                                             const struct mtps_value *row,
-                                             struct mtps_shown *shown,
-                                             struct mtps_error *error);
+MTPS_API enum mtps_status mtps_show_features(struct mtps_scorer *scorer, const struct mtps_value *row,
+                                             struct mtps_shown *shown, struct mtps_error *error);
 
 #ifdef __cplusplus
 }

@@ -28,8 +28,8 @@ static struct stream *open_stream(struct data_sample *s, struct stream_spec spec
     return stream;
 }
 
-static const struct batch *batch_at(struct data_sample *s, struct stream *stream,
-                                    uint64_t step, size_t lane)
+static const struct batch *batch_at(struct data_sample *s, struct stream *stream, uint64_t step,
+                                    size_t lane)
 {
     const struct batch *b;
     bool ended;
@@ -124,8 +124,7 @@ static void test_file_order(void **state)
         {8, 4, 2, 4, 20000, 1, 0, 0, NULL, NULL, NULL}};
     for (size_t w = 0; w < 3; w++) {
         data_sample_train(
-            s, BODY,
-            SETS("data.shuffle=false", "data.train.where=row % 5 > 0", windows[w]));
+            s, BODY, SETS("data.shuffle=false", "data.train.where=row % 5 > 0", windows[w]));
         for (size_t i = 0; i < 4; i++) expect_file_order(s, specs[i]);
     }
 }
@@ -214,15 +213,13 @@ static void test_each_window_has_its_order(void **state)
     for (size_t step = 0; step < 2 * WINDOWS; step++)
         for (size_t l = 0; l < LANES; l++) {
             const struct batch *b = batch_at(s, stream, step, l);
-            uint64_t *to =
-                place[step / WINDOWS] + l * N / LANES + step % WINDOWS * 100 / LANES;
+            uint64_t *to = place[step / WINDOWS] + l * N / LANES + step % WINDOWS * 100 / LANES;
             for (size_t r = 0; r < b->n_rows; r++) to[r] = b->row[r] % 100;
         }
     stream_close(stream);
     for (size_t a = 0; a < 2 * WINDOWS; a++)
         for (size_t b = 0; b < a; b++)
-            assert_memory_not_equal(place[0] + a * 100, place[0] + b * 100,
-                                    100 * sizeof **place);
+            assert_memory_not_equal(place[0] + a * 100, place[0] + b * 100, 100 * sizeof **place);
 }
 
 /* Epochs do not begin with the same block of the file. */
