@@ -116,7 +116,7 @@ static enum status make_threads(struct recall *r, struct error *err)
     return ST_OK;
 }
 
-static enum status compute_side(const struct recall *r, struct side_rows rows,
+static enum status compute_side(const struct recall *r, struct rows_of_side rows,
                                 float *vectors, float *bias, struct error *err)
 {
     const struct scorer_spec spec = {.session = r->spec->session,
@@ -144,10 +144,10 @@ static enum status compute_vectors(struct recall *r, struct error *err)
     if (n_packed) r->items.packed = ARENA_WITH(mem_huge, &r->arena, r->packed, n_packed);
     ARENA_WITH(mem_array, &r->arena, r->users, r->queries.n * width);
     TRY(arena_status(&r->arena, WHAT, err));
-    const struct side_rows items = {r->spec->session->items->store, SIDE_ITEM};
+    const struct rows_of_side items = {r->spec->session->items->store, SIDE_ITEM};
     TRY(compute_side(r, items, vectors, bias, err));
     if (n_packed) threads_run(r->spec->threads, "retrieve", pack_items, r);
-    const struct side_rows users = {r->queries.store, SIDE_USER};
+    const struct rows_of_side users = {r->queries.store, SIDE_USER};
     TRY(compute_side(r, users, r->users, NULL, err));
     r->totals.not_finite = !optim_is_finite(n * width, vectors) ||
                            !optim_is_finite(n, bias) ||

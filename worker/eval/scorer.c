@@ -274,7 +274,7 @@ static enum status open_scan(struct scorer *s, size_t thread, struct range block
     h->block = blocks.first + part.first;
     uint64_t first = h->block * SCORE_BLOCK,
              end = (uint64_t)(blocks.first + part.end) * SCORE_BLOCK;
-    const struct side_rows *stored = s->spec->side_rows;
+    const struct rows_of_side *stored = s->spec->side_rows;
     uint64_t n = stored ? stored->store->n : dataset_rows(data);
     if (end > n) end = n;
     if (stored)

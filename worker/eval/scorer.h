@@ -15,7 +15,7 @@
 enum { SCORE_BLOCK = 1024 };
 
 /* Rows in memory, whose vectors of one side of the retrieval task are wanted. */
-struct side_rows {
+struct rows_of_side {
     const struct store *store;
     enum model_side side;
 };
@@ -28,7 +28,7 @@ struct scorer_spec {
     struct threads *threads;
     const enum model_side
         *vectors; /* two_tower: this side's vectors in place of logits; or NULL */
-    const struct side_rows
+    const struct rows_of_side
         *side_rows; /* in place of `data` and of logits: scorer_side(); or NULL */
     struct health
         *health; /* gets every block that this worker scores; NULL: nobody asks */
