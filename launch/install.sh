@@ -3,7 +3,7 @@
 #
 #   launch/install.sh            what it takes to build and run mtps
 #   launch/install.sh test       also the tools of tests/run.sh
-#   launch/install.sh extended   also those of tests/extended.sh: Slurm, Chromium, linters
+#   launch/install.sh extended   also those of tests/extended.sh: Slurm, Chromium, an S3 server, linters
 #
 # It takes the first of these that works, and otherwise says what is missing:
 #
@@ -46,6 +46,8 @@ conda_test=(
     zstd lz4-c xz bzip2 procps-ng strace curl
     python numpy pandas zstandard matplotlib-base pyarrow python-duckdb pip setuptools
 )
+# An S3 server and its client. Debian has no SeaweedFS, and its rclone is too old.
+conda_store=(rclone=1.73.3 seaweedfs=4.18)
 ruff=0.17.5        # a linter
 duckdb=2.0.1       # reads Parquet where pyarrow is absent
 pyarrow=26.0.1     # reads Parquet; installed beside the duckdb program
@@ -174,6 +176,16 @@ pypi_module() { # PACKAGE==VERSION
         echo "warning: $1 could not be installed from PyPI; the tests that need it will be skipped"
 }
 
+# tests/lib/store.py looks for them in this environment, and then on the PATH.
+provide_store() {
+    if conda_program >/dev/null; then
+        conda_make build/store-tools "${conda_store[@]}" && return
+    elif conda_is_made build/store-tools || { command -v rclone && command -v weed; } >/dev/null; then
+        return
+    fi
+    echo "warning: rclone and SeaweedFS could not be installed from conda-forge; the tests that need them will be skipped"
+}
+
 missing_tools() {
     local name
     for name in "${test_programs[@]}"; do command -v "$name" >/dev/null || echo "$name"; done
@@ -201,6 +213,7 @@ provide_tools() {
     if [ "$group" = extended ]; then
         if conda_is_made build/tools; then python=build/tools/bin/python3; fi
         debian_promtool
+        provide_store
         pypi_program ruff "ruff==$ruff"
         pypi_program mkdocs "mkdocs==$mkdocs" "mkdocs-material==$mkdocs_theme"
         pypi_module "onnxruntime==$onnxruntime"
