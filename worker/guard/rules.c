@@ -16,6 +16,9 @@ static const double LABEL_CHANCE = 1e-3, OTHER_CHANCE = 1e-5;
  * grew for longer than so many periods, any damage would pass in the end. */
 enum { MOST_DRIFT = 8 };
 
+/* The fewest points that are left of a history when its rise is taken off. */
+enum { LEAST_AFTER_RISE = 3 };
+
 static const struct {
     const char *name;
     uint64_t number; /* in checkpoints */
@@ -125,6 +128,27 @@ static bool was_predicted(const struct reading *r, double usual)
     return 3 * from_prediction < from_usual;
 }
 
+/* The history without its first points, if all of them are below all later ones. */
+static struct series after_rise(const struct series *history)
+{
+    size_t n = history->n, first = 0;
+    for (size_t i = 1; i + LEAST_AFTER_RISE <= n; i++)
+        if (series_range(history, 0, i).high < series_range(history, i, n).low) first = i;
+    struct series later = {0};
+    for (size_t i = first; i < n; i++) series_add(&later, history->points[i]);
+    return later;
+}
+
+/* A recall rises many times over while the model learns. The forecast would take that for noise,
+ * and then excuse a fall to the recall of chance. */
+static struct forecast forecast_of(enum rule rule, const struct series *history,
+                                   struct point next)
+{
+    if (rule != RULE_RECALL) return series_forecast(history, rules[rule].kind, next);
+    const struct series later = after_rise(history);
+    return series_forecast(&later, rules[rule].kind, next);
+}
+
 /* A rule is broken by a large change from the forecast level that is too unlikely to be noise,
  * unless the value only returns to an earlier level or the model has predicted it. */
 static struct finding check_level(const struct reading *r, const struct series *history,
@@ -139,7 +163,7 @@ static struct finding check_level(const struct reading *r, const struct series *
     uint32_t last = history->points[history->n - 1].turn;
     struct point next = r->point;
     if (next.turn > last + most) next.turn = last + most;
-    struct forecast f = series_forecast(history, rules[r->rule].kind, next);
+    struct forecast f = forecast_of(r->rule, history, next);
     int direction = large_change(r, history, f.level);
     bool of_labels = r->rule == RULE_RATE || r->rule == RULE_SIZE || is_of_model;
     double most_chance = of_labels ? LABEL_CHANCE / (double)n_tasks : OTHER_CHANCE;
@@ -246,7 +270,7 @@ struct finding rule_check_pending(const struct reading *r, const struct series *
     enum series_kind kind = rules[r->rule].kind;
     /* The forecast's level does not depend on the next point. */
     struct point last = history->points[history->n - 1];
-    struct finding f = {direction, series_forecast(history, kind, last).level, false};
+    struct finding f = {direction, forecast_of(r->rule, history, last).level, false};
     if (r->rule == RULE_FLOOD && !has_rows_of_flood(r, history)) return holds;
     if (was_predicted(r, f.usual) || !has_own_level(r, history, changed, f)) return holds;
     return series_stays_changed(changed, kind, f.usual, r->point) ? f : holds;

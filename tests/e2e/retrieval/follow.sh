@@ -33,7 +33,7 @@ printf 'user\n99999\n' >stranger.csv
 # ---- growing
 expect_exit 0 "a job" cron whole 01234567
 check "  logs the recall of its passes" grep -qE 'pass 8: +next recall@20 0\.[1-9][0-9]* popular 0\.0' "$err"
-check "  and gives it as a metric" grep -q '^mtps_recall{.*task="next"' whole/metrics.prom
+check "  and gives it as a metric" grep -q '^mtps_follow_recall{.*task="next"' whole/metrics.prom
 awk 'NR == 1 || FNR > 1' files/*.csv >all.csv
 equals_numpy() { "$MTPS" eval "$1" test.csv --json 2>/dev/null | oracle metrics "$1" "$2" test.csv; }
 expect_exit 0 "  has the catalogue and the histories of all its rows" equals_numpy whole all.csv
@@ -54,7 +54,7 @@ printf '1\n2\n' >items.txt
 expect_exit 0 "erased items" "$MTPS" forget published --ids item=items.txt
 same "  are served no more" "$(items_of files/*.csv | grep -vxFf items.txt | checksum)" "$(listed served | checksum)"
 expect_exit 0 "an erased user" "$MTPS" forget published --id user=7
-check "  loses the history" grep -qE 'counter_states=1\b|1 counter state' "$out" "$err"
+check "  loses the history" grep -qE 'states of counters: 1\b' "$out" "$err"
 
 # ---- the check of versions
 options=(--set publish.with_counters=true --publish served --set 'tables.default.optimizer={sgd: {lr: 0}}')
@@ -87,7 +87,7 @@ same "  has each table at its time" "$(state table)" "$(state table_again)"
 
 # ---- a task that comes later
 ranking=(--set 'model={type: dnn, bottom: {layers: [8]}}' --set tasks.liked.label=liked --publish served_both)
-options=("${ranking[@]}" --set tasks.next=null)
+options=("${ranking[@]}" --set tasks.next=null --set 'metrics.top_k=[]')
 expect_exit 0 "a job that only ranks" cron both 012
 options=("${ranking[@]}" --set hot_start.mode=all)
 expect_exit 0 "gets the task" cron both 34567

@@ -103,6 +103,28 @@ static void test_a_change_must_be_both_large_and_unlikely(void **state)
     baseline_close(&s.baseline);
 }
 
+static void test_a_rising_recall_does_not_excuse_its_fall(void **state)
+{
+    (void)state;
+    const double learning[] = {0.03, 0.06, 0.14, 0.19, 0.25, 0.26, 0.28};
+    struct stream s = {0};
+    for (size_t i = 0; i < sizeof learning / sizeof *learning; i++)
+        assert_false(is_aside(&s, reading(RULE_RECALL, learning[i], 300)));
+    assert_true(is_aside(&s, reading(RULE_RECALL, 0.03, 300)));
+    assert_string_equal(s.verdict.rule, "low_recall");
+    assert_false(is_aside(&s, reading(RULE_RECALL, 0.27, 300)));
+    baseline_close(&s.baseline);
+}
+
+static void test_a_recall_may_return_to_an_earlier_level(void **state)
+{
+    (void)state;
+    struct stream s = steady(RULE_RECALL, 0.1, 3000);
+    for (int i = 0; i < 20; i++)
+        assert_false(is_aside(&s, reading(RULE_RECALL, i % 2 ? 0.1 : 0.3, 3000)));
+    baseline_close(&s.baseline);
+}
+
 static void test_lost_labels_are_caught_in_the_second_pass(void **state)
 {
     (void)state;
@@ -755,6 +777,8 @@ int main(void)
         cmocka_unit_test(test_the_noise_of_small_passes_is_no_alarm),
         cmocka_unit_test(test_damage_is_told_from_a_strong_daily_rhythm),
         cmocka_unit_test(test_a_change_must_be_both_large_and_unlikely),
+        cmocka_unit_test(test_a_rising_recall_does_not_excuse_its_fall),
+        cmocka_unit_test(test_a_recall_may_return_to_an_earlier_level),
         cmocka_unit_test(test_lost_labels_are_caught_in_the_second_pass),
         cmocka_unit_test(test_a_rate_that_the_model_predicted_is_a_new_mix_of_traffic),
         cmocka_unit_test(test_each_rule_has_its_limit),
