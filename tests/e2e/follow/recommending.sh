@@ -21,6 +21,7 @@ watched() { cat "$@" | awk -F, '$1 == 1 { print $2 }' | sort -nu; }
 
 cat >ranking.yaml <<'YAML'
 version: 2
+name: feed
 data: {train: log, user: user, joins: [{files: videos.csv, key: video}]}
 features: [{names: [user, video, genre]}]
 tables: {default: {dim: 8, init: {normal: 0.1}, optimizer: {adam: {lr: 0.05}}}}
@@ -33,7 +34,9 @@ guard: {passes: "off", models: "off"}
 publish: {with_counters: true}
 YAML
 cat >feed.yaml <<'YAML'
+version: 2
 include: ranking.yaml
+hot_start: {mode: all}
 tasks: {next: {retrieve: {item: video, catalogue: table, item_side: {of: genre}, negatives: 16, bias: false}}}
 YAML
 mkdir log

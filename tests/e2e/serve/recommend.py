@@ -222,9 +222,10 @@ def check_published():
     model, log = mtps_infer.Model("published"), read("log.csv")
     authors = {row["item"]: row["author"] for row in log}
     clicked = {row["item"] for row in log if row["user"] == "7" and row["click"] == "1"}
+    shown = {row["item"] for row in log if row["user"] == "7"}
     everything = ids(model.recommend(7, 400, keep_seen=True))
-    assert clicked < {*everything} <= {*authors}
-    assert ids(model.recommend(7, 400)) == [item for item in everything if item not in clicked]
+    assert clicked < shown < {*everything} == {*authors}
+    assert ids(model.recommend(7, 400)) == [item for item in everything if item not in shown]
     assert ids(model.recommend(7, 400, keep_seen=True, filter='author == "a3"')) == [i for i in everything if authors[i] == "a3"]
     (first,) = ids(model.recommend(7, 1))
     assert first not in ids(model.recommend(7, events=[{"user": 7, "item": first, "click": 1}]))
