@@ -12,5 +12,6 @@ mtps_test(unit passes LINK mtps::prepared mtps::team_run SOURCES data_sample.c j
 mtps_test(unit pages LINK mtps::prepared SOURCES data_sample.c)
 mtps_test(unit summaries LINK mtps::prepared m SOURCES data_sample.c)
 mtps_test(unit plain_rows LINK mtps::prepared SOURCES data_sample.c)
+mtps_test(unit negatives_pool LINK mtps::prepared m SOURCES data_sample.c)
 mtps_test(unit patience LINK mtps::prepared)
 mtps_test(unit watch LINK mtps::prepared)

@@ -1,0 +1,110 @@
+/* data/prepared/items/item_rows.h: each item is drawn as often as its count demands, and as the
+ * correction of the loss assumes. */
+#include <math.h>
+
+#include "data/prepared/items/item_rows.h"
+#include "tests/unit/prepared/checks.h"
+
+#define BODY                                                                             \
+    "data: {train: {files: [\"${dir}/a.csv\"]}}\n"                                       \
+    "features: [{names: [user, item]}]\n"                                                \
+    "tasks: {click: {label: click},\n"                                                   \
+    "        next: {retrieve: {item: item, user_side: {of: [user]}, negatives: 16}}}\n"
+
+enum { N_ITEMS = 37, N_DRAWS = 16, N_STEPS = 20000 };
+
+/* Some items have no positive row, and one has so many that a pool holds it several times. */
+static uint64_t count_of(size_t place)
+{
+    return place == 20 ? 3000 : place * place % 7 * place;
+}
+
+static struct item_rows *make_items(struct data_sample *s, const char *setting)
+{
+    static const bool item_side[] = {false, true, true};
+    struct catalogue *c;
+    struct item_rows *items;
+    data_sample_rows(s, "a.csv", 0, 100);
+    data_sample_train(s, BODY, SETS(setting));
+    expect_ok(s, catalogue_create(SETS("item"), 1, &c, &s->err));
+    for (size_t i = 0; i < N_ITEMS; i++) {
+        char id[16];
+        uint32_t place;
+        const struct text text = {id, (size_t)snprintf(id, sizeof id, "i%zu", i)};
+        expect_ok(s, catalogue_add(c, text, &place, &s->err));
+        catalogue_add_count(c, place, count_of(i));
+    }
+    expect_ok(s, item_rows_create(c, s->schema, s->fit, item_side, &items, &s->err));
+    catalogue_destroy(c);
+    return items;
+}
+
+static void check_sampling(struct data_sample *s, double power)
+{
+    char setting[64];
+    snprintf(setting, sizeof setting, "tasks.next.retrieve.sampling=%g", power);
+    struct item_rows *items = make_items(s, setting);
+    double times[N_ITEMS] = {0}, total = 0;
+    assert_int_equal(item_rows_pool_size(items), N_DRAWS);
+    for (uint64_t step = 0; step < N_STEPS; step++) {
+        uint32_t drawn[N_DRAWS];
+        item_rows_draw(items, 1, step, drawn);
+        for (size_t j = 0; j < N_DRAWS; j++) {
+            assert_in_range(drawn[j], j ? drawn[j - 1] : 0, N_ITEMS - 1);
+            times[drawn[j]]++;
+        }
+    }
+    for (size_t i = 0; i < N_ITEMS; i++) total += pow((double)count_of(i) + 1, power);
+    for (size_t i = 0; i < N_ITEMS; i++) {
+        double per_step = N_DRAWS * pow((double)count_of(i) + 1, power) / total;
+        /* Only the two strata at an item's ends leave anything to chance. */
+        double deviation = sqrt(N_STEPS * fmin(per_step, 0.5));
+        assert_true(fabs(times[i] - N_STEPS * per_step) < 4 * deviation);
+        assert_true(fabs((double)items->pool.log_q[i] - log(per_step)) < 1e-5);
+    }
+    item_rows_destroy(items);
+}
+
+static void test_items_are_drawn_by_a_power_of_their_counts(void **state)
+{
+    check_sampling(*state, 0);
+    check_sampling(*state, 0.5);
+    check_sampling(*state, 1);
+}
+
+static void test_the_seed_and_the_step_decide_the_pool(void **state)
+{
+    struct item_rows *items = make_items(*state, "tasks.next.retrieve.sampling=0");
+    uint32_t first[N_DRAWS], other[N_DRAWS];
+    item_rows_draw(items, 1, 5, first);
+    item_rows_draw(items, 1, 6, other);
+    assert_memory_not_equal(first, other, sizeof first);
+    item_rows_draw(items, 2, 5, other);
+    assert_memory_not_equal(first, other, sizeof first);
+    item_rows_draw(items, 1, 5, other);
+    assert_memory_equal(first, other, sizeof first);
+    item_rows_destroy(items);
+}
+
+static void test_all_negatives_are_each_item_once_and_uncorrected(void **state)
+{
+    struct item_rows *items = make_items(*state, "tasks.next.retrieve.negatives=all");
+    uint32_t drawn[N_ITEMS];
+    assert_int_equal(item_rows_pool_size(items), N_ITEMS);
+    item_rows_draw(items, 1, 5, drawn);
+    for (size_t i = 0; i < N_ITEMS; i++) {
+        assert_int_equal(drawn[i], i);
+        assert_true(items->pool.log_q[i] == 0);
+    }
+    item_rows_destroy(items);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_items_are_drawn_by_a_power_of_their_counts),
+        TEST(test_the_seed_and_the_step_decide_the_pool),
+        TEST(test_all_negatives_are_each_item_once_and_uncorrected),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
