@@ -471,10 +471,10 @@ static enum status copy_file(const char *from, const char *to, struct error *err
 static enum status add_entry(struct pass_maker *m, const struct file_entry *entry,
                              struct error *err)
 {
-    uint64_t bytes;
+    struct source_guard now;
     struct log_file f = log_file_of_entry(entry);
-    TRY(file_size(f.path, &bytes, err));
-    uint64_t rows = f.complete && bytes == f.bytes ? UINT64_MAX : entry->rows;
+    TRY(source_guard_take(f.path, &now, err));
+    uint64_t rows = f.complete && now.bytes == f.bytes ? UINT64_MAX : entry->rows;
     f.next = (struct file_position){.row = entry->first_row};
     return add_rows(m, &f, rows, false, err);
 }

@@ -72,7 +72,7 @@ follow_page() {
     kill "$server"
     step "train .*--replay" "$small"
     step compare "$fewer"
-    grep '±' "$out" >>results
+    grep '±' "$out" | grep -vE '[0-9] of [0-9]' >>results # those lines have times
     echo "digests $(digest tutorial/runs/video) $(digest tutorial/runs/ple)" >>results
 }
 
