@@ -67,7 +67,7 @@ static void print_help(FILE *out)
           "  74  input/output error\n"
           "  75  stopped on request, after saving a checkpoint\n"
           "  76  the connection to another rank was lost\n"
-          "  77  the run directory is in use by another job\n"
+          "  77  another job has the run directory, or has taken over an address\n"
           "  78  the checkpoint does not match the configuration\n", out);
 }
 

@@ -72,6 +72,7 @@ NOT_TRAINED = {
     "run_dir": "routes.py names the folders",
     "follow.publish": "routes.py names the folders",
     "follow.complete=done_file": "the log has no such files; e2e.follow_files has",
+    "checkpoint.mirror": "it needs rclone; the tests in e2e/mirror train with it",
     "cluster.servers_on": "it needs the names of hosts",
 }
 
@@ -229,6 +230,7 @@ VALUES = {
     "checkpoint.every": [["2 steps"], ["3 steps", "1 epoch"]],
     "checkpoint.increments": [2],
     "checkpoint.increments_share": [5],
+    "checkpoint.mirror": ["s3://bucket/runs/drawn"],
     "publish.shared": [["user"]],
     "publish.min_count": [2, 20],
     "publish.max_age": [1, 3],

@@ -24,11 +24,13 @@ free=(name=other data.cache=elsewhere data.verify=true 'checkpoint.every=2 steps
     cluster.threads=2 cluster.server_threads=2 'cluster.deadline=10 min' 'cluster.storage_deadline=20 min'
     log.level=debug 'log.every=3 steps' publish.keep=3 publish.rows=f16 publish.with_joins=false publish.shared=user
     publish.min_count=2 publish.max_age=9 publish.project=true publish.with_counters=true)
+# Training with a mirror needs rclone, so e2e.mirror_resume compares its digest. A comparison ignores the key.
+mirror=checkpoint.mirror=rclone://none/run
 same "every key that shapes nothing is tried" \
     "$("$MTPS" config docs | grep -E '^\| `.* \| nothing \| (may change)? \|' | cut -d'`' -f2 | sort)" \
-    "$(printf '%s\n' run_dir "${free[@]%%=*}" | sort)"
+    "$(printf '%s\n' run_dir "${mirror%%=*}" "${free[@]%%=*}" | sort)"
 same "other values of these keys train the same model" "$(digest "$first")" "$(trained "${free[@]}")"
-expect_exit 0 "a comparison with these values" compare -o study "${free[@]/#/--set=}"
+expect_exit 0 "a comparison with these values" compare -o study "${free[@]/#/--set=}" --set "$mirror"
 same "reuses the run" "$first 1" "$(run_dirs) $(n_results study)"
 
 # ---- keys that may change on resume, or that a folder's name does not cover
