@@ -57,5 +57,5 @@ nav:
   - Internals:
       - Design: [internals/architecture.md, internals/reasons.md]
       - Methods: [internals/formulas.md, internals/retrieval.md, internals/preparing.md, internals/step.md, internals/ranking.md]
-      - Formats: [internals/protocol.md, internals/checkpoint-format.md, internals/bundle-format.md]
+      - Formats: [internals/protocol.md, internals/checkpoint-format.md, internals/bundle-format.md, internals/mirror.md]
       - Changing mtps: [internals/testing.md, tree/CONTRIBUTING.md]
