@@ -12,6 +12,7 @@
 #include "worker/follow/follow_run.h"
 #include "worker/follow/requests.h"
 #include "worker/follow/versions.h"
+#include "worker/session/signals.h"
 
 /* ---- passes ---- */
 
@@ -93,7 +94,10 @@ static enum status next_item(struct follow_run *f, struct intake_item *out,
     *out = f->stage->first_item;
     f->stage->first_item = (struct intake_item){0};
     if (out->kind != INTAKE_NOTHING) return ST_OK;
-    return intake_next(f->stage->intake, FOLLOW_TICK_S, out, err);
+    enum status st = intake_next(f->stage->intake, FOLLOW_TICK_S, out, err);
+    /* A signal has ended the wait for a store or a command. The next order stops the job,
+     * with a checkpoint. */
+    return st == ST_STOPPED && signals_stopping() ? ST_OK : st;
 }
 
 /* Orders the journal's next pass once the intake has restored its rows. A pass that was rolled

@@ -97,7 +97,8 @@ def outage(store):
         store.before_request = lambda method, path, _: "outage/4.csv" in path and store.set(down=1)
         store.write(store.address + "/outage/4.csv", (HEADER + rows(9000, 2000)).encode())
         until(lambda: store.down)
-        check("a signal stops the job during an outage", job.stop() == 75, job.text())
+        check("a signal stops the job during an outage, with a checkpoint",
+              job.stop() == 75 and "stopped at step 16 after saving a checkpoint" in job.text(), job.text())
         check("no file was left out", "left out" not in job.text(), job.text())
     for i, text in enumerate(texts):
         write(f"local/{i}.csv", text)

@@ -92,7 +92,7 @@ def every_source(store):
                    for i, root in enumerate(("in", store.address + "/in"))]
         texts = [r.stdout.replace(store.address + "/", "").replace('"', "") for r in results]
         if words[0] == "eval":
-            texts = [json.loads(r.stdout or "{}").get("tasks") for r in results]
+            texts = [json.loads(r.stdout or "{}").get("eval") for r in results]
         check(f"mtps {words[0]} prints the same", texts[0] and texts[0] == texts[1], *texts, results[1].stderr)
 
 
