@@ -8,6 +8,7 @@ mtps_library(init
     import/easyrec.c import/easyrec_expand.c import/easyrec_features.c import/easyrec_model.c
     import/easyrec_train.c import/easyrec_unsupported.c import/paddlerec.c import/paddlerec_data.c
     import/paddlerec_kind.c import/paddlerec_layout.c import/paddlerec_model.c import/prototext.c
+    retrieval/guess_recipe.c retrieval/guess_roles.c
     sniff/guess_head.c sniff/guess_joins.c sniff/guess_json.c sniff/guess_layout.c sniff/guess_lines.c
     sniff/guess_locale.c sniff/guess_sparse.c sniff/guess_table.c sniff/guess_title_lines.c
     tune/guess_bin_edges.c tune/guess_search.c tune/guess_trial_runner.c

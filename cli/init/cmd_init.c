@@ -8,6 +8,7 @@
 #include "cli/init/guess.h"
 #include "cli/init/tune/guess_search.h"
 #include "cli/init/import/paddlerec.h"
+#include "cli/init/retrieval/guess_retrieval.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
@@ -25,7 +26,7 @@ struct argument_list {
 struct args {
     struct common_args common;
     struct argument_list files, eval, labels, joins, columns, ids;
-    const char *output, *paddlerec, *easyrec, *command;
+    const char *output, *paddlerec, *easyrec, *command, *user, *item;
     uint64_t rows;
     bool force, each_class, quick;
 };
@@ -41,6 +42,9 @@ static enum status check_options(struct cli_parser *p)
     if (!a->files.n && a->command) a->files.v[a->files.n++] = SOURCE_STREAM;
     if (!a->files.n && !a->paddlerec && !a->easyrec)
         return cli_refuse(p, "no training data: give the files with --data FILE...");
+    if ((a->user || a->item) && (a->labels.n || a->each_class || a->paddlerec || a->easyrec))
+        return cli_refuse(p, "--user and --item draft retrieval from all rows, so they cannot be used with "
+                             "labels or an imported model; add a `label` to the draft instead");
     return ST_OK;
 }
 
@@ -56,6 +60,10 @@ static const struct cli_option options[] = {
      .help = "the labels to predict, one task each: a column, an expression, or NAME=EXPRESSION (default: "
              "detected from the columns)"},
     {"each-class", AS_FLAG(each_class), .help = "turn a multi-class label into one binary task per class"},
+    {"user", 0, "COL", AS_TEXT(user),
+     .help = "draft a retrieval task, with this column as the user (default: detected in a log without labels)"},
+    {"item", 0, "COL", AS_TEXT(item),
+     .help = "draft a retrieval task, with this column as the item (default: detected in a log without labels)"},
     {"eval", 0, "FILE...", AS_LIST(eval.v, eval.n, VALUES), .address = true, .several = true,
      .help = "evaluation files (default: hold out a part of --data)"},
     {"join", 0, "FILE:KEY...", AS_LIST(joins.v, joins.n, VALUES), .address = true, .several = true,
@@ -85,7 +93,7 @@ static const struct cli_syntax command_line = {
     .about = "Draft a configuration from the first rows of the data. The command detects ids, id lists, "
              "numbers and timestamps, drops columns that leak a label, holds out evaluation rows, and tunes "
              "the model with short trial runs. The draft is ready to train, and its comments explain each "
-             "choice.\v"
+             "choice. A log of users and items without labels gets a retrieval task.\v"
              "Example:\n"
              "  mtps init --data 'train*.csv' --label click buy -o my.yaml"};
 
@@ -154,6 +162,9 @@ static enum status write_output(const struct args *a, const char *text,
 static void tell(const struct args *a, const struct guess *g)
 {
     size_t n_left_out = 0;
+    if (g->retrieval)
+        log_line(LOG_INFO, "init", "the draft has a retrieval task, with '%s' as the user and '%s' as the item",
+                 g->retrieval->user.column->name, g->retrieval->item.column->name);
     for (size_t k = 0; k < g->n_tasks && g->picked; k++)
         log_line(LOG_INFO, "init",
                  "no --label was given: using '%s' as a label because it is %s",
@@ -201,6 +212,9 @@ static enum status run(const struct args *a, struct error *err)
                               .columns = list(&a->columns),
                               .ids = list(&a->ids),
                               .command = a->command,
+                              .user = a->user,
+                              .item = a->item,
+                              .may_retrieve = !a->paddlerec && !a->easyrec,
                               .rows = a->rows,
                               .each_class = a->each_class};
     struct guess *g = NULL;
@@ -209,7 +223,7 @@ static enum status run(const struct args *a, struct error *err)
     enum status st = a->easyrec     ? easyrec_draft(a->easyrec, &q, &g, err)
                      : a->paddlerec ? paddlerec_draft(a->paddlerec, &q, &g, err)
                                     : guess_read(&q, &g, err);
-    if (st == ST_OK && !a->paddlerec && !a->easyrec) st = guess_tune(g, !a->quick, err);
+    if (st == ST_OK && !a->paddlerec && !a->easyrec && !g->retrieval) st = guess_tune(g, !a->quick, err);
     if (st == ST_OK) st = write_top(g, a, err);
     if (st == ST_OK) st = guess_yaml(g, &text, err);
     /* Values that another trainer's file has and no option allows. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/retrieval/guess_retrieval.h"
 
 enum status guess_create(struct guess **out, struct error *err)
 {
@@ -98,11 +99,23 @@ static enum status mark_ids(struct guess *g, const struct guess_request *q, stru
     return ST_OK;
 }
 
+static enum status read_retrieval(struct guess *g, const struct guess_request *q,
+                                  struct error *err)
+{
+    TRY(mark_ids(g, q, err));
+    TRY(guess_roles(g, q, err));
+    TRY(guess_split(g, err));
+    TRY(guess_bad_values(g, q->rows, err));
+    guess_retrieval_plan(g);
+    return ST_OK;
+}
+
 static enum status read_all(struct guess *g, const struct guess_request *q,
                             struct error *err)
 {
     TRY(guess_layout(g, q, err));
     TRY(guess_profile(g, q->rows, err));
+    if (guess_wants_retrieval(g, q)) return read_retrieval(g, q, err);
     TRY(guess_tasks(g, q, err));
     TRY(mark_ids(g, q, err));
     TRY(guess_kinds(g, err));

@@ -24,6 +24,8 @@ struct guess_request {
     struct list_cfg columns; /* names, for files without a header line; may be empty */
     struct list_cfg ids;     /* columns that are ids, whatever they look like; may be empty */
     const char *command;     /* prints the rows (data.command, as one text); NULL: none */
+    const char *user, *item; /* columns; either asks for retrieval. NULL: not named */
+    bool may_retrieve;       /* a log without labels gets a retrieval task */
     uint64_t rows;           /* 0: GUESS_ROWS */
     bool each_class;    /* a label of several texts is a task each */
     bool keep_constant; /* a sample: its only label may be one value throughout */
@@ -74,6 +76,7 @@ struct guess_column {
     const char *name;
     enum guess_kind kind;
     enum guess_said said;
+    const struct join_cfg *join; /* the side table that has it; NULL: the rows do */
     const char *why;   /* GUESS_OUT: the reason */
     const char *split; /* GUESS_LIST in csv: what parts the values of a cell */
     bool weighted;     /* GUESS_LIST: its items are id:weight */
@@ -175,6 +178,7 @@ struct guess {
     size_t n_tasks;
     struct guess_task *idle; /* labels that are one value throughout: no tasks */
     size_t n_idle;
+    const struct guess_retrieval *retrieval; /* NULL: the tasks rank */
     const char *picked;      /* labels were chosen, not asked for: what they are */
     const char *group;       /* column, NULL = none */
     const char *weight;      /* expression for rows, NULL = none */

@@ -12,6 +12,8 @@
  *   guess_bad_values     columns/guess_bad_values.c   cells that do not fit their column
  *   guess_plan_default   guess.c                  a plain model
  *
+ * For a log without labels, retrieval/ replaces the stages of labels and the model.
+ *
  * Then the command calls:
  *
  *   guess_tune           tune/guess_search.c      sizes and rates, by rule and by trials
@@ -39,7 +41,8 @@ enum guess_hint {
     HINT_OUTCOME = 64, /* click, is_like: what happened, 0 or 1 */
     HINT_AMOUNT = 128, /* rating, watch_time: what happened, as a number */
     HINT_ROW = 256,    /* request_id: one row, or a few that were shown together */
-    HINT_KEY = 512     /* shop_id, zip_code: HINT_ID, and its values surely have no order */
+    HINT_KEY = 512,    /* shop_id, zip_code: HINT_ID, and its values surely have no order */
+    HINT_POSITION = 1024 /* order, step: it may number the events of a user */
 };
 unsigned guess_hints(const char *name);
 
@@ -165,6 +168,8 @@ enum status guess_layout(struct guess *g, const struct guess_request *q,
 enum status guess_profile(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
 enum status guess_tasks(struct guess *g, const struct guess_request *q,
                         struct error *err) MUST_USE;
+/* Whether the column has two values, or numbers and the name of an outcome. */
+bool guess_may_be_label(const struct guess_column *c);
 enum status guess_kinds(struct guess *g, struct error *err) MUST_USE;
 enum status guess_leaks(struct guess *g, uint64_t rows, struct error *err) MUST_USE;
 /* Labels that are one value throughout, to g->idle. keep: no error when none is left. */
@@ -207,6 +212,8 @@ bool guess_is_embedded(const struct guess *g, const struct guess_column *c);
 bool guess_has_rare_ids(const struct guess *g, const struct guess_column *c);
 /* The name of the column's own feature and table. */
 const char *guess_feature_name(struct guess *g, const struct guess_column *c);
+/* The name, made longer until no column has it. */
+const char *guess_free_name(struct guess *g, const char *name);
 /* `features:` of the configuration, appended (guess_features.c). */
 void guess_features(struct guess *g, struct buffer *b);
 

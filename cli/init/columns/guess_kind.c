@@ -322,6 +322,9 @@ static int time_rank(const struct guess_column *c)
 static void find_time(struct guess *g)
 {
     struct guess_column *best = NULL;
+    /* The day on which an item was made does not order a user's history. */
+    for (struct guess_column *c = g->columns; g->retrieval && c < g->columns + g->n_columns; c++)
+        if (c->join && c->kind == GUESS_TIME) guess_leave_out(c, "a time in a side table");
     for (size_t i = 0; i < g->n_columns; i++)
         if (time_rank(&g->columns[i]) > (best ? time_rank(best) : 0))
             best = &g->columns[i];

@@ -101,6 +101,7 @@ LIST(number_words, "age", "price", "amount", "count", "cnt", "num", "n", "rate",
 LIST(time_names, "time", "timestamp", "ts", "timems", "timestampms", "datetime",
      "unixtime", "eventtime", "requesttime", "logtime", "exposuretime", "createdat",
      "createtime", "timestampfloat", "clicktime", "servertime");
+LIST(position_names, "order", "step", "seq", "sequence", "eventorder", "eventindex");
 LIST(day_names, "date", "day", "dt", "ds", "logdate", "eventdate");
 LIST(outcome_names, "label", "labels", "target", "y", "click", "clicks", "clicked", "clk",
      "ctr", "like", "liked", "dislike", "buy", "bought", "purchase", "purchased", "pay",
@@ -161,6 +162,7 @@ unsigned guess_hints(const char *name)
     if (is_one_of(w.joined, row_names)) hints |= HINT_ROW;
     if (is_one_of(w.joined, time_names)) hints |= HINT_TIME;
     if (is_one_of(w.joined, day_names)) hints |= HINT_DAY;
+    if (is_one_of(w.joined, position_names)) hints |= HINT_POSITION;
     char whole[sizeof w.joined];
     strcpy(whole, w.joined);
     const char *what = core(w.joined);

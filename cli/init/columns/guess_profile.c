@@ -305,7 +305,8 @@ static enum status create_columns(struct guess *g, const struct raw_columns *kno
             text_set_add(&g->index, raw_text_of(c->name)) == SET_NONE)
             return guess_no_memory(err);
         int join = known->owner[i];
-        c->said = guess_says(g, join < 0 ? &g->data.train : &g->data.joins[join].source, c->name);
+        c->join = join < 0 ? NULL : &g->data.joins[join];
+        c->said = guess_says(g, c->join ? &c->join->source : &g->data.train, c->name);
         create_tallies(c->profile, limit);
         g->n_columns++;
     }

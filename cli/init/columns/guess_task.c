@@ -175,6 +175,11 @@ static unsigned outcome_of(const struct guess_column *c)
     return 0;
 }
 
+bool guess_may_be_label(const struct guess_column *c)
+{
+    return outcome_of(c) != 0;
+}
+
 /* May it be picked as a label of this kind? */
 static bool is_good(const struct guess_column *c, unsigned kind)
 {
@@ -213,7 +218,7 @@ static enum status none_stands_out(const struct guess *g, struct error *err)
                   list, n > MOST_LISTED ? ", ..." : "");
     return error_hint(err, ST_USAGE,
                       "choose the label with --label COLUMN, or with an expression such "
-                      "as --label 'rating >= 4'");
+                      "as --label 'rating >= 4'; for retrieval, give --user and --item");
 }
 
 static enum status pick(struct guess *g, struct error *err)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/retrieval/guess_retrieval.h"
 #include "cli/init/write/guess_text.h"
 
 /* A name may have 255 bytes, and those of derived features add a suffix. */
@@ -71,8 +72,7 @@ static void write_names(struct guess *g, const struct guess_column *const *v, si
     text_list(b, "  - {names: ", &names, 12, "");
 }
 
-/* The name, made longer until no column has it. */
-static const char *free_name(struct guess *g, const char *name)
+const char *guess_free_name(struct guess *g, const char *name)
 {
     while (*name && guess_find(g, name)) name = guess_print(g, "%s_", name);
     return name;
@@ -82,8 +82,8 @@ static const char *free_name(struct guess *g, const char *name)
 const char *guess_feature_name(struct guess *g, const struct guess_column *c)
 {
     if (is_simple(c->name)) return c->name;
-    if (!strcmp(c->name, "default")) return free_name(g, c->name);
-    return free_name(g, guess_print(g, "column%zu", (size_t)(c - g->columns) + 1));
+    if (!strcmp(c->name, "default")) return guess_free_name(g, c->name);
+    return guess_free_name(g, guess_print(g, "column%zu", (size_t)(c - g->columns) + 1));
 }
 
 /* "- {name: age", or with a suffix "- {name: age_id, column: age". */
@@ -91,7 +91,7 @@ static void write_name(struct guess *g, const struct guess_column *c, const char
                        struct buffer *b)
 {
     const char *name = guess_feature_name(g, c);
-    if (suffix) name = free_name(g, guess_print(g, "%s_%s", name, suffix));
+    if (suffix) name = guess_free_name(g, guess_print(g, "%s_%s", name, suffix));
     text_entry(b, "  - {name: ", name, "");
     if (name != c->name) text_entry(b, ", column: ", c->name, "");
 }
@@ -324,7 +324,7 @@ static void write_indicators(struct guess *g, struct buffer *b)
         if (!is_dense(g, c) || !c->has_missing || shape_of(g, c)->weak) continue;
         introduce(&first_gap, "Indicators of missing values.", b);
         const char *name = guess_print(g, "%s_missing", guess_feature_name(g, c));
-        text_entry(b, "  - {name: ", free_name(g, name), ", kind: dense");
+        text_entry(b, "  - {name: ", guess_free_name(g, name), ", kind: dense");
         text_entry(b, ", expr: ",
                    guess_print(g, "is_missing(%s + 0)", guess_quoted(g, c->name)), "}\n");
     }
@@ -356,7 +356,7 @@ static void write_time_feature(struct guess *g, const char *name, const char *ex
                                const char *end, struct buffer *b)
 {
     if (guess_find(g, name)) name = guess_print(g, "%s_of_row", name);
-    buffer_printf(b, "  - {name: %s", free_name(g, name));
+    buffer_printf(b, "  - {name: %s", guess_free_name(g, name));
     text_entry(b, ", expr: ", expr, end);
 }
 
@@ -486,6 +486,7 @@ void guess_features(struct guess *g, struct buffer *b)
     if (g->shapes && !g->sparse) write_indicators(g, b);
     write_vectors(g, b);
     write_time(g, b);
+    if (g->retrieval) guess_retrieval_features(g, b);
     write_screened(g, b);
     write_left_out(g, b);
     buffer_puts(b, "\n");

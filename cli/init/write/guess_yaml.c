@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
+#include "cli/init/retrieval/guess_retrieval.h"
 #include "cli/init/write/guess_text.h"
 
 /* ---- top and data ---- */
@@ -169,7 +170,7 @@ static void suggest_counters(const struct guess *g, struct buffer *b)
     text_entry(b, ", where: ", g->tasks[0].label, ", delay: 5 min}\n");
 }
 
-static void write_data(const struct guess *g, struct buffer *b)
+static void write_data(struct guess *g, struct buffer *b)
 {
     buffer_puts(b, "data:\n");
     write_format(g, b);
@@ -194,6 +195,7 @@ static void write_data(const struct guess *g, struct buffer *b)
         text_entry(b, "  group: ", g->group, "\n");
     }
     suggest_counters(g, b);
+    if (g->retrieval) guess_retrieval_data(g, b);
     write_bad_rows(g, b);
     buffer_puts(b, "\n");
 }
@@ -389,10 +391,14 @@ enum status guess_yaml(struct guess *g, char **out, struct error *err)
         buffer_printf(&b, "features:\n%s\n", g->features);
     else
         guess_features(g, &b);
-    write_tables(g, &b);
-    write_tasks(g, &b);
-    write_model(g, &b);
-    write_train(g, &b);
+    if (g->retrieval) {
+        guess_retrieval_model(g, &b);
+    } else {
+        write_tables(g, &b);
+        write_tasks(g, &b);
+        write_model(g, &b);
+        write_train(g, &b);
+    }
     write_unsupported(g, &b);
     char *text;
     TRY(buffer_take(&b, &text, err));
