@@ -84,10 +84,10 @@ VALUES = {
     "seed": [0, 1, 7, 2**40],
     "tasks.retrieve": [],  # only the task of ELEMENTS has it
     "tasks.retrieve.columns": [["length"]],
-    "tasks.retrieve.seen": ["latest"],
+    "tasks.retrieve.seen": ["latest", "visited"],
     "tasks.retrieve.negatives": [5, 40, "all"],
     "tasks.retrieve.*.layers": [[4], [7, 4]],
-    "tasks.retrieve.user_side.of": [["user"], ["user", "latest"], ["user", "page", "hour"]],
+    "tasks.retrieve.user_side.of": [["user"], ["user", "latest", "visited"], ["user", "page", "hour"]],
     "tasks.retrieve.item_side.of": [["item"], ["item", "shop"]],
     "*.columns": [["?"]],  # `repair` names them
     "*.delimiter": [";", "||"],
@@ -122,7 +122,7 @@ VALUES = {
     "data.counters.window": [240],
     "data.counters.half_life": [100],
     "data.counters.delay": [12],
-    **{f"data.counters.{key}": [] for key in ("time", "sum", "mean", "last", "value")},
+    **{f"data.counters.{key}": [] for key in ("time", "sum", "mean", "last", "value", "others")},
     "data.user": ["user"],
     "data.slot.separator": [";"],
     "data.slot.fixed": [["id", "click"]],
@@ -270,6 +270,7 @@ ELEMENTS = {
         (1, {"name": "played", "kind": "dense", "transform": ["log1p"]}),
         (1, {"name": "rate", "kind": "dense"}),
         (1, {"name": "latest", "split": " ", "table": "item"}),
+        (1, {"name": "visited", "split": " ", "table": "item"}),
     ],
     "tasks": [
         (1, {"click": {"label": "click"}}),
@@ -294,6 +295,7 @@ ELEMENTS = {
         (0.4, {"name": "played", "of": ["user", "page"], "sum": "play"}),
         (0.6, {"name": "rate", "of": ["item"], "mean": "click"}),
         (0.6, {"name": "latest", "of": ["user"], "last": 3, "value": "item"}),
+        (0.5, {"name": "visited", "of": ["user"], "last": 6, "value": "item", "others": 2}),
     ],
     "hot_start.perturb": [(1, {"table/*": {}})],
     "hot_start.freeze": [(1, {"names": ["table/item"]})],
@@ -487,9 +489,17 @@ def repair_needs(c, _):
         data["time"] = "ts"
 
 
+def repair_untimed(c, dice):
+    """Only a version with counters has a list without times. Such a list is often the only counter."""
+    if untimed := [k for k in c["data"].get("counters", []) if "others" in k]:
+        c.setdefault("publish", {})["with_counters"] = True
+        if dice.random() < 0.5:
+            c["data"]["counters"] = untimed
+
+
 def repair_columns(c, _):
     joins = c["data"].get("joins", [])
-    missing = {"shown", "played", "rate", "latest"} - {k["name"] for k in c["data"].get("counters", [])}
+    missing = {"shown", "played", "rate", "latest", "visited"} - {k["name"] for k in c["data"].get("counters", [])}
     if not any(join["files"] == ["items.txt"] for join in joins):
         missing |= {"shop", "bid"}
     if not any("items" in join for join in joins):
@@ -500,9 +510,11 @@ def repair_columns(c, _):
 
 
 def repair_counters(c, dice):
-    """A counter has one kind, and one way to forget."""
+    """A counter has one kind, and one way to forget. A list with `others` has no times."""
     for counter in c["data"].get("counters", []):
-        if "time" not in counter:
+        if "others" in counter:
+            drop(counter, "gap", "delay")
+        elif "time" not in counter:
             c["data"]["time"] = "ts"
         if counter.keys() & {"sum", "mean", "last"}:
             drop(counter, "gives")
@@ -530,7 +542,7 @@ def repair_features(c, _):
     for f in c["features"]:
         if "split" not in f:
             drop(f, "pool", "max_len", "keep")
-        if "cross" in f or name_of(f) == "latest":
+        if "cross" in f or name_of(f) in ("latest", "visited"):
             drop(f, "missing")
         meets_item = "attention" in f.get("pool", {}) or f.get("table", name_of(f)) == "item"
         if meets_item or c["model"]["type"] in ("fm", "deepfm") or "*" in name_of(f):
@@ -599,7 +611,7 @@ def repair_retrieval(c, _):
         del model["balance"]
     for side in retrieve["user_side"], retrieve["item_side"]:
         side["of"] = [name for name in side["of"] if name in features]
-    if "latest" not in features:
+    if retrieve.get("seen") not in features:
         drop(retrieve, "seen")
     if "shop" not in features or any("as_of" in join for join in c["data"].get("joins", [])):
         drop(retrieve, "catalogue")
@@ -622,8 +634,8 @@ def repair_start(c, _):
         drop(c, "pretrain")
 
 
-RULES = [repair_columns, repair_counters, repair_needs, repair_epochs, repair_model, repair_features, repair_retrieval,
-         repair_publish, repair_start]
+RULES = [repair_untimed, repair_columns, repair_counters, repair_needs, repair_epochs, repair_model, repair_features,
+         repair_retrieval, repair_publish, repair_start]
 
 
 def draw(seed, to_train):
