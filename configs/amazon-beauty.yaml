@@ -1,5 +1,6 @@
-# The next item of a user, from self-attention over the earlier ones (SASRec, Kang and McAuley 2018):
-# Amazon Beauty reviews. Each user's last event is the test.
+# The next item of a user, from the earlier ones: Amazon Beauty reviews. Each user's last event is the test.
+# The user's vector adds self-attention over the latest items (as in SASRec, Kang and McAuley 2018) to plain
+# means of the history, which learn much from few events.
 #
 #   mtps train -c configs/amazon-beauty.yaml --set vars.dir=DIR
 #   mtps train -c configs/amazon-beauty.yaml --set vars.dir=DIR --set vars.held_out=2    # to tune
@@ -19,24 +20,31 @@ data:
 
 features:
   - {name: item}
-  - {name: bought, table: item, max_len: 50}
+  - {name: bought, table: item, pool: mean}
+  - {name: last_1, column: bought, table: item, max_len: 1, keep: last, pool: mean}
+  - {name: last_3, column: bought, table: item, max_len: 3, keep: last, pool: mean}
+  - {name: last_10, column: bought, table: item, max_len: 10, keep: last}
 
 tables:
-  default: {dim: 64, init: {normal: 0.1}, optimizer: {adam: {lr: 0.01}}}
+  default: {dim: 128, init: {normal: 0.1}, optimizer: {rowwise_adagrad: {lr: 0.6, initial_accumulator: 0}}, l2: 1e-6}
+  item_bias: {l2: 0}
 
 model:
   blocks:
-    - {name: encoded, self_attention: {heads: 2, hidden: 128, norm: before, dropout: 0.3}, of: bought}
-    - {name: recent, pool: {by: last}}
+    - {name: newest, scale: {normalize: true, factor: 0.35}, of: last_1}
+    - {name: recent, scale: {normalize: true, factor: 0.3}, of: last_3}
+    - {name: history, scale: {normalize: true, factor: 0.35}, of: bought}
+    - {name: encoded, self_attention: {heads: 2, hidden: 64, norm: before, dropout: 0.3}, of: last_10}
+    - {name: state, pool: {by: last}}
+    - {name: attended, scale: {normalize: true, factor: 0.2}}
 
 tasks:
   next:
-    retrieve: {item: item, user_side: {of: recent}, negatives: 2048, sampling: 0, temperature: 0.1}
+    retrieve: {item: item, user_side: {of: [newest, recent, history, attended]}, negatives: 1024, temperature: 0.12}
 
 metrics: {top_k: [10]}
 
 train:
   batch_size: 1024
-  epochs: 10
-  optimizer: {adam: {lr: 0.002}}
-  schedule: {warmup_steps: 100, decay: cosine}
+  epochs: 8
+  schedule: {decay: cosine}
