@@ -33,7 +33,7 @@ more_files() {
 }
 
 serve() { # NAME FOLDER: gives its port in $port
-    "$MTPS" serve --json --bundle "m=$2" --port 0 >"$1.json" 2>"$1.log" &
+    "$MTPS" serve --json --bundle "m=$2" --port 0 --cache cache >"$1.json" 2>"$1.log" &
     children+=($!)
     disown
     until_true test -s "$1.json"

@@ -50,6 +50,10 @@ expect_error 78 'without --follow' "and one that follows" "${job[@]}" --run-dir 
 expect_error 73 'resume never' "--resume never counts the mirror" "${job[@]}" --run-dir other --resume never
 expect_error 78 'not restarted here' "a restart by mtps launch yields to a later start" "${job[@]}" --run-dir second --restarted
 expect_error 64 'expected an address' "a path is no mirror" "${train[@]}" --set checkpoint.mirror=folder
+expect_error 64 'read as data' "nor is an address within the data" "${job[@]}" --set "data.train.files=$at/"
+expect_error 64 'read as data' "  or within a pattern that is followed" "${job[@]}" --set "data.train.files=$at/j*" --follow
+expect_error 64 'read as data' "  where versions cannot go either" "${train[@]}" --set "data.train.files=$at" --follow --publish "$at/v"
+expect_exit 0 "  but one beside the data is" "$MTPS" config show -c small.yaml --set "checkpoint.mirror=$at/job" --set "data.train.files=$at/jo"
 expect_exit 0 "a dry run" "${job[@]}" --run-dir other --dry-run
 expect_exit 0 "a comparison" "$MTPS" compare -c small.yaml --set "checkpoint.mirror=$at/job" --set train.max_steps=2 \
     --vary train.batch_size=128,256 --seeds 1 -o compared
