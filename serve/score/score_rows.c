@@ -137,7 +137,8 @@ static bool can_be_joined(const struct scoring *s, const char *name)
 {
     size_t i = name_index_find(&s->files.index, name);
     int owner = i == SIZE_MAX ? -1 : s->files.columns.owner[i];
-    return owner >= 0 && is_own_column(s, s->files.data.joins[owner].key.text);
+    if (owner < 0 || s->files.data.joins[owner].events.given) return false;
+    return is_own_column(s, s->files.data.joins[owner].key.text);
 }
 
 /* A list without times cannot be computed from the scored files. */
@@ -242,6 +243,27 @@ static enum status make_block(struct scoring *s, struct error *err)
     return arena_status(&s->arena, "scores", err);
 }
 
+/* A file of users or items has no labels in event logs, and lacks the time to look for them. */
+static enum status find_label_columns(struct scoring *s, struct raw_columns *out,
+                                      struct error *err)
+{
+    const struct raw_columns *all = &s->files.columns;
+    const char **names;
+    int *owners;
+    *out = *all;
+    if (!s->spec->vectors) return ST_OK;
+    out->names = ARENA_ARRAY(&s->arena, names, all->n + 1);
+    out->owner = ARENA_ARRAY(&s->arena, owners, all->n + 1);
+    TRY(arena_status(&s->arena, "columns", err));
+    out->n = 0;
+    for (size_t i = 0; i < all->n; i++) {
+        if (all->owner[i] >= 0 && s->files.data.joins[all->owner[i]].events.given) continue;
+        names[out->n] = all->names[i];
+        owners[out->n++] = all->owner[i];
+    }
+    return ST_OK;
+}
+
 /* What the files have, and what is asked of them. */
 static enum status open_columns(struct scoring *s, struct error *err)
 {
@@ -250,7 +272,9 @@ static enum status open_columns(struct scoring *s, struct error *err)
     TRY(score_columns_read(spec, files, err));
     TRY(score_columns_check(files, spec, err));
     TRY(check_untimed(s, err));
-    enum status st = schema_build_tasks(spec->settings, &files->columns,
+    struct raw_columns labelled;
+    TRY(find_label_columns(s, &labelled, err));
+    enum status st = schema_build_tasks(spec->settings, &labelled,
                                         spec->labels_optional, &s->schema, err);
     if (st == ST_OK) st = parse_where(s, err);
     TRY(score_columns_fault(files, st, err));

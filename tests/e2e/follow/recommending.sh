@@ -59,4 +59,12 @@ deliver 4
 expect_exit 0 "another pass" cron feed.yaml
 same "the videos of all passes with the task count as seen" \
     "$(seq 5 4 83 | grep -vxFf <(watched log/[234].csv) | xargs)" "$(list --filter 'genre == 1' --top-k 50)"
+
+mkdir timed shares
+awk 'NR == 1 { print $0 ",time" } NR > 1 { print $0 "," 1700000000 + NR }' log/1.csv >timed/1.csv
+awk -F, -v OFS=, 'NR == 1 || $3 == 1 { print $1, $2, $4 }' timed/1.csv >shares/1.csv
+expect_exit 0 "a model with late labels" "$MTPS" train -c feed.yaml --run-dir late --set hot_start=null \
+    --set data.train=timed --set data.time=time --set tasks.like.label=shared \
+    --set 'data.joins=[{files: videos.csv, key: video}, {files: shares, key: user, events: {match: [video], wait: 5, flag: shared}}]'
+expect_exit 0 "recommends to a file of users without times" "$MTPS" recommend late -i users.csv
 finish
