@@ -4,6 +4,7 @@ import collections
 import re
 
 import observe
+from traffic import N_USERS
 
 UNLEARNT = ("set aside", "rolled back")
 
@@ -14,6 +15,7 @@ class Evidence:
         self.looks, self.first_look = job.looks, job.first_look
         self.traces = observe.traces(job)
         self.user_counts = observe.user_counts(job) if world.setup.unseen else {}
+        self.lists = observe.lists(job, range(N_USERS)) if world.setup.retrieves else None
         self.versions = {number: observe.version(job, number) for number in job.versions()}
         self.passes = job.passes()
         # A program from before the series of notices is judged by its warnings alone.

@@ -1,6 +1,7 @@
 """What the job has really learnt and served, read from its checkpoint and its versions."""
 
 import collections
+import csv
 import ctypes
 import functools
 import json
@@ -46,6 +47,21 @@ def traces(job):
 def user_counts(job):
     """How often each user was learnt since its embedding row was made."""
     return {int(key): int(count) for key, count, *_ in _table(job, "user")}
+
+
+def lists(job, users):
+    """All items that the checkpoint recommends to each user. None if it gives no lists."""
+    name = f"asked.{job.world.setup.format}"
+    lines = ["user", *users] if name.endswith(".csv") else [json.dumps({"user": user}) for user in users]
+    with open(os.path.join(job.root, name), "w") as file:
+        file.writelines(f"{line}\n" for line in lines)
+    text = job.ask("recommend", "run", "-i", name, "--by", "next", "--top-k", "10000")
+    if text is None:
+        return None
+    found = {user: set() for user in users}
+    for line in csv.DictReader(text.splitlines()):
+        found[int(line["user"])].add(line["item"])
+    return found
 
 
 class Version(NamedTuple):
@@ -115,13 +131,14 @@ def version(job, number):
         return None
     inputs = tuple(lib.mtps_input(model, ctypes.c_size_t(i))[0].decode() for i in range(lib.mtps_n_inputs(model)))
     n_tasks = lib.mtps_n_tasks(model)
+    n_ranking = n_tasks - lib.mtps_can_recommend(model)
     scores = (ctypes.c_float * (len(_PROBES) * n_tasks))()
     failed = lib.mtps_scorer_create(model, ctypes.byref(scorer), None) or lib.mtps_score(
         scorer, _request(inputs), ctypes.c_size_t(len(_PROBES)), scores, None
     )
     lib.mtps_scorer_destroy(scorer)
     lib.mtps_close(model)
-    if failed or not all(0 < score < 1 for score in scores):
+    if failed or not all(0 < score < 1 for i, score in enumerate(scores) if i % n_tasks < n_ranking):
         return None
     pairs = zip((click_rate(probe["item"]) for probe in _PROBES), scores[::n_tasks], strict=True)
     loss = -sum(p * math.log(score) + (1 - p) * math.log(1 - score) for p, score in pairs) / len(_PROBES)

@@ -16,6 +16,11 @@ def liked_rows(traffic):
     return {number: min(likes) for number, likes in own.items() if likes}
 
 
+def unseen_items(rows, user):
+    """The items of these rows that the user has in none of them."""
+    return {str(r.item) for r in rows} - {str(r.item) for r in rows if r.user == user}
+
+
 def silences(traffic, heartbeats):
     """The times of more than an hour without a like or a heartbeat, as when the whole site is down.
 

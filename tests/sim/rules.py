@@ -2,6 +2,7 @@
 
 1. Every sound row is learnt exactly once, or a warning and a metric say why not.
 2. Its labels and counters are those of a plain join over the true log, or are reported as unknown.
+   The catalogue and the seen items of a retrieval task are those of the learnt rows.
 3. No served version is clearly worse than the one before, or refuses a request that worked, without a
    warning or a rollback.
 4. When the faults end, the job catches up by itself.
@@ -75,6 +76,7 @@ class _Judge:
         self.side_tables_are_whole()
         self.counters_are_true()
         self.eviction_follows_the_log()
+        self.lists_follow_the_log()
         self.versions_are_no_worse()
         self.served_tables_are_whole()
         self.metrics_show_the_version()
@@ -333,6 +335,19 @@ class _Judge:
             self.breach(2, "evicted too soon", f"{len(lost)} users were evicted while in use, such as {lost[0]}")
         if kept:
             self.breach(2, "not evicted", f"{len(kept)} users have long been away but stay, such as {kept[0]}")
+
+    def lists_follow_the_log(self):
+        """The catalogue and the seen items are those of the rows that the model has learnt."""
+        rows = [row for row in self.w.traffic.rows if row.number in self.e.traces]
+        if not self.setup.retrieves or not rows:
+            return
+        if self.e.lists is None:
+            self.breach(2, "no lists", "the checkpoint recommends nothing")
+            return
+        wrong = [user for user, items in self.e.lists.items() if items != plain.unseen_items(rows, user)]
+        if wrong:
+            odd = sorted(self.e.lists[wrong[0]] ^ plain.unseen_items(rows, wrong[0]))[:5]
+            self.breach(2, "wrong list", f"{len(wrong)} users get wrong lists; that of {wrong[0]} differs in {odd}")
 
     # ---- rule 3 ----
 

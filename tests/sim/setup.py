@@ -4,6 +4,7 @@ The log is written in ticks, usually of an hour. Faults end CALM ticks before th
 """
 
 import calendar
+import random
 from dataclasses import dataclass
 
 from clock import DAY, HOUR, MINUTE
@@ -62,6 +63,7 @@ class Setup:
     pass_rows: int
     guard: str
     checkpoint_passes: int
+    retrieves: bool = False
 
     def time_of(self, tick):
         """When the tick begins."""
@@ -111,6 +113,7 @@ def draw(rng):
     )
     if s.counter and chance(0.6):
         s.counter = rng.choice(["clicks", "window", "decay", "rate", *["likes", "likes"] * s.events])
+    s.retrieves = random.Random(repr(s)).random() < 0.15  # It changes none of the later draws.
     return s
 
 
@@ -139,6 +142,14 @@ def configuration(s, folders, complete):
         keys, factor = COUNTERS[s.counter]
         data["counters"].append({"name": "shown", "of": "user", "time": "time", **keys})
         trace += f" + coalesce(min(floor(shown * {factor} + 0.5), {MAX_COUNTER}) + 1, 0) * {COUNTER_UNIT}"
+    model = {"type": "lr"}
+    if s.retrieves:  # The same model, beside a task with embeddings of its own.
+        linear = {"name": "lr", "linear": {}, "of": ["*"], "except": ["who", "what"], "for": "tasks"}
+        model = {"type": "blocks", "blocks": [linear], "output": "lr"}
+        data["user"] = "user"
+        features += [{"name": "who", "column": "user"}, {"name": "what", "column": "item"}]
+        tables |= {name: {"dim": 4, "init": {"normal": 0.1}} for name in ("who", "what")}
+        tasks["next"] = {"label": "click", "retrieve": {"item": "what", "user_side": {"of": "who"}, "negatives": 8}}
     if s.unseen:
         tables["user"] = {"evict": {"unseen": s.unseen}}
     if s.keep < 1:
@@ -150,9 +161,9 @@ def configuration(s, folders, complete):
         "features": [*features, {"name": "trace", "expr": trace, "key": "uint64"}],
         "tables": tables,
         "tasks": tasks,
-        "model": {"type": "lr"},
+        "model": model,
         "train": {"batch_size": 64, "lanes": 2},
-        "guard": {"passes": s.guard, "ignore": ["trace"]},
+        "guard": {"passes": s.guard, "ignore": ["trace", *["next"] * s.retrieves]},  # Users choose their items by chance.
         "follow": {
             "publish": "served",
             "complete": complete,
@@ -162,6 +173,6 @@ def configuration(s, folders, complete):
             "checkpoint_passes": s.checkpoint_passes,
         },
         "checkpoint": {"every": "never"},
-        "publish": {"keep": 10000, "with_counters": s.counter is not None},
+        "publish": {"keep": 10000, "with_counters": s.counter is not None or s.retrieves},
         "cluster": {"threads": 1, "deadline": 7 * DAY, "storage_deadline": 7 * DAY},
     }
