@@ -91,7 +91,7 @@ static enum status split(const struct raw_form *form, const char *path,
 static void expect(const char *path, const struct raw_range *range, uint64_t bytes)
 {
     const uint64_t begin = range->begin ? range->begin - 1 : 0;
-    const bool is_all = !is_whole(range) && range->end - begin <= bytes;
+    const bool is_all = !is_whole(range) && range->end - begin <= bytes + SOURCE_PEEK;
     source_expect(path, begin, is_all ? range->end - begin + SOURCE_PEEK : bytes);
     if (!is_all && !is_whole(range)) source_expect(path, range->end - 1, SOURCE_PEEK);
     source_expect(path, 0, SOURCE_PEEK);

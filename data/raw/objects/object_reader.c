@@ -19,7 +19,9 @@ enum {
     WINDOW_GROWTH = 8,        /* times what it has read in order */
     MOST_AWAITED_BYTES = 256 << 20,
     MOST_AWAITED = 1024,
-    MOST_SPENT_BYTES = 32 << 20, /* stay in case they are read again */
+    /* Spent bytes stay in case they are read again. Ranges share their header and their ends, so
+     * these must outlast the ranges that one pass expects ahead, or each miss stalls a reader. */
+    MOST_SPENT_BYTES = 96 << 20,
     MOST_SPENT = 512,
     FORGOTTEN_SECONDS = 120 /* after which nobody seems to come for expected bytes */
 };
