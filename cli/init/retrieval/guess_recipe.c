@@ -46,6 +46,11 @@ void guess_retrieval_data(struct guess *g, struct buffer *b)
                      "This orders a user's rows, so that a row sees only earlier items.");
         text_entry(b, "  time: ", r->order, "\n");
     }
+    if (r->order && g->data.eval.files.n && !g->data.eval.where.text) {
+        text_comment(b, 2,
+                     "The histories of evaluation rows begin in the training files.");
+        buffer_puts(b, "  eval_counters: continued\n");
+    }
     text_comment(b, 2,
                  "The window is large, because such logs are often sorted by user.");
     buffer_printf(b, "  shuffle_window: %d\n  counters:\n", MOST_SHUFFLED);

@@ -47,6 +47,10 @@ has "a column of the event is left out" timed '^  #   device '
 beats_popular timed
 printf 'user_id,timestamp\nu7,1660000000\n' >users.csv
 recommends timed users.csv
+head -n 4401 timed.csv >early.csv
+sed 2,4401d timed.csv >late.csv
+drafts "evaluation files of their own" apart --data early.csv --eval late.csv
+beats_popular apart
 drafts "the table's time does not order a log without one" untimed --data pairs.csv --join songs.csv:song_id
 has "so the history has no times" untimed 'name: history.*others: '
 
