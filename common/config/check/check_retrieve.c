@@ -1,5 +1,6 @@
 /* The retrieval task: its place among the tasks, its sides, and the feature of the items' biases.
  * The graph checks the sides' inputs and widths (model/blocks/retrieval.c). */
+#include <ctype.h>
 #include <string.h>
 
 #include "common/config/config.h"
@@ -37,6 +38,16 @@ static enum status check_ranking_keys(const struct settings *s, const struct tas
     return ST_OK;
 }
 
+/* Retrieval needs the user's column for its seen items, its metrics and its requests. A group that
+ * is an expression cannot stand in for it. */
+static void default_user(struct data_cfg *d)
+{
+    if (d->user.text || !d->group.text) return;
+    for (const unsigned char *c = (const unsigned char *)d->group.text; *c; c++)
+        if (!isalnum(*c) && *c != '_' && *c < 0x80) return;
+    d->user = d->group;
+}
+
 enum status check_retrieve_task(struct settings *s, struct error *err)
 {
     struct task_cfg found = {0};
@@ -57,6 +68,7 @@ enum status check_retrieve_task(struct settings *s, struct error *err)
     }
     s->n_ranking_tasks = n;
     if (!found.name) return ST_OK;
+    default_user(&s->data);
     struct retrieve_cfg *r = &found.retrieve;
     r->at = r->item.at;
     if (r->bias && !(r->bias_feature = arena_printf(s->arena, "%s_bias", r->item.text)))

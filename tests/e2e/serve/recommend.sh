@@ -6,6 +6,7 @@
 
 expect_exit 0 "a log and its side tables" ask recommend.py data
 expect_exit 0 "a model" "$MTPS" train -c feed.yaml
+expect_exit 0 "one with data.group alone" "$MTPS" train -c feed.yaml --run-dir runs/grouped --set data.user=null --set data.group=user
 expect_exit 0 "a bundle without histories" "$MTPS" export runs/feed -o bare --item-vectors items.csv
 check "is exported with a warning" grep -q "add --with-counters" "$err"
 expect_exit 0 "it has the scores of the checkpoint" "$MTPS" verify-export runs/feed --bundle bare
@@ -23,6 +24,8 @@ ask_server "all lists are those of sorting every item" bundle recommend.py check
 
 expect_exit 0 "one thread" "$MTPS" recommend runs/feed -i users.csv --top-k 7 --set cluster.threads=1 -o one.csv
 check "gives the same bytes" cmp run.csv one.csv
+expect_exit 0 "data.group stands in for data.user" "$MTPS" recommend runs/grouped -i users.csv --top-k 7 -o grouped.csv
+check "and gives the same lists" cmp run.csv grouped.csv
 expect_exit 64 "a misspelt column" "$MTPS" recommend bundle -i users.csv --filter 'prize < 2' -o run.csv
 check "leaves the earlier file" cmp run.csv one.csv
 expect_exit 64 "a file without users" "$MTPS" recommend bundle -i items.csv
