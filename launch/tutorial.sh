@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# docs/tutorial.md as one script: from a folder of logs to a served model that learns, then a new
-# task, a replay and a comparison. It takes a few minutes on two cores.
+# docs/tutorial.md as one script: from a folder of logs to a served model that learns, then new
+# tasks, a replay, a comparison and a user's feed. It takes a few minutes on two cores.
 #
 #   launch/tutorial.sh [DIR]     everything goes into DIR (default: tutorial)
 #
@@ -54,15 +54,19 @@ serves() { # VERSION
     [[ $(http GET /v1/models/video) == *"\"version\":\"$1\""* ]]
 }
 
-# score VERSION [MEMBERS]: scores one request, once the server has that version.
-score() {
-    local body='{"instances": [{"user_id": 0, "video_id": 0, "tab": 1, "time_ms": 1651800000000}]'"${2:-}}"
-    await "$server" serves "$1"
-    printf '$ curl -H '\''Content-Type: application/json'\'' 127.0.0.1:%s/v1/models/video:predict -d '\''%s'\''\n' "$port" "$body"
-    printf '%s\n' "$(http POST /v1/models/video:predict "$body")"
+# post VERB BODY: shows the request as a command of curl, and the server's response.
+post() {
+    printf '$ curl -H '\''Content-Type: application/json'\'' 127.0.0.1:%s/v1/models/video:%s -d '\''%s'\''\n' "$port" "$1" "$2"
+    printf '%s\n' "$(http POST "/v1/models/video:$1" "$2")"
 }
 
-step "1/7 make a folder of logs, and look at the data"
+# score VERSION [MEMBERS]: scores one request, once the server has that version.
+score() {
+    await "$server" serves "$1"
+    post predict '{"instances": [{"user_id": 0, "video_id": 0, "tab": 1, "time_ms": 1651800000000}]'"${2:-}}"
+}
+
+step "1/8 make a folder of logs, and look at the data"
 zstd -dc datasets/kuairand-pure/log_standard*.zst | awk -F, -v days="$dir/days/" '
     NR == 1 { header = $0; next } { file = days $3 ".csv" } !seen[file]++ { print header >file } { print >file }'
 mv "$dir"/days/2022042?.csv "$dir/logs"
@@ -87,7 +91,7 @@ tasks:
 YAML
 run data stats -c "$dir/job.yaml" 2>/dev/null | grep -E 'rows selected|^task'
 
-step "2/7 train on the folder, and publish a version after each file"
+step "2/8 train on the folder, and publish a version after each file"
 follow=(train -c "$dir/job.yaml" --follow --publish "$dir/bundle")
 show "${follow[@]}"
 "$mtps" "${follow[@]}" 2>"$dir/train.log" &
@@ -95,7 +99,7 @@ job=$!
 await "$job" test -d "$dir/bundle/5"
 run passes list "$dir/runs/video"
 
-step "3/7 serve"
+step "3/8 serve"
 show serve --bundle video=bundle --port 0
 : >"$dir/serve.json"
 "$mtps" serve -q --json --bundle "video=$dir/bundle" --port 0 >"$dir/serve.json" &
@@ -105,14 +109,14 @@ port=$(grep -oE ':[0-9]+"' "$dir/serve.json" | head -n 1 | tr -d ':"')
 score 5
 score 5 ', "events": [{"user_id": 0, "video_id": 2630, "long_view": 1, "time_ms": 1651799880000}]'
 
-step "4/7 let a day arrive, and then a broken one"
+step "4/8 let a day arrive, and then a broken one"
 mv "$dir/days/20220430.csv" "$dir/logs"
 await "$job" test -d "$dir/bundle/6"
 score 6
 awk -F, -v OFS=, 'NR > 1 { $6 = 0 } 1' "$dir/days/20220501.csv" >"$dir/logs/20220501-broken.csv"
 await "$job" grep 'set aside' "$dir/train.log"
 
-step "5/7 stop the job, add the task 'like', and continue"
+step "5/8 stop the job, add a task for likes and one that retrieves, and continue"
 kill "$job"
 wait "$job" || true
 cat >"$dir/with-like.yaml" <<YAML
@@ -121,21 +125,34 @@ name: video
 include: job.yaml
 tasks:
   like: {label: is_like}
+  next:
+    label: is_click
+    weight: 0.1
+    retrieve:
+      item: video_id
+      user_side: {of: [long_viewed, tab], layers: [32]}
+      item_side: {layers: [32]}
+      temperature: 0.2
+ranking:
+  scores: {feed: "click * (1 + 8 * like)"}
 hot_start: {mode: all}
 YAML
 mv "$dir"/days/*.csv "$dir/logs"
 run train -q -c "$dir/with-like.yaml" --follow --publish "$dir/bundle" --set follow.stop_when_idle=0
 score "$(find "$dir/bundle" -mindepth 1 -maxdepth 1 -name '[0-9]*' -printf '%f\n' | sort -n | tail -n 1)"
-kill "$server"
-wait "$server"
 
-step "6/7 replay the same stream with another model"
+step "6/8 replay the same stream with another model"
 run train -q -c "$dir/with-like.yaml" --replay "$dir/runs/video" --run-dir "$dir/runs/ple" --set model.type=ple
 run report "$dir/runs/video" "$dir/runs/ple" -o "$dir/replay.html"
 
-step "7/7 compare model types with equal parameter counts, each with three seeds"
+step "7/8 compare model types with equal parameter counts, each with three seeds"
 run compare -q -c "$dir/job.yaml" --set 'data.valid={where: "date == 20220505"}' --set "data.train.files=$dir/logs/????????.csv" \
     --vary model.type=share_bottom,mmoe,ple --seeds 3 --equal-params --on valid --out "$dir/architectures"
+
+step "8/8 ask for a user's feed"
+post recommend '{"user": 15, "context": {"tab": 1, "time_ms": 1651800000000}, "top_k": 3, "filter": "video_duration < 60000", "max_per": {"author_id": 1}}'
+kill "$server"
+wait "$server"
 
 cat <<NEXT
 

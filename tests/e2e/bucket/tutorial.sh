@@ -69,10 +69,12 @@ follow_page() {
     arrive tutorial/days/*.csv
     step "train -c tutorial/with-like.yaml --follow" "$small"
     score "$("$MTPS" passes list tutorial/runs/video | awk '$5 == "learnt" && $6 + 0 { v = $6 } END { print v }')" >>results
-    kill "$server"
     step "train .*--replay" "$small"
     step compare "$fewer"
     grep '±' "$out" | grep -vE '[0-9] of [0-9]' >>results # those lines have times
+    bash -c "$(sed -n '/^curl .*:recommend/,/^```/p' "$TOP/docs/tutorial.md" | sed "\$d; s,127.0.0.1:8080,$url,")" >>results
+    echo >>results
+    kill "$server"
     echo "digests $(digest tutorial/runs/video) $(digest tutorial/runs/ple)" >>results
 }
 
@@ -88,6 +90,7 @@ cd ..
 cat in-store/results
 check "both runs have a digest" grep -qE '^digests [0-9a-f]{32} [0-9a-f]{32}$' in-store/results
 same "three versions gave three scores" 3 "$(grep predictions in-store/results | sort -u | wc -l)"
-same "statistics, scores, metrics and digests are those of local files" "$(cat on-disk/results)" "$(cat in-store/results)"
+check "the last version recommends" grep -q '^{"by":"feed".*"id"' in-store/results
+same "statistics, scores, the feed, metrics and digests are those of local files" "$(cat on-disk/results)" "$(cat in-store/results)"
 check "no log and no bundle was on its disk" test ! -e in-store/tutorial/bundle -a -z "$(ls in-store/tutorial/logs)"
 finish
