@@ -185,7 +185,7 @@ class Store:
             json.dump({"identities": [{"name": "test", "credentials": [{"accessKey": KEY, "secretKey": SECRET}],
                                        "actions": ["Admin", "Read", "Write", "List", "Tagging"]}]}, f)
         names = [f"{part}.port{kind}" for part in ("master", "volume", "filer", "s3") for kind in ("", ".grpc")]
-        ports = dict(zip(names, free_ports(len(names))))
+        ports = dict(zip(names, free_ports(len(names)), strict=True))
         self.server_port = ports["s3.port"]
         command = [find("weed"), "-logtostderr", "server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
                    "-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=2048",
@@ -196,7 +196,7 @@ class Store:
         self.sockets += [f"/tmp/seaweedfs-{name[:-10]}-grpc-{port}.sock" for name, port in ports.items() if "grpc" in name]
         with open(os.path.join(self.folder, "weed.log"), "w") as log:
             self.server = subprocess.Popen(command, cwd=data, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                           env={"HOME": data, "TMPDIR": data}, preexec_fn=die_with_parent)
+                                           env={"HOME": data, "TMPDIR": data}, preexec_fn=die_with_parent)  # noqa: PLW1509
         end = time.monotonic() + 150
         while self.server.poll() is None and time.monotonic() < end:
             try:
@@ -247,7 +247,9 @@ class Store:
 
     def put(self, path, address):
         """Copies a file or a folder."""
-        self.rclone("copyto", "--ignore-times", "--copy-links", "--transfers=8", path, address)
+        # SeaweedFS compresses what it takes for text, and then unpacks 8 MiB for each range that is read.
+        self.rclone("copyto", "--ignore-times", "--copy-links", "--transfers=8",
+                    "--header-upload=Content-Type: application/zstd", path, address)
 
     def get(self, address, path):
         self.rclone("copyto", "--ignore-times", address, path)

@@ -139,7 +139,7 @@ def changing_object(store):
 
         def replace(method, path, _):
             with lock:
-                gets.extend([path] * (method == "GET" and "change.csv?" in path))
+                gets.extend([path] * (method == "GET" and "change.csv?" in path))  # noqa: B023
                 if len(gets) == at:  # noqa: B023
                     gets.append(store.write(store.address + "/change.csv", texts[1]))  # noqa: B023
 

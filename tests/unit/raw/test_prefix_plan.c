@@ -173,7 +173,7 @@ static void assert_idle_budget(void)
         at[n] = job.now;
         sum += requests[n] = take_step();
         assert_false(job.changed);
-        while (at[first] < at[n] - 60) sum -= requests[first++];
+        while (first < n && at[first] < at[n] - 60) sum -= requests[first++];
         if (sum > most) most = sum;
     }
     print_message("the busiest minute has %zu requests\n", most);
