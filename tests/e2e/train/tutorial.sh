@@ -16,8 +16,8 @@ check "the broken day is set aside" grep -q 'set aside.*click' log
 same "and no other" 1 "$(cat t/runs/video/journal/*.jsonl | grep -c '"aside":')"
 check "a page compares the replay" test -s t/replay.html
 same "three architectures with three seeds" 9 "$(find t/architectures/cells -name result.json | wc -l)"
-check "have nearly as many parameters" awk '/^cell/ { on = 1; next } /^click/ { on = 0 }
-    on { d = $3 + 0; if (d > 5 || d < -5) bad = 1 } END { exit bad || !on }' <(sed -n '/7\/8/,$p' log)
+check "have nearly as many parameters" awk '/^variant/ { on = 1; next } /^click/ { on = 0 }
+    on { n++; d = $3 + 0; if (d > 5 || d < -5) bad = 1 } END { exit bad || n != 3 }' <(sed -n '/7\/8/,$p' log)
 check "a page shows them" test -s t/architectures/compare.html
 grep '^{"by":"feed","retrieved_by":"model"' log >feed || true
 grep -oE '"id":"[0-9]+"' feed | tr -dc '0-9\n' >videos || true
