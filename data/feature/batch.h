@@ -72,8 +72,7 @@ struct batch_pool {
     const uint32_t *row_item; /* [B] of the lane's rows; UINT32_MAX: it is not in the catalogue */
     /* The logarithm of how often an item is expected in the pool, log(M q). It is 0 if the pool
      * is the whole catalogue. */
-    const float *log_q;     /* [M] */
-    const float *row_log_q; /* [B] */
+    const float *log_q; /* [M] */
 };
 
 #endif

@@ -176,7 +176,6 @@ static void weigh_items(struct item_rows *r, const struct catalogue *c)
     double log_scale = fmath_log((double)item_rows_pool_size(r) / total);
     for (size_t i = 0; i < n; i++)
         r->pool.log_q[i] = (float)(log_weight(r, c, i) + log_scale);
-    r->pool.unknown_log_q = (float)log_scale;
 }
 
 /* The j-th of M negatives comes from the j-th M-th of the weights. Each item is expected as often

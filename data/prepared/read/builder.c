@@ -61,7 +61,7 @@ struct batch_buffer {
     struct batch_buffer *items; /* of the pool, or NULL; its own tables stay empty */
     struct batch_pool pool;
     uint32_t *row_item;
-    float *log_q, *row_log_q;
+    float *log_q;
 };
 
 static const struct schema_feature *id_feature(const struct schema *s, size_t id)
@@ -186,7 +186,6 @@ enum status batch_buffer_add_pool(struct batch_buffer *b, size_t n, struct error
     TRY(create_buffer(b->schema, n, &b->items, err));
     b->items->batch.tables = b->tables;
     b->pool.row_item = ARENA_ARRAY(&b->arena, b->row_item, b->max_rows);
-    b->pool.row_log_q = ARENA_ARRAY(&b->arena, b->row_log_q, b->max_rows);
     b->pool.log_q = ARENA_ARRAY(&b->arena, b->log_q, n);
     b->batch.pool = &b->pool;
     return arena_status(&b->arena, "batch", err);
@@ -315,9 +314,7 @@ static void describe_pool(const struct builder *b, struct batch_buffer *to)
     for (size_t r = 0; r < rows->n; r++) {
         uint64_t key;
         memcpy(&key, b->rows.own[r] + b->rows.record->id_word[source->id], sizeof key);
-        uint32_t place = to->row_item[r] = pool_source_place(source, key);
-        to->row_log_q[r] =
-            place == SET_NONE ? source->unknown_log_q : source->log_q[place];
+        to->row_item[r] = pool_source_place(source, key);
     }
 }
 

@@ -43,7 +43,6 @@ struct pool_source {
     struct key_set keys;       /* of that feature ... */
     uint32_t *places;          /* ... and the item of each */
     float *log_q;              /* by place, as in struct batch_pool */
-    float unknown_log_q;       /* of an item that the catalogue lacks */
 };
 
 /* The place of the item with this key, or SET_NONE. */
