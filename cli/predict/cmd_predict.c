@@ -6,6 +6,7 @@
 #include "cli/predict/from_bundle.h"
 #include "cli/predict/from_checkpoint.h"
 #include "common/base/mem.h"
+#include "common/config/config.h"
 #include "common/store/output.h"
 #include "worker/eval/named_scores.h"
 
@@ -143,6 +144,19 @@ static void print_result(const struct args *a, const struct settings *s, uint64_
 
 /* ---- the two sources ---- */
 
+/* Kept columns are copied while the files are read, and a list without times is made later. */
+static enum status refuse_untimed_lists(const struct args *a, const struct settings *s,
+                                        struct error *err)
+{
+    for (size_t i = 0; i < a->n_keep; i++) {
+        const struct counter_cfg *c = counter_named(&s->data, a->keep[i]);
+        if (!c || !counter_is_untimed(c)) continue;
+        error_set(err, ST_USAGE, "--keep %s: a list without times cannot be kept from a checkpoint", c->name);
+        return error_hint(err, ST_USAGE, "export with --with-counters, and predict with --bundle");
+    }
+    return ST_OK;
+}
+
 static enum status run(struct args *a, struct job *j, const char *path, struct error *err)
 {
     struct source_cfg input = input_source(a, j->settings);
@@ -155,6 +169,7 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
                                 .keep_option = "--keep"};
     struct score_file_spec file;
     enum status st = plan_file(a, j->settings, &input, path, j->leader, &file, err);
+    if (st == ST_OK) st = refuse_untimed_lists(a, j->settings, err);
     if (st == ST_OK && !file.vectors) st = named_scores_keep_in(&data, &a->arena, err);
     TRY(job_agree(j, st, "checking --keep and -o", err));
     TRY(scoring_open(j, &data, path, a->scoring.ckpt, err));

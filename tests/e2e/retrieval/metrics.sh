@@ -70,6 +70,8 @@ expect_exit 0 "  scores as the checkpoint does" "$MTPS" verify-export --ckpt one
 
 # ---- mistakes
 refused() { expect_error "$1" "$2" "$3" train refused "${@:4}"; }
+expect_error 64 "cannot be kept from a checkpoint" "a list without times is not written as an empty column" \
+    "$MTPS" predict --ckpt plain --keep visited -o kept.csv
 refused 64 "has no times" "a list without times has no gap" --set data.counters.0.gap=60
 refused 64 "not in data.counters" "an unknown list of seen items" --set tasks.next.retrieve.seen=watched
 refused 64 "needs a side table with the key item" "a table that is not there" --set tasks.next.retrieve.catalogue=table
