@@ -233,10 +233,22 @@ static enum status find_cell(const struct mtps_model *m, struct loaded_column *c
                      c->join->index, c->side);
 }
 
+/* A table without columns has been left out of the bundle, and requests send its values. If its rows
+ * are there nevertheless, the header is wrong, which opening the table shows. */
+static enum status check_left_out(struct mtps_model *m, size_t join, struct error *err)
+{
+    char hashes[48];
+    snprintf(hashes, sizeof hashes, "join/%zu/hashes", join);
+    struct side_table *table = &m->inputs.joins[join].table;
+    if (table->n_cells || !bundle_find(m->bundle, hashes)) return ST_OK;
+    return loaded_side_open(m, join, false, table, err);
+}
+
 /* Last tables first: their keys may stand in earlier ones. */
 static enum status find_sides(struct mtps_model *m, bool check, struct error *err)
 {
     for (size_t j = m->inputs.joins ? m->settings->data.n_joins : 0; j-- > 0;) {
+        TRY(check_left_out(m, j, err));
         if (!m->inputs.joins[j].used) continue;
         find_key(m, &m->inputs.joins[j]);
         TRY(loaded_side_open(m, j, check, &m->inputs.joins[j].table, err));
