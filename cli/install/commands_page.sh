@@ -15,10 +15,12 @@ MARKDOWN
 
 printf '%s\n' "$records" | awk -F '\t' '
     BEGIN { # A test runs all other examples.
+        untested["fetch"] = "needs a bucket"
         untested["forget"] = "changes the run"
         untested["init"] = "needs your own data files"
         untested["launch"] = "needs several hosts"
         untested["passes"] = "needs a job that follows a log"
+        untested["recommend"] = "needs a model with a retrieval task"
         untested["serve"] = "runs until it is stopped"
     }
     function escape(text) { gsub(/[|*<]/, "\\\\&", text); return text }

@@ -124,8 +124,11 @@ check "  and version 11" test -d bundles/stream/11 -a ! -e bundles/stream/12
 expect_exit 0 "  and is rolled back" "$MTPS" passes rollback runs/stream 9
 same "  to before pass 9" "7 learnt 1 set aside 4 rolled back" "$(outcomes)"
 
-# Bundles leave out a newer key only if its row says `since`.
-"$MTPS" config docs | grep -v '\*Since ' | sed -n 's/^| `\([^` ]*\)` |.*/key \1/p' | sort -u >keys.txt
+# Bundles leave out a newer key only if its row, or that of a mapping around it, says `since`.
+"$MTPS" config docs | awk -F '`' '
+    !/^\| `[^` ]*` \|/ || (mapping && index($2, mapping) == 1) { next }
+    /\*Since / { mapping = $2 "."; next }
+    { print "key " $2 }' | sort -u >keys.txt
 same "0.3.0: every newer key is marked as such" "$(grep '^key ' surface.txt | sort -u | checksum)" "$(checksum <keys.txt)"
 
 library=${BUILD:?the build folder}/serve/libmtps_infer.so

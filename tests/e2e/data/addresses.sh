@@ -37,7 +37,7 @@ for address in s3://key:hunter2@b/x s3://key:a/hunter2@b/x gs://hunter2@b/x 'az:
 done
 secret init --data s3://key:hunter2@b/x
 secret predict --ckpt ./a://run --input log.csv -o s3://key:hunter2@b/x
-secret launch --local 2 train -c job.yaml --set data.train=s3://key:hunter2@b/x
+secret launch --hosts localhost train -c job.yaml --set data.train=s3://key:hunter2@b/x
 expect_error 64 'needs the program rclone' "an address without the client" "$MTPS" data head -c job.yaml --set data.train=s3://b/x
 same "nothing was created" "$(find . | sort)" "$before"
 finish

@@ -60,6 +60,13 @@ static const char *const contexts[][3] = {
     {"data.counters=[]"},
     {"data.counters=[{name: n, of: user, time: t, mean: c}]"},
     {"data.counters=[{name: n, of: user, time: t, last: 2, value: item}]"},
+    {"data.counters=[{name: n, of: user, last: 9, value: item}]",
+     "data.counters.n.others=2"},
+    {"tasks.click={retrieve: {item: item, user_side: {of: user, layers: [4]}, "
+     "item_side: {layers: [4]}}}",
+     "data.counters=[{name: f, of: user, time: t, last: 2, value: item}, "
+     "{name: g, of: user, time: t, last: 3, value: item}]"},
+    {"tasks.click={retrieve: {item: item}}", "data.joins=[{files: c, key: item}]"},
     {"data.joins=[{files: c, key: user}]", "data.time=t"},
     {"data.joins=[{files: c, key: user, events: {wait: 1}}]", "data.time=t"},
     {"tasks.click.loss=completion"},

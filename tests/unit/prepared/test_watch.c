@@ -325,7 +325,8 @@ static void a_file_that_failed_is_not_overtaken(void **state)
 static void with_counters_a_delivery_holds_no_copy(void **state)
 {
     struct fixture *f = *state;
-    static const struct data_cfg data = {.n_counters = 1};
+    static struct counter_cfg counter = {.time = {.text = "t"}};
+    static const struct data_cfg data = {.counters = &counter, .n_counters = 1};
     f->cfg.complete = COMPLETE_DONE_FILE;
     watch_order_by_time(f->watch, &data);
     assert_false(mkdir("logs/1", 0777));
