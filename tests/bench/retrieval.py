@@ -27,7 +27,15 @@ TOP = Path(__file__).resolve().parents[2]
 MTPS = Path(os.environ.get("MTPS", TOP / "build/release/bin/mtps")).resolve()
 RETRIEVE = "tasks.next.retrieve"
 FEW_OTHERS = "data.counters.visited.others=8"
-SHORT_RUN = (FEW_OTHERS, f"{RETRIEVE}.negatives=512", "train.batch_size=1024", "train.epochs=6")
+SHORT_RUN = (
+    FEW_OTHERS,
+    f"{RETRIEVE}.negatives=512",
+    "tables.default.dim=64",
+    "tables.default.init.normal=0.03",
+    "tables.default.optimizer.rowwise_adagrad.lr=0.25",
+    "tables.default.l2=1e-5",
+    "train.epochs=4",
+)
 # The model that both programs train in `epoch`.
 DIM, BATCH, NEGATIVES, OTHERS, TEMPERATURE, RATE = 128, 2048, 512, 8, 0.1, 0.03
 SAME_MODEL = (
