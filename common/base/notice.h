@@ -16,9 +16,9 @@ enum notice_kind {
     NOTICE_FILE_INCOMPLETE,    /* a file has lacked its done file for long */
     NOTICE_FILE_SKIPPED,       /* it cannot be read, or lacks a column */
     NOTICE_BAD_ROWS,
-    NOTICE_WRITE_FAILED, /* to the run directory, as on a full disk */
+    NOTICE_WRITE_FAILED,      /* to the run directory, as on a full disk */
     NOTICE_STORE_UNAVAILABLE, /* requests to an object store keep failing */
-    NOTICE_MIRROR_BEHIND, /* the copy of the run at an address cannot be written */
+    NOTICE_MIRROR_BEHIND,     /* the copy of the run at an address cannot be written */
 
     /* Joins and time. */
     NOTICE_SIDE_TABLE_REFUSED,

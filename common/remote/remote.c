@@ -168,6 +168,7 @@ static enum status stat_at(const struct remote_location *l, struct remote_info *
                            struct error *err)
 {
     struct remote_listing one = {0};
+    *out = (struct remote_info){0};
     enum status st =
         ask_entries(l, "operations/stat",
                     "\"opt\":{\"filesOnly\":true,\"noMimeType\":true,\"showHash\":true}",

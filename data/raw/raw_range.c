@@ -45,7 +45,8 @@ void raw_range_expect(const char *path, const struct raw_range *range, uint64_t 
 }
 
 /* Splitting looks into every Parquet file, and into the text files that are large enough. */
-static void expect_split(const struct raw_form *form, const char *path, uint64_t range_bytes)
+static void expect_split(const struct raw_form *form, const char *path,
+                         uint64_t range_bytes)
 {
     const struct raw_range whole = {.end = UINT64_MAX, .parquet = form->parquet};
     struct source_guard state;

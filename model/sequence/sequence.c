@@ -100,6 +100,6 @@ void sequence_clear_gradient(struct sequence s, struct op_rows x, size_t row,
                              size_t first)
 {
     const struct items items = sequence_items(s, x, row);
-    if (x.add || first >= items.n) return;
+    if (x.add || !items.grad || first >= items.n) return;
     memset(items.grad + first * s.width, 0, (items.n - first) * s.width * sizeof *x.grad);
 }

@@ -37,8 +37,8 @@ struct publication {
 struct publisher {
     struct version_writer *writer;
     struct mirror *mirror; /* or NULL */
-    uint64_t requested; /* the highest number so far */
-    uint64_t failed;    /* the last number that could not be written */
+    uint64_t requested;    /* the highest number so far */
+    uint64_t failed;       /* the last number that could not be written */
     _Atomic uint64_t newest;
     struct publication current;
     enum status status; /* of the last version */

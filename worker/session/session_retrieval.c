@@ -1,6 +1,8 @@
 /* Only the leader reads side tables, and then tells the others the catalogue. */
 #include "worker/session/session_retrieval.h"
 
+#include <assert.h>
+
 #include "common/base/log.h"
 #include "data/prepared/items/collect.h"
 #include "data/prepared/items/item_rows.h"
@@ -40,6 +42,7 @@ static enum status inherit_items(struct session *s, struct text bytes, struct er
 {
     const struct catalogue_merging how = {.adds_items = true, .keeps_steps = true};
     struct catalogue *earlier;
+    assert(s->spec.settings->retrieve); /* or there would be no catalogue */
     TRY(catalogue_unpack(bytes, &earlier, err));
     bool has_same_ids =
         !catalogue_column(earlier, s->spec.settings->retrieve->item_column);

@@ -294,9 +294,10 @@ static const struct option counter_rows[] = {
      .help = "The column or expression whose ids `last` lists."},
     {"others", OPTION_COUNT, .def = "0", .max = 10000, .unit = "values",
      AT(counter_cfg, others), SINCE_0_4,
-     .help = "Makes a list without times, of the group's distinct values in the training "
-             "rows. A training row gets so many of them at random, but never its own. Any "
-             "other row gets all. 0: a row gets the values of earlier rows."},
+     .help =
+         "Makes a list without times, of the group's distinct values in the training "
+         "rows. A training row gets so many of them at random, but never its own. Any "
+         "other row gets all. 0: a row gets the values of earlier rows."},
     {"window", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(counter_cfg, window), SINCE_0_4,
      .help =

@@ -11,8 +11,9 @@ static const struct option follow_rows[] = {
              "stopped. Same as --follow."},
     {"publish", OPTION_STRING, .def_text = "nothing is published",
      AT(follow_cfg, publish), .flags = OPTION_NOT_EMPTY, .unhashed = UNHASHED_ALWAYS,
-     .help = "Folder or address that receives new versions of the model for `mtps serve`. "
-             "Same as --publish, but comparisons and replays ignore it in a file."},
+     .help =
+         "Folder or address that receives new versions of the model for `mtps serve`. "
+         "Same as --publish, but comparisons and replays ignore it in a file."},
     {"complete", OPTION_ENUM, .def = "auto", .names = completions,
      AT(follow_cfg, complete), .unhashed = UNHASHED_ALWAYS,
      .help = "When a file counts as complete. done_file: when its folder, or one above "

@@ -360,11 +360,12 @@ const struct option_group option_model = {ROWS(model_rows)};
 static const struct option task_rows[] = {
     {"label", OPTION_TEXT, AT(task_cfg, label), .flags = OPTION_REQUIRED,
      .shapes = SHAPES_DATA,
-     .help = "The label: a column or an expression. Labels of a bce task are between 0 "
-             "and 1. A "
-             "row with a missing label is skipped for this task only. A task with "
-             "`retrieve` learns from the rows whose label is above 0, and from all rows if "
-             "it has no `label`."},
+     .help =
+         "The label: a column or an expression. Labels of a bce task are between 0 "
+         "and 1. A "
+         "row with a missing label is skipped for this task only. A task with "
+         "`retrieve` learns from the rows whose label is above 0, and from all rows if "
+         "it has no `label`."},
     {"present", OPTION_TEXT, .def_text = "every row that has a label",
      AT(task_cfg, present), .shapes = SHAPES_DATA,
      .help = "Condition under which the label is valid. Other rows are skipped for this "
@@ -419,9 +420,10 @@ static const struct option task_rows[] = {
     {"retrieve", OPTION_GROUP, .group = &option_retrieve, AT(task_cfg, retrieve),
      FLAG(task_cfg, retrieve.given), .def_text = "none: a ranking task",
      .shapes = SHAPES_MODEL, .since = "0.4.0", .unhashed = UNHASHED_ALWAYS,
-     .help = "Makes this the retrieval task, which learns from positive rows to find their "
-             "item in the whole catalogue (docs/retrieval.md). A model has at most one, and "
-             "its score comes after those of the other tasks."},
+     .help =
+         "Makes this the retrieval task, which learns from positive rows to find their "
+         "item in the whole catalogue (docs/retrieval.md). A model has at most one, and "
+         "its score comes after those of the other tasks."},
 };
 const struct option_group option_task = {ROWS(task_rows), ELEMENT(task_cfg),
                                          .max_elements = 256, .element = "TASK"};

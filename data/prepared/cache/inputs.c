@@ -27,7 +27,8 @@ static enum status read_hash(const struct dataset_spec *spec, struct source_inpu
     enum status st = chunk ? ST_OK : mem_error(err, "reading a file", SOURCE_HASH_CHUNK);
     size_t n = SOURCE_HASH_CHUNK;
     for (uint64_t at = 0; st == ST_OK && n == SOURCE_HASH_CHUNK; at += n) {
-        bool is_read = source_input_read(in, at, chunk, SOURCE_HASH_CHUNK, &n, err) == ST_OK;
+        bool is_read =
+            source_input_read(in, at, chunk, SOURCE_HASH_CHUNK, &n, err) == ST_OK;
         if (is_read && n) source_hash_add(out, chunk, n);
         st = is_read ? dataset_check_stop(spec, err) : ST_NOINPUT;
     }
@@ -184,7 +185,8 @@ static void pack_files(const struct dataset_spec *spec, const char *const *paths
     for (size_t i = 0; i < n; i++) {
         struct source_guard guard = {0};
         uint64_t sample = 0;
-        bool regular = strcmp(paths[i], "-") != 0 && source_guard_of_file(paths[i], &guard);
+        bool regular =
+            strcmp(paths[i], "-") != 0 && source_guard_of_file(paths[i], &guard);
         /* The other workers compare their copies with a sample. One pass goes without: it
          * must start at once, however many files there are. */
         bool wants_sample = regular && team_size(spec->team) > 1 && !spec->one_pass;

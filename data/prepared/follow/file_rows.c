@@ -12,7 +12,7 @@
 enum {
     RANGE_BYTES = 1 << 20,
     SLOTS_OF_THREAD = 4,
-    RANGES_AHEAD = 8, /* which a store fetches before they are read */
+    RANGES_AHEAD = 8,  /* which a store fetches before they are read */
     PAGES_OF_WAVE = 64 /* for each slot, which matters for compressed files */
 };
 
@@ -133,8 +133,8 @@ static enum status parse_page(struct slot *s, struct error *err)
 }
 
 /* A file may grow while it is read, but an object is only ever replaced. */
-static enum status open_range(const struct file_rows *r, size_t range, struct parser **out,
-                              struct error *err)
+static enum status open_range(const struct file_rows *r, size_t range,
+                              struct parser **out, struct error *err)
 {
     const char *path = r->ranges.files[0];
     for (size_t i = range; i < r->ranges.n && i <= range + RANGES_AHEAD; i++)

@@ -12,7 +12,12 @@
 #include "common/store/journal.h"
 #include "data/raw/io/source_archive.h"
 
-enum { N_SAMPLES = 16, SAMPLE_BYTES = 16 << 10, HEAD_BYTES = 64 << 10, FETCHED_WHOLE = 1 << 20 };
+enum {
+    N_SAMPLES = 16,
+    SAMPLE_BYTES = 16 << 10,
+    HEAD_BYTES = 64 << 10,
+    FETCHED_WHOLE = 1 << 20
+};
 
 /* Reads forwards. After a failure it gives nothing, and close_reader() reports it. */
 struct reader {
@@ -45,8 +50,8 @@ static size_t read_block(struct reader *r, size_t n)
             if (damage) fail(r, ST_DATA, damage);
             continue;
         }
-        r->status =
-            source_input_read(&r->input, r->at, r->block + total, n - total, &got, r->err);
+        r->status = source_input_read(&r->input, r->at, r->block + total, n - total, &got,
+                                      r->err);
         if (r->status == ST_IO) r->status = ST_NOINPUT;
     }
     return total;

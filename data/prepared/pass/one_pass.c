@@ -18,9 +18,9 @@
 
 enum {
     FIRST_PASS_ROWS = 1 << 17, /* passes double from here, so that training starts soon */
-    TURNS_AHEAD = 32,          /* of one worker, which a store fetches before they are read */
-    EXPECTED_BYTES = 2 << 20,  /* of each */
-    WAITING_THREADS = 8,       /* for Parquet objects, whose columns cannot be fetched ahead */
+    TURNS_AHEAD = 32, /* of one worker, which a store fetches before they are read */
+    EXPECTED_BYTES = 2 << 20, /* of each */
+    WAITING_THREADS = 8, /* for Parquet objects, whose columns cannot be fetched ahead */
     MOST_PER_SELECTED =
         8,          /* accepted rows that are read for each row that a pass wants */
     LEAST_OPEN = 16 /* large ranges that a shuffled pass mixes, if there are so many */
@@ -214,7 +214,8 @@ static enum status read_pass(struct feed *feed, struct error *err)
     }
     TRY(plan_pass(f, err));
     size_t threads = d->spec.threads;
-    if (threads < WAITING_THREADS && f->in->ranges->parquet && address_is(f->in->files->path))
+    if (threads < WAITING_THREADS && f->in->ranges->parquet &&
+        address_is(f->in->files->path))
         threads = WAITING_THREADS;
     return parallel_for(threads, f->n_shares, read_share, f, err);
 }

@@ -19,8 +19,8 @@ enum {
     SAMPLE_ROWS = 1 << 17,
     N_STRETCHES = 64,
     EXPECTED_BYTES = 1 << 20, /* of each range */
-    MOST_ROUNDS = 4,   /* unless no row has been selected yet */
-    PARSED_PER_ROW = 8 /* at most, for each row that is wanted */
+    MOST_ROUNDS = 4,          /* unless no row has been selected yet */
+    PARSED_PER_ROW = 8        /* at most, for each row that is wanted */
 };
 
 /* d->sample is a row of these, each followed by its segment. */
@@ -138,7 +138,8 @@ static bool choose_ranges(struct sample_job *j, size_t round)
 static enum status read_own(struct sample_job *j, struct buffer *out, struct error *err)
 {
     const struct dataset *d = j->d;
-    for (size_t i = 0; i < j->n; i++) inputs_expect(&d->inputs, j->ranges[i], EXPECTED_BYTES);
+    for (size_t i = 0; i < j->n; i++)
+        inputs_expect(&d->inputs, j->ranges[i], EXPECTED_BYTES);
     if (j->n && !j->parsers)
         TRY(parsers_open(&d->inputs.layout, d->spec.source, &d->limit, &j->parsers, err));
     enum status st = parallel_for(d->spec.threads, j->n, sample_range, j, err);

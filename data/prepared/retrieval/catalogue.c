@@ -218,7 +218,7 @@ void catalogue_pack(const struct catalogue *c, struct buffer *out)
     char *to = pack_space(out, bytes);
     for (size_t i = 0; lengths && to && i < n * c->n_columns; i++) {
         const struct text cell = catalogue_cell(c, i / c->n_columns, i % c->n_columns);
-        if (cell.n) to = mempcpy(to, cell.s, cell.n);
+        if (cell.s) to = mempcpy(to, cell.s, cell.n);
     }
 }
 
@@ -278,6 +278,7 @@ enum status catalogue_unpack(struct text bytes, struct catalogue **out, struct e
     struct unpacker u = {bytes.s, bytes.n, false};
     struct catalogue *c = NULL;
     TRY(unpack_columns(&u, &c, err));
+    assert(c);
     enum status st = unpack_items(&u, c, err);
     if (st == ST_OK)
         *out = c;

@@ -77,8 +77,8 @@ static enum input_kind kind_of(const struct source_cfg *source, const char *file
 }
 
 /* The reader of a file reports that it cannot be read. A store is not asked twice. */
-static enum status is_parquet(const struct source_cfg *source, const char *file, bool *out,
-                              struct error *err)
+static enum status is_parquet(const struct source_cfg *source, const char *file,
+                              bool *out, struct error *err)
 {
     *out = false;
     if (kind_of(source, file) != PLAIN_TEXT) return ST_OK;
@@ -175,7 +175,8 @@ static bool add_contents(struct source_hash *h, const char *path)
     if (address_is(path)) return source_hash_object(path, h, NULL) == ST_OK;
     if (state.bytes > HASH_LIMIT) {
         add_state(h, path);
-        return llabs((long long)clock_unix_seconds() - source_guard_seconds(&state)) > SETTLED_S;
+        return llabs((long long)clock_unix_seconds() - source_guard_seconds(&state)) >
+               SETTLED_S;
     }
     char *bytes = mem_alloc(state.bytes + 1);
     bool is_read = source_input_open(path, &in, NULL) == ST_OK && bytes &&
@@ -298,11 +299,11 @@ static enum status write_text(const struct source_cfg *source, enum input_kind k
     assert(needs_conversion(kind) && fd >= 0);
     struct source_compressor *compressor;
     TRY(source_compress_open(fd, &compressor, err));
-    enum status st = kind == FROM_STDIN ? read_input(compressor, err)
-                     : kind == FROM_ITEMS
-                         ? raw_items_write(source, file, compress, compressor, err)
-                     : address_is(file) ? run_on_copy(source, file, compressor, err)
-                                        : run_command(source, file, file, compressor, err);
+    enum status st =
+        kind == FROM_STDIN   ? read_input(compressor, err)
+        : kind == FROM_ITEMS ? raw_items_write(source, file, compress, compressor, err)
+        : address_is(file)   ? run_on_copy(source, file, compressor, err)
+                             : run_command(source, file, file, compressor, err);
     if (st == ST_OK)
         st = source_compress_end(compressor, &m->text.bytes, &m->text.hash, err);
     source_compress_close(compressor);

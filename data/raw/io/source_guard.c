@@ -33,8 +33,8 @@ struct source_guard source_guard_of_object(const char *address,
 }
 
 /* *exists is false also for a folder. */
-static enum status find_object(const char *address, struct source_guard *out, bool *exists,
-                               struct error *err)
+static enum status find_object(const char *address, struct source_guard *out,
+                               bool *exists, struct error *err)
 {
     enum object_kind kind;
     struct object_version version;
@@ -113,7 +113,8 @@ enum status source_guard_check(const struct source_guard *guard, const char *pat
     bool exists = false;
     if (!address_is(path)) return compare(guard, stat(path, &info), &info, path, err);
     TRY(find_object(path, &now, &exists, err));
-    return exists && source_guard_equal(guard, &now) ? ST_OK : source_guard_error(path, err);
+    return exists && source_guard_equal(guard, &now) ? ST_OK
+                                                     : source_guard_error(path, err);
 }
 
 enum status source_guard_check_open(const struct source_guard *guard, int fd,

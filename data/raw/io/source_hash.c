@@ -72,8 +72,9 @@ enum status source_copy(const char *from, const char *to, struct source_hash *ha
     struct source_input in;
     TRY(source_input_open(from, &in, err));
     const int fd = to ? open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666) : -1;
-    enum status st = to && fd < 0 ? file_error(ST_CANTCREATE, err, "cannot be created", to)
-                                  : copy_chunks(&in, fd, to, hash, err);
+    enum status st = to && fd < 0
+                         ? file_error(ST_CANTCREATE, err, "cannot be created", to)
+                         : copy_chunks(&in, fd, to, hash, err);
     if (st == ST_OK) st = source_guard_check(&in.guard, from, err);
     if (fd >= 0) close(fd);
     source_input_close(&in);
@@ -91,7 +92,8 @@ static enum status sample_object(const char *address, uint64_t *out, struct erro
     return ST_OK;
 }
 
-enum status source_hash_object(const char *address, struct source_hash *h, struct error *err)
+enum status source_hash_object(const char *address, struct source_hash *h,
+                               struct error *err)
 {
     uint64_t sample;
     TRY(sample_object(address, &sample, err));
@@ -113,7 +115,8 @@ bool source_sample(const char *path, uint64_t *out)
             size > SOURCE_SAMPLE ? last / (N_SAMPLES - 1) * i : i * SAMPLE_BYTES;
         size_t n = 0;
         if (size > SOURCE_SAMPLE && i == N_SAMPLES - 1) at = last;
-        ok = at >= size || source_input_read(&in, at, bytes, sizeof bytes, &n, NULL) == ST_OK;
+        ok = at >= size ||
+             source_input_read(&in, at, bytes, sizeof bytes, &n, NULL) == ST_OK;
         if (ok && n) h = hash_bytes(bytes, n, h + at);
     }
     source_input_close(&in);
@@ -121,7 +124,8 @@ bool source_sample(const char *path, uint64_t *out)
     return ok;
 }
 
-void source_state(const char *path, const struct source_guard *state, char out[SOURCE_STATE])
+void source_state(const char *path, const struct source_guard *state,
+                  char out[SOURCE_STATE])
 {
     uint64_t sample = 0;
     if (!source_sample(path, &sample)) sample = 0;

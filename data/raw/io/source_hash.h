@@ -65,6 +65,7 @@ enum status source_hash_object(const char *address, struct source_hash *h,
 /* Writes a fingerprint that all hosts agree on: size, modification time in whole
  * seconds, and the hash of the samples. */
 enum { SOURCE_STATE = 80 };
-void source_state(const char *path, const struct source_guard *state, char out[SOURCE_STATE]);
+void source_state(const char *path, const struct source_guard *state,
+                  char out[SOURCE_STATE]);
 
 #endif

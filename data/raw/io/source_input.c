@@ -9,7 +9,8 @@
 
 _Static_assert((int)SOURCE_PEEK == (int)OBJECT_LEAST_FETCH, "a look takes one fetch");
 
-static enum status open_object(const char *address, struct source_input *in, struct error *err)
+static enum status open_object(const char *address, struct source_input *in,
+                               struct error *err)
 {
     struct object_version version;
     TRY(object_reader_open(address, &in->object, &version, err));
@@ -18,7 +19,8 @@ static enum status open_object(const char *address, struct source_input *in, str
     return ST_OK;
 }
 
-enum status source_input_open(const char *path, struct source_input *in, struct error *err)
+enum status source_input_open(const char *path, struct source_input *in,
+                              struct error *err)
 {
     const char *why;
     struct stat info;
@@ -43,17 +45,19 @@ void source_input_close(struct source_input *in)
     *in = (struct source_input){.fd = -1};
 }
 
-enum status source_input_read(struct source_input *in, uint64_t offset, void *to, size_t n,
-                              size_t *got, struct error *err)
+enum status source_input_read(struct source_input *in, uint64_t offset, void *to,
+                              size_t n, size_t *got, struct error *err)
 {
     if (in->object) return object_reader_read(in->object, offset, to, n, got, err);
     for (*got = 0; *got < n;) {
-        const ssize_t more = pread(in->fd, (char *)to + *got, n - *got, (off_t)(offset + *got));
+        const ssize_t more =
+            pread(in->fd, (char *)to + *got, n - *got, (off_t)(offset + *got));
         if (!more) break;
         if (more > 0)
             *got += (size_t)more;
         else if (errno != EINTR)
-            return error_set(err, ST_IO, "%s: cannot read it: %s", in->path, strerror(errno));
+            return error_set(err, ST_IO, "%s: cannot read it: %s", in->path,
+                             strerror(errno));
     }
     return ST_OK;
 }
@@ -61,7 +65,8 @@ enum status source_input_read(struct source_input *in, uint64_t offset, void *to
 /* An object's reader has checked each byte before it gave it. */
 enum status source_input_check(const struct source_input *in, struct error *err)
 {
-    return in->object ? ST_OK : source_guard_check_open(&in->guard, in->fd, in->path, err);
+    return in->object ? ST_OK
+                      : source_guard_check_open(&in->guard, in->fd, in->path, err);
 }
 
 void source_input_limit(struct source_input *in, uint64_t end)

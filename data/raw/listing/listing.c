@@ -305,7 +305,8 @@ static enum status walk_named(struct walk *w, struct error *err)
     if (!code) code = storage_stat(w->path, &info);
     if (code && w->l->followed) return unreadable(w, true, false, code, err);
     if (code == ENOENT && address_is(w->path))
-        return error_set(err, ST_NOINPUT, "%s: there is no such object or folder", w->path);
+        return error_set(err, ST_NOINPUT, "%s: there is no such object or folder",
+                         w->path);
     if (code && address_is(w->path)) return storage_error(w->path, code, err);
     if (code) {
         error_set(err, ST_NOINPUT, "%s: %s", w->path,
@@ -376,7 +377,8 @@ enum status listing_walk(const struct listing *l, const char *pattern, struct er
     bool is_glob = strpbrk(pattern, "*?[") != NULL;
     bool wants_folders = is_glob && pattern[strlen(pattern) - 1] == '/';
     TRY(address_check(pattern, err));
-    if (l->followed && address_is(pattern)) TRY(follow_store(&w, pattern, &is_known, err));
+    if (l->followed && address_is(pattern))
+        TRY(follow_store(&w, pattern, &is_known, err));
     if (!is_known) return ST_OK;
     snprintf(glob, sizeof glob, "%s%s", pattern, wants_folders ? "*" : "");
     if (is_glob && !l->followed && !wants_folders) TRY(walk_glob(&w, glob, false, err));

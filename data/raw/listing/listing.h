@@ -69,9 +69,9 @@ struct found_files {
 /* Lists a finished source in the order of raw_expand(), and warns of temporary files. A file
  * that a table's log names and that is missing is ST_NOINPUT. done_files may be NULL, and
  * reused_seconds is that of struct listing. */
-enum status listing_find(const struct source_cfg *source, const struct list_cfg *done_files,
-                         double reused_seconds, struct found_files *out,
-                         struct error *err) MUST_USE;
+enum status listing_find(const struct source_cfg *source,
+                         const struct list_cfg *done_files, double reused_seconds,
+                         struct found_files *out, struct error *err) MUST_USE;
 void found_files_close(struct found_files *f);
 
 /* What it means that a file of one of these patterns is no longer there. */

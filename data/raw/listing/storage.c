@@ -105,7 +105,8 @@ void storage_folder_close(struct storage_folder *f)
 bool storage_has_entries(const char *path)
 {
     struct storage_info info;
-    if (address_is(path)) return !objects_stat(path, &info) && info.kind == STORAGE_FOLDER;
+    if (address_is(path))
+        return !objects_stat(path, &info) && info.kind == STORAGE_FOLDER;
     DIR *dir = opendir(path);
     if (!dir) return false;
     bool found = next_entry(dir) != NULL;

@@ -31,7 +31,8 @@ struct storage_changes {
     _Atomic enum object_follower follower;
 };
 
-enum status storage_changes_open(double poll_seconds, struct storage_changes **out, struct error *err)
+enum status storage_changes_open(double poll_seconds, struct storage_changes **out,
+                                 struct error *err)
 {
     struct storage_changes *c = *out = mem_zeroed(1, sizeof *c);
     if (!c) return mem_error(err, "the followed folder", sizeof *c);
@@ -59,18 +60,22 @@ void storage_changes_close(struct storage_changes *c)
     mem_free(c);
 }
 
-static void become(struct storage_changes *c, enum object_follower from, enum object_follower to)
+static void become(struct storage_changes *c, enum object_follower from,
+                   enum object_follower to)
 {
-    if (atomic_compare_exchange_strong(&c->follower, &from, to)) object_follower_change(from, to);
+    if (atomic_compare_exchange_strong(&c->follower, &from, to))
+        object_follower_change(from, to);
 }
 
-static enum status add_prefix(struct storage_changes *c, const char *prefix, struct error *err)
+static enum status add_prefix(struct storage_changes *c, const char *prefix,
+                              struct error *err)
 {
-    TRY(ARRAY_NEED(c->prefixes, c->capacity, c->n_prefixes + 1, "followed prefixes", err));
+    TRY(ARRAY_NEED(c->prefixes, c->capacity, c->n_prefixes + 1, "followed prefixes",
+                   err));
     become(c, FOLLOWER_NONE, FOLLOWER_ACTIVE);
     if (c->is_interrupted) become(c, FOLLOWER_ACTIVE, FOLLOWER_LEAVING);
-    const struct remote_patience outer =
-        remote_set_patience((struct remote_patience){FIRST_LOOK_SECONDS, &c->is_interrupted});
+    const struct remote_patience outer = remote_set_patience(
+        (struct remote_patience){FIRST_LOOK_SECONDS, &c->is_interrupted});
     enum status st = prefix_watch_start(prefix, c->poll_seconds, c->prefix_changed,
                                         &c->prefixes[c->n_prefixes], err);
     remote_set_patience(outer);
@@ -85,7 +90,8 @@ static struct prefix_watch *watch_of(const struct storage_changes *c, const char
     return NULL;
 }
 
-enum status storage_changes_follow(struct storage_changes *c, const char *path, struct error *err)
+enum status storage_changes_follow(struct storage_changes *c, const char *path,
+                                   struct error *err)
 {
     if (!c || !address_is(path)) return ST_OK;
     struct prefix_watch *w = watch_of(c, path);
@@ -134,8 +140,9 @@ void storage_changes_clear(struct storage_changes *c)
 bool storage_changes_await(struct storage_changes *c, double seconds)
 {
     _Alignas(struct inotify_event) char events[16 << 10];
-    struct pollfd fds[] = {
-        {c->events, POLLIN, 0}, {c->interrupt, POLLIN, 0}, {c->prefix_changed, POLLIN, 0}};
+    struct pollfd fds[] = {{c->events, POLLIN, 0},
+                           {c->interrupt, POLLIN, 0},
+                           {c->prefix_changed, POLLIN, 0}};
     eventfd_t n_changes;
     poll(fds, 3, (int)ceil(1000 * fmin(fmax(seconds, 0), 86400)));
     for (ssize_t n; fds[0].revents && (n = read(c->events, events, sizeof events)) > 0;)
@@ -147,7 +154,8 @@ bool storage_changes_await(struct storage_changes *c, double seconds)
             if (e->len) key_set_add(&c->heard, key_of(k, e->wd, e->name));
             at += sizeof *e + e->len;
         }
-    return (fds[2].revents && !eventfd_read(c->prefix_changed, &n_changes)) || fds[0].revents;
+    return (fds[2].revents && !eventfd_read(c->prefix_changed, &n_changes)) ||
+           fds[0].revents;
 }
 
 void storage_changes_interrupt(struct storage_changes *c)

@@ -29,8 +29,8 @@ static bool has_stopped_following(void)
     return !followers[FOLLOWER_ACTIVE] || is_stopping();
 }
 
-enum status object_request(enum status (*request)(void *arg, struct error *err), void *arg,
-                           struct error *err)
+enum status object_request(enum status (*request)(void *arg, struct error *err),
+                           void *arg, struct error *err)
 {
     const struct remote_patience own = remote_set_patience((struct remote_patience){0});
     const bool follows =

@@ -3,6 +3,7 @@
  * began before its `seen_at`. */
 #include "data/raw/objects/object_tree.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,8 +31,8 @@ static int compare_name(struct text a, const char *b)
 }
 
 /* Searches the first n children. Without a match *place is where it would be. */
-static struct object_node *child_of(const struct object_folder *f, size_t n, struct text name,
-                                    size_t *place)
+static struct object_node *child_of(const struct object_folder *f, size_t n,
+                                    struct text name, size_t *place)
 {
     for (*place = 0; *place < n;) {
         const size_t middle = (*place + n) / 2;
@@ -59,6 +60,7 @@ static struct object_node *insert(struct object_folder *f, size_t place, struct 
         mem_free(own);
         return NULL;
     }
+    assert(f->v && place <= f->n);
     memmove(f->v + place + 1, f->v + place, (f->n++ - place) * sizeof *f->v);
     f->v[place] = (struct object_node){.name = own};
     return &f->v[place];
@@ -66,7 +68,8 @@ static struct object_node *insert(struct object_folder *f, size_t place, struct 
 
 static void free_node(struct object_node *node)
 {
-    for (size_t i = 0; node->folder && i < node->folder->n; i++) free_node(&node->folder->v[i]);
+    for (size_t i = 0; node->folder && i < node->folder->n; i++)
+        free_node(&node->folder->v[i]);
     if (node->folder) mem_free(node->folder->v);
     mem_free(node->folder);
     mem_free(node->name);
@@ -150,7 +153,8 @@ static void take_version(struct object_node *node, struct remote_info info, bool
         node->is_file && v->info.bytes == info.bytes && v->info.modified == info.modified;
     const bool is_rewritten = is_same && has_tag && v->has_tag && v->info.tag != info.tag;
     if (!is_same || has_tag)
-        *v = (struct object_version){info, is_same ? v->rewrites + is_rewritten : 0, has_tag};
+        *v = (struct object_version){info, is_same ? v->rewrites + is_rewritten : 0,
+                                     has_tag};
     a->changed |= !is_same || is_rewritten;
     node->is_file = true;
 }
@@ -185,7 +189,8 @@ static size_t group_size(const struct remote_entry *e, const struct remote_entry
                          size_t length)
 {
     size_t n = 1;
-    while (e->name[length] && e + n < end && !strncmp(e[n].name, e->name, length + 1)) n++;
+    while (e->name[length] && e + n < end && !strncmp(e[n].name, e->name, length + 1))
+        n++;
     return n;
 }
 
@@ -232,7 +237,8 @@ static enum status request_list(void *answer, struct error *err)
     remote_listing_close(&a->listing);
     a->began = clock_seconds();
     return remote_list(a->address,
-                       (a->deep ? REMOTE_DESCENDANTS : REMOTE_CHILDREN) | REMOTE_WITHOUT_TAGS,
+                       (a->deep ? REMOTE_DESCENDANTS : REMOTE_CHILDREN) |
+                           REMOTE_WITHOUT_TAGS,
                        &a->listing, err);
 }
 
@@ -246,7 +252,8 @@ static bool take_listing(struct answer *a)
     return take_entries(node, l->v, l->n ? l->v + l->n : l->v, 0, a);
 }
 
-enum status object_tree_list(const char *folder, bool deep, bool *changed, struct error *err)
+enum status object_tree_list(const char *folder, bool deep, bool *changed,
+                             struct error *err)
 {
     struct answer a = {.address = folder, .deep = deep};
     enum status st = object_request(request_list, &a, err);
@@ -278,7 +285,8 @@ static enum status stat_node(const char *address, struct object_node *out, bool 
     TRY(object_request(request_stat, &a, err));
     const bool exists = a.ended > 0;
     pthread_mutex_lock(&lock);
-    struct object_node *node = exists ? make_path(address, true) : look_up(address, &is_settled);
+    struct object_node *node =
+        exists ? make_path(address, true) : look_up(address, &is_settled);
     if (node && node->seen_at <= a.began) {
         if (exists) take_version(node, a.info, true, &a);
         a.changed |= node->is_file && !exists;
@@ -295,24 +303,27 @@ static enum status stat_node(const char *address, struct object_node *out, bool 
     return ST_OK;
 }
 
-enum status object_tree_stat(const char *address, struct object_version *out, bool *changed,
-                             struct error *err)
+enum status object_tree_stat(const char *address, struct object_version *out,
+                             bool *changed, struct error *err)
 {
     struct object_node node;
     TRY(stat_node(address, &node, changed, err));
     *out = node.version;
-    return node.is_file ? ST_OK
-                        : error_set(err, ST_NOINPUT, "%s: there is no such object", address);
+    return node.is_file
+               ? ST_OK
+               : error_set(err, ST_NOINPUT, "%s: there is no such object", address);
 }
 
-enum status object_tree_refresh(const char *address, bool deep, double since, struct error *err)
+enum status object_tree_refresh(const char *address, bool deep, double since,
+                                struct error *err)
 {
     const struct object_node *known = object_tree_lock(address);
     struct object_node node = known ? *known : (struct object_node){0};
     const double listed_at = node.folder ? node.folder->listed_at : 0;
     object_tree_unlock();
     const bool is_file = node.is_file && !node.is_folder;
-    if (is_file ? node.seen_at >= since : listed_at > 0 && listed_at >= since) return ST_OK;
+    if (is_file ? node.seen_at >= since : listed_at > 0 && listed_at >= since)
+        return ST_OK;
     const bool may_be_file = !node.is_folder && address[strlen(address) - 1] != '/' &&
                              next_part(first_part(address)).n;
     bool changed = false;
@@ -323,7 +334,8 @@ enum status object_tree_refresh(const char *address, bool deep, double since, st
 }
 
 /* False if it is not known. */
-static bool recall(const char *address, enum object_kind *kind, struct object_version *version)
+static bool recall(const char *address, enum object_kind *kind,
+                   struct object_version *version)
 {
     bool is_settled = false;
     pthread_mutex_lock(&lock);
@@ -361,11 +373,13 @@ enum status object_tree_find(const char *address, enum object_kind *kind,
     return ST_OK;
 }
 
-enum status object_tree_file(const char *address, struct object_version *out, struct error *err)
+enum status object_tree_file(const char *address, struct object_version *out,
+                             struct error *err)
 {
     enum object_kind kind;
     bool changed = false;
     TRY(object_tree_find(address, &kind, out, err));
-    if (kind == OBJECT_FOLDER) return error_set(err, ST_NOINPUT, "%s: is a folder", address);
+    if (kind == OBJECT_FOLDER)
+        return error_set(err, ST_NOINPUT, "%s: is a folder", address);
     return kind == OBJECT_FILE ? ST_OK : object_tree_stat(address, out, &changed, err);
 }

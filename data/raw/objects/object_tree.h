@@ -32,8 +32,8 @@ void object_tree_rule_out(const char *folder);
 
 /* The next two always ask the store, and set *changed if the answer was news. */
 /* ST_NOINPUT if there is no such object. */
-enum status object_tree_stat(const char *address, struct object_version *out, bool *changed,
-                             struct error *err) MUST_USE;
+enum status object_tree_stat(const char *address, struct object_version *out,
+                             bool *changed, struct error *err) MUST_USE;
 /* With `deep` all that is below the folder is listed, at one request for REMOTE_PAGE objects. */
 enum status object_tree_list(const char *folder, bool deep, bool *changed,
                              struct error *err) MUST_USE;

@@ -23,7 +23,7 @@ from typing import IO, TYPE_CHECKING, Any
 from mtps.batches import BATCH, END, ERROR, GROUPS, NO_LIBRARY, Column, encode, nulls, of_pyarrow, of_stream, send
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
     Path = tuple[str, ...]  # names from a column down to a value; "" is the element of a list or map
 
@@ -360,7 +360,9 @@ def sparse_batches(to: Connection, file: Pyarrow | Duckdb, chosen: list[str], gr
 
 def send_rows(to: Connection, file: Pyarrow | Duckdb, chosen: list[str], groups: range, request: dict[str, Any]) -> None:
     limit = request.get("sample", float("inf"))
-    batches = functools.partial(sparse_batches, to, file) if "sparse" in request else file.batches
+    batches: Callable[[list[str], range], Iterable[Column]] = file.batches
+    if "sparse" in request:
+        batches = functools.partial(sparse_batches, to, file)
     rows = sum(file.rows[groups.start : groups.stop])
     if not chosen:
         for first in range(0, rows, BATCH_ROWS):

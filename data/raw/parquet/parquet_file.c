@@ -106,10 +106,11 @@ static enum status receive(struct parquet_file *f, struct parquet_message *m,
 {
     for (;;) {
         if (!parquet_decoder_next(f->connection, m, &f->message))
-            return damaged(f, raw_text_of("the decoder crashed or ran out of memory"), err);
+            return damaged(f, raw_text_of("the decoder crashed or ran out of memory"),
+                           err);
         if (m->kind != MESSAGE_SPANS || !f->input.object) break;
-        TRY(parquet_sparse_fill(&f->input, &f->sparse, (struct text){f->message, m->bytes},
-                                err));
+        TRY(parquet_sparse_fill(&f->input, &f->sparse,
+                                (struct text){f->message, m->bytes}, err));
     }
     enum status st = ST_OK;
     if (m->kind == MESSAGE_ERROR)
@@ -197,8 +198,9 @@ static enum status open_file(struct parquet_file *f, const char *path, struct er
     const size_t n = f->guard.bytes < sizeof head ? f->guard.bytes : sizeof head;
     TRY(read_at(f, head, n, 0, err));
     f->is_frame = is_frame(head, n);
-    return f->input.object && !f->is_frame ? parquet_sparse_open(&f->input, &f->sparse, err)
-                                           : ST_OK;
+    return f->input.object && !f->is_frame
+               ? parquet_sparse_open(&f->input, &f->sparse, err)
+               : ST_OK;
 }
 
 enum status parquet_file_open(struct parquet_file *f, const char *path,

@@ -42,7 +42,8 @@ void parquet_sparse_expect(const char *path)
     struct source_guard state;
     if (!address_is(path) || !source_guard_of_file(path, &state)) return;
     source_expect(path, 0, HEAD);
-    source_expect(path, state.bytes > SOURCE_PEEK ? state.bytes - SOURCE_PEEK : 0, SOURCE_PEEK);
+    source_expect(path, state.bytes > SOURCE_PEEK ? state.bytes - SOURCE_PEEK : 0,
+                  SOURCE_PEEK);
 }
 
 /* A footer that makes no sense is left to the decoder to report. */
@@ -79,7 +80,8 @@ enum status parquet_sparse_fill(struct source_input *in, const struct parquet_sp
                   (off_t)(s->footer - MAGIC));
     for (size_t i = 0; i < n; i++) {
         const struct parquet_span span = span_at(spans, i);
-        if (span.begin < span.end) source_expect(in->path, span.begin, span.end - span.begin);
+        if (span.begin < span.end)
+            source_expect(in->path, span.begin, span.end - span.begin);
     }
     for (size_t i = 0; i < n; i++) TRY(copy(in, s->fd, span_at(spans, i), err));
     return ST_OK;

@@ -82,7 +82,8 @@ static enum status hash(const struct raw_form *form UNUSED, const char *path,
 }
 
 /* Only the decoder knows where the columns are. */
-static void expect(const char *path, UNUSED const struct raw_range *range, UNUSED uint64_t bytes)
+static void expect(const char *path, UNUSED const struct raw_range *range,
+                   UNUSED uint64_t bytes)
 {
     parquet_sparse_expect(path);
 }

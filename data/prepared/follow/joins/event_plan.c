@@ -67,7 +67,8 @@ static enum status recall_files(struct event_log *l, const struct event_request 
         enum status st = log_file_check(&f, err);
         if (st == ST_OK) TRY(event_files_push(l, b, err));
         /* The rows wait for a file whose folder is only away, until the request gives up. */
-        bool is_awaited = !r->gives_up && !source_exists(f.path) && !is_deleted(l, f.path);
+        bool is_awaited =
+            !r->gives_up && !source_exists(f.path) && !is_deleted(l, f.path);
         if (is_awaited) TRY(st);
     }
     return ST_OK;
