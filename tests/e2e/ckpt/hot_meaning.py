@@ -197,9 +197,9 @@ HARMLESS = {
     "it changes what is minimised from here on, and not what an output means": "tasks.TASK.loss_expression",
     "they connect blocks, which hot_blocks.py tries": "tasks.TASK.output tasks.TASK.*.of",
     "they choose the negatives, and what a recommendation may have": "*.retrieve.negatives *.retrieve.sampling "
-    "*.retrieve.columns *.retrieve.seen",
+    "*.retrieve.catalogue *.retrieve.columns *.retrieve.seen",
     "they change the sides of a retrieval task, whose weights load by name, as docs/retrieval.md warns": "*.retrieve.*_side.* "
-    "*.retrieve.temperature *.retrieve.normalize *.retrieve.bias",
+    "*.retrieve.item *.retrieve.temperature *.retrieve.normalize *.retrieve.bias",
     "they change no value": "data.group data.join_memory data.dictionary_limit data.shuffle* data.one_pass",
 }
 
