@@ -218,7 +218,8 @@ enum status remote_attempt(const struct remote_location *l,
     enum status st;
     while ((st = attempt(l, r, reply, &why)) == ST_IO && !is_stopped()) {
         note_failure(l->address, why.text);
-        /* From the first failure on, since a large upload may have taken long until then. */
+        /* The time limit starts at the first failure, because a large upload may
+         * have run for long before it failed. */
         deadline = fmin(deadline, clock_seconds() + seconds);
         if (clock_seconds() >= deadline) break;
         pause_for(fmin(pause, 2 * (deadline - clock_seconds())));

@@ -1,6 +1,6 @@
-/* Checkpoints are uploaded from the oldest to the newest, and an index lists those before the first
- * that is not stored. So it has the base of each increment, and the checkpoint to which any
- * rollback in its journal returns, or an earlier one. */
+/* Checkpoints are uploaded from the oldest to the newest, and an index lists them up to the first
+ * gap. An index therefore has the base of each incremental checkpoint that it lists. For each
+ * rollback in its journal, it also has the checkpoint to return to, or an earlier one. */
 #include "common/store/mirror/copier.h"
 
 #include <inttypes.h>

@@ -1,6 +1,6 @@
-/* The index is read twice. The first time only serves to refuse a start before it has fenced a
- * healthy job off. The one that counts is read after the claim, so it is at least as new as any
- * on which the predecessor has acted. */
+/* A start reads the index twice. The first reading lets a wrong start fail before it claims a
+ * generation, which would stop the running job. The second follows the claim and is the one that
+ * is used, because it is at least as new as any index on which the earlier job has acted. */
 #include "common/store/mirror/start.h"
 
 #include <inttypes.h>

@@ -26,7 +26,9 @@ enum status source_input_read(struct source_input *in, uint64_t offset, void *to
 /* ST_NOINPUT unless all bytes that were read so far are of the version that was opened. */
 enum status source_input_check(const struct source_input *in, struct error *err) MUST_USE;
 
-/* ---- hints, which hide the delay of a store and do nothing for a file ---- */
+/* ---- read-ahead ---- */
+
+/* These calls let an object be fetched before it is read. Local files ignore them. */
 
 /* Reading in order will end at this offset. */
 void source_input_limit(struct source_input *in, uint64_t end);
