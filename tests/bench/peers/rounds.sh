@@ -20,7 +20,9 @@ trap 'rm -f "$figures"' EXIT
 instructions=$(grep -m 1 -owE 'amx_bf16|avx512_bf16' /proc/cpuinfo | paste -sd ' ' || true)
 precisions=${PRECISIONS:-f32${instructions:+ bf16}}
 
-if ! "$python" -c "import pandas, pyarrow, torch, zstandard, ${modules:-jax, vowpalwabbit}" 2>/dev/null; then
+# Importing the peers would take seconds.
+installed='import importlib.util, sys; sys.exit(not all(map(importlib.util.find_spec, sys.argv[1].split(", "))))'
+if ! "$python" -c "$installed" "pandas, pyarrow, torch, zstandard, ${modules:-jax, vowpalwabbit}" 2>/dev/null; then
     printf 'error: %s lacks the peers\nhint: pip install -r tests/bench/peers/requirements.txt\n' "$python" >&2
     exit 69
 fi

@@ -3,13 +3,31 @@
 #
 #   w2, deep, attention   whole steps on rows in memory (workloads.py)
 #   click                 the steps of the first pass over a click log, in which new ids keep coming (click_log.py)
+#   click_start           the first 120 of those steps, in which memory is fresh and the most ids are new
 #   lr, lr_one_pass       from the raw text of that log to the saved model, with the cache and with data.one_pass
 #
 #   tests/bench/peers/training.sh [ROUNDS] [DIR]        rounds.sh has the settings
+#
+# WORKLOADS and PEERS choose among these, as in WORKLOADS="w2 lr" PEERS="JAX VW".
 # shellcheck source=tests/bench/peers/rounds.sh
 . "$(dirname "${BASH_SOURCE[0]}")/rounds.sh"
 pinned=(taskset -c "0,1")
 click_rows=1000000
+workloads=${WORKLOADS:-w2 deep attention click click_start lr lr_one_pass}
+chosen_peers=${PEERS:-PyTorch JAX VW}
+declare -A models=([w2]="MMoE on KuaiRand" [deep]="deep MMoE" [attention]="attention over 50 ids"
+    [click]="deep network on a click log" [click_start]="the same in its first 120 steps"
+    [lr]="linear model from raw text" [lr_one_pass]="the same without a cache")
+
+expect_among() { # VARIABLE WORDS KNOWN
+    for word in $2; do
+        [[ " $3 " != *" $word "* ]] || continue
+        echo "error: $1 has '$word', expected some of: $3" >&2
+        exit 64
+    done
+}
+expect_among WORKLOADS "$workloads" "${!models[*]}"
+expect_among PEERS "$chosen_peers" "PyTorch JAX VW"
 
 steps() { # WORKLOAD PRECISION: over 3 s, like the peers
     local from=$dir config=$1.yaml
@@ -19,10 +37,10 @@ steps() { # WORKLOAD PRECISION: over 3 s, like the peers
         --set cluster.threads=2 --set "train.precision=$2" 2>/dev/null | number samples_per_s
 }
 
-first_pass() { # the rate of the steps alone, without preparing and saving
+first_pass() { # [OPTION...]: the rate of the steps alone, without preparing and saving
     cd "$dir/click"
     rm -rf runs
-    "${pinned[@]}" "$mtps" train -q --json -c dnn.yaml 2>/dev/null | number samples_per_s
+    "${pinned[@]}" "$mtps" train -q --json -c dnn.yaml "$@" 2>/dev/null | number samples_per_s
 }
 
 whole_job() { # command...: runs in the click log's folder, with nothing cached
@@ -33,36 +51,54 @@ whole_job() { # command...: runs in the click log's folder, with nothing cached
     awk -v start="$start" -v end="$EPOCHREALTIME" -v rows=$click_rows 'BEGIN { printf "%.0f", rows / (end - start) }'
 }
 
+jax() { "${pinned[@]}" "$python" "$peers/jax_step.py" "$dir" "$1"; }
+torch() { "${pinned[@]}" "$python" "$peers/torch_step.py" "$dir" "$1" --threads 2 --precision "$2"; }
+vw() { whole_job "$python" -m vowpalwabbit --quiet -d all.vw -b 24 --loss_function logistic -f model.vw; }
+
+# Workloads that have the same command for a peer share its figure of the round.
+declare -A peer_figures
+peer() { # NAME command...: NAME ends with the peer's
+    [[ " $chosen_peers " = *" ${1##*-} "* ]] || return 0
+    local command=${*:2}
+    [ -n "${peer_figures[$command]-}" ] || peer_figures[$command]=$("${@:2}")
+    note "$1" "${peer_figures[$command]}"
+}
+
+time_workload() {
+    case $1 in
+    w2 | deep)
+        peer "$1-f32-JAX" jax "$1"
+        for precision in $precisions; do
+            note "$1-$precision-mtps" "$(steps "$1" "$precision")"
+            peer "$1-$precision-PyTorch" torch "$1" "$precision"
+        done
+        return
+        ;;
+    attention) note "$1-f32-mtps" "$(steps "$1" f32)" ;;
+    click) note "$1-f32-mtps" "$(first_pass)" ;;
+    click_start) note "$1-f32-mtps" "$(first_pass --set train.max_steps=120)" ;;
+    lr) note "$1-f32-mtps" "$(whole_job "$mtps" train -q -c lr.yaml)" ;;
+    lr_one_pass) note "$1-f32-mtps" "$(whole_job "$mtps" train -q -c lr.yaml --set data.one_pass=true)" ;;
+    esac
+    case $1 in
+    lr*) peer "$1-f32-VW" vw ;;
+    *) peer "$1-f32-JAX" jax "${1%_start}" ;;
+    esac
+}
+
 [ -f "$dir/click/lr.yaml" ] || "$python" "$peers/click_log.py" "$dir/click" --rows $click_rows --vw
 
 for round in $(seq "$rounds"); do
     echo "round $round"
-    for workload in w2 deep attention; do
-        note "$workload-f32-JAX" "$("${pinned[@]}" "$python" "$peers/jax_step.py" "$dir" $workload)"
-        for precision in $precisions; do
-            [ $workload != attention ] || [ "$precision" = f32 ] || continue
-            note "$workload-$precision-mtps" "$(steps $workload "$precision")"
-            [ $workload != attention ] || continue
-            note "$workload-$precision-PyTorch" \
-                "$("${pinned[@]}" "$python" "$peers/torch_step.py" "$dir" $workload --threads 2 --precision "$precision")"
-        done
-    done
-    note click-f32-mtps "$(first_pass)"
-    note click-f32-JAX "$("${pinned[@]}" "$python" "$peers/jax_step.py" "$dir" click)"
-    note lr-f32-mtps "$(whole_job "$mtps" train -q -c lr.yaml)"
-    vw=$(whole_job "$python" -m vowpalwabbit --quiet -d all.vw -b 24 --loss_function logistic -f model.vw)
-    note lr-f32-VW "$vw"
-    note lr_one_pass-f32-mtps "$(whole_job "$mtps" train -q -c lr.yaml --set data.one_pass=true)"
-    note lr_one_pass-f32-VW "$vw"
+    peer_figures=()
+    for workload in $workloads; do time_workload "$workload"; done
 done
 
-declare -A models=([w2]="MMoE on KuaiRand" [deep]="deep MMoE" [attention]="attention over 50 ids"
-    [click]="deep network on a click log" [lr]="linear model from raw text" [lr_one_pass]="the same without a cache")
 heading torch jax vowpalwabbit
 for precision in $precisions; do
     echo "in $precision:"
     row model peer "mtps, samples/s" "the peer" ratio
-    for workload in w2 deep attention click lr lr_one_pass; do
+    for workload in $workloads; do
         for peer in PyTorch JAX VW; do
             own=$workload-$precision-mtps other=$workload-$precision-$peer
             [ -z "$(values "$other")" ] ||
