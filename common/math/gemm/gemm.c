@@ -2,7 +2,9 @@
 #include "common/math/gemm/gemm.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/base/compiler.h"
 #include "common/math/gemm/gemm_kernels.h"
@@ -44,6 +46,19 @@ bool gemm_is_blas(void)
 const char *gemm_name(void)
 {
     return gemm_is_blas() ? "BLAS" : fastest()->name;
+}
+
+/* The C library may ask the processor at every call, which is slow in a virtual machine. */
+size_t gemm_l1_bytes(void)
+{
+    enum { LEAST = 32 << 10 };
+    static _Atomic size_t known;
+    long bytes = (long)atomic_load_explicit(&known, memory_order_relaxed);
+    if (bytes > 0) return (size_t)bytes;
+#ifdef _SC_LEVEL1_DCACHE_SIZE
+    bytes = sysconf(_SC_LEVEL1_DCACHE_SIZE);
+#endif
+    return known = bytes > LEAST ? (size_t)bytes : LEAST;
 }
 
 /* ---- the steps before and after a product ---- */

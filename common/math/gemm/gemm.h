@@ -41,7 +41,7 @@ struct gemm {
 
 /* Computes a product of training: as gemm_chain does, unless BLAS is selected. */
 void gemm_run(const struct gemm *g);
-/* Computes a product in the order above. It needs 70 KB of stack, or 400 KB if a is
+/* Computes a product in the order above. It needs 80 KB of stack, or 470 KB if a is
  * transposed. */
 void gemm_chain(const struct gemm *g);
 /* Names what gemm_run uses: "avx512", "avx2", "neon", "plain" or "BLAS". */

@@ -21,4 +21,7 @@ extern const struct gemm_kernels gemm_kernels_neon;
 /* All kernels of this build, fastest first. The list ends with NULL. */
 extern const struct gemm_kernels *const gemm_kernels_all[];
 
+/* The size of a core's first-level data cache, or 32 KiB if it is smaller or unknown. */
+size_t gemm_l1_bytes(void);
+
 #endif

@@ -48,10 +48,10 @@ static void column_product(const struct gemm *g)
 
 static void run(const struct gemm *g)
 {
-    if (skipping_pays(g))
-        skipping_product(g);
-    else if (swapping_pays(g))
+    if (swapping_pays(g))
         swap_and_skip(g);
+    else if (skipping_pays(g))
+        skipping_product(g);
     else if (g->n == 1 && g->ldc == 1 && can_swap(g))
         column_product(g);
     else

@@ -9,11 +9,11 @@ enum {
     MAX_GROUP = 11, /* ... of the last tile of a row */
     MIN_GROUP = 4,  /* ... of the only tile of a row */
     MAX_PANELS = (MAX_GROUP + VECTORS - 1) / VECTORS,
-    ZEROS_B = 6144,     /* floats of a block of b */
+    ZEROS_B = 9216,     /* the most floats of a block of b */
     ZEROS_K = 576,      /* the most terms whose zeros are found at once */
     ZEROS_M = 144,      /* the most rows of a block */
     TRANSPOSED_K = 256, /* terms of a that are transposed at once */
-    SWAPPED_N = 288     /* columns of a transposed c that are computed at once */
+    SWAPPED_N = 416     /* columns of a transposed c that are computed at once */
 };
 
 /* ---- choosing the method ---- */
@@ -30,13 +30,17 @@ static size_t percent_nonzero(const float *x, size_t ld, size_t rows, size_t n)
     return count * 100 / 256;
 }
 
+static size_t percent_of_a(const struct gemm *g)
+{
+    return g->a.trans ? percent_nonzero(g->a.v, g->a.ld, g->k, g->m)
+                      : percent_nonzero(g->a.v, g->a.ld, g->m, g->k);
+}
+
 static bool skipping_pays(const struct gemm *g)
 {
     if (g->n <= (MIN_GROUP - 1) * VW || g->k < 32 || g->m < (g->packed != NULL ? 16 : 32))
         return false;
-    size_t percent = g->a.trans ? percent_nonzero(g->a.v, g->a.ld, g->k, g->m)
-                                : percent_nonzero(g->a.v, g->a.ld, g->m, g->k);
-    return percent <= (g->n >= GROUP * VW ? 66 : 56);
+    return percent_of_a(g) <= (g->n >= GROUP * VW ? 66 : 56);
 }
 
 /* ---- blocks ---- */
@@ -135,8 +139,11 @@ ALWAYS_INLINE void skip_in_rows(const size_t vectors, const bool finish,
     const uint8_t *bits = t->bits;
     const bool first = t->p == 0;
     float *c = g->c;
-    UNROLLED(j, (vectors + VECTORS - 1) / VECTORS)
-        panels[j] = t->b.first + j * PANEL * t->b.k + t->b.p * WIDTH_OF(j);
+    UNROLLED(j, (vectors + VECTORS - 1) / VECTORS) {
+        const float *panel = t->b.first + j * PANEL * t->b.k + t->b.p * WIDTH_OF(j);
+        KEEP_IN_REGISTER(panel); /* or the sum is computed again for every term */
+        panels[j] = panel;
+    }
     for (size_t i = 0; i < m;
          i++, a += lda, from += ld_from, c += ldc, bits += sizeof(nonzeros)) {
         simd s[MAX_GROUP];
@@ -214,11 +221,12 @@ NEVER_INLINE void skip_in_groups(const struct gemm *g, struct panels packed,
                                  struct prefetch_rows next_a)
 {
     nonzeros bits[ZEROS_M];
+    const size_t b_floats = smaller(ZEROS_B, gemm_l1_bytes() / sizeof(float) * 3 / 4);
     find_nonzeros(g->a.v, g->a.ld, g->m, g->k, bits);
     for (size_t j = 0, n; j < g->n; j += n) {
         n = group_columns(g->n - j);
         const struct gemm group = gemm_part(g, 0, g->m, j, n);
-        size_t most = smaller(64, ZEROS_B / round_up(n, VW) / 8 * 8);
+        size_t most = smaller(64, b_floats / round_up(n, VW) / 8 * 8);
         for (size_t p = 0, k = block_size(g->k, most, 8); p < g->k; p += k) {
             struct skip_block t = {.g = &group,
                                    .bits = (const uint8_t *)bits + p / 8,
@@ -278,7 +286,8 @@ static void skipping_product(const struct gemm *g)
 }
 
 /* ---- the transposed product, c^T = b^T a^T ----
- * The input of a first layer has no zeros, but the gradient of its output has. */
+ * The input of a first layer has no zeros, but the gradient of its output has. Where both have
+ * zeros, the operand with more of them, or with less to transpose, goes to the left. */
 
 static bool can_swap(const struct gemm *g)
 {
@@ -299,8 +308,9 @@ static struct gemm swapped(const struct gemm *g)
 /* Returns the size of the next block of a dimension that ends in tiles of whole groups. */
 static size_t next_columns(size_t left)
 {
+    enum { MOST = SWAPPED_N / (GROUP * VW) * (GROUP * VW) };
     if (left <= SWAPPED_N) return left;
-    return left < 256 + GROUP * VW ? 256 - GROUP * VW : 256;
+    return left < MOST + GROUP * VW ? MOST - GROUP * VW : MOST;
 }
 
 NEVER_INLINE void swap_and_skip(const struct gemm *g)
@@ -323,9 +333,17 @@ NEVER_INLINE void swap_and_skip(const struct gemm *g)
         }
 }
 
+/* The cost of one term of a skipping product whose a is transposed, in multiply-adds of floats. */
+static size_t cost_of_term(const struct gemm *g)
+{
+    enum { TRANSPOSING = 8, COPYING = 3 }; /* one float */
+    size_t blocks = (g->m + ZEROS_M - 1) / ZEROS_M;
+    return g->m * g->n * percent_of_a(g) / 100 + TRANSPOSING * g->m + COPYING * blocks * g->n;
+}
+
 static bool swapping_pays(const struct gemm *g)
 {
     if (!can_swap(g) || g->m < GROUP * VW || g->k < 128) return false;
     const struct gemm t = swapped(g);
-    return skipping_pays(&t);
+    return skipping_pays(&t) && (!skipping_pays(g) || cost_of_term(&t) < cost_of_term(g));
 }
