@@ -28,13 +28,7 @@ static void lay_out(struct layer1 *l)
         l->n_in += in->width;
         if (in_project(l, i)) l->project[l->n_project++] = i;
         if (in->kind == INPUT_ONE_HOT) l->one_hot[l->n_one_hot++] = i;
-        if (!in_run(l, i)) continue;
-        if (i == 0 || !in_run(l, i - 1)) l->runs[l->n_runs++] = (struct layer1_run){.first = i};
-        struct layer1_run *run = &l->runs[l->n_runs - 1];
-        if (in->kind == INPUT_ID && run->ids.end == 0) run->ids.first = run->width;
-        run->end = i + 1;
-        run->width += in->width;
-        if (in->kind == INPUT_ID) run->ids.end = run->width;
+        l->gathers |= in_run(l, i);
     }
 }
 
@@ -48,7 +42,6 @@ enum status layer1_create(const struct layer1_spec *spec, struct layer1 **out, s
                          .kernels = layer1_kernels_pick(), .bf16 = spec->bf16};
     ARENA_ARRAY(&l->arena, l->inputs, n);
     ARENA_ARRAY(&l->arena, l->offset, n);
-    ARENA_ARRAY(&l->arena, l->runs, n);
     ARENA_ARRAY(&l->arena, l->project, n);
     ARENA_ARRAY(&l->arena, l->one_hot, n);
     if (arena_status(&l->arena, "layer 1", err) != ST_OK) {
@@ -77,33 +70,65 @@ bool layer1_projects(const struct layer1 *l)
     return l->n_project > 0;
 }
 
-/* The given columns of a run, as rows of W. */
-static struct matrix rows_of_w(const struct layer1 *l, const struct layer1_run *run, struct range columns)
+static void find_runs(struct layer1_work *w)
 {
-    return (struct matrix){.bf16 = l->bf16, .in = columns.end - columns.first, .out = l->n_out,
-                           .w = l->w + (l->offset[run->first] + columns.first) * l->n_out, .ldw = l->n_out};
+    const struct layer1 *l = w->l;
+    for (size_t i = 0; i < l->n_inputs; i++) {
+        const struct model_input *in = &l->inputs[i];
+        if (!in_run(l, i)) continue;
+        if (w->n_runs == 0 || (!in_run(l, i - 1) && !matrix_allows_rows(l->bf16)))
+            w->runs[w->n_runs++].first = i;
+        struct layer1_run *run = &w->runs[w->n_runs - 1];
+        if (in->kind == INPUT_ID && run->id_columns.end == 0) run->id_columns.first = run->width;
+        run->end = i + 1;
+        run->width += in->width;
+        if (in->kind == INPUT_ID) run->id_columns.end = run->width;
+    }
 }
 
-static enum status allocate_run(struct layer1_work *w, size_t i, struct row_grads *row_grads,
+/* Lists the rows of W, counted from the run's first, if the run passes over some. */
+static void list_rows(struct layer1_work *w, struct layer1_run *r)
+{
+    const struct layer1 *l = w->l;
+    size_t start = l->offset[r->first], last = r->end - 1, *rows;
+    if (l->offset[last] + l->inputs[last].width - start == r->width) return;
+    r->all.rows = ARENA_ARRAY(&w->arena, rows, r->width);
+    ARENA_WITH(mem_hot, &w->arena, r->all.gradient, r->width * l->n_out);
+    for (size_t i = r->first; rows != NULL && i < r->end; i++)
+        for (size_t j = 0; in_run(l, i) && j < l->inputs[i].width; j++) *rows++ = l->offset[i] + j - start;
+}
+
+static void make_matrices(struct layer1_work *w, struct layer1_run *r)
+{
+    const struct layer1 *l = w->l;
+    r->all = (struct matrix){.bf16 = l->bf16, .in = r->width, .out = l->n_out,
+                             .w = l->w + l->offset[r->first] * l->n_out, .ldw = l->n_out};
+    list_rows(w, r);
+    r->ids = r->all;
+    r->ids.in = r->id_columns.end - r->id_columns.first;
+    if (r->ids.rows != NULL)
+        r->ids.rows += r->id_columns.first;
+    else
+        r->ids.w += r->id_columns.first * l->n_out;
+    matrix_keep_forward(&r->all, &w->arena);
+    if (r->ids.in > 0) matrix_keep_backward(&r->ids, &w->arena);
+}
+
+static enum status allocate_run(struct layer1_work *w, struct layer1_run *r, struct row_grads *row_grads,
                                 struct error *err)
 {
     const struct layer1 *l = w->l;
-    const struct layer1_run *run = &l->runs[i];
-    struct layer1_run_work *r = &w->runs[i];
-    r->all = rows_of_w(l, run, (struct range){0, run->width});
-    r->ids = rows_of_w(l, run, run->ids);
-    r->ld = run->width < LINE ? run->width : layer1_padded(run->width);
+    make_matrices(w, r);
+    r->ld = r->width < LINE ? r->width : layer1_padded(r->width);
     ARENA_WITH(mem_hot, &w->arena, r->x, w->max_rows * r->ld);
-    matrix_keep_forward(&r->all, &w->arena);
-    if (r->ids.in > 0) {
-        ARENA_WITH(mem_hot, &w->arena, r->dx, w->max_rows * r->ld);
-        matrix_keep_backward(&r->ids, &w->arena);
-    }
+    if (r->ids.in > 0) ARENA_WITH(mem_hot, &w->arena, r->dx, w->max_rows * r->ld);
     TRY(arena_status(&w->arena, "layer 1", err));
-    for (size_t j = run->first; j < run->end; j++) {
-        if (l->inputs[j].kind != INPUT_ID) continue;
-        size_t column = l->offset[j] - l->offset[run->first] - run->ids.first;
-        TRY(row_grads_add(row_grads, row_source_pooled(&l->inputs[j], r->dx + column, r->ld), err));
+    for (size_t j = r->first, column = 0; j < r->end; j++) {
+        const struct model_input *in = &l->inputs[j];
+        if (!in_run(l, j)) continue;
+        if (in->kind == INPUT_ID)
+            TRY(row_grads_add(row_grads, row_source_pooled(in, r->dx + (column - r->id_columns.first), r->ld), err));
+        column += in->width;
     }
     return ST_OK;
 }
@@ -111,10 +136,10 @@ static enum status allocate_run(struct layer1_work *w, size_t i, struct row_grad
 static enum status allocate(struct layer1_work *w, const struct model_caps *caps,
                             struct row_grads *row_grads, struct error *err)
 {
-    const struct layer1 *l = w->l;
-    ARENA_ARRAY(&w->arena, w->runs, l->n_runs);
+    ARENA_ARRAY(&w->arena, w->runs, w->l->n_inputs);
     TRY(arena_status(&w->arena, "layer 1", err));
-    for (size_t i = 0; i < l->n_runs; i++) TRY(allocate_run(w, i, row_grads, err));
+    find_runs(w);
+    for (size_t i = 0; i < w->n_runs; i++) TRY(allocate_run(w, &w->runs[i], row_grads, err));
     return layer1_project_allocate(w, caps, row_grads, err);
 }
 
@@ -155,7 +180,7 @@ void layer1_begin(struct layer1_work *w, const float *params, const struct batch
 
 void layer1_pack(const struct layer1_work *w, struct share *share)
 {
-    for (size_t i = 0; i < w->l->n_runs; i++) {
+    for (size_t i = 0; i < w->n_runs; i++) {
         matrix_pack(&w->runs[i].all, w->params, share);
         matrix_pack(&w->runs[i].ids, w->params, share);
     }
@@ -165,13 +190,14 @@ void layer1_pack(const struct layer1_work *w, struct share *share)
 static void fill_x(const struct layer1_work *w, size_t i, struct range examples)
 {
     const struct layer1 *l = w->l;
-    const struct layer1_run *run = &l->runs[i];
+    const struct layer1_run *run = &w->runs[i];
     const struct batch *b = w->b;
     size_t ld = w->runs[i].ld, n = examples.end - examples.first;
     float *x = w->runs[i].x + examples.first * ld;
     for (size_t j = run->first; j < run->end;) {
         const struct model_input *in = &l->inputs[j++];
         size_t width = in->width;
+        if (!in_run(l, j - 1)) continue;
         if (in->kind == INPUT_ID) {
             gather_pooled_rows(&b->ids[in->place], in, w->rows, examples.first, n, x, ld);
         } else {
@@ -200,19 +226,19 @@ void layer1_forward(const struct layer1_work *w, struct range examples, float *y
 {
     const struct layer1 *l = w->l;
     size_t N = l->n_out, n = examples.end - examples.first;
-    bool finished = l->n_runs > 0 && l->n_one_hot == 0; /* by the last product */
+    bool finished = w->n_runs > 0 && l->n_one_hot == 0; /* by the last product */
     /* The first term is added to the bias and the projected features, later ones to y. */
     struct gemm g = {.m = n, .n = N, .c = y, .ldc = N, .start = w->params + l->b};
     if (l->n_project > 0) {
         g.start = w->projected + examples.first * N;
         g.ld_start = N;
     }
-    for (size_t i = 0; i < l->n_runs; i++) {
-        const struct layer1_run_work *r = &w->runs[i];
+    for (size_t i = 0; i < w->n_runs; i++) {
+        const struct layer1_run *r = &w->runs[i];
         fill_x(w, i, examples);
         g.a = (struct gemm_operand){r->x + examples.first * r->ld, r->ld, false};
         matrix_forward(&r->all, w->params, g,
-                       (struct bf16_operands){.c = finished && i + 1 == l->n_runs ? y16 : NULL});
+                       (struct bf16_operands){.c = finished && i + 1 == w->n_runs ? y16 : NULL});
         g.start = y;
         g.ld_start = N;
     }
@@ -227,8 +253,8 @@ void layer1_forward(const struct layer1_work *w, struct range examples, float *y
 void layer1_backward(const struct layer1_work *w, struct range examples, struct sums_rows dy)
 {
     size_t at = examples.first * dy.ld;
-    for (size_t i = 0; i < w->l->n_runs; i++) {
-        const struct layer1_run_work *r = &w->runs[i];
+    for (size_t i = 0; i < w->n_runs; i++) {
+        const struct layer1_run *r = &w->runs[i];
         if (r->ids.in == 0) continue;
         const struct gemm dx = {.m = examples.end - examples.first,
                                 .a = {dy.narrow == NULL ? dy.wide + at : NULL, dy.ld, false},
@@ -240,8 +266,8 @@ void layer1_backward(const struct layer1_work *w, struct range examples, struct 
 
 void layer1_sums(const struct layer1_work *w, struct sums_rows dy, struct sums *s)
 {
-    for (size_t i = 0; i < w->l->n_runs; i++) {
-        const struct layer1_run_work *r = &w->runs[i];
+    for (size_t i = 0; i < w->n_runs; i++) {
+        const struct layer1_run *r = &w->runs[i];
         sums_product(s, &r->all, i == 0 && !layer1_sums_bias_by_id(w->l) ? w->l->b : SUMS_NO_BIAS, w->b->n_rows,
                      (struct sums_rows){r->x, NULL, r->ld}, dy);
     }

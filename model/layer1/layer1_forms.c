@@ -12,8 +12,8 @@
 static const double GATHER_COST = 2.3, PROJECT_COST = 5.4;
 /* Adding an occurrence's projected row, forward and backward. */
 static const double OCCURRENCE_COST = 6;
-/* Each run of neighbouring gathered features has products of its own, with their passes over y
- * and dy. The project form as a whole has such passes too. */
+/* With bf16 or BLAS, each run of neighbouring gathered features has products of its own, with
+ * their passes over y and dy. The project form as a whole has such passes too. */
 static const double PASS_COST = 25;
 
 /* The cost that projecting a feature saves. Levels are never multiplied, and so end a run. */

@@ -8,21 +8,13 @@
 
 enum { MAX_PROJECT_DIM = 256, LINE = 16 /* floats of a cache line */ };
 
-/* Neighbouring inputs that go through x: one product per run. */
-struct layer1_run {
-    size_t first, end; /* inputs; those of another form are not in the run's way: they end it */
-    size_t width;
-    struct range ids; /* the columns from its first id feature to its last, which need a gradient */
-};
-
 struct layer1 {
     struct arena arena;
     struct model_input *inputs;
     size_t n_inputs, n_in, n_out;
     size_t w, b;
     size_t *offset; /* [n_inputs] first row of W */
-    struct layer1_run *runs;
-    size_t n_runs;
+    bool gathers;   /* some input goes through x */
     size_t *project; /* inputs in project form, config order */
     size_t n_project;
     size_t *one_hot; /* the same of one_hot inputs */
@@ -31,9 +23,14 @@ struct layer1 {
     const struct bf16_kernels *bf16; /* NULL: f32 */
 };
 
-struct layer1_run_work {
-    struct matrix all, ids; /* its rows of W, and those that belong to run.ids */
-    float *x, *dx;          /* [B, ld]; dx begins at the column run.ids.first */
+/* Inputs that go through one x and one product. Narrow products are slow, so a run passes over
+ * inputs of other forms wherever matrix_allows_rows(). Otherwise they end it. */
+struct layer1_run {
+    size_t first, end; /* inputs */
+    size_t width;
+    struct range id_columns; /* from its first id feature to its last; these need a gradient */
+    struct matrix all, ids;  /* its rows of W, and those of id_columns */
+    float *x, *dx;           /* [B, ld]; dx begins at id_columns.first */
     size_t ld;
 };
 
@@ -67,11 +64,11 @@ struct layer1_work {
     const float *params; /* of the step, as are b and rows */
     const struct batch *b;
     const struct model_rows *rows;
-    struct layer1_run_work *runs;    /* [n_runs] */
+    struct layer1_run *runs;         /* [n_runs] */
     struct layer1_feature *features; /* [n_project] */
     struct layer1_scratch *scratch;  /* [n_threads] */
     float *projected;                /* [B, N] the bias and the projected features' part of y */
-    size_t n_single, n_blocks, column_parts;
+    size_t n_runs, n_single, n_blocks, column_parts;
 };
 
 static inline size_t layer1_padded(size_t floats)
@@ -82,7 +79,7 @@ static inline size_t layer1_padded(size_t floats)
 /* Otherwise the gradient of the bias is summed with the first run's product. */
 static inline bool layer1_sums_bias_by_id(const struct layer1 *l)
 {
-    return l->n_runs == 0 || l->n_project > 0;
+    return !l->gathers || l->n_project > 0;
 }
 
 /* The project form's part of layer1_work_create and of layer1_begin. */

@@ -1,6 +1,8 @@
 /* A weight matrix and its packed copies (matrix.h). */
 #include "model/layers/matrix.h"
 
+#include <assert.h>
+
 enum { PIECE = 4096 }; /* floats that are packed as one unit of a share */
 
 static void *keep(const struct matrix *m, size_t k, size_t n, struct arena *arena)
@@ -35,7 +37,7 @@ static void pack(const struct matrix *m, const float *params, bool trans,
         if (m->bf16 != NULL)
             bf16_pack_part(w, k, n, i, pieces, packed);
         else
-            gemm_pack(w, k, n, i, pieces, packed);
+            gemm_pack_rows(w, m->rows, k, n, i, pieces, packed);
     }
 }
 
@@ -48,6 +50,7 @@ void matrix_pack(const struct matrix *m, const float *params, struct share *shar
 static void multiply(const struct matrix *m, const void *packed, struct gemm *g,
                      struct bf16_operands x)
 {
+    assert(m->rows == NULL || (packed != NULL && matrix_allows_rows(m->bf16)));
     if (m->bf16 != NULL) {
         x.b = packed;
         bf16_run(m->bf16, g, x);

@@ -12,7 +12,16 @@ struct matrix {
     size_t in, out;
     size_t w, ldw;            /* its offset and row stride in the parameters */
     void *forward, *backward; /* NULL: that product reads the parameters themselves */
+    /* Both are NULL unless the matrix consists of rows that are not neighbours. */
+    const size_t *rows; /* [in] row i is at w + rows[i] * ldw */
+    float *gradient;    /* [in, out] where its gradient is summed, and copied from */
 };
+
+/* Whether a matrix with these kernels may have `rows`. It needs its packed copies then. */
+static inline bool matrix_allows_rows(const struct bf16_kernels *bf16)
+{
+    return bf16 == NULL && !gemm_is_blas();
+}
 
 /* Allocate the packed copy for one of the products. Failures show in arena_status(). */
 void matrix_keep_forward(struct matrix *m, struct arena *arena);

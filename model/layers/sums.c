@@ -130,13 +130,26 @@ static void multiply_bf16(const struct sums *s, const struct product_sum *p,
     }
 }
 
+/* Copies a piece of w->gradient to the rows of the parameters that it stands for. */
+static void copy_to_rows(struct sums *s, const struct matrix *w, struct range in,
+                         struct range out)
+{
+    for (size_t i = in.first; i < in.end; i++)
+        memcpy(s->grad + w->w + w->rows[i] * w->ldw + out.first,
+               w->gradient + i * w->out + out.first,
+               (out.end - out.first) * sizeof *s->grad);
+}
+
 static void multiply(struct sums *s, const struct product_sum *p, struct range in,
                      struct range out)
 {
-    size_t ld = p->w->ldw, most = p->w->bf16 != NULL ? PACKED : p->w->out;
+    const bool listed = p->w->rows != NULL;
+    size_t ld = listed ? p->w->out : p->w->ldw;
+    size_t most = p->w->bf16 != NULL ? PACKED : p->w->out;
+    float *gradient = listed ? p->w->gradient : s->grad + p->w->w;
     if (in.first == in.end) return;
     for (size_t j = out.first; j < out.end; j += most) {
-        float *dw = s->grad + p->w->w + in.first * ld + j;
+        float *dw = gradient + in.first * ld + j;
         struct gemm g = {.m = in.end - in.first,
                          .n = smaller(out.end - j, most),
                          .k = p->rows,
@@ -154,6 +167,7 @@ static void multiply(struct sums *s, const struct product_sum *p, struct range i
         }
         if (s->last) sums_check(s, g.m, g.n, dw, ld);
     }
+    if (listed && s->last) copy_to_rows(s, p->w, in, out);
     if (in.first == 0 && p->b != SUMS_NO_BIAS) add_columns(s, p->b, p->rows, out, p->dy);
 }
 

@@ -124,6 +124,13 @@ void gemm_pack(struct gemm_operand b, size_t k, size_t n, size_t part, size_t n_
     if (k > 0 && n > 0) fastest()->pack(b, k, n, part, n_parts, packed);
 }
 
+void gemm_pack_rows(struct gemm_operand b, const size_t *rows, size_t k, size_t n,
+                    size_t part, size_t n_parts, float *packed)
+{
+    assert(part < n_parts);
+    if (k > 0 && n > 0) fastest()->pack_rows(b, rows, k, n, part, n_parts, packed);
+}
+
 /* ---- parts ---- */
 
 struct gemm gemm_part(const struct gemm *g, size_t i, size_t m, size_t j, size_t n)

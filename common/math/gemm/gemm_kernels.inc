@@ -63,4 +63,4 @@ static bool runs_here(void)
     return RUNS_HERE();
 }
 
-const struct gemm_kernels KERNELS = {NAME, runs_here, run, pack};
+const struct gemm_kernels KERNELS = {NAME, runs_here, run, pack, pack_rows};

@@ -53,17 +53,43 @@ static inline struct gemm_operand operand_at(struct gemm_operand x, size_t row,
     return x;
 }
 
-/* The parts are ranges of pieces [PIECE, PANEL], in the order in which b is stored. */
-static void pack(struct gemm_operand b, size_t k, size_t n, size_t part, size_t n_parts,
-                 float *packed)
+enum { PIECE = 32 }; /* rows of a panel that are packed together */
+
+/* Packs the piece of b[k, n] that begins at (p, j), where b is stored in the listed rows. */
+NEVER_INLINE void pack_listed(struct gemm_operand b, const size_t *rows, size_t p, size_t j,
+                              size_t k, size_t n, float *to, size_t ld)
 {
-    enum { PIECE = 32 };
+    for (size_t i = 0; !b.trans && i < k; i++)
+        pack_block(operand_at(b, rows[p + i], j), 1, n, to + i * ld, ld);
+    if (!b.trans) return;
+    _Alignas(64) float piece[PANEL * PIECE];
+    for (size_t i = 0; i < n; i++) {
+        const struct gemm_operand row = {b.v + rows[j + i] * b.ld + p, b.ld, false};
+        pack_block(row, 1, k, piece + i * PIECE, PIECE);
+    }
+    pack_block((struct gemm_operand){piece, PIECE, true}, k, n, to, ld);
+}
+
+/* The parts are ranges of pieces [PIECE, PANEL], in the order in which b is stored. */
+static void pack_rows(struct gemm_operand b, const size_t *rows, size_t k, size_t n,
+                      size_t part, size_t n_parts, float *packed)
+{
     size_t down = (k + PIECE - 1) / PIECE, across = (n + PANEL - 1) / PANEL;
     size_t end = down * across * (part + 1) / n_parts;
     for (size_t i = down * across * part / n_parts; i < end; i++) {
         size_t p = (b.trans ? i % down : i / across) * PIECE,
                j = (b.trans ? i / down : i % across) * PANEL, ld = panel_width(n - j);
-        pack_block(operand_at(b, p, j), smaller(k - p, PIECE), smaller(n - j, PANEL),
-                   packed + j * k + p * ld, ld);
+        size_t terms = smaller(k - p, PIECE), columns = smaller(n - j, PANEL);
+        float *to = packed + j * k + p * ld;
+        if (rows != NULL)
+            pack_listed(b, rows, p, j, terms, columns, to, ld);
+        else
+            pack_block(operand_at(b, p, j), terms, columns, to, ld);
     }
+}
+
+static void pack(struct gemm_operand b, size_t k, size_t n, size_t part, size_t n_parts,
+                 float *packed)
+{
+    pack_rows(b, NULL, k, n, part, n_parts, packed);
 }

@@ -203,6 +203,7 @@ static void test_zeros_change_no_bit_across_blocks(void **state)
     check_bits(*state, (struct shape){300, 150, 130},
                ZEROS_IN_B | TRANS_A | START | IN_PLACE);
     check_bits(*state, (struct shape){420, 33, 270}, ZEROS_IN_B | TRANS_A);
+    check_bits(*state, (struct shape){530, 64, 130}, ZEROS_IN_A | ZEROS_IN_B | TRANS_A);
 }
 
 static void test_parts_give_the_bits_of_the_whole(void **state)
