@@ -137,6 +137,7 @@ void dataset_close(struct dataset *d)
     parse_report_close(&d->report);
     inputs_close(&d->inputs);
     buffer_close(&d->sample);
+    arena_close(&d->sampled);
     mem_free(d->segments);
     mem_free(d->before);
     mem_free(d);

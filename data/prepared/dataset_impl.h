@@ -28,9 +28,10 @@ struct dataset {
     char digest[DATASET_DIGEST];
     bool sampled_files; /* not for training, but from files of data.negatives.sampled */
     size_t n_blocks;
-    uint64_t *before; /* [n_blocks + 1] selected rows in earlier blocks */
+    uint64_t *before;     /* [n_blocks + 1] selected rows in earlier blocks */
+    struct buffer sample; /* of a pass of a followed log: its segment's bytes */
     /* With one_pass: the segments' bytes, and the raw bytes that they stand for. */
-    struct buffer sample;
+    struct arena sampled;
     double sample_bytes;
     uint64_t first_step;     /* of a pass of a followed log: where its stream begins */
     struct parsers *counted; /* with data.counters: of this worker's ranges (feed.h) */

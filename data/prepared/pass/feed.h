@@ -10,8 +10,9 @@
 
 /* Consecutive rows of a pass. */
 struct pass_part {
-    uint64_t position;    /* of its first row in the pass */
-    struct buffer slices; /* as slice_pack() appends them */
+    uint64_t position;     /* of its first row in the pass */
+    struct buffer slices;  /* as slice_pack() appends them */
+    struct buffer records; /* with feed.store, their addresses instead */
 };
 
 /* Appends a slice with a copy of its page. With a writer, which must be empty, a slice of at
@@ -38,6 +39,9 @@ struct feed {
     enum status (*finish)(struct feed *f, struct pass *out, struct error *err);
     void (*close)(struct feed *f);
     _Atomic bool cancelled;
+    /* Rows that need not travel need no pages. If this is set, the feed of one pass makes the
+     * records of its next read there (store_make_records()), with one_pass_threads() writers. */
+    struct store *store;
 };
 
 struct feed_spec {
@@ -55,6 +59,8 @@ enum status feed_in_order(const struct feed_spec *spec, uint64_t step, struct fe
 /* The source of a data set with one_pass, parsed once, from a position on. */
 enum status feed_one_pass(const struct feed_spec *spec, const struct pass_position *from,
                           struct feed **out, struct error *err) MUST_USE;
+
+size_t one_pass_threads(const struct dataset *d);
 
 /* Counters depend on the order of time, whereas one pass shuffles the ranges. So the workers
  * first count all rows, into d->counted. Collective. */

@@ -13,6 +13,7 @@
 #include "common/base/parallel.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/pass/feed.h"
+#include "data/prepared/read/store.h"
 #include "data/prepared/rows/filter.h"
 #include "data/prepared/rows/parser.h"
 
@@ -121,6 +122,16 @@ static enum status plan_pass(struct one_pass *f, struct error *err)
     return ST_OK;
 }
 
+/* The selected rows that the planned pass is expected to have. */
+static size_t expected_rows(const struct one_pass *f)
+{
+    double rows_per_byte = (double)f->next.sample_rows / (double)f->next.sample_bytes;
+    double rows = 0;
+    for (const struct share *s = f->shares; s < f->shares + f->n_shares; s++)
+        rows += fmin((double)s->quota, (double)range_of(f, s)->bytes * rows_per_byte);
+    return (size_t)(rows * (double)f->next.sample_selected / (double)f->next.sample_rows);
+}
+
 /* ---- reading ---- */
 
 static bool is_own(const struct one_pass *f, const struct share *s)
@@ -145,9 +156,22 @@ static void expect_turns(struct one_pass *f, uint64_t turn)
 /* Where the selected rows of a share go. */
 struct selecting {
     struct filter filter;
-    struct page_writer writer;
-    struct buffer *slices;
+    struct pass_part *part;
+    struct store_writer *store; /* NULL: they are packed as slices ... */
+    struct page_writer writer;  /* ... with this */
 };
+
+static enum status add_rows(struct selecting *to, const struct page_slice *s,
+                            struct error *err)
+{
+    if (!to->store) {
+        slice_pack(s, &to->writer, &to->part->slices);
+        return packed_status(&to->part->slices, "training rows", err);
+    }
+    uint32_t **records = pack_space(&to->part->records, s->n * sizeof *records);
+    TRY(packed_status(&to->part->records, "training rows", err));
+    return store_make_records(to->store, s, records, err);
+}
 
 /* Parses up to n accepted rows. With `to` NULL they are dropped. */
 static enum status parse_rows(struct one_pass *f, struct share *s, uint64_t n,
@@ -163,7 +187,7 @@ static enum status parse_rows(struct one_pass *f, struct share *s, uint64_t n,
         TRY(parser_next(s->parser, n - o->n_accepted, &page, err));
         if (!page) break;
         if (to) TRY(filter_page(&to->filter, page, number, &slice, err));
-        if (to && slice.n) slice_pack(&slice, &to->writer, to->slices);
+        if (to && slice.n) TRY(add_rows(to, &slice, err));
         o->n_accepted += page->n_rows;
         o->n_selected += slice.n;
         pthread_mutex_lock(&f->lock); /* other ranks see that this one is at work */
@@ -175,26 +199,28 @@ static enum status parse_rows(struct one_pass *f, struct share *s, uint64_t n,
     TRY(parser_report(s->parser, &s->report, &summary, err));
     o->complete = parser_is_complete(s->parser);
     o->cut = summary.cut;
-    return to ? packed_status(to->slices, "training rows", err) : ST_OK;
+    return ST_OK;
 }
 
-static enum status read_share(void *arg, UNUSED size_t thread, size_t i,
-                              struct error *err)
+static enum status read_share(void *arg, size_t thread, size_t i, struct error *err)
 {
     struct one_pass *f = arg;
     const struct dataset_spec *spec = &f->spec.d->spec;
     struct share *s = &f->shares[i];
     buffer_clear(&f->parts[i].slices);
+    buffer_clear(&f->parts[i].records);
     if (!is_own(f, s)) return ST_OK;
     if (!s->parser) {
         expect_turns(f, s->turn);
         TRY(inputs_parse(f->in, f->parsers, f->order[s->turn], &s->parser, err));
+        if (f->feed.store) parser_skip_dictionaries(s->parser);
         if (s->skip) TRY(parse_rows(f, s, s->skip, NULL, err)); /* after a resume */
     }
-    struct selecting to = {.slices = &f->parts[i].slices};
+    struct selecting to = {.part = &f->parts[i]};
+    if (f->feed.store) to.store = store_writer_at(f->feed.store, thread, 0);
     enum status st =
         filter_open(&f->in->layout, spec->source, spec->use, &to.filter, err);
-    if (st == ST_OK) st = page_writer_open(&f->in->layout, &to.writer, err);
+    if (st == ST_OK && !to.store) st = page_writer_open(&f->in->layout, &to.writer, err);
     if (st == ST_OK) st = parse_rows(f, s, s->quota, &to, err);
     filter_close(&to.filter);
     page_writer_close(&to.writer);
@@ -202,6 +228,14 @@ static enum status read_share(void *arg, UNUSED size_t thread, size_t i,
     parser_close(s->parser);
     s->parser = NULL;
     return st;
+}
+
+size_t one_pass_threads(const struct dataset *d)
+{
+    const struct inputs *in = &d->inputs;
+    bool waits = in->ranges->parquet && address_is(in->files->path);
+    if (waits && d->spec.threads < WAITING_THREADS) return WAITING_THREADS;
+    return parallel_threads(d->spec.threads, SIZE_MAX);
 }
 
 static enum status read_pass(struct feed *feed, struct error *err)
@@ -213,11 +247,8 @@ static enum status read_pass(struct feed *feed, struct error *err)
         TRY(inputs_check(f->in, f->in->n_files, f->in->n_all, err));
     }
     TRY(plan_pass(f, err));
-    size_t threads = d->spec.threads;
-    if (threads < WAITING_THREADS && f->in->ranges->parquet &&
-        address_is(f->in->files->path))
-        threads = WAITING_THREADS;
-    return parallel_for(threads, f->n_shares, read_share, f, err);
+    if (feed->store) TRY(store_begin(feed->store, expected_rows(f), err));
+    return parallel_for(one_pass_threads(d), f->n_shares, read_share, f, err);
 }
 
 /* ---- finishing ---- */
@@ -319,7 +350,10 @@ static void close_feed(struct feed *feed)
         parser_close(f->shares[i].parser);
         buffer_close(&f->shares[i].report);
     }
-    for (size_t i = 0; i < f->max_parts; i++) buffer_close(&f->parts[i].slices);
+    for (size_t i = 0; i < f->max_parts; i++) {
+        buffer_close(&f->parts[i].slices);
+        buffer_close(&f->parts[i].records);
+    }
     if (!f->spec.d->counted) parsers_close(f->parsers);
     parse_report_close(&f->total);
     buffer_close(&f->message);

@@ -23,10 +23,15 @@ enum {
     PARSED_PER_ROW = 8        /* at most, for each row that is wanted */
 };
 
-/* d->sample is a row of these, each followed by its segment. */
+/* The blocks of d->sampled are rows of these, each followed by its segment. */
 struct sampled {
     uint64_t range, rows;
     double raw_bytes; /* that were parsed for it */
+};
+
+struct sampled_segment {
+    const struct sampled *head;
+    struct text bytes;
 };
 
 struct sample_job {
@@ -36,6 +41,9 @@ struct sample_job {
     bool exhaustive; /* nothing was found so far, so ranges are read to their end */
     size_t ranges[N_STRETCHES], n; /* this worker's in this round */
     struct buffer results[N_STRETCHES];
+    struct sampled_segment *segments; /* of all workers and rounds */
+    size_t n_segments, max_segments;
+    uint64_t rows; /* in them */
 };
 
 /* One range on its way into a segment. */
@@ -135,36 +143,58 @@ static bool choose_ranges(struct sample_job *j, size_t round)
     return n_all > 0;
 }
 
-static enum status read_own(struct sample_job *j, struct buffer *out, struct error *err)
+static enum status read_own(struct sample_job *j, struct error *err)
 {
     const struct dataset *d = j->d;
     for (size_t i = 0; i < j->n; i++)
         inputs_expect(&d->inputs, j->ranges[i], EXPECTED_BYTES);
     if (j->n && !j->parsers)
         TRY(parsers_open(&d->inputs.layout, d->spec.source, &d->limit, &j->parsers, err));
-    enum status st = parallel_for(d->spec.threads, j->n, sample_range, j, err);
-    for (size_t i = 0; i < j->n; i++) {
-        buffer_add(out, j->results[i].text, j->results[i].n);
-        buffer_close(&j->results[i]);
+    return parallel_for(d->spec.threads, j->n, sample_range, j, err);
+}
+
+/* Lists the segments of a buffer, and gives its memory to the data set. */
+static enum status keep_segments(struct sample_job *j, struct buffer *found,
+                                 struct error *err)
+{
+    struct unpacker u = unpacker_of(found);
+    if (found->text) arena_own(&j->d->sampled, found->text, found->n, 1);
+    *found = (struct buffer){0};
+    TRY(arena_status(&j->d->sampled, "a sample of the rows", err));
+    while (u.left) {
+        TRY(ARRAY_NEED(j->segments, j->max_segments, j->n_segments + 1,
+                       "a sample of the rows", err));
+        struct sampled_segment *s = &j->segments[j->n_segments++];
+        s->head = unpack(&u, 1, sizeof *s->head);
+        s->bytes = unpack_text(&u);
+        j->rows += s->head->rows;
     }
+    return ST_OK;
+}
+
+/* Collective. A single worker keeps its results where they are, because a copy of them all would
+ * take a third as long as parsing them. */
+static enum status share_results(struct sample_job *j, struct error *err)
+{
+    const struct team *team = j->d->spec.team;
+    if (team_size(team) == 1) {
+        for (size_t i = 0; i < j->n; i++) TRY(keep_segments(j, &j->results[i], err));
+        return ST_OK;
+    }
+    struct buffer all = {0};
+    for (size_t i = 0; i < j->n; i++)
+        buffer_add(&all, j->results[i].text, j->results[i].n);
+    enum status st = team_concatenate(team, &all, err);
+    if (st == ST_OK) st = team_agree(team, keep_segments(j, &all, err), err);
+    buffer_close(&all);
     return st;
 }
 
-/* Appends a round to d->sample, and adds its selected rows to *rows. */
-static enum status run_round(struct sample_job *j, uint64_t *rows, struct error *err)
+static enum status run_round(struct sample_job *j, struct error *err)
 {
-    const struct team *team = j->d->spec.team;
-    struct buffer found = {0};
-    enum status st = team_agree(team, read_own(j, &found, err), err);
-    if (st == ST_OK) st = team_concatenate(team, &found, err);
-    for (struct unpacker u = unpacker_of(&found); st == ST_OK && u.left; unpack_text(&u))
-        *rows += ((const struct sampled *)unpack(&u, 1, sizeof(struct sampled)))->rows;
-    if (!j->d->sample.text) {
-        j->d->sample = found; /* usually the only round */
-        return st;
-    }
-    buffer_add(&j->d->sample, found.text, found.n);
-    buffer_close(&found);
+    enum status st = team_agree(j->d->spec.team, read_own(j, err), err);
+    if (st == ST_OK) st = share_results(j, err);
+    for (size_t i = 0; i < j->n; i++) buffer_close(&j->results[i]);
     return st;
 }
 
@@ -175,33 +205,28 @@ static bool has_enough(uint64_t rows, size_t rounds_done)
 }
 
 /* Also ends when no range is left. */
-static enum status run_until_enough(struct sample_job *j, uint64_t *rows,
-                                    struct error *err)
+static enum status run_until_enough(struct sample_job *j, struct error *err)
 {
-    for (size_t round = 0; !has_enough(*rows, round) && choose_ranges(j, round); round++)
-        TRY(run_round(j, rows, err));
+    for (size_t round = 0; !has_enough(j->rows, round) && choose_ranges(j, round);
+         round++)
+        TRY(run_round(j, err));
     return ST_OK;
 }
 
 static enum status run_rounds(struct sample_job *j, struct error *err)
 {
     size_t n = j->d->inputs.n_ranges;
-    uint64_t rows = 0;
     j->quota = SAMPLE_ROWS / (n < N_STRETCHES ? n : N_STRETCHES);
-    TRY(run_until_enough(j, &rows, err));
-    if (rows) return ST_OK;
+    TRY(run_until_enough(j, err));
+    if (j->rows) return ST_OK;
     /* The beginnings of all ranges have no selected row, so the ranges are read whole. */
     j->exhaustive = true;
-    buffer_clear(&j->d->sample);
-    return run_until_enough(j, &rows, err);
+    j->n_segments = 0;
+    arena_close(&j->d->sampled);
+    return run_until_enough(j, err);
 }
 
 /* ---- the data set ---- */
-
-struct sampled_segment {
-    const struct sampled *head;
-    struct text bytes;
-};
 
 static int compare_ranges(const void *a, const void *b)
 {
@@ -237,11 +262,12 @@ static enum status make_digest(struct dataset *d, struct error *err)
     return ST_OK;
 }
 
-static enum status add_segments(struct dataset *d, const struct sampled_segment *v,
-                                size_t n, struct error *err)
+static enum status add_segments(struct dataset *d, struct sampled_segment *v, size_t n,
+                                struct error *err)
 {
     const struct inputs *in = &d->inputs;
     struct segment_reader reader = {0};
+    if (n) qsort(v, n, sizeof *v, compare_ranges);
     for (size_t i = 0; i < n; i++) {
         TRY(segment_reader_open(&reader, NULL, v[i].bytes, err));
         const struct page_entry *end = &reader.index[reader.n_pages];
@@ -258,23 +284,6 @@ static enum status add_segments(struct dataset *d, const struct sampled_segment 
     return make_digest(d, err);
 }
 
-static enum status sort_segments(struct dataset *d, struct error *err)
-{
-    struct sampled_segment *v = NULL;
-    size_t n = 0, capacity = 0;
-    enum status st = packed_status(&d->sample, "a sample of the rows", err);
-    for (struct unpacker u = unpacker_of(&d->sample); st == ST_OK && u.left;) {
-        st = ARRAY_NEED(v, capacity, n + 1, "a sample of the rows", err);
-        if (st != ST_OK) break;
-        v[n].head = unpack(&u, 1, sizeof *v[n].head);
-        v[n++].bytes = unpack_text(&u);
-    }
-    if (n) qsort(v, n, sizeof *v, compare_ranges);
-    if (st == ST_OK) st = add_segments(d, v, n, err);
-    mem_free(v);
-    return st;
-}
-
 enum status dataset_sample(struct dataset *d, struct error *err)
 {
     if (counters_read_earlier_rows(&d->spec.schema->settings->data))
@@ -285,8 +294,11 @@ enum status dataset_sample(struct dataset *d, struct error *err)
      * counters. */
     if (d->spec.use != USE_TRAIN) d->counted = NULL;
     if (!d->counted) parsers_close(j.parsers);
+    if (st == ST_OK)
+        st =
+            team_agree(d->spec.team, add_segments(d, j.segments, j.n_segments, err), err);
+    mem_free(j.segments);
     TRY(st);
-    TRY(team_agree(d->spec.team, sort_segments(d, err), err));
     struct buffer digest = {0};
     buffer_add(&digest, d->digest, sizeof d->digest);
     st = team_tell(d->spec.team, &digest, err);

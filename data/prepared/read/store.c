@@ -1,11 +1,13 @@
 /* Turns the columns of a page into records. Each distinct value of a column is transformed
- * once, and the results are then copied to the rows. */
+ * once, and the results are then copied to the rows. A page in a writer does not list its distinct
+ * values, so a cache of the recent results stands in for that. */
 #include "data/prepared/read/store.h"
 
 #include <assert.h>
 #include <math.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/hash.h"
 #include "data/feature/batch.h"
 #include "data/feature/feature.h"
 #include "data/feature/fit_impl.h"
@@ -13,6 +15,7 @@
 
 /* The records of a tile stay in the first-level cache while all columns are copied. */
 enum { TILE = 32, LINE_WORDS = 16 };
+enum { CACHE_BITS = 12 };
 
 struct store_block {
     uint32_t *words;
@@ -22,7 +25,13 @@ struct store_block {
 /* A column with transformed values, and its words in a record. */
 struct field {
     struct column column;
-    size_t at, words;
+    size_t at,
+        words; /* more than KEY_WORDS: the next columns of keys are copied with it */
+};
+
+/* The result for a number of a column. */
+struct cached {
+    uint32_t column, number, result; /* a column counts from 1; the others are bits */
 };
 
 struct store_writer {
@@ -33,6 +42,7 @@ struct store_writer {
     uint64_t *keys;  /* of bucketized numbers */
     uint32_t *words; /* of levels and dense columns */
     size_t max_keys, max_words;
+    struct cached *cache; /* [1 << CACHE_BITS], once there was a page in a writer */
 };
 
 /* ---- records ---- */
@@ -135,6 +145,7 @@ void store_destroy(struct store *s)
         mem_free(w->fields);
         mem_free(w->keys);
         mem_free(w->words);
+        mem_free(w->cache);
     }
     for (size_t i = 0; i < s->n_blocks; i++) mem_free(s->blocks[i].words);
     pthread_mutex_destroy(&s->lock);
@@ -147,6 +158,11 @@ void store_destroy(struct store *s)
 enum status store_begin(struct store *s, size_t n, struct error *err)
 {
     s->n = s->block = s->used_words = 0;
+    return store_resize(s, n, err);
+}
+
+enum status store_resize(struct store *s, size_t n, struct error *err)
+{
     TRY(ARRAY_NEED(s->rows, s->max_rows, n, "rows in memory", err));
     s->n = n;
     return ST_OK;
@@ -232,6 +248,10 @@ static bool reserve_fields(struct store_writer *w, const struct page *p)
     for (size_t k = 0; k < r->schema->n_dense; k++)
         n_words += p->columns[l->numbers + k].n_values;
     w->n_fields = 0;
+    if (page_is_in_writer(p) && !w->cache) {
+        w->cache = mem_zeroed((size_t)1 << CACHE_BITS, sizeof *w->cache);
+        if (!w->cache) return false;
+    }
     /* Each field has at least one of the words before r->row, so there are no more
      * fields. */
     return ARRAY_RESERVE(w->fields, w->max_fields, r->row) &&
@@ -239,38 +259,100 @@ static bool reserve_fields(struct store_writer *w, const struct page *p)
            ARRAY_RESERVE(w->words, w->max_words, n_words);
 }
 
-static struct column *add_field(struct store_writer *w, const struct column *c, size_t at,
-                                size_t words)
+static void add_field(struct store_writer *w, const struct column *c, size_t at,
+                      size_t words)
 {
     assert(w->n_fields < w->max_fields); /* reserve_fields() has made room */
-    w->fields[w->n_fields] = (struct field){*c, at, words};
-    return &w->fields[w->n_fields++].column;
+    w->fields[w->n_fields++] = (struct field){*c, at, words};
+}
+
+/* In a writer, the keys of a row lie side by side, and often in the order of its record. */
+static void add_key_field(struct store_writer *w, const struct column *c, size_t at)
+{
+    struct field *last = w->n_fields ? &w->fields[w->n_fields - 1] : NULL;
+    bool side_by_side = last && last->column.stride > 1 &&
+                        last->column.keys + last->words / KEY_WORDS == c->keys;
+    if (side_by_side && last->at + last->words == at)
+        last->words += KEY_WORDS;
+    else
+        add_field(w, c, at, KEY_WORDS);
+}
+
+typedef uint32_t number_function(const struct record *r, size_t index, float x);
+
+/* The bucket of feature f. A missing number has one of its own, after the others. */
+static uint32_t bucket_of(const struct record *r, size_t f, float x)
+{
+    size_t n = r->schema->features[f].cfg->bucketize;
+    return (uint32_t)(isnan(x) ? n : fit_bucket(r->fit->borders[f], n - 1, x));
+}
+
+/* The bits of dense column k. */
+static uint32_t transform_of(const struct record *r, size_t k, float x)
+{
+    uint32_t bits;
+    x = fit_transform(&r->fit->columns[k], x);
+    memcpy(&bits, &x, sizeof bits);
+    return bits;
+}
+
+/* results[v] = function(index, value v of the page's column) */
+ALWAYS_INLINE void map_numbers(const struct store_writer *w, const struct page *p,
+                               size_t column, number_function *function, size_t index,
+                               uint32_t *restrict results)
+{
+    const struct record *r = w->store->record;
+    const struct column c = p->columns[column];
+    if (!page_is_in_writer(p)) {
+        for (size_t v = 0; v < c.n_values; v++)
+            results[v] = function(r, index, c.numbers[v]);
+        return;
+    }
+    const uint32_t tag = (uint32_t)column + 1, salt = (uint32_t)hash_mix(tag);
+    struct cached *cache = w->cache;
+    for (size_t v = 0; v < c.n_values; v++) {
+        const float x = c.numbers[v * c.stride];
+        uint32_t bits;
+        memcpy(&bits, &x, sizeof bits);
+        struct cached *e =
+            &cache[(bits ^ salt) * UINT64_C(0x9e3779b97f4a7c15) >> (64 - CACHE_BITS)];
+        if (UNLIKELY(e->column != tag || e->number != bits))
+            *e = (struct cached){tag, bits, function(r, index, x)};
+        results[v] = e->result;
+    }
+}
+
+/* The field has the column's codes, and values of its own. */
+static void add_mapped_field(struct store_writer *w, const struct column *c,
+                             const void *values, size_t at, size_t words)
+{
+    struct column mapped = *c;
+    mapped.words = values;
+    mapped.stride = 1;
+    add_field(w, &mapped, at, words);
 }
 
 /* Lists the columns that give one key for each row: the ids that are no lists, and the group. The
- * values of a bucketized number become the keys of their buckets, and a missing one has a key of
- * its own. */
+ * values of a bucketized number become the keys of their buckets. */
 static void list_key_fields(struct store_writer *w, const struct page *p)
 {
     const struct record *r = w->store->record;
     uint64_t *keys = w->keys;
+    uint32_t buckets[PAGE_ROWS];
     for (size_t id = 0; id < r->schema->n_ids; id++) {
-        size_t f = r->schema->plan->ids[id], n = r->schema->features[f].cfg->bucketize;
+        size_t f = r->schema->plan->ids[id], column = layout_column(p->layout, f);
+        const struct column *c = &p->columns[column];
         if (r->schema->features[f].multi) continue;
-        struct column *c = add_field(w, &p->columns[layout_column(p->layout, f)],
-                                     r->id_word[id], KEY_WORDS);
-        if (!r->bucket_keys[id]) continue;
-        for (size_t v = 0; v < c->n_values; v++) {
-            float x = c->numbers[v];
-            keys[v] =
-                r->bucket_keys[id]
-                              [isnan(x) ? n : fit_bucket(r->fit->borders[f], n - 1, x)];
+        if (!r->bucket_keys[id]) {
+            add_key_field(w, c, r->id_word[id]);
+            continue;
         }
-        c->keys = keys;
+        map_numbers(w, p, column, bucket_of, f, buckets);
+        for (size_t v = 0; v < c->n_values; v++) keys[v] = r->bucket_keys[id][buckets[v]];
+        add_mapped_field(w, c, keys, r->id_word[id], KEY_WORDS);
         keys += c->n_values;
     }
-    if (r->group < r->row)
-        add_field(w, &p->columns[p->layout->group], r->group, KEY_WORDS);
+    if (r->group < r->row) add_key_field(w, &p->columns[p->layout->group], r->group);
 }
 
 static void list_word_fields(struct store_writer *w, const struct page *p)
@@ -280,21 +362,16 @@ static void list_word_fields(struct store_writer *w, const struct page *p)
     _Static_assert((uint32_t)SET_NONE == (uint32_t)ONE_HOT_NONE,
                    "an unknown level is none");
     for (size_t o = 0; o < r->schema->n_one_hot; o++) {
-        struct column *c =
-            add_field(w, &p->columns[p->layout->levels + o], r->levels + o, 1);
+        const struct column *c = &p->columns[p->layout->levels + o];
         for (size_t v = 0; v < c->n_values; v++)
-            words[v] = key_set_find(&r->level_keys[o], c->keys[v]);
-        c->words = words;
+            words[v] = key_set_find(&r->level_keys[o], c->keys[v * c->stride]);
+        add_mapped_field(w, c, words, r->levels + o, 1);
         words += c->n_values;
     }
     for (size_t k = 0; k < r->schema->n_dense; k++) {
-        struct column *c =
-            add_field(w, &p->columns[p->layout->numbers + k], r->dense + k, 1);
-        for (size_t v = 0; v < c->n_values; v++) {
-            float x = fit_transform(&r->fit->columns[k], c->numbers[v]);
-            memcpy(&words[v], &x, sizeof x);
-        }
-        c->words = words;
+        const struct column *c = &p->columns[p->layout->numbers + k];
+        map_numbers(w, p, p->layout->numbers + k, transform_of, k, words);
+        add_mapped_field(w, c, words, r->dense + k, 1);
         words += c->n_values;
     }
     /* Labels, weights and durations are in the same order in both. */
@@ -316,8 +393,10 @@ ALWAYS_INLINE void copy_cells(const struct tile *tile, const struct field *f,
 {
     /* These are copies, which the records cannot alias. */
     const struct tile t = *tile;
-    const struct column c = {
-        .words = f->column.words, .codes = f->column.codes, .code_bytes = code_bytes};
+    const struct column c = {.words = f->column.words,
+                             .codes = f->column.codes,
+                             .code_bytes = code_bytes,
+                             .stride = f->column.stride};
     const size_t at = f->at;
 #pragma GCC unroll 4
     for (size_t i = 0; i < t.n; i++)
@@ -342,6 +421,13 @@ ALWAYS_INLINE void copy_field(const struct tile *t, const struct field *f, size_
         copy_cells(t, f, words, 4);
         break;
     }
+}
+
+static void copy_adjacent_keys(const struct tile *t, const struct field *f)
+{
+    for (size_t i = 0; i < t->n; i++)
+        memcpy(t->records[i] + f->at, f->column.keys + t->rows[i] * f->column.stride,
+               f->words * sizeof(uint32_t));
 }
 
 ALWAYS_INLINE void copy_items(const struct column *column, size_t words, size_t first,
@@ -400,10 +486,10 @@ static void multiply_labels(const struct record *r, uint32_t *record)
 }
 
 static void copy_tile(const struct store_writer *w, const struct page_slice *s,
-                      size_t first)
+                      uint32_t *const *records, size_t first)
 {
     const struct record *r = w->store->record;
-    const struct tile t = {s->page, s->rows + first, w->store->rows + w->next + first,
+    const struct tile t = {s->page, s->rows + first, records + first,
                            s->n - first < TILE ? s->n - first : TILE};
     /* The next tile's memory is requested a little with each field. */
     size_t line = 0, n_lines = first + TILE < s->n ? TILE * r->lists / LINE_WORDS : 0;
@@ -411,7 +497,9 @@ static void copy_tile(const struct store_writer *w, const struct page_slice *s,
         for (size_t end = line + w->fields[k].words * TILE / LINE_WORDS;
              line < end && line < n_lines; line++)
             PREFETCH(t.records[TILE] + line * LINE_WORDS);
-        if (w->fields[k].words == KEY_WORDS)
+        if (w->fields[k].words > KEY_WORDS)
+            copy_adjacent_keys(&t, &w->fields[k]);
+        else if (w->fields[k].words == KEY_WORDS)
             copy_field(&t, &w->fields[k], KEY_WORDS);
         else
             copy_field(&t, &w->fields[k], 1);
@@ -425,16 +513,24 @@ static void copy_tile(const struct store_writer *w, const struct page_slice *s,
     if (r->bounds < r->lists) copy_lists(r, &t);
 }
 
-enum status store_add(void *writer, const struct page_slice *rows, struct error *err)
+enum status store_make_records(struct store_writer *w, const struct page_slice *rows,
+                               uint32_t **records, struct error *err)
 {
-    struct store_writer *w = writer;
     struct store *s = w->store;
-    if (!place_rows(s, rows, s->rows + w->next) || !reserve_fields(w, rows->page))
+    if (!place_rows(s, rows, records) || !reserve_fields(w, rows->page))
         return mem_error(err, "rows in memory",
                          s->n * s->record->lists * sizeof(uint32_t));
     list_key_fields(w, rows->page);
     list_word_fields(w, rows->page);
-    for (size_t first = 0; first < rows->n; first += TILE) copy_tile(w, rows, first);
+    for (size_t first = 0; first < rows->n; first += TILE)
+        copy_tile(w, rows, records, first);
+    return ST_OK;
+}
+
+enum status store_add(void *writer, const struct page_slice *rows, struct error *err)
+{
+    struct store_writer *w = writer;
+    TRY(store_make_records(w, rows, w->store->rows + w->next, err));
     w->next += rows->n;
     return ST_OK;
 }

@@ -70,4 +70,11 @@ struct store_writer *store_writer_at(struct store *s, size_t thread, size_t firs
 enum status store_add(void *writer, const struct page_slice *rows,
                       struct error *err) MUST_USE;
 
+/* Rows whose indexes are not known yet take two steps. After store_begin() with an estimate of
+ * their number, this makes their records, and gives the addresses in records[rows->n]. */
+enum status store_make_records(struct store_writer *w, const struct page_slice *rows,
+                               uint32_t **records, struct error *err) MUST_USE;
+/* This then sets their true number, and the caller fills s->rows with the addresses. */
+enum status store_resize(struct store *s, size_t n, struct error *err) MUST_USE;
+
 #endif

@@ -23,6 +23,7 @@ struct column {
     };
     const void *codes;
     size_t code_bytes; /* 0: cell i has value i */
+    size_t stride; /* value i is at i * stride; it is 1 unless the page is in a writer */
     const char *texts;
 };
 
@@ -31,7 +32,7 @@ static inline uint32_t column_code(const struct column *c, size_t cell)
     return c->code_bytes == 1   ? ((const uint8_t *)c->codes)[cell]
            : c->code_bytes == 2 ? ((const uint16_t *)c->codes)[cell]
            : c->code_bytes == 4 ? ((const uint32_t *)c->codes)[cell]
-                                : (uint32_t)cell;
+                                : (uint32_t)(cell * c->stride);
 }
 
 static inline uint64_t column_key(const struct column *c, size_t cell)
@@ -52,10 +53,10 @@ static inline struct text column_text(const struct column *c, uint32_t code)
                          c->words[code] - c->words[code - 1]};
 }
 
-/* A view of a page's bytes. */
+/* A view of a page's bytes, or of the rows in a writer. */
 struct page {
     const struct layout *layout;
-    struct text bytes;
+    struct text bytes; /* none if it is in a writer */
     size_t n_rows;
     /* Bad rows have a line in predictions, so the page notes how many of its rows precede
      * each. Their kept texts follow those of the rows. */
@@ -71,6 +72,11 @@ void page_close(struct page *p);
 /* Makes p a view of the bytes, which are aligned to 8. False if they are not a page of its
  * layout. */
 bool page_view(struct page *p, struct text bytes) MUST_USE;
+
+static inline bool page_is_in_writer(const struct page *p)
+{
+    return !p->bytes.s;
+}
 
 /* Row r has the items [starts[r], starts[r + 1]) of list m. */
 static inline const uint32_t *page_starts(const struct page *p, size_t m)
@@ -154,5 +160,12 @@ void page_write(struct page_writer *w, struct buffer *out);
 /* The same for a page of the slice's rows, with only the kept texts that stay. */
 void page_write_slice(struct page_writer *w, const struct page_slice *s,
                       struct buffer *out);
+
+/* Makes p a view of the writer's rows where they lie, which saves finding the distinct values.
+ * Such a page can be filtered and added to a store, but not counted, saved or sent. `texts` gets
+ * the kept columns. The view ends with page_writer_clear(), which must precede the next row. */
+enum status page_view_writer(struct page *p, struct page_writer *w, struct buffer *texts,
+                             struct error *err) MUST_USE;
+void page_writer_clear(struct page_writer *w);
 
 #endif

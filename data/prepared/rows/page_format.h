@@ -21,4 +21,7 @@ static inline size_t column_value_bytes(const struct layout *l, size_t column)
     return keys ? sizeof(uint64_t) : sizeof(uint32_t);
 }
 
+/* Appends the kept columns of the writer's rows, and forgets their texts. */
+void page_write_texts(struct page_writer *w, struct buffer *out);
+
 #endif

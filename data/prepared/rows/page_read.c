@@ -50,7 +50,8 @@ static bool view_column(struct page *p, size_t column, struct unpacker *u)
     struct column *c = &p->columns[column];
     const struct column_header *h = unpack(u, 1, sizeof *h);
     if (!h || h->code_bytes > 4 || h->code_bytes == 3) return false;
-    *c = (struct column){.n = h->n, .n_values = h->n_values, .code_bytes = h->code_bytes};
+    *c = (struct column){
+        .n = h->n, .n_values = h->n_values, .code_bytes = h->code_bytes, .stride = 1};
     c->keys = unpack(u, c->n_values, column_value_bytes(p->layout, column));
     c->codes = unpack(u, (uint64_t)c->n * c->code_bytes, 1);
     c->texts = unpack(u, h->text_bytes, 1);
@@ -92,6 +93,40 @@ bool page_view(struct page *p, struct text bytes)
     for (size_t m = 0; m < p->layout->schema->plan->n_multi; m++)
         if (!find_starts(p, m)) return false;
     return !u.bad && !u.left;
+}
+
+static struct column uncoded(const void *values, size_t n, size_t stride)
+{
+    return (struct column){.n = n, .n_values = n, .keys = values, .stride = stride};
+}
+
+enum status page_view_writer(struct page *p, struct page_writer *w, struct buffer *texts,
+                             struct error *err)
+{
+    const struct layout *l = p->layout;
+    bool fits = true;
+    p->bytes = (struct text){0};
+    p->n_rows = w->n_rows;
+    p->skipped = w->skipped;
+    p->n_skipped = w->n_skipped;
+    for (size_t c = 0; c < w->n_keys; c++)
+        p->columns[c] = uncoded(w->keys + c, w->n_rows, w->n_keys);
+    for (size_t c = 0; c < w->n_words; c++)
+        p->columns[l->numbers + c] = uncoded(w->words + c, w->n_rows, w->n_words);
+    for (size_t m = 0; m < l->schema->plan->n_multi; m++) {
+        const struct item_column *list = &w->lists[m];
+        p->columns[l->items + m] = uncoded(list->keys, list->n, 1);
+        p->columns[l->item_weights + m] =
+            uncoded(list->weights, list->weights ? list->n : 0, 1);
+        fits &= find_starts(p, m);
+    }
+    buffer_clear(texts);
+    page_write_texts(w, texts);
+    TRY(packed_status(texts, "a page of rows", err));
+    struct unpacker u = unpacker_of(texts);
+    for (size_t c = l->texts; c < l->n_columns; c++) fits &= view_column(p, c, &u);
+    if (fits) return ST_OK;
+    return error_set(err, ST_INTERNAL, "a new page of rows cannot be read back");
 }
 
 void slice_count(const struct page_slice *s, const struct column *c, uint32_t *counts)

@@ -240,6 +240,18 @@ static void put_texts(struct page_writer *w, struct text_column *c, struct buffe
     text_set_clear(&c->texts);
 }
 
+void page_write_texts(struct page_writer *w, struct buffer *out)
+{
+    for (size_t k = 0; k < w->layout->n_kept; k++) put_texts(w, &w->texts[k], out);
+}
+
+void page_writer_clear(struct page_writer *w)
+{
+    for (size_t m = 0; m < w->layout->schema->plan->n_multi; m++) w->lists[m].n = 0;
+    w->n_rows = w->n_skipped = w->extra_bytes = 0;
+    clear_lengths(w);
+}
+
 void page_write(struct page_writer *w, struct buffer *out)
 {
     struct page_dictionary *d = w->dictionary;
@@ -253,13 +265,10 @@ void page_write(struct page_writer *w, struct buffer *out)
         put_column(d, w->words + c, sizeof *w->words, w->n_words, w->n_rows, out);
     for (size_t m = 0; m < n_lists; m++)
         put_column(d, w->lists[m].keys, sizeof(uint64_t), 1, w->lists[m].n, out);
-    for (struct item_column *c = w->lists; c < w->lists + n_lists; c++) {
+    for (struct item_column *c = w->lists; c < w->lists + n_lists; c++)
         put_column(d, c->weights, sizeof(float), 1, c->weights ? c->n : 0, out);
-        c->n = 0;
-    }
-    for (size_t k = 0; k < w->layout->n_kept; k++) put_texts(w, &w->texts[k], out);
-    w->n_rows = w->n_skipped = w->extra_bytes = 0;
-    clear_lengths(w);
+    page_write_texts(w, out);
+    page_writer_clear(w);
 }
 
 /* ---- rows of another page ---- */

@@ -51,7 +51,7 @@ struct parser {
     struct buffer bytes, side_values, kept_list;
     struct page page;
     struct parse_report report;
-    bool starts_file, complete;
+    bool starts_file, complete, skips_dictionaries;
     /* The reader skips unreadable lines by itself. They are noted before this row. */
     const struct raw_row *pending;
     uint64_t n_unreadable, n_bad, ignored_values;
@@ -625,24 +625,43 @@ static enum status complete(struct parser *p, struct error *err)
     return ST_OK;
 }
 
-enum status parser_next(struct parser *p, uint64_t most, const struct page **out,
-                        struct error *err)
+static enum status write_page(struct parser *p, struct error *err)
 {
-    *out = NULL;
-    TRY(fill_page(p, most, err));
-    if (!p->writer.n_rows && !p->writer.n_skipped) {
-        /* Unreadable lines that no page has counted yet are still to come. */
-        bool has_ended = p->at_end && !p->n_unreadable;
-        return has_ended && !p->complete ? complete(p, err) : ST_OK;
-    }
     buffer_clear(&p->bytes);
     page_write(&p->writer, &p->bytes);
     TRY(packed_status(&p->bytes, "a page of rows", err));
     if (!page_view(&p->page, (struct text){p->bytes.text, p->bytes.n}))
         return error_set(err, ST_INTERNAL, "a new page of rows cannot be read back");
     parse_report_count(&p->report, &p->page);
+    return ST_OK;
+}
+
+static enum status view_writer(struct parser *p, struct error *err)
+{
+    p->report.summary.rows += p->writer.n_rows;
+    p->report.summary.skipped += p->writer.n_skipped;
+    return page_view_writer(&p->page, &p->writer, &p->bytes, err);
+}
+
+enum status parser_next(struct parser *p, uint64_t most, const struct page **out,
+                        struct error *err)
+{
+    *out = NULL;
+    if (p->skips_dictionaries) page_writer_clear(&p->writer);
+    TRY(fill_page(p, most, err));
+    if (!p->writer.n_rows && !p->writer.n_skipped) {
+        /* Unreadable lines that no page has counted yet are still to come. */
+        bool has_ended = p->at_end && !p->n_unreadable;
+        return has_ended && !p->complete ? complete(p, err) : ST_OK;
+    }
+    TRY(p->skips_dictionaries ? view_writer(p, err) : write_page(p, err));
     *out = &p->page;
     return ST_OK;
+}
+
+void parser_skip_dictionaries(struct parser *p)
+{
+    p->skips_dictionaries = true;
 }
 
 bool parser_is_complete(const struct parser *p)

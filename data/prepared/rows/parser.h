@@ -40,6 +40,9 @@ void parser_close(struct parser *p);
  * Whoever adds up the reports then finds that the limit is exceeded. */
 enum status parser_next(struct parser *p, uint64_t most, const struct page **out,
                         struct error *err) MUST_USE;
+/* From now on, the pages stay in the parser's writer (page_view_writer()), and its reports do not
+ * count the features' values. */
+void parser_skip_dictionaries(struct parser *p);
 /* Whether the whole range has been parsed. */
 bool parser_is_complete(const struct parser *p);
 /* The part of the range that has been parsed, from 0 to 1. */

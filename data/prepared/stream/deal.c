@@ -245,8 +245,9 @@ static enum status store_slice(void *arg, size_t thread, size_t i, struct error 
 }
 
 /* The store gets the rows in the order of the pass. */
-static enum status fill_store(struct dealer *d, struct store *store, struct error *err)
+enum status dealer_take(struct dealer *d, struct hand *hand, struct error *err)
 {
+    struct store *store = hand->store;
     size_t n_rows = 0;
     for (struct unpacker u = unpacker_of(&d->received); u.left;) {
         struct page_slice s;
@@ -291,10 +292,9 @@ static size_t order_lane(const struct dealer *d, const struct pass *pass, size_t
     return n;
 }
 
-enum status dealer_take(struct dealer *d, const struct pass *pass, struct hand *hand,
-                        struct error *err)
+enum status dealer_order(const struct dealer *d, const struct pass *pass,
+                         struct hand *hand, struct error *err)
 {
-    TRY(fill_store(d, hand->store, err));
     TRY(ARRAY_NEED(hand->order, hand->capacity, hand->store->n + 1, "row order", err));
     for (size_t own = 0; own < d->spec->lane_end - d->spec->lane_first; own++)
         hand->first[own + 1] = hand->first[own] + order_lane(d, pass, own, hand);

@@ -29,8 +29,10 @@ struct hand {
     size_t capacity;
     size_t *first; /* [own lanes + 1] where each lane's begin */
 };
-/* Fills a hand with what the last deal has brought. Any thread may call this. */
-enum status dealer_take(struct dealer *d, const struct pass *pass, struct hand *hand,
-                        struct error *err) MUST_USE;
+/* Fills a hand's store with what the last deal has brought. Any thread may call this. */
+enum status dealer_take(struct dealer *d, struct hand *hand, struct error *err) MUST_USE;
+/* Orders the rows in a hand's store. Any thread may call this. */
+enum status dealer_order(const struct dealer *d, const struct pass *pass,
+                         struct hand *hand, struct error *err) MUST_USE;
 
 #endif

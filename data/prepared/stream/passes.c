@@ -26,7 +26,8 @@ struct passes {
     struct stage read, take;
     bool is_reading, has_next; /* a pass has been begun; it has been dealt */
     struct pass next;
-    struct hand hands[2]; /* of the current pass and of the next */
+    struct hand hands[2];  /* of the current pass and of the next */
+    struct store *filling; /* that the feed reads into; NULL: it makes slices */
     /* The current pass is the last of these. Checkpoints may still name the earlier ones. */
     struct pass *recent;
     size_t n_recent, max_recent;
@@ -59,12 +60,30 @@ static enum status await_stage(struct stage *s, struct error *err)
 
 static enum status read_pass(struct passes *p, struct error *err)
 {
+    p->feed->store = p->filling;
     return p->feed->read(p->feed, err);
 }
 
 static enum status take_pass(struct passes *p, struct error *err)
 {
-    return dealer_take(p->dealer, &p->next, &p->hands[1], err);
+    if (!p->filling) TRY(dealer_take(p->dealer, &p->hands[1], err));
+    return dealer_order(p->dealer, &p->next, &p->hands[1], err);
+}
+
+/* Gives the next hand the store that the feed has filled, and the feed the one that is free. */
+static enum status take_filled_store(struct passes *p, struct error *err)
+{
+    struct store *store = p->filling;
+    TRY(store_resize(store, p->next.n_rows, err));
+    for (size_t i = 0; i < p->next.n_parts; i++) {
+        const struct pass_part *part = &p->next.parts[i];
+        if (!part->records.n) continue;
+        assert(part->position + part->records.n / sizeof *store->rows <= store->n);
+        memcpy(store->rows + part->position, part->records.text, part->records.n);
+    }
+    p->filling = p->hands[1].store;
+    p->hands[1].store = store;
+    return ST_OK;
 }
 
 /* ---- opening ---- */
@@ -75,9 +94,13 @@ static enum status start_reading(struct passes *p, const struct dataset *d,
     const struct stream_spec *spec = p->spec;
     const struct feed_spec feed = {d, spec->seed, spec->n_lanes, spec->batch_size, false};
     TRY(dealer_create(d, spec, &p->dealer, err));
+    bool has_all_lanes = spec->lane_end - spec->lane_first == spec->n_lanes;
+    bool rows_stay = spec->position && team_size(p->team) == 1 && has_all_lanes;
+    size_t writers = rows_stay ? one_pass_threads(d) : dealer_threads(p->dealer);
+    if (rows_stay) TRY(store_create(record, writers, &p->filling, err));
     for (struct hand *h = p->hands; h < p->hands + 2; h++) {
         ARENA_ARRAY(&p->arena, h->first, spec->lane_end - spec->lane_first + 1);
-        TRY(store_create(record, dealer_threads(p->dealer), &h->store, err));
+        TRY(store_create(record, writers, &h->store, err));
     }
     TRY(arena_status(&p->arena, "stream", err));
     TRY(spec->position ? feed_one_pass(&feed, spec->position, &p->feed, err)
@@ -113,6 +136,7 @@ void passes_close(struct passes *p)
     background_join(&p->take.thread);
     if (p->feed) p->feed->close(p->feed);
     dealer_destroy(p->dealer);
+    store_destroy(p->filling);
     for (struct hand *h = p->hands; h < p->hands + 2; h++) {
         store_destroy(h->store);
         mem_free(h->order);
@@ -141,7 +165,7 @@ static enum status deal_next(struct passes *p, struct error *err)
     assert(p->is_reading && !p->has_next);
     TRY(team_agree(p->team, await_stage(&p->read, err), err));
     TRY(p->feed->finish(p->feed, &p->next, err));
-    TRY(dealer_deal(p->dealer, &p->next, err));
+    TRY(p->filling ? take_filled_store(p, err) : dealer_deal(p->dealer, &p->next, err));
     p->has_next = true;
     start_stage(&p->take);
     p->is_reading = !p->next.is_last && end_step(&p->next) < p->spec->end_step;
