@@ -3,8 +3,10 @@
 #include "data/prepared/items/item_rows.h"
 
 #include <math.h>
+#include <string.h>
 
 #include "common/base/rng.h"
+#include "common/base/smaller.h"
 #include "common/base/text/raw_text.h"
 #include "common/math/fmath.h"
 #include "data/feature/item_columns.h"
@@ -178,23 +180,38 @@ static void weigh_items(struct item_rows *r, const struct catalogue *c)
         r->pool.log_q[i] = (float)(log_weight(r, c, i) + log_scale);
 }
 
+enum { DRAWN_TOGETHER = 64 };
+
+/* Finds the items at m cumulative weights. The bisections take turns, so that their cache misses
+ * overlap. */
+static void find_weights(const struct item_rows *r, size_t m, const double *weights,
+                         uint32_t *items)
+{
+    memset(items, 0, m * sizeof *items);
+    for (uint32_t left = (uint32_t)r->store->n; left > 1; left -= left / 2)
+        for (size_t j = 0; j < m; j++)
+            items[j] += left / 2 * (r->cumulative[items[j] + left / 2 - 1] <= weights[j]);
+}
+
 /* The j-th of M negatives comes from the j-th M-th of the weights. Each item is expected as often
  * as with independent draws, but fewer are repeated. */
 void item_rows_draw(const struct item_rows *r, uint64_t seed, uint64_t step,
                     uint32_t *drawn)
 {
     const struct rng rng = rng_make(seed, RNG_POOL, step);
-    size_t m = item_rows_pool_size(r), n = r->store->n, low = 0;
+    size_t m = item_rows_pool_size(r);
     if (cfg_of(r)->all_negatives) {
         for (uint32_t j = 0; j < m; j++) drawn[j] = j;
         return;
     }
-    for (size_t j = 0; j < m; j++) {
-        double share = ((double)j + rng_uniform(&rng, j, 0)) / (double)m;
-        double weight = share * r->cumulative[n - 1];
-        for (size_t left = n - low; left > 1; left -= left / 2)
-            low += r->cumulative[low + left / 2 - 1] <= weight ? left / 2 : 0;
-        drawn[j] = (uint32_t)low;
+    for (size_t first = 0; first < m; first += DRAWN_TOGETHER) {
+        size_t end = smaller(first + DRAWN_TOGETHER, m);
+        double weights[DRAWN_TOGETHER];
+        for (size_t j = first; j < end; j++) {
+            double share = ((double)j + rng_uniform(&rng, j, 0)) / (double)m;
+            weights[j - first] = share * r->cumulative[r->store->n - 1];
+        }
+        find_weights(r, end - first, weights, drawn + first);
     }
 }
 

@@ -101,6 +101,16 @@ static size_t count_others(const struct gathering *g, size_t id, uint32_t *off)
     return total;
 }
 
+/* A sample reads a short history in nearly all of its cache lines. */
+static void prefetch_history(const struct others *o, const uint32_t *record, size_t bound)
+{
+    enum { MOST_LINES = 8 };
+    const struct group_history *history =
+        histories_find(o->histories, reference_at(record, bound).group);
+    for (size_t i = 0; i < history->n && i < MOST_LINES * LINE_WORDS; i += LINE_WORDS)
+        PREFETCH(history->codes + i);
+}
+
 static void gather_others(const struct gathering *g, size_t id, const uint32_t *off,
                           uint64_t *keys)
 {
@@ -108,7 +118,9 @@ static void gather_others(const struct gathering *g, size_t id, const uint32_t *
     const struct others o = others_of(g, id);
     const struct rng rng = rng_named(g->rows->seed, RNG_OTHERS, id_feature(g, id)->name);
     const uint64_t of_step = rng_u64(&rng, g->rows->step, 0);
-    for (size_t r = 0; r < g->rows->n; r++) {
+    for (size_t r = 0, ahead = AHEAD / 4; r < g->rows->n; r++) {
+        if (r + ahead < g->rows->n)
+            prefetch_history(&o, records[r + ahead], g->record->id_word[id]);
         const struct list_reference row =
             reference_at(records[r], g->record->id_word[id]);
         uint64_t number;
