@@ -189,14 +189,14 @@ static void prefetch_step(const struct server *s, const struct shard *h)
             if (!run->n) continue;
             size_t at = bucket_estimate(run->n, s->buckets, h->buckets.first);
             size_t dim = s->tables[t].dim, end = smaller(run->n * dim, at * dim + (size_t)GRAD_LINES * LINE_FLOATS);
-            PREFETCH_FAR(run->keys + at);
+            bucket_prefetch(run->keys, run->n, s->buckets, h->buckets);
             PREFETCH_FAR(run->counts + at);
             for (size_t f = at * dim; f < end; f += LINE_FLOATS) PREFETCH_FAR(run->grads + f);
         }
     for (size_t w = 0; w < s->n_senders; w++) {
         const struct wire_keys *k = s->workers[w].view.pulls;
         for (size_t t = 0; k && t < s->spec.n_tables; t++)
-            if (k[t].n) PREFETCH_FAR(k[t].keys + bucket_estimate(k[t].n, s->buckets, h->buckets.first));
+            bucket_prefetch(k[t].keys, k[t].n, s->buckets, h->buckets);
         if (s->pushing) pulls_prefetch(&h->pulls[w], h->tables);
     }
 }

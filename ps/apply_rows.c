@@ -4,6 +4,8 @@
 
 #include "ps/server_impl.h"
 
+enum { ROWS_AHEAD = 3 }; /* between the prefetch of a wide row and its update */
+
 /* The work on one table in a step. */
 struct update {
     struct server *server;
@@ -159,12 +161,23 @@ static void learn(const struct update *u)
         touch(u, info->dim, u->rows[i]);
         u->rows[i]->count += u->in.counts[i];
     }
-    if (in_place && info->l2 <= 0 && u->rate.kind == RATE_PLAIN) {
+    bool plain = in_place && info->l2 <= 0 && u->rate.kind == RATE_PLAIN;
+    bool wide = table_is_wide(u->table);
+    if (plain && !wide) {
         optim_rows(&info->step, n, info->dim, u->in.grads, values);
         return;
     }
-    for (size_t i = 0; i < n; i++)
-        if (u->rows[i]) learn_row(u, u->rows[i], u->in.grads + i * info->dim);
+    for (size_t i = 0; wide && i < n && i < ROWS_AHEAD; i++)
+        table_prefetch_rest(u->table, u->rows[i]);
+    for (size_t i = 0; i < n; i++) {
+        const float *grad = u->in.grads + i * info->dim;
+        if (wide && i + ROWS_AHEAD < n)
+            table_prefetch_rest(u->table, u->rows[i + ROWS_AHEAD]);
+        if (plain)
+            optim_rows(&info->step, 1, info->dim, grad, values + i);
+        else if (u->rows[i])
+            learn_row(u, u->rows[i], grad);
+    }
 }
 
 static enum status apply_group(struct update *u, struct error *err)

@@ -2,6 +2,7 @@
 #ifndef MTPS_BASE_BUCKET_RANGE_H
 #define MTPS_BASE_BUCKET_RANGE_H
 
+#include "common/base/compiler.h"
 #include "common/base/partition.h"
 
 /* About where a bucket begins among n keys that are spread over the buckets `all`. Hashing
@@ -9,6 +10,18 @@
 static inline size_t bucket_estimate(size_t n, struct range all, size_t bucket)
 {
     return n * (bucket - all.first) / (all.end - all.first);
+}
+
+/* Prefetches what bucket_range() will most likely read. */
+static inline void bucket_prefetch(const uint64_t *keys, size_t n, struct range all,
+                                   struct range some)
+{
+    enum { LINE_KEYS = 8 };
+    size_t first = bucket_estimate(n, all, some.first);
+    size_t end = bucket_estimate(n, all, some.end) + LINE_KEYS;
+    first = first < LINE_KEYS ? 0 : first - LINE_KEYS;
+    for (size_t i = first; i < n && i <= end && i < first + 8 * LINE_KEYS; i += LINE_KEYS)
+        PREFETCH_FAR(keys + i);
 }
 
 /* partition_lower(), by a walk from the estimate. That reads one or two cache lines of a list

@@ -22,7 +22,7 @@ enum {
     SMALL_ROWS = 1 << 16,
     ROW_ALIGNMENT = 32,
     LINE = 64,
-    PREFETCH_LINES = 5, /* of a row; the processor's own prefetching takes over from there */
+    PREFETCH_LINES = 5, /* of each row of a group; the rest follows row by row */
     LEAST_RELEASED = 4096, /* bytes: the smallest page */
     INDEX_BYTES = 13, /* a row's, with slots 60 to 75 % full */
     SPARE = 32,       /* this part of a slab may stay without rows */
@@ -36,6 +36,12 @@ static size_t block_rows(size_t block)
 static struct row *row_at(const struct table *t, size_t number)
 {
     return block_row(t->blocks, t->stride, number);
+}
+
+/* In bytes from the start of a row. */
+static size_t weights_end(const struct table *t)
+{
+    return sizeof(struct row) + (t->n_values - t->n_state) * sizeof(float);
 }
 
 static size_t capacity(const struct table *t)
@@ -203,27 +209,26 @@ static struct index_slot *slot_of(const struct table *t, uint64_t key, uint64_t 
     return probe(t, p, home(p, (uint32_t)hash), key, (uint32_t)hash);
 }
 
-/* The index of the first slot of s[SLOT_WINDOW] that has this hash, or SLOT_WINDOW. */
+/* The index of the first slot of s[SLOT_WINDOW] that has this hash or is free, or SLOT_WINDOW. */
 static size_t match_window(const struct index_slot *s, uint32_t hash)
 {
 #ifdef __SSE2__
-    const float *words = (const void *)s;
-    __m128 low = _mm_shuffle_ps(_mm_loadu_ps(words), _mm_loadu_ps(words + 4), 0x88);
-    __m128 high = _mm_shuffle_ps(_mm_loadu_ps(words + 8), _mm_loadu_ps(words + 12), 0x88);
-    __m128i wanted = _mm_set1_epi32((int)hash);
-    __m128i same = _mm_packs_epi32(_mm_cmpeq_epi32(_mm_castps_si128(low), wanted),
-                                   _mm_cmpeq_epi32(_mm_castps_si128(high), wanted));
-    return (size_t)__builtin_ctz((unsigned)_mm_movemask_epi8(same) | 1u << 2 * SLOT_WINDOW) / 2;
+    const __m128i *pairs = (const void *)s, wanted = _mm_set1_epi64x(hash); /* and row 0 */
+    __m128i same[4];
+    for (size_t i = 0; i < 4; i++) same[i] = _mm_cmpeq_epi32(_mm_loadu_si128(pairs + i), wanted);
+    __m128i bytes = _mm_packs_epi16(_mm_packs_epi32(same[0], same[1]), _mm_packs_epi32(same[2], same[3]));
+    return (size_t)__builtin_ctz((unsigned)_mm_movemask_epi8(bytes) | 1u << 2 * SLOT_WINDOW) / 2;
 #elif defined(__aarch64__)
     const uint32_t *words = (const void *)s;
-    uint32x4_t wanted = vdupq_n_u32(hash);
-    uint16x8_t same = vcombine_u16(vmovn_u32(vceqq_u32(vld2q_u32(words).val[0], wanted)),
-                                   vmovn_u32(vceqq_u32(vld2q_u32(words + 8).val[0], wanted)));
+    const uint32x4x2_t low = vld2q_u32(words), high = vld2q_u32(words + 8);
+    const uint32x4_t wanted = vdupq_n_u32(hash);
+    uint16x8_t same = vcombine_u16(vmovn_u32(vorrq_u32(vceqq_u32(low.val[0], wanted), vceqzq_u32(low.val[1]))),
+                                   vmovn_u32(vorrq_u32(vceqq_u32(high.val[0], wanted), vceqzq_u32(high.val[1]))));
     uint64_t bytes = vget_lane_u64(vreinterpret_u64_u8(vmovn_u16(same)), 0);
     return bytes ? (size_t)__builtin_ctzll(bytes) / 8 : SLOT_WINDOW;
 #else
     size_t i = 0;
-    while (i < SLOT_WINDOW && s[i].hash != hash) i++;
+    while (i < SLOT_WINDOW && s[i].row && s[i].hash != hash) i++;
     return i;
 #endif
 }
@@ -247,25 +252,43 @@ static void fetch_slots(const struct table_search *s, struct sought *restrict so
     }
 }
 
-/* Sets the rows that the hashes point to, which may be those of other keys. Nearly every key is
- * within one window of its home, so the branches here are predictable for keys that have rows. */
-static void fetch_rows(const struct table_search *s, const struct sought *sought)
+struct match {
+    uint32_t key; /* its index in the search */
+    uint32_t row; /* as in its slot */
+};
+
+/* Lists the keys whose hashes point to a row, which may be that of another key, and returns their
+ * number. No processor can predict whether a key has a row, so that decides no branch. */
+static size_t match_slots(const struct table_search *s, const struct sought *sought,
+                          struct match *restrict matches)
 {
-    const struct table *t = s->table;
-    struct row **restrict rows = s->rows;
-    size_t last = sizeof(struct row) + (t->n_values - t->n_state) * sizeof(float) - 1;
+    size_t n = 0;
     for (size_t i = 0; i < s->n; i++) {
+        const struct index_part *p = part_of(s->table, sought[i].hash);
         uint32_t hash = (uint32_t)sought[i].hash;
         size_t at = match_window(sought[i].home, hash);
         const struct index_slot *slot = sought[i].home + at;
-        if (at == SLOT_WINDOW || !slot->row)
-            slot = likely(part_of(t, sought[i].hash), sought[i].home, hash);
-        rows[i] = slot->row ? row_at(t, slot->row - 1) : NULL;
-        if (!slot->row) continue;
-        PREFETCH_FAR(rows[i]);
+        if (UNLIKELY(at == SLOT_WINDOW || slot >= p->slots + p->n_slots))
+            slot = likely(p, sought[i].home, hash);
+        s->rows[i] = NULL;
+        matches[n] = (struct match){(uint32_t)i, slot->row};
+        n += slot->row != 0;
+    }
+    return n;
+}
+
+static void fetch_rows(const struct table_search *s, const struct sought *sought)
+{
+    const struct table *t = s->table;
+    size_t last = weights_end(t) - 1;
+    struct match matches[TABLE_SEARCH_KEYS];
+    size_t n = match_slots(s, sought, matches);
+    for (size_t k = 0; k < n; k++) {
+        struct row *r = s->rows[matches[k].key] = row_at(t, matches[k].row - 1);
+        PREFETCH_FAR(r);
         if (last < LINE) continue;
-        PREFETCH_FAR((const char *)rows[i] + LINE);
-        PREFETCH_FAR((const char *)rows[i] + last);
+        PREFETCH_FAR((const char *)r + LINE);
+        PREFETCH_FAR((const char *)r + last);
     }
 }
 
@@ -319,6 +342,21 @@ void table_prefetch(const struct table *t, size_t n, struct row *const *rows)
         const char *row = rows[i] ? (const char *)rows[i] : (const char *)t;
         for (size_t at = 0; at < bytes; at += LINE) PREFETCH_FAR(row + at);
     }
+}
+
+static void prefetch_bytes(const struct row *r, size_t first, size_t end)
+{
+    for (size_t at = first; r && at < end; at += LINE) PREFETCH_FAR((const char *)r + at);
+}
+
+bool table_is_wide(const struct table *t)
+{
+    return t->stride > PREFETCH_LINES * LINE;
+}
+
+void table_prefetch_rest(const struct table *t, const struct row *r)
+{
+    prefetch_bytes(r, PREFETCH_LINES * LINE, t->stride + LINE - ROW_ALIGNMENT);
 }
 
 void table_expect(const struct table *t, uint64_t key)
@@ -588,6 +626,7 @@ ALWAYS_INLINE void copy_narrow(size_t n, struct row *const *rows, size_t dim, fl
 size_t table_copy_weights(const struct table *t, size_t n, struct row *const *rows, float *out,
                           uint32_t *missing)
 {
+    enum { AHEAD = 4 }; /* rows; the search has fetched the first two lines of each */
     size_t dim = t->dim, n_missing = 0;
     for (size_t i = 0; i < n; i++) {
         missing[n_missing] = (uint32_t)i;
@@ -605,6 +644,7 @@ size_t table_copy_weights(const struct table *t, size_t n, struct row *const *ro
         break;
     default:
         for (size_t i = 0; i < n; i++, out += dim) {
+            if (i + AHEAD < n) prefetch_bytes(rows[i + AHEAD], 2 * LINE, weights_end(t));
             const float *weights = rows[i] ? table_read(t, rows[i], out, NULL) : out;
             if (weights != out) memcpy(out, weights, dim * sizeof *out);
         }

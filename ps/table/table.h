@@ -81,6 +81,11 @@ void table_wake(const struct table *t);
 /* Prefetches rows[n], which may be NULL, and what a search reads before its slots. */
 void table_prefetch(const struct table *t, size_t n, struct row *const *rows);
 
+/* Whether table_prefetch() leaves a rest of each row, which table_prefetch_rest() fetches. A whole
+ * group of such rows would be more than the caches can wait for. The row may be NULL. */
+bool table_is_wide(const struct table *t);
+void table_prefetch_rest(const struct table *t, const struct row *r);
+
 /* Copies the weights of rows[n] to out[n, dim]. Gives the number of rows that are NULL, and their
  * indices in missing[n]; their part of `out` is left for the caller to write. */
 size_t table_copy_weights(const struct table *t, size_t n, struct row *const *rows, float *out,

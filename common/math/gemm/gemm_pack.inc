@@ -56,8 +56,8 @@ static inline struct gemm_operand operand_at(struct gemm_operand x, size_t row,
 enum { PIECE = 32 }; /* rows of a panel that are packed together */
 
 /* Packs the piece of b[k, n] that begins at (p, j), where b is stored in the listed rows. */
-NEVER_INLINE void pack_listed(struct gemm_operand b, const size_t *rows, size_t p, size_t j,
-                              size_t k, size_t n, float *to, size_t ld)
+NEVER_INLINE void pack_listed(struct gemm_operand b, const size_t *rows, size_t p,
+                              size_t j, size_t k, size_t n, float *to, size_t ld)
 {
     for (size_t i = 0; !b.trans && i < k; i++)
         pack_block(operand_at(b, rows[p + i], j), 1, n, to + i * ld, ld);

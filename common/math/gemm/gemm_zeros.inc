@@ -65,7 +65,7 @@ static void find_nonzeros(const float *a, size_t lda, size_t m, size_t k, nonzer
             uint64_t found = 0;
             UNROLLED(line, 64 / LINE) PREFETCH(a + 3 * lda + p + line * LINE);
             UNROLLED(v, 64 / VW)
-                found |= (uint64_t)simd_nonzeros(simd_load(a + p + v * VW)) << v * VW;
+            found |= (uint64_t)simd_nonzeros(simd_load(a + p + v * VW)) << v * VW;
             *word++ = found;
         }
         for (size_t q = p; q < k; q += VW)
@@ -112,14 +112,14 @@ ALWAYS_INLINE void add_nonzeros(const size_t vectors, uint64_t left, const float
     for (; left != 0; left &= left - 1) {
         size_t p = (size_t)__builtin_ctzll(left);
         simd x = simd_all(a[p]);
-        UNROLLED(j, (vectors + VECTORS - 1) / VECTORS) {
+        UNROLLED(j, (vectors + VECTORS - 1) / VECTORS)
+        {
             const size_t width = WIDTH_OF(j);
             const float *row = panels[j] + p * width;
             /* Indexed addresses would cost Intel processors an operation for each load. */
             KEEP_IN_REGISTER(row);
             UNROLLED(v, width / VW)
-                s[j * VECTORS + v] =
-                    simd_fma(x, simd_load(row + v * VW), s[j * VECTORS + v]);
+            s[j * VECTORS + v] = simd_fma(x, simd_load(row + v * VW), s[j * VECTORS + v]);
         }
     }
 }
@@ -139,7 +139,8 @@ ALWAYS_INLINE void skip_in_rows(const size_t vectors, const bool finish,
     const uint8_t *bits = t->bits;
     const bool first = t->p == 0;
     float *c = g->c;
-    UNROLLED(j, (vectors + VECTORS - 1) / VECTORS) {
+    UNROLLED(j, (vectors + VECTORS - 1) / VECTORS)
+    {
         const float *panel = t->b.first + j * PANEL * t->b.k + t->b.p * WIDTH_OF(j);
         KEEP_IN_REGISTER(panel); /* or the sum is computed again for every term */
         panels[j] = panel;
@@ -338,7 +339,8 @@ static size_t cost_of_term(const struct gemm *g)
 {
     enum { TRANSPOSING = 8, COPYING = 3 }; /* one float */
     size_t blocks = (g->m + ZEROS_M - 1) / ZEROS_M;
-    return g->m * g->n * percent_of_a(g) / 100 + TRANSPOSING * g->m + COPYING * blocks * g->n;
+    return g->m * g->n * percent_of_a(g) / 100 + TRANSPOSING * g->m +
+           COPYING * blocks * g->n;
 }
 
 static bool swapping_pays(const struct gemm *g)

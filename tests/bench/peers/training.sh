@@ -43,6 +43,10 @@ first_pass() { # [OPTION...]: the rate of the steps alone, without preparing and
     "${pinned[@]}" "$mtps" train -q --json -c dnn.yaml "$@" 2>/dev/null | number samples_per_s
 }
 
+first_steps() { # one run takes a third of the 3 s for which the peers are timed
+    for _ in 1 2 3; do first_pass --set train.max_steps=120; done | middle %.0f
+}
+
 whole_job() { # command...: runs in the click log's folder, with nothing cached
     cd "$dir/click"
     rm -rf runs .cache model.vw
@@ -76,7 +80,7 @@ time_workload() {
         ;;
     attention) note "$1-f32-mtps" "$(steps "$1" f32)" ;;
     click) note "$1-f32-mtps" "$(first_pass)" ;;
-    click_start) note "$1-f32-mtps" "$(first_pass --set train.max_steps=120)" ;;
+    click_start) note "$1-f32-mtps" "$(first_steps)" ;;
     lr) note "$1-f32-mtps" "$(whole_job "$mtps" train -q -c lr.yaml)" ;;
     lr_one_pass) note "$1-f32-mtps" "$(whole_job "$mtps" train -q -c lr.yaml --set data.one_pass=true)" ;;
     esac
