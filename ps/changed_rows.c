@@ -15,8 +15,8 @@
 #include "ps/table/changes.h"
 
 enum {
-    FEW_KEYS = 32,          /* are sorted by insertion */
-    BLOCK_ROWS = 4096,      /* that one thread copies at a time */
+    FEW_KEYS = 32,          /* of one cell are sorted by insertion */
+    PARALLEL_ROWS = 2048,   /* fewer are not worth waking threads */
     PARALLEL_KEYS = 1 << 15 /* fewer are not worth starting threads */
 };
 
@@ -36,18 +36,26 @@ static int by_mixed_hash(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static void sort_cell(uint64_t *keys, size_t n)
+/* It takes about one comparison for each key if all are near their places. Gives the distinct
+ * keys. */
+static size_t sort_by_insertion(uint64_t *keys, size_t n)
 {
-    if (n > FEW_KEYS) {
-        qsort(keys, n, sizeof *keys, by_mixed_hash);
-        return;
-    }
-    for (size_t i = 1; i < n; i++) {
+    uint64_t highest = 0; /* of the mixed hashes so far */
+    size_t kept = 0;
+    for (size_t i = 0; i < n; i++) {
         uint64_t key = keys[i], mixed = hash_mix(key);
+        if (mixed >= highest) {
+            highest = mixed;
+            continue;
+        }
         size_t j = i;
-        for (; j > 0 && hash_mix(keys[j - 1]) > mixed; j--) keys[j] = keys[j - 1];
+        do keys[j] = keys[j - 1];
+        while (--j > 0 && hash_mix(keys[j - 1]) > mixed);
         keys[j] = key;
     }
+    for (size_t i = 0; i < n; i++)
+        if (!kept || keys[kept - 1] != keys[i]) keys[kept++] = keys[i];
+    return kept;
 }
 
 /* Mixed hashes are spread evenly over the server's buckets, so a counting sort into as many
@@ -64,11 +72,9 @@ static size_t sort_keys(struct range buckets, const uint64_t *keys, size_t n,
         out[ends[(size_t)((__uint128_t)(hash_mix(keys[i]) - low) * scale >> 64)]++] =
             keys[i];
     for (size_t i = 0, first = 0; i < n; first = ends[i++])
-        sort_cell(out + first, ends[i] - first);
-    size_t kept = 0;
-    for (size_t i = 0; i < n; i++)
-        if (!kept || out[kept - 1] != out[i]) out[kept++] = out[i];
-    return kept;
+        if (ends[i] - first > FEW_KEYS)
+            qsort(out + first, ends[i] - first, sizeof *out, by_mixed_hash);
+    return sort_by_insertion(out, n);
 }
 
 struct listing {
@@ -141,7 +147,7 @@ enum status changed_rows_list(struct server *s, struct wire_reader *r,
 
 struct copying {
     const struct server *server;
-    size_t table, n;
+    size_t table, n, n_threads;
     const uint64_t *keys;
     uint8_t *removed;
     float *weights;
@@ -152,33 +158,41 @@ static void copy_from_shard(const struct copying *c, const struct table *t,
 {
     size_t dim = table_dim(t);
     struct row *rows[JOIN_KEYS];
+    uint32_t missing[JOIN_KEYS];
+    memset(c->removed + r.first, 0, r.end - r.first);
     for (size_t first = r.first; first < r.end; first += JOIN_KEYS) {
         size_t n = r.end - first < JOIN_KEYS ? r.end - first : JOIN_KEYS;
+        float *weights = c->weights + first * dim;
         table_find(t, n, c->keys + first, rows);
-        for (size_t i = 0; i < n; i++) {
-            float *to = c->weights + (first + i) * dim;
-            bool is_kept = rows[i] && changes_filter_keeps(t, rows[i]);
-            const float *from = is_kept ? table_read(t, rows[i], to, NULL) : NULL;
-            c->removed[first + i] = !from;
-            if (!from) memset(to, 0, dim * sizeof *to);
-            if (from && from != to) memcpy(to, from, dim * sizeof *to);
+        changes_filter_rows(t, n, rows);
+        size_t n_missing = table_copy_weights(t, n, rows, weights, missing);
+        for (size_t i = 0; i < n_missing; i++) {
+            c->removed[first + missing[i]] = 1;
+            memset(weights + missing[i] * dim, 0, dim * sizeof *weights);
         }
     }
 }
 
-static enum status copy_block(void *arg, size_t thread, size_t block, struct error *err)
+/* A thread copies from the shards that it updates, whose memory is near it. */
+static void copy_shards(void *arg, size_t thread)
 {
     const struct copying *c = arg;
-    size_t at = block * BLOCK_ROWS, n = c->n - at < BLOCK_ROWS ? c->n - at : BLOCK_ROWS;
-    (void)thread;
-    (void)err;
-    for (size_t i = 0; i < c->server->spec.n_shards; i++) {
+    for (size_t i = thread; i < c->server->spec.n_shards; i += c->n_threads) {
         const struct shard *h = &c->server->shards[i];
-        struct range own = {at + partition_lower(c->keys + at, n, h->buckets.first),
-                            at + partition_lower(c->keys + at, n, h->buckets.end)};
+        struct range own = {partition_lower(c->keys, c->n, h->buckets.first),
+                            partition_lower(c->keys, c->n, h->buckets.end)};
         copy_from_shard(c, h->tables[c->table], own);
     }
-    return ST_OK;
+}
+
+static void copy_rows(struct copying c)
+{
+    struct threads *threads = c.n < PARALLEL_ROWS ? NULL : c.server->spec.threads;
+    c.n_threads = threads ? threads_size(threads) : 1;
+    if (threads)
+        threads_run(threads, "publish", copy_shards, &c);
+    else
+        copy_shards(&c, 0);
 }
 
 enum status changed_rows_read(struct server *s, struct wire_reader *r,
@@ -197,14 +211,12 @@ enum status changed_rows_read(struct server *s, struct wire_reader *r,
     size_t removed = wire_put_room(reply, n);
     size_t weights = wire_put_room(reply, n * s->tables[table].dim * sizeof(float));
     if (reply->failed) return mem_error(err, "embedding rows to publish", reply->n);
-    struct copying c = {.server = s,
-                        .table = table,
-                        .n = n,
-                        .keys = l->keys + first,
-                        .removed = (uint8_t *)reply->text + removed,
-                        .weights = (float *)(void *)(reply->text + weights)};
-    TRY(parallel_for(s->spec.n_shards, (n + BLOCK_ROWS - 1) / BLOCK_ROWS, copy_block, &c,
-                     err));
+    copy_rows((struct copying){.server = s,
+                               .table = table,
+                               .n = n,
+                               .keys = l->keys + first,
+                               .removed = (uint8_t *)reply->text + removed,
+                               .weights = (float *)(void *)(reply->text + weights)});
     if (first + n < l->n) return ST_OK;
     mem_free(l->keys);
     *l = (struct listed_keys){0};

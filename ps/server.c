@@ -168,7 +168,6 @@ static enum status fill(struct server *s, const struct server_spec *spec,
 {
     s->spec = *spec;
     s->spec.tables = NULL;
-    s->spec.threads = NULL;
     s->buckets = partition_buckets(spec->index, spec->n_servers);
     s->dense = partition_dense(spec->n_dense, spec->index, spec->n_servers);
     s->n_dense = s->dense.end - s->dense.first;

@@ -59,7 +59,7 @@ struct server_spec {
     bool ahead; /* workers send the next step's message before they have the answer */
     size_t staleness; /* a pull's keys are pushed so many steps late; it only saves look-ups */
     /* The threads that will update the shards, or NULL. Each makes its own shards, so that their
-     * memory is on its NUMA node. Borrowed during create. */
+     * memory is on its NUMA node. They are borrowed, and also copy the rows to publish. */
     struct threads *threads;
     bool bf16; /* gradients come and answers go rounded (common/base/bfloat16.h) */
 };

@@ -15,14 +15,33 @@ void changes_stop(struct table *t)
     t->changes = (struct changed_keys){0};
 }
 
-void changes_add(struct table *t, uint64_t key)
+/* Makes room for n more keys, or stops tracking. */
+static bool make_room(struct table *t, size_t n)
 {
     struct changed_keys *c = &t->changes;
-    if (c->n < 2 * t->n_rows + SPARE_KEYS &&
-        ARRAY_RESERVE(c->keys, c->capacity, c->n + 1))
-        c->keys[c->n++] = key;
-    else
-        changes_stop(t);
+    bool has_room = c->n < 2 * t->n_rows + SPARE_KEYS &&
+                    ARRAY_RESERVE(c->keys, c->capacity, c->n + n);
+    if (!has_room) changes_stop(t);
+    return has_room;
+}
+
+void changes_add(struct table *t, uint64_t key)
+{
+    if (make_room(t, 1)) t->changes.keys[t->changes.n++] = key;
+}
+
+/* Whether a row is listed already cannot be predicted, so each key is stored, and only the count
+ * depends on that. */
+void changes_add_rows(struct table *t, size_t n, struct row *const *rows)
+{
+    if (!make_room(t, n)) return;
+    struct changed_keys c = t->changes;
+    for (size_t i = 0; i < n; i++) {
+        if (!rows[i]) continue;
+        c.keys[c.n] = rows[i]->key;
+        c.n += rows[i]->last_step < c.since;
+    }
+    t->changes.n = c.n;
 }
 
 void changes_set_filter(struct table *t, struct row_filter filter)
@@ -37,9 +56,15 @@ void changes_set_filter(struct table *t, struct row_filter filter)
     t->changes.filter = filter;
 }
 
-bool changes_filter_keeps(const struct table *t, const struct row *r)
+static bool filter_keeps(const struct table *t, const struct row *r)
 {
     return row_filter_keeps(t->changes.filter, r->count, r->last_step);
+}
+
+void changes_filter_rows(const struct table *t, size_t n, struct row **rows)
+{
+    for (size_t i = 0; i < n; i++)
+        if (rows[i] && !filter_keeps(t, rows[i])) rows[i] = NULL;
 }
 
 bool changes_are_known(const struct table *t)
@@ -61,7 +86,7 @@ size_t changes_take(struct table *t, bool all, uint64_t step, uint64_t *out)
     c->n = 0;
     for (size_t i = 0; all && i < t->n_rows; i++) {
         const struct row *r = block_row(t->blocks, t->stride, i);
-        if (changes_filter_keeps(t, r)) out[n++] = r->key;
+        if (filter_keeps(t, r)) out[n++] = r->key;
         /* A loaded row may have any step. */
         if (c->since <= r->last_step) c->since = r->last_step + 1;
     }

@@ -17,13 +17,16 @@ struct changed_keys {
 /* Called by the table, only while it tracks. It stops tracking when memory is short, or
  * when the list would be much longer than the table. */
 void changes_add(struct table *t, uint64_t key);
+/* Adds those of rows[n] that are not listed yet, before their update. Some may be NULL. */
+void changes_add_rows(struct table *t, size_t n, struct row *const *rows);
 void changes_stop(struct table *t);
 
 /* Sets the filter for the next list. Rows that have become too old since the last call count
  * as changed; finding them takes a pass over the table. The filter may change in no other way,
  * unless all keys are taken next. */
 void changes_set_filter(struct table *t, struct row_filter filter);
-bool changes_filter_keeps(const struct table *t, const struct row *r);
+/* Sets those of rows[n] to NULL that the filter leaves out. */
+void changes_filter_rows(const struct table *t, size_t n, struct row **rows);
 
 /* False if the table cannot tell what changed, for example after it was loaded. */
 bool changes_are_known(const struct table *t);

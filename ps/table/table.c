@@ -656,8 +656,7 @@ bool table_change_many(struct table *t, size_t n, struct row *const *rows, float
 {
     for (size_t i = 0; t->snapshot && i < n; i++)
         if (rows[i]) snapshot_preserve(t->snapshot, rows[i]);
-    for (size_t i = 0; t->changes.since && i < n; i++)
-        if (rows[i] && rows[i]->last_step < t->changes.since) changes_add(t, rows[i]->key);
+    if (t->changes.since) changes_add_rows(t, n, rows);
     for (size_t i = 0; i < n; i++) values[i] = rows[i] ? rows[i]->values : NULL;
     return !t->bf16;
 }

@@ -21,11 +21,12 @@ struct table_output {
     struct bundle_writer *file;
     const char *kind, *name;
     size_t dim;
-    uint64_t count;             /* of the table's rows */
-    uint64_t n_rows, n_entries; /* so far */
-    uint64_t state_bytes;       /* likewise */
-    uint32_t directory[DIRECTORY_PIECE];
-    size_t n_directory;
+    uint64_t count;               /* of the table's rows */
+    uint64_t n_rows, state_bytes; /* so far */
+    /* The directory is written in pieces. The open piece begins at first_entry, has rows_before
+     * rows before it, and counts the rows of each of its entries. */
+    uint64_t first_entry;
+    uint32_t rows_before, entry_rows[DIRECTORY_PIECE];
     unsigned char *packed; /* converted rows and their scales, or states and their ends */
     float *scales;
     uint64_t *ends;
@@ -98,21 +99,26 @@ static enum status put(struct table_output *t, const char *part, const void *dat
                              err);
 }
 
-static enum status write_directory(struct table_output *t, struct error *err)
+/* Writes the first n entries of the open piece of the directory, and opens the next piece. */
+static enum status write_directory(struct table_output *t, size_t n, struct error *err)
 {
-    size_t bytes = t->n_directory * sizeof *t->directory;
-    t->n_directory = 0;
-    return put(t, "directory", t->directory, bytes, err);
+    uint32_t starts[DIRECTORY_PIECE], rows = t->rows_before;
+    for (size_t i = 0; i < n; i++) {
+        starts[i] = rows;
+        rows += t->entry_rows[i];
+    }
+    memset(t->entry_rows, 0, n * sizeof *t->entry_rows);
+    t->rows_before = rows;
+    t->first_entry += n;
+    return put(t, "directory", starts, n * sizeof *starts, err);
 }
 
-/* The entries before `end` that are still open begin at the next row. */
-static inline enum status add_entries(struct table_output *t, uint64_t end,
+/* Writes the pieces of the directory that end before this entry. */
+static inline enum status reach_entry(struct table_output *t, uint64_t entry,
                                       struct error *err)
 {
-    for (; t->n_entries < end; t->n_entries++) {
-        t->directory[t->n_directory++] = (uint32_t)t->n_rows;
-        if (t->n_directory == DIRECTORY_PIECE) TRY(write_directory(t, err));
-    }
+    while (entry >= t->first_entry + DIRECTORY_PIECE)
+        TRY(write_directory(t, DIRECTORY_PIECE, err));
     return ST_OK;
 }
 
@@ -120,8 +126,12 @@ static enum status write_keys(struct table_output *t, const uint64_t *keys, size
                               struct error *err)
 {
     unsigned bits = lookup_bits(t->count);
-    for (size_t i = 0; i < n; i++, t->n_rows++)
-        TRY(add_entries(t, lookup_entry(hash_mix(keys[i]), bits) + 1, err));
+    for (size_t i = 0; i < n; i++) {
+        size_t entry = lookup_entry(hash_mix(keys[i]), bits);
+        TRY(reach_entry(t, entry, err));
+        t->entry_rows[entry % DIRECTORY_PIECE]++;
+    }
+    t->n_rows += n;
     return put(t, "keys", keys, n * sizeof *keys, err);
 }
 
@@ -192,8 +202,9 @@ static enum status write_table(struct table_output *t, row_feed *feed, void *arg
     mem_free(t->scales);
     mem_free(t->ends);
     TRY(st);
-    TRY(add_entries(t, lookup_directory_size(t->count), err));
-    return write_directory(t, err);
+    size_t n_entries = lookup_directory_size(t->count);
+    TRY(reach_entry(t, n_entries - 1, err));
+    return write_directory(t, n_entries - t->first_entry, err);
 }
 
 enum status table_write_all(const struct table_source *s, struct bundle_writer *file,

@@ -11,7 +11,7 @@
 
 enum {
     DROPPED = 0x80, /* in a decision, beside the index of the input */
-    PIECE_BYTES = 1 << 20,
+    PIECE_BYTES = 1 << 18,
     PIECE_STATES = 1024
 };
 _Static_assert(PARTS_MAX_OF_ROWS <= (int)DROPPED, "a decision has one byte");
@@ -76,43 +76,53 @@ static bool is_removal(const struct keyed_input *in, size_t at)
     return in->states ? !state_bytes(in, at) : in->removed && in->removed[at];
 }
 
-/* The next row of an input that has rows left. */
+/* A key's mixed hash, or anything after the last key. */
+static uint64_t mixed_at(const struct lookup_keys *k, size_t at)
+{
+    return at < k->n ? hash_mix(k->keys[at]) : 0;
+}
+
+/* The next row of an input that has rows left. The hash of the row after it is computed a turn
+ * ahead, so that choosing the next input does not wait for it. */
 struct cursor {
-    uint64_t mixed;
+    uint64_t mixed, following;
     size_t input, at;
 };
 
-/* Among equal keys the newest input comes first, and the others are dropped. */
+/* Among equal keys the newest input comes first, and the others are dropped. No branch depends on
+ * a key, since the processor could not predict it. */
 static struct state_size decide_rows(const struct merging *m,
                                      const struct keyed_input *in, uint8_t *first)
 {
     struct cursor open[PARTS_MAX_OF_ROWS];
+    const bool is_oldest = m->spec->is_oldest;
     size_t n = 0;
-    for (size_t i = 0; i < m->spec->n_inputs; i++)
-        if (in[i].keys.n) open[n++] = (struct cursor){hash_mix(in[i].keys.keys[0]), i, 0};
+    for (size_t i = 0; i < m->spec->n_inputs; i++) {
+        const struct lookup_keys *k = &in[i].keys;
+        if (k->n) open[n++] = (struct cursor){mixed_at(k, 0), mixed_at(k, 1), i, 0};
+    }
     struct state_size kept = {0};
     uint64_t last = 0;
     for (uint8_t *d = first; n; d++) {
-        size_t next = 0;
-        uint64_t least = open[0].mixed;
-        for (size_t i = 1; i < n; i++) {
-            next = open[i].mixed < least ? i : next;
-            least = open[i].mixed < least ? open[i].mixed : least;
+        struct cursor *c = open;
+        uint64_t least = c->mixed;
+        for (struct cursor *other = open + 1; other < open + n; other++) {
+            c = other->mixed < least ? other : c;
+            least = other->mixed < least ? other->mixed : least;
         }
-        struct cursor *c = &open[next];
         const struct keyed_input *l = &in[c->input];
-        bool has_newer_row = d != first && least == last;
+        size_t at = c->at++;
+        c->mixed = c->following;
+        c->following = mixed_at(&l->keys, at + 2);
+        bool has_newer_row = (d != first) & (least == last);
         /* A removal must be kept only while an older part may still have the key. */
-        bool is_spent_removal = m->spec->is_oldest && is_removal(l, c->at);
-        bool dropped = has_newer_row || is_spent_removal;
-        *d = (uint8_t)(c->input | (dropped ? DROPPED : 0));
-        kept.groups += !dropped;
-        if (!dropped) kept.bytes += state_bytes(l, c->at);
+        bool is_spent_removal = is_oldest && is_removal(l, at);
+        size_t stays = !(has_newer_row | is_spent_removal);
+        *d = (uint8_t)(c->input + (1 - stays) * DROPPED);
+        kept.groups += stays;
+        kept.bytes += stays * state_bytes(l, at);
         last = least;
-        if (++c->at < l->keys.n)
-            c->mixed = hash_mix(l->keys.keys[c->at]);
-        else
-            memmove(c, c + 1, (--n - next) * sizeof *c);
+        if (at + 1 == l->keys.n) memmove(c, c + 1, (size_t)(open + --n - c) * sizeof *c);
     }
     return kept;
 }
@@ -151,8 +161,37 @@ static enum status decide_counter(struct merging *m, size_t counter, struct erro
 
 /* ---- copying ---- */
 
+/* Where the output has a row from. */
+struct row_origin {
+    uint32_t input, at;
+};
+
+/* Reads decisions in their order. */
+struct decision_reader {
+    const uint8_t *at, *end;
+    uint32_t next[PARTS_MAX_OF_ROWS]; /* row of each input */
+};
+
+static struct decision_reader read_decisions(const struct decisions *d)
+{
+    return (struct decision_reader){.at = d->v, .end = d->v + d->n};
+}
+
+/* Gives the origins of the next rows that stay, and their number, which is at most `most`. */
+static size_t next_origins(struct decision_reader *r, size_t most, struct row_origin *out)
+{
+    size_t n = 0;
+    for (; r->at < r->end && n < most; r->at++) {
+        uint32_t input = *r->at % DROPPED;
+        out[n] = (struct row_origin){input, r->next[input]++};
+        n += *r->at < DROPPED;
+    }
+    return n;
+}
+
 /* Rows on their way to the output. */
 struct gathered {
+    struct row_origin *origins;
     uint64_t *keys;
     uint8_t *removed;
     unsigned char *rows;
@@ -160,26 +199,21 @@ struct gathered {
     size_t capacity, width; /* rows; bytes of one */
 };
 
-static enum status copy_rows(const struct merging *m, size_t table,
-                             const struct gathered *g, struct table_output *out,
-                             struct error *err)
+static enum status copy_rows(const struct merging *m, size_t table, struct gathered g,
+                             struct table_output *out, struct error *err)
 {
     const struct lookup *in = &m->inputs[table * m->spec->n_inputs];
-    const uint8_t *d = m->of_tables[table].v, *end = d + m->of_tables[table].n;
-    size_t next[PARTS_MAX_OF_ROWS] = {0};
-    while (d < end) {
-        size_t n = 0;
-        for (; d < end && n < g->capacity; d++) {
-            const struct lookup *l = &in[*d & ~DROPPED];
-            size_t at = next[*d & ~DROPPED]++;
-            if (*d & DROPPED) continue;
-            g->keys[n] = l->keys.keys[at];
-            g->removed[n] = l->removed && l->removed[at];
-            if (l->scales) g->scales[n] = l->scales[at];
-            memcpy(g->rows + n++ * g->width, (const char *)l->rows + at * g->width,
-                   g->width);
+    struct decision_reader decisions = read_decisions(&m->of_tables[table]);
+    for (size_t n; (n = next_origins(&decisions, g.capacity, g.origins));) {
+        for (size_t i = 0; i < n; i++) {
+            const struct lookup *l = &in[g.origins[i].input];
+            size_t at = g.origins[i].at;
+            g.keys[i] = l->keys.keys[at];
+            g.removed[i] = l->removed && l->removed[at];
+            if (l->scales) g.scales[i] = l->scales[at];
+            memcpy(g.rows + i * g.width, (const char *)l->rows + at * g.width, g.width);
         }
-        const struct row_piece piece = {n, g->keys, g->removed, g->rows, g->scales};
+        const struct row_piece piece = {n, g.keys, g.removed, g.rows, g.scales};
         TRY(table_write_rows(out, &piece, err));
         TRY(check_cancel(m, err));
     }
@@ -194,12 +228,13 @@ static enum status copy_table(void *merging, size_t table, struct table_output *
     struct arena arena = {0};
     struct gathered g = {.width = shape->dim[table] * section_type_bytes(shape->type)};
     g.capacity = PIECE_BYTES / (g.width + sizeof *g.keys) + 1;
+    ARENA_WITH(mem_array, &arena, g.origins, g.capacity);
     ARENA_WITH(mem_array, &arena, g.keys, g.capacity);
     ARENA_WITH(mem_array, &arena, g.removed, g.capacity);
     ARENA_WITH(mem_array, &arena, g.rows, g.capacity * g.width);
     ARENA_WITH(mem_array, &arena, g.scales, g.capacity);
     enum status st = arena_status(&arena, "rows to compact", err);
-    if (st == ST_OK) st = copy_rows(m, table, &g, out, err);
+    if (st == ST_OK) st = copy_rows(m, table, g, out, err);
     arena_close(&arena);
     return st;
 }
@@ -209,18 +244,15 @@ static enum status copy_counter(void *merging, size_t counter, struct table_outp
 {
     const struct merging *m = merging;
     const struct counter_states *in = &m->states[counter * m->spec->n_inputs];
-    const uint8_t *d = m->of_counters[counter].v, *end = d + m->of_counters[counter].n;
-    size_t next[PARTS_MAX_OF_ROWS] = {0};
+    struct decision_reader decisions = read_decisions(&m->of_counters[counter]);
+    struct row_origin origins[PIECE_STATES];
     uint64_t keys[PIECE_STATES];
     struct text states[PIECE_STATES];
-    while (d < end) {
-        size_t n = 0;
-        for (; d < end && n < PIECE_STATES; d++) {
-            const struct counter_states *l = &in[*d & ~DROPPED];
-            size_t at = next[*d & ~DROPPED]++;
-            if (*d & DROPPED) continue;
-            keys[n] = l->keys.keys[at];
-            states[n++] = counter_states_at(l, at);
+    for (size_t n; (n = next_origins(&decisions, PIECE_STATES, origins));) {
+        for (size_t i = 0; i < n; i++) {
+            const struct counter_states *l = &in[origins[i].input];
+            keys[i] = l->keys.keys[origins[i].at];
+            states[i] = counter_states_at(l, origins[i].at);
         }
         TRY(table_write_states(out, &(struct state_piece){n, keys, states}, err));
         TRY(check_cancel(m, err));
