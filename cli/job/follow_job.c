@@ -196,7 +196,7 @@ static enum status open_first_pass(struct following *g, struct error *err)
     struct session *s = g->j->session;
     struct hot_start *hot = g->f->hot;
     const char *path = g->start->hot;
-    TRY(follow_open_pass(s, g->start->pass, 0, err));
+    TRY(follow_open_pass(s, g->start->pass, &g->stage.first_item.bytes, 0, err));
     if (path && !hot->ckpt) TRY(hot_start_open(path, hot, err));
     s->hot = hot->ckpt;
     return ST_OK;

@@ -78,8 +78,8 @@ static enum status save_checkpoint(struct follow_run *f, bool must, struct error
 
 /* ---- passes ---- */
 
-enum status follow_open_pass(struct session *s, uint64_t pass, uint64_t first_step,
-                             struct error *err)
+enum status follow_open_pass(struct session *s, uint64_t pass, const struct buffer *bytes,
+                             uint64_t first_step, struct error *err)
 {
     char path[PATH_MAX];
     const struct dataset_spec spec = {
@@ -87,7 +87,8 @@ enum status follow_open_pass(struct session *s, uint64_t pass, uint64_t first_st
     dataset_close(s->train);
     s->train = NULL;
     pass_file_path(s->spec.settings->run_dir, pass, path);
-    return pass_file_open(path, &spec, first_step, &s->train, err);
+    return pass_file_open(path, (struct text){bytes->text, bytes->n}, &spec, first_step,
+                          &s->train, err);
 }
 
 static void log_pass(const struct follow_run *f, const struct follow_pass *p)
@@ -212,7 +213,9 @@ static enum status take_pass(struct follow_run *f, struct follow_pass *p,
     struct train_run *r = &f->run;
     struct session *session = f->spec->session;
     report_running(f);
-    TRY(follow_open_pass(session, p->number, r->state.step, err));
+    buffer_close(&f->pass_bytes);
+    f->pass_bytes = p->bytes;
+    TRY(follow_open_pass(session, p->number, &f->pass_bytes, r->state.step, err));
     p->data = session->train;
     if (!dataset_rows(p->data)) return ST_OK;
     TRY(verdicts_judge(f, p, err));
@@ -272,6 +275,7 @@ static enum status next_order(struct follow_run *f, struct order *o, struct erro
     if (leads(&f->run)) return ST_OK;
     /* These point into the leader's memory. */
     o->pass.record = NULL;
+    o->pass.bytes = (struct buffer){0};
     o->pass.review = o->pass.version = NULL;
     return ST_OK;
 }
@@ -359,6 +363,7 @@ enum status follow_stage(const struct follow_spec *spec, bool *again, json_t **r
     if (st == ST_OK && end == ORDER_FINISH && leads(&f.run))
         st = report_finished(&f, result, err);
     run_close(&f.run, st);
+    buffer_close(&f.pass_bytes);
     *again = end == ORDER_ROLL_BACK || end == ORDER_NEXT_STAGE;
     if (st != ST_OK || end != ORDER_STOP) return st;
     report_at(f.spec->report, f.run.state.step);

@@ -29,8 +29,9 @@ struct follow_spec {
 enum status follow_stage(const struct follow_spec *spec, bool *again, json_t **result,
                          struct error *err) MUST_USE;
 
-/* Collective. Makes a pass the session's training data, from this step on. */
-enum status follow_open_pass(struct session *s, uint64_t pass, uint64_t first_step,
-                             struct error *err) MUST_USE;
+/* Collective. Makes a pass the session's training data, from this step on. It borrows the bytes of
+ * the pass's file, or reads them if the buffer is empty. */
+enum status follow_open_pass(struct session *s, uint64_t pass, const struct buffer *bytes,
+                             uint64_t first_step, struct error *err) MUST_USE;
 
 #endif

@@ -5,7 +5,7 @@
 #include "worker/follow/follow.h"
 #include "worker/train_run.h"
 
-/* The pass at work. All workers have the same, but for the last five members. */
+/* The pass at work. All workers have the same, but for the last six members. */
 struct follow_pass {
     uint64_t number;
     double time;            /* of its record, in Unix seconds */
@@ -17,6 +17,7 @@ struct follow_pass {
     struct dataset
         *data; /* the session's training data; a replayed one may have no rows */
     struct journal_record *record; /* at the leader (mem_free) */
+    struct buffer bytes;           /* there, those of its file if it is new */
     /* There, if it is replayed: the newest records about it, or NULL. */
     const struct journal_record *review, *version;
     size_t first_version; /* as in its pass_event */
@@ -58,6 +59,7 @@ struct follow_run {
     struct journal *journal;
     uint64_t mirrored; /* its end when the mirror was last told of it */
     struct stage *stage;
+    struct buffer pass_bytes; /* that the session's training data borrows, or empty */
     struct versions {
         uint64_t pass;             /* the stage's newest that was trained on, or 0 */
         uint64_t tried;            /* the version that it has last asked for, or 0 */

@@ -139,6 +139,7 @@ static enum status order_new(struct follow_run *f, struct order *out, struct err
     TRY(next_item(f, &item, err));
     if (item.kind == INTAKE_END) out->kind = ORDER_NEXT_STAGE;
     if (item.kind == INTAKE_PASS) order_pass(f, item.record, out);
+    out->pass.bytes = item.bytes;
     if (item.kind != INTAKE_SKIP) return ST_OK;
     enum status st = add_record(f, item.record, err);
     mem_free(item.record);

@@ -501,6 +501,7 @@ void stage_close(struct stage *s)
     raw_columns_close(&s->columns);
     arena_close(&s->arena);
     mem_free(s->first_item.record);
+    buffer_close(&s->first_item.bytes);
     mem_free(s->checkpoint);
     mem_free(s->config);
     *s = (struct stage){0};
@@ -615,6 +616,7 @@ enum status stage_start(struct stage *s, const struct follow_request *r,
         .joins = s->log.joins,
         .replayed_run = r->replay,
         .last_wait = journal_last(journal, RECORD_WAIT),
+        .has_readers = r->n_workers > 1,
         .files = takes_new_files ? &s->history.files : NULL,
         .next_pass = journal_last_pass(journal) + 1,
         .next_part = is_within_delivery ? last->pass.part + 1 : 0,

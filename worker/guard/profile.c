@@ -193,20 +193,21 @@ static void count_labels(struct profile *p, const struct page_slice *s, size_t t
 {
     const struct layout *l = s->page->layout;
     const struct column *columns = s->page->columns + task;
-    struct label_sums *sums = &p->tasks[task].sums;
+    struct label_sums sums = p->tasks[task].sums; /* a copy stays in registers */
     bool binary = p->settings->tasks[task].loss == LOSS_BCE;
     for (size_t i = 0; i < s->n; i++) {
         float y = column_number(&columns[l->labels], s->rows[i]), w = factors[i];
         if (p->schema->plan->row_weights)
             w *= column_number(&columns[l->weights], s->rows[i]);
         bool counts = !isnan(y) && w > 0;
-        tally_add(&sums->labelled, counts, (double)factors[i]);
+        tally_add(&sums.labelled, counts, (double)factors[i]);
         if (!counts) continue;
-        tally_add(&sums->positive, binary ? (double)y : y != 0, (double)w);
-        if (!binary) tally_size(&sums->sizes, y, (double)w);
-        if (y < sums->low) sums->low = y;
-        if (y > sums->high) sums->high = y;
+        tally_add(&sums.positive, binary ? (double)y : y != 0, (double)w);
+        if (!binary) tally_size(&sums.sizes, y, (double)w);
+        if (y < sums.low) sums.low = y;
+        if (y > sums.high) sums.high = y;
     }
+    p->tasks[task].sums = sums;
 }
 
 /* The value of a feature in a row, or NO_VALUE. A vector is represented by its first number, and

@@ -111,6 +111,7 @@ enum status file_read_all(const char *path, char **data, size_t *bytes, size_t l
     else if (!(block = mem_alloc(size + 1)))
         st = mem_error(err, path, size + 1);
     if (st == ST_OK) {
+        mem_large(block, size);
         ssize_t got = read_full(fd, block, size);
         if (got < 0)
             st = file_error(ST_IO, err, "cannot read it", path);

@@ -1,6 +1,7 @@
 /* Writes and reads the files of segments. */
 #include "data/prepared/cache/segment.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -57,7 +58,7 @@ enum status segment_writer_add(struct segment_writer *w, const struct page *p,
 enum status segment_writer_finish(struct segment_writer *w, const struct buffer *report,
                                   const char *path, struct error *err)
 {
-    struct footer footer = {.n_pages = w->index.n / sizeof(struct page_entry)};
+    struct footer footer = {.n_pages = segment_writer_n_pages(w)};
     struct buffer *tail = &w->index;
     add_entry(w, 0);
     pack(tail, report->text, report->n);
@@ -71,6 +72,35 @@ enum status segment_writer_finish(struct segment_writer *w, const struct buffer 
     snprintf(w->file.path, sizeof w->file.path, "%s", path);
     /* Readers verify every page, so the parser need not wait for the disk. */
     return atomic_file_close(&w->file, ST_OK, ATOMIC_SYNC_NONE, err);
+}
+
+size_t segment_writer_n_pages(const struct segment_writer *w)
+{
+    return w->index.n / sizeof(struct page_entry);
+}
+
+/* Where page i begins, or would begin. */
+static struct page_entry entry_of(const struct segment_writer *w, size_t i)
+{
+    struct page_entry e = {w->size, 0, w->rows, w->skipped};
+    assert(!w->has_file && i <= segment_writer_n_pages(w));
+    if (i < segment_writer_n_pages(w)) memcpy(&e, w->index.text + i * sizeof e, sizeof e);
+    return e;
+}
+
+struct text segment_writer_page(const struct segment_writer *w, size_t i)
+{
+    uint64_t begin = entry_of(w, i).offset, end = entry_of(w, i + 1).offset;
+    return (struct text){w->bytes.text + begin, end - begin};
+}
+
+void segment_writer_truncate(struct segment_writer *w, size_t n)
+{
+    const struct page_entry e = entry_of(w, n);
+    w->bytes.n = w->size = e.offset;
+    w->rows = e.first_row;
+    w->skipped = e.first_skipped;
+    w->index.n = n * sizeof e;
 }
 
 void segment_writer_close(struct segment_writer *w)

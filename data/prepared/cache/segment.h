@@ -29,6 +29,11 @@ enum status segment_writer_add(struct segment_writer *w, const struct page *p,
 /* Ends the segment, and gives a file this path. */
 enum status segment_writer_finish(struct segment_writer *w, const struct buffer *report,
                                   const char *path, struct error *err) MUST_USE;
+/* The next three are for a segment in memory. The first two need one that is not finished. */
+size_t segment_writer_n_pages(const struct segment_writer *w);
+struct text segment_writer_page(const struct segment_writer *w, size_t i);
+/* Takes back all that was written after the first n pages. */
+void segment_writer_truncate(struct segment_writer *w, size_t n);
 /* Removes an unfinished file. */
 void segment_writer_close(struct segment_writer *w);
 

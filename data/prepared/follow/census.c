@@ -43,11 +43,26 @@ static uint64_t fold(uint64_t hash, uint64_t value)
     return (hash ^ hash >> 29 ^ value) * UINT64_C(0x9e3779b97f4a7c15);
 }
 
-static void hash_numbers(const struct page_slice *s, const struct column *c,
-                         uint64_t *hashes)
+ALWAYS_INLINE void hash_cells(const struct page_slice *s, struct column c, bool has_keys,
+                              size_t code_bytes, uint64_t *restrict hashes)
 {
-    for (size_t i = 0; i < s->n; i++)
-        hashes[i] = fold(hashes[i], c->words[column_code(c, s->rows[i])]);
+    c.code_bytes = code_bytes;
+    for (size_t i = 0; i < s->n; i++) {
+        uint32_t code = column_code(&c, s->rows[i]);
+        hashes[i] = fold(hashes[i], has_keys ? c.keys[code] : c.words[code]);
+    }
+}
+
+/* The usual widths of codes get loops of their own. */
+ALWAYS_INLINE void hash_column(const struct page_slice *s, const struct column *c,
+                               bool has_keys, uint64_t *hashes)
+{
+    if (c->code_bytes == 1)
+        hash_cells(s, *c, has_keys, 1, hashes);
+    else if (c->code_bytes == 2)
+        hash_cells(s, *c, has_keys, 2, hashes);
+    else
+        hash_cells(s, *c, has_keys, c->code_bytes, hashes);
 }
 
 /* A list is represented by its length and its first and last items. */
@@ -57,10 +72,9 @@ static void hash_feature(const struct page_slice *s, size_t feature, uint64_t *h
     const struct feature_plan *plan = &layout->schema->plan->features[feature];
     const struct column *c = &s->page->columns[layout_column(layout, feature)];
     if (plan->store == STORE_NUMBER) {
-        hash_numbers(s, c, hashes);
+        hash_column(s, c, false, hashes);
     } else if (plan->store != STORE_MULTI) {
-        for (size_t i = 0; i < s->n; i++)
-            hashes[i] = fold(hashes[i], column_key(c, s->rows[i]));
+        hash_column(s, c, true, hashes);
     } else {
         const uint32_t *starts = page_starts(s->page, plan->at);
         for (size_t i = 0; i < s->n; i++) {
@@ -129,7 +143,7 @@ enum status census_add(void *taker, const struct page_slice *s, struct error *er
     for (size_t i = 0; i < t->n_ids; i++) hash_feature(s, t->ids[i], ids);
     memcpy(labelled, features, s->n * sizeof *labelled);
     for (size_t k = l->labels; k < l->weights; k++)
-        hash_numbers(s, &s->page->columns[k], labelled);
+        hash_column(s, &s->page->columns[k], false, labelled);
     for (size_t i = 0; i < s->n; i++) {
         uint64_t time = 0;
         if (t->time.n) TRY(hash_time(t, s->page, s->rows[i], &time, err));
@@ -156,21 +170,35 @@ static float rate_of(uint64_t rows)
     return rows > CENSUS_HASHES ? (float)(CENSUS_HASHES / (double)rows) : 1;
 }
 
+/* Packs the number of sampled hashes, and then those. A row's hash is always stored, and stays if
+ * it is sampled: a branch on that could not be predicted. */
+static void pack_sample(const struct census_taker *t, size_t n_rows, enum identity by,
+                        struct buffer *out)
+{
+    const float rate = rate_of(t->n);
+    const size_t start = out->n;
+    pack_u64(out, 0);
+    for (size_t first = 0; first < n_rows; first += PAGE_ROWS) {
+        uint64_t hashes[PAGE_ROWS];
+        size_t n = 0;
+        for (size_t i = first; i < n_rows && i < first + PAGE_ROWS; i++) {
+            hashes[n] = t->rows[i].by[by];
+            n += census_samples(rate, hashes[n]);
+        }
+        pack(out, hashes, n * sizeof *hashes);
+    }
+    uint64_t n_sampled = (out->n - start) / sizeof(uint64_t) - 1;
+    if (!out->failed) memcpy(out->text + start, &n_sampled, sizeof n_sampled);
+}
+
 void census_pack(const struct census_taker *t, struct buffer *out)
 {
     uint64_t checksum = 0;
-    const float rate = rate_of(t->n);
     for (size_t i = 0; i < t->n; i++) checksum += t->rows[i].labelled;
     pack_u64(out, t->n);
     pack_u64(out, checksum);
-    for (enum identity by = 0; by < N_IDENTITIES; by++) {
-        bool has_identity = by == BY_FEATURES || t->n_ids;
-        size_t end = has_identity ? t->n : 0, n = 0;
-        for (size_t i = 0; i < end; i++) n += census_samples(rate, t->rows[i].by[by]);
-        pack_u64(out, n);
-        for (size_t i = 0; i < end; i++)
-            if (census_samples(rate, t->rows[i].by[by])) pack_u64(out, t->rows[i].by[by]);
-    }
+    pack_sample(t, t->n, BY_FEATURES, out);
+    pack_sample(t, t->n_ids ? t->n : 0, BY_MAIN_IDS, out);
 }
 
 struct census census_unpack(struct unpacker *u)

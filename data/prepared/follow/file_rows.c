@@ -5,6 +5,7 @@
 
 #include <assert.h>
 
+#include "common/base/containers/array.h"
 #include "common/base/os/address.h"
 #include "common/base/parallel.h"
 #include "data/raw/io/source_guard.h"
@@ -18,7 +19,7 @@ enum {
 
 struct slot {
     struct parser *parser;
-    struct buffer pages; /* each followed by its report; the last one may be empty */
+    struct buffer *pages; /* each followed by its report; the last one may be empty */
     struct unpacker unread;
     struct buffer report;
     bool complete, cut, gave_up;
@@ -65,6 +66,18 @@ static enum status list_ranges(struct file_rows *r, struct error *err)
     return ST_OK;
 }
 
+static enum status make_slots(struct file_rows *r, size_t n, struct error *err)
+{
+    struct file_rows_memory *m = r->spec.memory;
+    TRY(ARRAY_NEED(m->pages, m->capacity, n, "ranges of a file", err));
+    while (m->n < n) m->pages[m->n++] = (struct buffer){0};
+    r->slots = mem_zeroed(n, sizeof *r->slots);
+    if (!r->slots) return mem_error(err, "ranges of a file", n * sizeof *r->slots);
+    for (; r->n_slots < n; r->n_slots++)
+        r->slots[r->n_slots].pages = &m->pages[r->n_slots];
+    return ST_OK;
+}
+
 /* Begins at the range that the position names, or at the first if there is no such range. The
  * rows before the position are parsed and dropped. */
 static enum status open_at_position(struct file_rows *r, struct error *err)
@@ -80,9 +93,7 @@ static enum status open_at_position(struct file_rows *r, struct error *err)
         r->at.row = from->range_first_row;
     }
     size_t n = SLOTS_OF_THREAD * parallel_threads(r->spec.threads, r->ranges.n);
-    r->slots = mem_zeroed(n, sizeof *r->slots);
-    if (!r->slots) return mem_error(err, "ranges of a file", n * sizeof *r->slots);
-    r->n_slots = n;
+    TRY(make_slots(r, n, err));
     return page_open(r->spec.layout, &r->page, err);
 }
 
@@ -105,13 +116,18 @@ void file_rows_close(struct file_rows *r)
     if (!r) return;
     for (size_t i = 0; i < r->n_slots; i++) {
         parser_close(r->slots[i].parser);
-        buffer_close(&r->slots[i].pages);
         buffer_close(&r->slots[i].report);
     }
     mem_free(r->slots);
     page_close(&r->page);
     raw_ranges_close(&r->ranges);
     mem_free(r);
+}
+
+void file_rows_memory_close(struct file_rows_memory *m)
+{
+    for (size_t i = 0; i < m->n; i++) buffer_close(&m->pages[i]);
+    mem_free(m->pages);
 }
 
 /* ---- parsing ---- */
@@ -124,12 +140,12 @@ static enum status parse_page(struct slot *s, struct error *err)
     TRY(parser_next(s->parser, PAGE_ROWS, &page, err));
     buffer_clear(&s->report);
     TRY(parser_report(s->parser, &s->report, &summary, err));
-    pack_text(&s->pages, page ? page->bytes.s : NULL, page ? page->bytes.n : 0);
-    pack_text(&s->pages, s->report.text, s->report.n);
+    pack_text(s->pages, page ? page->bytes.s : NULL, page ? page->bytes.n : 0);
+    pack_text(s->pages, s->report.text, s->report.n);
     s->complete = !page;
     s->gave_up = !page && !parser_is_complete(s->parser);
     s->cut = summary.cut;
-    return packed_status(&s->pages, "parsed rows", err);
+    return packed_status(s->pages, "parsed rows", err);
 }
 
 /* A file may grow while it is read, but an object is only ever replaced. */
@@ -152,12 +168,12 @@ static enum status fill_slot(void *arg, UNUSED size_t thread, size_t i, struct e
     struct slot *s = &r->slots[range % r->n_slots];
     if (s->complete || s->unread.left) return ST_OK;
     if (!s->parser) TRY(open_range(r, range, &s->parser, err));
-    buffer_clear(&s->pages);
+    buffer_clear(s->pages);
     for (size_t n = 0; n < PAGES_OF_WAVE && !s->complete; n++) {
         if (*r->spec.cancelled) return error_set(err, ST_STOPPED, "stopped on request");
         TRY(parse_page(s, err));
     }
-    s->unread = unpacker_of(&s->pages);
+    s->unread = unpacker_of(s->pages);
     if (!s->complete) return ST_OK;
     parser_close(s->parser);
     s->parser = NULL;

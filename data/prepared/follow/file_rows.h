@@ -8,11 +8,19 @@
 #include "data/prepared/follow/log_file.h"
 #include "data/prepared/rows/parser.h"
 
+/* Buffers of parsed pages, which serve one file after another. A zeroed one is empty. */
+struct file_rows_memory {
+    struct buffer *pages;
+    size_t n, capacity;
+};
+void file_rows_memory_close(struct file_rows_memory *m);
+
 /* Everything that this points to is borrowed. */
 struct file_rows_spec {
     struct parsers *parsers;
     const struct layout *layout;
     const struct source_cfg *source; /* of this one file */
+    struct file_rows_memory *memory;
     struct file_position from;
     /* Rows that begin after so many bytes are left out. Only plain text can be cut off there;
      * any other file that is longer is ST_NOINPUT. */

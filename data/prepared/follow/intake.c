@@ -67,19 +67,25 @@ static void wait_for_change(struct intake *in, double seconds)
 
 /* Puts an item into the slot, and waits until the caller has taken it or has cancelled the
  * intake. */
-static enum status hand_over(struct intake *in, enum intake_kind kind,
-                             struct journal_record *record, struct error *err)
+static enum status hand_over_item(struct intake *in, struct intake_item item,
+                                  struct error *err)
 {
     pthread_mutex_lock(&in->lock);
-    assert(kind != INTAKE_NOTHING);
+    assert(item.kind != INTAKE_NOTHING);
     assert(in->slot.kind == INTAKE_NOTHING || in->cancelled);
-    in->slot = (struct intake_item){kind, record};
+    in->slot = item;
     if (in->watch) in->backlog = watch_backlog(in->watch);
     pthread_cond_broadcast(&in->changed);
     while (in->slot.kind != INTAKE_NOTHING && !in->cancelled)
         pthread_cond_wait(&in->changed, &in->lock);
     pthread_mutex_unlock(&in->lock);
     return in->cancelled ? error_set(err, ST_STOPPED, "stopped on request") : ST_OK;
+}
+
+static enum status hand_over(struct intake *in, enum intake_kind kind,
+                             struct journal_record *record, struct error *err)
+{
+    return hand_over_item(in, (struct intake_item){.kind = kind, .record = record}, err);
 }
 
 static void set_idle(struct intake *in, bool idle, struct held_rows held)
@@ -322,11 +328,12 @@ static bool is_pass_over(struct intake *in)
 
 /* A pass that cannot be written, as on a full disk, stays open until it can. A job that is meant to
  * end fails instead, and its next start reads the same files. */
-static enum status write_pass(struct intake *in, struct journal_record **record,
+static enum status write_pass(struct intake *in, struct intake_item *item,
                               struct error *err)
 {
     for (;;) {
-        enum status st = pass_maker_finish(in->maker, in->next_pass, record, err);
+        enum status st =
+            pass_maker_finish(in->maker, in->next_pass, &item->record, &item->bytes, err);
         if (st == ST_OK) notice_end(NOTICE_WRITE_FAILED);
         bool is_disk = st == ST_IO || st == ST_CANTCREATE;
         if (!is_disk || in->spec.settings->follow.stops_when_idle) return st;
@@ -341,14 +348,14 @@ static enum status write_pass(struct intake *in, struct journal_record **record,
 
 static enum status finish_pass(struct intake *in, struct error *err)
 {
-    struct journal_record *record;
-    TRY(write_pass(in, &record, err));
+    struct intake_item item = {.kind = INTAKE_PASS};
+    TRY(write_pass(in, &item, err));
     if (in->spec.new_tasks) notice_end(NOTICE_CONFIG_POSTPONED);
     in->next_pass++;
-    record->pass.part = in->part;
-    record->pass.more = in->continues;
+    item.record->pass.part = in->part;
+    item.record->pass.more = in->continues;
     in->part = in->continues ? in->part + 1 : 0;
-    TRY(hand_over(in, INTAKE_PASS, record, err));
+    TRY(hand_over_item(in, item, err));
     return hand_over_renames(in, err);
 }
 
@@ -470,8 +477,12 @@ static enum status open_maker(struct intake *in, struct error *err)
                                        .record = hand_over_record,
                                        .arg = in};
     TRY(joiner_open(&joiner, &in->joiner, err));
-    const struct pass_maker_spec maker = {spec->settings, spec->columns, spec->threads,
-                                          &in->cancelled, in->joiner};
+    const struct pass_maker_spec maker = {.settings = spec->settings,
+                                          .columns = spec->columns,
+                                          .threads = spec->threads,
+                                          .cancelled = &in->cancelled,
+                                          .joiner = in->joiner,
+                                          .has_readers = spec->has_readers};
     return pass_maker_create(&maker, &in->maker, err);
 }
 
@@ -521,6 +532,7 @@ void intake_close(struct intake *in)
     joiner_interrupt(in->joiner);
     background_join(&in->thread);
     mem_free(in->slot.record);
+    buffer_close(&in->slot.bytes);
     for (size_t i = 0; i < in->n_renames; i++) mem_free(in->renames[i]);
     mem_free(in->renames);
     watch_close(in->watch);

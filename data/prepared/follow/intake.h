@@ -37,6 +37,7 @@ struct intake_spec {
     size_t n_later;
     const struct journal_record *last_wait; /* of the journal, or NULL */
     /* For new passes. */
+    bool has_readers;                 /* other workers read their files */
     const struct file_entries *files; /* that were read; NULL: no new passes are wanted */
     uint64_t next_pass, next_part;    /* its number, and its index in its delivery */
     struct postponed_change
@@ -60,6 +61,7 @@ enum intake_kind {
 struct intake_item {
     enum intake_kind kind;
     struct journal_record *record; /* of the last two kinds (mem_free) */
+    struct buffer bytes;           /* of a new pass's file (buffer_close) */
 };
 /* Waits up to so long for the next item; less if the intake becomes idle or busy. A failure
  * is final. */

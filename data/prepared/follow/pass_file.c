@@ -1,13 +1,14 @@
 /* Writes the file of a pass, and reads it into memory. */
 #include "data/prepared/follow/pass_file.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/os/file.h"
 #include "data/feature/negatives.h"
-#include "data/prepared/cache/segment.h"
 #include "data/prepared/read/cursor.h"
 
 /* Precedes the census. A file without one begins with the hash of the rules. */
@@ -40,55 +41,80 @@ static uint64_t hash_rules(const struct schema *s)
 
 /* ---- writing ---- */
 
-static enum status write_pages(const struct pass_contents *c, struct page *page,
-                               struct segment_writer *w, struct error *err)
+/* Memory and lengths that are multiples of this suit direct writes on any usual disk. */
+enum { DIRECT_BYTES = 4096 };
+
+/* A large segment gets huge pages, which also aligns it for write_direct(). An eighth stays free
+ * for the tail. */
+enum status pass_file_add(struct segment_writer *segment, const struct page *page,
+                          size_t expected, struct error *err)
 {
-    struct parse_report *r = c->report;
-    double accepted = (double)r->summary.rows;
-    r->summary.rows = 0;
-    memset(r->filled, 0, r->schema->n_features * sizeof *r->filled);
-    TRY(page_open(c->layout, page, err));
-    /* The counts are completed even if a write fails, so that it can be repeated. */
-    enum status st = ST_OK;
-    for (struct unpacker u = unpacker_of(c->pages); u.left;) {
-        if (!page_view(page, unpack_text(&u)))
-            return error_set(err, ST_INTERNAL, "a new page of rows cannot be read back");
-        parse_report_count(r, page);
-        if (st == ST_OK) st = segment_writer_add(w, page, err);
+    struct buffer *b = &segment->bytes;
+    size_t needed = b->n + page->bytes.n;
+    if (needed + needed / 8 >= b->capacity) {
+        size_t capacity = needed < expected ? expected + expected / 4 : 2 * needed;
+        char *grown = mem_huge(capacity, 1);
+        if (!grown) return mem_error(err, "the rows of a pass", capacity);
+        if (b->n) memcpy(grown, b->text, b->n);
+        mem_free(b->text);
+        *b = (struct buffer){.text = grown, .n = b->n, .capacity = capacity};
     }
+    TRY(segment_writer_add(segment, page, err));
+    return packed_status(&segment->index, "the rows of a pass", err);
+}
+
+/* Writes a beginning of the bytes past the page cache, which saves copying them, and gives its
+ * length. It is 0 if the file system cannot do that. Writing the rest reports any real failure. */
+static size_t write_direct(int fd, const struct buffer *b)
+{
+    int flags = fcntl(fd, F_GETFL);
+    size_t n = b->n - b->n % DIRECT_BYTES;
+    bool is_aligned = (uintptr_t)b->text % DIRECT_BYTES == 0;
+    if (!is_aligned || flags < 0 || fcntl(fd, F_SETFL, flags | O_DIRECT)) return 0;
+    ssize_t written = write(fd, b->text, n);
+    (void)fcntl(fd, F_SETFL, flags);
+    return written > 0 ? (size_t)written : 0;
+}
+
+static enum status write_file(const char *path, const struct buffer *b, bool is_read_soon,
+                              struct error *err)
+{
+    struct atomic_file f;
+    TRY(atomic_file_open(path, 0666, &f, err));
+    size_t done = is_read_soon ? 0 : write_direct(f.fd, b);
+    enum status st = file_write_all(f.fd, path, b->text + done, b->n - done, err);
+    return atomic_file_close(&f, st, ATOMIC_SYNC_ALL, err);
+}
+
+static void count_selected(struct parse_report *r, uint64_t selected)
+{
+    double accepted = (double)r->summary.rows;
+    r->summary.rows = r->bad.n_good = selected;
     r->summary.skipped = r->bad.n_bad;
-    r->bad.n_good = r->summary.rows;
     /* Matches are not known by row, so the selected rows get the same share. */
     for (size_t j = 0; j < r->schema->settings->data.n_joins; j++)
         if (r->joined[j] && r->joined[j] != JOIN_UNREAD)
             r->joined[j] =
-                (uint64_t)((double)r->joined[j] / accepted * (double)r->summary.rows +
-                           0.5);
-    return st;
+                (uint64_t)((double)r->joined[j] / accepted * (double)selected + 0.5);
 }
 
 enum status pass_file_write(const char *path, const struct pass_contents *c,
                             struct error *err)
 {
     static const struct bad_rows none;
-    char folder[PATH_MAX];
-    struct segment_writer w;
-    struct page page = {0};
+    struct segment_writer *w = c->segment;
     struct buffer tail = {0};
-    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
-    enum status st = segment_writer_open(folder, &w, err);
-    if (st == ST_OK) st = write_pages(c, &page, &w, err);
+    count_selected(c->report, w->rows);
     pack_u64(&tail, CENSUS_MARK);
     census_pack(c->census, &tail);
     pack_u64(&tail, hash_rules(c->layout->schema));
     pack_text(&tail, c->kept.s, c->kept.n);
     parse_report_pack(c->report, &none, &tail);
-    if (st == ST_OK) st = packed_status(&tail, "counts of rows", err);
-    if (st == ST_OK) st = segment_writer_finish(&w, &tail, path, err);
-    segment_writer_close(&w);
-    page_close(&page);
+    enum status st = packed_status(&tail, "counts of rows", err);
+    if (st == ST_OK) st = segment_writer_finish(w, &tail, NULL, err);
+    if (st == ST_OK) st = write_file(path, &w->bytes, c->is_read_soon, err);
     buffer_close(&tail);
-    return st == ST_OK ? file_fsync(folder, err) : st;
+    return st;
 }
 
 /* ---- reading ---- */
@@ -105,10 +131,9 @@ static bool has_census(struct unpacker *tail)
 /* Makes the bytes of a pass file the data set's only segment. Its tail holds, in this order: the
  * census if there is one, the hash of the rules that it was prepared by, the kept columns, and
  * the report. */
-static enum status add_segment(struct dataset *d, struct segment_reader *r,
-                               struct error *err)
+static enum status add_segment(struct dataset *d, struct text bytes,
+                               struct segment_reader *r, struct error *err)
 {
-    const struct text bytes = {d->sample.text, d->sample.n};
     TRY(segment_reader_open(r, NULL, bytes, err));
     struct unpacker tail = {r->report.s, r->report.n, false};
     if (has_census(&tail)) census_unpack(&tail);
@@ -126,17 +151,22 @@ static enum status add_segment(struct dataset *d, struct segment_reader *r,
     return dataset_add_segment(d, segment, (struct text){tail.at, tail.left}, 0, err);
 }
 
-static enum status load(const char *path, struct dataset *d, struct error *err)
+static enum status load(const char *path, struct text bytes, struct dataset *d,
+                        struct error *err)
 {
     struct segment_reader reader = {0};
-    TRY(file_read_all(path, &d->sample.text, &d->sample.n, SIZE_MAX - 1, err));
-    enum status st = add_segment(d, &reader, err);
+    if (!bytes.s) {
+        TRY(file_read_all(path, &d->sample.text, &d->sample.n, SIZE_MAX - 1, err));
+        bytes = (struct text){d->sample.text, d->sample.n};
+    }
+    enum status st = add_segment(d, bytes, &reader, err);
     segment_reader_close(&reader);
     return st == ST_OK ? st : error_wrap(err, st, "%s", path);
 }
 
-enum status pass_file_open(const char *path, const struct dataset_spec *spec,
-                           uint64_t first_step, struct dataset **out, struct error *err)
+enum status pass_file_open(const char *path, struct text bytes,
+                           const struct dataset_spec *spec, uint64_t first_step,
+                           struct dataset **out, struct error *err)
 {
     struct dataset *d = mem_zeroed(1, sizeof *d);
     if (!d) {
@@ -149,7 +179,7 @@ enum status pass_file_open(const char *path, const struct dataset_spec *spec,
         .first_step = first_step,
         .lock = -1};
     d->inputs.spec = &d->spec;
-    enum status st = team_agree(spec->team, load(path, d, err), err);
+    enum status st = team_agree(spec->team, load(path, bytes, d, err), err);
     if (st == ST_OK) st = dataset_select(d, err);
     if (st == ST_OK)
         *out = d;
@@ -196,9 +226,8 @@ bool pass_file_is_usable(const char *path, const struct schema *schema)
     struct segment_reader reader = {0};
     struct page page = {0};
     struct error why;
-    if (pass_file_open(path, &(struct dataset_spec){.schema = schema}, 0, &d, &why) !=
-        ST_OK)
-        return false;
+    const struct dataset_spec spec = {.schema = schema};
+    if (pass_file_open(path, (struct text){0}, &spec, 0, &d, &why) != ST_OK) return false;
     enum status st = page_open(&d->inputs.layout, &page, &why);
     if (st == ST_OK) st = segment_reader_open(&reader, NULL, d->segments[0].memory, &why);
     for (size_t i = 0; st == ST_OK && i < reader.n_pages; i++)

@@ -9,6 +9,7 @@
 
 #include <limits.h>
 
+#include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset.h"
 #include "data/prepared/follow/census.h"
 
@@ -18,13 +19,19 @@ void pass_file_path(const char *run_dir, uint64_t pass, char out[PATH_MAX]);
 
 struct pass_contents {
     const struct layout *layout;
-    struct text kept;           /* as layout_choose_kept() packs it */
-    const struct buffer *pages; /* each by pack_text() */
+    struct text kept;               /* as layout_choose_kept() packs it */
+    struct segment_writer *segment; /* in memory; see pass_file_add() */
     const struct census_taker *census;
-    /* The counts of the accepted rows. Those of the selected ones replace them. */
+    /* Its counts of values are those of the selected rows. The others are those of the accepted
+     * rows, and are replaced. */
     struct parse_report *report;
+    bool is_read_soon; /* false: the file need not stay in the page cache */
 };
-/* Returns once the file is on the disk. */
+/* Adds a page to the segment of a pass, which will probably have about so many bytes. */
+enum status pass_file_add(struct segment_writer *segment, const struct page *page,
+                          size_t expected, struct error *err) MUST_USE;
+/* Finishes the segment, and returns once its file is on the disk. To try again, truncate the
+ * segment to its pages. */
 enum status pass_file_write(const char *path, const struct pass_contents *c,
                             struct error *err) MUST_USE;
 
@@ -32,10 +39,11 @@ enum status pass_file_write(const char *path, const struct pass_contents *c,
 bool pass_file_is_usable(const char *path, const struct schema *schema);
 
 /* Collective. Of the spec, only the schema, the team and the threads are used. A stream
- * over the data set begins at first_step, which also seeds its order. */
-enum status pass_file_open(const char *path, const struct dataset_spec *spec,
-                           uint64_t first_step, struct dataset **out,
-                           struct error *err) MUST_USE;
+ * over the data set begins at first_step, which also seeds its order. A caller that has the
+ * file's bytes can lend them for the life of the data set; with bytes.s NULL they are read. */
+enum status pass_file_open(const char *path, struct text bytes,
+                           const struct dataset_spec *spec, uint64_t first_step,
+                           struct dataset **out, struct error *err) MUST_USE;
 /* Gives the census of an open pass. It borrows from `memory`. */
 enum status pass_file_census(const struct dataset *pass, struct buffer *memory,
                              struct census *out, struct error *err) MUST_USE;

@@ -1,4 +1,4 @@
-/* Collects rows of files into the open pass, and writes it. The open pass is a buffer of pages. A
+/* Collects rows of files into the open pass, and writes it. The open pass is a segment in memory. A
  * page of which only some rows belong to it is written anew. */
 #include "data/prepared/follow/pass_maker.h"
 
@@ -31,6 +31,7 @@ struct pass_maker {
     const char *patterns[1];
     struct source_cfg source;
     struct file_rows *rows;
+    struct file_rows_memory memory;
     struct raw_convert_hold converted;
     uint64_t hash;
 
@@ -47,7 +48,9 @@ struct pass_maker {
 
     /* The open pass. */
     struct open_pass open;
-    struct buffer pages, scratch;
+    struct segment_writer segment;
+    size_t last_bytes; /* of the pass before it */
+    struct buffer scratch;
     struct census_taker census;
     struct parse_report report;
     struct file_entries files;
@@ -110,7 +113,8 @@ void pass_maker_destroy(struct pass_maker *m)
     if (!m) return;
     close_parsing(m);
     schema_destroy(m->schema);
-    buffer_close(&m->pages);
+    file_rows_memory_close(&m->memory);
+    segment_writer_close(&m->segment);
     buffer_close(&m->scratch);
     mem_free(m->files.v);
     arena_close(&m->paths);
@@ -247,6 +251,7 @@ static enum status open_file(struct pass_maker *m, const struct log_file *f,
     const struct file_rows_spec spec = {.parsers = m->parsers,
                                         .layout = &m->layout,
                                         .source = &m->source,
+                                        .memory = &m->memory,
                                         .from = f->next,
                                         .bytes = bytes,
                                         .threads = m->spec.threads,
@@ -256,10 +261,27 @@ static enum status open_file(struct pass_maker *m, const struct log_file *f,
 
 /* ---- adding rows ---- */
 
+static enum status add_slice(struct pass_maker *m, const struct page_slice *s,
+                             struct parse_report *selected, struct error *err)
+{
+    const struct page *page = s->page;
+    if (s->n < page->n_rows) {
+        buffer_clear(&m->scratch);
+        page_write_slice(&m->writer, s, &m->scratch);
+        TRY(packed_status(&m->scratch, "the rows of a pass", err));
+        if (!page_view(&m->page, (struct text){m->scratch.text, m->scratch.n}))
+            return error_set(err, ST_INTERNAL, "a new page of rows cannot be read back");
+        page = &m->page;
+    }
+    TRY(pass_file_add(&m->segment, page, m->last_bytes, err));
+    parse_report_count(selected, page);
+    return ST_OK;
+}
+
 /* Adds those of the rows that `where` selects and the sampling of negatives keeps. The census
- * sees them before that sampling. */
+ * sees them without that sampling. It comes last, when copying has brought the page into the cache. */
 static enum status add_selected(struct pass_maker *m, const struct page_rows *rows,
-                                struct error *err)
+                                struct parse_report *selected, struct error *err)
 {
     struct page_slice s;
     /* A row's number follows from its file and its place there, as in a replay. */
@@ -268,40 +290,45 @@ static enum status add_selected(struct pass_maker *m, const struct page_rows *ro
     /* The filter has seen the whole page, of which only some rows belong to this pass. */
     for (; s.n && s.rows[0] < rows->first; s.n--) s.rows++, s.offsets++;
     while (s.n && s.rows[s.n - 1] >= rows->end) s.n--;
-    TRY(census_add(&m->census, &s, err));
     uint32_t kept[PAGE_ROWS];
     size_t n_kept = 0;
     for (size_t i = 0; i < s.n; i++)
         if (!filter_drops(&m->negatives, s.page, s.rows[i], first_row + s.rows[i]))
             kept[n_kept++] = s.rows[i];
-    s = (struct page_slice){s.page, kept, n_kept, first_row, kept};
+    const struct page_slice sampled = {s.page, kept, n_kept, first_row, kept};
     m->open.accepted += rows->end - rows->first;
-    m->open.selected += s.n;
+    m->open.selected += n_kept;
     assert(m->open.selected <= m->open.accepted);
-    if (!s.n) return ST_OK;
-    struct text bytes = rows->page->bytes;
-    if (s.n < rows->page->n_rows) {
-        buffer_clear(&m->scratch);
-        page_write_slice(&m->writer, &s, &m->scratch);
-        TRY(packed_status(&m->scratch, "the rows of a pass", err));
-        bytes = (struct text){m->scratch.text, m->scratch.n};
-    }
-    pack_text(&m->pages, bytes.s, bytes.n);
-    return packed_status(&m->pages, "the rows of a pass", err);
+    if (n_kept) TRY(add_slice(m, &sampled, selected, err));
+    return census_add(&m->census, &s, err);
+}
+
+/* The parser has counted whole pages, but a pass reports the values of its own rows. */
+static void replace_counts(struct parse_report *report,
+                           const struct parse_report *selected)
+{
+    const struct schema *s = report->schema;
+    memcpy(report->filled, selected->filled, s->n_features * sizeof *report->filled);
+    for (size_t i = 0; i < s->plan->n_multi; i++)
+        if (report->longest[i] < selected->longest[i])
+            report->longest[i] = selected->longest[i];
 }
 
 static enum status read_rows(struct pass_maker *m, struct log_file *f, uint64_t most,
-                             struct parse_report *report, struct error *err)
+                             struct parse_report *report, struct parse_report *selected,
+                             struct error *err)
 {
     struct page_rows rows;
     TRY(parse_report_open(m->schema, report, err));
+    TRY(parse_report_open(m->schema, selected, err));
     report->has_side_rows = true; /* the side tables have had their own check */
     do {
         TRY(file_rows_next(m->rows, most, report, &rows, err));
-        if (rows.end > rows.first) TRY(add_selected(m, &rows, err));
+        if (rows.end > rows.first) TRY(add_selected(m, &rows, selected, err));
         assert(rows.first <= rows.end && rows.end - rows.first <= most);
         most -= rows.end - rows.first;
     } while (rows.end > rows.first);
+    replace_counts(report, selected);
     f->next = file_rows_position(m->rows);
     f->complete = !rows.page;
     return ST_OK;
@@ -345,14 +372,16 @@ static enum status add_rows(struct pass_maker *m, struct log_file *f, uint64_t m
                             bool is_new, struct error *err)
 {
     const struct open_pass before = m->open;
-    size_t bytes_before = m->pages.n, counted_before = m->census.n;
+    size_t pages_before = segment_writer_n_pages(&m->segment),
+           counted_before = m->census.n;
     struct log_file after = *f;
-    struct parse_report report = {0};
+    struct parse_report report = {0}, selected = {0};
     enum status st = open_file(m, f, is_new ? f->bytes : UINT64_MAX, err);
-    if (st == ST_OK) st = read_rows(m, &after, most, &report, err);
+    if (st == ST_OK) st = read_rows(m, &after, most, &report, &selected, err);
     if (st == ST_OK && is_new) st = check_bad_rows(m, &report.bad, err);
     if (st == ST_OK) st = add_to_record(m, &after, f->next.row, &report, err);
     parse_report_close(&report);
+    parse_report_close(&selected);
     if (st != ST_OK || after.complete) close_file(m);
     if (st == ST_OK) {
         *f = after;
@@ -360,7 +389,7 @@ static enum status add_rows(struct pass_maker *m, struct log_file *f, uint64_t m
         return ST_OK;
     }
     m->open = before;
-    m->pages.n = bytes_before;
+    segment_writer_truncate(&m->segment, pages_before);
     m->census.n = counted_before;
     return st;
 }
@@ -388,8 +417,8 @@ bool pass_maker_has_labels(struct pass_maker *m, size_t task)
     assert(task < m->spec.settings->n_tasks);
     bool binary = m->spec.settings->tasks[task].loss == LOSS_BCE;
     float low = INFINITY, high = -INFINITY;
-    for (struct unpacker u = unpacker_of(&m->pages);
-         u.left && page_view(&m->page, unpack_text(&u));) {
+    for (size_t i = 0; i < segment_writer_n_pages(&m->segment); i++) {
+        if (!page_view(&m->page, segment_writer_page(&m->segment, i))) break;
         const struct column *c = &m->page.columns[m->layout.labels + task];
         for (size_t v = 0; v < c->n_values; v++) {
             low = fminf(low, c->numbers[v]);
@@ -405,7 +434,8 @@ bool pass_maker_has_labels(struct pass_maker *m, size_t task)
 static enum status clear_pass(struct pass_maker *m, struct error *err)
 {
     m->open = (struct open_pass){0};
-    buffer_clear(&m->pages);
+    segment_writer_close(&m->segment);
+    m->segment = (struct segment_writer){0};
     m->census.n = 0;
     m->files.n = 0;
     arena_close(&m->paths);
@@ -414,13 +444,16 @@ static enum status clear_pass(struct pass_maker *m, struct error *err)
     return parse_report_open(m->schema, &m->report, err);
 }
 
-static enum status write_pass(struct pass_maker *m, uint64_t pass, struct error *err)
+static enum status write_pass(struct pass_maker *m, uint64_t pass, bool is_read_soon,
+                              struct error *err)
 {
     char path[PATH_MAX];
-    const struct pass_contents contents = {
-        &m->layout, {m->kept.text, m->kept.n}, &m->pages, &m->census, &m->report};
+    const struct pass_contents contents = {&m->layout,  {m->kept.text, m->kept.n},
+                                           &m->segment, &m->census,
+                                           &m->report,  is_read_soon};
     pass_file_path(m->spec.settings->run_dir, pass, path);
     TRY(pass_file_write(path, &contents, err));
+    m->last_bytes = m->segment.bytes.n;
     if (!m->said_notes) parse_report_log_notes(&m->report);
     if (!m->said_notes && *filter_warning(&m->filter))
         log_line(LOG_WARN, "data", "%s", filter_warning(&m->filter));
@@ -429,7 +462,8 @@ static enum status write_pass(struct pass_maker *m, uint64_t pass, struct error 
 }
 
 enum status pass_maker_finish(struct pass_maker *m, uint64_t pass,
-                              struct journal_record **record, struct error *err)
+                              struct journal_record **record, struct buffer *bytes,
+                              struct error *err)
 {
     struct journal_record made = {.kind = RECORD_PASS,
                                   .pass = {.number = pass,
@@ -439,11 +473,20 @@ enum status pass_maker_finish(struct pass_maker *m, uint64_t pass,
                                            .earliest = NAN,
                                            .latest = NAN,
                                            .clock = NAN}};
-    TRY(write_pass(m, pass, err));
-    TRY(joiner_finish(m->spec.joiner, pass, &made.pass, err));
-    TRY(record_clone(&made, record, err));
-    enum status st = clear_pass(m, err);
-    if (st != ST_OK) mem_free(*record);
+    size_t n_pages = segment_writer_n_pages(&m->segment);
+    enum status st = write_pass(m, pass, m->spec.has_readers, err);
+    if (st == ST_OK) st = joiner_finish(m->spec.joiner, pass, &made.pass, err);
+    if (st == ST_OK) st = record_clone(&made, record, err);
+    if (st != ST_OK) {
+        segment_writer_truncate(&m->segment, n_pages);
+        return st;
+    }
+    *bytes = m->segment.bytes;
+    m->segment.bytes = (struct buffer){0};
+    st = clear_pass(m, err);
+    if (st == ST_OK) return ST_OK;
+    mem_free(*record);
+    buffer_close(bytes);
     return st;
 }
 
@@ -500,7 +543,7 @@ enum status pass_maker_restore(struct pass_maker *m, const struct pass_record *r
     for (size_t i = 0; st == ST_OK && i < record->files.n; i++)
         st = add_entry(m, &record->files.v[i], err);
     if (st == ST_OK) {
-        TRY(write_pass(m, pass, err));
+        TRY(write_pass(m, pass, true, err));
         TRY(joiner_finish(m->spec.joiner, pass, NULL, err));
         return clear_pass(m, err);
     }

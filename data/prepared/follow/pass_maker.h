@@ -17,6 +17,7 @@ struct pass_maker_spec {
     size_t threads;
     const _Atomic bool *cancelled; /* once it is set, calls give ST_STOPPED */
     struct joiner *joiner;
+    bool has_readers; /* other workers read the file of each new pass */
 };
 
 struct pass_maker;
@@ -52,9 +53,11 @@ struct open_pass pass_maker_open_pass(const struct pass_maker *m);
 bool pass_maker_has_labels(struct pass_maker *m, size_t task);
 
 /* Writes the open pass as this pass of the run, and opens an empty one. *record lacks the
- * verdict and the place in its delivery (mem_free). */
+ * verdict and the place in its delivery (mem_free). *bytes are those of the pass's file
+ * (buffer_close). After a failure to write, the pass stays open. */
 enum status pass_maker_finish(struct pass_maker *m, uint64_t pass,
-                              struct journal_record **record, struct error *err) MUST_USE;
+                              struct journal_record **record, struct buffer *bytes,
+                              struct error *err) MUST_USE;
 
 /* Sees to it that the run has the file of a recorded pass. It is kept if it fits the schema,
  * else copied from the run directory `replayed_run` (or NULL), else made from the raw files.
