@@ -163,6 +163,14 @@ static const float *dense_of(const struct wire_part *part, struct range floats, 
     return buffer;
 }
 
+/* Whether the program, from op i on, adds two parts whose dense gradients are in 16 bits. */
+static bool adds_narrow_parts(const struct join_plan *p, size_t i)
+{
+    const int *op = p->ops + i;
+    return p->bf16 && i + 2 < p->n_ops && op[0] != JOIN_ADD && op[1] != JOIN_ADD &&
+           op[2] == JOIN_ADD && p->parts[op[0]]->dense16 && p->parts[op[1]]->dense16;
+}
+
 /* Runs the program over w->values, one pointer per part, NULL when the part has
  * nothing here. The sum goes to `out`; when only one part has something, its own
  * pointer comes back. dense: these floats of the parts' dense gradients instead. */
@@ -171,6 +179,14 @@ ALWAYS_INLINE const float *run_plan(const struct join_plan *p, struct join_work 
 {
     size_t top = 0;
     for (size_t i = 0; i < p->n_ops; i++) {
+        if (dense && adds_narrow_parts(p, i)) {
+            float *sum = place(w, top, out);
+            bfloat16_sum_narrow(n, p->parts[p->ops[i]]->dense16 + dense->first,
+                                p->parts[p->ops[i + 1]]->dense16 + dense->first, sum);
+            w->slots[top++] = sum;
+            i += 2;
+            continue;
+        }
         if (p->ops[i] != JOIN_ADD) {
             w->slots[top] = dense ? dense_of(p->parts[p->ops[i]], *dense, p->bf16, place(w, top, out))
                                   : w->values[p->ops[i]];

@@ -24,10 +24,30 @@ void bfloat16_round(size_t n, float *x)
     for (size_t i = 0; i < n; i++) x[i] = rounded(x[i]);
 }
 
+ALWAYS_INLINE float widened(uint16_t x)
+{
+    return bfloat16_value((uint32_t)x << 16);
+}
+
+ALWAYS_INLINE void narrow(size_t n, const float *x, uint16_t *restrict y)
+{
+    for (size_t i = 0; i < n; i++) y[i] = (uint16_t)(bfloat16_upper(x[i]) >> 16);
+}
+
+/* A long vector goes into a message, whose memory was last used a step ago. The processor's own
+ * prefetching starts anew in each small page of it, and reaches half the speed. */
 NARROWING_CLONES
 void bfloat16_from_floats(size_t n, const float *x, uint16_t *restrict y)
 {
-    for (size_t i = 0; i < n; i++) y[i] = (uint16_t)(bfloat16_upper(x[i]) >> 16);
+    enum { LINE = 32, AHEAD = 1024 }; /* elements of y */
+    size_t at = 0;
+    for (; at + AHEAD + LINE <= n; at += LINE) {
+        PREFETCH(x + at + AHEAD);
+        PREFETCH(x + at + AHEAD + LINE / 2);
+        PREFETCH(y + at + AHEAD);
+        narrow(LINE, x + at, y + at);
+    }
+    narrow(n - at, x + at, y + at);
 }
 
 VECTOR_CLONES
@@ -48,10 +68,17 @@ void bfloat16_sum(size_t n, const float *a, const float *b, float *restrict y)
     for (size_t i = 0; i < n; i++) y[i] = rounded(a[i] + b[i]);
 }
 
-VECTOR_CLONES
+NARROWING_CLONES
+void bfloat16_sum_narrow(size_t n, const uint16_t *a, const uint16_t *b,
+                         float *restrict y)
+{
+    for (size_t i = 0; i < n; i++) y[i] = rounded(widened(a[i]) + widened(b[i]));
+}
+
+NARROWING_CLONES
 void bfloat16_to_floats(size_t n, const uint16_t *x, float *restrict out)
 {
-    for (size_t i = 0; i < n; i++) out[i] = bfloat16_value((uint32_t)x[i] << 16);
+    for (size_t i = 0; i < n; i++) out[i] = widened(x[i]);
 }
 
 /* Adds a random number below the last bit that is kept, and truncates. The numbers are those of

@@ -13,12 +13,15 @@
 
 #include "common/base/compiler.h"
 
-/* VECTOR_CLONES for loops that narrow floats. AVX-512F lacks instructions for 16-bit elements,
- * so AVX2 is faster there. */
-#if defined(__x86_64__) && !defined(MTPS_NO_CLONES)
-#define NARROWING_CLONES __attribute__((target_clones("avx2", "default")))
-#else
+/* VECTOR_CLONES for loops over 16-bit elements. AVX-512F lacks instructions for them, and only
+ * gcc from version 12 can choose a clone for the rest of AVX-512. */
+#if !defined(__x86_64__) || defined(MTPS_NO_CLONES)
 #define NARROWING_CLONES
+#elif __GNUC__ >= 12 && !defined(__clang__)
+#define NARROWING_CLONES                                                                 \
+    __attribute__((target_clones("arch=x86-64-v4", "avx2", "default")))
+#else
+#define NARROWING_CLONES __attribute__((target_clones("avx2", "default")))
 #endif
 
 /* ---- one value; inline, so that the caller's loop becomes vector code ---- */
@@ -54,6 +57,8 @@ void bfloat16_round(size_t n, float *x);               /* x = round(x) */
 void bfloat16_add(size_t n, const float *x, float *y); /* y = round(x + y) */
 /* y = round(a + b) */
 void bfloat16_sum(size_t n, const float *a, const float *b, float *y);
+/* y = round(a + b), of terms in 16 bits */
+void bfloat16_sum_narrow(size_t n, const uint16_t *a, const uint16_t *b, float *y);
 /* y = round(round(x) + round(y)) in one pass; x and y are finite, and so is their sum. */
 void bfloat16_add_both(size_t n, const float *x, float *y);
 

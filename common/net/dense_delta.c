@@ -7,7 +7,12 @@
 
 #include "common/base/bfloat16.h"
 
-enum { INDEX_MASK = DENSE_DELTA_BLOCK - 1, MASK_BITS = 64 };
+enum {
+    INDEX_MASK = DENSE_DELTA_BLOCK - 1,
+    MASK_BITS = 64,
+    LINE_BYTES = 64,
+    AHEAD = 4 * DENSE_DELTA_BLOCK /* elements that are being prefetched */
+};
 
 void dense_delta_encoder_init(struct arena *a, size_t n, struct dense_delta_encoder *s)
 {
@@ -117,13 +122,21 @@ ALWAYS_INLINE void add_bits(const float *before, uint32_t difference, float *aft
     memcpy(after, &bits, sizeof bits);
 }
 
-VECTOR_CLONES
-static void add(size_t n, const int8_t *restrict differences, float *restrict x)
+ALWAYS_INLINE void add(size_t n, const int8_t *restrict differences, float *restrict x)
 {
     for (size_t i = 0; i < n; i++)
         add_bits(x + i, (uint32_t)(int32_t)differences[i], x + i);
 }
 
+/* The mispredicted end of each block's patches keeps the processor from reading ahead. */
+ALWAYS_INLINE void prefetch_block(const int8_t *differences, const float *x)
+{
+    for (size_t i = 0; i < DENSE_DELTA_BLOCK; i += LINE_BYTES) PREFETCH(differences + i);
+    for (size_t i = 0; i < DENSE_DELTA_BLOCK; i += LINE_BYTES / sizeof *x)
+        PREFETCH(x + i);
+}
+
+NARROWING_CLONES
 void dense_delta_apply(const struct dense_delta *c, size_t first, size_t end,
                        const float *before, float *after)
 {
@@ -132,6 +145,8 @@ void dense_delta_apply(const struct dense_delta *c, size_t first, size_t end,
     const uint16_t *patch = c->patches + count_patches(c->counts, b);
     for (size_t at = b * DENSE_DELTA_BLOCK; at < end; at += DENSE_DELTA_BLOCK, b++) {
         size_t n = block_length(at, c->n);
+        if (at + AHEAD + DENSE_DELTA_BLOCK <= end)
+            prefetch_block(c->differences + at + AHEAD, after + at + AHEAD);
         if (before != after) memcpy(after + at, before + at, n * sizeof *after);
         add(n, c->differences + at, after + at);
         for (const uint16_t *stop = patch + c->counts[b]; patch < stop; patch++) {

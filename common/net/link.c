@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "common/base/bucket_range.h"
+
 enum status link_open(struct link *l, struct arena *arena, struct error *err)
 {
     size_t parts = l->spec->max_parts, tables = l->spec->n_tables;
@@ -27,9 +29,7 @@ void link_close(struct link *l)
 /* The range of the keys that the server owns. */
 static struct range owned(const struct link *l, const uint64_t *keys, size_t n)
 {
-    size_t first = l->buckets.first, end = l->buckets.end;
-    return (struct range){first ? partition_lower(keys, n, first) : 0,
-                          end < N_BUCKETS ? partition_lower(keys, n, end) : n};
+    return bucket_range(keys, n, (struct range){0, N_BUCKETS}, l->buckets);
 }
 
 struct wire_keys link_slice_keys(const struct link *l, const struct wire_keys *k)
@@ -41,6 +41,7 @@ struct wire_keys link_slice_keys(const struct link *l, const struct wire_keys *k
 static void slice_part(struct link *l, size_t i, const struct wire_part *p)
 {
     struct wire_run *runs = l->runs + i * l->spec->n_tables;
+    for (size_t t = 0; t < l->spec->n_tables; t++) PREFETCH(p->runs[t].keys);
     for (size_t t = 0; t < l->spec->n_tables; t++) {
         const struct wire_run *whole = &p->runs[t];
         struct range r = owned(l, whole->keys, whole->n);

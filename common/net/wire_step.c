@@ -40,6 +40,7 @@ static void put_piece(struct wire_pieces *p, const void *data, size_t bytes, boo
     if (last && (const unsigned char *)last->data + last->bytes == data) {
         last->bytes += bytes;
     } else if (bytes) {
+        PREFETCH(data); /* most pieces are short, and their cache misses should overlap */
         p->narrow[p->n] = narrow;
         p->v[p->n++] = (struct piece){data, bytes};
     }

@@ -81,12 +81,34 @@ static void test_sums(void **state)
         assert_true(sum[i] == rounded(a[i]) && to[i] == rounded(sum[i] + rounded(b[i])));
 }
 
+/* Long vectors take another loop than short ones, and give what single values give. */
+static void test_long_vectors(void **state)
+{
+    (void)state;
+    enum { N = 3001 };
+    static float a[N], b[N], sum[N];
+    static uint16_t a16[N + 1], b16[N];
+    for (int i = 0; i < N; i++) {
+        a[i] = (float)i * 0.37f - 500;
+        b[i] = 3 - (float)(i * i) * 0.00011f;
+    }
+    bfloat16_from_floats(N, a, a16);
+    bfloat16_from_floats(N, b, b16);
+    bfloat16_sum_narrow(N, a16, b16, sum);
+    assert_int_equal(a16[N], 0);
+    for (int i = 0; i < N; i++) {
+        assert_true(value_of(a16[i]) == rounded(a[i]));
+        assert_true(sum[i] == rounded(rounded(a[i]) + rounded(b[i])));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_value),
         cmocka_unit_test(test_rounding),
         cmocka_unit_test(test_sums),
+        cmocka_unit_test(test_long_vectors),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
