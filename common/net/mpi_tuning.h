@@ -3,12 +3,9 @@
 #define MTPS_NET_MPI_TUNING_H
 
 #include <stdbool.h>
-#include <stddef.h>
 
-/* Call it before MPI_Init. It sets environment variables, unless the user has set them. Gives the
- * size of a message that Open MPI hands to the kernel at once over TCP; the kernel then sends it
- * while both ranks compute. A larger message waits until the receiver has polled. */
-size_t mpi_tuning_before_init(void);
+/* Call it before MPI_Init. It sets environment variables, unless the user has set them. */
+void mpi_tuning_before_init(void);
 
 /* Whether Open MPI may send through UCX. It must then be asked for MPI_THREAD_MULTIPLE, although
  * one thread calls it at a time: for MPI_THREAD_SERIALIZED, releases before 2024 tell UCX that

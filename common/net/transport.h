@@ -124,7 +124,7 @@ void transport_name(struct transport *t, int rank, const char *name);
 void transport_segment_limit(struct transport *t, size_t bytes);
 
 /* Whether big messages of this rank may go through memory shared with ranks of the
- * same host; true at first (tests). */
+ * same host; true at first. If not, they are sent as to another host (tests). */
 void transport_share(struct transport *t, bool on);
 /* How many messages of this rank have. */
 uint64_t transport_shared(const struct transport *t);

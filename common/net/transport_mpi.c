@@ -5,7 +5,8 @@
  * A message is one MPI message of at most HEAD_BYTES when it is small; otherwise a
  * head that lists segments below 1 GiB, and these segments, all with the channel
  * as tag. Big pieces are segments of their own and are sent from where they
- * stand; small ones are packed together first. A receive for the next head of
+ * stand; small ones are packed together first. The head of a step's message to another
+ * host also carries the first segment, which saves a packet. A receive for the next head of
  * every peer and channel is always posted; two places per peer and channel take
  * turns, so that a message can be used while the next one comes in. */
 #include <errno.h>
@@ -30,6 +31,10 @@ enum {
     HEAD_WORDS = 8, /* before segment sizes or the message itself */
     MAX_SEGMENTS = HEAD_BYTES / 8 - HEAD_WORDS,
     BIG_PIECE = 32 * 1024, /* sent from where it stands */
+    /* Open MPI hands up to 64 KiB to TCP at once, and the kernel sends them as one large packet
+     * while both ranks compute. Longer writes save little, and under BBR they cost a timer for
+     * each packet. */
+    EAGER_SEGMENT = 63 * 1024,
     EAGER_MESSAGE = 16 << 20,   /* at most; it is cut into segments that leave at once */
     BUFFERED_MESSAGE = 1 << 20, /* at most; a socket's buffer grows to hold it */
     MIN_START = 15,        /* s for coming to MPI: starting takes its time */
@@ -55,7 +60,7 @@ enum place_state { PLACE_FREE, PLACE_HEAD, PLACE_BODY, PLACE_READY, PLACE_TAKEN 
 /* Where one message is received. */
 struct mpi_inbox {
     enum place_state state;
-    unsigned char *head; /* [HEAD_BYTES] */
+    unsigned char *head; /* [head_capacity()] */
     unsigned char *body;
     size_t capacity;
     const unsigned char *data; /* the message: in head or in body */
@@ -94,7 +99,6 @@ struct mpi_transport {
     int *wake_of;       /* [size] for wake_up; -1 = none */
     uint64_t far_bytes; /* received from ranks that cannot call wake_up */
     size_t far_step;    /* bytes of the largest step message or reply among these */
-    size_t eager_bytes; /* see mpi_tuning_before_init() */
     bool woken;         /* all of them came over sockets, so every message ends a sleep */
     double next_watch;
 };
@@ -107,6 +111,13 @@ static struct mpi_transport *mpi_of(const struct transport *t)
 static int lane_index(int peer, int ch)
 {
     return peer * CHANNEL_ALL + ch;
+}
+
+static size_t head_capacity(int lane)
+{
+    int ch = lane % CHANNEL_ALL;
+    bool of_steps = ch == CHANNEL_STEP || ch == CHANNEL_HOST_STEP || ch == CHANNEL_HOST_ANSWER;
+    return of_steps ? EAGER_SEGMENT : HEAD_BYTES;
 }
 
 static void mpi_broken(struct mpi_transport *m, int code, const char *what)
@@ -164,7 +175,7 @@ static void post_head(struct mpi_transport *m, int lane)
         return;
     p->state = PLACE_HEAD;
     mpi_ok(m,
-           MPI_Irecv(p->head, HEAD_BYTES, MPI_BYTE, lane / CHANNEL_ALL,
+           MPI_Irecv(p->head, (int)head_capacity(lane), MPI_BYTE, lane / CHANNEL_ALL,
                      lane % CHANNEL_ALL, m->comm, &m->heads[lane]),
            "post a receive");
 }
@@ -178,31 +189,50 @@ static void bad_head(struct mpi_transport *m, int lane, const char *why)
                     &err);
 }
 
-/* The head says which segments follow: receive them side by side. */
-static void start_body(struct mpi_transport *m, int lane, struct mpi_inbox *p,
-                       const struct mpi_head *h)
+/* Whether the segments and the bytes that came with the head make up the message. */
+static bool sizes_add_up(const uint64_t *sizes, size_t n, uint64_t in_head, uint64_t bytes)
 {
-    uint64_t sizes[MAX_SEGMENTS], total = 0;
-    size_t n = (size_t)h->n_segments;
-    memcpy(sizes, p->head + HEAD_WORDS * 8, n * sizeof *sizes);
+    uint64_t total = in_head;
     for (size_t i = 0; i < n; i++) {
-        if (sizes[i] > INT32_MAX || total + sizes[i] > h->bytes) {
-            bad_head(m, lane, "has invalid segment sizes");
-            return;
-        }
+        if (sizes[i] > INT32_MAX) return false;
         total += sizes[i];
     }
-    if (total != h->bytes) {
+    return total == bytes;
+}
+
+/* The other place's memory was used last, so it is more likely to be in a cache. Both have
+ * grown to the messages' size, so no later step allocates. */
+static void take_warm_body(struct mpi_lane *l, struct mpi_inbox *p, size_t bytes)
+{
+    struct mpi_inbox *other = p == &l->in[0] ? &l->in[1] : &l->in[0];
+    if (other->state != PLACE_FREE || other->capacity < bytes) return;
+    const struct mpi_inbox cold = *p;
+    p->body = other->body;
+    p->capacity = other->capacity;
+    other->body = cold.body;
+    other->capacity = cold.capacity;
+}
+
+/* The head, of `got` bytes, says which segments follow: receive them side by side. */
+static void start_body(struct mpi_transport *m, int lane, struct mpi_inbox *p,
+                       const struct mpi_head *h, size_t got)
+{
+    uint64_t sizes[MAX_SEGMENTS];
+    size_t n = (size_t)h->n_segments, listed = (HEAD_WORDS + n) * 8;
+    memcpy(sizes, p->head + HEAD_WORDS * 8, n * sizeof *sizes);
+    if (got < listed || !sizes_add_up(sizes, n, got - listed, h->bytes)) {
         bad_head(m, lane, "has segments whose sizes do not add up to its length");
         return;
     }
-    if (!transport_grow(&p->body, &p->capacity, (size_t)total) ||
+    if (!transport_grow(&p->body, &p->capacity, (size_t)h->bytes) ||
         !ARRAY_RESERVE(p->segments, p->max_segments, n)) {
         struct error err;
-        transport_break(&m->base, mem_error(&err, "a message", (size_t)total), &err);
+        transport_break(&m->base, mem_error(&err, "a message", (size_t)h->bytes), &err);
         return;
     }
-    size_t at = 0;
+    take_warm_body(&m->lanes[lane], p, (size_t)h->bytes);
+    size_t at = got - listed;
+    if (at) memcpy(p->body, p->head + listed, at);
     for (size_t i = 0; i < n; i++) {
         if (!mpi_ok(m,
                     MPI_Irecv(p->body + at, (int)sizes[i], MPI_BYTE, lane / CHANNEL_ALL,
@@ -213,7 +243,7 @@ static void start_body(struct mpi_transport *m, int lane, struct mpi_inbox *p,
     }
     p->n_segments = n;
     p->data = p->body;
-    p->bytes = (size_t)total;
+    p->bytes = (size_t)h->bytes;
     p->state = PLACE_BODY;
     m->bodies[m->n_bodies++] = lane;
 }
@@ -255,7 +285,7 @@ static void on_head(struct mpi_transport *m, int lane, const MPI_Status *status)
     if (h.n_segments == IN_SHARED_MEMORY) {
         open_shared(m, lane, p, &h);
     } else if (h.n_segments) {
-        start_body(m, lane, p, &h);
+        start_body(m, lane, p, &h, (size_t)got);
     } else if (h.bytes == (size_t)got - HEAD_WORDS * 8) {
         p->data = p->head + HEAD_WORDS * 8;
         p->bytes = (size_t)h.bytes;
@@ -382,10 +412,11 @@ struct mpi_segmenter {
     bool full;
 };
 
+/* The short segment comes first, because it may fit into the head. */
 static void cut(struct mpi_segmenter *c, const unsigned char *data, size_t bytes)
 {
     while (bytes) {
-        size_t some = bytes < c->limit ? bytes : c->limit;
+        size_t some = (bytes - 1) % c->limit + 1;
         if (c->n == MAX_SEGMENTS) {
             c->full = true;
             return;
@@ -417,13 +448,28 @@ static void cut_pieces(struct mpi_segmenter *c, unsigned char *packed, const str
     cut(c, start, (size_t)(end - start));
 }
 
+static void send_segments(struct mpi_transport *m, int lane, const struct mpi_segmenter *c,
+                          size_t bytes)
+{
+    struct mpi_lane *l = &m->lanes[lane];
+    bool carries_first = l->eager && (HEAD_WORDS + c->n) * 8 + c->sizes[0] <= head_capacity(lane);
+    size_t first = carries_first ? 1 : 0, in_head = carries_first ? (size_t)c->sizes[0] : 0;
+    size_t n = c->n - first, listed = (HEAD_WORDS + n) * 8;
+    put_head(l->out_head, bytes, n);
+    memcpy(l->out_head + HEAD_WORDS * 8, c->sizes + first, n * sizeof *c->sizes);
+    memcpy(l->out_head + listed, c->data[0], in_head);
+    bool ok = isend(m, lane, l->out_head, listed + in_head);
+    for (size_t i = first; ok && i < c->n; i++) ok = isend(m, lane, c->data[i], (size_t)c->sizes[i]);
+}
+
 static enum status send_large(struct mpi_transport *m, int lane, const struct piece *v,
                               size_t n, size_t bytes, struct error *err)
 {
     struct mpi_lane *l = &m->lanes[lane];
     struct mpi_segmenter c = {.limit = m->base.segment_limit};
-    l->eager = !m->shares[lane / CHANNEL_ALL] && bytes <= EAGER_MESSAGE;
-    if (l->eager && c.limit > m->eager_bytes) c.limit = m->eager_bytes;
+    bool is_far = !m->shares[lane / CHANNEL_ALL] || !m->base.share;
+    l->eager = is_far && bytes <= EAGER_MESSAGE;
+    if (l->eager && c.limit > EAGER_SEGMENT) c.limit = EAGER_SEGMENT;
     size_t small = 0;
     for (size_t i = 0; i < n; i++) small += v[i].bytes < BIG_PIECE ? v[i].bytes : 0;
     if (!transport_grow(&l->packed, &l->packed_capacity, small))
@@ -441,11 +487,7 @@ static enum status send_large(struct mpi_transport *m, int lane, const struct pi
                          bytes, MAX_SEGMENTS, c.limit);
     if (!ARRAY_RESERVE(l->out, l->max_out, c.n + 1))
         return mem_error(err, "a message", bytes);
-    put_head(l->out_head, bytes, c.n);
-    memcpy(l->out_head + HEAD_WORDS * 8, c.sizes, c.n * sizeof *c.sizes);
-    bool ok = isend(m, lane, l->out_head, (HEAD_WORDS + c.n) * 8);
-    for (size_t i = 0; ok && i < c.n; i++)
-        ok = isend(m, lane, c.data[i], (size_t)c.sizes[i]);
+    send_segments(m, lane, &c, bytes);
     return ST_OK;
 }
 
@@ -693,19 +735,19 @@ static enum status make_lanes(struct mpi_transport *m, struct error *err)
     for (size_t i = 0; ok && i < n; i++) {
         struct mpi_lane *l = &m->lanes[i];
         m->heads[i] = MPI_REQUEST_NULL;
-        l->in[0].head = mem_alloc(HEAD_BYTES);
-        l->in[1].head = mem_alloc(HEAD_BYTES);
-        l->out_head = mem_alloc(HEAD_BYTES);
+        l->in[0].head = mem_alloc(head_capacity((int)i));
+        l->in[1].head = mem_alloc(head_capacity((int)i));
+        l->out_head = mem_alloc(head_capacity((int)i));
         ok = l->in[0].head && l->in[1].head && l->out_head &&
              ARRAY_RESERVE(l->out, l->max_out, 1);
     }
-    return ok ? ST_OK : mem_error(err, "message buffers", n * 3 * HEAD_BYTES);
+    return ok ? ST_OK : mem_error(err, "message buffers", n * 3 * EAGER_SEGMENT);
 }
 
 static enum status open_world(struct mpi_transport *m, struct error *err)
 {
     int provided = 0, rank = 0, size = 0;
-    m->eager_bytes = mpi_tuning_before_init();
+    mpi_tuning_before_init();
     bool multiple = transport_mpi_launcher() != LAUNCHER_HYDRA && mpi_tuning_may_use_ucx();
     int level = multiple ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED;
     if (MPI_Init_thread(NULL, NULL, level, &provided) != MPI_SUCCESS)

@@ -27,6 +27,10 @@ mtps_mpi_test(shared COMMAND $<TARGET_FILE:test_mpi_layouts> 1 331000 shared RAN
 mtps_mpi_test(shared COMMAND $<TARGET_FILE:test_mpi_layouts> 4 331000 shared RANKS 16)
 mtps_mpi_test(refused COMMAND $<TARGET_FILE:test_mpi_layouts> 1 331000 refused RANKS 3)
 mtps_mpi_test(mixed COMMAND $<TARGET_FILE:test_mpi_layouts> 2 331000 mixed RANKS 5)
+add_executable(test_mpi_sizes test_sizes.c)
+target_link_libraries(test_mpi_sizes PRIVATE mtps_options mtps::net)
+add_dependencies(test_mpi_sizes mtps)
+mtps_mpi_test(sizes COMMAND $<TARGET_FILE:test_mpi_sizes> RANKS 2)
 # A rank that is slow but alive is waited for; one that is stopped is named.
 mtps_mpi_test(slow_rank COMMAND $<TARGET_FILE:test_mpi_layouts> 1 3000 slow RANKS 4)
 mtps_mpi_test(stopped_rank COMMAND $<TARGET_FILE:test_mpi_layouts> 1 3000 stop RANKS 4 CODE 76
