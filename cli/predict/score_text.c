@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/text/csv_quote.h"
+#include "common/base/text/float_text.h"
 #include "common/base/text/json_quote.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/io/source_gzip.h"
@@ -93,9 +94,9 @@ void score_text_field(struct score_text *t, const char *name, struct text value)
 
 static void put_value(struct score_text *t, float value)
 {
-    char digits[32];
+    char digits[FLOAT_TEXT_BYTES];
     if (isfinite(value))
-        buffer_add(&t->lines, digits, (size_t)snprintf(digits, sizeof digits, "%.9g", (double)value));
+        buffer_add(&t->lines, digits, float_text(value, digits));
     else if (t->format == SCORE_JSONL)
         buffer_puts(&t->lines, "null");
     if (isfinite(value)) t->empty = false;
