@@ -6,7 +6,7 @@ mtps_library(worker
     ckpt/ckpt_import.c ckpt/dense.c ckpt/erasure.c ckpt/erasure_retrieval.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
     eval/evaluator.c eval/recall.c eval/top_items.c eval/importance.c eval/scorer.c eval/slices.c
-    eval/named_scores.c eval/unseen_ids.c
+    eval/named_scores.c eval/row_cache.c eval/unseen_ids.c
     guard/baseline.c guard/fitness.c guard/guard.c guard/profile.c guard/rules.c guard/sample.c guard/seen.c
     guard/pass_groups.c guard/periods.c guard/retrieval.c guard/review.c guard/series.c
     follow/log_state.c

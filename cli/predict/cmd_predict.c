@@ -10,7 +10,7 @@
 #include "common/store/output.h"
 #include "worker/eval/named_scores.h"
 
-enum { MAX_NAMES = 4096 };
+enum { MAX_NAMES = 4096, ROW_CACHE_BYTES = 16 << 20 };
 
 struct args {
     struct scoring_args scoring;
@@ -176,7 +176,7 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
     if (j->is_server) return ST_OK;
     TRY(check_vectors(a, j->session->model, err));
     struct scorer_spec scorer = {j->session, j->session->eval, j->client, &j->crew, j->threads,
-                                 .vectors = file.vectors};
+                                 .vectors = file.vectors, .cache_bytes = ROW_CACHE_BYTES};
     TRY(unseen_create(j->session, &scorer.unseen, err));
     st = from_checkpoint_write(&scorer, &file, err);
     if (st == ST_OK && j->leader) {

@@ -8,6 +8,7 @@
 #include "common/math/funnel.h"
 #include "data/feature/negatives.h"
 #include "data/prepared/read/store.h"
+#include "worker/eval/row_cache.h"
 #include "worker/session/session_calibration.h"
 
 /* What one thread owns. */
@@ -34,6 +35,7 @@ struct scorer {
     struct scorer_thread *hands;
     const uint32_t **nowhere; /* [n_tables] NULL: rows lie in the batch's own order */
     struct wire_keys *keys;   /* [n_tables] of a pull */
+    struct row_cache *cache;  /* or NULL */
     size_t n, n_used;         /* threads; those that have buffers */
     struct arena arena;
 };
@@ -128,6 +130,9 @@ static enum status make(struct scorer *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->keys, s->spec->session->tables->n);
     TRY(arena_status(&s->arena, "scorer", err));
     TRY(make_infer(s, err));
+    const struct model_tables *tables = s->spec->session->tables;
+    if (s->spec->cache_bytes && !client_is_local(s->spec->client))
+        TRY(row_cache_create(tables->n, tables->dim, s->spec->cache_bytes, &s->cache, err));
     for (size_t i = 0; i < s->n && i < s->n_used; i++)
         TRY(make_hand(s, &s->hands[i], err));
     return ST_OK;
@@ -146,6 +151,7 @@ void scorer_close(struct scorer *s)
             mem_free(h->rows[t]);
     }
     arena_close(&s->arena);
+    row_cache_destroy(s->cache);
     infer_destroy(s->infer);
     mem_free(s);
 }
@@ -230,7 +236,12 @@ static void infer_phase(void *arg, size_t thread)
 static enum status pull(struct scorer *s, struct scorer_thread *h, struct error *err)
 {
     for (size_t t = 0; t < h->batch->n_tables; t++) s->keys[t] = keys_of(h->batch, t);
-    return client_pull(s->spec->client, s->keys, h->rows, NULL, err);
+    if (!s->cache) return client_pull(s->spec->client, s->keys, h->rows, NULL, err);
+    struct row_misses misses;
+    TRY(row_cache_find(s->cache, s->keys, h->rows, &misses, err));
+    TRY(client_pull(s->spec->client, misses.keys, misses.rows, NULL, err));
+    row_cache_fill(s->cache, h->rows);
+    return ST_OK;
 }
 
 /* One block per thread; *more is false when none had any. */

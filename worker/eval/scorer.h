@@ -37,6 +37,9 @@ struct scorer_spec {
     bool
         uncalibrated; /* the session's calibration is not applied; members never get it */
     struct unseen *unseen; /* counts ids that training never met; NULL: nobody asks */
+    /* Keeps so many bytes of the embedding rows that other ranks have sent (row_cache.h). The
+     * tables must then stay as they are while the scorer is open. */
+    size_t cache_bytes;
 };
 
 /* Floats of a row's result: a logit per task, or a vector per task. */
