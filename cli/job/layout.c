@@ -198,7 +198,7 @@ static void log_hosts(const struct job *j)
         log_line(LOG_INFO, "job", "and %zu more hosts", hosts - MAX_LOGGED_HOSTS);
 }
 
-void layout_log(const struct job *j)
+void layout_log(const struct job *j, bool trains)
 {
     size_t lanes = j->settings->train.lanes, workers = j->crew.n_workers;
     const char *products = gemm_is_blas() ? blas_describe() : gemm_name();
@@ -213,6 +213,7 @@ void layout_log(const struct job *j)
                  lanes == 1 ? "" : "s", products);
         log_hosts(j);
     }
+    if (!trains) return; /* scoring has neither lanes nor batches */
     size_t batch = j->settings->train.batch_size;
     size_t busy = (batch + MODEL_THREAD_ROWS - 1) / MODEL_THREAD_ROWS;
     if (workers > lanes)

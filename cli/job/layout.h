@@ -30,7 +30,8 @@ size_t layout_threads(const struct job *j);
 /* Gathers the resources of all ranks at the leader. Collective. */
 enum status layout_gather(struct job *j, struct error *err) MUST_USE;
 
-/* Logs the role and host of each rank, and warns about idle cores. */
-void layout_log(const struct job *j);
+/* Logs the role and host of each rank, and warns about idle cores, in training also about
+ * idle workers and threads. */
+void layout_log(const struct job *j, bool trains);
 
 #endif

@@ -50,9 +50,14 @@ same "has a line for every row, in order" "$(cut -d, -f1 input.csv | checksum)" 
 expect_exit 0 "predict on three threads" "$MTPS" "${predict[@]}" --set cluster.threads=3
 check "gives the same bytes" cmp alone.csv "$out"
 expect_exit 0 "predict on two workers" ranks 3 "$MTPS" "${predict[@]}" -o two.csv.gz
+check "says nothing of lanes, which only training has" test -z "$(grep 'workers are idle' "$err")"
 check "gives the same text, compressed" cmp alone.csv <(gzip -dc two.csv.gz)
 expect_exit 0 "one process compresses" "$MTPS" "${predict[@]}" -o alone.csv.gz
 check "to the same bytes" cmp alone.csv.gz two.csv.gz
+expect_exit 0 "JSON Lines in one process" "$MTPS" "${predict[@]}" --format jsonl -o alone.jsonl
+expect_exit 0 "and on two workers with two servers" ranks 4 "$MTPS" "${predict[@]}" --format jsonl --servers 2 \
+    --set cluster.threads=2
+check "have the same bytes" cmp alone.jsonl "$out"
 expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/c -o bundle
 expect_exit 0 "scores into a compressed file" "$MTPS" predict --bundle bundle input.csv --keep row -o bundle.csv.gz
 check "the same text" cmp alone.csv <(gzip -dc bundle.csv.gz)
