@@ -111,7 +111,7 @@ bool output_is_below(const char *path, const char *dir)
 static enum status open_temp(struct output *o, const char *target, const struct stat *old, struct error *err)
 {
     atomic_file_sweep_beside(target); /* a killed command may have left a large one */
-    if (atomic_file_open(target, old ? 0600 : 0666, &o->atomic, NULL) != ST_OK)
+    if (atomic_file_open_unnamed(target, old ? 0600 : 0666, &o->atomic, NULL) != ST_OK)
         return refuse(o->name, strerror(errno), err);
     int fd = fcntl(o->atomic.fd, F_DUPFD_CLOEXEC, 0);
     if (fd >= 0 && (!old || fchmod(fd, old->st_mode & 0777) == 0) && (o->file = fdopen(fd, "wb"))) return ST_OK;

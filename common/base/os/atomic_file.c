@@ -15,6 +15,7 @@
 
 enum {
     DIGITS = 8,
+    LINK_BYTES = 32,
     /* How long a file stays unchanged before a writer that is out of sight counts as gone. */
     ABANDONED_S = 24 * 3600,
     UNLOCKED_ABANDONED_S = 600, /* the same for releases that did not lock their files */
@@ -35,6 +36,7 @@ enum status atomic_file_open(const char *path, mode_t mode, struct atomic_file *
     char holder[HOLDER_NAME_SIZE];
     holder_name(holder);
     snprintf(f->path, sizeof f->path, "%s", path);
+    f->unnamed = false;
     for (;;) {
         int n = snprintf(f->temp, sizeof f->temp, "%s.%s.%0*x%s", path, holder, DIGITS,
                          unique_number(), ENDING);
@@ -47,6 +49,39 @@ enum status atomic_file_open(const char *path, mode_t mode, struct atomic_file *
         if (lock_new_file(f->fd)) return ST_OK;
         atomic_file_discard(f);
     }
+}
+
+static void folder_of(const char *path, char dir[PATH_MAX])
+{
+    const char *slash = strrchr(path, '/');
+    snprintf(dir, PATH_MAX, "%.*s.", slash ? (int)(slash + 1 - path) : 0, path);
+}
+
+/* Only this link lets a user without privileges give a name to an open file. */
+static void link_of(int fd, char link[LINK_BYTES])
+{
+    snprintf(link, LINK_BYTES, "/proc/self/fd/%d", fd);
+}
+
+/* The named file comes first, to show before any work that its name can be made. */
+enum status atomic_file_open_unnamed(const char *path, mode_t mode, struct atomic_file *f,
+                                     struct error *err)
+{
+    char dir[PATH_MAX], link[LINK_BYTES];
+    TRY(atomic_file_open(path, mode, f, err));
+    folder_of(path, dir);
+    int fd = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, mode);
+    if (fd < 0) return ST_OK;
+    link_of(fd, link);
+    if (access(link, F_OK) != 0) {
+        close(fd);
+        return ST_OK;
+    }
+    (void)file_lock(fd, FILE_LOCK_EXCLUSIVE); /* for the moment in which it has the name */
+    atomic_file_discard(f);
+    f->fd = fd;
+    f->unnamed = true;
+    return ST_OK;
 }
 
 void atomic_file_discard(struct atomic_file *f)
@@ -67,6 +102,10 @@ static enum status flush_and_rename(const struct atomic_file *f, enum atomic_syn
     int copy = fcntl(f->fd, F_DUPFD_CLOEXEC, 0);
     if (copy >= 0 && close(copy))
         return file_error(ST_IO, err, "cannot close it", f->path);
+    char link[LINK_BYTES];
+    link_of(f->fd, link);
+    if (f->unnamed && linkat(AT_FDCWD, link, AT_FDCWD, f->temp, AT_SYMLINK_FOLLOW))
+        return file_error(ST_IO, err, "cannot create it", f->path);
     if (rename(f->temp, f->path))
         return file_error(ST_IO, err, "cannot rename the temporary file to this name",
                           f->path);
@@ -192,6 +231,6 @@ void atomic_file_sweep_beside(const char *path)
 {
     char dir[PATH_MAX];
     const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
-    snprintf(dir, sizeof dir, "%.*s.", (int)(name - path), path);
+    folder_of(path, dir);
     sweep(dir, name);
 }

@@ -5,6 +5,7 @@
 #define MTPS_BASE_OS_ATOMIC_FILE_H
 
 #include <limits.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -19,6 +20,7 @@ enum atomic_sync {
 
 struct atomic_file {
     int fd; /* open to read and write; the caller does not close it */
+    bool unnamed; /* nothing is at `temp` until the file is complete */
     char path[PATH_MAX], temp[PATH_MAX];
 };
 
@@ -26,6 +28,12 @@ struct atomic_file {
  * takes a path may open f->temp. On ST_CANTCREATE, errno says why. */
 enum status atomic_file_open(const char *path, mode_t mode, struct atomic_file *f,
                              struct error *err) MUST_USE;
+
+/* The same for folders that no later job may sweep. The file has no name while it is
+ * written, so it ends with a writer that is killed. Where the file system cannot do that,
+ * as on NFS, this is atomic_file_open(). */
+enum status atomic_file_open_unnamed(const char *path, mode_t mode, struct atomic_file *f,
+                                     struct error *err) MUST_USE;
 
 /* Ends the writing. With `written` ST_OK the file takes its name. Otherwise, and when that
  * fails, it is removed and what was at the path stays. Gives the first failure. */

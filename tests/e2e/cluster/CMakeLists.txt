@@ -1,6 +1,7 @@
 mtps_e2e(bad_input_mpi bad_input_mpi COST 15 ROOMS cli worker)
 mtps_e2e(scaling scaling COST 20 EXTENDED "it takes long")
 mtps_e2e(scoring_shares scoring_shares COST 6 ROOMS worker model)
+mtps_e2e(predict_faults predict_faults COST 8 ROOMS cli common/store)
 mtps_e2e(same_bits same_bits COST 10)
 mtps_e2e(same_bits_types same_bits ARGS types COST 35 ROOMS model worker)
 mtps_e2e(same_bits_late same_bits ARGS late COST 25 EXTENDED "it takes long")
