@@ -8,7 +8,8 @@
 #                                             brackets, the error of the step time of `mtps plan`
 #   tests/bench/hosts.sh --short [GBIT...]    the best setting at batch 1,024, as a fraction of the bound
 #                                             or of the link's limit, whichever is lower (2 minutes)
-#   tests/bench/hosts.sh --account [GBIT...]  the mean microseconds of a step on one host, by `perf record`
+#   tests/bench/hosts.sh --account [GBIT...]  the mean microseconds of a step on one host, by `perf record`;
+#                                             then the hosts' fraction of the bound by processor time
 #
 # GBIT is "" and 1 by default; "" is as fast as it goes. MTPS names the program. WORKLOADS has names of
 # configs/ and `click`, the network of peers/click_log.py; PYTHON writes its log to the folder CLICK if it
@@ -172,16 +173,31 @@ profile() { # HOSTS
         }'
 }
 
-account() { # GBIT START_OF_ROW
-    local hz=2000
-    local recorder=(perf record -q -g -e cpu-clock -F "$hz" -o "$work/perf.data" --)
-    for _ in $(seq "${ROUNDS:-3}"); do
+# Adds a round's microseconds to figures/us, and notes its ratios. The limit is the ratio of hosts
+# that add nothing to the work of the bound but the kernel's sending, receiving and wake-ups.
+account_round() {
+    local alone host tcp
+    {
         bound >/dev/null
         profile 1
         two_hosts "$both" >/dev/null
         profile 2
-    done >figures/us
-    awk -v start="$2" -v rounds="${ROUNDS:-3}" '
+    } >figures/round
+    cat figures/round >>figures/us
+    read -r alone host tcp < <(awk '
+        $2 == "step" { next }
+        { busy[$1 == "alone"] += $3 }
+        $2 ~ /send|receive|wake/ { tcp += $1 == "alone" ? -$3 : $3 }
+        END { print busy[1], busy[0], tcp }' figures/round)
+    note ratio "$alone / $host"
+    note limit "$alone / ($alone + $tcp)"
+}
+
+account() { # GBIT START_OF_ROW
+    local hz=2000 rounds=${ROUNDS:-5}
+    local recorder=(perf record -q -g -e cpu-clock -F "$hz" -o "$work/perf.data" --)
+    for _ in $(seq "$rounds"); do account_round; done
+    awk -v start="$2" -v rounds="$rounds" '
         function row(name, alone, worker, server) { printf "%s %s | %.0f | %.0f | %.0f | %+.0f |\n", start, name, alone, worker, server, worker + server - alone }
         { us[$1, $2] += $3 / rounds; if ($2 != "step") busy[$1] += $3 / rounds }
         END {
@@ -196,6 +212,8 @@ account() { # GBIT START_OF_ROW
             printf "%s waiting | %.0f | %.0f | | %+.0f |\n", start, alone - busy["alone"], idle, idle - alone + busy["alone"]
             printf "%s step | %.0f | %.0f | | %+.0f |\n", start, alone, host, host - alone
         }' figures/us
+    show "$2 **the hosts' fraction of the bound, by processor time** | | %.3f | | |\n" "$(median ratio)"
+    show "$2 the fraction that the kernel's TCP allows | | %.3f | | |\n" "$(median limit)"
 }
 
 SLOTS=2 hosts_up 2
