@@ -42,14 +42,19 @@ def zipf_ids(rng: np.random.Generator, feature: int, n: int) -> np.ndarray:
     return (mixed * np.uint64(0xBF58476D1CE4E5B9) >> np.uint64(32)).astype("u4")
 
 
-def draw(rng: np.random.Generator, n: int) -> tuple[np.ndarray, list[np.ndarray], list[np.ndarray]]:
-    """Labels, counts and ids of n rows. A click depends on each id, on three pairs and on two counts."""
-    counts = [np.floor(rng.lognormal(j % 4, 1.2, n)).astype("i8") for j in range(N_COUNTS)]
-    ids = [zipf_ids(rng, j, n) for j in range(len(DISTINCT_IDS))]
+def click_probability(counts: list[np.ndarray], ids: list[np.ndarray]) -> np.ndarray:
+    """A click depends on each id, on three pairs and on two counts."""
     effect = [values / 2.0**31 - 1 for values in ids]
     logit = -1.4 + 0.35 * sum(effect) + sum(effect[j] * effect[j + 4] for j in (0, 1, 4))
     logit += 0.2 * (np.log1p(counts[0]) - np.log1p(counts[4]))
-    return (rng.random(n) < 1 / (1 + np.exp(-logit))) * 1, counts, ids
+    return 1 / (1 + np.exp(-logit))
+
+
+def draw(rng: np.random.Generator, n: int) -> tuple[np.ndarray, list[np.ndarray], list[np.ndarray]]:
+    """Labels, counts and ids of n rows."""
+    counts = [np.floor(rng.lognormal(j % 4, 1.2, n)).astype("i8") for j in range(N_COUNTS)]
+    ids = [zipf_ids(rng, j, n) for j in range(len(DISTINCT_IDS))]
+    return (rng.random(n) < click_probability(counts, ids)) * 1, counts, ids
 
 
 def hexadecimal(ids: np.ndarray) -> pa.Array:
