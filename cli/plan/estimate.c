@@ -13,6 +13,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/unique.h"
+#include "common/base/smaller.h"
 #include "common/math/optim.h"
 #include "data/prepared/items/item_rows.h"
 #include "data/prepared/stream/ahead.h"
@@ -30,25 +31,70 @@ enum {
 
 /* ---- counting ---- */
 
-static enum status count_keys(const struct session *s, struct key_set *sets,
-                              struct error *err)
+/* What is known about the ids of one table of the schema. */
+struct table_ids {
+    struct key_set keys;
+    uint64_t occurrences;
+    /* Those of a step's negatives, which every lane has beside its examples. */
+    uint64_t pool_keys, pool_occurrences;
+};
+
+static enum status add_keys(const struct batch *b, struct table_ids *ids,
+                            struct error *err)
 {
-    struct scan *scan;
+    for (size_t t = 0; t < b->n_tables; t++)
+        for (size_t i = 0; i < b->tables[t].n; i++) {
+            if (key_set_add(&ids[t].keys, b->tables[t].keys[i]) == SET_NONE)
+                return mem_error(err, "ids", 0);
+            ids[t].occurrences += b->tables[t].count[i];
+        }
+    return ST_OK;
+}
+
+/* Closes the scan. */
+static enum status count_scan(struct scan *scan, struct table_ids *ids, struct error *err)
+{
     const struct batch *b;
-    TRY(scan_open(s->train, s->fit, 0, dataset_rows(s->train), SCAN_ROWS, &scan, err));
-    enum status st;
-    while ((st = scan_next(scan, &b, err)) == ST_OK && b)
-        for (size_t t = 0; t < b->n_tables && st == ST_OK; t++)
-            for (size_t i = 0; i < b->tables[t].n; i++)
-                if (key_set_add(&sets[t], b->tables[t].keys[i]) == SET_NONE) {
-                    scan_close(scan);
-                    return mem_error(err, "ids", 0);
-                }
+    enum status st = scan_next(scan, &b, err);
+    while (st == ST_OK && b) {
+        st = add_keys(b, ids, err);
+        if (st == ST_OK) st = scan_next(scan, &b, err);
+    }
     scan_close(scan);
     return st;
 }
 
-static void fill_tables(const struct session *s, const struct key_set *sets,
+static size_t negatives_of(const struct session *s)
+{
+    return s->items ? item_rows_pool_size(s->items) : 0;
+}
+
+/* An item that is drawn as a negative gets embedding rows, even if no example has it. */
+static enum status count_catalogue(const struct session *s, struct table_ids *ids,
+                                   struct error *err)
+{
+    const struct store *items = s->items->store;
+    struct scan *scan;
+    TRY(scan_open_stored(items, s->tables->side[SIDE_ITEM], 0, items->n, SCAN_ROWS, &scan,
+                         err));
+    TRY(count_scan(scan, ids, err));
+    for (struct table_ids *t = ids; t < ids + s->schema->n_tables; t++) {
+        t->pool_occurrences = t->occurrences * negatives_of(s) / items->n;
+        t->pool_keys = smaller(t->pool_occurrences, t->keys.n);
+    }
+    return ST_OK;
+}
+
+static enum status count_keys(const struct session *s, struct table_ids *ids,
+                              struct error *err)
+{
+    struct scan *scan;
+    if (negatives_of(s) > 0) TRY(count_catalogue(s, ids, err));
+    TRY(scan_open(s->train, s->fit, 0, dataset_rows(s->train), SCAN_ROWS, &scan, err));
+    return count_scan(scan, ids, err);
+}
+
+static void fill_tables(const struct session *s, const struct table_ids *ids,
                         struct estimate *e)
 {
     for (size_t t = 0; t < e->n; t++) {
@@ -58,7 +104,7 @@ static void fill_tables(const struct session *s, const struct key_set *sets,
         size_t row = (ROW_HEADER + floats * sizeof(float) + CACHE_LINE - 1) / CACHE_LINE *
                          CACHE_LINE +
                      INDEX_ENTRY;
-        uint64_t rows = sets[s->tables->source[t]].n;
+        uint64_t rows = ids[s->tables->source[t]].keys.n;
         if (cfg.evict.max_rows && rows > cfg.evict.max_rows) rows = cfg.evict.max_rows;
         e->tables[t] =
             (struct estimate_table){s->tables->name[t], dim, rows, rows * row,
@@ -78,25 +124,23 @@ static void fill_tables(const struct session *s, const struct key_set *sets,
 
 /* The bytes of a lane's batches: those that are in use, and those that are built ahead. */
 static uint64_t batch_bytes(const struct session *s, const struct model_caps *caps,
-                            size_t lanes, size_t threads)
+                            const struct table_ids *ids, size_t lanes, size_t threads)
 {
     const struct settings *settings = s->spec.settings;
     size_t floats = s->schema->n_dense + s->schema->n_one_hot + 2 * settings->n_tasks;
     uint64_t bytes = caps->max_rows * (floats * sizeof(float) + sizeof(uint64_t));
     for (size_t i = 0; i < s->schema->n_ids; i++)
         bytes += caps->max_distinct[i] * BATCH_KEY;
+    for (size_t t = 0; t < s->schema->n_tables; t++)
+        bytes += ids[t].pool_occurrences * BATCH_KEY;
     return bytes *
            (settings->train.staleness + STREAM_SLOTS + ahead_steps(lanes, threads) - 1);
 }
 
-static size_t negatives_of(const struct session *s)
-{
-    return s->items ? item_rows_pool_size(s->items) : 0;
-}
-
 /* The largest number of distinct ids in a lane bounds the messages and gradients. */
-static enum status fill_steps(const struct session *s, size_t workers, size_t threads,
-                              struct estimate *e, struct error *err)
+static enum status fill_steps(const struct session *s, const struct table_ids *ids,
+                              size_t workers, size_t threads, struct estimate *e,
+                              struct error *err)
 {
     struct session_caps caps;
     size_t lanes = s->spec.settings->train.lanes, own = (lanes + workers - 1) / workers;
@@ -104,13 +148,15 @@ static enum status fill_steps(const struct session *s, size_t workers, size_t th
     TRY(session_caps_expected(s, &caps, err));
     for (size_t t = 0; t < e->n; t++) {
         uint64_t floats = s->tables->dim[t] * sizeof(float);
-        grads += caps.max_keys[t] * floats;
-        keys += caps.max_keys[t] * (2 * sizeof(uint64_t) + sizeof(uint32_t) + 2 * floats);
+        uint64_t n = caps.max_keys[t] + ids[s->tables->source[t]].pool_keys;
+        grads += n * floats;
+        keys += n * (2 * sizeof(uint64_t) + sizeof(uint32_t) + 2 * floats);
     }
     e->step = lanes * keys + workers * e->n_params * sizeof(float);
     /* Each lane has two sets of gradients and the keys of three steps in flight. */
-    e->worker = own * (2 * grads + 3 * keys + batch_bytes(s, &caps.caps, own, threads)) +
-                work_bytes(s->model, &caps.caps, own, threads, negatives_of(s));
+    e->worker =
+        own * (2 * grads + 3 * keys + batch_bytes(s, &caps.caps, ids, own, threads)) +
+        work_bytes(s->model, &caps.caps, own, threads, negatives_of(s));
     session_caps_close(&caps);
     return ST_OK;
 }
@@ -125,20 +171,20 @@ enum status estimate_make(const struct session *s, size_t workers, size_t thread
                  "with data.one_pass, ids are counted in a sample of %llu rows, so the "
                  "tables will probably grow larger than this estimate",
                  (unsigned long long)dataset_rows(s->train));
-    struct key_set *sets = mem_zeroed(n + 1, sizeof *sets);
+    struct table_ids *ids = mem_zeroed(n + 1, sizeof *ids);
     out->tables = mem_zeroed(out->n + 1, sizeof *out->tables);
     enum status st =
-        sets && out->tables ? count_keys(s, sets, err) : mem_error(err, "tables", n);
-    if (st == ST_OK && sets) {
-        fill_tables(s, sets, out);
+        ids && out->tables ? count_keys(s, ids, err) : mem_error(err, "tables", n);
+    if (st == ST_OK && ids) {
+        fill_tables(s, ids, out);
         size_t slots = optim_layout(s->spec.settings->train.optimizer.kind, 1).n_slots;
         uint64_t dense = out->n_params * (1 + slots) * sizeof(float);
         out->memory += dense;
         out->file += dense;
-        st = fill_steps(s, workers, threads, out, err);
+        st = fill_steps(s, ids, workers, threads, out, err);
     }
-    for (size_t t = 0; sets && t < n; t++) key_set_close(&sets[t]);
-    mem_free(sets);
+    for (size_t t = 0; ids && t < n; t++) key_set_close(&ids[t].keys);
+    mem_free(ids);
     if (st != ST_OK) estimate_close(out);
     return st;
 }

@@ -9,7 +9,8 @@
 struct estimate_table {
     const char *name; /* owned by the session */
     size_t dim;
-    uint64_t rows;   /* distinct ids in the training rows, capped by eviction */
+    uint64_t
+        rows; /* distinct ids in the training rows and the catalogue, capped by eviction */
     uint64_t memory; /* bytes at the servers */
     uint64_t file;   /* bytes in a checkpoint */
 };
