@@ -3,7 +3,7 @@ mtps_library(cli
   SOURCES
     cli.c options.c
     cmd/cmd_version.c config/cmd_config.c config/model_views.c
-    plan/step_advice.c plan/step_model.c
+    plan/larger_batch.c plan/step_advice.c plan/step_model.c
     predict/score_text.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
   PRIVATE mtps::assemble mtps::raw mtps::math)

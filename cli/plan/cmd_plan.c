@@ -7,6 +7,7 @@
 
 #include "cli/cli.h"
 #include "cli/plan/estimate.h"
+#include "cli/plan/larger_batch.h"
 #include "cli/plan/step_advice.h"
 #include "cli/plan/step_trial.h"
 #include "common/base/mem.h"
@@ -60,8 +61,25 @@ static void print_option(const char *option, const char *value)
     if (!plain) putchar('\'');
 }
 
+static void print_added_options(const struct larger_batch *larger)
+{
+    for (size_t i = larger->n_given; i < larger->n; i++)
+        print_option("--set", larger->sets[i]);
+}
+
+static enum status settings_for_batch(const struct args *a, const struct session *session,
+                                      size_t batch, struct larger_batch *out,
+                                      struct error *err)
+{
+    bool has_wide_part = false;
+    for (size_t f = 0; f < session->schema->n_features; f++)
+        has_wide_part |= session->tables->wide[f];
+    return larger_batch_make(&a->common, session->spec.settings, has_wide_part, batch,
+                             out, err);
+}
+
 static void advise_command(const struct args *a, const struct step_advice *speed,
-                           bool fits_one)
+                           const struct larger_batch *larger, bool fits_one)
 {
     bool one = a->hosts == 1 ||
                (fits_one && speed->options[speed->n - 1].rows_per_s < speed->one_host);
@@ -73,35 +91,47 @@ static void advise_command(const struct args *a, const struct step_advice *speed
         print_option("--set", a->common.sets[i]);
     for (size_t i = 1; !one && i < speed->n; i++)
         print_option("--set", speed->options[i].set);
+    if (!one) print_added_options(larger);
     putchar('\n');
 }
 
-/* A host needs a lane, and a core needs a block of examples. */
-static void advise_lanes(const struct args *a, const struct settings *s, uint64_t steps)
+/* A host needs a lane, and a core needs a block of examples. The cost of the batch size
+ * `explained` has been printed already. */
+static enum status advise_lanes(const struct args *a, const struct session *session,
+                                size_t explained, struct error *err)
 {
+    const struct settings *s = session->spec.settings;
+    uint64_t steps = session_total_steps(session);
     size_t cores = a->hosts * a->cores, lanes = s->train.lanes,
-           batch = s->train.batch_size;
+           batch = s->train.batch_size, limit = larger_batch_limit(batch, steps);
     size_t used = (lanes < a->hosts ? lanes : a->hosts) * a->cores;
     size_t blocks = lanes * ((batch / lanes + MODEL_THREAD_ROWS - 1) / MODEL_THREAD_ROWS);
     size_t more = settings_lanes_for(s, a->hosts);
     if (blocks < used) used = blocks;
-    if (used >= cores) return;
+    if (used >= cores) return ST_OK;
     size_t hosts = (used + a->cores - 1) / a->cores;
-    printf("advice            only %zu of %zu cores would be used", used, cores);
-    for (; batch < cores * MODEL_THREAD_ROWS && steps / 2 >= STEP_ADVICE_MIN_STEPS;
-         steps /= 2)
-        batch *= 2;
+    while (batch < cores * MODEL_THREAD_ROWS && batch < limit) batch *= 2;
     bool more_lanes = lanes < a->hosts && more > lanes,
-         larger = batch > s->train.batch_size;
-    if (more_lanes || larger || hosts < a->hosts) printf(": plan again with");
-    if (more_lanes) printf(" --set train.lanes=%zu", more);
-    if (larger) printf(" --set train.batch_size=%zu", batch);
-    if (!more_lanes && !larger && hosts < a->hosts) printf(" --hosts %zu", hosts);
-    putchar('\n');
+         is_larger = batch > s->train.batch_size;
+    struct larger_batch larger;
+    enum status st = settings_for_batch(a, session, batch, &larger, err);
+    if (st == ST_OK) {
+        if (is_larger && batch != explained) larger_batch_print(&larger, steps);
+        printf("advice            only %zu of %zu cores would be used", used, cores);
+        if (more_lanes || is_larger || hosts < a->hosts) printf(": plan again with");
+        if (more_lanes) printf(" --set train.lanes=%zu", more);
+        if (is_larger) printf(" --set train.batch_size=%zu", batch);
+        print_added_options(&larger);
+        if (!more_lanes && !is_larger && hosts < a->hosts) printf(" --hosts %zu", hosts);
+        putchar('\n');
+    }
+    larger_batch_close(&larger);
+    return st;
 }
 
-static void advise(const struct args *a, const struct session *session,
-                   const struct estimate *e, const struct step_advice *speed)
+static enum status advise(const struct args *a, const struct session *session,
+                          const struct estimate *e, const struct step_advice *speed,
+                          const struct larger_batch *larger, struct error *err)
 {
     uint64_t host = a->memory << 30, servers = e->memory + e->step;
     if (servers / a->hosts + e->worker > host) {
@@ -109,10 +139,11 @@ static void advise(const struct args *a, const struct session *session,
                "at least %.0f hosts\n",
                a->hosts, a->memory,
                ceil((double)servers / (double)(host > e->worker ? host - e->worker : 1)));
-        return;
+        return ST_OK;
     }
-    advise_lanes(a, session->spec.settings, session_total_steps(session));
-    advise_command(a, speed, servers + a->hosts * e->worker <= host);
+    TRY(advise_lanes(a, session, speed->batch, err));
+    advise_command(a, speed, larger, servers + a->hosts * e->worker <= host);
+    return ST_OK;
 }
 
 /* A limit of 0 means no limit. */
@@ -146,7 +177,27 @@ static struct step_setup setup_of(const struct args *a, const struct settings *s
         .rows_stale = t->staleness > 0};
 }
 
-static enum status print_plan(const struct args *a, struct settings *s,
+static enum status print_plan(const struct args *a, const struct session *session,
+                              const struct estimate *e, const struct step_advice *speed,
+                              const struct larger_batch *larger, struct error *err)
+{
+    const struct settings *s = session->spec.settings;
+    bool is_larger = speed->batch > s->train.batch_size;
+    if (a->common.json) {
+        json_t *list = step_advice_json(speed);
+        if (is_larger)
+            json_object_set_new(json_array_get(list, speed->n - 1), "with",
+                                larger_batch_json(larger));
+        estimate_json(e, session, servers_of(a, &s->cluster), a->hosts, list);
+        return ST_OK;
+    }
+    estimate_print(e, session, servers_of(a, &s->cluster), a->hosts, s->data.cache);
+    step_advice_print(speed);
+    if (is_larger) larger_batch_print(larger, session_total_steps(session));
+    return advise(a, session, e, speed, larger, err);
+}
+
+static enum status plan_steps(const struct args *a, struct settings *s,
                               struct session *session, const struct estimate *e,
                               struct error *err)
 {
@@ -154,16 +205,12 @@ static enum status print_plan(const struct args *a, struct settings *s,
     struct step_cost cost;
     const struct step_setup setup = setup_of(a, s, steps);
     TRY(step_trial(session, s, &setup, &cost, err));
-    struct step_advice speed = step_advice(cost, setup, s->train.batch_size, steps);
-    if (a->common.json) {
-        estimate_json(e, session, servers_of(a, &s->cluster), a->hosts,
-                      step_advice_json(&speed));
-        return ST_OK;
-    }
-    estimate_print(e, session, servers_of(a, &s->cluster), a->hosts, s->data.cache);
-    step_advice_print(&speed);
-    advise(a, session, e, &speed);
-    return ST_OK;
+    const struct step_advice speed = step_advice(cost, setup, s->train.batch_size, steps);
+    struct larger_batch larger;
+    enum status st = settings_for_batch(a, session, speed.batch, &larger, err);
+    if (st == ST_OK) st = print_plan(a, session, e, &speed, &larger, err);
+    larger_batch_close(&larger);
+    return st;
 }
 
 static enum status plan(const struct args *a, struct settings *s, struct error *err)
@@ -178,7 +225,7 @@ static enum status plan(const struct args *a, struct settings *s, struct error *
     enum status st = session_model(session, NULL, err);
     size_t threads = at_most(a->cores, s->cluster.threads);
     if (st == ST_OK) st = estimate_make(session, a->hosts, threads, &e, err);
-    if (st == ST_OK) st = print_plan(a, s, session, &e, err);
+    if (st == ST_OK) st = plan_steps(a, s, session, &e, err);
     estimate_close(&e);
     session_close(session);
     return st;

@@ -2,9 +2,11 @@
 #include "cli/plan/step_advice.h"
 
 #include <assert.h>
+#include <math.h>
 #include <stdio.h>
 
-enum { MAX_BATCH = 1 << 20 };
+#include "cli/plan/larger_batch.h"
+
 static const double MIN_SPEEDUP = 1.1;
 
 struct step_candidate {
@@ -45,11 +47,12 @@ static void consider(struct step_advice *a, struct step_candidate *best,
 }
 
 /* Doubles the batch size for as long as that is clearly faster. */
-static struct step_candidate larger_batch(struct step_candidate t, uint64_t steps)
+static struct step_candidate doubled(struct step_candidate t, size_t limit)
 {
-    for (; steps / 2 >= STEP_ADVICE_MIN_STEPS && 2 * t.batch <= MAX_BATCH; steps /= 2) {
-        const struct step_candidate twice = {step_cost_scaled(&t.cost, 2), t.setup,
-                                             2 * t.batch};
+    while (2 * t.batch <= limit) {
+        struct step_candidate twice = {step_cost_scaled(&t.cost, 2), t.setup,
+                                       2 * t.batch};
+        twice.setup.synchronous = fmin(2 * t.setup.synchronous, 1);
         if (!is_faster(&t, &twice)) break;
         t = twice;
     }
@@ -72,12 +75,13 @@ struct step_advice step_advice(struct step_cost cost, struct step_setup setup,
              setup.servers_pinned ? "cluster.servers_on=[]" : "cluster.servers=auto");
     next.setup.bf16 = true;
     consider(&a, &best, &next, "cluster.wire=bf16");
-    if (steps >= STEP_ADVICE_MIN_STEPS) next.setup.staleness = 1;
+    if (steps >= STEP_ADVICE_MIN_STALE_STEPS) next.setup.staleness = 1;
     consider(&a, &best, &next,
              setup.rows_stale ? "train.network_staleness=1" : "train.staleness=1");
-    next = larger_batch(best, steps);
+    next = doubled(best, larger_batch_limit(batch, steps));
     snprintf(set, sizeof set, "train.batch_size=%zu", next.batch);
     consider(&a, &best, &next, set);
+    a.batch = best.batch;
     return a;
 }
 

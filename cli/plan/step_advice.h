@@ -7,7 +7,7 @@
 
 #include "cli/plan/step_model.h"
 
-enum { STEP_ADVICE_MIN_STEPS = 1000 };
+enum { STEP_ADVICE_MIN_STALE_STEPS = 1000 };
 
 /* The job as configured, followed by cumulative changes that each make it at least 10
  * % faster. Changes that affect the model least come first: servers, wire format,
@@ -19,12 +19,13 @@ struct step_advice {
         double rows_per_s;
     } options[5];
     size_t n;
+    size_t batch;    /* the batch size of the last option */
     double one_host; /* rows per second if the configured job ran on one host */
 };
 
-/* `steps` is the length of the whole run. A run shorter than STEP_ADVICE_MIN_STEPS
- * loses too much quality to stale updates, so it gets no such advice, and the batch size
- * is never raised so far that fewer steps remain. */
+/* `steps` is the length of the whole run. A run shorter than STEP_ADVICE_MIN_STALE_STEPS
+ * loses too much quality to stale updates, so it gets no such advice. The batch size stays
+ * within larger_batch_limit(). */
 struct step_advice step_advice(struct step_cost cost, struct step_setup setup,
                                size_t batch, uint64_t steps);
 

@@ -12,7 +12,40 @@ expect_exit 0 "plan for more cores" "$MTPS" plan -c small.yaml --hosts 2 --cores
 check "finds the batch too small, and the run too short for a larger one" \
     grep -q 'advice .*8 of 16 cores would be used: plan again with --hosts 1$' "$out"
 expect_exit 0 "plan for a long run" "$MTPS" plan -c small.yaml --cores 32 --set train.epochs=500
-check "names the batch size that gives all cores work" grep -q '8 of 32 cores would be used: plan again with --set train.batch_size=512$' "$out"
+larger='--set train.batch_size=512 --set train.optimizer.adam.lr=0.006 --set tables.default.optimizer.adagrad.initial_accumulator=6.25e-09'
+check "names the batch size that gives all cores work, and its settings" grep -q -- "8 of 32 cores would be used: plan again with $larger\$" "$out"
+check "and what it leaves of the run" grep -q '^a larger batch  *of 512 rows leaves 4000 steps' "$out"
+check "and what that may cost" grep -q 'cost less than 0.001 AUC' "$out"
+
+# So many workers do not fit on one host, so the advice is for a cluster whatever this machine's speed.
+slow=(plan -c small.yaml --hosts 100000 --cores 1 --memory 1 --latency 1000000 --set model.type=deepfm
+    --set train.epochs=1000 --set train.max_steps=800 --set 'tables.user.optimizer={sgd: {lr: 0.5}}')
+expect_exit 0 "plan for a network with a long delay" "$MTPS" "${slow[@]}"
+larger='--set train.batch_size=256 --set train.optimizer.adam.lr=0.00424 --set model.wide.optimizer.ftrl.beta=5e-05'
+larger+=' --set tables.default.optimizer.adagrad.initial_accumulator=2.5e-08 --set tables.user.optimizer.sgd.lr=1 --set train.max_steps=400'
+check "doubles the batch, with the settings of every optimiser" grep -q -- "^advice .* launch .* $larger\$" "$out"
+command=$(sed -n 's/^advice *mtps launch --hosts HOSTS //p' "$out")
+expect_exit 0 "training accepts them" bash -c "\"\$0\" $command --dry-run --run-dir runs/larger" "$MTPS"
+check "and reads as many rows as before" grep -q '^steps  *400 of 256 rows' "$out"
+expect_exit 0 "the same plan as JSON" "$MTPS" "${slow[@]}" --json
+check "has them too" grep -qF '"with":["train.optimizer.adam.lr=0.00424",' "$out"
+
+# The catalogue has 19,000 items that the log lacks.
+(echo item,shelf && seq -f 'new%g,1' 19000 && tail -n +2 train.csv | cut -d, -f3 | sort -u | sed 's/$/,2/') >items.csv
+items=$(($(wc -l <items.csv) - 1))
+cat >retrieve.yaml <<'YAML'
+version: 2
+data: {train: train.csv, user: user, joins: [{files: items.csv, key: item}]}
+features: [{names: [user, item]}]
+tasks: {next: {retrieve: {item: item, catalogue: table, negatives: all}}}
+train: {batch_size: 16, lanes: 1}
+YAML
+expect_exit 0 "plan with the whole catalogue as negatives" "$MTPS" plan -c retrieve.yaml --cores 1 --json
+check "gives every item an embedding row" grep -qF "\"name\":\"item\",\"dim\":16,\"rows\":$items," "$out"
+check "and moves each row and its gradient in a step" test "$(json step_bytes <"$out")" -gt $((items * 2 * 16 * 4))
+expect_exit 0 "plan with 100 negatives" "$MTPS" plan -c retrieve.yaml --cores 1 --json --set tasks.next.retrieve.negatives=100
+check "moves only those" test "$(json step_bytes <"$out")" -lt $((1000 * 2 * 16 * 4))
+
 expect_exit 0 "plan with the lanes left open" "$MTPS" plan -c small.yaml --hosts 2 --cores 1 --set train.lanes=auto --json
 same "has one for each host" 2 "$(json lanes <"$out")"
 

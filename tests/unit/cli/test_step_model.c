@@ -69,13 +69,20 @@ static void test_advice_is_what_pays(void **state)
     s.servers = 1;
     s.bytes_per_s /= 8;
     s.latency_s = 30e-3;
-    struct step_advice a = step_advice(cost, s, 1024, 4000);
+    struct step_advice a = step_advice(cost, s, 1024, 1600);
     assert_int_equal(a.n, 5);
     assert_string_equal(a.options[1].set, "cluster.servers=auto");
     assert_string_equal(a.options[2].set, "cluster.wire=bf16");
     assert_string_equal(a.options[3].set, "train.staleness=1");
     assert_string_equal(a.options[4].set, "train.batch_size=4096");
-    assert_int_equal(step_advice(cost, s, 1024, 999).n, 3);
+    assert_int_equal(a.batch, 4096);
+    assert_int_equal(step_advice(cost, s, 1024, 1599).batch, 2048);
+    a = step_advice(cost, s, 1024, 999); /* too short for staleness */
+    assert_int_equal(a.n, 4);
+    assert_string_equal(a.options[3].set, "train.batch_size=2048");
+    a = step_advice(cost, s, 1024, 799);
+    assert_int_equal(a.n, 3);
+    assert_int_equal(a.batch, 1024);
     assert_int_equal(step_advice(step_cost_scaled(&cost, 100), four, 102400, 4000).n, 1);
 }
 
