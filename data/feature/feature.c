@@ -231,9 +231,10 @@ enum status feature_id(const struct schema *s, size_t feature,
         return ST_OK;
     }
     struct text t = fields[p->column].v[0];
+    int64_t number;
     if (x->notes)
         feature_note_id(s, x, p->column, t);
-    else if (!values_is_word(t))
+    else if (!values_is_word(t) && !values_digits(t, &number))
         return any_id(s, feature, fields, x, key, err);
     *key = hash_id(t.s, t.n);
     return ST_OK;

@@ -7,33 +7,33 @@
 
 typedef float v8 VECTOR_OF(32);
 
-/* Without the pragma, -O2 keeps the accumulators in memory. */
-#define EACH_VECTOR(v, N) _Pragma("GCC unroll 8") for (size_t v = 0; v < (N); v++)
+enum { MIX_TILE = 64 }; /* floats */
+#define EACH_COLUMN(j, N) _Pragma("GCC unroll 64") for (size_t j = 0; j < (N); j++)
 
-/* Columns [c, c + 8 n) of a mixture: n accumulators stay in registers. */
-#define MIX_COLUMNS(N)                                                                   \
-    do {                                                                                 \
-        v8 acc[N];                                                                       \
-        const v8 *f0 = (const v8 *)(f[0].p + r * f[0].ld + c);                           \
-        EACH_VECTOR(v, N) acc[v] = f0[v] * gr[0];                                        \
-        for (size_t i = 1; i < n; i++) {                                                 \
-            const v8 *fi = (const v8 *)(f[i].p + r * f[i].ld + c);                       \
-            EACH_VECTOR(v, N) acc[v] = acc[v] + fi[v] * gr[i];                           \
-        }                                                                                \
-        v8 *o = (v8 *)(out.p + r * out.ld + c);                                          \
-        EACH_VECTOR(v, N) o[v] = acc[v];                                                 \
-    } while (0)
+/* Columns [c, c + columns) of row r of a mixture. Unrolled, the sums stay in registers, which are
+ * as wide as the processor has them. */
+ALWAYS_INLINE void mix_columns(const size_t columns, size_t n, const float *g,
+                               const struct mix_rows *f, size_t r, size_t c, float *out)
+{
+    float sum[MIX_TILE];
+    const float *expert = f[0].p + r * f[0].ld + c;
+    EACH_COLUMN(j, columns) sum[j] = expert[j] * g[0];
+    for (size_t i = 1; i < n; i++) {
+        expert = f[i].p + r * f[i].ld + c;
+        EACH_COLUMN(j, columns) sum[j] = sum[j] + expert[j] * g[i];
+    }
+    EACH_COLUMN(j, columns) out[c + j] = sum[j];
+}
 
 VECTOR_CLONES
 void mix_forward(size_t rows, size_t n, size_t width, struct mix_rows g,
                  const struct mix_rows *f, struct mix_rows out)
 {
-    for (size_t r = 0; r < rows; r++) {
-        const float *gr = g.p + r * g.ld;
+    for (size_t r = 0; r < rows; r++, g.p += g.ld, out.p += out.ld) {
         size_t c = 0;
-        for (; c + 64 <= width; c += 64) MIX_COLUMNS(8);
-        for (; c + 32 <= width; c += 32) MIX_COLUMNS(4);
-        for (; c < width; c += 8) MIX_COLUMNS(1);
+        for (; c + 64 <= width; c += 64) mix_columns(64, n, g.p, f, r, c, out.p);
+        for (; c + 32 <= width; c += 32) mix_columns(32, n, g.p, f, r, c, out.p);
+        for (; c < width; c += 8) mix_columns(8, n, g.p, f, r, c, out.p);
     }
 }
 

@@ -305,6 +305,15 @@ static bool any_missing(const struct expr_cell *a, size_t n)
     return false;
 }
 
+/* A result is written member by member. Copying it as a whole right afterwards would stall the
+ * processor, which cannot forward several stores to one load. */
+static inline void put(struct expr_cell *to, struct expr_cell result)
+{
+    to->kind = result.kind;
+    to->u.i = result.u.i;
+    to->n = result.n;
+}
+
 /* An operation on the topmost values, of which none may be missing, with one
  * exception: an empty list is written as nothing and has 0 items. */
 static enum status apply(const struct expr *e, const struct expr_instr *at, struct expr_scratch *scratch,
@@ -316,7 +325,7 @@ static enum status apply(const struct expr *e, const struct expr_instr *at, stru
     else if (any_missing(a, at->n_args))
         *a = expr_cell_missing();
     else if (op <= OP_CLIP)
-        *a = on_numbers(e, op, a, at->n_args);
+        put(a, on_numbers(e, op, a, at->n_args));
     else if (op >= OP_HOUR)
         return name_column(e, expr_time(e->values, op, scratch, a, at->n_args, a, err), err);
     else if (!on_texts(e, op, scratch, a, at->n_args))
@@ -366,13 +375,19 @@ static enum status run(const struct expr *e, const struct eval_inputs *in,
                        struct expr_scratch *scratch, struct value *out, struct error *err)
 {
     struct expr_cell *top = expr_text_stack(scratch) - 1; /* the topmost value */
+    /* A column is often tested and then used, as in if(x > 0, log(x), 0). It is parsed once. */
+    const struct expr_instr *last_load = NULL;
+    struct expr_cell loaded = expr_cell_missing();
     expr_text_reset(scratch);
     for (uint32_t at = 0; at < e->n_code; at++) {
         const struct expr_instr *now = &e->code[at];
         uint32_t to;
         switch ((enum expr_op)now->op) {
         case OP_COLUMN:
-            TRY(load_column(e, now, in, scratch, ++top, err));
+            if (!last_load || last_load->arg != now->arg || last_load->n_args != now->n_args)
+                TRY(load_column(e, now, in, scratch, &loaded, err));
+            last_load = now;
+            put(++top, loaded);
             break;
         case OP_CONST:
             *++top = e->constants[now->arg];
