@@ -5,10 +5,12 @@
 
 #include "common/math/gemm/gemm.h"
 #include "common/math/vec.h"
+#include "common/math/vec_impl.h"
 #include "model/layers/gather.h"
 #include "model/infer/infer_impl.h"
 
 enum { LISTED = 6144 }; /* projected rows that are added together */
+enum { SHORT_LIST = 8 }; /* of an example, on average */
 
 /* Projected rows that wait to be added to those of examples [begin, end) of the chunk. */
 struct infer_lists {
@@ -66,13 +68,56 @@ void infer_project(const struct infer *f, size_t input, const float *row, float 
 
 /* ---- sums ---- */
 
+enum { AT_ONCE = 6 }; /* rows that one pass adds */
+
+ALWAYS_INLINE void add_rows(const size_t rows, const struct infer_lists *p, size_t first, float *y)
+{
+    const size_t width = p->width;
+    float scale[AT_ONCE];
+    const float *row[AT_ONCE];
+#pragma GCC unroll 8
+    for (size_t r = 0; r < rows; r++) {
+        scale[r] = p->scale[first + r];
+        row[r] = p->row[first + r];
+    }
+    ELEMENTWISE
+    for (size_t j = 0; j < width; j++) {
+        float sum = y[j];
+#pragma GCC unroll 8
+        for (size_t r = 0; r < rows; r++) sum += scale[r] * row[r][j];
+        y[j] = sum;
+    }
+}
+
+/* Gives the bits of vec_axpy_lists(), whose tiles do not pay for a few rows. */
+VECTOR_CLONES
+static void add_short_lists(const struct infer_lists *p, float *y, size_t ld)
+{
+    for (size_t l = 0; l < p->end - p->begin; l++, y += ld)
+        for (size_t at = p->first[l]; at < p->first[l + 1]; at += AT_ONCE)
+            switch (p->first[l + 1] - at) {
+            case 1: add_rows(1, p, at, y); break;
+            case 2: add_rows(2, p, at, y); break;
+            case 3: add_rows(3, p, at, y); break;
+            case 4: add_rows(4, p, at, y); break;
+            case 5: add_rows(5, p, at, y); break;
+            default: add_rows(AT_ONCE, p, at, y);
+            }
+}
+
 static void add_waiting(struct infer_lists *p, bool far, float *y, size_t ld)
 {
     if (p->n == 0) return;
     for (size_t i = 0; i < VEC_AHEAD; i++) p->row[p->n + i] = p->row[p->n - 1];
     p->first[p->end - p->begin] = (uint32_t)p->n;
-    (far ? vec_axpy_far_lists : vec_axpy_lists)(p->width, p->end - p->begin, p->first, p->scale,
-                                                p->row, y + p->begin * ld, ld);
+    size_t lists = p->end - p->begin;
+    y += p->begin * ld;
+    if (far)
+        vec_axpy_far_lists(p->width, lists, p->first, p->scale, p->row, y, ld);
+    else if (p->n > SHORT_LIST * lists)
+        vec_axpy_lists(p->width, lists, p->first, p->scale, p->row, y, ld);
+    else
+        add_short_lists(p, y, ld);
     p->n = 0;
 }
 

@@ -53,6 +53,11 @@ static void copy_rows(size_t n, size_t width, struct columns from, struct column
         memcpy(to.v + r * to.ld, from.v + r * from.ld, width * sizeof *to.v);
 }
 
+static void clear_rows(size_t n, size_t width, struct columns c)
+{
+    for (size_t r = 0; r < n; r++) memset(c.v + r * c.ld, 0, width * sizeof *c.v);
+}
+
 /* ---- what all roles do ---- */
 
 /* From here on, the pass reads the pooled lists as rows of a batch of their own. */
@@ -130,10 +135,11 @@ static void multiply_in_place(const struct pass *p, struct gemm g)
         g.b = (struct gemm_operand){split_weights(p->f, input), g.n, false};
         gemm_chain(&g);
         g.a.v += g.k;
+        g.start = g.c;
     }
 }
 
-static void add_products(const struct pass *p, struct columns y)
+static void add_products(const struct pass *p, bool goes_on, struct columns y)
 {
     const struct input_list *inputs = &p->role->multiplied;
     const struct role_weights *weights = &p->role->weights[p->member];
@@ -144,7 +150,7 @@ static void add_products(const struct pass *p, struct columns y)
                            .packed = weights->packed,
                            .c = y.v,
                            .ldc = y.ld,
-                           .start = y.v,
+                           .start = goes_on ? y.v : NULL,
                            .ld_start = y.ld};
     gather_side_by_side(p, inputs, (struct columns){p->w->x, inputs->width});
     if (weights->rounded != NULL)
@@ -165,16 +171,20 @@ static void add_levels(const struct pass *p, size_t input, struct columns y)
             vec_add(width, weights + level[r] * width, y.v + r * y.ld);
 }
 
-/* Adds the role's terms to layer 1's sums. */
-static void add_layer1(const struct pass *p, struct columns y)
+/* Adds the role's terms to layer 1's sums, which begin at 0 unless `goes_on` is set. The products
+ * come first, because they can begin the sums without reading them. */
+static void add_layer1(const struct pass *p, bool goes_on, struct columns y)
 {
     const struct role_plan *role = p->role;
+    if (role->multiplied.n > 0)
+        add_products(p, goes_on, y);
+    else if (!goes_on)
+        clear_rows(p->n, p->s->n_sums, y);
     if (role->projected.n > 0) {
         const struct infer_summed summed = {role->projected.v, role->projected.n, y.v,
                                             y.ld};
         infer_add_projected(p->f, &p->batch, p->projected, &summed, p->first, p->n, p->w);
     }
-    if (role->multiplied.n > 0) add_products(p, y);
     for (size_t i = 0; i < role->levels.n; i++) add_levels(p, role->levels.v[i], y);
 }
 
@@ -190,7 +200,7 @@ static void store_direct(const struct pass *p, struct columns to)
 {
     struct columns z = direct_logits(p);
     size_t n_tasks = p->f->m->n_ranking;
-    for (size_t r = 0; r < p->n; r++) memset(z.v + r * z.ld, 0, n_tasks * sizeof *z.v);
+    clear_rows(p->n, n_tasks, z);
     add_direct(p);
     copy_rows(p->n, n_tasks, z, to);
 }
@@ -203,8 +213,7 @@ static void begin_layer1(const struct pass *p, enum infer_role role,
     bool is_whole = p->s->x_role == role;
     if (width == 0 || (!is_whole && p->s->x_role != ROLE_PAIR)) return;
     const struct columns y = is_whole ? buffer_of(p, NET_Y) : partials;
-    if (is_whole) memset(y.v, 0, p->n * y.ld * sizeof *y.v);
-    add_layer1(p, y);
+    add_layer1(p, false, y);
     for (size_t r = 0; (is_whole || role == ROLE_USER) && r < p->n; r++)
         vec_add(width, p->f->bias, y.v + r * y.ld);
 }
@@ -228,7 +237,6 @@ void infer_split_partials(const struct infer_split *s, enum infer_role role,
 {
     const struct columns all = {partials, infer_split_width(s, role)};
     assert(role != ROLE_PAIR);
-    memset(partials, 0, in->n * all.ld * sizeof *partials);
     for (size_t i = 0; i < s->n_members; i++) {
         struct pass p = begin_pass(s, role, i, in, w);
         store_partials(&p, role, from_column(all, i * p.role->width));
@@ -302,7 +310,7 @@ static void finish_member(const struct pass *p, const struct infer_partials *par
 {
     if (p->s->n_sums > 0 && p->s->x_role == ROLE_PAIR) {
         load_sums(p, partials);
-        add_layer1(p, buffer_of(p, NET_Y));
+        add_layer1(p, true, buffer_of(p, NET_Y));
     }
     load_kept(p, partials, ROLE_USER);
     load_kept(p, partials, ROLE_ITEM);

@@ -212,7 +212,7 @@ static enum status load(const struct models *m, const struct models_item *item, 
     struct mtps_model *open[MODELS_MAX_VERSIONS];
     for (size_t i = 0; i < item->n_versions; i++) open[i] = item->versions[i]->model;
     struct served_spec spec = {m->spec.n_scorers, m->spec.open_flags, stat(rows, &s) == 0 ? rows : NULL, open,
-                               item->n_versions, m->spec.rank_cache};
+                               item->n_versions, m->spec.rank_cache, item->n_versions ? open[0] : NULL};
     return served_open(path, version, &spec, out, err);
 }
 
@@ -331,7 +331,10 @@ static void put_versions(struct models *m, struct models_item *item, struct serv
     pthread_mutex_unlock(&item->lock);
     for (size_t i = 0; i < n_old; i++) {
         if (!open_one(item, old[i]->version)) say(m, false, "%s: version %" PRIu64 " is closed", item->name, old[i]->version);
-        served_release(old[i]);
+        if (open_one(item, old[i]->version) == old[i])
+            served_release(old[i]);
+        else
+            served_retire(old[i]);
     }
 }
 

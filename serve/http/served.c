@@ -17,10 +17,12 @@
 #include "serve/http/protocol/recommend_json.h"
 #include "serve/http/protocol/rows_json.h"
 #include "serve/infer/named.h"
+#include "serve/infer/rank/warm_up.h"
 #include "serve/infer/recommend/items.h"
 #include "serve/infer/scorer.h"
 
 enum { BATCH = 128 }; /* rows of the largest piece that the library scores at once */
+enum { RETIRE_MS = 20 }; /* a request that runs longer frees its version itself */
 
 static enum status status_of(enum mtps_status code)
 {
@@ -144,6 +146,7 @@ static enum status make_scorers(struct served *v, const struct served_spec *spec
         mtps_scorer_set_cache(v->idle[v->n_idle++], spec->rank_cache);
         enum status st = warm_scorer(v, spec->warm_up, err);
         if (st != ST_OK) return error_wrap(err, st, "warm-up");
+        mtps_scorer_warm_up(v->idle[v->n_idle - 1]);
     }
     v->n_scorers = v->n_idle;
     return ST_OK;
@@ -167,7 +170,9 @@ static enum status fill(struct served *v, const char *path, uint64_t version, co
     v->version = version ? version : v->info.version;
     TRY(names_open(&v->names, v->model, err));
     TRY(skew_sampler_open(&v->sampler, v->model, err));
-    enum status st = make_scorers(v, spec, err);
+    const struct warm_up_limits limits = {spec->rank_cache, WARM_UP_SECONDS};
+    enum status st = spec->earlier ? warm_up_model(v->model, spec->earlier, limits, err) : ST_OK;
+    if (st == ST_OK) st = make_scorers(v, spec, err);
     if (st == ST_OK) st = make_items(v, err);
     return st == ST_OK ? ST_OK : error_wrap(err, st, "%s", path);
 }
@@ -210,6 +215,13 @@ void served_hold(struct served *v)
 void served_release(struct served *v)
 {
     if (v && atomic_fetch_sub(&v->holders, 1) == 1) destroy(v);
+}
+
+void served_retire(struct served *v)
+{
+    const struct timespec millisecond = {.tv_nsec = 1000000};
+    for (int waited = 0; waited < RETIRE_MS && atomic_load(&v->holders) > 1; waited++) nanosleep(&millisecond, NULL);
+    served_release(v);
 }
 
 /* ---- scoring ---- */

@@ -19,6 +19,7 @@ struct served_spec {
     struct mtps_model *const *open; /* [n_open] models that a delta may share as its base */
     size_t n_open;
     size_t rank_cache; /* bytes of each scorer's cache of items */
+    struct mtps_model *earlier; /* whose recent requests to rank warm it up; or NULL */
 };
 
 /* What tells a file from the one that takes its place. */
@@ -53,6 +54,9 @@ enum status served_open(const char *path, uint64_t version, const struct served_
                         struct served **out, struct error *err) MUST_USE;
 void served_hold(struct served *v);
 void served_release(struct served *v); /* NULL is fine */
+/* served_release() for a version that no new request can find. Freeing it takes milliseconds, so
+ * this waits a moment for the requests that still hold it, and spares the last one that work. */
+void served_retire(struct served *v);
 
 /* mtps_score with a scorer that is idle. Any thread. */
 enum mtps_status served_score(struct served *v, const struct mtps_value *rows, size_t n_rows, float *scores,

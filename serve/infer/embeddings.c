@@ -61,13 +61,13 @@ static void request(struct embeddings *e, size_t i, size_t n, size_t table, size
  * number of keys after which they only repeat. */
 static size_t period_of(const struct chunk_ids *ids, size_t n_rows)
 {
-    size_t n = n_rows > 1 ? ids->off[1] : 0;
+    size_t n = n_rows > 1 && ids->n > 0 ? ids->off[1] : 0;
     bool repeats =
         n > 0 && !memcmp(ids->keys, ids->keys + n, (ids->n - n) * sizeof *ids->keys);
     return repeats ? n : ids->n;
 }
 
-static void request_rows(struct embeddings *e)
+static void request_rows(struct embeddings *e, const bool *is_small)
 {
     const struct mtps_model *m = e->model;
     const struct model_tables *kinds = m->kinds;
@@ -79,6 +79,7 @@ static void request_rows(struct embeddings *e)
         size_t feature = schema->plan->ids[i], t = schema->features[feature].table,
                slot = e->n_slots[t];
         struct chunk_ids *ids = &e->chunk->ids[i];
+        if (is_small && is_small[feature]) continue;
         size_t n = period_of(ids, e->chunk->n_rows);
         if (n == 0 && !m->tables.projected[feature]) continue;
         if (m->tables.projected[feature]) {
@@ -128,6 +129,13 @@ static bool grow_born(struct embeddings *e)
     return ARRAY_RESERVE(e->born, e->max_born, n * width);
 }
 
+static void project_initial_row(struct embeddings *e, size_t feature,
+                                const struct lookup *table, uint64_t key, float *to)
+{
+    row_init(&table->init, &table->rng, key, table->dim, e->initial);
+    infer_project(e->model->infer, feature, e->initial, to);
+}
+
 /* *born: where the next row goes that is made now. */
 static void point_at_projected(struct embeddings *e, const struct lookup_request *r,
                                const struct wanted_rows *w, float **born)
@@ -142,8 +150,7 @@ static void point_at_projected(struct embeddings *e, const struct lookup_request
         ids->projected[j] = r->place[j] != SIZE_MAX ? rows + r->place[j] * width
                                                     : m->tables.missing[feature];
         if (!is_born(m, r, j)) continue;
-        row_init(&r->table->init, &r->table->rng, r->keys[j], r->table->dim, e->initial);
-        infer_project(m->infer, feature, e->initial, *born);
+        project_initial_row(e, feature, r->table, r->keys[j], *born);
         ids->projected[j] = *born;
         *born += width;
     }
@@ -151,10 +158,62 @@ static void point_at_projected(struct embeddings *e, const struct lookup_request
         ids->projected[j] = ids->projected[k];
 }
 
-static enum status find_rows(struct embeddings *e, struct error *err)
+/* ---- small tables ---- */
+
+/* Leaves NULL for each key without a row, and returns their number. */
+static size_t point_at_small(struct embeddings *e, const bool *is_small)
 {
-    if (!make_room(e)) return mem_error(err, "embedding rows", 0);
-    request_rows(e);
+    const struct schema *schema = e->model->schema;
+    const struct small_tables *small = &e->model->small;
+    size_t n_unknown = 0;
+    for (size_t i = 0; i < schema->n_ids; i++) {
+        size_t feature = schema->plan->ids[i];
+        if (!is_small[feature]) continue;
+        const struct small_table *t = &small->v[feature];
+        struct chunk_ids *ids = &e->chunk->ids[i];
+        e->projected[feature] = (struct infer_projected){ids->projected, false};
+        for (size_t j = 0; j < ids->n; j++) {
+            uint32_t row = key_set_find(&t->keys, ids->keys[j]);
+            ids->projected[j] =
+                row != SET_NONE ? t->projected + row * small->width : NULL;
+            n_unknown += row == SET_NONE;
+        }
+    }
+    return n_unknown;
+}
+
+/* A bundle with projected rows has no small tables, so e->born is free. */
+static bool find_small(struct embeddings *e, const bool *is_small)
+{
+    const struct schema *schema = e->model->schema;
+    const struct small_tables *small = &e->model->small;
+    size_t n_unknown = is_small ? point_at_small(e, is_small) : 0;
+    if (n_unknown == 0) return true;
+    if (!ARRAY_RESERVE(e->born, e->max_born, n_unknown * small->width)) return false;
+    float *born = e->born;
+    for (size_t i = 0; i < schema->n_ids; i++) {
+        size_t feature = schema->plan->ids[i];
+        if (!is_small[feature]) continue;
+        const struct lookup *table = &e->model->tables.v[schema->features[feature].table];
+        struct chunk_ids *ids = &e->chunk->ids[i];
+        for (size_t j = 0; j < ids->n; j++) {
+            if (ids->projected[j]) continue;
+            project_initial_row(e, feature, table, ids->keys[j], born);
+            ids->projected[j] = born;
+            born += small->width;
+        }
+    }
+    return true;
+}
+
+/* ---- the batch ---- */
+
+static enum status find_rows(struct embeddings *e, const bool *is_small,
+                             struct error *err)
+{
+    if (!make_room(e) || !find_small(e, is_small))
+        return mem_error(err, "embedding rows", 0);
+    request_rows(e, is_small);
     lookup_places(e->requests, e->n_requests);
     if (e->model->tables.projected_width && !grow_born(e))
         return mem_error(err, "embedding rows", 0);
@@ -167,8 +226,6 @@ static enum status find_rows(struct embeddings *e, struct error *err)
     }
     return ST_OK;
 }
-
-/* ---- the batch ---- */
 
 static void describe_ids(struct embeddings *e)
 {
@@ -186,11 +243,11 @@ static void describe_ids(struct embeddings *e)
     }
 }
 
-enum status embeddings_look_up(struct embeddings *e, struct chunk_batch *out,
-                               struct error *err)
+enum status embeddings_look_up_small(struct embeddings *e, const bool *is_small,
+                                     struct chunk_batch *out, struct error *err)
 {
     const struct schema *schema = e->model->schema;
-    TRY(find_rows(e, err));
+    TRY(find_rows(e, is_small, err));
     describe_ids(e);
     out->batch = (struct batch){.n_rows = e->chunk->n_rows,
                                 .n_tables = e->model->kinds->n,
@@ -205,6 +262,12 @@ enum status embeddings_look_up(struct embeddings *e, struct chunk_batch *out,
                                     .at = (const float *const *const *)e->at};
     out->projected = e->projected;
     return ST_OK;
+}
+
+enum status embeddings_look_up(struct embeddings *e, struct chunk_batch *out,
+                               struct error *err)
+{
+    return embeddings_look_up_small(e, NULL, out, err);
 }
 
 enum status embeddings_open(struct embeddings *e, struct chunk *chunk, struct error *err)

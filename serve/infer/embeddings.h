@@ -53,5 +53,9 @@ struct chunk_batch {
 };
 enum status embeddings_look_up(struct embeddings *e, struct chunk_batch *out,
                                struct error *err) MUST_USE;
+/* The same, but the features with is_small[n_features] come as the projected rows of their small
+ * tables (rank/small_tables.h). NULL chooses none. */
+enum status embeddings_look_up_small(struct embeddings *e, const bool *is_small,
+                                     struct chunk_batch *out, struct error *err) MUST_USE;
 
 #endif

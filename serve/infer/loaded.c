@@ -16,6 +16,7 @@
 #include "model/infer/infer_split.h"
 #include "serve/infer/named.h"
 #include "serve/infer/rank/shared.h"
+#include "serve/infer/rank/warm_up.h"
 
 struct loaded_options {
     unsigned flags; /* enum bundle_flags */
@@ -330,11 +331,15 @@ static enum status load(struct mtps_model *m, const char *path, const struct loa
     TRY(loaded_list_tasks(m, options->all_tasks, err));
     TRY(named_list(m, err));
     TRY(loaded_list_features(m, err));
+    TRY(recent_items_open(m, err));
     return describe(m, err);
 }
 
 static void destroy(struct mtps_model *m)
 {
+    warm_items_destroy(m->warm);
+    recent_items_close(&m->recent);
+    small_tables_close(&m->small);
     loaded_catalogue_close(&m->catalogue);
     loaded_history_close(&m->history);
     ranking_destroy(m->named.ranking);
@@ -415,7 +420,7 @@ static enum status open_with_flags(const char *path, unsigned open_flags, struct
                           "DIR', and open that");
     }
     TRY(open_newest(path, &options, out, err));
-    enum status st = open_flags & MTPS_BF16 ? infer_use_bf16((*out)->infer, err) : ST_OK;
+    enum status st = open_flags & MTPS_BF16 ? infer_use_bf16((*out)->infer, err) : small_tables_open(*out, err);
     if (st == ST_OK) st = shared_open(*out, err);
     if (st == ST_OK) return ST_OK;
     loaded_release(*out);

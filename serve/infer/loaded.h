@@ -14,6 +14,8 @@
 #include "serve/infer/loaded_outputs.h"
 #include "serve/infer/loaded_tables.h"
 #include "serve/infer/lookup.h"
+#include "serve/infer/rank/recent_items.h"
+#include "serve/infer/rank/small_tables.h"
 #include "serve/infer/recommend/loaded_catalogue.h"
 #include "serve/infer/version_parts.h"
 
@@ -33,7 +35,8 @@ struct loaded_shared {
     struct infer_split *split; /* of these from the others */
 };
 
-/* Only `holders` and catalogue.items change once the model is open, so any number of threads may read it. */
+/* Only `holders`, `recent` and catalogue.items change once the model has a scorer, so any number of
+ * threads may read it. */
 struct mtps_model {
     _Atomic size_t holders; /* the caller, and every scorer */
     /* The files. */
@@ -60,7 +63,10 @@ struct mtps_model {
     struct loaded_outputs outputs;
     struct loaded_named named;
     struct loaded_shared shared;
+    struct small_tables small;
     struct loaded_catalogue catalogue;
+    struct recent_items recent;
+    struct warm_items *warm; /* NULL unless it was warmed up (rank/warm_up.h) */
     struct arena *arena; /* owns all arrays, also those of the parts */
     struct mtps_info info;
     locale_t plain; /* numbers have a point, whatever the program around says */

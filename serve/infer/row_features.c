@@ -31,8 +31,8 @@ static enum status add_ids(struct row_parser *s, size_t feature, struct chunk *t
     return ST_OK;
 }
 
-static enum status add_feature(struct row_parser *s, size_t feature, struct chunk *to,
-                               struct error *err)
+enum status row_parser_add_feature(struct row_parser *s, size_t feature, size_t row,
+                                   struct chunk *to, struct error *err)
 {
     const struct schema *schema = s->model->schema;
     const struct schema_feature *f = &schema->features[feature];
@@ -44,7 +44,7 @@ static enum status add_feature(struct row_parser *s, size_t feature, struct chun
         uint64_t key;
         bool present;
         TRY(feature_level(schema, feature, s->fields, s->scratch, &key, &present, err));
-        to->one_hot[f->place][to->n_rows] =
+        to->one_hot[f->place][row] =
             present ? chunk_level(s->model, f->place, key) : ONE_HOT_NONE;
         return ST_OK;
     }
@@ -52,7 +52,7 @@ static enum status add_feature(struct row_parser *s, size_t feature, struct chun
         TRY(feature_numbers(schema, feature, s->fields, s->scratch, s->numbers, err));
         if (f->kind == FEATURE_ID && !chunk_ids_room(&to->ids[f->place], 1))
             return mem_error(err, "keys", sizeof(uint64_t));
-        chunk_put_numbers(to, feature, to->n_rows, s->numbers);
+        chunk_put_numbers(to, feature, row, s->numbers);
         return ST_OK;
     }
     return ST_OK;
@@ -67,7 +67,8 @@ static enum status add_row(struct row_parser *s, const struct mtps_value *values
     TRY(part->columns ? row_parser_read_part(s, values, part, err)
                       : row_parser_read(s, values, NULL, err));
     for (size_t i = 0; i < m->schema->n_features; i++)
-        if (!part->features || part->features[i]) TRY(add_feature(s, i, to, err));
+        if (!part->features || part->features[i])
+            TRY(row_parser_add_feature(s, i, to->n_rows, to, err));
     if (part->features_only) return ST_OK;
     for (size_t k = 0; m->has_durations && k < tasks; k++)
         if (m->settings->tasks[k].loss == LOSS_COMPLETION)

@@ -162,13 +162,6 @@ static enum status join(struct row_parser *s, const struct mtps_value *v,
     return ST_OK;
 }
 
-static bool is_missing(const struct loaded_column *c, struct text *t)
-{
-    if (!t->s) return true;
-    if (c->trim) *t = raw_text_trim(*t);
-    return !values_present(c->values, c->missing, c->alone, t);
-}
-
 /* A text of the request with its letters as a file's reader gives them: in room of its own, which
  * value_bytes() has asked for. */
 static struct text composed(struct row_parser *s, const struct values_cfg *values, struct text t)
@@ -181,7 +174,7 @@ static struct text composed(struct row_parser *s, const struct values_cfg *value
 
 static void put_text(struct row_parser *s, size_t column, struct text t)
 {
-    if (is_missing(&s->model->inputs.columns[column], &t)) return;
+    if (row_text_is_missing(&s->model->inputs.columns[column], &t)) return;
     s->texts[column][s->fields[column].n++] = t;
 }
 
@@ -265,7 +258,7 @@ static enum status find_sides(struct row_parser *s, const struct mtps_value *val
         } else if (join->key.join) {
             t = side_text(s, &join->key);
         }
-        if (is_missing(&join->key, &t)) continue;
+        if (row_text_is_missing(&join->key, &t)) continue;
         const struct side_match match = side_table_find(&join->table, join->key.values, t, time);
         row_history_narrow(&s->history, (struct valid_times){match.after, match.until});
         s->side[j] = match.row;

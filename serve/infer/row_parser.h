@@ -84,6 +84,19 @@ enum status row_parser_show(struct row_parser *s, const struct mtps_value *value
                             row_see *see, void *arg, float *durations,
                             struct error *err) MUST_USE;
 
+/* ---- steps of row_parser_add(), for those who fill s->fields in another way ---- */
+
+/* Trims a column's text as its files would be, and says whether it stands for a missing value. */
+static inline bool row_text_is_missing(const struct loaded_column *c, struct text *t)
+{
+    if (!t->s) return true;
+    if (c->trim) *t = raw_text_trim(*t);
+    return !values_present(c->values, c->missing, c->alone, t);
+}
+/* Computes a feature from s->fields for this row of the chunk. Its keys go behind those there are. */
+enum status row_parser_add_feature(struct row_parser *s, size_t feature, size_t row,
+                                   struct chunk *to, struct error *err) MUST_USE;
+
 /* ---- steps of row_parser_read(), in row_typed.c ---- */
 
 /* Makes a list of numbers the field of a column of vectors. False for any other value, which is

@@ -79,17 +79,24 @@ static inline struct side_match side_table_before(const struct side_table *t, si
     return match;
 }
 
-/* Finds the row whose key matches this text. Only a dated table reads `time`: INFINITY
- * finds the key's latest row, and NaN finds none. */
+/* Finds the row for a place among `keys`, which may be SIZE_MAX. Only a dated table reads
+ * `time`: INFINITY finds the key's latest row, and NaN finds none. */
+static inline struct side_match side_table_match(const struct side_table *t, size_t key,
+                                                 double time)
+{
+    if (key != SIZE_MAX && side_table_is_dated(t)) return side_table_before(t, key, time);
+    size_t row = key == SIZE_MAX ? SIZE_MAX : side_table_row(t, key);
+    return (struct side_match){row, -INFINITY, INFINITY};
+}
+
+/* The same for the key that matches this text. */
 static inline struct side_match side_table_find(const struct side_table *t,
                                                 const struct values_cfg *values,
                                                 struct text text, double time)
 {
     char buf[VALUES_ID];
     size_t key = lookup_find(&t->keys, side_table_hash(side_key(values, text, buf)));
-    if (key != SIZE_MAX && side_table_is_dated(t)) return side_table_before(t, key, time);
-    size_t row = key == SIZE_MAX ? SIZE_MAX : side_table_row(t, key);
-    return (struct side_match){row, -INFINITY, INFINITY};
+    return side_table_match(t, key, time);
 }
 
 static inline uint64_t side_table_offset(const struct side_table *t, size_t i)

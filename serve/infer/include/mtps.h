@@ -14,8 +14,9 @@
  *   if (mtps_score(scorer, row, 1, scores, &error) != MTPS_OK) ...
  *
  * Threads: a model is read-only and may be used by any number of threads; a scorer is
- * used by one thread at a time. A new version is swapped in by opening it, handing its
- * scorers out, and closing the old model: memory goes when its last scorer does.
+ * used by one thread at a time. A new version is swapped in by opening it, warming it up
+ * (mtps_warm_up), handing its scorers out, and closing the old model: memory goes when its
+ * last scorer does.
  *
  * The library prints nothing, starts no threads, ends no process and keeps no global state
  * that a caller could see. Memory that is not to be had is MTPS_NOMEM. Texts are
@@ -307,6 +308,23 @@ MTPS_API enum mtps_status mtps_score_candidates(struct mtps_scorer *scorer,
  * 4 bytes for each output of the model's first layer, and about 140 more. */
 enum { MTPS_DEFAULT_CACHE = 32 << 20 };
 MTPS_API void mtps_scorer_set_cache(struct mtps_scorer *scorer, size_t bytes);
+
+/* A new version begins with empty caches and untouched memory, so its first requests to rank or to
+ * recommend are slow. These two calls do that work before the version is handed out:
+ *
+ *   if (mtps_open("bundles/click", 0, &next, &error) != MTPS_OK) ...
+ *   if (mtps_warm_up(next, current, &error) != MTPS_OK) ...
+ *   for each thread: mtps_scorer_create(next, &scorer, &error), mtps_scorer_warm_up(scorer)
+ *
+ * mtps_warm_up computes the items that `earlier` has ranked lately, the newest first, for about
+ * 5 ms and up to MTPS_DEFAULT_CACHE bytes. All scorers of `model` share them, unless their cache
+ * is switched off. Only ids are taken from `earlier`, which other threads may use meanwhile, so no
+ * score changes. MTPS_USAGE if `model` has a scorer. After a failure it is usable, but not warm. */
+MTPS_API enum mtps_status mtps_warm_up(struct mtps_model *model, struct mtps_model *earlier,
+                                       struct mtps_error *error);
+/* Makes the plan and the memory with which the scorer ranks requests like the last one of
+ * `earlier`. Call it after mtps_scorer_set_cache. It does nothing without mtps_warm_up. */
+MTPS_API void mtps_scorer_warm_up(struct mtps_scorer *scorer);
 
 /* ---- recommending ----
  *

@@ -7,6 +7,7 @@
 #include "common/base/compiler.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/base/smaller.h"
 #include "common/base/text/text.h"
 
 enum { MOST_ITEMS = 1 << 30 };
@@ -46,8 +47,15 @@ void item_cache_close(struct item_cache *c)
     *c = (struct item_cache){0};
 }
 
-/* The bytes that tell an id from others of its kind. False if it is none that is kept. */
-static bool bytes_of(const struct mtps_value *id, struct text *out)
+void item_cache_touch(struct item_cache *c, size_t n)
+{
+    n = smaller(n, c->capacity - c->n);
+    if (n == 0) return;
+    memset(c->items + c->n, 0, n * sizeof *c->items);
+    memset(c->partials + c->n * c->width, 0, n * c->width * sizeof *c->partials);
+}
+
+bool item_cache_id_bytes(const struct mtps_value *id, struct text *out)
 {
     if (id->kind == MTPS_INTEGER || id->kind == MTPS_REAL) {
         *out = (struct text){(const char *)&id->u, sizeof id->u.integer};
@@ -71,7 +79,7 @@ static size_t search(struct item_cache *c, size_t bucket, enum mtps_kind kind,
         struct cached_item *item = &c->items[at - 1];
         if (item->kind != kind || item->n != id.n || memcmp(item->id, id.s, id.n) != 0)
             continue;
-        item->found = true;
+        if (!c->is_frozen) item->found = true;
         return at - 1;
     }
     return SIZE_MAX;
@@ -84,8 +92,9 @@ void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t 
     struct text bytes[ITEM_CACHE_BATCH];
     size_t bucket[ITEM_CACHE_BATCH];
     assert(n <= ITEM_CACHE_BATCH);
+    if (c->n == 0) return;
     for (size_t i = 0; i < n; i++) {
-        bool kept = c->n > 0 && bytes_of(&ids[i * stride], &bytes[i]);
+        bool kept = !partials[i] && item_cache_id_bytes(&ids[i * stride], &bytes[i]);
         bucket[i] = kept ? bucket_of(c, bytes[i]) : SIZE_MAX;
         if (kept) PREFETCH(&c->buckets[bucket[i]]);
     }
@@ -96,8 +105,8 @@ void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t 
         size_t place = bucket[i] != SIZE_MAX
                            ? search(c, bucket[i], ids[i * stride].kind, bytes[i])
                            : SIZE_MAX;
-        bool holds = place != SIZE_MAX && valid_times_has(c->items[place].span, time);
-        partials[i] = holds ? c->partials + place * c->width : NULL;
+        if (place != SIZE_MAX && valid_times_has(c->items[place].span, time))
+            partials[i] = c->partials + place * c->width;
     }
 }
 
@@ -131,7 +140,8 @@ void item_cache_add(struct item_cache *c, const struct mtps_value *id,
                     struct valid_times span, const float *partial)
 {
     struct text t;
-    if (c->capacity == 0 || !bytes_of(id, &t)) return;
+    assert(!c->is_frozen);
+    if (c->capacity == 0 || !item_cache_id_bytes(id, &t)) return;
     size_t bucket = bucket_of(c, t), place = search(c, bucket, id->kind, t);
     if (place == SIZE_MAX) place = insert(c, bucket, id->kind, t);
     c->items[place].span = span;

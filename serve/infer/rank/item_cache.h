@@ -1,5 +1,5 @@
 /* The partials (infer_split.h) of recently ranked items, by the raw value of their id. It
- * belongs to one scorer. When it is full, an item that was not found lately makes room (CLOCK).
+ * belongs to one scorer, unless it is frozen. When it is full, an item that was not found lately makes room (CLOCK).
  * An item has one partial, with the span of times at which that holds. */
 #ifndef MTPS_SERVE_INFER_RANK_ITEM_CACHE_H
 #define MTPS_SERVE_INFER_RANK_ITEM_CACHE_H
@@ -19,6 +19,7 @@ struct item_cache {
     float *partials;           /* [capacity, width] */
     uint32_t *buckets;         /* [mask + 1] the first item of each chain, plus 1 */
     size_t mask;
+    bool is_frozen; /* it never changes again, so any number of threads may search it */
 };
 
 /* Takes at most `bytes`, which become resident as items are added. It keeps nothing if memory
@@ -26,9 +27,15 @@ struct item_cache {
 void item_cache_open(struct item_cache *c, size_t width, size_t bytes);
 void item_cache_close(struct item_cache *c);
 
-/* Fills partials[n] for ids[0], ids[stride] and so on, with NULL for the items that are not there
- * or whose partial does not hold at this time. They are valid until the next item is added.
- * n is at most ITEM_CACHE_BATCH. */
+/* Makes the memory of the next n items resident, so that adding them waits for no page. */
+void item_cache_touch(struct item_cache *c, size_t n);
+
+/* The bytes that tell an id from others of its kind. False if it is none that is kept. */
+bool item_cache_id_bytes(const struct mtps_value *id, struct text *out);
+
+/* Fills those of partials[n] that are NULL, for ids[0], ids[stride] and so on. They stay NULL for
+ * the items that are not there or whose partial does not hold at this time. A partial is valid
+ * until the next item is added. n is at most ITEM_CACHE_BATCH. */
 void item_cache_find(struct item_cache *c, const struct mtps_value *ids, size_t stride,
                      size_t n, double time, const float **partials);
 /* Replaces the partial of an item that is there already. */

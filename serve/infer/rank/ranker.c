@@ -5,19 +5,22 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/smaller.h"
 #include "serve/infer/rank/item_cache.h"
+#include "serve/infer/rank/item_reader.h"
 #include "serve/infer/rank/roles.h"
+#include "serve/infer/rank/warm_up.h"
 #include "serve/infer/scorer.h"
 
 struct fresh_item {
     size_t candidate;
     bool is_usual; /* its id alone has decided its partial, so the cache may keep it */
-    struct valid_times span;
 };
 
 struct ranker {
     struct arena arena;
     struct roles roles; /* of the last request; without a split if there are none */
+    struct item_reader *reader; /* of these roles; or NULL */
     /* An item's partial does not depend on which other inputs vary, so the cache outlives the
      * roles as long as the item's input is the same. */
     struct item_cache cache;
@@ -31,6 +34,7 @@ struct ranker {
     size_t max_user, max_fresh;
     struct infer_partials partials[CHUNK_ROWS];
     struct fresh_item missed[CHUNK_ROWS]; /* [n_missed] whose partials are in `fresh` */
+    struct valid_times spans[CHUNK_ROWS]; /* the times at which these hold */
     size_t n_missed;
 };
 
@@ -115,7 +119,10 @@ static enum status find_roles(const struct job *j)
     TRY(mark_inputs(j));
     if (r->roles.split && memcmp(r->roles.varies, r->varies, bytes) == 0) return ST_OK;
     roles_close(&r->roles);
-    return roles_open(&r->roles, j->s->model, r->varies, j->err);
+    enum status st = roles_open(&r->roles, j->s->model, r->varies, j->err);
+    if (st == ST_OK) st = item_reader_create(&r->roles, j->s->model, &r->reader, j->err);
+    if (st != ST_OK) roles_close(&r->roles);
+    return st;
 }
 
 static enum status prepare_items(struct job *j)
@@ -139,7 +146,7 @@ static enum status compute_partials(const struct job *j, enum infer_role role,
                                     float *partials)
 {
     struct chunk_batch b;
-    TRY(embeddings_look_up(&j->s->embeddings, &b, j->err));
+    TRY(embeddings_look_up_small(&j->s->embeddings, j->r->roles.is_small, &b, j->err));
     const struct infer_split_rows in = {&b.batch, &b.rows, b.projected, 0,
                                         j->s->chunk.n_rows};
     infer_split_partials(j->r->roles.split, role, &in, j->s->work, partials);
@@ -240,25 +247,62 @@ static enum status blame(struct job *j, const struct row_part *part, enum status
     return error_wrap(j->err, ST_DATA, "user");
 }
 
+/* Fills cached[j->n], which begins with NULL. A scorer without a cache of its own also leaves the
+ * model's alone. */
+static void find_cached(const struct job *j, const float **cached)
+{
+    struct warm_items *warm = j->s->model->warm;
+    const struct mtps_value *ids = item_id(j, j->first);
+    size_t stride = j->request->n_inputs;
+    if (j->r->cache_bytes == 0) return;
+    item_cache_find(&j->r->cache, ids, stride, j->n, j->time, cached);
+    if (warm && warm->item_input == j->r->cached_input)
+        item_cache_find(&warm->cache, ids, stride, j->n, j->time, cached);
+}
+
+/* Adds the missed items to the chunk all at once, if that is possible. */
+static bool read_missed(const struct job *j)
+{
+    struct ranker *r = j->r;
+    struct item_ids ids;
+    if (!r->reader) return false;
+    ids.n = r->n_missed;
+    ids.time = j->time;
+    for (size_t i = 0; i < r->n_missed; i++) {
+        if (!r->missed[i].is_usual) return false;
+        ids.v[i] = item_id(j, r->missed[i].candidate);
+    }
+    return item_reader_fill(r->reader, &j->s->parser, &ids, &j->s->chunk, r->spans);
+}
+
+static enum status parse_missed(struct job *j)
+{
+    struct ranker *r = j->r;
+    for (size_t i = 0; i < r->n_missed; i++) {
+        TRY(blame(j, &r->roles.parts[ROLE_ITEM],
+                  add_candidate(j, r->missed[i].candidate, ROLE_ITEM)));
+        r->spans[i] = j->s->parser.history.span;
+    }
+    j->at = SIZE_MAX;
+    return ST_OK;
+}
+
 static enum status find_items(struct job *j)
 {
     struct ranker *r = j->r;
     size_t width = infer_split_width(r->roles.split, ROLE_ITEM);
-    const float *cached[CHUNK_ROWS];
-    item_cache_find(&r->cache, item_id(j, j->first), j->request->n_inputs, j->n, j->time,
-                    cached);
+    const float *cached[CHUNK_ROWS] = {NULL};
+    find_cached(j, cached);
     for (size_t i = 0; i < j->n; i++) {
         bool is_usual = is_usual_item(j, j->first + i);
         r->partials[i].item = cached[i];
         if (cached[i] && is_usual) continue;
-        TRY(blame(j, &r->roles.parts[ROLE_ITEM],
-                  add_candidate(j, j->first + i, ROLE_ITEM)));
         r->partials[i].item = r->fresh + r->n_missed * width;
-        r->missed[r->n_missed++] =
-            (struct fresh_item){j->first + i, is_usual, j->s->parser.history.span};
+        r->missed[r->n_missed++] = (struct fresh_item){j->first + i, is_usual};
     }
-    j->at = SIZE_MAX;
-    return r->n_missed > 0 ? compute_partials(j, ROLE_ITEM, r->fresh) : ST_OK;
+    if (r->n_missed == 0) return ST_OK;
+    if (!read_missed(j)) TRY(parse_missed(j));
+    return compute_partials(j, ROLE_ITEM, r->fresh);
 }
 
 /* Comes after the chunk's logits, because it may evict partials that they read. */
@@ -267,8 +311,8 @@ static void cache_partials(const struct job *j)
     struct ranker *r = j->r;
     for (size_t i = 0; i < r->n_missed; i++)
         if (r->missed[i].is_usual)
-            item_cache_add(&r->cache, item_id(j, r->missed[i].candidate),
-                           r->missed[i].span, r->fresh + i * r->cache.width);
+            item_cache_add(&r->cache, item_id(j, r->missed[i].candidate), r->spans[i],
+                           r->fresh + i * r->cache.width);
 }
 
 static enum status find_states(struct job *j)
@@ -342,7 +386,7 @@ static enum status score_chunk(struct job *j, float *scores)
         j->r->partials[i] = (struct infer_partials){.user = j->r->user};
     if (j->r->roles.item_input != SIZE_MAX) TRY(find_items(j));
     TRY(add_pairs(j));
-    TRY(embeddings_look_up(&s->embeddings, &b, j->err));
+    TRY(embeddings_look_up_small(&s->embeddings, j->r->roles.is_small, &b, j->err));
     const struct infer_split_rows in = {&b.batch, &b.rows, b.projected, 0, j->n};
     infer_split_finish(j->r->roles.split, j->r->partials, &in, s->work, s->logits);
     cache_partials(j);
@@ -360,9 +404,12 @@ static enum status score_all(struct job *j, float *scores)
     TRY(prepare_items(j));
     TRY(compute_user(j));
     for (; j->first < n; j->first += j->n) {
-        j->n = n - j->first < CHUNK_ROWS ? n - j->first : CHUNK_ROWS;
+        j->n = smaller(n - j->first, CHUNK_ROWS);
         TRY(score_chunk(j, scores + j->first * mtps_n_scores(j->s->model)));
     }
+    bool keeps_items = j->r->roles.item_input != SIZE_MAX && j->r->cache_bytes > 0;
+    recent_items_note(&j->s->model->recent, j->request,
+                      keeps_items ? j->item_column : SIZE_MAX);
     return ST_OK;
 }
 
@@ -385,4 +432,48 @@ enum status ranker_score(struct mtps_scorer *s, const struct mtps_request *reque
     uselocale(before);
     *at = j.at;
     return st;
+}
+
+/* ---- warming up ---- */
+
+/* A chunk has at most as many items as the cache has room, so none is evicted. */
+static enum status cache_all(struct job *j)
+{
+    const struct item_cache *cache = &j->r->cache;
+    size_t n = j->request->n_candidates;
+    TRY(find_roles(j));
+    if (j->r->roles.item_input == SIZE_MAX) return ST_OK;
+    TRY(prepare_items(j));
+    TRY(compute_user(j));
+    for (; j->first < n && cache->n < cache->capacity; j->first += j->n) {
+        j->n = smaller(smaller(n - j->first, CHUNK_ROWS), cache->capacity - cache->n);
+        j->r->n_missed = 0;
+        TRY(find_items(j));
+        cache_partials(j);
+    }
+    return ST_OK;
+}
+
+enum status ranker_cache_items(struct mtps_scorer *s, const struct mtps_request *request,
+                               struct error *err)
+{
+    if (!s->rank.ranker) TRY(create(s->model, &s->rank.ranker, err));
+    struct job j = {.s = s, .r = s->rank.ranker, .request = request, .err = err};
+    locale_t before = uselocale(s->model->plain);
+    enum status st = cache_all(&j);
+    chunk_empty(&s->chunk);
+    uselocale(before);
+    return st;
+}
+
+void ranker_give_cache(struct mtps_scorer *s, struct item_cache *to)
+{
+    *to = s->rank.ranker->cache;
+    to->is_frozen = true;
+    s->rank.ranker->cache = (struct item_cache){0};
+}
+
+void ranker_touch_cache(struct mtps_scorer *s)
+{
+    if (s->rank.ranker) item_cache_touch(&s->rank.ranker->cache, CHUNK_ROWS);
 }

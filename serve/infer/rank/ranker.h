@@ -28,4 +28,15 @@ enum status ranker_score(struct mtps_scorer *s, const struct mtps_request *reque
                          float *scores, const struct ranker_keys *keys, size_t *at,
                          struct error *err) MUST_USE;
 
+/* ---- warming up (warm_up.h) ---- */
+
+/* Only adds the request's items to the scorer's cache, until that is full. */
+enum status ranker_cache_items(struct mtps_scorer *s, const struct mtps_request *request,
+                               struct error *err) MUST_USE;
+/* Moves the scorer's cache to the caller, frozen. The scorer is only destroyed afterwards. */
+struct item_cache;
+void ranker_give_cache(struct mtps_scorer *s, struct item_cache *to);
+/* Makes the memory of the cache's first items resident. */
+void ranker_touch_cache(struct mtps_scorer *s);
+
 #endif

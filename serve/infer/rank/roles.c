@@ -124,6 +124,17 @@ static enum infer_role role_of(const struct roles *r, const struct mtps_model *m
     return is_item ? ROLE_ITEM : ROLE_PAIR;
 }
 
+/* An item's lists are short, such as its tags. Others are often histories, whose many projected
+ * rows would take longer to add than their pooled vector takes to multiply. */
+static void choose_small_tables(struct roles *r, const struct mtps_model *m,
+                                const enum infer_role *of_feature)
+{
+    for (size_t i = 0; i < m->schema->n_features; i++) {
+        bool is_short = !m->schema->features[i].multi || of_feature[i] == ROLE_ITEM;
+        r->is_small[i] = is_short && small_tables_have(&m->small, i);
+    }
+}
+
 static enum status find_time(struct roles *r, const struct mtps_model *m,
                              struct error *err)
 {
@@ -283,12 +294,12 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
 
 /* The model's inputs are the deep features, then the wide ones (assemble.c). */
 static void fill_inputs(const struct mtps_model *m, const enum infer_role *of_feature,
-                        enum infer_role *role, bool *projected)
+                        const bool *is_small, enum infer_role *role, bool *projected)
 {
     size_t n = 0;
     for (size_t i = 0; i < m->schema->n_features; i++) {
         if (!m->kinds->deep[i]) continue;
-        projected[n] = m->tables.projected[i] != NULL;
+        projected[n] = m->tables.projected[i] != NULL || (is_small && is_small[i]);
         role[n++] = of_feature[i];
     }
     for (size_t i = 0; i < m->schema->n_features; i++)
@@ -296,7 +307,8 @@ static void fill_inputs(const struct mtps_model *m, const enum infer_role *of_fe
 }
 
 enum status roles_split(const struct mtps_model *m, const enum infer_role *of_feature,
-                        bool many_users, struct infer_split **out, struct error *err)
+                        const bool *is_small, bool many_users, struct infer_split **out,
+                        struct error *err)
 {
     struct arena arena = {0};
     enum infer_role *role;
@@ -306,7 +318,7 @@ enum status roles_split(const struct mtps_model *m, const enum infer_role *of_fe
     enum status st = arena_status(&arena, "the plan for ranking", err);
     if (st == ST_OK) {
         const struct infer_split_spec spec = {role, projected, many_users};
-        fill_inputs(m, of_feature, role, projected);
+        fill_inputs(m, of_feature, is_small, role, projected);
         st = infer_split_create(m->infer, &spec, out, err);
     }
     arena_close(&arena);
@@ -323,14 +335,16 @@ enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *
     ARENA_ARRAY(&r->arena, r->overrides, m->inputs.n_wide);
     ARENA_ARRAY(&r->arena, r->lists, m->schema->n_ids);
     ARENA_ARRAY(&r->arena, of_feature, m->schema->n_features);
+    ARENA_ARRAY(&r->arena, r->is_small, m->schema->n_features);
     ARENA_ARRAY(&r->arena, width, m->inputs.n);
     TRY(arena_status(&r->arena, "the plan for ranking", err));
     memcpy(r->varies, varies, m->inputs.n_wide * sizeof *varies);
     TRY(find_time(r, m, err));
     r->item_input = find_item_input(r, m, width);
     for (size_t i = 0; i < m->schema->n_features; i++) of_feature[i] = role_of(r, m, i);
+    choose_small_tables(r, m, of_feature);
     TRY(make_parts(r, m, of_feature, err));
-    return roles_split(m, of_feature, false, &r->split, err);
+    return roles_split(m, of_feature, r->is_small, false, &r->split, err);
 }
 
 void roles_close(struct roles *r)

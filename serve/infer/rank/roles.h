@@ -25,6 +25,7 @@ struct roles {
     size_t item_input; /* SIZE_MAX: no feature has the item's role */
     bool time_varies;  /* each candidate has its own time */
     bool is_cacheable; /* unless that time decides the item's partial */
+    bool *is_small;    /* [n_features] it comes as the projected rows of a small table */
     struct infer_split *split;
     /* What is parsed for each role. That of pairs includes what follows the logits. */
     struct row_part parts[N_ROLES];
@@ -51,9 +52,9 @@ void roles_close(struct roles *r);
 void roles_choose_feature(const struct mtps_model *m, size_t feature, bool *features,
                           bool *columns);
 
-/* The split of a model whose features have these roles. */
+/* The split of a model whose features have these roles. is_small is as in struct roles, or NULL. */
 enum status roles_split(const struct mtps_model *m, const enum infer_role *of_feature,
-                        bool many_users, struct infer_split **out,
+                        const bool *is_small, bool many_users, struct infer_split **out,
                         struct error *err) MUST_USE;
 
 #endif

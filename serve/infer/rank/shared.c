@@ -38,7 +38,7 @@ enum status shared_open(struct mtps_model *m, struct error *err)
             (!attended || is_named(list, &schema->features[f->target]));
         role[i] = m->shared.features[i] ? ROLE_USER : ROLE_PAIR;
     }
-    return roles_split(m, role, true, &m->shared.split, err);
+    return roles_split(m, role, NULL, true, &m->shared.split, err);
 }
 
 /* ---- scoring ---- */

@@ -49,6 +49,7 @@ import operator
 import os
 import threading
 import types
+import weakref
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -256,6 +257,8 @@ def _load():
         ("mtps_user_vector", ctypes.c_int, pointer, ctypes.POINTER(_Value), floats, error),
         ("mtps_choose_score", ctypes.c_int, pointer, ctypes.c_char_p, ctypes.POINTER(size), error),
         ("mtps_scorer_set_cache", None, pointer, size),
+        ("mtps_warm_up", ctypes.c_int, pointer, pointer, error),
+        ("mtps_scorer_warm_up", None, pointer),
         ("mtps_n_score_columns", size, pointer),
         ("mtps_score_column", ctypes.c_char_p, pointer, size),
         ("mtps_make_score_columns", ctypes.c_int, pointer, ctypes.POINTER(_Value), size, doubles, error),
@@ -360,18 +363,25 @@ class Model:
     but it must not be overwritten while the model is open.
 
     rank_cache limits the bytes in which each thread keeps the items that it has ranked (32 MiB).
+
+    earlier is the open Model that this one is to replace, and that other threads may go on using. The items
+    that it has ranked lately are computed ahead, so that the first calls of rank() are as fast as later ones.
     """
 
-    def __init__(self, path, check_all=True, precision="f32", mmap=False, rank_cache=None):
+    def __init__(self, path, check_all=True, precision="f32", mmap=False, rank_cache=None, earlier=None):
         path = os.fsencode(path)
         if b"\0" in path:
             raise ValueError("mtps_infer.Model: the path contains a NUL character")
         if rank_cache is not None and not 0 <= operator.index(rank_cache) <= _NO_ROW:
             raise ValueError(f"mtps_infer.Model: rank_cache {rank_cache} is not a number of bytes")
+        if earlier is not None and not isinstance(earlier, Model):
+            raise TypeError(f"mtps_infer.Model: earlier must be a Model, not {type(earlier).__name__}")
         self._rank_cache = rank_cache
         lib = self._lib = _library()
         self._lock = threading.Lock()  # of what close() takes away
         self._scorers = threading.local()
+        self._spare_scorers: list[_Scorer] = []  # warm, for threads that have none yet
+        self._all_scorers: weakref.WeakSet[_Scorer] = weakref.WeakSet()
         self._model, error = ctypes.c_void_p(), _Error()
         if precision not in ("f32", "bf16"):
             raise ValueError(f"mtps_infer.Model: precision {precision!r} is neither 'f32' nor 'bf16'")
@@ -393,6 +403,28 @@ class Model:
         self._describe()
         self._describe_named_scores()
         self._describe_events()
+        if earlier is not None:
+            self._warm_up(earlier)
+
+    def _warm_up(self, earlier: "Model") -> None:
+        with earlier._lock:
+            if not earlier._model:
+                raise ValueError("mtps_infer.Model: the earlier model is closed; close it after this one is open")
+            model, n_threads = earlier._model, len(earlier._all_scorers)
+            # A scorer keeps the model's memory, should another thread close it meanwhile.
+            _holder = next(iter(earlier._all_scorers), None) or _Scorer(self._lib, model)
+        error = _Error()
+        _check(self._lib.mtps_warm_up(self._model, model, ctypes.byref(error)), error)
+        self._spare_scorers = [self._new_scorer() for _ in range(n_threads)]
+        for scorer in self._spare_scorers:
+            self._lib.mtps_scorer_warm_up(scorer.pointer)
+
+    def _new_scorer(self) -> _Scorer:
+        scorer = _Scorer(self._lib, self._model)
+        if self._rank_cache is not None:
+            self._lib.mtps_scorer_set_cache(scorer.pointer, self._rank_cache)
+        self._all_scorers.add(scorer)
+        return scorer
 
     def _describe_named_scores(self) -> None:
         lib, model = self._lib, self._model
@@ -422,6 +454,7 @@ class Model:
         with self._lock:
             model, self._model = self._model, None
             self._scorers = threading.local()  # those in use go when their score() ends
+            self._spare_scorers = []
         if model:
             self._lib.mtps_close(model)
 
@@ -693,9 +726,7 @@ class Model:
             if not self._model:
                 raise ValueError("the model is closed")
             if not hasattr(self._scorers, "scorer"):
-                self._scorers.scorer = _Scorer(self._lib, self._model)
-                if self._rank_cache is not None:
-                    self._lib.mtps_scorer_set_cache(self._scorers.scorer.pointer, self._rank_cache)
+                self._scorers.scorer = self._spare_scorers.pop() if self._spare_scorers else self._new_scorer()
             scorer = self._scorers.scorer
         self._lib.mtps_scorer_set_wide_rows(scorer.pointer, wide)
         if n_events or self.event_inputs:

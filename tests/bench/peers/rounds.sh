@@ -28,6 +28,14 @@ if ! "$python" -c "$installed" "pandas, pyarrow, torch, zstandard, ${modules:-ja
 fi
 [[ -f $dir/click.npz && -f $dir/blocks.npz ]] || "$python" "$peers/workloads.py" "$dir"
 
+expect_among() { # VARIABLE WORDS KNOWN
+    for word in $2; do
+        [[ " $3 " != *" $word "* ]] || continue
+        echo "error: $1 has '$word', expected some of: $3" >&2
+        exit 64
+    done
+}
+
 number() { sed -nE "s/.*\"$1\": ?([0-9.e+]+).*/\1/p" | tail -n 1; }
 
 note() { # NAME VALUE: a figure of this round

@@ -5,10 +5,14 @@
 #   tests/bench/peers/scoring.sh [ROUNDS] [DIR]         rounds.sh has the settings
 #
 # BENCH_INFER names bench_infer, which a build with -DMTPS_TESTS=ON has beside mtps.
+# WORKLOADS chooses among `rows` (1 and 256), `candidates` (whole rows) and `ids` (mtps_rank).
 modules='onnx, onnxruntime'
 # shellcheck source=tests/bench/peers/rounds.sh
 . "$(dirname "${BASH_SOURCE[0]}")/rounds.sh"
 bench=$(realpath -e "${BENCH_INFER:-${mtps%/*}/bench_infer}")
+workloads=${WORKLOADS:-rows candidates ids}
+expect_among WORKLOADS "$workloads" "rows candidates ids"
+runs() { [[ " $workloads " == *" $1 "* ]]; }
 candidates=200
 user_features='user_id,user_active_degree,is_lowactive_period,is_live_streamer,is_video_author,*_range,onehot_feat*'
 cd "$top"
@@ -18,8 +22,8 @@ bundle() { # NAME export-option...
 }
 "$mtps" train -q -c configs/kuairand-w2.yaml --set "data.cache=$dir/cache" --set data.eval=null --run-dir "$dir/run" >/dev/null 2>&1
 bundle plain
-bundle projected --project
-bundle shared --shared "$user_features"
+! runs rows || bundle projected --project
+! runs candidates || bundle shared --shared "$user_features"
 [ -f "$dir/w2.onnx" ] || "$python" "$peers/onnx_score.py" "$dir"
 
 # The evaluation rows, and the same with one user for each 200 rows.
@@ -27,6 +31,7 @@ zstd -dcq datasets/kuairand-pure/log_standard*.csv.zst | tr -d '"' | awk -F, 'NR
 awk -F, -v OFS=, -v n=$candidates 'NR > 1 { if ((NR - 2) % n == 0) user = $1; $1 = user } NR <= 40 * n + 1' \
     "$dir/rows.csv" >"$dir/candidates.csv"
 
+onnx_times() { taskset -c 1 "$python" "$peers/onnx_score.py" "$dir" "$@"; } # SIZE...
 score() { # BUNDLE
     local out input size
     out=$(taskset -c 1 "$bench" "$dir/$1/1/model.mtps" <"$dir/rows.csv")
@@ -47,25 +52,28 @@ rank() { # PRECISION
 
 for round in $(seq "$rounds"); do
     echo "round $round"
-    score plain
-    score projected
-    mapfile -t onnx < <(taskset -c 1 "$python" "$peers/onnx_score.py" "$dir" 1 256 $candidates)
-    note onnx-1 "${onnx[0]:-}"
-    note onnx-256 "${onnx[1]:-}"
-    note rank-onnx "${onnx[2]:-}"
+    if runs rows; then
+        score plain
+        score projected
+        mapfile -t onnx < <(onnx_times 1 256)
+        note onnx-1 "${onnx[0]:-}"
+        note onnx-256 "${onnx[1]:-}"
+    fi
+    runs candidates || runs ids || continue
+    note rank-onnx "$(onnx_times $candidates)"
     for precision in $precisions; do
-        rank "$precision"
-        rows_of_user plain "$precision"
-        rows_of_user shared "$precision"
+        ! runs ids || rank "$precision"
+        ! runs candidates || rows_of_user plain "$precision"
+        ! runs candidates || rows_of_user shared "$precision"
     done
 done
 
 heading onnxruntime
-row "" "1 row" "ONNX Runtime / this" "256 rows" "ONNX Runtime / this"
+! runs rows || row "" "1 row" "ONNX Runtime / this" "256 rows" "ONNX Runtime / this"
 for case in onnx {plain,projected}-{keys,texts}; do
-    row "$case" "$(median "$case-1" %.1f)" "$(ratio onnx-1 "$case-1")" "$(median "$case-256")" "$(ratio onnx-256 "$case-256")"
+    ! runs rows || row "$case" "$(median "$case-1" %.1f)" "$(ratio onnx-1 "$case-1")" "$(median "$case-256")" "$(ratio onnx-256 "$case-256")"
 done
-row "" "$candidates candidates" "ONNX Runtime / this"
+[ -z "$(values rank-onnx)" ] || row "" "$candidates candidates" "ONNX Runtime / this"
 for case in onnx {plain,shared,ids-uncached,ids}-{f32,bf16}; do
     [ -z "$(values "rank-$case")" ] || row "$case" "$(median "rank-$case")" "$(ratio rank-onnx "rank-$case")"
 done

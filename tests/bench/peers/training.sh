@@ -19,13 +19,6 @@ declare -A models=([w2]="MMoE on KuaiRand" [deep]="deep MMoE" [attention]="atten
     [click]="deep network on a click log" [click_start]="the same in its first 120 steps"
     [lr]="linear model from raw text" [lr_one_pass]="the same without a cache")
 
-expect_among() { # VARIABLE WORDS KNOWN
-    for word in $2; do
-        [[ " $3 " != *" $word "* ]] || continue
-        echo "error: $1 has '$word', expected some of: $3" >&2
-        exit 64
-    done
-}
 expect_among WORKLOADS "$workloads" "${!models[*]}"
 expect_among PEERS "$chosen_peers" "PyTorch JAX VW"
 

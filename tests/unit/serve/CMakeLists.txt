@@ -8,6 +8,7 @@ mtps_test(unit infer_keys LINK mtps::export SOURCES library_sample.c bundle_samp
 mtps_test(unit infer_calls LINK mtps::export SOURCES library_sample.c bundle_sample.c)
 mtps_test(unit infer_weights LINK mtps::export SOURCES bundle_sample.c)
 mtps_test(unit infer_rank LINK mtps::export SOURCES bundle_sample.c)
+mtps_test(unit infer_warm_up LINK mtps::http mtps::export SOURCES bundle_sample.c)
 mtps_test(unit serve_json LINK mtps::http)
 mtps_test(unit serve_rows LINK mtps::http mtps::export SOURCES serve_sample.c bundle_sample.c)
 mtps_test(unit serve_kserve LINK mtps::http mtps::export SOURCES serve_sample.c bundle_sample.c)

@@ -1,0 +1,287 @@
+#include "serve/infer/rank/item_reader.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "serve/infer/loaded_impl.h"
+
+struct read_feature {
+    size_t feature;
+    size_t *columns, n_columns; /* that it reads */
+};
+
+struct item_reader {
+    const struct mtps_model *model;
+    struct read_feature *features;
+    size_t n_features;
+    size_t **rows; /* [n_joins][CHUNK_ROWS] in each side table; NULL: it is not read */
+    const struct row_part *part;
+    /* The current items. */
+    size_t n;
+    struct text **texts; /* [n_columns][CHUNK_ROWS] of the part's columns */
+    struct text ids[CHUNK_ROWS];
+    char digits[CHUNK_ROWS][VALUES_ID];
+};
+
+/* ---- the plan ---- */
+
+/* Is it the item's id, or a cell to which that leads? */
+static bool follows_from(const struct loaded_column *c, size_t input)
+{
+    while (c->join) c = &c->join->key;
+    return !c->counter && c->sent == input;
+}
+
+static bool is_readable(const struct roles *roles, const struct mtps_model *m)
+{
+    const struct row_part *part = &roles->parts[ROLE_ITEM];
+    bool all = roles->item_input != SIZE_MAX && part->keeps_times;
+    for (size_t i = 0; i < part->n_columns; i++)
+        all &= follows_from(&m->inputs.columns[part->columns[i]], roles->item_input);
+    return all;
+}
+
+/* `is_read` is scratch for each feature and each column. */
+static bool plan_feature(struct item_reader *r, struct arena *arena, size_t feature,
+                         bool *is_read)
+{
+    const struct mtps_model *m = r->model;
+    size_t n_columns = m->schema->plan->n_columns, n = 0;
+    struct read_feature *f = &r->features[r->n_features++];
+    memset(is_read, 0, n_columns * sizeof *is_read);
+    roles_choose_feature(m, feature, is_read + n_columns, is_read);
+    for (size_t c = 0; c < n_columns; c++) n += is_read[c];
+    *f = (struct read_feature){feature, arena_take(arena, n + 1, sizeof *f->columns), 0};
+    for (size_t c = 0; f->columns && c < n_columns; c++)
+        if (is_read[c]) f->columns[f->n_columns++] = c;
+    return f->columns != NULL;
+}
+
+static void plan_columns(struct item_reader *r, struct arena *arena)
+{
+    for (size_t i = 0; i < r->part->n_columns; i++) {
+        size_t column = r->part->columns[i];
+        const struct loaded_join *join = r->model->inputs.columns[column].join;
+        ARENA_ARRAY(arena, r->texts[column], CHUNK_ROWS);
+        for (; join && !r->rows[join->index]; join = join->key.join)
+            ARENA_ARRAY(arena, r->rows[join->index], CHUNK_ROWS);
+    }
+}
+
+enum status item_reader_create(struct roles *roles, const struct mtps_model *m,
+                               struct item_reader **out, struct error *err)
+{
+    const struct row_part *part = &roles->parts[ROLE_ITEM];
+    size_t n_features = m->schema->n_features, n_columns = m->schema->plan->n_columns;
+    struct item_reader *r;
+    bool *is_read;
+    *out = NULL;
+    if (!is_readable(roles, m)) return ST_OK;
+    if (!ARENA_ARRAY(&roles->arena, r, 1)) return loaded_no_memory(err);
+    r->model = m;
+    r->part = part;
+    ARENA_ARRAY(&roles->arena, r->features, n_features);
+    ARENA_ARRAY(&roles->arena, r->rows, m->settings->data.n_joins);
+    ARENA_ARRAY(&roles->arena, r->texts, n_columns);
+    ARENA_ARRAY(&roles->arena, is_read, n_columns + n_features);
+    TRY(arena_status(&roles->arena, "the plan for ranking", err));
+    for (size_t i = 0; i < n_features; i++)
+        if (part->features[i] && !plan_feature(r, &roles->arena, i, is_read)) break;
+    plan_columns(r, &roles->arena);
+    TRY(arena_status(&roles->arena, "the plan for ranking", err));
+    *out = r;
+    return ST_OK;
+}
+
+/* ---- texts ---- */
+
+static bool read_ids(struct item_reader *r, const struct item_ids *ids)
+{
+    r->n = ids->n;
+    for (size_t i = 0; i < ids->n; i++)
+        if (ids->v[i]->kind == MTPS_TEXT) PREFETCH(ids->v[i]->u.text);
+    for (size_t i = 0; i < ids->n; i++) {
+        const struct mtps_value *id = ids->v[i];
+        if (id->kind == MTPS_INTEGER) {
+            const struct value number = {.kind = VALUE_INT, .i = id->u.integer};
+            r->ids[i] = value_id_text(&number, r->digits[i]);
+        } else if (id->kind == MTPS_TEXT && id->n > 0) {
+            r->ids[i] = (struct text){id->u.text, id->n};
+            if (values_may_compose(r->ids[i])) return false;
+        } else if (id->kind == MTPS_MISSING) {
+            r->ids[i] = (struct text){NULL, 0};
+        } else {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Fills texts[r->n] as they are stored or were sent, and asks memory for their bytes. */
+static void read_column(const struct item_reader *r, const struct loaded_column *c,
+                        struct text *texts)
+{
+    const size_t n = r->n, cell = c->cell;
+    if (!c->join) {
+        memcpy(texts, r->ids, n * sizeof *texts);
+        return;
+    }
+    const struct side_table table = c->join->table;
+    const size_t *rows = r->rows[c->join->index];
+    for (size_t i = 0; i < n; i++) {
+        texts[i] = side_table_cell(&table, rows[i], cell);
+        PREFETCH(texts[i].s);
+    }
+}
+
+/* ---- side tables ---- */
+
+/* Fills keys[r->n] with places among the table's keys, or SIZE_MAX. */
+static void find_keys(const struct item_reader *r, const struct loaded_join *join,
+                      size_t *keys)
+{
+    const struct lookup_keys *k = &join->table.keys;
+    uint64_t hashes[CHUNK_ROWS];
+    struct text texts[CHUNK_ROWS];
+    char digits[VALUES_ID];
+    read_column(r, &join->key, texts);
+    for (size_t i = 0; i < r->n; i++) {
+        keys[i] = SIZE_MAX;
+        if (row_text_is_missing(&join->key, &texts[i])) continue;
+        hashes[i] = side_table_hash(side_key(join->key.values, texts[i], digits));
+        keys[i] = lookup_entry(hash_mix(hashes[i]), k->bits);
+        PREFETCH(k->directory + keys[i]);
+    }
+    for (size_t i = 0; i < r->n; i++)
+        if (keys[i] != SIZE_MAX) PREFETCH(k->keys + k->directory[keys[i]]);
+    for (size_t i = 0; i < r->n; i++)
+        if (keys[i] != SIZE_MAX) keys[i] = lookup_find_in(k, hashes[i], keys[i]);
+}
+
+static void find_rows(struct item_reader *r, const struct loaded_join *join, double time,
+                      struct valid_times *spans)
+{
+    const struct side_table *t = &join->table;
+    size_t *rows = r->rows[join->index];
+    assert(!t->is_narrow);
+    find_keys(r, join, rows);
+    for (size_t i = 0; i < r->n; i++) {
+        const struct side_match match = side_table_match(t, rows[i], time);
+        if (match.after > spans[i].after) spans[i].after = match.after;
+        if (match.until < spans[i].until) spans[i].until = match.until;
+        rows[i] = match.row;
+        if (match.row == SIZE_MAX) continue;
+        PREFETCH((const uint64_t *)t->offsets + match.row * t->stride);
+        PREFETCH((const uint64_t *)t->offsets + (match.row + 1) * t->stride);
+    }
+}
+
+/* ---- texts that repeat ---- */
+
+enum { SLOT_BITS = 8, SHORT_TEXT = 15 };
+_Static_assert(CHUNK_ROWS <= UINT8_MAX, "a byte holds any item");
+_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "masks keep the first bytes");
+
+/* The bytes of a short text, zeros, and last their number. */
+struct packed_text {
+    uint64_t low, high;
+};
+
+/* Reads 16 bytes, because a loop over a few would mostly be mispredicted. */
+static inline struct packed_text pack_text(struct text t)
+{
+    struct packed_text p;
+    memcpy(&p.low, t.s, sizeof p.low);
+    memcpy(&p.high, t.s + sizeof p.low, sizeof p.high);
+    uint64_t mask = (UINT64_C(1) << t.n % 8 * 8) - 1, is_long = -(uint64_t)(t.n / 8);
+    p.low &= mask | is_long;
+    p.high = (p.high & mask & is_long) | (uint64_t)t.n << 56;
+    return p;
+}
+
+/* Sets same[i] to an earlier item with the same cell of this table, or else to i. It may overlook
+ * one, as each slot remembers only its latest cell. */
+static void find_repeats(const struct side_table *table, const struct text *cells,
+                         size_t n, uint8_t *same)
+{
+    const char *end = table->bytes + table->n_bytes;
+    uint8_t slots[1 << SLOT_BITS] = {0}; /* an item, plus 1 */
+    struct packed_text packed[CHUNK_ROWS + 1];
+    packed[0] = (struct packed_text){0, UINT64_MAX}; /* equals no text */
+    for (size_t i = 0; i < n; i++) {
+        const struct text cell = cells[i];
+        same[i] = (uint8_t)i;
+        if (!cell.s || cell.n > SHORT_TEXT || end - cell.s <= SHORT_TEXT) continue;
+        const struct packed_text p = packed[i + 1] = pack_text(cell);
+        uint8_t *slot = &slots[hash_mix(p.low + p.high) >> (64 - SLOT_BITS)];
+        bool repeats = ((packed[*slot].low ^ p.low) | (packed[*slot].high ^ p.high)) == 0;
+        *slot = repeats ? *slot : (uint8_t)(i + 1);
+        same[i] = (uint8_t)(*slot - 1);
+    }
+}
+
+static inline bool repeat_keys(struct chunk_ids *ids, size_t earlier)
+{
+    size_t first = ids->off[earlier], end = ids->off[earlier + 1];
+    if (ids->n + end - first > ids->max && !chunk_ids_room(ids, end - first))
+        return false;
+    for (size_t i = first; i < end; i++) ids->keys[ids->n++] = ids->keys[i];
+    return true;
+}
+
+/* ---- features ---- */
+
+static inline bool compute_feature(struct item_reader *r, const struct read_feature *f,
+                                   size_t item, struct row_parser *parser,
+                                   struct chunk *to)
+{
+    struct error ignored;
+    for (size_t k = 0; k < f->n_columns; k++) {
+        const struct loaded_column *c = &r->model->inputs.columns[f->columns[k]];
+        struct text *t = &r->texts[f->columns[k]][item];
+        bool is_there = !row_text_is_missing(c, t);
+        parser->fields[f->columns[k]] = (struct raw_field){.v = t, .n = is_there};
+    }
+    return row_parser_add_feature(parser, f->feature, item, to, &ignored) == ST_OK;
+}
+
+static bool fill_feature(struct item_reader *r, const struct read_feature *f,
+                         struct row_parser *parser, struct chunk *to)
+{
+    const struct schema_feature *feature = &r->model->schema->features[f->feature];
+    const struct loaded_column *c = &r->model->inputs.columns[f->columns[0]];
+    struct chunk_ids *ids = feature->kind == FEATURE_ID ? &to->ids[feature->place] : NULL;
+    bool may_repeat = ids && !ids->weighted && f->n_columns == 1 && c->join;
+    uint8_t same[CHUNK_ROWS];
+    if (may_repeat) find_repeats(&c->join->table, r->texts[f->columns[0]], r->n, same);
+    for (size_t i = 0; i < r->n; i++) {
+        if (ids) ids->off[i] = (uint32_t)ids->n;
+        bool ok = may_repeat && same[i] < i ? repeat_keys(ids, same[i])
+                                            : compute_feature(r, f, i, parser, to);
+        if (!ok) return false;
+    }
+    return true;
+}
+
+bool item_reader_fill(struct item_reader *r, struct row_parser *parser,
+                      const struct item_ids *ids, struct chunk *to,
+                      struct valid_times *spans)
+{
+    const struct mtps_model *m = r->model;
+    if (!read_ids(r, ids)) return false;
+    for (size_t i = 0; i < r->n; i++)
+        spans[i] = (struct valid_times){-(double)INFINITY, INFINITY};
+    for (size_t j = 0; j < m->settings->data.n_joins; j++)
+        if (r->rows[j]) find_rows(r, &m->inputs.joins[j], ids->time, spans);
+    for (size_t i = 0; i < r->part->n_columns; i++) {
+        size_t column = r->part->columns[i];
+        read_column(r, &m->inputs.columns[column], r->texts[column]);
+    }
+    chunk_fill_blank(to, r->n);
+    for (size_t i = 0; i < r->n_features; i++) {
+        if (fill_feature(r, &r->features[i], parser, to)) continue;
+        chunk_empty(to);
+        return false;
+    }
+    return true;
+}

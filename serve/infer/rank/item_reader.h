@@ -1,0 +1,30 @@
+/* Reads the features of many items whose ids alone describe them, a column at a time.
+ *
+ * It gives what the row parser gives, by the same functions, in less than half the time. The side
+ * tables' rows of all items wait for memory together, and a text that several items have, such as
+ * a category, is parsed once. It leaves whatever is unusual to the row parser: counters, ids that
+ * are neither integers nor plain texts, and all faults. */
+#ifndef MTPS_SERVE_INFER_RANK_ITEM_READER_H
+#define MTPS_SERVE_INFER_RANK_ITEM_READER_H
+
+#include "serve/infer/rank/roles.h"
+
+struct item_reader;
+
+/* *out is NULL if the items of these roles need the row parser. It lives in the roles' arena. */
+enum status item_reader_create(struct roles *roles, const struct mtps_model *m,
+                               struct item_reader **out, struct error *err) MUST_USE;
+
+struct item_ids {
+    const struct mtps_value *v[CHUNK_ROWS];
+    size_t n;
+    double time; /* for dated side tables */
+};
+
+/* Fills the empty chunk with the items' features, and spans[n] with the times at which they hold.
+ * It borrows the parser's fields. If it returns false, the chunk is empty. */
+bool item_reader_fill(struct item_reader *r, struct row_parser *parser,
+                      const struct item_ids *ids, struct chunk *to,
+                      struct valid_times *spans) MUST_USE;
+
+#endif

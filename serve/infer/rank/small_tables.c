@@ -1,0 +1,67 @@
+#include "serve/infer/rank/small_tables.h"
+
+#include "model/assemble/tables.h"
+#include "serve/infer/loaded_impl.h"
+
+/* A small table has at most this many rows for each dimension. Its projected rows then take at
+ * most as many times the memory of the weights that they stand in for. */
+enum { ROWS_PER_DIMENSION = 4 };
+
+static size_t place_of(const struct lookup *table, uint64_t key)
+{
+    size_t place;
+    lookup_places(&(struct lookup_request){table, &key, 1, &place}, 1);
+    return place;
+}
+
+/* Adds the keys that have a row, and stops once the set has more than `most`. A newer layer may
+ * have removed a key of an older one. Returns false when memory is short. */
+static bool collect_keys(const struct lookup *table, size_t most, struct key_set *keys)
+{
+    for (const struct lookup *layer = table; layer; layer = layer->base)
+        for (size_t i = 0; i < layer->keys.n && keys->n <= most; i++) {
+            uint64_t key = layer->keys.keys[i];
+            if (place_of(table, key) == SIZE_MAX) continue;
+            if (key_set_add(keys, key) == SET_NONE) return false;
+        }
+    return true;
+}
+
+static enum status open_table(struct mtps_model *m, size_t feature, struct error *err)
+{
+    struct small_table *t = &m->small.v[feature];
+    const struct lookup *table = &m->tables.v[m->schema->features[feature].table];
+    size_t most = ROWS_PER_DIMENSION * table->dim, width = m->small.width;
+    if (key_set_add(&t->keys, m->tables.missing_key) == SET_NONE ||
+        !collect_keys(table, most, &t->keys))
+        return loaded_no_memory(err);
+    if (t->keys.n > most) return ST_OK;
+    float *room = arena_take(m->arena, table->dim, sizeof *room);
+    ARENA_WITH(mem_array, m->arena, t->projected, t->keys.n * width);
+    if (!room || !t->projected) return loaded_no_memory(err);
+    for (size_t i = 0; i < t->keys.n; i++) {
+        uint64_t key = t->keys.keys[i];
+        const float *row = lookup_row(table, key, place_of(table, key), room);
+        infer_project(m->infer, feature, row, t->projected + i * width);
+    }
+    return ST_OK;
+}
+
+enum status small_tables_open(struct mtps_model *m, struct error *err)
+{
+    size_t n = m->schema->n_features;
+    bool may_project = m->kinds->same && !m->tables.projected_width;
+    m->small.width = may_project ? infer_projected_width(m->infer) : 0;
+    if (m->small.width == 0) return ST_OK;
+    m->small.v = arena_take(m->arena, n, sizeof *m->small.v);
+    if (!m->small.v) return loaded_no_memory(err);
+    m->small.n = n;
+    for (size_t i = 0; i < n; i++)
+        if (infer_projects(m->infer, i)) TRY(open_table(m, i, err));
+    return ST_OK;
+}
+
+void small_tables_close(struct small_tables *t)
+{
+    for (size_t i = 0; i < t->n; i++) key_set_close(&t->v[i].keys);
+}

@@ -1,0 +1,35 @@
+/* Embedding tables with few rows, such as those of a category or an age group, multiplied by the
+ * first layer when a model is opened. Ranking then adds one projected row for such a feature, where
+ * it would otherwise multiply its embedding for each candidate.
+ *
+ * This changes the order of sums, so which tables are small must not depend on how a version is
+ * stored. It follows from the ids that have a row, in whatever parts or deltas they lie. */
+#ifndef MTPS_SERVE_INFER_RANK_SMALL_TABLES_H
+#define MTPS_SERVE_INFER_RANK_SMALL_TABLES_H
+
+#include "common/base/containers/sets.h"
+#include "common/base/status.h"
+#include "serve/infer/include/mtps.h"
+
+/* A feature's table. */
+struct small_table {
+    struct key_set keys; /* those that have a row, and that of a missing value */
+    float *projected;    /* [keys.n, width]; NULL: the feature is multiplied as usual */
+};
+
+/* Read-only once the model is open. A zeroed struct has no table. */
+struct small_tables {
+    struct small_table *v; /* [n] by feature */
+    size_t n, width;
+};
+
+/* Fills m->small, for a model that multiplies in f32. Close it also after a failure. */
+enum status small_tables_open(struct mtps_model *m, struct error *err) MUST_USE;
+void small_tables_close(struct small_tables *t);
+
+static inline bool small_tables_have(const struct small_tables *t, size_t feature)
+{
+    return feature < t->n && t->v[feature].projected != NULL;
+}
+
+#endif
