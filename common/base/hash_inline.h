@@ -5,6 +5,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "common/base/compiler.h"
 #include "common/base/hash.h"
 
 /* The same as hash_id(). Compilers find XXH3_64bits() too long to inline, so this calls its part
@@ -12,6 +13,14 @@
 static inline uint64_t hash_id_inline(const void *bytes, size_t n)
 {
     return n <= 16 ? XXH3_len_0to16_64b(bytes, n, XXH3_kSecret, 0) : hash_id(bytes, n);
+}
+
+/* The same as hash_bytes(). */
+ALWAYS_INLINE uint64_t hash_bytes_inline(const void *bytes, size_t n, uint64_t seed)
+{
+    if (n <= 16) return XXH3_len_0to16_64b(bytes, n, XXH3_kSecret, seed);
+    if (n > 128) return hash_bytes(bytes, n, seed);
+    return XXH3_len_17to128_64b(bytes, n, XXH3_kSecret, sizeof XXH3_kSecret, seed);
 }
 
 /* The same as hash_bytes(), on x86-64 processors that have AVX2. */

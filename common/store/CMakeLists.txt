@@ -9,4 +9,4 @@ mtps_library(store
     mirror/copier.c mirror/fetch.c mirror/files.c mirror/generation.c mirror/haul.c mirror/index.c
     mirror/mirror.c mirror/scan.c mirror/start.c mirror/transfer.c
   PUBLIC mtps::base PkgConfig::JANSSON
-  PRIVATE mtps::remote mtps_hdf5 PkgConfig::CRYPTO)
+  PRIVATE mtps::remote mtps_hdf5 mtps_xxhash PkgConfig::CRYPTO)

@@ -207,8 +207,10 @@ ALWAYS_INLINE void add_direct_rows(size_t width, const struct model_input *in, c
     const uint32_t *row_of = f->row, *idx = f->idx + first;
     const uint32_t *place = at == NULL && rows->place != NULL ? rows->place[t] : NULL;
     const float *all = at == NULL ? rows->rows[t] : NULL;
+    /* A feature that has all of its table's rows saves a look-up, and with it a cache miss. */
+    const bool has_all = f->n_distinct > 0 && row_of[f->n_distinct - 1] == f->n_distinct - 1;
     for (size_t r = 0; r < n; r++, z += ldz) {
-        size_t u = row_of[idx[r]];
+        size_t u = has_all ? idx[r] : row_of[idx[r]];
         const float *row = at != NULL ? at[u] : all + (place != NULL ? place[u] : u) * part.width;
         for (size_t k = 0; k < width; k++) z[k] += row[part.first + k];
     }
@@ -240,6 +242,13 @@ static void add_column(size_t n, float weight, const float *x, size_t ldx, float
     for (size_t r = 0; r < n; r++) z[r * ldz] += x[r * ldx] * weight;
 }
 
+/* Another thread may have built the batch, and an input is summed sooner than its indexes come. */
+static void prefetch_indexes(const struct model_input *in, const struct batch *b, size_t first, size_t n)
+{
+    if (in->kind != INPUT_ID || b->ids[in->place].off != NULL) return;
+    for (size_t r = first; r < first + n; r += 16) PREFETCH(b->ids[in->place].idx + r);
+}
+
 void gather_direct_forward(const struct model *m, const size_t *input, size_t n_inputs,
                            const float *params, const struct batch *b,
                            const struct model_rows *rows, size_t first,
@@ -250,6 +259,7 @@ void gather_direct_forward(const struct model *m, const size_t *input, size_t n_
         const struct model_input *in = &m->inputs[input[i]];
         const float *w = params + weight_of(m, input[i]);
         float *z = logits_of(&m->net, c->act);
+        if (i + 2 < n_inputs) prefetch_indexes(&m->inputs[input[i + 2]], b, first, c->n);
         if (in->kind == INPUT_ID) {
             direct_id_forward(in, &b->ids[in->place], rows, first, c->n, z, ldz);
             continue;

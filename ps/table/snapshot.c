@@ -13,8 +13,9 @@
 
 enum {
     COPIES_PER_BLOCK = 1024,
-    BATCH = 64,        /* copies exchanged under one lock */
-    PREFETCH_AHEAD = 8 /* rows */
+    BATCH = 64,         /* copies exchanged under one lock */
+    PREFETCH_AHEAD = 8, /* rows */
+    SCAN_AHEAD = 64     /* rows, where only their keys are read */
 };
 
 /* A row's tag holds the number of the snapshot, a state and the index of a copy. A tag
@@ -321,27 +322,40 @@ static enum status list_changed(const struct snapshot *s, uint32_t **out, size_t
     return ST_OK;
 }
 
-/* Sorts the listed rows by bucket, or all rows if the list is NULL. Reading keys without
- * the tag is safe, because rows do not move during a snapshot. */
-static enum status sort_rows(struct snapshot *s, const uint32_t *list, size_t n,
-                             struct error *err)
+/* Fills by_bucket[] and start[], and returns the rows of the largest bucket. Reading keys without
+ * the tag is safe, because rows do not move during a snapshot. Each key costs a cache miss, so its
+ * bucket is noted in buckets[n]. */
+static size_t list_by_bucket(struct snapshot *s, const uint32_t *list, size_t n,
+                             uint16_t *buckets)
 {
     size_t next[N_BUCKETS], peak = 0;
-    s->by_bucket = mem_array(n + 1, sizeof *s->by_bucket);
-    if (!s->by_bucket)
-        return mem_error(err, "embedding rows for a checkpoint",
-                         n * sizeof *s->by_bucket);
-    for (size_t i = 0; i < n; i++)
-        s->start[partition_bucket(row_of(s, list ? list[i] : i)->key) + 1]++;
+    for (size_t i = 0; i < n; i++) {
+        if (i + SCAN_AHEAD < n)
+            PREFETCH_FAR(row_of(s, list ? list[i + SCAN_AHEAD] : i + SCAN_AHEAD));
+        buckets[i] = (uint16_t)partition_bucket(row_of(s, list ? list[i] : i)->key);
+    }
+    for (size_t i = 0; i < n; i++) s->start[buckets[i] + 1]++;
     for (size_t b = 0; b < N_BUCKETS; b++) {
         if (s->start[b + 1] > peak) peak = s->start[b + 1];
         s->start[b + 1] += s->start[b];
         next[b] = s->start[b];
     }
-    for (size_t i = 0; i < n; i++) {
-        uint32_t number = list ? list[i] : (uint32_t)i;
-        s->by_bucket[next[partition_bucket(row_of(s, number)->key)]++] = number;
-    }
+    for (size_t i = 0; i < n; i++)
+        s->by_bucket[next[buckets[i]]++] = list ? list[i] : (uint32_t)i;
+    return peak;
+}
+
+/* Sorts the listed rows by bucket, or all rows if the list is NULL. */
+static enum status sort_rows(struct snapshot *s, const uint32_t *list, size_t n,
+                             struct error *err)
+{
+    uint16_t *buckets = mem_array(n + 1, sizeof *buckets);
+    if (buckets) s->by_bucket = mem_array(n + 1, sizeof *s->by_bucket);
+    size_t peak = s->by_bucket ? list_by_bucket(s, list, n, buckets) : 0;
+    mem_free(buckets);
+    if (!s->by_bucket)
+        return mem_error(err, "embedding rows for a checkpoint",
+                         n * sizeof *s->by_bucket);
     s->sorted = mem_array(2 * peak, sizeof *s->sorted); /* half is for sorting */
     return s->sorted ? ST_OK
                      : mem_error(err, "embedding rows for a checkpoint",
@@ -421,6 +435,19 @@ static bool next_bucket(struct snapshot *s)
     return true;
 }
 
+/* Requests the key of a row of the next bucket, and the other lines of a row that is read soon. */
+static void prefetch_rows(const struct snapshot *s)
+{
+    enum { LINE = 64 };
+    const size_t later = s->start[s->bucket] + s->at;
+    if (later < s->start[N_BUCKETS]) PREFETCH_FAR(row_of(s, s->by_bucket[later]));
+    if (s->at + PREFETCH_AHEAD >= s->n_sorted) return;
+    const char *soon = (const char *)row_of(s, s->sorted[s->at + PREFETCH_AHEAD].number);
+    PREFETCH(soon);
+    if (s->stride > LINE) PREFETCH(soon + LINE);
+    if (s->stride > (size_t)2 * LINE) PREFETCH(soon + (size_t)2 * LINE);
+}
+
 enum status snapshot_read(struct snapshot *s, size_t n,
                           void (*put)(void *arg, size_t i, const struct row *r),
                           void *arg, size_t *got, struct error *err)
@@ -432,13 +459,7 @@ enum status snapshot_read(struct snapshot *s, size_t n,
             if (!s->done && s->bucket == N_BUCKETS) release_copies(s, true);
             return ST_OK;
         }
-        if (s->at + PREFETCH_AHEAD < s->n_sorted) {
-            const char *ahead =
-                (const char *)row_of(s, s->sorted[s->at + PREFETCH_AHEAD].number);
-            PREFETCH(ahead);
-            PREFETCH(ahead + 64);
-            PREFETCH(ahead + 128);
-        }
+        prefetch_rows(s);
         if (read_row(s, row_of(s, s->sorted[s->at++].number))) put(arg, (*got)++, s->row);
     }
     return ST_OK;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/os/control_group.h"
+#include "common/base/parallel.h"
 #include "common/base/threads.h"
 #include "common/store/sha256.h"
 
@@ -45,14 +46,30 @@ enum status ckpt_check_mark(struct h5 *f, const char *path, const char *format,
     return ckpt_check_number(f, path, "partition_version", PARTITION_VERSION, err);
 }
 
+struct sealing {
+    const char *path;
+    void (*progress)(void *, uint64_t);
+    void *arg;
+    struct ckpt_file_info *info;
+};
+
+static enum status hash_or_flush(void *arg, UNUSED size_t thread, size_t item, struct error *err)
+{
+    const struct sealing *s = arg;
+    return item == 0 ? file_sha256(s->path, s->info->sha256, s->progress, s->arg, err)
+                     : file_fsync(s->path, err);
+}
+
+/* A large file is hashed while it goes to the disk. */
 enum status ckpt_seal_file(const char *path, const char *name,
                            void (*progress)(void *, uint64_t), void *arg,
                            struct ckpt_file_info *info, struct error *err)
 {
+    enum { LARGE_BYTES = 1 << 20 };
+    struct sealing s = {path, progress, arg, info};
     TRY(file_size(path, &info->bytes, err));
-    TRY(file_sha256(path, info->sha256, progress, arg, err));
     snprintf(info->name, sizeof info->name, "%s", name);
-    return file_fsync(path, err);
+    return parallel_for(info->bytes < LARGE_BYTES ? 1 : 2, 2, hash_or_flush, &s, err);
 }
 
 char *ckpt_waiting_name(const char *table)

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/hash.h"
+#include "common/base/hash_inline.h"
 
 enum { SEED_LOW = 0x726f7731, SEED_HIGH = 0x726f7732 };
 
@@ -27,11 +27,11 @@ bool digest_equal(const struct digest *a, const struct digest *b)
 }
 
 /* The fixed part is hashed first; its hash seeds that of the values. */
-static uint64_t hash_item(const uint64_t *head, size_t n_head, const float *values,
-                          size_t n, uint64_t seed)
+ALWAYS_INLINE uint64_t hash_item(const uint64_t *head, size_t n_head, const float *values,
+                                 size_t n, uint64_t seed)
 {
-    return hash_bytes(values, n * sizeof *values,
-                      hash_bytes(head, n_head * sizeof *head, seed));
+    return hash_bytes_inline(values, n * sizeof *values,
+                             hash_bytes_inline(head, n_head * sizeof *head, seed));
 }
 
 void digest_row(struct digest *d, uint64_t table_hash, uint64_t key, uint64_t last_step,

@@ -412,7 +412,7 @@ static bool count_cells(const struct builder *b, struct gathering *g, size_t t,
     return true;
 }
 
-static void gather_cells(const struct builder *b, const struct gathering *g, size_t t,
+static void gather_cells(const struct builder *b, struct gathering *g, size_t t,
                          const struct batch_buffer *to, uint64_t *cells)
 {
     for (size_t i = b->first_id[t]; i < b->first_id[t + 1]; i++) {

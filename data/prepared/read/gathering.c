@@ -8,11 +8,20 @@
 #include "data/prepared/retrieval/others.h"
 
 enum { AHEAD = 24, LINE_WORDS = 16 };
+/* Going to a record costs more than copying a key, so each visit takes this many neighbours. */
+enum { STRIP_KEYS = 8 };
+
+/* The columns of the strip have a gap of one line, so that they fall into different cache sets. */
+static size_t column_keys(size_t n_rows)
+{
+    return n_rows + LINE_WORDS / KEY_WORDS;
+}
 
 bool gathering_reserve(struct gathering *g, size_t n_rows)
 {
     if (n_rows <= g->capacity) return true;
     if (!ARRAY_RESIZE(g->own, n_rows) || !ARRAY_RESIZE(g->donors, n_rows)) return false;
+    if (!ARRAY_RESIZE(g->strip, STRIP_KEYS * column_keys(n_rows))) return false;
     g->capacity = n_rows;
     return true;
 }
@@ -21,12 +30,14 @@ void gathering_close(struct gathering *g)
 {
     mem_free(g->own);
     mem_free(g->donors);
+    mem_free(g->strip);
 }
 
 void gathering_begin(struct gathering *g, const struct batch_rows *rows)
 {
     uint32_t *const *records = rows->store->rows;
     g->rows = rows;
+    g->strip_words = (struct range){0};
     g->record = rows->store->record;
     for (size_t r = 0; r < rows->n; r++) g->own[r] = records[rows->order[r]];
     for (size_t r = 0; rows->n_exchanged && r < rows->n; r++)
@@ -69,6 +80,38 @@ static const uint32_t *const *records_of(const struct gathering *g, size_t id)
     for (size_t i = 0; i < g->rows->n_exchanged; i++)
         if (g->rows->exchanged[i] == g->record->schema->plan->ids[id]) return g->donors;
     return g->own;
+}
+
+/* ---- single ids ---- */
+
+static void fill_strip(struct gathering *g, size_t at)
+{
+    const uint32_t *const *records = g->own;
+    const size_t n = g->rows->n, ld = column_keys(n);
+    uint64_t *restrict strip = g->strip;
+    g->strip_words = (struct range){at, at + (size_t)STRIP_KEYS * KEY_WORDS};
+    for (size_t r = 0; r < n; r++) {
+        const uint32_t *keys = records[r] + at;
+        const uint32_t *later = records[r + AHEAD < n ? r + AHEAD : r] + at;
+        PREFETCH(later);
+        PREFETCH(later + (size_t)STRIP_KEYS * KEY_WORDS - 1);
+        for (size_t k = 0; k < STRIP_KEYS; k++)
+            memcpy(&strip[k * ld + r], keys + k * KEY_WORDS, sizeof *strip);
+    }
+}
+
+static void gather_singles(struct gathering *g, size_t id, uint64_t *keys)
+{
+    const size_t at = g->record->id_word[id], n = g->rows->n;
+    const bool is_own = records_of(g, id) == g->own;
+    const bool has_neighbours = at + (size_t)STRIP_KEYS * KEY_WORDS <= g->record->levels;
+    if (is_own && has_neighbours && !range_has(g->strip_words, at)) fill_strip(g, at);
+    if (is_own && range_has(g->strip_words, at)) {
+        const size_t column = (at - g->strip_words.first) / KEY_WORDS;
+        memcpy(keys, g->strip + column * column_keys(n), n * sizeof *keys);
+    } else {
+        gather_keys(records_of(g, id), n, at, keys);
+    }
 }
 
 /* ---- lists without times ---- */
@@ -178,11 +221,11 @@ size_t gathering_count(const struct gathering *g, size_t id, uint32_t *off)
     return g->record->histories[id] ? count_others(g, id, off) : count_items(g, id, off);
 }
 
-void gathering_write(const struct gathering *g, size_t id, const uint32_t *off,
-                     uint64_t *keys, float *factors)
+void gathering_write(struct gathering *g, size_t id, const uint32_t *off, uint64_t *keys,
+                     float *factors)
 {
     if (!off)
-        gather_keys(records_of(g, id), g->rows->n, g->record->id_word[id], keys);
+        gather_singles(g, id, keys);
     else if (g->record->histories[id])
         gather_others(g, id, off, keys);
     else

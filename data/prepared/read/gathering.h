@@ -10,6 +10,9 @@ struct gathering {
     const struct record *record;
     const uint32_t **own, **donors; /* [rows->n] records */
     size_t capacity;
+    /* The keys at these words of the own records, one column after another. */
+    struct range strip_words;
+    uint64_t *strip;
 };
 /* False when memory is short. */
 bool gathering_reserve(struct gathering *g, size_t n_rows) MUST_USE;
@@ -20,8 +23,8 @@ void gathering_begin(struct gathering *g, const struct batch_rows *rows);
 /* Returns the occurrences of an id feature, and fills off[rows + 1] of a list. */
 size_t gathering_count(const struct gathering *g, size_t id, uint32_t *off);
 /* Writes the keys of those occurrences, and their factors if the items have weights. */
-void gathering_write(const struct gathering *g, size_t id, const uint32_t *off,
-                     uint64_t *keys, float *factors);
+void gathering_write(struct gathering *g, size_t id, const uint32_t *off, uint64_t *keys,
+                     float *factors);
 
 /* Copies the key at word `at` of each record. */
 void gather_keys(const uint32_t *const *records, size_t n, size_t at, uint64_t *keys);
