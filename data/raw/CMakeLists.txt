@@ -17,7 +17,7 @@ mtps_library(raw
     convert/raw_command.c convert/raw_convert.c convert/raw_items.c
     counts/counts.c counts/counts_groups.c counts/counts_lookup.c counts/counts_stored.c
     counts/counts_time.c counts/group_log.c
-    format/plain_row.c
+    format/plain_row.c format/plain_row_avx512.c
     format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
     format/raw_sparse.c format/raw_split.c format/raw_text_rows.c
     io/source_archive.c io/source_compress.c io/source_decode.c io/source_file.c io/source_foreign.c
@@ -38,3 +38,4 @@ mtps_library(raw
   PRIVATE PkgConfig::ARCHIVE PkgConfig::ZLIB mtps_iconv mtps_xxhash)
 # Their loops become vector code.
 set_source_files_properties(format/plain_row.c io/source_lines.c PROPERTIES COMPILE_OPTIONS -O3)
+mtps_vector_file(format/plain_row_avx512.c -mavx512f -mavx512bw -mavx512dq -mavx512vl -mavx512vbmi -mavx512vbmi2 -mpopcnt)

@@ -9,11 +9,19 @@
 #include "common/base/text/raw_text.h"
 #include "data/feature/feature.h"
 #include "data/raw/format/find_byte.h"
+#include "data/raw/format/plain_row_avx512.h"
 #include "data/raw/io/source_lines.h"
 
 enum { BLOCK = 64, AT_ONCE = 8, SHORT = sizeof(uint64_t) };
 _Static_assert((int)BLOCK <= (int)SOURCE_LINE_PADDING, "a block may end after the line");
 _Static_assert(BLOCK + AT_ONCE + 2 <= PLAIN_ROW_SPARE, "a block may be all delimiters");
+
+#if defined(__x86_64__)
+#define HAS_AVX512()                                                                     \
+    (__builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512vbmi2"))
+#else
+#define HAS_AVX512() false
+#endif
 
 void plain_row_init(struct plain_row *r)
 {
@@ -41,14 +49,12 @@ VECTOR_CLONES static size_t find_starts(struct text line, char delimiter, size_t
                                         uint32_t *starts)
 {
     size_t n = 1;
-    starts[0] = 0;
     for (size_t at = 0; at < line.n && n <= most; at += BLOCK) {
         uint64_t found = find_byte_in_64(line.s + at, delimiter);
         if (line.n - at < BLOCK) found &= (UINT64_C(1) << (line.n - at)) - 1;
         list_bits(found, (uint32_t)at + 1, starts + n);
         n += (size_t)__builtin_popcountll(found);
     }
-    starts[n] = (uint32_t)line.n + 1;
     return n;
 }
 
@@ -56,7 +62,12 @@ bool plain_row_split(struct plain_row *r, struct text line, char delimiter,
                      size_t n_cells)
 {
     r->line = line.s;
-    return find_starts(line, delimiter, n_cells, r->starts) == n_cells;
+    size_t n = HAS_AVX512()
+                   ? plain_row_find_starts_avx512(line, delimiter, n_cells, r->starts)
+                   : find_starts(line, delimiter, n_cells, r->starts);
+    r->starts[0] = 0;
+    r->starts[n] = (uint32_t)line.n + 1;
+    return n == n_cells;
 }
 
 static struct text text_of(const struct plain_row *r, size_t column)
@@ -111,11 +122,18 @@ static bool is_usual_id(const struct plain_row *r, struct text t)
     return t.n <= SHORT ? are_digits(short_digits(t)) : values_digits(t, &number);
 }
 
+static uint32_t all_of(size_t n)
+{
+    return UINT32_MAX >> (PLAIN_ROW_COLUMNS - n);
+}
+
 uint32_t plain_row_keys(const struct plain_row *restrict r, const uint32_t *columns,
                         size_t n, uint64_t *restrict keys)
 {
-    uint32_t unusual = 0;
-    for (size_t i = 0; i < n; i++) {
+    uint32_t unusual = 0, left = all_of(n);
+    if (HAS_AVX512()) unusual = plain_row_keys_avx512(r, columns, n, keys, &left);
+    for (; left; left &= left - 1) {
+        const size_t i = (size_t)__builtin_ctz(left);
         struct text t = text_of(r, columns[i]);
         if (LIKELY(t.n && is_usual_id(r, t)))
             keys[i] = hash_id_inline(t.s, t.n);
@@ -131,9 +149,11 @@ uint32_t plain_row_numbers(const struct plain_row *restrict r, const uint32_t *c
                            size_t n, float *restrict numbers)
 {
     static const float if_empty[SHORT + 1] = {NAN};
-    uint32_t unusual = 0;
-    if (!r->reads_digits) return UINT32_MAX >> (PLAIN_ROW_COLUMNS - n);
-    for (size_t i = 0; i < n; i++) {
+    uint32_t unusual = 0, left = all_of(n);
+    if (!r->reads_digits) return left;
+    if (HAS_AVX512()) unusual = plain_row_numbers_avx512(r, columns, n, numbers, &left);
+    for (; left; left &= left - 1) {
+        const size_t i = (size_t)__builtin_ctz(left);
         struct text t = text_of(r, columns[i]);
         uint64_t digits = t.n <= SHORT ? short_digits(t) : 0;
         if (LIKELY(t.n <= SHORT && are_digits(digits)))

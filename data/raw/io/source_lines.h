@@ -18,7 +18,7 @@
 #include "data/raw/io/source_file.h"
 
 enum { SOURCE_LINE_MAX = 1 << 20 }; /* bytes of the longest accepted record */
-enum { SOURCE_LINE_PADDING = 64 };  /* bytes after a record that can be read, and mean nothing */
+enum { SOURCE_LINE_PADDING = 128 }; /* bytes after a record that can be read, and mean nothing */
 
 enum source_line {
     LINE_OK,

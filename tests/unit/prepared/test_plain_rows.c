@@ -1,14 +1,19 @@
 /* data/raw/format/plain_row.c: a line gives the same row with and without a quote in it. The
  * quote sends it through the general parser. */
+#include <math.h>
+
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "data/prepared/read/cursor.h"
+#include "data/raw/format/plain_row.h"
+#include "data/raw/io/source_lines.h"
 #include "tests/unit/prepared/checks.h"
 
 enum { N_IDS = 40, N_NUMBERS = 5, N_ROWS = 1500 }; /* more ids than one run holds */
 
-static const char *const usual[] = {"",     "0",     "7",        "42",      "999",
-                                    "0012", "65535", "16777217", "99999999"};
+static const char *const usual[] = {"",        "0",        "7",       "42",
+                                    "999",     "0012",     "65535",   "104729",
+                                    "1299709", "16777217", "99999999"};
 static const char *const odd_numbers[] = {
     "123456789", "-1", "2.5", "1e3", " 5", "NaN", "1:", "/1", "12345678901234567890"};
 static const char *const ids[] = {"68fd1e64",
@@ -69,6 +74,7 @@ static void read_pages(struct data_sample *s, const char *const *sets, struct bu
                   "features: [{names: [c0..34]}, {names: [x0..2], kind: dense},\n"
                   "  {name: both, cross: [c1, c2]}, {name: c35, missing: [NA]}, {names: "
                   "[c36..39]},\n"
+                  "  {name: again, column: c30}, {name: back, column: c0},\n"
                   "  {name: sum, expr: x0 + x3, kind: dense}, {name: x4, kind: dense}]\n"
                   "tasks: {click: {label: click}}\n",
                   sets));
@@ -84,6 +90,48 @@ static void read_pages(struct data_sample *s, const char *const *sets, struct bu
         buffer_add(out, bad->shown[i], strcspn(bad->shown[i], "'"));
     cursor_close(c);
     data_sample_close(s);
+}
+
+/* Most cells are empty, so that a block of 64 bytes has as many delimiters. The columns are read
+ * out of order and with gaps, and some texts are far from the previous ones. */
+static void test_cells_in_any_order(void **state)
+{
+    enum { N_CELLS = 100, N_COLUMNS = PLAIN_ROW_COLUMNS };
+    const struct list_cfg missing = {.v = (const char *[]){""}, .n = 1};
+    struct values_screen screen;
+    uint32_t starts[N_CELLS + PLAIN_ROW_SPARE], cells[N_COLUMNS], columns[N_COLUMNS];
+    struct plain_row r = {.starts = starts, .cell = cells, .screen = &screen};
+    (void)state;
+    values_screen_init(&screen, NULL, &missing);
+    plain_row_init(&r);
+    for (uint64_t round = 0; round < 300; round++) {
+        char line[N_CELLS * 20 + SOURCE_LINE_PADDING] = "", texts[N_CELLS][20];
+        size_t at = 0, n = round % N_COLUMNS + 1;
+        for (size_t c = 0; c < N_CELLS; c++) {
+            uint64_t h = hash_pair(round, c);
+            snprintf(texts[c], sizeof texts[c], "%018llu", (unsigned long long)(h >> 8));
+            texts[c][h % (1 + round % 5 * 9) < 2 ? 0 : (h >> 4) % (round % 2 ? 9 : 19)] =
+                '\0';
+            at += (size_t)sprintf(line + at, "%s,", texts[c]);
+        }
+        for (uint32_t i = 0; i < N_COLUMNS; i++) {
+            cells[i] = (uint32_t)(round + i * (1 + round % 7)) % N_CELLS;
+            columns[i] = round % 3 ? i : i * 5 % N_COLUMNS;
+        }
+        uint64_t keys[N_COLUMNS];
+        float numbers[N_COLUMNS];
+        assert_false(plain_row_split(&r, (struct text){line, at}, ',', N_CELLS));
+        assert_true(plain_row_split(&r, (struct text){line, at - 1}, ',', N_CELLS));
+        assert_int_equal(plain_row_keys(&r, columns, n, keys), 0);
+        uint32_t too_long = plain_row_numbers(&r, columns, n, numbers);
+        for (size_t i = 0; i < n; i++) {
+            const char *t = texts[cells[columns[i]]];
+            assert_true(keys[i] == (*t ? hash_id(t, strlen(t)) : r.missing_key));
+            assert_int_equal(too_long >> i & 1, strlen(t) > 8);
+            if (strlen(t) > 8) continue;
+            assert_true(*t ? numbers[i] == strtof(t, NULL) : isnan(numbers[i]));
+        }
+    }
 }
 
 static void test_plain_rows_are_read_like_others(void **state)
@@ -111,6 +159,7 @@ static void test_plain_rows_are_read_like_others(void **state)
 int main(void)
 {
     log_setup("", 0, LOG_ERROR);
-    const struct CMUnitTest tests[] = {TEST(test_plain_rows_are_read_like_others)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_cells_in_any_order),
+                                       TEST(test_plain_rows_are_read_like_others)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
