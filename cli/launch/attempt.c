@@ -245,11 +245,12 @@ static void conclude(struct attempt *a, const struct job_status *s,
     if (a->st == ST_OK) return;
     const char *reason = own && *s->message ? s->message : last_error;
     a->message_printed = *reason || a->st == ST_BUSY;
-    if (a->st == ST_BUSY)
+    /* Only the job knows what another one has taken: it may be the mirror or the versions. */
+    if (*reason)
+        snprintf(a->message, sizeof a->message, "%s", reason);
+    else if (a->st == ST_BUSY)
         snprintf(a->message, sizeof a->message, "%s: in use by another job (%s)",
                  a->run_dir, s->owner);
-    else if (a->message_printed)
-        snprintf(a->message, sizeof a->message, "%s", reason);
     else if (cut_off)
         snprintf(a->message, sizeof a->message, "the connection to a host was lost");
     else if (a->code > 128 && a->code < 128 + 65)

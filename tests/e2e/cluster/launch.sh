@@ -104,7 +104,7 @@ until_true test -e runs/taken/checkpoints/step-000000000100
 expect_error 77 'held by another job \(host=node3 pid=' "a run directory that another job has ends it at once" \
     on_host 2 "$MTPS" launch --ranks-per-host 2 train "${long[@]}" --run-dir runs/taken
 same "(one attempt)" 1 "$(wc -l <runs/taken/attempts.jsonl)"
-check "which says who has it" grep -q '"step":0,.*in use by another job (host=node3 pid=' runs/taken/attempts.jsonl
+check "which says who has it" grep -q '"step":0,.*held by another job (host=node3 pid=' runs/taken/attempts.jsonl
 same "and leaves that job alone" running "$(json state <runs/taken/status.json)"
 host_kill 3
 host_mend 3

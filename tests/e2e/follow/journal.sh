@@ -68,6 +68,34 @@ expect_exit 0 "another one waits" faulty 'write passes/ ENOSPC -1 1;' "${follow[
 check "  with a warning" grep -q 'pass 1 waits: .*No space left' "$err"
 same "  and loses no row" "$(digest full)" "$whole"
 
+expect_error 74 'passes/.*Input/output error' "a pass is synced" faulty 'fsync .segment. EIO -1 0;' "${catch_up[@]}" --run-dir unsynced
+same "  before the journal names it" "$(records unsynced pass)" ""
+
+# ---- a large pass, which one process writes past the page cache and keeps in memory
+mkdir large
+log_rows 1 60000 >large/1.csv
+large=(--set data.train.files=large --set train.batch_size=4096 --set train.max_steps=15)
+expect_exit 0 "a large pass is written at the second try" faulty 'write passes/ ENOSPC -1 2;' "${follow[@]}" "${large[@]}" --run-dir direct
+check "  (it has more than a mebibyte)" test "$(stat -c %s direct/passes/000000000001.segment)" -gt 1048576
+cp -r direct read-back
+rm -r large/1.csv read-back/checkpoints
+expect_exit 0 "its file is enough to recover" "${catch_up[@]}" "${large[@]}" --run-dir read-back
+same "  the same bits" "$(digest read-back)" "$(digest direct)"
+
+# ---- another job takes the run directory over
+mkdir contested
+cp logs/1.csv contested/
+in_background "$MTPS" launch "${follow[@]:1}" --run-dir taken --set data.train.files=contested
+until_true test -e taken/checkpoints/LATEST
+rm taken/LOCK
+echo 'host=elsewhere pid=1' >taken/LOCK
+cp logs/2.csv delivery.tmp
+mv delivery.tmp contested/2.csv
+code=0
+wait "$job" || code=$?
+same "a launched job whose run directory is taken over ends" "$code" 77
+check "  and its attempt gives that reason" grep -q 'another job has taken the run directory over' taken/attempts.jsonl
+
 # ---- a file is renamed while its rows wait for a pass
 mkdir few
 cp logs/1.csv few/a.csv
