@@ -69,7 +69,7 @@ check "  with a warning" grep -q 'pass 1 waits: .*No space left' "$err"
 same "  and loses no row" "$(digest full)" "$whole"
 
 expect_error 74 'passes/.*Input/output error' "a pass is synced" faulty 'fsync .segment. EIO -1 0;' "${catch_up[@]}" --run-dir unsynced
-same "  before the journal names it" "$(records unsynced pass)" ""
+same "  before the journal names it" "$(records unsynced pass | wc -l)" 0
 
 # ---- a large pass, which one process writes past the page cache and keeps in memory
 mkdir large
