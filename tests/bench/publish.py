@@ -10,9 +10,9 @@
   publish.py store [--rows 40000 4000000] [--versions 30] [--delay 0.02]
       The same time when the log and the versions are in a store (tests/lib/store.py) that adds a delay
       to each request. It starts when the object is there. The job and the server poll each second.
-  publish.py throughput FOLDER [--model dnn]
-      Rows a second with a version after each file, against one pass without publishing. FOLDER is
-      written by `peers/click_log.py FOLDER --rows 800000 --files 8`.
+  publish.py throughput FOLDER [--model dnn] [--rounds 5]
+      Rows a second with a version after each file, against one pass without publishing, as medians of
+      rounds in turn. FOLDER is written by `peers/click_log.py FOLDER --rows 1000000 --files 8`.
   publish.py endurance [--versions 2000]
       Disk, memory and descriptors, while every file brings new ids and old ones are evicted.
 
@@ -194,10 +194,11 @@ def throughput(args: argparse.Namespace) -> None:
         "`--follow --publish`": [*follow, "--publish", "WORK/versions"],
     }
     rounds = [[timed_training(args.folder, args.model, o) for o in jobs.values()] for _ in range(args.rounds)]
-    medians = [[statistics.median(r[j][k] for r in rounds) for k in range(2)] for j in range(len(jobs))]
     print("| job | seconds | processor seconds | relative speed |\n| --- | --- | --- | --- |")
-    for name, (elapsed, processor) in zip(jobs, medians, strict=True):
-        print(f"| {name} | {elapsed:.1f} | {processor:.1f} | {medians[0][0] / elapsed:.2f} |")
+    for j, name in enumerate(jobs):
+        elapsed, processor = (statistics.median(r[j][k] for r in rounds) for k in range(2))
+        speed = statistics.median(r[0][0] / r[j][0] for r in rounds)
+        print(f"| {name} | {elapsed:.2f} | {processor:.2f} | {speed:.2f} |")
 
 
 def disk_mib(folder: Path) -> float:
@@ -243,7 +244,7 @@ def main() -> None:
     command = commands.add_parser("throughput")
     command.add_argument("folder", type=Path)
     command.add_argument("--model", choices=["lr", "dnn"], default="dnn")
-    command.add_argument("--rounds", type=int, default=3)
+    command.add_argument("--rounds", type=int, default=5)
     command.set_defaults(run=throughput)
     command = commands.add_parser("endurance")
     command.add_argument("--versions", type=int, default=2000)
