@@ -217,6 +217,7 @@ static enum status take_pass(struct follow_run *f, struct follow_pass *p,
     f->pass_bytes = p->bytes;
     TRY(follow_open_pass(session, p->number, &f->pass_bytes, r->state.step, err));
     p->data = session->train;
+    pass_file_use_spares(p->data, &f->spares);
     if (!dataset_rows(p->data)) return ST_OK;
     TRY(verdicts_judge(f, p, err));
     if (!p->replayed)
@@ -289,6 +290,7 @@ static enum status obey_orders(struct follow_run *f, enum order_kind *end,
     report_state(f->spec->report, "running", f->run.state.step, NULL);
     while (o.kind < ORDER_ROLL_BACK) {
         TRY(next_order(f, &o, err));
+        if (o.kind != ORDER_PASS) store_spares_close(&f->spares);
         if (o.kind == ORDER_CAUGHT_UP) TRY(versions_caught_up(f, err));
         if (o.kind == ORDER_CHECKPOINT) TRY(save_checkpoint(f, false, err));
         if (o.kind != ORDER_PASS) continue;
@@ -363,6 +365,7 @@ enum status follow_stage(const struct follow_spec *spec, bool *again, json_t **r
     if (st == ST_OK && end == ORDER_FINISH && leads(&f.run))
         st = report_finished(&f, result, err);
     run_close(&f.run, st);
+    store_spares_close(&f.spares);
     buffer_close(&f.pass_bytes);
     *again = end == ORDER_ROLL_BACK || end == ORDER_NEXT_STAGE;
     if (st != ST_OK || end != ORDER_STOP) return st;

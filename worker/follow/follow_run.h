@@ -2,6 +2,7 @@
 #ifndef MTPS_WORKER_FOLLOW_FOLLOW_RUN_H
 #define MTPS_WORKER_FOLLOW_FOLLOW_RUN_H
 
+#include "data/prepared/read/store.h"
 #include "worker/follow/follow.h"
 #include "worker/train_run.h"
 
@@ -51,9 +52,10 @@ struct follow_run {
     /* The checkpoint with the state of the guard: resumed, or this run's own that the stage
      * hot-starts from. NULL in a new run. */
     struct ckpt *past;
-    uint32_t asked;   /* wire_flags of any rank that are still to be served */
-    uint64_t passes;  /* since the last checkpoint */
-    bool first_taken; /* the stage has had a pass */
+    uint32_t asked;             /* wire_flags of any rank that are still to be served */
+    uint64_t passes;            /* since the last checkpoint */
+    bool first_taken;           /* the stage has had a pass */
+    struct store_spares spares; /* the last pass's memory, while passes follow at once */
 
     /* At the leader. */
     struct journal *journal;

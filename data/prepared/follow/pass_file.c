@@ -188,6 +188,11 @@ enum status pass_file_open(const char *path, struct text bytes,
     return st;
 }
 
+void pass_file_use_spares(struct dataset *pass, struct store_spares *spares)
+{
+    pass->spares = spares;
+}
+
 /* For a file without a census, its own rows must do, which have lost their times. */
 static enum status take_census(const struct dataset *pass, struct buffer *out,
                                struct error *err)

@@ -12,6 +12,7 @@
 #include "data/prepared/cache/segment.h"
 #include "data/prepared/dataset.h"
 #include "data/prepared/follow/census.h"
+#include "data/prepared/read/store.h"
 
 #define PASS_FOLDER "passes"
 
@@ -44,6 +45,8 @@ bool pass_file_is_usable(const char *path, const struct schema *schema);
 enum status pass_file_open(const char *path, struct text bytes,
                            const struct dataset_spec *spec, uint64_t first_step,
                            struct dataset **out, struct error *err) MUST_USE;
+/* Makes a stream over the pass take its memory from `spares`, and leave it there for the next. */
+void pass_file_use_spares(struct dataset *pass, struct store_spares *spares);
 /* Gives the census of an open pass. It borrows from `memory`. */
 enum status pass_file_census(const struct dataset *pass, struct buffer *memory,
                              struct census *out, struct error *err) MUST_USE;

@@ -138,6 +138,21 @@ enum status store_create(const struct record *r, size_t n_writers, struct store 
     return ST_OK;
 }
 
+void store_spares_close(struct store_spares *s)
+{
+    for (size_t i = 0; i < s->n; i++) mem_free(s->v[i].words);
+    mem_free(s->v);
+    *s = (struct store_spares){0};
+}
+
+static void release_block(struct store_spares *spares, struct store_block b)
+{
+    if (spares && ARRAY_RESERVE(spares->v, spares->capacity, spares->n + 1))
+        spares->v[spares->n++] = b;
+    else
+        mem_free(b.words);
+}
+
 void store_destroy(struct store *s)
 {
     if (!s) return;
@@ -147,7 +162,7 @@ void store_destroy(struct store *s)
         mem_free(w->words);
         mem_free(w->cache);
     }
-    for (size_t i = 0; i < s->n_blocks; i++) mem_free(s->blocks[i].words);
+    for (size_t i = 0; i < s->n_blocks; i++) release_block(s->spares, s->blocks[i]);
     pthread_mutex_destroy(&s->lock);
     mem_free(s->blocks);
     mem_free(s->writers);
@@ -178,18 +193,37 @@ struct store_writer *store_writer_at(struct store *s, size_t thread, size_t firs
 }
 
 /* The size of lists is not known in advance, so a store grows by half at a time. */
-static bool add_block(struct store *s, size_t least)
+static struct store_block new_block(const struct store *s, size_t least)
 {
     size_t known = s->n * s->record->lists;
     size_t n = known > s->max_words ? known - s->max_words : 0;
     if (n < s->max_words / 2) n = s->max_words / 2;
     if (n < least) n = least;
-    if (!ARRAY_RESERVE(s->blocks, s->max_blocks, s->n_blocks + 1)) return false;
     uint32_t *words = mem_array(n, sizeof *words);
-    if (!words) return false;
     mem_large(words, n * sizeof *words);
-    s->blocks[s->n_blocks++] = (struct store_block){words, n};
-    s->max_words += n;
+    return (struct store_block){words, n};
+}
+
+/* Gives the last spare block of at least so many words, and frees the smaller ones after it. Its
+ * words are NULL if there is none. */
+static struct store_block spare_block(struct store_spares *spares, size_t least)
+{
+    while (spares && spares->n) {
+        struct store_block b = spares->v[--spares->n];
+        if (b.n >= least) return b;
+        mem_free(b.words);
+    }
+    return (struct store_block){0};
+}
+
+static bool add_block(struct store *s, size_t least)
+{
+    if (!ARRAY_RESERVE(s->blocks, s->max_blocks, s->n_blocks + 1)) return false;
+    struct store_block b = spare_block(s->spares, least);
+    if (!b.words) b = new_block(s, least);
+    if (!b.words) return false;
+    s->blocks[s->n_blocks++] = b;
+    s->max_words += b.n;
     return true;
 }
 

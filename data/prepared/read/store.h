@@ -44,6 +44,15 @@ static inline size_t record_item_words(const struct schema_feature *list)
     return KEY_WORDS + (list->weighted ? 1 : 0);
 }
 
+/* The blocks of destroyed stores, for later ones: the kernel would have to clear new memory. A
+ * zeroed one is empty. The stores that share it are filled and destroyed one at a time. */
+struct store_spares {
+    struct store_block *v;
+    size_t n, capacity;
+};
+/* Frees the blocks. It can then be used again. */
+void store_spares_close(struct store_spares *s);
+
 struct store {
     const struct record *record;
     size_t n;        /* rows */
@@ -56,6 +65,7 @@ struct store {
     struct store_block *blocks;
     size_t n_blocks, max_blocks, block, used_words; /* the block that is being cut */
     size_t max_words;                               /* of all blocks */
+    struct store_spares *spares; /* borrowed, or NULL; the owner may set it */
 };
 
 /* A store that up to n_writers threads fill at the same time. */

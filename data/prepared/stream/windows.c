@@ -131,6 +131,14 @@ static void *reader_main(void *arg)
 
 /* ---- opening ---- */
 
+static enum status make_store(const struct windows *s, const struct record *record,
+                              struct store **out, struct error *err)
+{
+    TRY(store_create(record, s->n_threads, out, err));
+    (*out)->spares = s->d->spares;
+    return ST_OK;
+}
+
 static enum status make_lane(struct windows *s, const struct record *record, size_t i,
                              struct error *err)
 {
@@ -142,7 +150,7 @@ static enum status make_lane(struct windows *s, const struct record *record, siz
     l->current = l->loading = window_of_step(s, s->spec->start_step);
     for (struct window *w = l->window; w < l->window + 2; w++) {
         ARENA_WITH(mem_array, &s->arena, w->order, smaller(l->n, s->window_rows));
-        if (!s->all) TRY(store_create(record, s->n_threads, &w->store, err));
+        if (!s->all) TRY(make_store(s, record, &w->store, err));
     }
     return arena_status(&s->arena, "window", err);
 }
@@ -171,8 +179,7 @@ static enum status start_reading(struct windows *s, const struct record *record,
     /* If the windows of the lanes would hold all rows anyway, these are read once, and a
      * window is only an order of them. */
     bool fits_windows = n <= 2 * window * s->n_lanes;
-    if (fits_windows && n <= UINT32_MAX)
-        TRY(store_create(record, s->n_threads, &s->all, err));
+    if (fits_windows && n <= UINT32_MAX) TRY(make_store(s, record, &s->all, err));
     for (size_t i = 0; i < s->n_lanes; i++) TRY(make_lane(s, record, i, err));
     return background_start(&s->reader, "rows", "the thread that reads training rows",
                             reader_main, s, err);
