@@ -230,7 +230,7 @@ void layer1_forward(const struct layer1_work *w, struct range examples, float *y
     /* The first term is added to the bias and the projected features, later ones to y. */
     struct gemm g = {.m = n, .n = N, .c = y, .ldc = N, .start = w->params + l->b};
     if (l->n_project > 0) {
-        g.start = w->projected + examples.first * N;
+        g.start = y;
         g.ld_start = N;
     }
     for (size_t i = 0; i < w->n_runs; i++) {

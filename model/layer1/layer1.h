@@ -44,16 +44,21 @@ void layer1_work_destroy(struct layer1_work *w);
 /* 1. On one thread. The arguments are borrowed until the step ends. */
 void layer1_begin(struct layer1_work *w, const float *params, const struct batch *b,
                   const struct model_rows *rows);
-/* 2. Pack the weights of gathered features, and compute the projected features' part of y. */
+/* 2. Pack the weights of gathered features, and compute the bias and the projected features'
+ * part of y[B, N] for the whole lane. That job consists of equal units, which threads may
+ * divide in any way. Without such features it has none. */
 void layer1_pack(const struct layer1_work *w, struct share *share);
-void layer1_project(const struct layer1_work *w, size_t thread);
-/* 3. Computes y[n, N] of n examples. With y16 the result goes there, and y is scratch. */
+size_t layer1_project_units(const struct layer1_work *w);
+void layer1_project(const struct layer1_work *w, size_t thread, struct range units, float *y);
+enum { LAYER1_UNITS = 4 }; /* neighbouring units that are fastest together */
+/* 3. Computes y[n, N] of n examples; if a feature is projected, these are rows of the y of
+ * stage 2. With y16 the result goes there, and y is scratch. */
 void layer1_forward(const struct layer1_work *w, struct range examples, float *y, uint16_t *y16);
 /* dy is that of the whole lane, with stride N, here and below. */
 void layer1_backward(const struct layer1_work *w, struct range examples, struct sums_rows dy);
 /* 4. The gradients of b and of W for gathered features; */
 void layer1_sums(const struct layer1_work *w, struct sums_rows dy, struct sums *s);
-/* those of W for levels and projected features. */
+/* those of W for levels and projected features. A thread may take several shares of them. */
 void layer1_sums_by_id(const struct layer1_work *w, size_t thread, struct sums_rows dy, struct sums *s);
 /* 5. The sources of row_grads are ready; after stage 3 already unless a feature is projected. */
 bool layer1_projects(const struct layer1 *l);

@@ -47,14 +47,24 @@ struct layer1_feature {
     bool opens;                /* it begins a new group of features, which fills p again */
 };
 
+/* The block of the columns of dy that a thread has fetched last. */
+struct layer1_fetched {
+    uint64_t step; /* of layer1_work; 0: none yet */
+    size_t number;
+    const float *rows;
+    size_t ld;
+    float total[KERNEL_COLS]; /* the sum of all rows */
+    bool has_total;
+};
+
 /* What one thread needs for the project form. */
 struct layer1_scratch {
     float *p;        /* [rows, KERNEL_COLS] projected rows; backward, sums of dy */
     float *e;        /* some distinct rows */
-    uint32_t *index; /* [examples, n_single] rows of p, for the single-valued features */
-    uint32_t *count; /* [groups, examples] how many of them each group has */
+    struct kernel_feature *group; /* [n_project] the features whose rows p holds */
     float *scale;    /* [examples] pooling factors of a list */
     float *block;    /* [B, KERNEL_COLS] one block of the columns of dy */
+    _Alignas(64) struct layer1_fetched fetched;
 };
 
 struct layer1_work {
@@ -67,8 +77,9 @@ struct layer1_work {
     struct layer1_run *runs;         /* [n_runs] */
     struct layer1_feature *features; /* [n_project] */
     struct layer1_scratch *scratch;  /* [n_threads] */
-    float *projected;                /* [B, N] the bias and the projected features' part of y */
-    size_t n_runs, n_single, n_blocks, column_parts;
+    size_t n_runs, n_blocks;
+    size_t row_parts; /* into which the project form cuts the examples */
+    uint64_t step;    /* counts layer1_begin() */
 };
 
 static inline size_t layer1_padded(size_t floats)

@@ -18,11 +18,17 @@ struct kernel_sums {
     size_t ld_to;
 };
 
-/* Rows of p for B examples: example s has row[s * ld + i] for i below count[s]. */
-struct kernel_index {
-    size_t B, ld;
-    const uint32_t *row, *count;
-    const float *common; /* [cols] is added to every example */
+/* A single-valued feature: example s has the projected row p[idx[s]]. */
+struct kernel_feature {
+    const uint32_t *idx;
+    const float *p;
+};
+
+/* Features whose projected rows are added to B examples in one pass. */
+struct kernel_group {
+    size_t B, n;
+    const struct kernel_feature *features; /* [n] */
+    const float *common;                   /* [cols] is added to every example */
 };
 
 /* The lists of B examples: example s has the occurrences [off[s], off[s + 1]). */
@@ -43,8 +49,8 @@ struct kernel_ids {
 
 /* p and s have a row stride of `cols`. */
 struct layer1_kernels {
-    /* y[s] += common, and then its rows of p in order. */
-    void (*gather)(struct kernel_index index, const float *p, size_t cols, struct kernel_sums y);
+    /* y[s] += common, and then its row of each feature in order. */
+    void (*gather)(const struct kernel_group *group, size_t cols, struct kernel_sums y);
     /* y[s] += scale[s] * sum over the occurrences of factor * p[idx]. */
     void (*gather_lists)(const struct kernel_lists *lists, const float *p, size_t cols, float *y, size_t ldy);
     /* s[u] = sum over the occurrences of factor or scale times dy[B, cols]. */

@@ -2,12 +2,15 @@
  * KERNELS, the table's identifier. Every sum is one chain in a fixed order, so the bits do not
  * depend on the width of vectors. */
 #include "common/base/compiler.h"
+#include "common/base/smaller.h"
 #include "model/layer1/layer1_kernels.h"
 
 enum {
     MAX_VECTORS = KERNEL_COLS / SIMD_WIDTH,
     LINE = 16, /* floats of a cache line; columns are a multiple of it */
-    AHEAD = 6, /* rows of y between a prefetch and its use */
+    AHEAD = 16, /* rows of y between a prefetch and its use */
+    SUMS = SIMD_REGISTERS / 2, /* vectors of y that stay in registers */
+    MAX_EXAMPLES = 8,          /* whose rows are added side by side */
 };
 
 #define EACH(i, n) _Pragma("GCC unroll 16") for (size_t i = 0; i < (n); i++)
@@ -21,28 +24,39 @@ enum {
 
 /* ---- forward ---- */
 
-ALWAYS_INLINE void gather_block(const size_t vectors, struct kernel_index index, const float *p,
-                                struct kernel_sums y)
+/* The examples [s, s + n) go through the features together, without a branch that depends on
+ * their ids. */
+ALWAYS_INLINE void gather_examples(const size_t vectors, const size_t n, struct kernel_group g,
+                                   size_t s, struct kernel_sums y)
 {
-    for (size_t s = 0; s < index.B; s++, y.from += y.ld_from, y.to += y.ld_to) {
-        simd acc[MAX_VECTORS];
-        EACH(j, vectors * SIMD_WIDTH / LINE) {
-            PREFETCH(y.from + AHEAD * y.ld_from + j * LINE);
-            PREFETCH(y.to + AHEAD * y.ld_to + j * LINE);
-        }
-        EACH(j, vectors) acc[j] = simd_add(simd_load(y.from + j * SIMD_WIDTH),
-                                           simd_load(index.common + j * SIMD_WIDTH));
-        for (size_t f = 0; f < index.count[s]; f++) {
-            const float *from = p + (size_t)index.row[s * index.ld + f] * vectors * SIMD_WIDTH;
-            EACH(j, vectors) acc[j] = simd_add(acc[j], simd_load(from + j * SIMD_WIDTH));
-        }
-        EACH(j, vectors) simd_store(y.to + j * SIMD_WIDTH, acc[j]);
+    const size_t cols = vectors * SIMD_WIDTH;
+    simd acc[MAX_EXAMPLES][MAX_VECTORS];
+    EACH(r, n) {
+        const float *from = y.from + (s + r) * y.ld_from;
+        EACH(j, cols / LINE) PREFETCH(y.to + (s + r + AHEAD) * y.ld_to + j * LINE);
+        EACH(j, vectors) acc[r][j] = simd_add(simd_load(from + j * SIMD_WIDTH),
+                                              simd_load(g.common + j * SIMD_WIDTH));
     }
+    for (const struct kernel_feature *f = g.features; f < g.features + g.n; f++)
+        EACH(r, n) {
+            const float *from = f->p + f->idx[s + r] * cols;
+            KEEP_IN_REGISTER(from); /* an indexed address costs an operation for each load */
+            EACH(j, vectors) acc[r][j] = simd_add(acc[r][j], simd_load(from + j * SIMD_WIDTH));
+        }
+    EACH(r, n) EACH(j, vectors) simd_store(y.to + (s + r) * y.ld_to + j * SIMD_WIDTH, acc[r][j]);
 }
 
-static void gather(struct kernel_index index, const float *p, size_t cols, struct kernel_sums y)
+ALWAYS_INLINE void gather_block(const size_t vectors, struct kernel_group g, struct kernel_sums y)
 {
-    WITH_VECTORS(cols, gather_block, index, p, y);
+    const size_t n = vectors > SUMS ? 1 : smaller(SUMS / vectors, MAX_EXAMPLES);
+    size_t s = 0;
+    for (; s + n <= g.B; s += n) gather_examples(vectors, n, g, s, y);
+    for (; s < g.B; s++) gather_examples(vectors, 1, g, s, y);
+}
+
+static void gather(const struct kernel_group *group, size_t cols, struct kernel_sums y)
+{
+    WITH_VECTORS(cols, gather_block, *group, y);
 }
 
 ALWAYS_INLINE void gather_lists_block(const size_t vectors, const struct kernel_lists l,
@@ -80,6 +94,7 @@ ALWAYS_INLINE void sum_block(const size_t vectors, const bool weighted, const st
         EACH(j, vectors) acc[j] = simd_all(0);
         for (size_t o = ids.t_off[u]; o < ids.t_off[u + 1]; o++) {
             const float *from = dy + ids.t_row[o] * ldy;
+            KEEP_IN_REGISTER(from);
             if (weighted) {
                 simd factor = simd_all(ids.factor ? ids.factor[o] : ids.scale[ids.t_row[o]]);
                 EACH(j, vectors) acc[j] = simd_fma(factor, simd_load(from + j * SIMD_WIDTH), acc[j]);

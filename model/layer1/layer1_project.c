@@ -3,9 +3,9 @@
  * block by block, so that P and S never leave its cache. Levels of one_hot features are summed
  * from the same blocks of dy. These products are always in f32.
  *
- * Many features have one *usual* id, such as a flag that is mostly 0. Its occurrences are not
- * visited: its row of P is added to all examples at once and taken off the other rows, and its
- * row of S is what the others leave of the sum of all examples. */
+ * Many features have one *usual* id, such as a flag that is mostly 0. Its row of P is added to
+ * all examples at once and taken off all rows, itself included. Backward, its occurrences are not
+ * visited: its row of S is what the others leave of the sum of all examples. */
 #include <string.h>
 
 #include "common/base/smaller.h"
@@ -18,8 +18,11 @@ enum {
     PIECE = 96         /* distinct rows that are multiplied together */
 };
 
-/* Costs are in cycles for LINE columns. Adding one occurrence takes about this many. */
-enum { ADD_COST = 2 };
+/* Costs are in cycles for LINE columns. These are for adding one occurrence, and for fetching an
+ * example's dy from other cores. */
+enum { ADD_COST = 2, FETCH_COST = 4 };
+/* Fetching a feature's weights and storing their gradient take as long as so many distinct rows. */
+enum { FEATURE_ROWS = 32 };
 
 /* The width of the block that begins at a column, or 0 at the end. */
 static size_t block_cols(size_t first, size_t end)
@@ -49,8 +52,7 @@ static void allocate_scratch(struct layer1_work *w, size_t most_distinct, struct
     if (l->n_project == 0) return;
     ARENA_WITH(mem_array, &w->arena, s->p, (GROUP_ROWS + most_distinct) * KERNEL_COLS);
     ARENA_WITH(mem_array, &w->arena, s->e, (size_t)PIECE * MAX_PROJECT_DIM);
-    ARENA_WITH(mem_array, &w->arena, s->index, w->max_rows * l->n_project);
-    ARENA_WITH(mem_array, &w->arena, s->count, w->max_rows * l->n_project);
+    ARENA_WITH(mem_array, &w->arena, s->group, l->n_project);
     ARENA_WITH(mem_array, &w->arena, s->scale, w->max_rows);
 }
 
@@ -76,7 +78,6 @@ enum status layer1_project_allocate(struct layer1_work *w, const struct model_ca
     }
     for (size_t t = 0; t < w->n_threads && l->n_project + l->n_one_hot > 0; t++)
         allocate_scratch(w, most, &w->scratch[t]);
-    if (l->n_project > 0) ARENA_WITH(mem_huge, &w->arena, w->projected, w->max_rows * N);
     return arena_status(&w->arena, "layer 1", err);
 }
 
@@ -119,17 +120,17 @@ ALWAYS_INLINE void prefetch_block(const struct layer1_work *w, size_t i, const f
 
 /* ---- forward ---- */
 
-/* The threads form a grid of columns by examples. Threads with the same columns repeat the same
- * products, while many parts of the columns are narrow and uneven. */
-static size_t choose_column_parts(const struct layer1_work *w, uint64_t products, uint64_t adds)
+/* A unit of the work is LINE columns of one part of the examples. More parts repeat the products,
+ * but with fewer, some threads may have much more to do than others. */
+static size_t choose_row_parts(const struct layer1_work *w, uint64_t products, uint64_t adds)
 {
     size_t lines = w->l->n_out / LINE, best = 1;
     uint64_t least = UINT64_MAX;
-    for (size_t parts = 1; parts <= smaller(w->n_threads, lines); parts++) {
-        size_t widest = (lines + parts - 1) / parts;
-        /* Reading an occurrence's index costs as much as half a line, for each block. */
-        uint64_t halves = 2 * widest + (widest + 3) / 4;
-        uint64_t cost = 2 * widest * products + halves * adds / (w->n_threads / parts);
+    for (size_t parts = 1; parts <= w->n_threads; parts++) {
+        size_t most = (lines * parts + w->n_threads - 1) / w->n_threads;
+        /* Reading the ids and embedding rows costs as much as half a unit, for each block. */
+        uint64_t halves = 2 * most + (most + LAYER1_UNITS - 1) / LAYER1_UNITS;
+        uint64_t cost = halves * (products + adds / parts);
         if (cost < least) best = parts;
         if (cost < least) least = cost;
     }
@@ -149,7 +150,7 @@ static uint32_t usual_id(const struct batch_id *id)
     return usual;
 }
 
-/* The occurrences that are visited. */
+/* The occurrences that are visited on the way back. */
 static size_t visited(const struct layer1_feature *f)
 {
     const uint32_t *t_off = f->id->t_off;
@@ -159,20 +160,19 @@ static size_t visited(const struct layer1_feature *f)
 void layer1_project_begin(struct layer1_work *w)
 {
     uint64_t products = 0, adds = 0;
-    w->n_single = 0;
     for (size_t i = 0, base = 0; i < w->l->n_project; i++) {
         struct layer1_feature *f = &w->features[i];
         f->id = &w->b->ids[f->input->place];
         f->usual = usual_id(f->id);
         products += (f->id->n_distinct + 4) * f->input->width;
-        adds += ADD_COST * (visited(f) + f->id->n); /* the second for the index and y */
+        adds += f->id->n;
         if (f->id->off != NULL) continue;
         f->base = base < GROUP_ROWS ? base : 0;
         f->opens = base >= GROUP_ROWS;
         base = f->base + f->id->n_distinct;
-        w->n_single++;
     }
-    if (w->l->n_project > 0) w->column_parts = choose_column_parts(w, products, adds);
+    w->row_parts = w->l->n_project > 0 ? choose_row_parts(w, products, adds) : 0;
+    w->step++;
 }
 
 /* A thread's examples in one block of columns. */
@@ -181,6 +181,7 @@ struct tile {
     const struct layer1_scratch *s;
     struct range examples;
     size_t column, cols;
+    float *y; /* of the lane */
 };
 
 /* Feature i's distinct rows times its weights, into p[U, cols]. */
@@ -209,73 +210,62 @@ static void move_usual_to_common(const struct layer1_feature *f, size_t cols, fl
             for (size_t i = 0; i < LINE; i++) p[c + i] -= usual[c + i];
 }
 
-static void forward_tile(const struct tile *t)
+/* Sets the tile of y to the bias and the single-valued features. */
+static void add_singles(const struct tile *t, float *y)
 {
     const struct layer1_work *w = t->w;
     const struct layer1 *l = w->l;
-    size_t N = l->n_out, first = t->examples.first, n = t->examples.end - first;
     float common[KERNEL_COLS] = {0};
-    struct kernel_index index = {n, w->n_single, t->s->index, t->s->count, common};
-    struct kernel_sums y = {w->params + l->b + t->column, 0, w->projected + first * N + t->column, N};
-    for (size_t i = 0, column = 0; i < l->n_project; i++) {
+    struct kernel_group group = {t->examples.end - t->examples.first, 0, t->s->group, common};
+    struct kernel_sums sums = {w->params + l->b + t->column, 0, y, l->n_out};
+    for (size_t i = 0; i < l->n_project; i++) {
         const struct layer1_feature *f = &w->features[i];
         if (f->id->off != NULL) continue;
         if (f->opens) {
-            l->kernels->gather(index, t->s->p, t->cols, y);
-            y = (struct kernel_sums){y.to, N, y.to, N};
-            index.row = t->s->index + column;
-            index.count += n;
+            l->kernels->gather(&group, t->cols, sums);
+            sums = (struct kernel_sums){y, l->n_out, y, l->n_out};
+            group.n = 0;
             memset(common, 0, sizeof common);
         }
         float *p = t->s->p + f->base * t->cols;
         project(t, i, p);
         if (f->usual != NO_USUAL) move_usual_to_common(f, t->cols, p, common);
-        column++;
+        t->s->group[group.n++] = (struct kernel_feature){f->id->idx + t->examples.first, p};
     }
-    l->kernels->gather(index, t->s->p, t->cols, y);
-    for (size_t i = 0; i < l->n_project && w->n_single < l->n_project; i++) {
-        const struct layer1_feature *f = &w->features[i];
+    l->kernels->gather(&group, t->cols, sums);
+}
+
+static void forward_tile(const struct tile *t)
+{
+    const struct layer1 *l = t->w->l;
+    size_t first = t->examples.first, n = t->examples.end - first;
+    float *y = t->y + first * l->n_out + t->column;
+    add_singles(t, y);
+    for (size_t i = 0; i < l->n_project; i++) {
+        const struct layer1_feature *f = &t->w->features[i];
         if (f->id->off == NULL) continue;
         const struct kernel_lists lists = {n, f->id->off + first, f->id->idx, f->id->factor,
                                            scale_of(f, t->examples, t->s->scale)};
         project(t, i, t->s->p);
-        l->kernels->gather_lists(&lists, t->s->p, t->cols, y.to, N);
+        l->kernels->gather_lists(&lists, t->s->p, t->cols, y, l->n_out);
     }
 }
 
-static void index_examples(const struct tile *t)
+size_t layer1_project_units(const struct layer1_work *w)
 {
-    const struct layer1_work *w = t->w;
-    size_t F = w->n_single, n = t->examples.end - t->examples.first;
-    uint32_t *index = t->s->index, *count = memset(t->s->count, 0, n * sizeof *count);
-    for (size_t i = 0, column = 0; i < w->l->n_project; i++) {
-        const struct layer1_feature *f = &w->features[i];
-        if (f->id->off != NULL) continue;
-        const uint32_t *idx = f->id->idx + t->examples.first, base = (uint32_t)f->base;
-        if (f->opens) {
-            index = t->s->index + column;
-            count = memset(count + n, 0, n * sizeof *count);
-        }
-        for (size_t r = 0, usual = f->usual; r < n; r++) {
-            size_t id = idx[r], at = count[r];
-            index[r * F + at] = base + (uint32_t)id;
-            count[r] = (uint32_t)at + (id != usual);
-        }
-        column++;
-    }
+    return w->row_parts * (w->l->n_out / LINE);
 }
 
-void layer1_project(const struct layer1_work *w, size_t thread)
+void layer1_project(const struct layer1_work *w, size_t thread, struct range units, float *y)
 {
-    if (w->l->n_project == 0) return;
-    size_t row_parts = w->n_threads / w->column_parts;
-    if (thread >= row_parts * w->column_parts) return;
-    struct range lines = partition_part(w->l->n_out / LINE, thread / row_parts, w->column_parts);
-    struct tile t = {w, &w->scratch[thread], partition_part(w->b->n_rows, thread % row_parts, row_parts),
-                     lines.first * LINE, 0};
-    if (t.examples.first == t.examples.end) return;
-    index_examples(&t);
-    for (; (t.cols = block_cols(t.column, lines.end * LINE)) > 0; t.column += t.cols) forward_tile(&t);
+    const size_t lines = w->l->n_out / LINE;
+    struct tile t = {.w = w, .s = &w->scratch[thread], .y = y};
+    for (size_t u = units.first; u < units.end; u += t.cols / LINE) {
+        t.examples = partition_part(w->b->n_rows, u / lines, w->row_parts);
+        t.column = u % lines * LINE;
+        t.cols = smaller(block_cols(t.column, w->l->n_out), (units.end - u) * LINE);
+        if (t.examples.first < t.examples.end) forward_tile(&t);
+    }
 }
 
 /* ---- backward ---- */
@@ -287,10 +277,7 @@ struct dy_block {
     const struct layer1_scratch *scratch;
     struct sums_rows dy;
     size_t number, column, cols;
-    const float *rows; /* NULL until then */
-    size_t ld;
-    float total[KERNEL_COLS]; /* the sum of all rows */
-    bool has_total;
+    struct layer1_fetched *got;
 };
 
 /* Rows that are a multiple of 512 bytes apart would share few sets of the cache, so they are
@@ -299,31 +286,29 @@ static const float *block_rows(struct dy_block *k)
 {
     size_t B = k->w->b->n_rows;
     float *copy = k->scratch->block;
-    if (k->rows != NULL) return k->rows;
-    k->rows = copy;
-    k->ld = k->cols;
+    struct layer1_fetched *got = k->got;
+    if (got->step == k->w->step && got->number == k->number) return got->rows;
+    *got = (struct layer1_fetched){.step = k->w->step, .number = k->number, .rows = copy, .ld = k->cols};
     if (k->dy.narrow != NULL) {
         bf16_widen(B, k->cols, k->dy.narrow + k->column, k->dy.ld, copy, k->cols);
     } else if (k->dy.ld % 128 == 0) {
         for (size_t r = 0; r < B; r++)
             memcpy(copy + r * k->cols, k->dy.wide + r * k->dy.ld + k->column, k->cols * sizeof *copy);
     } else {
-        k->rows = k->dy.wide + k->column;
-        k->ld = k->dy.ld;
+        got->rows = k->dy.wide + k->column;
+        got->ld = k->dy.ld;
         for (size_t r = 0; r < B; r++)
-            for (size_t c = 0; c < k->cols; c += LINE) PREFETCH_FAR(k->rows + r * k->ld + c);
+            for (size_t c = 0; c < k->cols; c += LINE) PREFETCH_FAR(got->rows + r * got->ld + c);
     }
-    return k->rows;
+    return got->rows;
 }
 
 static const float *block_total(struct dy_block *k)
 {
     const float *dy = block_rows(k);
-    if (k->has_total) return k->total;
-    memset(k->total, 0, sizeof k->total);
-    sums_add_rows(k->w->b->n_rows, k->cols, dy, k->ld, k->total);
-    k->has_total = true;
-    return k->total;
+    if (!k->got->has_total) sums_add_rows(k->w->b->n_rows, k->cols, dy, k->got->ld, k->got->total);
+    k->got->has_total = true;
+    return k->got->total;
 }
 
 /* S for all ids of a feature. */
@@ -335,8 +320,8 @@ static void sum_with_usual(struct dy_block *k, struct kernel_ids ids, size_t usu
     before.n = usual;
     after.n -= usual + 1;
     after.t_off += usual + 1;
-    k->w->l->kernels->sum(&before, k->rows, k->ld, k->cols, sums);
-    k->w->l->kernels->sum(&after, k->rows, k->ld, k->cols, own + k->cols);
+    k->w->l->kernels->sum(&before, k->got->rows, k->got->ld, k->cols, sums);
+    k->w->l->kernels->sum(&after, k->got->rows, k->got->ld, k->cols, own + k->cols);
     sums_add_rows(ids.n, k->cols, sums, k->cols, others);
     for (size_t c = 0; c < k->cols; c++) own[c] = total[c] - others[c];
 }
@@ -347,7 +332,7 @@ static void feature_backward(struct dy_block *k, size_t i, struct sums *s)
     const struct layer1_feature *f = &w->features[i];
     const struct batch_id *id = f->id;
     size_t U = id->n_distinct, dim = f->input->width, N = w->l->n_out;
-    if (!share_take_one(&s->share, (ADD_COST * visited(f) + (U + 4) * (3 * dim / 2)) * k->cols / LINE)) return;
+    if (!share_take_one(&s->share, (ADD_COST * visited(f) + (U + FEATURE_ROWS) * dim) * k->cols / LINE)) return;
     const float *dy = block_rows(k);
     const float *scale = scale_of(f, (struct range){0, w->b->n_rows}, k->scratch->scale);
     float *sums = k->scratch->p, *transposed = sums + (size_t)PIECE * KERNEL_COLS;
@@ -365,7 +350,7 @@ static void feature_backward(struct dy_block *k, size_t i, struct sums *s)
         if (f->usual != NO_USUAL)
             sum_with_usual(k, ids, f->usual, sums);
         else
-            w->l->kernels->sum(&ids, dy, k->ld, k->cols, sums);
+            w->l->kernels->sum(&ids, dy, k->got->ld, k->cols, sums);
         dw.a = rows_from(w, f, u, dw.k, k->scratch->e);
         dw.a.trans = true;
         de.c = f->de + (k->number * U + u) * dim;
@@ -383,7 +368,7 @@ static void sum_levels(struct dy_block *k, size_t input, struct sums *s)
     if (!share_take_one(&s->share, (B + in->width) * 2 * ADD_COST * k->cols / LINE)) return;
     const float *dy = block_rows(k);
     sums_levels(s, l->w + l->offset[input] * N + k->column, N, in->width, k->w->b->one_hot[in->place], B,
-                k->cols, dy, k->ld);
+                k->cols, dy, k->got->ld);
 }
 
 static void sum_bias(struct dy_block *k, struct sums *s)
@@ -397,10 +382,10 @@ static void sum_bias(struct dy_block *k, struct sums *s)
 void layer1_sums_by_id(const struct layer1_work *w, size_t thread, struct sums_rows dy, struct sums *s)
 {
     const struct layer1 *l = w->l;
-    struct dy_block k = {.w = w, .scratch = &w->scratch[thread], .dy = dy};
+    struct dy_block k = {.w = w, .scratch = &w->scratch[thread], .dy = dy, .got = &w->scratch[thread].fetched};
     for (; (k.cols = block_cols(k.column, l->n_out)) > 0; k.column += k.cols, k.number++) {
-        k.rows = NULL;
-        k.has_total = false;
+        /* The thread that passes from one block to the next fetches both. */
+        if (k.number > 0 && l->n_project > 0) share_take_one(&s->share, FETCH_COST * w->b->n_rows * k.cols / LINE);
         if (layer1_sums_bias_by_id(l)) sum_bias(&k, s);
         for (size_t i = 0; i < l->n_project; i++) feature_backward(&k, i, s);
         for (size_t i = 0; i < l->n_one_hot; i++) sum_levels(&k, l->one_hot[i], s);

@@ -9,14 +9,6 @@
 enum { AHEAD = 12, LIST_AHEAD = 32 }; /* rows between a prefetch and its use */
 enum { TILE = 64 };                   /* floats; rows of so many are wide */
 
-float gather_scale(enum pool pool, size_t n)
-{
-    if (n == 0) return 0;
-    if (pool == POOL_MEAN) return 1.0f / (float)n;
-    if (pool == POOL_SQRTN) return 1.0f / __builtin_sqrtf((float)n);
-    return 1;
-}
-
 void gather_pooled(const struct batch_id *f, const struct model_input *in,
                    const struct model_rows *rows, size_t r, float *out)
 {

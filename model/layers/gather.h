@@ -26,7 +26,13 @@ static inline size_t gather_first(const struct batch_id *f, size_t r)
 
 /* Factor of a sum of n rows; 0 of none. The root is correctly rounded, so the
  * same everywhere. */
-float gather_scale(enum pool pool, size_t n);
+static inline float gather_scale(enum pool pool, size_t n)
+{
+    if (n == 0) return 0;
+    if (pool == POOL_MEAN) return 1.0f / (float)n;
+    if (pool == POOL_SQRTN) return 1.0f / __builtin_sqrtf((float)n);
+    return 1;
+}
 
 /* Factor of occurrence o in the pooled vector of its example, whose gather_scale() is scale. */
 static inline float gather_factor(const struct batch_id *f, size_t o, float scale)

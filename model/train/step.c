@@ -10,7 +10,8 @@
  * forward before the examples, and backward after them (model/retrieval/softmax.h).
  *
  * A large lane goes through the second and third phase in several rounds. No sum depends on
- * the rounds or on the threads. With several lanes, the threads form groups that take one each. */
+ * the rounds or on the threads, so a thread that is ahead may take work from others (steal.h).
+ * With several lanes, the threads form groups that take one each. */
 #include <assert.h>
 #include <math.h>
 #include <string.h>
@@ -64,6 +65,14 @@ static void walk_packing(const struct member_step *s, UNUSED size_t thread, stru
     weights_pack(s->w->weights, s->params, &sums->share);
     if (s->w->layer1 != NULL) layer1_pack(s->w->layer1, &sums->share);
     if (s->w->softmax != NULL) softmax_pack_weights(s->w->softmax, &sums->share);
+}
+
+static void project_tiles(const struct member_step *s, size_t thread)
+{
+    const struct lane_work *w = s->w;
+    const struct steal_job job = {layer1_project_units(w->layer1), LAYER1_UNITS / 2, LAYER1_UNITS};
+    for (struct range units; steal_next(&w->tiles, thread, job, &units);)
+        layer1_project(w->layer1, thread, units, w->lane->act[NET_Y]);
 }
 
 /* What multiplies the gradient of each task's loss in this step. */
@@ -153,18 +162,24 @@ static void chunk_step(const struct member_step *s, size_t thread, size_t round,
     if (w->attention != NULL) attention_backward(w->attention, first, c->n, scratch);
 }
 
+static struct range examples_of(struct range round, struct range blocks)
+{
+    return (struct range){smaller(round.first + blocks.first * NET_BLOCK, round.end),
+                          smaller(round.first + blocks.end * NET_BLOCK, round.end)};
+}
+
 static void examples_phase(const struct member_step *s, size_t thread, struct range round)
 {
-    size_t n = round.end - round.first;
-    struct range blocks = partition_part(net_blocks(n), thread, s->w->group.n);
-    size_t first = round.first + smaller(blocks.first * NET_BLOCK, n);
-    size_t end = round.first + smaller(blocks.end * NET_BLOCK, n);
-    /* Surgery has barriers, which a thread without examples must pass too. */
-    if (first == end && s->w->surgery != NULL)
-        chunk_step(s, thread, round.first, (struct range){first, end});
-    for (; first < end; first += s->w->chunk_rows)
-        chunk_step(s, thread, round.first,
-                   (struct range){first, smaller(first + s->w->chunk_rows, end)});
+    const struct lane_work *w = s->w;
+    size_t blocks = net_blocks(round.end - round.first), chunk = w->chunk_rows / NET_BLOCK;
+    /* Surgery has barriers, so every thread has one chunk, even if it is empty. */
+    if (w->surgery != NULL) {
+        chunk_step(s, thread, round.first, examples_of(round, partition_part(blocks, thread, w->group.n)));
+        return;
+    }
+    const struct steal_job job = {blocks, (chunk + 3) / 4, chunk};
+    for (struct range piece; steal_next(&w->examples, thread, job, &piece);)
+        chunk_step(s, thread, round.first, examples_of(round, piece));
 }
 
 /* ---- weights ---- */
@@ -191,9 +206,23 @@ static void walk_levels(const struct member_step *s, size_t thread, struct sums 
     sums->resume = resume;
 }
 
-static void walk_sums_by_id(const struct member_step *s, size_t thread, struct sums *sums)
+/* The units of this job are equal intervals of its costs. It ends the phase, and so also makes up
+ * for uneven shares of the products before it. */
+static void sums_by_id(const struct member_step *s, size_t thread, struct sums *sums)
 {
-    if (s->w->layer1 != NULL) layer1_sums_by_id(s->w->layer1, thread, dy_of(s), sums);
+    enum { UNIT_COST = 100000 }; /* cycles that are worth another walk */
+    const struct lane_work *w = s->w;
+    sums->share = (struct share){0};
+    layer1_sums_by_id(w->layer1, thread, dy_of(s), sums);
+    const struct share counted = sums->share;
+    if (counted.at == 0) return;
+    const size_t units = w->group.n * (counted.at / w->group.n / UNIT_COST + 1);
+    const struct steal_job job = {units, 1, units};
+    for (struct range piece; steal_next(&w->by_id, thread, job, &piece);) {
+        sums->share = share_of(&counted, piece.first, units);
+        sums->share.end = share_of(&counted, piece.end - 1, units).end;
+        layer1_sums_by_id(w->layer1, thread, dy_of(s), sums);
+    }
 }
 
 /* ---- embeddings ---- */
@@ -264,20 +293,23 @@ static void thread_step(const struct member_step *s, size_t thread)
     struct sums sums = {.thread = thread, .n_threads = w->group.n, .grad = s->grad, .moderate = true, .scratch = w->thread[thread].scratch};
     set_factors(s, w->thread[thread].factor);
     if (s->packs) take_share(s, thread, walk_packing, &sums);
-    if (w->layer1 != NULL) layer1_project(w->layer1, thread);
+    if (w->layer1 != NULL) project_tiles(s, thread);
+    steal_reset(&w->by_id, thread);
     if (w->softmax != NULL) negatives_forward(s, thread, &sums);
     for (size_t i = 0; i < s->rounds; i++) {
         const struct range round = {smaller(i * w->round_rows, B), smaller((i + 1) * w->round_rows, B)};
         thread_group_barrier(&w->group, thread, "examples");
         examples_phase(s, thread, round);
         thread_group_barrier(&w->group, thread, "weights");
+        steal_reset(&w->tiles, thread);
+        steal_reset(&w->examples, thread);
         view_of(s, thread, round.first, round);
         sums.resume = i > 0;
         sums.last = i + 1 == s->rounds;
         take_share(s, thread, walk_levels, &sums);
     }
     sums.resume = false;
-    take_share(s, thread, walk_sums_by_id, &sums);
+    if (w->layer1 != NULL) sums_by_id(s, thread, &sums);
     if (w->softmax != NULL) negatives_backward(s, thread, &sums);
     if (w->softmax != NULL || (w->layer1 != NULL && layer1_projects(s->m->layer1)))
         thread_group_barrier(&w->group, thread, "embeddings");

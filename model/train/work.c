@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "common/base/os/control_group.h"
 #include "model/ensemble.h"
 #include "model/layers/gather.h"
 
@@ -48,7 +49,10 @@ static void make_y(struct lane_work *w)
     const struct model *m = w->m;
     size_t width = m->net.buffers[NET_Y].width;
     size_t round = w->round_rows * width, lane = w->max_rows * width;
-    ARENA_WITH(mem_hot, &w->arena, w->round->act[NET_Y], round);
+    if (m->layer1 != NULL && layer1_projects(m->layer1))
+        ARENA_WITH(mem_hot, &w->arena, w->lane->act[NET_Y], lane);
+    else
+        ARENA_WITH(mem_hot, &w->arena, w->round->act[NET_Y], round);
     if (m->layer1 == NULL || !layer1_is_bf16(m->layer1) || y_has_norm(&m->net)) {
         ARENA_WITH(mem_hot, &w->arena, w->lane->grad[NET_Y], lane);
         return;
@@ -89,6 +93,12 @@ static enum status make_threads(struct lane_work *w, struct error *err)
                                           .group = w->group};
         TRY(surgery_create(&m->net, &spec, &w->surgery, err));
     }
+    /* Threads that take turns on a core would steal all the work of those that wait for it, and
+     * the account of the phases would not show what each does on a core of its own. */
+    bool steals = w->group.n > 1 && threads_size(w->group.pool) <= usable_cores();
+    steal_init(&w->tiles, w->group.n, steals, &w->arena);
+    steal_init(&w->examples, w->group.n, steals, &w->arena);
+    steal_init(&w->by_id, w->group.n, steals, &w->arena);
     ARENA_ARRAY(&w->arena, w->thread, w->group.n);
     TRY(arena_status(&w->arena, WHAT, err));
     for (size_t i = 0; i < w->group.n; i++) {

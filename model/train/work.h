@@ -6,6 +6,7 @@
 #include "model/layers/attention_train.h"
 #include "model/level.h"
 #include "model/retrieval/softmax.h"
+#include "model/train/steal.h"
 #include "model/train/surgery.h"
 
 /* What only one thread uses. */
@@ -25,9 +26,11 @@ struct lane_work {
     struct arena arena;
     struct thread_group group;
     struct work_thread *thread;              /* [group.n] */
+    struct steal tiles, examples, by_id;     /* the jobs in which threads help each other */
     size_t max_rows, round_rows, chunk_rows; /* the most of a lane, a round and a chunk */
     /* Activations and their gradients are kept for one round. The gradients that reach the
-     * model's inputs are kept for the whole lane, and take their place. */
+     * model's inputs are kept for the whole lane, and take their place. So is the output of
+     * layer 1 if the project form begins it. */
     struct level_chunk *round, *lane;
     struct weights *weights;
     struct layer1_work *layer1;       /* NULL: none */

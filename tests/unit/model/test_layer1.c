@@ -110,7 +110,7 @@ static void run_stages(struct fixture *f, uint16_t *y16, const uint16_t *dy16)
     uint64_t calls = mem_calls();
     layer1_begin(f->work, f->W, &f->r.batch, &f->r.model_rows);
     layer1_pack(f->work, &s.share);
-    layer1_project(f->work, 0);
+    layer1_project(f->work, 0, (struct range){0, layer1_project_units(f->work)}, f->y);
     layer1_forward(f->work, all, f->y, y16);
     layer1_backward(f->work, all, dy);
     layer1_sums(f->work, dy, &s);
