@@ -1,8 +1,11 @@
 /* The rows are cut into stripes. In each round, the workers score and format consecutive
- * stripes, one each, and the leader writes their text in that order. */
+ * stripes, one each, and the leader writes their text in that order. The others score the next
+ * round meanwhile, so the leader's stripes are shorter by the time that writing takes. The
+ * file's bytes do not depend on where stripes end. */
 #include "cli/predict/from_checkpoint.h"
 
 #include <string.h>
+#include <time.h>
 
 #include "common/base/mem.h"
 #include "common/base/smaller.h"
@@ -12,6 +15,12 @@ enum {
     STRIPE_VALUES = 1 << 18, /* about 3 MB of text */
     MOST_STRIPE_BLOCKS = 64,
     LEAST_THREAD_BLOCKS = 4 /* repay opening a scan */
+};
+
+/* What the rounds so far have cost, in processor time of the main thread. */
+struct costs {
+    double scoring_s, writing_s;
+    size_t blocks, writes;
 };
 
 struct prediction {
@@ -27,6 +36,7 @@ struct prediction {
     float *values;        /* [stripe, width] what users see */
     float *logits;        /* [width] scratch */
     size_t skipped;       /* the next row that cannot be read */
+    struct costs costs;
     struct named_scores named;
     struct arena arena;
 };
@@ -104,17 +114,18 @@ static enum status add_named_scores(struct prediction *p, size_t first, size_t n
 
 /* The last stripe has the unreadable rows at the end. Data
  * without rows has one empty stripe. */
-static enum status make_stripe(struct prediction *p, size_t stripe, struct error *err)
+static enum status make_stripe(struct prediction *p, size_t first, size_t length,
+                               struct error *err)
 {
     struct dataset *d = p->scoring->data;
-    size_t n_blocks = scorer_n_blocks(d), first = stripe * p->stripe_blocks;
-    if (stripe > 0 && first >= n_blocks) return ST_OK;
-    const struct range blocks = {first, smaller(first + p->stripe_blocks, n_blocks)};
+    size_t n_blocks = scorer_n_blocks(d);
+    if (first > 0 && first >= n_blocks) return ST_OK;
+    const struct range blocks = {first, smaller(first + length, n_blocks)};
     size_t n_rows =
         smaller(blocks.end * SCORE_BLOCK, dataset_rows(d)) - first * SCORE_BLOCK;
     p->first_block = first;
     TRY(scorer_score(p->scorer, blocks, keep_block, p, err));
-    if (stripe > 0) TRY(find_skipped(p, p->rows[0], err));
+    if (first > 0) TRY(find_skipped(p, p->rows[0], err));
     for (size_t i = 0; i < n_rows; i++) {
         if (i % SCORE_BLOCK == 0)
             TRY(add_named_scores(p, i, smaller(n_rows - i, SCORE_BLOCK), err));
@@ -150,6 +161,44 @@ static enum status open_prediction(struct prediction *p, struct error *err)
     return scorer_open(p->scoring, NULL, &p->scorer, err);
 }
 
+static double thread_seconds(void)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
+}
+
+static size_t choose_leader_blocks(const struct prediction *p)
+{
+    const struct costs *c = &p->costs;
+    if (p->team.size == 1 || !c->writes || c->scoring_s <= 0) return p->stripe_blocks;
+    double write_s = c->writing_s / (double)c->writes;
+    double block_s = c->scoring_s / (double)c->blocks;
+    double blocks = (double)p->stripe_blocks - write_s / block_s;
+    return blocks < 1 ? 1 : (size_t)blocks;
+}
+
+/* Scores the round that begins at block `first`, and sets *leader_blocks for the next. */
+static enum status run_round(struct prediction *p, size_t first, size_t *leader_blocks,
+                             struct error *err)
+{
+    size_t self = p->team.self, length = self ? p->stripe_blocks : *leader_blocks;
+    if (self) first += *leader_blocks + (self - 1) * p->stripe_blocks;
+    double start = thread_seconds();
+    enum status st = make_stripe(p, first, length, err);
+    if (st == ST_PEER) return st;
+    double scored = thread_seconds();
+    p->costs.scoring_s += scored - start;
+    p->costs.blocks += length;
+    *leader_blocks = choose_leader_blocks(p);
+    TRY(crew_tell(p->scoring->crew, leader_blocks, sizeof *leader_blocks,
+                  "the next rows to score", err));
+    TRY(score_file_write(p->file, st, err));
+    p->costs.writing_s += thread_seconds() - scored;
+    p->costs.writes++;
+    return ST_OK;
+}
+
 static enum status give_rows(void *arg, struct score_file *file, struct error *err)
 {
     struct prediction *p = arg;
@@ -160,10 +209,12 @@ static enum status give_rows(void *arg, struct score_file *file, struct error *e
     TRY(crew_tell(p->scoring->crew, &p->stripe_blocks, sizeof p->stripe_blocks,
                   "the start of scoring", err));
     TRY(team_agree(&p->team, open_prediction(p, err), err));
+    size_t leader_blocks = p->stripe_blocks;
     do {
-        TRY(score_file_write(file, make_stripe(p, first + p->team.self, err), err));
-        first += p->team.size;
-    } while (first * p->stripe_blocks < n_blocks);
+        size_t end = first + leader_blocks + (p->team.size - 1) * p->stripe_blocks;
+        TRY(run_round(p, first, &leader_blocks, err));
+        first = end;
+    } while (first < n_blocks);
     return ST_OK;
 }
 

@@ -16,6 +16,8 @@ struct score_file {
     float *no_values;             /* [width] NaN */
     struct score_text text;
     struct output *output; /* only the leader has one */
+    enum status written;   /* the first failure of its writes */
+    struct error write_error;
 };
 
 /* ---- the names of columns ---- */
@@ -132,18 +134,36 @@ void score_file_end_block(struct score_file *f)
 
 /* ---- the file ---- */
 
-static enum status write_bytes(void *arg, UNUSED size_t from, struct text bytes,
-                               struct error *err)
+static void write_bytes(struct score_file *f, struct text bytes)
 {
-    struct score_file *f = arg;
-    if (bytes.n) fwrite(bytes.s, 1, bytes.n, output_stream(f->output));
-    return output_status(f->output, err);
+    if (f->written != ST_OK || !bytes.n) return;
+    fwrite(bytes.s, 1, bytes.n, output_stream(f->output));
+    f->written = output_status(f->output, &f->write_error);
 }
 
+/* Collective. */
+static enum status agree(struct score_file *f, enum status mine, struct error *err)
+{
+    if (mine == ST_OK && f->text.bytes.failed)
+        mine = mem_error(err, "scores", f->text.bytes.n);
+    if (mine == ST_OK && f->written != ST_OK) {
+        *err = f->write_error;
+        mine = f->written;
+    }
+    return team_agree(f->team, mine, err);
+}
+
+/* The other members go on while the leader writes, and hear of a failure the next time. */
 enum status score_file_write(struct score_file *f, enum status mine, struct error *err)
 {
-    TRY(team_agree(f->team, mine, err));
-    TRY(team_gather(f->team, &f->text.bytes, write_bytes, f, err));
+    const struct team *team = f->team;
+    struct text bytes = {f->text.bytes.text, f->text.bytes.n};
+    TRY(agree(f, mine, err));
+    if (!f->output) TRY(team->send(team->link, 0, bytes, err));
+    for (size_t member = 0; f->output && member < team_size(team); member++) {
+        if (member > 0) TRY(team->receive(team->link, member, &bytes, err));
+        write_bytes(f, bytes);
+    }
     buffer_clear(&f->text.bytes);
     return ST_OK;
 }
@@ -187,6 +207,7 @@ enum status score_file_make(const struct score_file_spec *spec,
         .text = score_text_for(spec->path, spec->format, spec->escape_formulas)};
     enum status st = team_agree(f.team, open_file(&f, err), err);
     if (st == ST_OK) st = source->give_rows(source->arg, &f, err);
+    if (st == ST_OK) st = agree(&f, ST_OK, err);
     if (st == ST_OK) st = warn_not_utf8(&f, err);
     if (f.output) st = output_close(f.output, st, err);
     score_text_close(&f.text);

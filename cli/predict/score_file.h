@@ -60,7 +60,8 @@ void score_file_put_values(struct score_file *f, const float *values);
  * number of processes, so that the file's bytes do not either. */
 void score_file_end_block(struct score_file *f);
 /* Collective. Writes the blocks that have ended, in the order of the team's members. `mine` is how
- * this member's rows went; if any member has failed, all do, and nothing is written. */
+ * this member's rows went; if any member has failed, all do, and nothing is written. A failed write is
+ * returned by the next call, or by score_file_make(). */
 enum status score_file_write(struct score_file *f, enum status mine,
                              struct error *err) MUST_USE;
 

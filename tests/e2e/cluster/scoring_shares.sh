@@ -16,7 +16,7 @@ write_rows() { # N [broken]
 }
 write_rows 3000 >train.csv
 write_rows 30000 >eval.csv
-write_rows 150000 broken >input.csv
+write_rows 300000 broken >input.csv
 cat >c.yaml <<'YAML'
 version: 2
 name: c
@@ -61,7 +61,7 @@ check "have the same bytes" cmp alone.jsonl "$out"
 expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/c -o bundle
 expect_exit 0 "scores into a compressed file" "$MTPS" predict --bundle bundle input.csv --keep row -o bundle.csv.gz
 check "the same text" cmp alone.csv <(gzip -dc bundle.csv.gz)
-check "and reports rows without a group" grep -q '^warning: --input: 50000 of 150000 labelled rows have no value in user' "$err"
+check "and reports rows without a group" grep -q '^warning: --input: 100000 of 300000 labelled rows have no value in user' "$err"
 head -n 4 input.csv >few.csv
 expect_exit 0 "predict with more workers than rows" ranks 4 "$MTPS" predict runs/c few.csv --keep row
 check "gives the same bytes" cmp <(head -n 4 alone.csv) "$out"
