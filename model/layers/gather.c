@@ -199,8 +199,7 @@ ALWAYS_INLINE void add_direct_rows(size_t width, const struct model_input *in, c
     const uint32_t *row_of = f->row, *idx = f->idx + first;
     const uint32_t *place = at == NULL && rows->place != NULL ? rows->place[t] : NULL;
     const float *all = at == NULL ? rows->rows[t] : NULL;
-    /* A feature that has all of its table's rows saves a look-up, and with it a cache miss. */
-    const bool has_all = f->n_distinct > 0 && row_of[f->n_distinct - 1] == f->n_distinct - 1;
+    const bool has_all = gather_has_all_rows(f);
     for (size_t r = 0; r < n; r++, z += ldz) {
         size_t u = has_all ? idx[r] : row_of[idx[r]];
         const float *row = at != NULL ? at[u] : all + (place != NULL ? place[u] : u) * part.width;

@@ -18,6 +18,13 @@ static inline const float *gather_row(const struct model_rows *rows, size_t tabl
     return rows->rows[table] + (place != NULL ? place[u] : u) * part.width + part.first;
 }
 
+/* Whether f->row[u] is u, as for the only feature of a table. Skipping that look-up saves a cache
+ * miss. */
+static inline bool gather_has_all_rows(const struct batch_id *f)
+{
+    return f->n_distinct > 0 && f->row[f->n_distinct - 1] == f->n_distinct - 1;
+}
+
 /* First and last + 1 occurrence of example r. */
 static inline size_t gather_first(const struct batch_id *f, size_t r)
 {

@@ -80,9 +80,11 @@ ALWAYS_INLINE void add_singles(size_t width, const struct row_source *s,
     const float *d = s->d;
     size_t ld = s->ld, end = id->t_off[distinct.end];
     if (distinct.end - distinct.first == id->n_distinct) {
+        const bool has_all = gather_has_all_rows(id);
         for (size_t r = 0; r < end; r++) {
             if (width > 1) PREFETCH(d + (r + AHEAD) * ld);
-            add_row(width, 1, d + r * ld, to.rows + row[idx[r]] * to.ld);
+            add_row(width, 1, d + r * ld,
+                    to.rows + (has_all ? idx[r] : row[idx[r]]) * to.ld);
         }
         return;
     }

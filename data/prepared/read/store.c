@@ -15,7 +15,7 @@
 
 /* The records of a tile stay in the first-level cache while all columns are copied. */
 enum { TILE = 32, LINE_WORDS = 16 };
-enum { CACHE_BITS = 12 };
+enum { CACHE_BITS = 13 };
 
 struct store_block {
     uint32_t *words;

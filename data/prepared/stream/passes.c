@@ -26,8 +26,8 @@ struct passes {
     struct stage read, take;
     bool is_reading, has_next; /* a pass has been begun; it has been dealt */
     struct pass next;
-    struct hand hands[2];  /* of the current pass and of the next */
-    struct store *filling; /* that the feed reads into; NULL: it makes slices */
+    struct hand hands[2]; /* of the current pass and of the next */
+    bool rows_stay;       /* `take` does all stages of a pass */
     /* The current pass is the last of these. Checkpoints may still name the earlier ones. */
     struct pass *recent;
     size_t n_recent, max_recent;
@@ -60,30 +60,46 @@ static enum status await_stage(struct stage *s, struct error *err)
 
 static enum status read_pass(struct passes *p, struct error *err)
 {
-    p->feed->store = p->filling;
     return p->feed->read(p->feed, err);
 }
 
 static enum status take_pass(struct passes *p, struct error *err)
 {
-    if (!p->filling) TRY(dealer_take(p->dealer, &p->hands[1], err));
+    TRY(dealer_take(p->dealer, &p->hands[1], err));
     return dealer_order(p->dealer, &p->next, &p->hands[1], err);
 }
 
-/* Gives the next hand the store that the feed has filled, and the feed the one that is free. */
-static enum status take_filled_store(struct passes *p, struct error *err)
+/* Lists the records that the feed has made, in the order of the pass. */
+static enum status list_records(const struct pass *pass, struct store *store,
+                                struct error *err)
 {
-    struct store *store = p->filling;
-    TRY(store_resize(store, p->next.n_rows, err));
-    for (size_t i = 0; i < p->next.n_parts; i++) {
-        const struct pass_part *part = &p->next.parts[i];
+    TRY(store_resize(store, pass->n_rows, err));
+    for (size_t i = 0; i < pass->n_parts; i++) {
+        const struct pass_part *part = &pass->parts[i];
         if (!part->records.n) continue;
         assert(part->position + part->records.n / sizeof *store->rows <= store->n);
         memcpy(store->rows + part->position, part->records.text, part->records.n);
     }
-    p->filling = p->hands[1].store;
-    p->hands[1].store = store;
     return ST_OK;
+}
+
+/* A team of one sends no messages, so this thread may finish the pass too. */
+static enum status read_into_hand(struct passes *p, struct error *err)
+{
+    struct hand *hand = &p->hands[1];
+    p->feed->store = hand->store;
+    TRY(read_pass(p, err));
+    if (p->feed->cancelled) return ST_OK;
+    TRY(p->feed->finish(p->feed, &p->next, err));
+    TRY(list_records(&p->next, hand->store, err));
+    return dealer_order(p->dealer, &p->next, hand, err);
+}
+
+static void read_next(struct passes *p)
+{
+    p->has_next |= p->rows_stay;
+    p->is_reading = !p->rows_stay;
+    start_stage(p->rows_stay ? &p->take : &p->read);
 }
 
 /* ---- opening ---- */
@@ -95,9 +111,9 @@ static enum status start_reading(struct passes *p, const struct dataset *d,
     const struct feed_spec feed = {d, spec->seed, spec->n_lanes, spec->batch_size, false};
     TRY(dealer_create(d, spec, &p->dealer, err));
     bool has_all_lanes = spec->lane_end - spec->lane_first == spec->n_lanes;
-    bool rows_stay = spec->position && team_size(p->team) == 1 && has_all_lanes;
-    size_t writers = rows_stay ? one_pass_threads(d) : dealer_threads(p->dealer);
-    if (rows_stay) TRY(store_create(record, writers, &p->filling, err));
+    p->rows_stay = spec->position && team_size(p->team) == 1 && has_all_lanes;
+    if (p->rows_stay) p->take.work = read_into_hand;
+    size_t writers = p->rows_stay ? one_pass_threads(d) : dealer_threads(p->dealer);
     for (struct hand *h = p->hands; h < p->hands + 2; h++) {
         ARENA_ARRAY(&p->arena, h->first, spec->lane_end - spec->lane_first + 1);
         TRY(store_create(record, writers, &h->store, err));
@@ -105,8 +121,7 @@ static enum status start_reading(struct passes *p, const struct dataset *d,
     TRY(arena_status(&p->arena, "stream", err));
     TRY(spec->position ? feed_one_pass(&feed, spec->position, &p->feed, err)
                        : feed_in_order(&feed, spec->start_step, &p->feed, err));
-    p->is_reading = true;
-    start_stage(&p->read);
+    read_next(p);
     return ST_OK;
 }
 
@@ -136,7 +151,6 @@ void passes_close(struct passes *p)
     background_join(&p->take.thread);
     if (p->feed) p->feed->close(p->feed);
     dealer_destroy(p->dealer);
-    store_destroy(p->filling);
     for (struct hand *h = p->hands; h < p->hands + 2; h++) {
         store_destroy(h->store);
         mem_free(h->order);
@@ -158,6 +172,11 @@ static const struct pass *current(const struct passes *p)
     return p->n_recent ? &p->recent[p->n_recent - 1] : NULL;
 }
 
+static bool needs_another(const struct passes *p, const struct pass *pass)
+{
+    return !pass->is_last && end_step(pass) < p->spec->end_step;
+}
+
 /* Sends the rows of the pass that has been read to their workers. Storing them, and reading the
  * pass after it, go on in the background. */
 static enum status deal_next(struct passes *p, struct error *err)
@@ -165,11 +184,11 @@ static enum status deal_next(struct passes *p, struct error *err)
     assert(p->is_reading && !p->has_next);
     TRY(team_agree(p->team, await_stage(&p->read, err), err));
     TRY(p->feed->finish(p->feed, &p->next, err));
-    TRY(p->filling ? take_filled_store(p, err) : dealer_deal(p->dealer, &p->next, err));
+    TRY(dealer_deal(p->dealer, &p->next, err));
     p->has_next = true;
     start_stage(&p->take);
-    p->is_reading = !p->next.is_last && end_step(&p->next) < p->spec->end_step;
-    if (p->is_reading) start_stage(&p->read);
+    p->is_reading = false;
+    if (needs_another(p, &p->next)) read_next(p);
     return ST_OK;
 }
 
@@ -190,6 +209,7 @@ static enum status begin_next(struct passes *p, uint64_t step, struct error *err
     p->n_recent = n;
     TRY(ARRAY_NEED(p->recent, p->max_recent, n + 1, "stream", err));
     p->recent[p->n_recent++] = p->next;
+    if (p->rows_stay && needs_another(p, current(p))) read_next(p);
     return ST_OK;
 }
 

@@ -4,7 +4,8 @@
  *   deal    the workers send each other the rows                the caller, in mid-pass
  *   take    a worker transforms and orders its lanes' rows      threads in the background
  *
- * A single worker with data.one_pass has nothing to deal, and transforms the rows as it parses them.
+ * A single worker with data.one_pass has nothing to deal. It transforms the rows as it parses
+ * them, and makes the whole next pass in the background.
  *
  * Only the caller's thread may use the team, so all workers deal at the same step. The
  * functions are those of stream.h. */
