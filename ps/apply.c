@@ -113,6 +113,24 @@ static enum status apply_tables(struct server *s, struct shard *h)
                              &h->err);
 }
 
+/* Gives the keys at missing[n] their initial rows. Narrow rows are drawn together, which fills vectors. */
+static void draw_missing(const struct table *table, const uint64_t *keys, const uint32_t *missing,
+                         size_t n, float *out)
+{
+    enum { NARROW = 16 };
+    size_t dim = table_dim(table);
+    if (dim > NARROW) {
+        for (size_t i = 0; i < n; i++) table_initial(table, keys[missing[i]], out + missing[i] * dim);
+        return;
+    }
+    if (!n) return;
+    uint64_t unknown[TABLE_SEARCH_KEYS];
+    float drawn[TABLE_SEARCH_KEYS * NARROW];
+    for (size_t i = 0; i < n; i++) unknown[i] = keys[missing[i]];
+    table_initial_many(table, n, unknown, drawn);
+    for (size_t i = 0; i < n; i++) memcpy(out + missing[i] * dim, drawn + i * dim, dim * sizeof *out);
+}
+
 /* Rows of n keys side by side; unknown keys get their initial row. */
 static void copy_rows(const struct table *table, size_t n, const uint64_t *keys, float *out)
 {
@@ -123,8 +141,7 @@ static void copy_rows(const struct table *table, size_t n, const uint64_t *keys,
         some = smaller(n, TABLE_SEARCH_KEYS);
         table_find(table, some, keys, rows);
         size_t n_missing = table_copy_weights(table, some, rows, out, missing);
-        for (size_t i = 0; i < n_missing; i++)
-            table_initial(table, keys[missing[i]], out + missing[i] * dim);
+        draw_missing(table, keys, missing, n_missing, out);
     }
 }
 
