@@ -102,15 +102,30 @@ static enum status evict(struct shard *h, size_t t)
     return table_evict(h->tables[t], &h->evicted, &h->err);
 }
 
+/* A fresh huge page takes 0.1 ms, or some ms in a virtual machine, and all threads wait for the
+ * one that touches it. So the shards take their pages in the same steps, each as many as it has
+ * needed since the last time. */
+static void reserve_pages(const struct server *s, struct shard *h, size_t used_before)
+{
+    enum { EVERY = 32 }; /* steps */
+    if (h->heap.used > used_before) h->grown += h->heap.used - used_before;
+    if (s->step % EVERY != EVERY / 2) return;
+    if (s->spec.n_shards > 1 || s->spec.n_servers > 1) heap_reserve(&h->heap, h->grown);
+    h->grown = 0;
+}
+
 static enum status apply_tables(struct server *s, struct shard *h)
 {
+    size_t used = h->heap.used;
     for (size_t t = 0; t < s->spec.n_tables; t++) {
         TRY(server_apply_rows(s, h, t, &h->err));
         if (s->tables[t].has_max_rows) TRY(evict(h, t));
     }
-    if (!s->spec.table_memory) return ST_OK;
-    return table_evict_bytes(h->tables, 2 * s->spec.n_tables, s->spec.table_memory, &h->evicted,
-                             &h->err);
+    if (s->spec.table_memory)
+        return table_evict_bytes(h->tables, 2 * s->spec.n_tables, s->spec.table_memory,
+                                 &h->evicted, &h->err);
+    reserve_pages(s, h, used);
+    return ST_OK;
 }
 
 /* Gives the keys at missing[n] their initial rows. Narrow rows are drawn together, which fills vectors. */

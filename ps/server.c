@@ -213,6 +213,7 @@ static void close_shard(struct shard *h, size_t n_tables, size_t n_workers)
     for (size_t t = 0; h->tables && t < n_tables; t++) table_destroy(h->tables[t]);
     for (size_t t = 0; h->waiting && t < n_tables; t++) table_destroy(h->waiting[t]);
     for (size_t w = 0; h->pulls && w < n_workers; w++) pulls_close(&h->pulls[w]);
+    heap_close(&h->heap);
     arena_close(&h->arena);
 }
 

@@ -37,6 +37,7 @@ struct shard {
     struct table **waiting; /* [n_tables] of dim 0: ids without a row; NULL: none wait */
     struct arena arena; /* owns the shard's arrays */
     struct heap heap;   /* of its tables */
+    size_t grown;       /* bytes that steps have taken from it since its last reserve */
     struct pulls *pulls;                  /* [n_workers] by sender */
     struct pull_request *requests;        /* [n_tables] of the pull at work */
     const struct pulled_table **recalled; /* [n_lanes] by part of the plan, for the table at work */

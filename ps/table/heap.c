@@ -4,6 +4,7 @@
  *   chunk:  | padding | head | memory | head | memory | ... | head of size 0 | */
 #include "ps/table/heap.h"
 
+#include <assert.h>
 #include <stdbool.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -102,14 +103,16 @@ void *heap_alloc(struct heap *h, size_t bytes)
         add_free(h, rest, b->size - size);
     }
     b->size = size | IN_USE;
+    h->used += size;
     return (char *)b + HEAD;
 }
 
-void heap_free(struct heap *h, void *memory)
+/* Returns the free block that the memory has become part of. */
+static struct heap_block *merge_free(struct heap *h, void *memory)
 {
-    if (!memory) return;
     struct heap_block *b = block_at(memory, -HEAD), *after = block_after(b);
     struct heap_block *before = block_at(b, -(ptrdiff_t)b->size_before);
+    h->used -= b->size & ~(size_t)IN_USE;
     if (!(after->size & IN_USE)) {
         remove_free(h, after);
         after = block_after(after);
@@ -118,13 +121,44 @@ void heap_free(struct heap *h, void *memory)
         remove_free(h, before);
         b = before;
     }
-    size_t size = (size_t)((char *)after - (char *)b);
-    if (b->size_before || after->size != IN_USE) {
-        add_free(h, b, size);
-        return;
-    }
-    h->bytes -= size + LINE;
+    add_free(h, b, (size_t)((char *)after - (char *)b));
+    return b;
+}
+
+static void free_if_chunk(struct heap *h, struct heap_block *b)
+{
+    if (b->size_before || block_after(b)->size != IN_USE) return;
+    remove_free(h, b);
+    h->bytes -= b->size + LINE;
     mem_free(block_at(b, HEAD - LINE));
+}
+
+void heap_free(struct heap *h, void *memory)
+{
+    if (memory) free_if_chunk(h, merge_free(h, memory));
+}
+
+/* Takes the memory that the next blocks would get, and gives it back. The heads of the pieces
+ * touch each of its huge pages. */
+void heap_reserve(struct heap *h, size_t bytes)
+{
+    enum { PIECE = MEM_HUGE_PAGE / 8, MOST_PIECES = 128 };
+    void *pieces[MOST_PIECES];
+    size_t n = 0;
+    if (h->bytes < HUGE_FROM) return;
+    while (n < MOST_PIECES && n < bytes / PIECE && (pieces[n] = heap_alloc(h, PIECE)))
+        n++;
+    while (n) merge_free(h, pieces[--n]);
+}
+
+void heap_close(struct heap *h)
+{
+    assert(!h->used);
+    for (size_t bin = 0; bin < HEAP_BINS; bin++)
+        for (struct heap_block *b = h->bins[bin], *next; b; b = next) {
+            next = b->next;
+            free_if_chunk(h, b);
+        }
 }
 
 /* The huge pages around them are given up too, or the kernel would fill the gaps again. */

@@ -15,17 +15,24 @@
 
 enum { HEAP_BINS = 128 };
 
-/* A zeroed struct is an empty heap. It holds no memory once all its blocks are freed. */
+/* A zeroed struct is an empty heap. It holds no memory once all its blocks are freed,
+ * except for what heap_reserve() took. */
 struct heap {
     struct heap_block
         *bins[HEAP_BINS]; /* free blocks by size, four bins for each doubling */
     size_t bytes;         /* of all chunks */
+    size_t used;          /* bytes of the blocks in use */
 };
 
 /* A 64-byte aligned, uninitialised block, or NULL when out of memory. */
 void *heap_alloc(struct heap *h, size_t bytes) MUST_USE;
 /* NULL is fine. */
 void heap_free(struct heap *h, void *memory);
+/* Takes the page faults now that the next blocks of so many bytes, up to 32 MiB, would cause. It
+ * does nothing to a heap without huge pages, and stops when memory is short. */
+void heap_reserve(struct heap *h, size_t bytes);
+/* Frees the reserve of a heap that has no block in use. */
+void heap_close(struct heap *h);
 /* Gives the whole pages within these bytes of a block back to the system. They stay part of the
  * block, but lose their contents. */
 void heap_release(void *memory, size_t bytes);

@@ -56,6 +56,28 @@ static void test_outgrown_space_is_reused(void **state)
     for (size_t i = 0; i < BLOCKS; i++) heap_free(&heap, blocks[i]);
 }
 
+/* The next blocks come from a reserve, and closing frees what they have not reached. */
+static void test_a_reserve_is_used_or_freed(void **state)
+{
+    (void)state;
+    enum { LARGE = 6 << 20, BLOCK = 100000, BLOCKS = 60 };
+    struct heap heap = {0};
+    uint64_t before = mem_live_bytes();
+    heap_reserve(&heap, LARGE);
+    assert_int_equal(heap.bytes, 0); /* a small heap has no huge pages */
+    void *large = heap_alloc(&heap, LARGE), *blocks[BLOCKS];
+    size_t used = heap.used;
+    heap_reserve(&heap, (size_t)2 * LARGE);
+    assert_int_equal(heap.used, used);
+    uint64_t calls = mem_calls();
+    for (size_t i = 0; i < BLOCKS; i++) blocks[i] = heap_alloc(&heap, BLOCK);
+    assert_int_equal(mem_calls(), calls);
+    for (size_t i = 0; i < BLOCKS; i++) heap_free(&heap, blocks[i]);
+    heap_free(&heap, large);
+    heap_close(&heap);
+    assert_int_equal(mem_live_bytes(), before);
+}
+
 /* The linker sends the heap's calls here, which act as Linux does with pages of this size. */
 static size_t page;
 
@@ -120,6 +142,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_blocks_do_not_overlap),
         cmocka_unit_test(test_outgrown_space_is_reused),
+        cmocka_unit_test(test_a_reserve_is_used_or_freed),
         cmocka_unit_test(test_release_keeps_the_rest),
         cmocka_unit_test(test_out_of_memory),
     };
