@@ -24,4 +24,4 @@ mtps_library(prepared
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw mtps::store PkgConfig::JANSSON
   PRIVATE mtps::math)
 # Their loops become vector code.
-set_source_files_properties(rows/page_read.c rows/page_write.c rows/report.c PROPERTIES COMPILE_OPTIONS -O3)
+set_source_files_properties(read/distinct.c rows/page_read.c rows/page_write.c rows/report.c PROPERTIES COMPILE_OPTIONS -O3)

@@ -11,13 +11,14 @@ enum {
     DIGIT_BITS = 8,     /* of the radix sort that such a bin gets instead */
     SMALL_TABLE = 16384 /* slots that stay in the nearest caches */
 };
-_Static_assert(N_BUCKETS == 1 << BUCKET_BITS, "a prefix begins with the bucket");
+_Static_assert(N_BUCKETS == 1 << BUCKET_BITS, "a rank begins with the bucket");
 
-struct ranked {
-    uint64_t key;
-    uint32_t prefix; /* the bucket, then the first bits in which the keys differ */
-    uint32_t cell;   /* the first with this key */
-};
+/* A key's rank has its bucket on top, then the first bits in which the keys differ, and its first
+ * cell in the lower half. Ranks order keys unless their upper halves are equal. */
+static uint32_t cell_of(uint64_t rank)
+{
+    return (uint32_t)rank;
+}
 
 /* The exponent of the first power of two that is at least n and at least 2. */
 static unsigned bits_for(size_t n)
@@ -35,13 +36,13 @@ bool distinct_reserve(struct distinct *d, size_t n)
 {
     if (n < d->capacity) return true;
     distinct_close(d);
-    if (n >= UINT32_MAX) return false;
+    if (n >= UINT32_MAX / 2) return false;
     size_t capacity = n + n / 2 + 1, n_slots = (size_t)1 << slot_bits(capacity);
     ARENA_WITH(mem_array, &d->arena, d->cells, capacity);
     ARENA_WITH(mem_array, &d->arena, d->index, capacity);
     ARENA_WITH(mem_array, &d->arena, d->nth, capacity);
     ARENA_WITH(mem_array, &d->arena, d->slots, n_slots);
-    ARENA_WITH(mem_array, &d->arena, d->counts, capacity);
+    ARENA_WITH(mem_array, &d->arena, d->of_first, capacity);
     ARENA_WITH(mem_array, &d->arena, d->firsts, capacity);
     ARENA_WITH(mem_array, &d->arena, d->unsorted, capacity);
     ARENA_WITH(mem_array, &d->arena, d->sorted, capacity);
@@ -58,30 +59,39 @@ void distinct_close(struct distinct *d)
 
 /* ---- finding ---- */
 
-/* Sets index[i] to the first cell with the key of cell i, lists those cells in firsts[], and
- * counts each key at its first cell. An empty slot leads to cell i itself. So whether a key is
- * new, which no processor can predict, decides no branch. */
+/* The slot at which the search for each key begins. Products of 32 bits are vectorised well. */
+VECTOR_CLONES static void find_homes(const uint64_t *restrict cells, size_t n,
+                                     unsigned bits, uint32_t *restrict homes)
+{
+    for (size_t i = 0; i < n; i++) {
+        const uint32_t folded =
+            (uint32_t)cells[i] ^ (uint32_t)(cells[i] >> 32) * 0x85ebca6bu;
+        homes[i] = folded * 0x9e3779b1u >> (32 - bits);
+    }
+}
+
+/* Sets index[i] to the first cell with the key of cell i, and lists those cells in firsts[]. An
+ * empty slot leads to cell i itself. So whether a key is new, which no processor can predict,
+ * decides no branch. */
 static size_t find_firsts(struct distinct *d, size_t n)
 {
     const unsigned bits = slot_bits(n);
     const size_t mask = ((size_t)1 << bits) - 1;
     const uint64_t *restrict cells = d->cells;
-    uint32_t *restrict slots = d->slots, *restrict counts = d->counts;
-    uint32_t *restrict index = d->index, *restrict nth = d->nth;
+    uint32_t *restrict slots = d->slots, *restrict index = d->index;
     uint32_t *restrict firsts = d->firsts;
     size_t n_distinct = 0;
     memset(slots, 0xff, (mask + 1) * sizeof *slots);
-    memset(counts, 0, n * sizeof *counts);
+    find_homes(cells, n, bits, index);
     for (uint32_t i = 0; i < n; i++) {
         uint64_t key = cells[i];
-        size_t at = (key ^ key >> 29) * UINT64_C(0x9e3779b97f4a7c15) >> (64 - bits);
+        size_t at = index[i];
         uint32_t first = slots[at] < i ? slots[at] : i;
         while (UNLIKELY(cells[first] != key)) {
             at = (at + 1) & mask;
             first = slots[at] < i ? slots[at] : i;
         }
         slots[at] = index[i] = first;
-        nth[i] = counts[first]++;
         firsts[n_distinct] = i;
         n_distinct += first == i;
     }
@@ -104,79 +114,120 @@ static uint32_t start_bins(uint32_t *bins, size_t n_bins)
 }
 
 /* A radix sort by key alone, for keys that are not hashes. */
-static void sort_by_key(struct ranked *r, struct ranked *spare, size_t n)
+static void sort_by_key(const uint64_t *cells, uint64_t *r, uint64_t *spare, size_t n)
 {
     enum { DIGITS = 1 << DIGIT_BITS };
     uint64_t differ = 0;
-    for (size_t i = 1; i < n; i++) differ |= r[i].key ^ r[0].key;
+    for (size_t i = 1; i < n; i++) differ |= cells[cell_of(r[i])] ^ cells[cell_of(r[0])];
     for (unsigned shift = 0; shift < 64; shift += DIGIT_BITS) {
         if (!((differ >> shift) % DIGITS)) continue;
         uint32_t bins[DIGITS] = {0};
-        for (size_t i = 0; i < n; i++) bins[(r[i].key >> shift) % DIGITS]++;
+        for (size_t i = 0; i < n; i++) bins[(cells[cell_of(r[i])] >> shift) % DIGITS]++;
         start_bins(bins, DIGITS);
-        for (size_t i = 0; i < n; i++) spare[bins[(r[i].key >> shift) % DIGITS]++] = r[i];
+        for (size_t i = 0; i < n; i++)
+            spare[bins[(cells[cell_of(r[i])] >> shift) % DIGITS]++] = r[i];
         memcpy(r, spare, n * sizeof *r);
     }
 }
 
-static bool is_after(const struct ranked *a, const struct ranked *b)
+ALWAYS_INLINE void order_pair(uint64_t *low, uint64_t *high)
 {
-    return LIKELY(a->prefix != b->prefix) ? a->prefix > b->prefix : a->key > b->key;
+    const uint64_t a = *low, b = *high;
+    *low = a < b ? a : b;
+    *high = a < b ? b : a;
 }
 
-static void insertion_sort(struct ranked *r, size_t n)
+/* Does three rounds of a bubble sort at once, without a branch. That sorts every bin of up to four
+ * keys. */
+static void bubble_up(uint64_t *r, size_t n)
+{
+    if (n < 3) return;
+    uint64_t a = r[0], b = r[1], c = r[2]; /* the three largest so far, in order */
+    order_pair(&a, &b);
+    order_pair(&b, &c);
+    order_pair(&a, &b);
+    for (size_t i = 3; i < n; i++) {
+        uint64_t next = r[i];
+        order_pair(&c, &next);
+        order_pair(&b, &c);
+        order_pair(&a, &b);
+        r[i - 3] = a;
+        a = b;
+        b = c;
+        c = next;
+    }
+    r[n - 3] = a;
+    r[n - 2] = b;
+    r[n - 1] = c;
+}
+
+static bool is_after(const uint64_t *cells, uint64_t a, uint64_t b)
+{
+    return a >> 32 != b >> 32 ? a > b : cells[cell_of(a)] > cells[cell_of(b)];
+}
+
+static void insertion_sort(const uint64_t *cells, uint64_t *r, size_t n)
 {
     for (size_t i = 1; i < n; i++) {
-        if (LIKELY(r[i - 1].prefix < r[i].prefix)) continue;
-        const struct ranked moved = r[i];
+        if (LIKELY((r[i - 1] | UINT32_MAX) < r[i])) continue;
+        const uint64_t moved = r[i];
         size_t k = i;
-        for (; k > 0 && is_after(&r[k - 1], &moved); k--) r[k] = r[k - 1];
+        for (; k > 0 && is_after(cells, r[k - 1], moved); k--) r[k] = r[k - 1];
         r[k] = moved;
     }
 }
 
-/* Fills sorted[] with the n first cells. With a bin for each key, few hashes share
- * one, and the insertion sort has little to move. */
+/* Replaces keys by their ranks. */
+VECTOR_CLONES static void rank_keys(const uint32_t *restrict firsts, size_t n,
+                                    uint64_t *restrict keys)
+{
+    uint64_t differ = 1;
+    for (size_t u = 0; u < n; u++) differ |= keys[u] ^ keys[0];
+    const int common = __builtin_clzll(differ);
+    for (size_t u = 0; u < n; u++) {
+        const uint64_t bits = keys[u] << common >> (32 + BUCKET_BITS);
+        keys[u] = (uint64_t)partition_bucket(keys[u]) << (64 - BUCKET_BITS) | bits << 32 |
+                  firsts[u];
+    }
+}
+
+/* Fills sorted[] with the ranks of the n first cells. With a bin for each key, few hashes share
+ * one, and the insertion sort has hardly anything left to move. */
 static void sort_firsts(struct distinct *d, size_t n)
 {
-    const unsigned bits = bits_for(n), shift = 32 - bits;
+    const unsigned bits = bits_for(n), shift = 64 - bits;
     const size_t n_bins = (size_t)1 << bits;
-    const uint64_t *restrict cells = d->cells;
-    const uint32_t *restrict firsts = d->firsts;
-    struct ranked *restrict unsorted = d->unsorted, *restrict sorted = d->sorted;
+    uint64_t *restrict unsorted = d->unsorted, *restrict sorted = d->sorted;
     uint32_t *restrict bins = d->slots;
-    uint64_t differ = 1;
-    for (size_t u = 0; u < n; u++) differ |= cells[firsts[u]] ^ cells[0];
-    const int common = __builtin_clzll(differ);
+    for (size_t u = 0; u < n; u++) unsorted[u] = d->cells[d->firsts[u]];
+    rank_keys(d->firsts, n, unsorted);
     memset(bins, 0, n_bins * sizeof *bins);
-    for (size_t u = 0; u < n; u++) {
-        uint64_t key = cells[firsts[u]];
-        uint32_t prefix = partition_bucket(key) << (32 - BUCKET_BITS) |
-                          (uint32_t)(key << common >> (32 + BUCKET_BITS));
-        unsorted[u] = (struct ranked){key, prefix, firsts[u]};
-        bins[prefix >> shift]++;
-    }
+    for (size_t u = 0; u < n; u++) bins[unsorted[u] >> shift]++;
     bool crowded = start_bins(bins, n_bins) > CROWDED && bits >= BUCKET_BITS;
-    for (size_t u = 0; u < n; u++)
-        sorted[bins[unsorted[u].prefix >> shift]++] = unsorted[u];
+    for (size_t u = 0; u < n; u++) sorted[bins[unsorted[u] >> shift]++] = unsorted[u];
+    if (!crowded) bubble_up(sorted, n);
     for (size_t b = 0, first = 0; crowded && b < n_bins; first = bins[b++])
         if (bins[b] - first > CROWDED)
-            sort_by_key(sorted + first, unsorted, bins[b] - first);
-    insertion_sort(sorted, n);
+            sort_by_key(d->cells, sorted + first, unsorted, bins[b] - first);
+    insertion_sort(d->cells, sorted, n);
 }
 
 size_t distinct_find(struct distinct *d, size_t n, uint64_t *keys, uint32_t *counts)
 {
     size_t n_distinct = find_firsts(d, n);
     sort_firsts(d, n_distinct);
-    /* Each count is read, and then makes way for its key's index. */
-    uint32_t *restrict of_first = d->counts, *restrict index = d->index;
-    const struct ranked *sorted = d->sorted;
+    uint32_t *restrict of_first = d->of_first;
+    uint32_t *restrict index = d->index, *restrict nth = d->nth;
+    const uint64_t *sorted = d->sorted, *cells = d->cells;
     for (uint32_t u = 0; u < n_distinct; u++) {
-        keys[u] = sorted[u].key;
-        counts[u] = of_first[sorted[u].cell];
-        of_first[sorted[u].cell] = u;
+        const uint32_t first = cell_of(sorted[u]);
+        keys[u] = cells[first];
+        counts[u] = 0;
+        of_first[first] = u;
     }
-    for (size_t i = 0; i < n; i++) index[i] = of_first[index[i]];
+    for (size_t i = 0; i < n; i++) {
+        index[i] = of_first[index[i]];
+        nth[i] = counts[index[i]]++;
+    }
     return n_distinct;
 }

@@ -17,8 +17,8 @@ struct distinct {
     uint32_t *index; /* [n] of each cell's key among the sorted distinct keys */
     uint32_t *nth;   /* [n] how many earlier cells have the same key */
     /* The rest is scratch memory. */
-    uint32_t *slots, *counts, *firsts;
-    struct ranked *unsorted, *sorted;
+    uint32_t *slots, *firsts, *of_first;
+    uint64_t *unsorted, *sorted;
     size_t capacity;
     struct arena arena;
 };
