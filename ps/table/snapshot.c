@@ -429,18 +429,18 @@ static bool next_bucket(struct snapshot *s)
     s->n_sorted = end - first;
     for (size_t i = 0; i < s->n_sorted; i++) {
         uint32_t number = s->by_bucket[first + i];
+        if (first + i + SCAN_AHEAD < s->start[N_BUCKETS])
+            PREFETCH_FAR(row_of(s, s->by_bucket[first + i + SCAN_AHEAD]));
         s->sorted[i] = (struct keyed_row){row_of(s, number)->key, number};
     }
     sort_by_key(s->sorted, s->sorted + s->n_sorted, s->n_sorted);
     return true;
 }
 
-/* Requests the key of a row of the next bucket, and the other lines of a row that is read soon. */
-static void prefetch_rows(const struct snapshot *s)
+/* Requests a row that is read soon. */
+static void prefetch_row(const struct snapshot *s)
 {
     enum { LINE = 64 };
-    const size_t later = s->start[s->bucket] + s->at;
-    if (later < s->start[N_BUCKETS]) PREFETCH_FAR(row_of(s, s->by_bucket[later]));
     if (s->at + PREFETCH_AHEAD >= s->n_sorted) return;
     const char *soon = (const char *)row_of(s, s->sorted[s->at + PREFETCH_AHEAD].number);
     PREFETCH(soon);
@@ -459,7 +459,7 @@ enum status snapshot_read(struct snapshot *s, size_t n,
             if (!s->done && s->bucket == N_BUCKETS) release_copies(s, true);
             return ST_OK;
         }
-        prefetch_rows(s);
+        prefetch_row(s);
         if (read_row(s, row_of(s, s->sorted[s->at++].number))) put(arg, (*got)++, s->row);
     }
     return ST_OK;
