@@ -43,6 +43,9 @@ first_steps() { # one run takes a third of the 3 s for which the peers are timed
 whole_job() { # command...: runs in the click log's folder, with nothing cached
     cd "$dir/click"
     rm -rf runs .cache model.vw
+    # A virtual machine hands free memory back to its host after 2 s, and getting it again is slow.
+    # Without this pause, a job's time would depend on which job ran before it.
+    sleep 2.5
     local start=$EPOCHREALTIME
     "${pinned[@]}" "$@" >/dev/null 2>&1 || return 0
     awk -v start="$start" -v end="$EPOCHREALTIME" -v rows=$click_rows 'BEGIN { printf "%.0f", rows / (end - start) }'
