@@ -182,10 +182,11 @@ void larger_batch_print(const struct larger_batch *b, uint64_t steps)
     printf("a larger batch    of %zu rows leaves %.0f steps, and needs these settings:\n",
            b->batch, ceil((double)steps / b->factor));
     for (size_t i = b->n_given; i < b->n; i++) printf("%s  %s\n", INDENT, b->sets[i]);
-    printf(
-        "%sOn two test logs, this cost less than 0.001 AUC with such settings, and up\n"
-        "%sto 0.009 without. A rare label can lose more (docs/tuning.md).\n",
-        INDENT, INDENT);
+    printf("%sOn two test logs with Adam and AdaGrad, this cost less than 0.001 AUC with "
+           "such\n"
+           "%ssettings, and up to 0.009 without. Rare labels can lose more "
+           "(docs/tuning.md).\n",
+           INDENT, INDENT);
 }
 
 json_t *larger_batch_json(const struct larger_batch *b)

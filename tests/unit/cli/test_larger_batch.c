@@ -1,14 +1,14 @@
 /* The settings that go with a larger batch. */
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <unistd.h>
+#include <stddef.h>
+#include <stdint.h>
 
 #include <cmocka.h>
 
 #include "cli/plan/larger_batch.h"
 #include "common/base/containers/buffer.h"
+#include "tests/lib/tmpdir.h"
 
 #define BASE                                                                             \
     "version: 2\n"                                                                       \
@@ -20,10 +20,11 @@
  * that the configuration loads with them. */
 static void expect_sets(const char *yaml, bool has_wide_part, const char *want)
 {
-    char path[] = "larger_batch-XXXXXX";
-    FILE *file = fdopen(mkstemp(path), "w");
-    assert_non_null(file);
-    assert_true(fputs(yaml, file) >= 0 && fclose(file) == 0);
+    struct tmpdir dir;
+    char path[512];
+    tmpdir_create(&dir);
+    tmpdir_write(&dir, "job.yaml", yaml);
+    tmpdir_path(&dir, "job.yaml", path, sizeof path);
     const char *given[] = {"train.batch_size=1024"};
     const struct common_args args = {.config = path, .sets = given, .n_sets = 1};
     struct settings *before, *after;
@@ -34,7 +35,7 @@ static void expect_sets(const char *yaml, bool has_wide_part, const char *want)
     assert_int_equal(larger_batch_make(&args, before, has_wide_part, 4096, &b, &err),
                      ST_OK);
     assert_int_equal(settings_load(path, b.sets, b.n, &after, &err), ST_OK);
-    unlink(path);
+    tmpdir_remove(&dir);
     for (size_t i = b.n_given; i < b.n; i++) buffer_printf(&got, "%s\n", b.sets[i]);
     assert_string_equal(got.text, want);
     buffer_close(&got);
