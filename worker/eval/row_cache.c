@@ -43,7 +43,7 @@ struct row_cache {
 /* ---- making ---- */
 
 static struct pool pool_for(struct row_cache *c, const size_t *dim, size_t table,
-                            size_t bytes)
+                            size_t bytes_each)
 {
     size_t sharers = 0;
     for (size_t t = 0; t < c->n_tables; t++) {
@@ -54,7 +54,7 @@ static struct pool pool_for(struct row_cache *c, const size_t *dim, size_t table
     size_t used = offsetof(struct slot, row) + dim[table] * sizeof(float);
     size_t alignment = _Alignof(struct slot);
     struct pool p = {.stride = (used + alignment - 1) / alignment * alignment};
-    p.n_slots = bytes / c->n_tables * sharers / p.stride;
+    p.n_slots = bytes_each * sharers / p.stride;
     if (!p.n_slots) p.n_slots = 1;
     ARENA_WITH(mem_hot, &c->arena, p.slots, p.n_slots * p.stride);
     return p;
@@ -69,8 +69,10 @@ static enum status make(struct row_cache *c, size_t n_tables, const size_t *dim,
     TRY(arena_status(&c->arena, WHAT, err));
     c->n_tables = n_tables;
     for (size_t t = 0; t < n_tables; t++)
-        c->tables[t] = (struct cached_table){
-            .pool = pool_for(c, dim, t, bytes), .dim = dim[t], .owner = (uint32_t)t + 1};
+        c->tables[t] =
+            (struct cached_table){.pool = pool_for(c, dim, t, bytes / n_tables),
+                                  .dim = dim[t],
+                                  .owner = (uint32_t)t + 1};
     return arena_status(&c->arena, WHAT, err);
 }
 
