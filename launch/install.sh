@@ -3,7 +3,7 @@
 #
 #   launch/install.sh            what it takes to build and run mtps
 #   launch/install.sh test       also the tools of tests/run.sh
-#   launch/install.sh extended   also those of tests/extended.sh: Slurm, Chromium, an S3 server, linters
+#   launch/install.sh extended   also those of tests/extended.sh: Slurm, Chromium, an S3 server, valgrind, linters
 #
 # It takes the first of these that works, and otherwise says what is missing:
 #
@@ -36,7 +36,7 @@ debian_test=(
 debian_extended=(
     dpkg-dev file chromium-headless-shell
     slurmctld slurmd slurm-client munge # without a configuration they start nothing
-    clang-format clang-tidy shellcheck mypy
+    clang-format clang-tidy shellcheck mypy valgrind
 )
 # Elsewhere the tests' tools go into an environment of their own, build/tools, so that they cannot
 # change the libraries of a build.

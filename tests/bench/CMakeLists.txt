@@ -21,6 +21,15 @@ if(MTPS_BENCH_PEERS)
   target_link_libraries(bench_gemm PRIVATE dnnl xsmm PkgConfig::OPENBLAS ${CMAKE_DL_LIBS})
 endif()
 
+# Instructions can be counted on a busy machine, so they are a test. Valgrind cannot run sanitizers.
+add_executable(bench_rank_twice instructions/rank_twice.c)
+target_link_libraries(bench_rank_twice PRIVATE mtps_options mtps::infer_core mtps::math)
+if(NOT MTPS_SANITIZE)
+  add_test(NAME bench.instructions
+           COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/instructions/check.py --build ${CMAKE_BINARY_DIR})
+  mtps_test_properties(bench.instructions EXTENDED "needs valgrind" TIMEOUT 400 COST 150 LABELS bench)
+endif()
+
 # Experiments with a verdict: long, outside of the default set.
 add_test(NAME bench.synth_mmoe COMMAND bench_synth_mmoe)
 set_tests_properties(bench.synth_mmoe PROPERTIES
