@@ -5,9 +5,13 @@
 
 #include "serve/infer/loaded_impl.h"
 
+/* A column whose texts seldom repeat, such as an author's id, is not searched for this many chunks. */
+enum { PAUSE = 16 };
+
 struct read_feature {
     size_t feature;
     size_t *columns, n_columns; /* that it reads */
+    size_t pause;               /* chunks until repeated texts are looked for again */
 };
 
 struct item_reader {
@@ -51,7 +55,8 @@ static bool plan_feature(struct item_reader *r, struct arena *arena, size_t feat
     memset(is_read, 0, n_columns * sizeof *is_read);
     roles_choose_feature(m, feature, is_read + n_columns, is_read);
     for (size_t c = 0; c < n_columns; c++) n += is_read[c];
-    *f = (struct read_feature){feature, arena_take(arena, n + 1, sizeof *f->columns), 0};
+    *f = (struct read_feature){feature, arena_take(arena, n + 1, sizeof *f->columns), 0,
+                               0};
     for (size_t c = 0; f->columns && c < n_columns; c++)
         if (is_read[c]) f->columns[f->n_columns++] = c;
     return f->columns != NULL;
@@ -245,21 +250,26 @@ static inline bool compute_feature(struct item_reader *r, const struct read_feat
     return row_parser_add_feature(parser, f->feature, item, to, &ignored) == ST_OK;
 }
 
-static bool fill_feature(struct item_reader *r, const struct read_feature *f,
+static bool fill_feature(struct item_reader *r, struct read_feature *f,
                          struct row_parser *parser, struct chunk *to)
 {
     const struct schema_feature *feature = &r->model->schema->features[f->feature];
     const struct loaded_column *c = &r->model->inputs.columns[f->columns[0]];
     struct chunk_ids *ids = feature->kind == FEATURE_ID ? &to->ids[feature->place] : NULL;
     bool may_repeat = ids && !ids->weighted && f->n_columns == 1 && c->join;
+    bool searches = may_repeat && f->pause == 0;
     uint8_t same[CHUNK_ROWS];
-    if (may_repeat) find_repeats(&c->join->table, r->texts[f->columns[0]], r->n, same);
+    size_t n_repeats = 0;
+    if (searches) find_repeats(&c->join->table, r->texts[f->columns[0]], r->n, same);
     for (size_t i = 0; i < r->n; i++) {
+        bool repeats = searches && same[i] < i;
         if (ids) ids->off[i] = (uint32_t)ids->n;
-        bool ok = may_repeat && same[i] < i ? repeat_keys(ids, same[i])
-                                            : compute_feature(r, f, i, parser, to);
-        if (!ok) return false;
+        if (!(repeats ? repeat_keys(ids, same[i]) : compute_feature(r, f, i, parser, to)))
+            return false;
+        n_repeats += repeats;
     }
+    if (f->pause > 0) f->pause--;
+    if (searches && n_repeats < r->n / 4) f->pause = PAUSE;
     return true;
 }
 

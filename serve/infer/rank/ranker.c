@@ -475,5 +475,6 @@ void ranker_give_cache(struct mtps_scorer *s, struct item_cache *to)
 
 void ranker_touch_cache(struct mtps_scorer *s)
 {
-    if (s->rank.ranker) item_cache_touch(&s->rank.ranker->cache, CHUNK_ROWS);
+    enum { FIRST_ITEMS = 512 };
+    if (s->rank.ranker) item_cache_touch(&s->rank.ranker->cache, FIRST_ITEMS);
 }
