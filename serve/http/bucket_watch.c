@@ -120,6 +120,7 @@ static void *watch(void *arg)
     remote_set_patience((struct remote_patience){PATIENCE_S, &w->stop});
     /* The first update could not tell whether its versions can be opened. */
     if (!is_open(w, w->cache.newest)) w->cache.state = 0;
+    models_give_way_to_requests();
     for (bool is_due = w->spec.poll_s || !w->cache.state; !atomic_load(&w->stop);
          is_due = true) {
         double next = clock_seconds() + (double)w->spec.poll_s;

@@ -44,6 +44,7 @@ static void *watch(void *arg)
 {
     struct folder_watch *w = arg;
     struct pollfd fds[] = {{w->requests, POLLIN, 0}, {w->renames, POLLIN, 0}};
+    models_give_way_to_requests();
     while (!atomic_load(&w->stop)) {
         bool requested = atomic_exchange(&w->look, false);
         renew_watches(w);

@@ -3,11 +3,14 @@
 #include <dirent.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <sched.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
@@ -356,6 +359,21 @@ enum status models_look_at(struct models *m, struct models_item *item, bool agai
     mem_free(f.versions);
     if (n) put_versions(m, item, v, n);
     return n ? ST_OK : st == ST_USAGE ? st : ST_NOINPUT;
+}
+
+/* The kernel lets a thread that wakes up preempt one with a longer slice, and its default is 3 ms at most. */
+void models_give_way_to_requests(void)
+{
+    struct {
+        uint32_t size, policy;
+        uint64_t flags;
+        int32_t nice;
+        uint32_t priority;
+        uint64_t slice_ns, deadline, period;
+    } attr = {0}; /* of sched_setattr(2), which glibc declares only since 2.41 */
+    if (syscall(SYS_sched_getattr, 0, &attr, sizeof attr, 0) != 0 || attr.policy != SCHED_OTHER) return;
+    attr.slice_ns = 4000000;
+    (void)syscall(SYS_sched_setattr, 0, &attr, 0); /* without it, requests only wait longer */
 }
 
 void models_look(struct models *m, bool again)

@@ -62,6 +62,10 @@ bool models_is_folder(const char *path);
 /* Adds such a folder as it is; a look opens what comes. */
 enum status models_expect(struct models *m, const char *name, const char *path, struct error *err) MUST_USE;
 
+/* For a thread that opens versions: a request that arrives on its core may interrupt it at once, instead of
+ * waiting for the end of its time slice. Its share of the processor stays the same. Needs Linux 6.12. */
+void models_give_way_to_requests(void);
+
 /* Look at the folders, except those that are fetched. One thread at a time. again: also at what was broken. */
 void models_look(struct models *m, bool again);
 /* Looks at one folder, while other threads may look at others. ST_NOINPUT if none of its versions can be used, and
