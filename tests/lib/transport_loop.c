@@ -82,6 +82,7 @@ static bool deliver(struct mailbox *b, struct parcel *p)
     if (!ARRAY_RESERVE(p->data, p->capacity, bytes + 1)) return false;
     p->bytes = 0;
     for (size_t i = 0; i < p->n; i++) {
+        if (p->pieces[i].bytes == 0) continue; /* its data may be NULL */
         memcpy(p->data + p->bytes, p->pieces[i].data, p->pieces[i].bytes);
         p->bytes += p->pieces[i].bytes;
     }
