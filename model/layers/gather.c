@@ -78,7 +78,7 @@ void gather_pooled_rows(const struct batch_id *f, const struct model_input *in,
         const float *row = gather_row(rows, in->table, f->row[f->idx[r]], width);
         size_t j = 0;
         PREFETCH(out + AHEAD * ld);
-        if (width >= TILE && r + AHEAD < f->n) {
+        if (r + AHEAD < f->n) {
             const float *later = gather_row(rows, in->table, f->row[f->idx[r + AHEAD]], width);
             for (size_t at = 0; at < width; at += 16) PREFETCH_FAR(later + at);
         }
