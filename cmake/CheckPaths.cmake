@@ -11,7 +11,7 @@ if(NOT ROOT)
 endif()
 
 set(tops "cli|cmake|common|configs|data|docs|launch|model|ps|serve|tests|worker")
-set(endings "cmake|c|h|inc|js|json|md|py|sh|svg|yaml")
+set(endings "cmake|c|h|inc|json|js|md|py|sh|svg|yaml")
 set(problems "")
 set(n_paths 0)
 
