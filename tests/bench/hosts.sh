@@ -64,14 +64,19 @@ speed() { # RUN command...: rows a second
 # The hosts share one processor's cache and memory, so both are at work whenever one is measured.
 slower() { jq -s min; }
 
+recorded() { # RUN command...: under perf while an account is made
+    if [ ${#recorder[@]} = 0 ]; then "${@:2}"; else "${recorder[@]}" -o "$work/$1.perf" -- "${@:2}"; fi
+}
+
 bound() {
     settings $((batch / 2)) 1
-    { speed beside taskset -c 1 "$MTPS" & speed run "${recorder[@]}" taskset -c 0 "$MTPS" && wait $!; } | slower | jq '2 * .'
+    { speed beside recorded beside taskset -c 1 "$MTPS" & speed run recorded run taskset -c 0 "$MTPS" && wait $!; } |
+        slower | jq '2 * .'
 }
 
 two_hosts() { # "KEY=VALUE..."
     settings "$batch" 2 "$1"
-    speed run on_host 1 "${recorder[@]}" "${mpirun[@]}" -n 4 "$work/pinned" "$MTPS"
+    speed run on_host 1 "${recorder[@]}" ${recorder:+-o "$work/run.perf" --} "${mpirun[@]}" -n 4 "$work/pinned" "$MTPS"
 }
 
 plan() { # CORE GBIT
@@ -141,11 +146,11 @@ short() { # GBIT START_OF_ROW
     show ' %.2f |\n' "$(median stale)"
 }
 
-# Reads the samples of perf.data, with their call chains, and prints "ROLE ITEM MICROSECONDS" for one
+# Reads the samples of a run, with their call chains, and prints "ROLE ITEM MICROSECONDS" for one
 # step on one host. Training lasts from the first sample in an optimiser to the last one.
-profile() { # HOSTS
-    perf script -i "$work/perf.data" -F comm,pid,time,ip,sym,dso 2>/dev/null |
-        awk -v RS= -v FS='\n' -v hosts="$1" -v steps="$steps" -v hz="$hz" '
+profile() { # RUN HOSTS
+    perf script -i "$work/$1.perf" -F comm,pid,time,ip,sym,dso 2>/dev/null |
+        awk -v RS= -v FS='\n' -v hosts="$2" -v steps="$steps" -v hz="$hz" '
         function item(leaf, chain) {
             if (leaf ~ /kernel/) {
                 if (chain ~ /do_writev/) return "send"
@@ -179,9 +184,10 @@ account_round() {
     local alone host tcp
     {
         bound >/dev/null
-        profile 1
+        # The cores may differ in speed, so the bound is the mean of both, like the hosts' figures.
+        { profile run 1 && profile beside 1; } | awk '{ print $1, $2, $3 / 2 }'
         two_hosts "$both" >/dev/null
-        profile 2
+        profile run 2
     } >figures/round
     cat figures/round >>figures/us
     read -r alone host tcp < <(awk '
@@ -195,7 +201,7 @@ account_round() {
 
 account() { # GBIT START_OF_ROW
     local hz=2000 rounds=${ROUNDS:-5}
-    local recorder=(perf record -q -g -e cpu-clock -F "$hz" -o "$work/perf.data" --)
+    local recorder=(perf record -q -g -e cpu-clock -F "$hz")
     for _ in $(seq "$rounds"); do account_round; done
     awk -v start="$2" -v rounds="$rounds" '
         function row(name, alone, worker, server) { printf "%s %s | %.0f | %.0f | %.0f | %+.0f |\n", start, name, alone, worker, server, worker + server - alone }

@@ -18,11 +18,11 @@ if [ ! -x "${OLD_MTPS:-}" ]; then
 fi
 declare -A programs=([old]=$(realpath "$OLD_MTPS") [new]=$mtps)
 
-critical_path() { # WORKLOAD BUILD: the median of three measurements of one step for each thread
+critical_path() { # WORKLOAD BUILD: the median of three measurements, after some steps in fresh memory
     local from=$dir/click config=dnn.yaml
     [ "$1" != w2 ] || from=$top config=configs/kuairand-w2.yaml
     cd "$from"
-    "${programs[$2]}" bench step -q --json --threads "$threads" --rounds 3 --seconds 0.01 -c "$config" \
+    "${programs[$2]}" bench step -q --json --threads "$threads" --rounds 3 --seconds 0.2 -c "$config" \
         --set "data.cache=$dir/cache-$2" | number critical_path_us
 }
 

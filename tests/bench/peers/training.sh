@@ -18,6 +18,7 @@ chosen_peers=${PEERS:-PyTorch JAX VW}
 declare -A models=([w2]="MMoE on KuaiRand" [deep]="deep MMoE" [attention]="attention over 50 ids"
     [click]="deep network on a click log" [click_start]="the same in its first 120 steps"
     [lr]="linear model from raw text" [lr_one_pass]="the same without a cache")
+declare -A one_pass=([lr]=false [lr_one_pass]=true)
 
 expect_among WORKLOADS "$workloads" "${!models[*]}"
 expect_among PEERS "$chosen_peers" "PyTorch JAX VW"
@@ -42,7 +43,7 @@ first_steps() { # one run takes a third of the 3 s for which the peers are timed
 
 whole_job() { # command...: runs in the click log's folder, with nothing cached
     cd "$dir/click"
-    rm -rf runs .cache model.vw
+    rm -rf runs .cache ./*.model
     # A virtual machine hands free memory back to its host after 2 s, and getting it again is slow.
     # Without this pause, a job's time would depend on which job ran before it.
     sleep 2.5
@@ -53,7 +54,7 @@ whole_job() { # command...: runs in the click log's folder, with nothing cached
 
 jax() { "${pinned[@]}" "$python" "$peers/jax_step.py" "$dir" "$1"; }
 torch() { "${pinned[@]}" "$python" "$peers/torch_step.py" "$dir" "$1" --threads 2 --precision "$2"; }
-vw() { whole_job "$python" -m vowpalwabbit --quiet -d all.vw -b 24 --loss_function logistic -f model.vw; }
+vw() { whole_job "$python" -m vowpalwabbit --quiet -d all.vw -b 24 --loss_function logistic -f "$1.model"; }
 
 # Workloads that have the same command for a peer share its figure of the round.
 declare -A peer_figures
@@ -77,13 +78,14 @@ time_workload() {
     attention) note "$1-f32-mtps" "$(steps "$1" f32)" ;;
     click) note "$1-f32-mtps" "$(first_pass)" ;;
     click_start) note "$1-f32-mtps" "$(first_steps)" ;;
-    lr) note "$1-f32-mtps" "$(whole_job "$mtps" train -q -c lr.yaml)" ;;
-    lr_one_pass) note "$1-f32-mtps" "$(whole_job "$mtps" train -q -c lr.yaml --set data.one_pass=true)" ;;
+    lr | lr_one_pass)
+        # The job before affects the cost of fresh memory, so both come after a run of the peer.
+        peer "$1-f32-VW" vw "$1"
+        note "$1-f32-mtps" "$(whole_job "$mtps" train -q -c lr.yaml --set "data.one_pass=${one_pass[$1]}")"
+        return
+        ;;
     esac
-    case $1 in
-    lr*) peer "$1-f32-VW" vw ;;
-    *) peer "$1-f32-JAX" jax "${1%_start}" ;;
-    esac
+    peer "$1-f32-JAX" jax "${1%_start}"
 }
 
 [ -f "$dir/click/lr.yaml" ] || "$python" "$peers/click_log.py" "$dir/click" --rows $click_rows --vw
