@@ -95,15 +95,15 @@ static void advise_command(const struct args *a, const struct step_advice *speed
     putchar('\n');
 }
 
-/* A host needs a lane, and a core needs a block of examples. The cost of the batch size
- * `explained` has been printed already. */
+/* A host needs a lane, and a core needs a block of examples. `advised` is the batch size of
+ * the advice for speed, whose cost has been printed if it is not the configured one. */
 static enum status advise_lanes(const struct args *a, const struct session *session,
-                                size_t explained, struct error *err)
+                                size_t advised, struct error *err)
 {
     const struct settings *s = session->spec.settings;
     uint64_t steps = session_total_steps(session);
     size_t cores = a->hosts * a->cores, lanes = s->train.lanes,
-           batch = s->train.batch_size, limit = larger_batch_limit(batch, steps);
+           batch = advised, limit = larger_batch_limit(s->train.batch_size, steps);
     size_t used = (lanes < a->hosts ? lanes : a->hosts) * a->cores;
     size_t blocks = lanes * ((batch / lanes + MODEL_THREAD_ROWS - 1) / MODEL_THREAD_ROWS);
     size_t more = settings_lanes_for(s, a->hosts);
@@ -112,16 +112,16 @@ static enum status advise_lanes(const struct args *a, const struct session *sess
     size_t hosts = (used + a->cores - 1) / a->cores;
     while (batch < cores * MODEL_THREAD_ROWS && batch < limit) batch *= 2;
     bool more_lanes = lanes < a->hosts && more > lanes,
-         is_larger = batch > s->train.batch_size;
+         is_larger = batch > advised, is_explained = advised > s->train.batch_size;
     struct larger_batch larger;
     enum status st = settings_for_batch(a, session, batch, &larger, err);
     if (st == ST_OK) {
-        if (is_larger && batch != explained) larger_batch_print(&larger, steps);
+        if (is_larger && !is_explained) larger_batch_print(&larger, steps);
         printf("advice            only %zu of %zu cores would be used", used, cores);
         if (more_lanes || is_larger || hosts < a->hosts) printf(": plan again with");
         if (more_lanes) printf(" --set train.lanes=%zu", more);
         if (is_larger) printf(" --set train.batch_size=%zu", batch);
-        print_added_options(&larger);
+        if (is_larger) print_added_options(&larger);
         if (!more_lanes && !is_larger && hosts < a->hosts) printf(" --hosts %zu", hosts);
         putchar('\n');
     }
@@ -141,6 +141,8 @@ static enum status advise(const struct args *a, const struct session *session,
                ceil((double)servers / (double)(host > e->worker ? host - e->worker : 1)));
         return ST_OK;
     }
+    larger_batch_warn_of_few_steps(session->spec.settings->train.batch_size,
+                                   session_total_steps(session));
     TRY(advise_lanes(a, session, speed->batch, err));
     advise_command(a, speed, larger, servers + a->hosts * e->worker <= host);
     return ST_OK;

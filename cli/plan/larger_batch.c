@@ -99,6 +99,7 @@ static enum status scale_optimizer(struct larger_batch *b, struct optimizer_chan
         double given = value_of(r, o.given);
         if (r->kind != o.given->kind || given == 0 || value_of(r, o.now) != given)
             continue;
+        b->raises_sgd |= r->kind == OPT_SGD;
         TRY(add(b, err, "%s%s.optimizer.%s.%s=%.3g", o.prefix, o.name,
                 optimizer_names[r->kind], r->key,
                 fmin(given * pow(k, r->power), MAX_SETTING)));
@@ -187,6 +188,19 @@ void larger_batch_print(const struct larger_batch *b, uint64_t steps)
            "%ssettings, and up to 0.009 without. Rare labels can lose more "
            "(docs/tuning.md).\n",
            INDENT, INDENT);
+    if (b->raises_sgd)
+        printf("%sSGD can diverge at the higher rate, so prefer another optimiser.\n",
+               INDENT);
+}
+
+void larger_batch_warn_of_few_steps(size_t batch, uint64_t steps)
+{
+    enum { USUAL_BATCH = 1024 };
+    if (batch <= USUAL_BATCH || steps >= LARGER_BATCH_MIN_STEPS) return;
+    printf("advice            the run has fewer than %d steps, which cost AUC on two "
+           "test logs: "
+           "lower train.batch_size (docs/tuning.md)\n",
+           LARGER_BATCH_MIN_STEPS);
 }
 
 json_t *larger_batch_json(const struct larger_batch *b)

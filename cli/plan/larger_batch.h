@@ -21,6 +21,7 @@ struct larger_batch {
     double factor;     /* over the configured batch size */
     const char **sets; /* [n] KEY=VALUE; the first n_given are borrowed */
     size_t n, n_given, capacity;
+    bool raises_sgd; /* one of them raises a rate of SGD */
 };
 
 /* Finds the assignments with which a run at `batch` learns as much from an example as `s` does.
@@ -33,6 +34,8 @@ void larger_batch_close(struct larger_batch *b);
 
 /* Prints the added assignments, and what the batch may cost a run that had so many steps. */
 void larger_batch_print(const struct larger_batch *b, uint64_t steps);
+/* Prints a line of advice if the configured batch is large, and leaves too few steps. */
+void larger_batch_warn_of_few_steps(size_t batch, uint64_t steps);
 /* A new JSON array of the added assignments. */
 json_t *larger_batch_json(const struct larger_batch *b);
 

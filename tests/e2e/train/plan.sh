@@ -16,6 +16,13 @@ larger='--set train.batch_size=512 --set train.optimizer.adam.lr=0.006 --set tab
 check "names the batch size that gives all cores work, and its settings" grep -q -- "8 of 32 cores would be used: plan again with $larger\$" "$out"
 check "and what it leaves of the run" grep -q '^a larger batch  *of 512 rows leaves 4000 steps' "$out"
 check "and what that may cost" grep -q 'cost less than 0.001 AUC' "$out"
+same "without a word of SGD or of too few steps" 0 "$(grep -cE 'SGD|fewer than 400 steps' "$out")"
+expect_exit 0 "plan in which speed and idle cores both want a larger batch" \
+    "$MTPS" plan -c small.yaml --hosts 2 --cores 8 --latency 1000000 --set train.epochs=500
+same "describes one batch" 1 "$(grep -c '^a larger batch' "$out")"
+same "which gives all cores work" 0 "$(grep -c 'cores would be used' "$out")"
+expect_exit 0 "plan with a large batch for a short run" "$MTPS" plan -c small.yaml --set train.batch_size=2048
+check "says what that costs" grep -q '^advice .*fewer than 400 steps' "$out"
 
 # So many workers do not fit on one host, so the advice is for a cluster whatever this machine's speed.
 slow=(plan -c small.yaml --hosts 100000 --cores 1 --memory 1 --latency 1000000 --set model.type=deepfm
@@ -24,6 +31,7 @@ expect_exit 0 "plan for a network with a long delay" "$MTPS" "${slow[@]}"
 larger='--set train.batch_size=256 --set train.optimizer.adam.lr=0.00424 --set model.wide.optimizer.ftrl.beta=5e-05'
 larger+=' --set tables.default.optimizer.adagrad.initial_accumulator=2.5e-08 --set tables.user.optimizer.sgd.lr=1 --set train.max_steps=400'
 check "doubles the batch, with the settings of every optimiser" grep -q -- "^advice .* launch .* $larger\$" "$out"
+check "warns of the higher rate of SGD" grep -q 'SGD can diverge' "$out"
 command=$(sed -n 's/^advice *mtps launch --hosts HOSTS //p' "$out")
 expect_exit 0 "training accepts them" bash -c "\"\$0\" $command --dry-run --run-dir runs/larger" "$MTPS"
 check "and reads as many rows as before" grep -q '^steps  *400 of 256 rows' "$out"
