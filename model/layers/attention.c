@@ -215,10 +215,12 @@ static void view_batch(const struct model *m, const struct batch *b, size_t firs
     for (size_t i = 0; i < m->n_one_hot; i++) w->one_hot[i] = b->one_hot[i] + first;
     for (size_t i = 0; i < m->n_ids; i++) {
         w->ids[i] = b->ids[i];
-        if (b->ids[i].off != NULL)
+        if (b->ids[i].off != NULL) {
             w->ids[i].off += first;
-        else
+        } else {
             w->ids[i].idx += first;
+            w->ids[i].n = n; /* readers look ahead up to it */
+        }
     }
     for (size_t i = 0; i < m->n_attention; i++)
         w->ids[m->n_ids + i] = (struct batch_id){
