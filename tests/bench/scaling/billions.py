@@ -7,6 +7,7 @@ NumPy and pyarrow. Nothing else should run."""
 
 import argparse
 import json
+import os
 import subprocess
 import sys
 import tempfile
@@ -36,8 +37,11 @@ def bytes_per_row(folder: Path, pattern: str) -> float:
 
 
 def print_one_core(sample: Sample) -> None:
+    cores = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {min(cores)})  # preparing uses all cores that it may
     stages = {stage["name"]: stage["value"] for stage in sample.run("bench", "data", "-n", 1, sets={})}
     [trained] = sample.run("train", sets={"train.batch_size": 8192, "cluster.threads": 1, "train.max_steps": 40})
+    os.sched_setaffinity(0, cores)
     rates = {"preparing": stages["prepare"], "reading": stages["read"], "training": trained["samples_per_s"]}
     print("on one core      rows/s  core-hours")
     for name, rate in rates.items():
