@@ -61,14 +61,6 @@ static double value_of(const struct rule *r, const struct optimizer_cfg *o)
 
 /* ---- assignments ---- */
 
-static enum status push(struct larger_batch *b, const char *set, struct error *err)
-{
-    const char **last = ARRAY_PUSH(b->sets, b->n, b->capacity);
-    if (!last) return mem_error(err, "settings", b->n * sizeof *b->sets);
-    *last = set;
-    return ST_OK;
-}
-
 PRINTF_LIKE(3, 4)
 static enum status add(struct larger_batch *b, struct error *err, const char *format, ...)
 {
@@ -79,9 +71,13 @@ static enum status add(struct larger_batch *b, struct error *err, const char *fo
     va_end(args);
     char *set;
     TRY(buffer_take(&text, &set, err));
-    enum status st = push(b, set, err);
-    if (st != ST_OK) mem_free(set);
-    return st;
+    char **last = ARRAY_PUSH(b->sets, b->n, b->capacity);
+    if (!last) {
+        mem_free(set);
+        return mem_error(err, "settings", b->n * sizeof *b->sets);
+    }
+    *last = set;
+    return ST_OK;
 }
 
 /* The key of an optimiser is PREFIX NAME.optimizer. */
@@ -125,7 +121,7 @@ static enum status scale_tables(struct larger_batch *b, const char *config,
         if (st != ST_OK || b->n == before) continue;
         settings_destroy(loaded);
         loaded = NULL;
-        st = settings_load(config, b->sets, b->n, &loaded, err);
+        st = settings_load(config, (const char *const *)b->sets, b->n, &loaded, err);
     }
     settings_destroy(loaded);
     return st;
@@ -157,7 +153,7 @@ enum status larger_batch_make(const struct common_args *args, const struct setti
     const double k = (double)batch / (double)s->train.batch_size;
     assert(batch >= s->train.batch_size);
     *out = (struct larger_batch){.batch = batch, .factor = k, .n_given = args->n_sets};
-    for (size_t i = 0; i < args->n_sets; i++) TRY(push(out, args->sets[i], err));
+    for (size_t i = 0; i < args->n_sets; i++) TRY(add(out, err, "%s", args->sets[i]));
     if (batch == s->train.batch_size) return ST_OK;
     TRY(scale_optimizer(out, (struct optimizer_change){"", "train", dense, dense}, k,
                         err));
@@ -170,7 +166,7 @@ enum status larger_batch_make(const struct common_args *args, const struct setti
 
 void larger_batch_close(struct larger_batch *b)
 {
-    for (size_t i = b->n_given; i < b->n; i++) mem_free((void *)(uintptr_t)b->sets[i]);
+    for (size_t i = 0; i < b->n; i++) mem_free(b->sets[i]);
     mem_free(b->sets);
     *b = (struct larger_batch){0};
 }

@@ -18,8 +18,8 @@ size_t larger_batch_limit(size_t batch, uint64_t steps);
 /* A command line's assignments, followed by those that go with a larger batch. */
 struct larger_batch {
     size_t batch;
-    double factor;     /* over the configured batch size */
-    const char **sets; /* [n] KEY=VALUE; the first n_given are borrowed */
+    double factor; /* over the configured batch size */
+    char **sets;   /* [n] KEY=VALUE; the first n_given are the command line's */
     size_t n, n_given, capacity;
     bool raises_sgd; /* one of them raises a rate of SGD */
 };

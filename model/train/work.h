@@ -25,8 +25,8 @@ struct lane_work {
         *m; /* of an ensemble the first member; all members use this memory */
     struct arena arena;
     struct thread_group group;
-    struct work_thread *thread;              /* [group.n] */
-    struct steal tiles, examples, by_id;     /* the jobs in which threads help each other */
+    struct work_thread *thread;          /* [group.n] */
+    struct steal tiles, examples, by_id; /* the jobs in which threads help each other */
     size_t max_rows, round_rows, chunk_rows; /* the most of a lane, a round and a chunk */
     /* Activations and their gradients are kept for one round. The gradients that reach the
      * model's inputs are kept for the whole lane, and take their place. So is the output of

@@ -19,7 +19,7 @@ enum atomic_sync {
 };
 
 struct atomic_file {
-    int fd; /* open to read and write; the caller does not close it */
+    int fd;       /* open to read and write; the caller does not close it */
     bool unnamed; /* nothing is at `temp` until the file is complete */
     char path[PATH_MAX], temp[PATH_MAX];
 };

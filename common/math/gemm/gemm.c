@@ -58,7 +58,9 @@ size_t gemm_l1_bytes(void)
 #ifdef _SC_LEVEL1_DCACHE_SIZE
     bytes = sysconf(_SC_LEVEL1_DCACHE_SIZE);
 #endif
-    return known = bytes > LEAST ? (size_t)bytes : LEAST;
+    if (bytes < LEAST) bytes = LEAST;
+    atomic_store_explicit(&known, (size_t)bytes, memory_order_relaxed);
+    return (size_t)bytes;
 }
 
 /* ---- the steps before and after a product ---- */

@@ -76,7 +76,8 @@ bool values_missing(struct text t)
     if (t.n == 0) return true;
     if (!may_be_missing(t)) return false;
     for (size_t i = 0; i < sizeof markers / sizeof *markers; i++)
-        if (markers[i][0] == t.s[0] && raw_text_equal(raw_text_of(markers[i]), t)) return true;
+        if (markers[i][0] == t.s[0] && raw_text_equal(raw_text_of(markers[i]), t))
+            return true;
     return false;
 }
 

@@ -303,13 +303,16 @@ static void add_field(struct store_writer *w, const struct column *c, size_t at,
 /* In a writer, the keys of a row lie side by side, and often in the order of its record. */
 static void add_key_field(struct store_writer *w, const struct column *c, size_t at)
 {
-    struct field *last = w->n_fields ? &w->fields[w->n_fields - 1] : NULL;
-    bool side_by_side = last && last->column.stride > 1 &&
-                        last->column.keys + last->words / KEY_WORDS == c->keys;
-    if (side_by_side && last->at + last->words == at)
-        last->words += KEY_WORDS;
-    else
-        add_field(w, c, at, KEY_WORDS);
+    if (w->n_fields > 0) {
+        struct field *last = &w->fields[w->n_fields - 1];
+        bool side_by_side = last->column.stride > 1 &&
+                            last->column.keys + last->words / KEY_WORDS == c->keys;
+        if (side_by_side && last->at + last->words == at) {
+            last->words += KEY_WORDS;
+            return;
+        }
+    }
+    add_field(w, c, at, KEY_WORDS);
 }
 
 typedef uint32_t number_function(const struct record *r, size_t index, float x);

@@ -97,7 +97,8 @@ static bool scores_as_fresh(const struct fixture *f, struct mtps_scorer *s, size
     assert_int_equal(score_items(s, first, got), MTPS_OK);
     mtps_scorer_destroy(of_fresh);
     mtps_close(fresh);
-    return memcmp(got, want, sizeof got) == 0;
+    return memcmp((const void *)got, (const void *)want, sizeof got) ==
+           0; /* the same bits */
 }
 
 static void warm_up(struct fixture *f, struct warm_up_limits limits)
