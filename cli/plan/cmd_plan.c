@@ -102,8 +102,8 @@ static enum status advise_lanes(const struct args *a, const struct session *sess
 {
     const struct settings *s = session->spec.settings;
     uint64_t steps = session_total_steps(session);
-    size_t cores = a->hosts * a->cores, lanes = s->train.lanes,
-           batch = advised, limit = larger_batch_limit(s->train.batch_size, steps);
+    size_t cores = a->hosts * a->cores, lanes = s->train.lanes, batch = advised,
+           limit = larger_batch_limit(s->train.batch_size, steps);
     size_t used = (lanes < a->hosts ? lanes : a->hosts) * a->cores;
     size_t blocks = lanes * ((batch / lanes + MODEL_THREAD_ROWS - 1) / MODEL_THREAD_ROWS);
     size_t more = settings_lanes_for(s, a->hosts);
@@ -111,8 +111,8 @@ static enum status advise_lanes(const struct args *a, const struct session *sess
     if (used >= cores) return ST_OK;
     size_t hosts = (used + a->cores - 1) / a->cores;
     while (batch < cores * MODEL_THREAD_ROWS && batch < limit) batch *= 2;
-    bool more_lanes = lanes < a->hosts && more > lanes,
-         is_larger = batch > advised, is_explained = advised > s->train.batch_size;
+    bool more_lanes = lanes < a->hosts && more > lanes, is_larger = batch > advised,
+         is_explained = advised > s->train.batch_size;
     struct larger_batch larger;
     enum status st = settings_for_batch(a, session, batch, &larger, err);
     if (st == ST_OK) {

@@ -34,7 +34,8 @@ static void expect_sets(const char *yaml, bool has_wide_part, const char *want)
     assert_int_equal(settings_load(path, given, 1, &before, &err), ST_OK);
     assert_int_equal(larger_batch_make(&args, before, has_wide_part, 4096, &b, &err),
                      ST_OK);
-    assert_int_equal(settings_load(path, b.sets, b.n, &after, &err), ST_OK);
+    assert_int_equal(settings_load(path, (const char *const *)b.sets, b.n, &after, &err),
+                     ST_OK);
     tmpdir_remove(&dir);
     for (size_t i = b.n_given; i < b.n; i++) buffer_printf(&got, "%s\n", b.sets[i]);
     assert_string_equal(got.text, want);
