@@ -266,6 +266,7 @@ static void test_slow_peer_is_waited_for(void **state)
 }
 
 static atomic_int said;
+static int said_until_found; /* the idle ranks go on saying it until their test joins them */
 
 static void say(double waited, double patience)
 {
@@ -284,6 +285,7 @@ static enum status hanging(struct transport *t, struct error *err)
         return ST_OK;
     }
     enum status st = transport_recv(t, 1, CHANNEL_STEP, "a word", &m, err);
+    said_until_found = said;
     sem_post(&waiting.hanging_found);
     return st;
 }
@@ -294,7 +296,7 @@ static void test_hanging_file_system_is_found(void **state)
     const struct rank *ranks = join_all(2, waiting.hanging);
     assert_int_equal(ranks[0].st, ST_PEER);
     assert_non_null(strstr(ranks[0].err.text, "no rank has made progress"));
-    assert_int_equal(said, 1);
+    assert_int_equal(said_until_found, 1);
 }
 
 static enum status deadlock(struct transport *t, struct error *err)
