@@ -117,7 +117,7 @@ name=${page##*/}
 # ---- commands that are not run ----
 
 # Programs that a page may name although this machine lacks them.
-elsewhere='micromamba|sbatch|srun|apt-get|ldconfig|pip|python3|cc'
+elsewhere='kubectl|micromamba|sbatch|srun|apt-get|ldconfig|pip|python3|cc'
 
 # Prints one line for each thing that is wrong with a command.
 faults_of() { # COMMAND
