@@ -95,15 +95,15 @@ static void advise_command(const struct args *a, const struct step_advice *speed
     putchar('\n');
 }
 
-/* A host needs a lane, and a core needs a block of examples. `advised` is the batch size of
- * the advice for speed, whose cost has been printed if it is not the configured one. */
+/* A host needs a lane, and a core needs a block of examples. `advised` is the batch size that
+ * the table of speeds ends with. */
 static enum status advise_lanes(const struct args *a, const struct session *session,
                                 size_t advised, struct error *err)
 {
     const struct settings *s = session->spec.settings;
     uint64_t steps = session_total_steps(session);
-    size_t cores = a->hosts * a->cores, lanes = s->train.lanes, batch = advised,
-           limit = larger_batch_limit(s->train.batch_size, steps);
+    size_t cores = a->hosts * a->cores, lanes = s->train.lanes;
+    size_t batch = advised, limit = larger_batch_limit(s->train.batch_size, steps);
     size_t used = (lanes < a->hosts ? lanes : a->hosts) * a->cores;
     size_t blocks = lanes * ((batch / lanes + MODEL_THREAD_ROWS - 1) / MODEL_THREAD_ROWS);
     size_t more = settings_lanes_for(s, a->hosts);
@@ -111,12 +111,13 @@ static enum status advise_lanes(const struct args *a, const struct session *sess
     if (used >= cores) return ST_OK;
     size_t hosts = (used + a->cores - 1) / a->cores;
     while (batch < cores * MODEL_THREAD_ROWS && batch < limit) batch *= 2;
-    bool more_lanes = lanes < a->hosts && more > lanes, is_larger = batch > advised,
-         is_explained = advised > s->train.batch_size;
+    bool more_lanes = lanes < a->hosts && more > lanes;
+    bool is_larger = batch > advised;
+    bool cost_was_printed = advised > s->train.batch_size;
     struct larger_batch larger;
     enum status st = settings_for_batch(a, session, batch, &larger, err);
     if (st == ST_OK) {
-        if (is_larger && !is_explained) larger_batch_print(&larger, steps);
+        if (is_larger && !cost_was_printed) larger_batch_print(&larger, steps);
         printf("advice            only %zu of %zu cores would be used", used, cores);
         if (more_lanes || is_larger || hosts < a->hosts) printf(": plan again with");
         if (more_lanes) printf(" --set train.lanes=%zu", more);

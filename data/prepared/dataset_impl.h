@@ -29,14 +29,14 @@ struct dataset {
     bool sampled_files; /* not for training, but from files of data.negatives.sampled */
     size_t n_blocks;
     uint64_t *before; /* [n_blocks + 1] selected rows in earlier blocks */
-    struct buffer
-        sample; /* of a pass of a followed log: its bytes, unless they are lent */
+    /* Of a pass of a followed log: its bytes, unless they are lent. */
+    struct buffer sample;
     /* With one_pass: the segments' bytes, and the raw bytes that they stand for. */
     struct arena sampled;
     double sample_bytes;
     uint64_t first_step; /* of a pass of a followed log: where its stream begins */
-    struct store_spares
-        *spares;             /* likewise, for the stream's stores; borrowed, or NULL */
+    /* Of such a pass: memory for the stream's stores. It is borrowed, or NULL. */
+    struct store_spares *spares;
     struct parsers *counted; /* with data.counters: of this worker's ranges (feed.h) */
     /* The cache's list of the segments, which is locked while they are in use. */
     char path[PATH_MAX];

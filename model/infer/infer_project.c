@@ -9,13 +9,13 @@
 #include "model/layers/gather.h"
 #include "model/infer/infer_impl.h"
 
-enum { LISTED = 6144 };  /* projected rows that are added together */
+enum { LISTED = 6144 }; /* projected rows that are added together */
 enum { SHORT_LIST = 8 }; /* of an example, on average */
 
 /* Projected rows that wait to be added to those of examples [begin, end) of the chunk. */
 struct infer_lists {
     size_t begin, end, n;
-    size_t width;                  /* of a projected row */
+    size_t width; /* of a projected row */
     uint32_t first[NET_CHUNK + 1]; /* first[l]: of example begin + l */
     float scale[LISTED];
     const float *row[LISTED + VEC_AHEAD];
@@ -40,15 +40,13 @@ size_t infer_projected_width(const struct infer *f)
     const struct model *m = f->m;
     if (m->net.x_block == NET_NONE || m->n_attention > 0 || m->ensemble != NULL) return 0;
     bool any = m->net.n_parts == 0;
-    for (size_t i = 0; i < m->n_inputs && !any; i++)
-        any = m->inputs[i].kind == INPUT_ID && only_layer1_reads(m, i);
+    for (size_t i = 0; i < m->n_inputs && !any; i++) any = m->inputs[i].kind == INPUT_ID && only_layer1_reads(m, i);
     return any ? m->net.buffers[NET_Y].width : 0;
 }
 
 bool infer_projects(const struct infer *f, size_t input)
 {
-    return f->m->inputs[input].kind == INPUT_ID && only_layer1_reads(f->m, input) &&
-           infer_projected_width(f) > 0;
+    return f->m->inputs[input].kind == INPUT_ID && only_layer1_reads(f->m, input) && infer_projected_width(f) > 0;
 }
 
 /* First row of the input's weights. */
@@ -62,12 +60,8 @@ static size_t first_row(const struct infer *f, size_t input)
 void infer_project(const struct infer *f, size_t input, const float *row, float *out)
 {
     size_t ld = f->m->net.buffers[NET_Y].width, dim = f->m->inputs[input].width;
-    struct gemm g = {.m = 1,
-                     .n = ld,
-                     .k = dim,
-                     .a = {row, dim, false},
-                     .b = {f->w + first_row(f, input) * ld, ld, false},
-                     .ldc = ld};
+    struct gemm g = {.m = 1, .n = ld, .k = dim, .a = {row, dim, false},
+                     .b = {f->w + first_row(f, input) * ld, ld, false}, .ldc = ld};
     g.c = out;
     gemm_chain(&g);
 }
@@ -76,8 +70,7 @@ void infer_project(const struct infer *f, size_t input, const float *row, float 
 
 enum { AT_ONCE = 6 }; /* rows that one pass adds */
 
-ALWAYS_INLINE void add_rows(const size_t rows, const struct infer_lists *p, size_t first,
-                            float *y)
+ALWAYS_INLINE void add_rows(const size_t rows, const struct infer_lists *p, size_t first, float *y)
 {
     const size_t width = p->width;
     float scale[AT_ONCE];
@@ -103,23 +96,12 @@ static void add_short_lists(const struct infer_lists *p, float *y, size_t ld)
     for (size_t l = 0; l < p->end - p->begin; l++, y += ld)
         for (size_t at = p->first[l]; at < p->first[l + 1]; at += AT_ONCE)
             switch (p->first[l + 1] - at) {
-            case 1:
-                add_rows(1, p, at, y);
-                break;
-            case 2:
-                add_rows(2, p, at, y);
-                break;
-            case 3:
-                add_rows(3, p, at, y);
-                break;
-            case 4:
-                add_rows(4, p, at, y);
-                break;
-            case 5:
-                add_rows(5, p, at, y);
-                break;
-            default:
-                add_rows(AT_ONCE, p, at, y);
+            case 1: add_rows(1, p, at, y); break;
+            case 2: add_rows(2, p, at, y); break;
+            case 3: add_rows(3, p, at, y); break;
+            case 4: add_rows(4, p, at, y); break;
+            case 5: add_rows(5, p, at, y); break;
+            default: add_rows(AT_ONCE, p, at, y);
             }
 }
 
@@ -142,8 +124,8 @@ static void add_waiting(struct infer_lists *p, bool far, float *y, size_t ld)
 /* The rows of one input of example r, the last that the lists have. When they are full,
  * what waits is added, and the example goes on in the next ones. */
 static void list_input(struct infer_lists *p, const struct model_input *in,
-                       const struct batch_id *ids, const float *const *projected,
-                       size_t r, bool far, float *y, size_t ld)
+                       const struct batch_id *ids, const float *const *projected, size_t r,
+                       bool far, float *y, size_t ld)
 {
     size_t begin = gather_first(ids, r), end = gather_first(ids, r + 1);
     float scale = end - begin == 1 ? 1 : gather_scale(in->pool, end - begin);
@@ -160,14 +142,12 @@ static void list_input(struct infer_lists *p, const struct model_input *in,
 
 /* The projected inputs of near or of far tables. */
 static void add_tables(const struct infer *f, const struct batch *b,
-                       const struct infer_projected *projected,
-                       const struct infer_summed *to, bool far, size_t first, size_t n,
-                       struct infer_lists *p)
+                       const struct infer_projected *projected, const struct infer_summed *to,
+                       bool far, size_t first, size_t n, struct infer_lists *p)
 {
     bool any = false;
     for (size_t i = 0; i < to->n_inputs; i++)
-        any |=
-            projected[to->inputs[i]].row != NULL && projected[to->inputs[i]].far == far;
+        any |= projected[to->inputs[i]].row != NULL && projected[to->inputs[i]].far == far;
     p->begin = p->n = 0;
     for (size_t r = 0; any && r < n; r++) {
         p->first[r - p->begin] = (uint32_t)p->n;
@@ -176,17 +156,15 @@ static void add_tables(const struct infer *f, const struct batch *b,
             size_t input = to->inputs[i];
             const struct model_input *in = &f->m->inputs[input];
             if (projected[input].row != NULL && projected[input].far == far)
-                list_input(p, in, &b->ids[in->place], projected[input].row, first + r,
-                           far, to->y, to->ld);
+                list_input(p, in, &b->ids[in->place], projected[input].row, first + r, far, to->y, to->ld);
         }
     }
     add_waiting(p, far, to->y, to->ld);
 }
 
 void infer_add_projected(const struct infer *f, const struct batch *b,
-                         const struct infer_projected *projected,
-                         const struct infer_summed *to, size_t first, size_t n,
-                         struct infer_work *w)
+                         const struct infer_projected *projected, const struct infer_summed *to,
+                         size_t first, size_t n, struct infer_work *w)
 {
     w->lists->width = f->m->net.buffers[NET_Y].width;
     add_tables(f, b, projected, to, false, first, n, w->lists);
@@ -194,22 +172,17 @@ void infer_add_projected(const struct infer *f, const struct batch *b,
 }
 
 static void sum_projected(const struct infer *f, const struct batch *b,
-                          const struct model_rows *rows,
-                          const struct infer_projected *projected, size_t first, size_t n,
-                          struct infer_work *w)
+                        const struct model_rows *rows, const struct infer_projected *projected,
+                        size_t first, size_t n, struct infer_work *w)
 {
     size_t row = 0, ld = f->m->net.buffers[NET_Y].width;
     memset(w->y, 0, n * ld * sizeof *w->y);
-    infer_add_projected(f, b, projected,
-                        &(struct infer_summed){f->order, f->n_order, w->y, ld}, first, n,
-                        w);
+    infer_add_projected(f, b, projected, &(struct infer_summed){f->order, f->n_order, w->y, ld}, first, n, w);
     for (size_t i = 0; i < f->n_order; i++) {
         const struct model_input *in = &f->m->inputs[f->order[i]];
-        enum segment_kind kind =
-            in->kind == INPUT_ONE_HOT ? SEGMENT_ONE_HOT : SEGMENT_DENSE;
+        enum segment_kind kind = in->kind == INPUT_ONE_HOT ? SEGMENT_ONE_HOT : SEGMENT_DENSE;
         const struct segment s = {kind, i, 1, row, in->width, false, 0};
-        if (projected[f->order[i]].row == NULL)
-            infer_add_segment(f, &s, b, rows, first, n, true, w);
+        if (projected[f->order[i]].row == NULL) infer_add_segment(f, &s, b, rows, first, n, true, w);
         row += in->width;
     }
     infer_add_bias(f, n, w);
@@ -217,8 +190,8 @@ static void sum_projected(const struct infer *f, const struct batch *b,
 
 void infer_forward_projected(const struct infer *f, const struct batch *b,
                              const struct model_rows *rows,
-                             const struct infer_projected *projected,
-                             struct infer_work *w, float *logits)
+                             const struct infer_projected *projected, struct infer_work *w,
+                             float *logits)
 {
     for (size_t first = 0; first < b->n_rows; first += NET_CHUNK) {
         size_t left = b->n_rows - first, n = left < NET_CHUNK ? left : NET_CHUNK;

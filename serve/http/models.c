@@ -361,7 +361,8 @@ enum status models_look_at(struct models *m, struct models_item *item, bool agai
     return n ? ST_OK : st == ST_USAGE ? st : ST_NOINPUT;
 }
 
-/* The kernel lets a thread that wakes up preempt one with a longer slice, and its default is 3 ms at most. */
+/* A thread that wakes up may preempt one that has a longer time slice. The default slice is at most 3 ms,
+ * so this thread asks for 4 ms. */
 void models_give_way_to_requests(void)
 {
     struct {

@@ -159,7 +159,7 @@ static enum status make_items(struct served *v, struct error *err)
     if (!mtps_can_recommend(v->model)) return ST_OK;
     TRY(items_get(v->idle[0], &items, err));
     if (items_warning(items)) log_line(LOG_WARN, "serve", "%s: %s", v->info.path, items_warning(items));
-    /* A list of no items makes each scorer's memory for users. A failure shows again in a request. */
+    /* An empty query makes each scorer allocate its memory now. If that fails, the next request reports it. */
     struct mtps_recommendations none;
     for (size_t i = 0; i < v->n_idle; i++) (void)mtps_recommend(v->idle[i], &(struct mtps_query){0}, &none, NULL);
     return ST_OK;

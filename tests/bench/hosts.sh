@@ -28,7 +28,7 @@ links=("" 1)
 [ $# = 0 ] || links=("$@")
 both="train.staleness=1 cluster.wire=bf16"
 variants=("" train.staleness=1 cluster.wire=bf16 "$both")
-recorder=()
+recorder=() recorder_beside=()
 
 # Host i computes on core i - 1 alone.
 # shellcheck disable=SC2016
@@ -64,19 +64,15 @@ speed() { # RUN command...: rows a second
 # The hosts share one processor's cache and memory, so both are at work whenever one is measured.
 slower() { jq -s min; }
 
-recorded() { # RUN command...: under perf while an account is made
-    if [ ${#recorder[@]} = 0 ]; then "${@:2}"; else "${recorder[@]}" -o "$work/$1.perf" -- "${@:2}"; fi
-}
-
 bound() {
     settings $((batch / 2)) 1
-    { speed beside recorded beside taskset -c 1 "$MTPS" & speed run recorded run taskset -c 0 "$MTPS" && wait $!; } |
+    { speed beside "${recorder_beside[@]}" taskset -c 1 "$MTPS" & speed run "${recorder[@]}" taskset -c 0 "$MTPS" && wait $!; } |
         slower | jq '2 * .'
 }
 
 two_hosts() { # "KEY=VALUE..."
     settings "$batch" 2 "$1"
-    speed run on_host 1 "${recorder[@]}" ${recorder:+-o "$work/run.perf" --} "${mpirun[@]}" -n 4 "$work/pinned" "$MTPS"
+    speed run on_host 1 "${recorder[@]}" "${mpirun[@]}" -n 4 "$work/pinned" "$MTPS"
 }
 
 plan() { # CORE GBIT
@@ -201,7 +197,8 @@ account_round() {
 
 account() { # GBIT START_OF_ROW
     local hz=2000 rounds=${ROUNDS:-5}
-    local recorder=(perf record -q -g -e cpu-clock -F "$hz")
+    local perf=(perf record -q -g -e cpu-clock -F "$hz" -o)
+    local recorder=("${perf[@]}" "$work/run.perf" --) recorder_beside=("${perf[@]}" "$work/beside.perf" --)
     for _ in $(seq "$rounds"); do account_round; done
     awk -v start="$2" -v rounds="$rounds" '
         function row(name, alone, worker, server) { printf "%s %s | %.0f | %.0f | %.0f | %+.0f |\n", start, name, alone, worker, server, worker + server - alone }

@@ -77,8 +77,8 @@ enum status atomic_file_open_unnamed(const char *path, mode_t mode, struct atomi
         close(fd);
         return ST_OK;
     }
-    (void)file_lock(fd,
-                    FILE_LOCK_EXCLUSIVE); /* for the moment in which it has the name */
+    /* The lock is for the moment in which the file has its temporary name. */
+    (void)file_lock(fd, FILE_LOCK_EXCLUSIVE);
     atomic_file_discard(f);
     f->fd = fd;
     f->unnamed = true;

@@ -55,8 +55,8 @@ static bool plan_feature(struct item_reader *r, struct arena *arena, size_t feat
     memset(is_read, 0, n_columns * sizeof *is_read);
     roles_choose_feature(m, feature, is_read + n_columns, is_read);
     for (size_t c = 0; c < n_columns; c++) n += is_read[c];
-    *f = (struct read_feature){feature, arena_take(arena, n + 1, sizeof *f->columns), 0,
-                               0};
+    *f = (struct read_feature){.feature = feature};
+    f->columns = arena_take(arena, n + 1, sizeof *f->columns);
     for (size_t c = 0; f->columns && c < n_columns; c++)
         if (is_read[c]) f->columns[f->n_columns++] = c;
     return f->columns != NULL;
@@ -264,8 +264,9 @@ static bool fill_feature(struct item_reader *r, struct read_feature *f,
     for (size_t i = 0; i < r->n; i++) {
         bool repeats = searches && same[i] < i;
         if (ids) ids->off[i] = (uint32_t)ids->n;
-        if (!(repeats ? repeat_keys(ids, same[i]) : compute_feature(r, f, i, parser, to)))
-            return false;
+        bool ok =
+            repeats ? repeat_keys(ids, same[i]) : compute_feature(r, f, i, parser, to);
+        if (!ok) return false;
         n_repeats += repeats;
     }
     if (f->pause > 0) f->pause--;
