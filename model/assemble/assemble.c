@@ -27,23 +27,23 @@ static struct model_input make_input(const struct assembly *a, size_t feature,
 }
 
 /* A feature in both parts is two inputs. */
-static size_t fill_inputs(const struct assembly *a, struct model_input *inputs,
-                          const char *const *wide_names)
+static void fill_inputs(const struct assembly *a, struct model_input *inputs,
+                        const char *const *wide_names)
 {
     const struct model_tables *t = a->tables;
-    size_t n = 0;
     for (size_t i = 0; i < a->schema->n_features; i++) {
-        if (!t->deep[i]) continue;
-        inputs[n] = make_input(a, i, t->deep_table);
-        inputs[n++].project = a->project && a->project[i];
+        if (t->deep[i]) {
+            struct model_input *in = &inputs[t->deep_input[i]];
+            *in = make_input(a, i, t->deep_table);
+            in->project = a->project && a->project[i];
+        }
+        if (t->wide[i]) {
+            struct model_input *in = &inputs[t->wide_input[i]];
+            *in = make_input(a, i, t->wide_table);
+            in->name = wide_names[i];
+            in->direct = true;
+        }
     }
-    for (size_t i = 0; i < a->schema->n_features; i++) {
-        if (!t->wide[i]) continue;
-        inputs[n] = make_input(a, i, t->wide_table);
-        inputs[n].name = wide_names[i];
-        inputs[n++].direct = true;
-    }
-    return n;
 }
 
 static size_t fill_bias_inputs(const struct assembly *a, struct model_input *inputs)
@@ -98,14 +98,6 @@ static void fill_tasks(const struct assembly *a, struct model_task *tasks)
     }
 }
 
-/* The input of a feature's embedding: its number among the features that have one. */
-static size_t deep_input(const struct model_tables *t, size_t feature)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < feature; i++) n += t->deep[i];
-    return n;
-}
-
 static size_t fill_attention(const struct assembly *a, struct model_attention *out)
 {
     size_t n = 0;
@@ -114,8 +106,8 @@ static size_t fill_attention(const struct assembly *a, struct model_attention *o
         if (f->kind != FEATURE_ID || f->pool != POOL_ATTENTION || !a->tables->deep[i])
             continue;
         const struct attention_cfg *how = &f->cfg->attention;
-        out[n++] = (struct model_attention){deep_input(a->tables, i),
-                                            deep_input(a->tables, f->target), how->layers,
+        out[n++] = (struct model_attention){a->tables->deep_input[i],
+                                            a->tables->deep_input[f->target], how->layers,
                                             how->activation};
     }
     return n;
@@ -137,13 +129,13 @@ static enum status assemble(const struct assembly *a, struct arena *arena,
     fill_tasks(a, tasks);
     for (size_t k = 0; k < a->settings->n_tasks; k++)
         TRY(assemble_loss(arena, &a->settings->tasks[k], &tasks[k].formula, err));
-    size_t n_inputs = fill_inputs(a, inputs, names);
+    fill_inputs(a, inputs, names);
     struct model_spec spec = {.cfg = a->settings->model,
                               .features = graph.features,
                               .n_features = graph.n_features,
                               .default_dim = graph.default_dim,
                               .inputs = inputs,
-                              .n_inputs = n_inputs,
+                              .n_inputs = a->tables->n_inputs,
                               .bias_inputs = bias_inputs,
                               .n_bias_inputs = fill_bias_inputs(a, bias_inputs),
                               .tasks = tasks,

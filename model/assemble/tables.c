@@ -29,6 +29,12 @@ static void choose_readers(const struct schema *schema, struct model_tables *t)
     }
 }
 
+static void number_inputs(size_t n_features, struct model_tables *t)
+{
+    for (size_t i = 0; i < n_features; i++) t->deep_input[i] = t->deep[i] ? t->n_inputs++ : SIZE_MAX;
+    for (size_t i = 0; i < n_features; i++) t->wide_input[i] = t->wide[i] ? t->n_inputs++ : SIZE_MAX;
+}
+
 /* The rows of a table are either weights or embeddings. */
 static enum status check_own(const struct schema *schema, const struct model_tables *t,
                              size_t table, struct error *err)
@@ -124,11 +130,14 @@ static enum status make(const struct settings *s, const struct schema *schema,
     t->wide_table = arena_take(t->arena, n, sizeof *t->wide_table);
     t->deep = arena_take(t->arena, schema->n_features, sizeof *t->deep);
     t->wide = arena_take(t->arena, schema->n_features, sizeof *t->wide);
+    t->deep_input = arena_take(t->arena, schema->n_features, sizeof *t->deep_input);
+    t->wide_input = arena_take(t->arena, schema->n_features, sizeof *t->wide_input);
     t->own = arena_take(t->arena, schema->n_features, sizeof *t->own);
     for (size_t side = 0; side < N_SIDES; side++) t->side[side] = arena_take(t->arena, schema->n_features, sizeof(bool));
     TRY(arena_status(t->arena, "tables of the model", err));
     TRY(assemble_graph(s, schema, &t->graph, err));
     choose_readers(schema, t);
+    number_inputs(schema->n_features, t);
     TRY(check_segments(schema, t, err));
     TRY(add_tables(s, schema, t, err));
     for (size_t i = 0; i < t->n && s->model.members > 1; i++) t->dim[i] *= s->model.members;
@@ -164,6 +173,11 @@ size_t model_tables_of(const struct model_tables *t, const struct schema *schema
     size_t table = schema->features[feature].table;
     if (t->deep[feature]) return t->deep_table[table];
     return t->wide[feature] ? t->wide_table[table] : SIZE_MAX;
+}
+
+bool model_tables_have_wide(const struct model_tables *t)
+{
+    return t->n > 0 && model_tables_source(t->name[t->n - 1]) != t->name[t->n - 1];
 }
 
 /* ---- how rows start and learn ---- */

@@ -18,6 +18,10 @@ struct model_tables {
     size_t *source;      /* [n] table of the schema whose keys it has */
     bool same;           /* they are the schema's tables, one by one */
     bool *deep, *wide;   /* [n_features] who reads the feature */
+    /* [n_features] The feature's place among the model's inputs, or SIZE_MAX. The inputs are the deep
+     * features and then the wide ones, so a feature's own number is not that of its input. */
+    size_t *deep_input, *wide_input;
+    size_t n_inputs;
     bool *own;           /* [n_features] deep, but an id's rows are a weight for each task */
     bool *side[N_SIDES]; /* [n_features] this side of the retrieval task reads the feature */
     struct graph *graph; /* the model's, without the numbers of levels */
@@ -37,6 +41,8 @@ const char *model_tables_source(const char *name);
 /* The table of an id feature's embeddings, or else of its wide weights. SIZE_MAX if the model does
  * not read the feature. */
 size_t model_tables_of(const struct model_tables *t, const struct schema *schema, size_t feature);
+/* Whether some id feature has wide weights. */
+bool model_tables_have_wide(const struct model_tables *t);
 /* How the rows of the model's table of this name start and learn. */
 struct table_cfg model_tables_cfg(const struct settings *s, const char *name);
 

@@ -188,18 +188,31 @@ static enum status balance_tensors(struct model *m, struct error *err)
     return ST_OK;
 }
 
-/* Names of blocks may have slashes, and some kinds take a prefix, so two blocks can claim one name. */
-static enum status check_names_differ(const struct model *m, struct error *err)
+/* Fields may have slashes in their names, so a block can join different ones into one name: a cross
+ * layer's pairs (a, a/a) and (a/a, a). The later tensor gets a number, as in w/a/a/a.2. Between two
+ * blocks the names are the user's choice, and a hot start could not tell which block is meant. */
+static enum status claim_name(struct model *m, size_t tensor, struct name_index *names, struct error *err)
+{
+    struct model_tensor *t = &m->tensors[tensor];
+    const char *wanted = t->name;
+    size_t other;
+    for (size_t number = 2; (other = name_index_find(names, t->name)) != SIZE_MAX; number++) {
+        const char *block = m->tensors[other].block;
+        if (block == NULL || t->block == NULL || strcmp(block, t->block) != 0) {
+            error_set(err, ST_USAGE, "model.blocks: two blocks have a tensor with the name %s", t->name);
+            return error_hint(err, ST_USAGE, "give one of them another name or prefix");
+        }
+        t->name = arena_printf(m->arena, "%s.%zu", wanted, number);
+        if (t->name == NULL) return mem_error(err, "names of tensors", 0);
+    }
+    return name_index_add(names, t->name, tensor, err);
+}
+
+static enum status make_names_differ(struct model *m, struct error *err)
 {
     struct name_index names = {0};
     enum status st = ST_OK;
-    for (size_t i = 0; st == ST_OK && i < m->n_tensors; i++) {
-        const char *name = m->tensors[i].name;
-        st = name_index_add(&names, name, i, err);
-        if (st != ST_OK || name_index_find(&names, name) == i) continue;
-        error_set(err, ST_USAGE, "model.blocks: two blocks have a tensor with the name %s", name);
-        st = error_hint(err, ST_USAGE, "give one of them another name or prefix");
-    }
+    for (size_t i = 0; st == ST_OK && i < m->n_tensors; i++) st = claim_name(m, i, &names, err);
     name_index_close(&names);
     return st;
 }
@@ -212,7 +225,7 @@ enum status tensors_build(struct plan *p)
     for (size_t i = 0; i < m->n_direct; i++) TRY(direct_tensors(m, m->direct[i], p->err));
     TRY(unit_tensors(p, true));
     TRY(balance_tensors(m, p->err));
-    return check_names_differ(m, p->err);
+    return make_names_differ(m, p->err);
 }
 
 const struct model_tensor *model_tensors(const struct model *m, size_t *n)

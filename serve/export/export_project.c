@@ -17,8 +17,8 @@ enum status export_check_project(const struct export *e, const struct model *mod
                                  struct error *err)
 {
     const char *option = e->ckpt ? "--project" : "publish.project";
-    for (size_t i = 0; e->kinds->same && i < e->schema->n_features; i++)
-        if (infer_projects(infer, i)) return ST_OK;
+    for (size_t i = 0; i < e->schema->n_features; i++)
+        if (loaded_can_project(e->kinds, infer, i)) return ST_OK;
     if (model_n_members(model)) {
         error_set(err, ST_USAGE, "%s is not supported for ensembles, and this model has %zu members", option,
                   model_n_members(model));
@@ -43,9 +43,9 @@ static enum status make_plan(struct bundle_plan *plan, const struct mtps_model *
     TRY(plan_copy(plan, m->bundle, err));
     for (size_t i = 0; i < m->parts.n; i++) TRY(plan_copy(plan, m->parts.v[i]->bundle, err));
     for (size_t i = 0; i < m->schema->n_features; i++)
-        if (infer_projects(m->infer, i))
+        if (loaded_can_project(m->kinds, m->infer, i))
             TRY(bundle_plan_add(plan, section_name(m, i, name, sizeof name), SECTION_F32,
-                                m->tables.v[m->schema->features[i].table].keys.n, infer_projected_width(m->infer), err));
+                                loaded_embeddings(m, i)->keys.n, infer_projected_width(m->infer), err));
     return ST_OK;
 }
 
@@ -54,10 +54,10 @@ static enum status project_feature(const struct mtps_model *m, size_t feature, f
 {
     char name[BUNDLE_MAX_NAME];
     size_t width = infer_projected_width(m->infer);
-    const struct lookup *table = &m->tables.v[m->schema->features[feature].table];
+    const struct lookup *table = loaded_embeddings(m, feature);
     section_name(m, feature, name, sizeof name);
     for (size_t i = 0; i < table->keys.n; i++) {
-        infer_project(m->infer, feature, (const float *)table->rows + i * table->dim, room);
+        loaded_project(m, feature, (const float *)table->rows + i * table->dim, room);
         TRY(bundle_writer_add(w, name, room, width * sizeof *room, err));
     }
     return ST_OK;
@@ -69,7 +69,7 @@ static enum status project_all(const void *model, struct bundle_writer *w, struc
     float *room = mem_array(infer_projected_width(m->infer), sizeof *room);
     enum status st = room ? ST_OK : mem_error(err, "projected row", infer_projected_width(m->infer));
     for (size_t i = 0; st == ST_OK && i < m->schema->n_features; i++)
-        if (infer_projects(m->infer, i)) st = project_feature(m, i, room, w, err);
+        if (loaded_can_project(m->kinds, m->infer, i)) st = project_feature(m, i, room, w, err);
     mem_free(room);
     return st;
 }

@@ -133,7 +133,7 @@ static void project_initial_row(struct embeddings *e, size_t feature,
                                 const struct lookup *table, uint64_t key, float *to)
 {
     row_init(&table->init, &table->rng, key, table->dim, e->initial);
-    infer_project(e->model->infer, feature, e->initial, to);
+    loaded_project(e->model, feature, e->initial, to);
 }
 
 /* *born: where the next row goes that is made now. */
@@ -144,7 +144,7 @@ static void point_at_projected(struct embeddings *e, const struct lookup_request
     struct chunk_ids *ids = &e->chunk->ids[w->id];
     size_t feature = m->schema->plan->ids[w->id], width = m->tables.projected_width;
     const float *rows = m->tables.projected[feature];
-    e->projected[feature] =
+    e->projected[m->kinds->deep_input[feature]] =
         (struct infer_projected){ids->projected, r->table->keys.n > NEAR_ROWS};
     for (size_t j = 0; j < r->n; j++) {
         ids->projected[j] = r->place[j] != SIZE_MAX ? rows + r->place[j] * width
@@ -171,7 +171,8 @@ static size_t point_at_small(struct embeddings *e, const bool *is_small)
         if (!is_small[feature]) continue;
         const struct small_table *t = &small->v[feature];
         struct chunk_ids *ids = &e->chunk->ids[i];
-        e->projected[feature] = (struct infer_projected){ids->projected, false};
+        e->projected[e->model->kinds->deep_input[feature]] =
+            (struct infer_projected){ids->projected, false};
         for (size_t j = 0; j < ids->n; j++) {
             uint32_t row = key_set_find(&t->keys, ids->keys[j]);
             ids->projected[j] =
@@ -194,7 +195,7 @@ static bool find_small(struct embeddings *e, const bool *is_small)
     for (size_t i = 0; i < schema->n_ids; i++) {
         size_t feature = schema->plan->ids[i];
         if (!is_small[feature]) continue;
-        const struct lookup *table = &e->model->tables.v[schema->features[feature].table];
+        const struct lookup *table = loaded_embeddings(e->model, feature);
         struct chunk_ids *ids = &e->chunk->ids[i];
         for (size_t j = 0; j < ids->n; j++) {
             if (ids->projected[j]) continue;
@@ -283,7 +284,7 @@ enum status embeddings_open(struct embeddings *e, struct chunk *chunk, struct er
     ARENA_ARRAY(&e->arena, e->n_slots, schema->n_tables + 1);
     ARENA_ARRAY(&e->arena, e->max_slots, n_tables);
     ARENA_ARRAY(&e->arena, e->batch_ids, schema->n_ids + 1);
-    ARENA_ARRAY(&e->arena, e->projected, schema->n_features + 1);
+    ARENA_ARRAY(&e->arena, e->projected, e->model->kinds->n_inputs + 1);
     ARENA_ARRAY(&e->arena, e->initial, loaded_widest_feature(e->model));
     return arena_status(&e->arena, "scorer", err);
 }

@@ -34,7 +34,7 @@ struct embeddings {
     size_t max_identity;
     struct batch_id *batch_ids;
     /* Projected rows. */
-    struct infer_projected *projected; /* [n_features] */
+    struct infer_projected *projected; /* [kinds->n_inputs] */
     float *initial;                    /* the row of an id that is not there */
     float *born;                       /* the projections of such rows */
     size_t max_born;

@@ -2,6 +2,7 @@
  * files must stay open as long as the model. */
 #include "serve/infer/loaded_tables.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "model/assemble/tables.h"
@@ -57,21 +58,41 @@ static enum status open_tables(struct mtps_model *m, bool check, struct error *e
     return ST_OK;
 }
 
+/* A projected feature is not looked up, so it could have no wide weights. */
+bool loaded_can_project(const struct model_tables *kinds, const struct infer *infer,
+                        size_t feature)
+{
+    return kinds->deep[feature] && !model_tables_have_wide(kinds) &&
+           infer_projects(infer, kinds->deep_input[feature]);
+}
+
+const struct lookup *loaded_embeddings(const struct mtps_model *m, size_t feature)
+{
+    assert(m->kinds->deep[feature] && m->schema->features[feature].kind == FEATURE_ID);
+    return &m->tables.v[m->kinds->deep_table[m->schema->features[feature].table]];
+}
+
+void loaded_project(const struct mtps_model *m, size_t feature, const float *row,
+                    float *out)
+{
+    assert(m->kinds->deep[feature]);
+    infer_project(m->infer, m->kinds->deep_input[feature], row, out);
+}
+
 static enum status project_missing(struct mtps_model *m, size_t feature,
                                    struct error *err)
 {
-    const struct lookup *l = &m->tables.v[m->schema->features[feature].table];
+    const struct lookup *l = loaded_embeddings(m, feature);
     float *row = arena_take(m->arena, l->dim, sizeof *row);
     float *to = arena_take(m->arena, m->tables.projected_width, sizeof *to);
     if (!row || !to) return loaded_no_memory(err);
     row_init(&l->init, &l->rng, m->tables.missing_key, l->dim, row);
-    infer_project(m->infer, feature, row, to);
+    loaded_project(m, feature, row, to);
     m->tables.missing[feature] = to;
     return ST_OK;
 }
 
-/* `projected` of the header: rows times their weights are inside. Inputs of the model are
- * the features, by number. */
+/* `projected` of the header: rows times their weights are inside. */
 static enum status find_projected(struct mtps_model *m, bool check, struct error *err)
 {
     uint64_t inside = 0;
@@ -86,7 +107,8 @@ static enum status find_projected(struct mtps_model *m, bool check, struct error
     if (m->base || m->parts.n)
         return loaded_fault(
             m, err, "header: projected: a delta cannot contain projected embedding rows");
-    m->tables.projected_width = m->kinds->same ? infer_projected_width(m->infer) : 0;
+    if (!model_tables_have_wide(m->kinds))
+        m->tables.projected_width = infer_projected_width(m->infer);
     if (!m->tables.projected_width)
         return loaded_fault(m, err,
                             "header: projected: this model type does not support "
@@ -94,10 +116,10 @@ static enum status find_projected(struct mtps_model *m, bool check, struct error
     for (size_t i = 0; i < n; i++) {
         const struct bundle_section *s;
         const struct schema_feature *f = &m->schema->features[i];
-        if (!infer_projects(m->infer, i)) continue;
+        if (!loaded_can_project(m->kinds, m->infer, i)) continue;
         TRY(lookup_section(m->bundle, "projected", f->name, SECTION_F32,
-                           m->tables.v[f->table].keys.n, m->tables.projected_width, &s,
-                           err));
+                           loaded_embeddings(m, i)->keys.n, m->tables.projected_width,
+                           &s, err));
         if (check && !bundle_is_finite(s))
             return error_set(err, ST_DATA,
                              "%s: section %s contains a number that is not finite",

@@ -22,6 +22,18 @@ struct loaded_tables {
 enum status loaded_tables_open(struct mtps_model *m, bool check,
                                struct error *err) MUST_USE;
 
+/* These take a feature's number in the schema. The model's network numbers its inputs otherwise, and
+ * has neither an input nor a table for a feature that no block reads. */
+struct infer;
+struct model_tables;
+/* Whether the feature's embedding rows can be multiplied by the first layer ahead of time. */
+bool loaded_can_project(const struct model_tables *kinds, const struct infer *infer,
+                        size_t feature);
+/* The embeddings of such a feature, and one row of them times the first layer. */
+const struct lookup *loaded_embeddings(const struct mtps_model *m, size_t feature);
+void loaded_project(const struct mtps_model *m, size_t feature, const float *row,
+                    float *out);
+
 /* Whether this key of an id feature has no embedding row. A feature that only a cross reads has no
  * table, and so no unknown id. */
 bool loaded_is_unknown_id(const struct mtps_model *m, size_t feature, uint64_t key);

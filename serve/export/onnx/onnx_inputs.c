@@ -333,17 +333,15 @@ static const char *make_input(struct onnx_graph *g, size_t input, size_t feature
     return number_input(g, feature);
 }
 
-/* In the order in which the model was assembled: the deep features, then the wide ones. */
+/* The inputs of the file are in the order of the model's. */
 void onnx_inputs(struct onnx_graph *g)
 {
-    const struct model_tables *kinds = g->m->kinds;
-    size_t n = g->m->schema->n_features, input = 0;
-    for (size_t i = 0; i < 2 * n; i++) {
-        bool read = i < n ? kinds->deep[i] : kinds->wide[i - n];
-        if (!read) continue;
-        g->of_all[input] = make_input(g, input, i % n);
-        input++;
-    }
+    const size_t *const places[] = {g->m->kinds->deep_input, g->m->kinds->wide_input};
+    for (size_t part = 0; part < 2; part++)
+        for (size_t i = 0; i < g->m->schema->n_features; i++) {
+            size_t input = places[part][i];
+            if (input != SIZE_MAX) g->of_all[input] = make_input(g, input, i);
+        }
 }
 
 const char *onnx_one_hot(struct onnx_graph *g, const char *index, size_t width)

@@ -292,18 +292,17 @@ static enum status make_parts(struct roles *r, const struct mtps_model *m,
 
 /* ---- the whole ---- */
 
-/* The model's inputs are the deep features, then the wide ones (assemble.c). */
 static void fill_inputs(const struct mtps_model *m, const enum infer_role *of_feature,
                         const bool *is_small, enum infer_role *role, bool *projected)
 {
-    size_t n = 0;
+    const struct model_tables *t = m->kinds;
     for (size_t i = 0; i < m->schema->n_features; i++) {
-        if (!m->kinds->deep[i]) continue;
-        projected[n] = m->tables.projected[i] != NULL || (is_small && is_small[i]);
-        role[n++] = of_feature[i];
+        if (t->wide[i]) role[t->wide_input[i]] = of_feature[i];
+        if (!t->deep[i]) continue;
+        role[t->deep_input[i]] = of_feature[i];
+        projected[t->deep_input[i]] =
+            m->tables.projected[i] != NULL || (is_small && is_small[i]);
     }
-    for (size_t i = 0; i < m->schema->n_features; i++)
-        if (m->kinds->wide[i]) role[n++] = of_feature[i];
 }
 
 enum status roles_split(const struct mtps_model *m, const enum infer_role *of_feature,

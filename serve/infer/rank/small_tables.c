@@ -30,7 +30,7 @@ static bool collect_keys(const struct lookup *table, size_t most, struct key_set
 static enum status open_table(struct mtps_model *m, size_t feature, struct error *err)
 {
     struct small_table *t = &m->small.v[feature];
-    const struct lookup *table = &m->tables.v[m->schema->features[feature].table];
+    const struct lookup *table = loaded_embeddings(m, feature);
     size_t most = ROWS_PER_DIMENSION * table->dim, width = m->small.width;
     if (key_set_add(&t->keys, m->tables.missing_key) == SET_NONE ||
         !collect_keys(table, most, &t->keys))
@@ -42,7 +42,7 @@ static enum status open_table(struct mtps_model *m, size_t feature, struct error
     for (size_t i = 0; i < t->keys.n; i++) {
         uint64_t key = t->keys.keys[i];
         const float *row = lookup_row(table, key, place_of(table, key), room);
-        infer_project(m->infer, feature, row, t->projected + i * width);
+        loaded_project(m, feature, row, t->projected + i * width);
     }
     return ST_OK;
 }
@@ -50,14 +50,13 @@ static enum status open_table(struct mtps_model *m, size_t feature, struct error
 enum status small_tables_open(struct mtps_model *m, struct error *err)
 {
     size_t n = m->schema->n_features;
-    bool may_project = m->kinds->same && !m->tables.projected_width;
-    m->small.width = may_project ? infer_projected_width(m->infer) : 0;
+    m->small.width = m->tables.projected_width ? 0 : infer_projected_width(m->infer);
     if (m->small.width == 0) return ST_OK;
     m->small.v = arena_take(m->arena, n, sizeof *m->small.v);
     if (!m->small.v) return loaded_no_memory(err);
     m->small.n = n;
     for (size_t i = 0; i < n; i++)
-        if (infer_projects(m->infer, i)) TRY(open_table(m, i, err));
+        if (loaded_can_project(m->kinds, m->infer, i)) TRY(open_table(m, i, err));
     return ST_OK;
 }
 

@@ -3,6 +3,7 @@
 The same lines run on NumPy's arrays and on PyTorch's, whichever module is given as `xp`.
 """
 
+import itertools
 import math
 from typing import NamedTuple
 
@@ -200,17 +201,25 @@ class Model:
         weights = weights / weights.sum(1)[:, None]
         return sum(weights[:, k : k + 1] * self.get(expert).x for k, expert in enumerate(options["experts"]))
 
+    def name_pairs(self, prefix, fields):
+        names = {}
+        for a, b in itertools.product(fields, repeat=2):
+            wanted = f"{prefix}/{a.name}/{b.name}"
+            choices = itertools.chain([wanted], (f"{wanted}.{n}" for n in itertools.count(2)))
+            names[a, b] = next(name for name in choices if name not in names.values())
+        return names
+
     def cross(self, name, options, of):
         first, rank = self.join(of), options["rank"]
         x, fields = first.x, first.fields
         for layer in (f"{name}/layer{i}" for i in range(options["layers"])):
-            pieces, columns = list(Value(x, fields).pieces()), []
+            pieces, columns, pair_names = list(Value(x, fields).pieces()), [], self.name_pairs(f"{layer}/w", fields)
             low = sum(v @ self.tensor(f"{layer}/v/{f.name}", f.width, rank) for f, v in pieces) if rank else None
             for to in fields:
                 if rank:
                     u = low @ self.tensor(f"{layer}/u/{to.name}", rank, to.width)
                 else:
-                    u = sum(v @ self.tensor(f"{layer}/w/{f.name}/{to.name}", f.width, to.width) for f, v in pieces)
+                    u = sum(v @ self.tensor(pair_names[f, to], f.width, to.width) for f, v in pieces)
                 columns.append(u + self.tensor(f"{layer}/b/{to.name}", 1, to.width))
             x = first.x * self.cat(columns) + x
         return Value(x, fields)

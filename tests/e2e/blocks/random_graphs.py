@@ -1,10 +1,10 @@
 """Draws graphs of blocks, and compares the program's scores and gradients with those of plain_blocks.py.
 
-random_graphs.py FIRST..LAST [--torch] [--onnx]
+random_graphs.py FIRST..LAST [--torch] [--onnx] [--no-server]
 
 The plain gradients are finite differences, or with --torch those of PyTorch. Each graph must also train to the
-same bits with other threads, and its bundle must give the scores of its checkpoint.
-
+same bits with other threads, and every kind of export must give the scores of its checkpoint. Some
+features of each graph are read by no block. `config check` refuses a graph if and only if `train` does.
 """
 
 import argparse
@@ -15,6 +15,7 @@ import shutil
 import sys
 
 import numpy as np
+from graph_exports import check_exports
 from plain_blocks import Field, Model, Value
 from probe import Failed, Probe, mtps, train
 
@@ -22,10 +23,24 @@ DIMS = {"user": 4, "item": 4, "tags": 4, "city": 7}
 N_IDS, N_LEVELS = 9, 3
 ACTIVATIONS = ["relu", "gelu", "silu", "tanh"]
 FEATURES = [
-    {"names": ["user", "item", "city"], "key": "uint64"},
+    *({"name": name, "key": "uint64"} for name in ("user", "item", "city")),
     {"name": "tags", "key": "uint64", "split": " ", "pool": "mean"},
     {"name": "price", "kind": "dense"},
     {"name": "tab", "kind": "one_hot", "max_levels": N_LEVELS},
+]
+# No block reads these. A seed takes some of them, and puts them anywhere among the others.
+UNREAD = [
+    {"name": "number", "kind": "dense", "column": "price", "transform": ["standardize"]},
+    {"name": "vector", "kind": "dense", "width": 2},
+    {"name": "computed", "kind": "dense", "expr": "price * 2"},
+    {"name": "level", "kind": "one_hot", "column": "city"},
+    {"name": "id", "column": "item"},
+    {"name": "guest", "column": "user", "key": "uint64", "table": "item"},
+    {"name": "list", "column": "tags", "split": " "},
+    {"name": "weighted", "split": " ", "weight_split": ":"},
+    {"name": "attended", "column": "tags", "key": "uint64", "split": " ", "table": "item", "pool": {"attention": {"target": "item"}}},
+    {"name": "band", "column": "price", "bucketize": 4},
+    {"name": "pair", "cross": ["user", "item"]},
 ]
 
 # ---- rows ----
@@ -47,6 +62,7 @@ class Rows:
         columns = {name: ids.argmax(1) for name, ids in self.ids.items()}
         columns.update(tags=[" ".join(map(str, np.flatnonzero(row))) for row in self.tags])
         columns.update(price=self.price[:, 0], tab=self.tab, **self.labels)
+        columns.update(vector=[f"{x} {-x}" for x in self.price[:, 0]], weighted=[f"{tab}:0.5" for tab in self.tab])
         lines = [",".join(columns)] + [",".join(str(v[i]) for v in columns.values()) for i in range(self.n)]
         path.write_text("\n".join(lines) + "\n")
 
@@ -129,11 +145,26 @@ class Drawing:
         self.unread = [other for other in self.unread if other not in reads] + [name]
         return name
 
+    def add_paths(self):
+        """A feature reaches a cross layer twice, so that two pairs of its fields spell one name."""
+        feature = self.r.choice(["price", "user"])
+        self.add("cross", {"layers": 1, "rank": 0}, [self.add("concat", {}, [feature], False), feature], False)
+
     def finish(self):
-        """Leads everything to the logit, and gives its terms."""
+        """Leads every block and most features to the logit, and gives its terms."""
+        self.unread = [name for name in self.unread if name.startswith("b") or self.r.random() < 0.6]
         terms = [name for name in self.unread if name.startswith("b") and self.shape(name).width == 1][:2]
         rest = [name for name in self.unread if name not in terms] or ["user"]
         return [*terms, self.add("mlp", {**self.stack(), "out": 1}, rest, True)]
+
+
+def draw_features(r, seed):
+    """Any ten seeds in a row have every kind of unread feature."""
+    features = list(FEATURES)
+    for i, feature in enumerate(UNREAD):
+        if (i + seed) % 5 == 0 or r.random() < 0.1:
+            features.insert(r.randint(0, len(features)), feature)
+    return features
 
 
 def draw_config(seed):
@@ -141,6 +172,8 @@ def draw_config(seed):
     tasks = ["click", "like", "buy"][: r.randint(1, 3)]
     rows = Rows(seed, r.choice([72, 136, 648]), tasks)  # 648 rows are two rounds of a thread
     drawing = Drawing(r, rows, tasks)
+    if seed % 7 == 3:
+        drawing.add_paths()
     for _ in range(r.randint(3, 12)):
         if block := drawing.draw():
             drawing.add(*block, r.random() < 0.15)
@@ -150,7 +183,7 @@ def draw_config(seed):
         "name": "graph",
         "seed": seed,
         "data": {"train": "rows.csv", "eval": "rows.csv", "cache": "cache"},
-        "features": FEATURES,
+        "features": draw_features(r, seed),
         "tables": {name: {"dim": dim, "init": {"uniform": 0.6}} for name, dim in DIMS.items()},
         "tasks": {task: {"label": task} for task in tasks},
         "model": {"blocks": drawing.entries, "output": output},
@@ -169,6 +202,8 @@ class Plain:
     def logits(self, parameters, hold):
         def tensor(name, m, n):
             self.used.add(name)
+            if name.startswith("table/") and name not in parameters:  # no block reads its feature
+                return self.xp.asarray(np.full((m, n), np.nan))
             if tuple(parameters[name].shape) != (m, n):
                 raise Failed(f"{name} is {parameters[name].shape}, and not {(m, n)}")
             return parameters[name]
@@ -223,8 +258,8 @@ def check_numbers(probe, rows, config, with_torch):
             raise Failed(f"the gradient of {name} differs by {error:.2g}; the largest is {largest:.2g}")
 
 
-def check_routes(folder, seed, with_onnx):
-    """The graph meets one other feature, and then other threads and the exports."""
+def check_routes(folder, seed, args):
+    """The graph meets one other feature, and then other threads and the exports, whose names are returned."""
     config = json.loads((folder / "first.yaml").read_text())
     part, key, value = [
         ("model", "members", 2),
@@ -234,19 +269,18 @@ def check_routes(folder, seed, with_onnx):
         ("model", "funnel", list(config["tasks"]) if len(config["tasks"]) > 1 else None),
     ][seed % 5]
     config[part][key] = value
-    try:
-        train(folder, "one", config)
-    except Failed as fault:
-        if "needs a layer that the tasks share" in str(fault) or "AMX" in str(fault):
-            return
-        raise
-    train(folder, "three", {**config, "cluster": {"threads": 3}})
+    (folder / "one.yaml").write_text(json.dumps(config))
+    refusal = "needs a layer that the tasks share"
+    is_accepted = mtps(folder, "config", "check", "one.yaml", may_refuse=refusal) is not None
+    is_trained = mtps(folder, "train", "one.yaml", "--run-dir", "one", "-q", may_refuse=refusal) is not None
+    if is_accepted != is_trained:
+        raise Failed(f"with {key}: {value}, config check and train disagree")
+    if not is_trained:
+        return set()
+    train(folder, "three", {**config, "cluster": {"threads": 3}, "follow": {"publish": "published"}})
     if mtps(folder, "ckpt", "digest", "one").split()[0] != mtps(folder, "ckpt", "digest", "three").split()[0]:
         raise Failed(f"with {key}: {value}, three threads give other bits than one")
-    mtps(folder, "export", "one", "-o", "bundle", "-q")
-    report = json.loads(mtps(folder, "verify-export", "--ckpt", "one", "--bundle", "bundle", "--json"))
-    if with_onnx and "onnx_rows" not in report:
-        raise Failed("verify-export has not run ONNX")
+    return check_exports(folder, config, args.onnx, not args.no_server)
 
 
 def main():
@@ -254,9 +288,10 @@ def main():
     parser.add_argument("seeds")
     parser.add_argument("--torch", action="store_true")
     parser.add_argument("--onnx", action="store_true")
+    parser.add_argument("--no-server", action="store_true")
     args = parser.parse_args()
     first, _, last = args.seeds.partition("..")
-    failures = 0
+    failures, exports = 0, set()
     for seed in range(int(first), int(last or first) + 1):
         folder = pathlib.Path(f"seed-{seed}").resolve()
         folder.mkdir()
@@ -264,13 +299,15 @@ def main():
         rows.write(folder / "rows.csv")
         try:
             check_numbers(Probe(folder, config, rows.n), rows, config, args.torch)
-            check_routes(folder, seed, args.onnx)
+            exports.update(check_routes(folder, seed, args))
         except Failed as fault:
             failures += 1
             print(f"FAIL  seed {seed}: {fault}\n      {json.dumps(config['model'])}", flush=True)
             continue
         print(f"ok    seed {seed}", flush=True)
         shutil.rmtree(folder)
+    if last and "projected" not in exports:
+        sys.exit("FAIL  no graph could be exported with --project")
     sys.exit(failures > 0)
 
 
