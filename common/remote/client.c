@@ -14,6 +14,7 @@
 #include "common/base/background.h"
 #include "common/base/clock.h"
 #include "common/base/os/child.h"
+#include "common/remote/environment.h"
 
 #define INSTALL_HINT                                                                     \
     "install rclone 1.68 or newer from rclone.org or conda-forge, and put it on the "    \
@@ -63,7 +64,7 @@ const char *rclone_temp_folder(void)
  * A child's death signal comes when the thread that started it ends, so rclone has a thread that
  * lives as long as it does. */
 
-static enum status spawn(int log, pid_t *pid)
+static enum status spawn(const char *const *environment, int log, pid_t *pid)
 {
     char listen[sizeof rclone.socket.sun_path + 32];
     snprintf(listen, sizeof listen, "--rc-addr=unix://%s", rclone.socket.sun_path);
@@ -77,13 +78,12 @@ static enum status spawn(int log, pid_t *pid)
         "--use-server-modtime",
         /* The callers read ahead by themselves. */
         "--buffer-size=0",
-        /* It refuses to start with two ways of setting the log level. */
-        getenv("RCLONE_VERBOSE") || getenv("RCLONE_QUIET") ? "--log-file="
-                                                           : "--log-level=DEBUG",
-        getenv("RCLONE_TIMEOUT") ? NULL : "--timeout=30s", NULL};
+        /* Some causes of failures are told only at this level. */
+        "--log-level=DEBUG", getenv("RCLONE_TIMEOUT") ? NULL : "--timeout=30s", NULL};
     sigset_t none;
     sigemptyset(&none);
     const struct child_spec spec = {.argv = argv,
+                                    .environment = environment,
                                     .in = {.path = "/dev/null"},
                                     .out = {.path = "/dev/null"},
                                     .errors = {.fd = log},
@@ -92,6 +92,17 @@ static enum status spawn(int log, pid_t *pid)
                                     .death_signal = SIGKILL,
                                     .mask = &none};
     return child_start(&spec, pid, NULL);
+}
+
+/* Gives an errno value, or 0. */
+static int start_process(int log, pid_t *pid)
+{
+    struct arena arena = {0};
+    const char **environment = rclone_environment((const char *[]){NULL}, &arena);
+    int why = ENOMEM;
+    if (environment) why = spawn(environment, log, pid) == ST_OK ? 0 : errno;
+    arena_close(&arena);
+    return why;
 }
 
 static void take_line(const char *line)
@@ -131,7 +142,7 @@ static void *keeper_main(void *unused)
     if (pipe2(log, O_CLOEXEC)) {
         rclone.start_error = errno;
     } else {
-        rclone.start_error = spawn(log[1], &pid) == ST_OK ? 0 : errno;
+        rclone.start_error = start_process(log[1], &pid);
         rclone.pid = pid;
         close(log[1]);
         read_log(log[0]);
@@ -243,6 +254,7 @@ static enum status start(struct error *err)
         return st != ST_OK ? st : explain_end(err);
     }
     rclone.has_worked = true;
+    rclone_warn_of_withheld();
     unname_socket();
     return ST_OK;
 }

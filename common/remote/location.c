@@ -8,13 +8,7 @@
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
-
-static const char *variable(const char *name, const char *other_name)
-{
-    const char *value = getenv(name);
-    if ((!value || !*value) && other_name) value = getenv(other_name);
-    return value && *value ? value : NULL;
-}
+#include "common/remote/environment.h"
 
 static void add_option(struct buffer *fs, const char *name, struct text value)
 {
@@ -33,7 +27,7 @@ static void add_default(struct buffer *fs, const char *backend, const char *name
     char own[64];
     snprintf(own, sizeof own, "RCLONE_%s_%s", backend, name);
     for (char *c = own; *c; c++) *c = (char)toupper((unsigned char)*c);
-    if (value && !variable(own, NULL))
+    if (value && !remote_variable(own, NULL))
         add_option(fs, name, (struct text){value, strlen(value)});
 }
 
@@ -45,7 +39,7 @@ static void add_s3(struct buffer *fs, const char *provider, const char *endpoint
     add_default(fs, "s3", "provider", provider);
     add_default(fs, "s3", "env_auth", "true");
     add_default(fs, "s3", "endpoint", endpoint);
-    add_default(fs, "s3", "region", variable("AWS_REGION", "AWS_DEFAULT_REGION"));
+    add_default(fs, "s3", "region", remote_variable("AWS_REGION", "AWS_DEFAULT_REGION"));
     add_default(fs, "s3", "chunk_size", "32Mi");
     /* A misspelt bucket must not be created, and the look at each new object is not needed. */
     buffer_puts(fs, ",no_check_bucket,no_head:");
@@ -55,15 +49,17 @@ static enum status add_store(struct buffer *fs, const struct remote_location *l,
                              struct error *err)
 {
     const struct address_parts *p = &l->parts;
-    const char *endpoint = variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
+    const char *endpoint = remote_variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
     switch (p->store) {
     case ADDRESS_S3:
-        add_s3(fs, endpoint || variable("RCLONE_S3_ENDPOINT", NULL) ? "Other" : "AWS",
+        add_s3(fs,
+               endpoint || remote_variable("RCLONE_S3_ENDPOINT", NULL) ? "Other" : "AWS",
                endpoint);
         break;
     case ADDRESS_OSS:
-        if (variable("OSS_ENDPOINT", NULL)) endpoint = variable("OSS_ENDPOINT", NULL);
-        if (!endpoint && !variable("RCLONE_S3_ENDPOINT", NULL)) {
+        if (remote_variable("OSS_ENDPOINT", NULL))
+            endpoint = remote_variable("OSS_ENDPOINT", NULL);
+        if (!endpoint && !remote_variable("RCLONE_S3_ENDPOINT", NULL)) {
             error_set(err, ST_USAGE, "%s: the endpoint of OSS is not set", l->address);
             return error_hint(err, ST_USAGE,
                               "set OSS_ENDPOINT, as to oss-cn-hangzhou.aliyuncs.com");
@@ -84,7 +80,7 @@ static enum status add_store(struct buffer *fs, const struct remote_location *l,
         break;
     case ADDRESS_HDFS:
         buffer_puts(fs, ":hdfs");
-        add_default(fs, "hdfs", "username", variable("HADOOP_USER_NAME", "USER"));
+        add_default(fs, "hdfs", "username", remote_variable("HADOOP_USER_NAME", "USER"));
         if (p->root.n && memchr(p->root.s, ':', p->root.n))
             add_option(fs, "namenode", p->root);
         else if (p->root.n)

@@ -75,7 +75,8 @@ static void execute(const struct child_spec *spec, pid_t parent, const sigset_t 
     if (spec->close_other_fds) close_other_fds();
     if (spec->keep_fd > 0) fcntl(spec->keep_fd, F_SETFD, 0);
     set_signals(spec, mask);
-    execvp(spec->program ? spec->program : spec->argv[0], (char *const *)spec->argv);
+    execvpe(spec->program ? spec->program : spec->argv[0], (char *const *)spec->argv,
+            spec->environment ? (char *const *)spec->environment : environ);
 }
 
 /* ---- in the parent ---- */

@@ -23,6 +23,7 @@ struct child_stream {
 struct child_spec {
     const char *const *argv; /* ends with NULL */
     const char *program;     /* NULL: argv[0], searched for in PATH */
+    const char *const *environment; /* ends with NULL; NULL: the parent's */
     struct child_stream in, out, errors;
     bool close_other_fds; /* also those without FD_CLOEXEC, such as MPI's */
     int keep_fd;          /* stays open in spite of FD_CLOEXEC */

@@ -1,7 +1,9 @@
 """What the scripts of this folder share: cases with a sentence each, logs, and runs of mtps."""
+import glob
 import json
 import os
 import random
+import signal
 import subprocess
 import sys
 import time
@@ -11,6 +13,7 @@ from store import Store
 MTPS, TOP = os.environ["MTPS"], os.environ["TOP"]
 PATIENCE = 150
 HEADER = "time,user,item,note,click\n"
+IDLE = ("--follow", "--set", "follow.stop_when_idle=0s")
 failed = []
 
 
@@ -70,12 +73,54 @@ def errors(result):
     return [line for line in result.stderr.splitlines() if line.startswith("error: ")]
 
 
-def main(cases):
-    """Runs the cases that the command line names, or all."""
-    with Store() as store:
-        for case in cases:
-            if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
-                store.set(delay=0, fail=0, down=0)
-                store.before_request = None
-                case(store)
+class Job:
+    def __init__(self, store, name, data, **more):
+        self.name = name
+        with open(name + ".log", "w") as log:
+            self.process = subprocess.Popen([MTPS, "train", "-c", config(name, data, **more), "--run-dir", name, "--follow"],
+                                            env=store.environment(), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.wait()
+
+    def text(self, path=None):
+        path = path or self.name + ".log"
+        if not os.path.exists(path):
+            return ""
+        with open(path) as f:
+            return f.read()
+
+    def journal(self):
+        return "".join(map(self.text, sorted(glob.glob(self.name + "/journal/*"))))
+
+    def awaits(self, sentence, text, where=None):
+        where = where or self.journal
+        until(lambda: text in where() or self.process.poll() is not None)
+        check(sentence, text in where(), self.text())
+
+    def stop(self):
+        self.process.send_signal(signal.SIGTERM)
+        return self.process.wait(PATIENCE)
+
+
+def run_cases(cases, prepare):
+    """Runs the cases that the command line names, or all. Each gets what prepare() gives."""
+    for case in cases:
+        if case.__name__ in sys.argv[1:] or not sys.argv[1:]:
+            case(prepare())
     sys.exit(bool(failed))
+
+
+def main(cases):
+    """Runs cases that share one S3 server."""
+    with Store() as store:
+        def healthy_store():
+            store.set(delay=0, fail=0, down=0)
+            store.before_request = None
+            return store
+
+        run_cases(cases, healthy_store)

@@ -1,48 +1,10 @@
 """A job follows a log, its events and a side table in a store."""
-import glob
 import gzip
 import os
 import re
-import signal
 import subprocess
 
-from cases import HEADER, MTPS, PATIENCE, check, config, digest, main, mtps, rows, until, write
-
-IDLE = ("--follow", "--set", "follow.stop_when_idle=0s")
-
-
-class Job:
-    def __init__(self, store, name, data, **more):
-        self.name = name
-        with open(name + ".log", "w") as log:
-            self.process = subprocess.Popen([MTPS, "train", "-c", config(name, data, **more), "--run-dir", name, "--follow"],
-                                            env=store.environment(), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
-
-    def text(self, path=None):
-        path = path or self.name + ".log"
-        if not os.path.exists(path):
-            return ""
-        with open(path) as f:
-            return f.read()
-
-    def journal(self):
-        return "".join(map(self.text, sorted(glob.glob(self.name + "/journal/*"))))
-
-    def awaits(self, sentence, text, where=None):
-        where = where or self.journal
-        until(lambda: text in where() or self.process.poll() is not None)
-        check(sentence, text in where(), self.text())
-
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        return self.process.wait(PATIENCE)
+from cases import HEADER, IDLE, Job, check, config, digest, main, mtps, rows, until, write
 
 
 def backlog(store):

@@ -1,0 +1,108 @@
+#include "common/remote/environment.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/containers/buffer.h"
+#include "common/base/log.h"
+
+#define RCLONE_PREFIX "RCLONE_"
+
+/* The lists hold the beginnings of entries, so a whole name ends with '='. */
+
+// clang-format off
+static const char *const configuration[] = {"CONFIG=", "CONFIG_", "PASSWORD_COMMAND=", NULL};
+static const char *const connection[] = {
+    "CA_CERT=", "CLIENT_CERT=", "CLIENT_KEY=", "CLIENT_PASS=", "NO_CHECK_CERTIFICATE=",
+    "TIMEOUT=", NULL};
+/* Those of rclone 1.73. A later one can be set up in rclone.conf, or with RCLONE_CONFIG_. COPY_LINKS
+ * is an option of the local back end, which has no prefix. */
+static const char *const back_ends[] = {
+    "ALIAS_", "ARCHIVE_", "AZUREBLOB_", "AZUREFILES_", "B2_", "BOX_", "CACHE_", "CHUNKER_",
+    "CLOUDINARY_", "COMBINE_", "COMPRESS_", "COPY_LINKS=", "CRYPT_", "DOI_", "DRIME_", "DRIVE_",
+    "DROPBOX_", "FICHIER_", "FILEFABRIC_", "FILELU_", "FILEN_", "FILESCOM_", "FTP_", "GCS_",
+    "GOFILE_", "GPHOTOS_", "HASHER_", "HDFS_", "HIDRIVE_", "HTTP_", "ICLOUDDRIVE_", "IMAGEKIT_",
+    "INTERNETARCHIVE_", "INTERNXT_", "JOTTACLOUD_", "KOOFR_", "LINKBOX_", "LOCAL_", "MAILRU_",
+    "MEGA_", "MEMORY_", "NETSTORAGE_", "ONEDRIVE_", "OOS_", "OPENDRIVE_", "PCLOUD_", "PIKPAK_",
+    "PIXELDRAIN_", "PREMIUMIZEME_", "PROTONDRIVE_", "PUTIO_", "QINGSTOR_", "QUATRIX_", "S3_",
+    "SEAFILE_", "SFTP_", "SHADE_", "SHAREFILE_", "SIA_", "SMB_", "STORJ_", "SUGARSYNC_", "SWIFT_",
+    "TARDIGRADE_", "ULOZTO_", "UNION_", "WEBDAV_", "YANDEX_", "ZOHO_", NULL};
+
+/* What mtps and the stores' libraries read. */
+static const char *const of_stores[] = {
+    "AWS_", "AZURE_", "GOOGLE_", "OSS_ENDPOINT=", "HADOOP_USER_NAME=", "MTPS_RCLONE=",
+    "MTPS_STORE_PATIENCE=", "SSL_CERT_FILE=", "SSL_CERT_DIR=", "HTTP_PROXY=", "HTTPS_PROXY=",
+    "NO_PROXY=", "http_proxy=", "https_proxy=", "no_proxy=", NULL};
+// clang-format on
+
+const char *remote_variable(const char *name, const char *other_name)
+{
+    const char *value = getenv(name);
+    if ((!value || !*value) && other_name) value = getenv(other_name);
+    return value && *value ? value : NULL;
+}
+
+static bool begins_with(const char *entry, const char *beginning)
+{
+    return !strncmp(entry, beginning, strlen(beginning));
+}
+
+static bool is_listed(const char *entry, const char *const *list)
+{
+    while (*list && !begins_with(entry, *list)) list++;
+    return *list;
+}
+
+static bool is_withheld(const char *entry)
+{
+    if (!begins_with(entry, RCLONE_PREFIX)) return false;
+    const char *option = entry + strlen(RCLONE_PREFIX);
+    return !is_listed(option, configuration) && !is_listed(option, connection) &&
+           !is_listed(option, back_ends);
+}
+
+bool remote_needs_variable(const char *entry)
+{
+    if (begins_with(entry, RCLONE_PREFIX)) return !is_withheld(entry);
+    return is_listed(entry, of_stores);
+}
+
+static size_t count_entries(const char *const *entries)
+{
+    size_t n = 0;
+    while (entries[n]) n++;
+    return n;
+}
+
+const char **rclone_environment(const char *const *more, struct arena *arena)
+{
+    const char *const *own = (const char *const *)environ;
+    const char **entries;
+    ARENA_ARRAY(arena, entries, count_entries(own) + count_entries(more) + 1);
+    if (!entries) return NULL;
+    size_t n = 0;
+    for (; *own; own++)
+        if (!is_withheld(*own)) entries[n++] = *own;
+    while (*more) entries[n++] = *more++;
+    entries[n] = NULL;
+    return entries;
+}
+
+void rclone_warn_of_withheld(void)
+{
+    static atomic_flag has_warned = ATOMIC_FLAG_INIT;
+    struct buffer names = {0};
+    if (atomic_flag_test_and_set(&has_warned)) return;
+    for (char **entry = environ; *entry; entry++)
+        if (is_withheld(*entry))
+            buffer_printf(&names, "%s%.*s", names.n ? ", " : "",
+                          (int)strcspn(*entry, "="), *entry);
+    if (names.n)
+        log_line(LOG_WARN, "store",
+                 "rclone gets only the variables of its back ends, its configuration and "
+                 "its certificates, so these have no effect: %s",
+                 names.text);
+    buffer_close(&names);
+}
