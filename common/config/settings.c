@@ -163,3 +163,10 @@ const char *settings_model_name(const struct settings *s)
 {
     return model_type_name(s->model.type);
 }
+
+bool join_has_key(const struct join_cfg *join, const char *column)
+{
+    for (size_t k = 0; k < join->keys.n; k++)
+        if (!strcmp(join->keys.v[k], column)) return true;
+    return false;
+}

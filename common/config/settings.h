@@ -163,14 +163,20 @@ struct events_cfg {
     const char *flag;      /* column that says whether a row has an event, or NULL */
 };
 
+enum { JOIN_MAX_KEYS = 8 };
+
 struct join_cfg {
     struct source_cfg source;
-    struct text_cfg key; /* column present in the main rows and in the side table */
+    struct list_cfg keys; /* columns present in the main rows and in the side table */
+    struct text_cfg key;  /* filled in: their names with ", " between them */
     struct text_cfg as_of; /* the time from which a row of the side table holds */
     struct events_cfg events;
     const char *kept;    /* [n_kept] the table that a model brings, which is read in place */
     size_t n_kept;       /* of the files (data/raw/join/stored_stats.h); NULL: none */
 };
+
+/* Whether the column is one of those that the side table is joined on. */
+bool join_has_key(const struct join_cfg *join, const char *column);
 
 /* A column made of the rows before a row (data/feature/counters/state.h). Durations are in
  * seconds, and 0 where they are not given. */
@@ -191,6 +197,10 @@ struct counter_cfg {
     /* Filled in: */
     enum counter_kind kind;
     double settles; /* so long after a row, all its outcomes are known */
+    /* Of lists that stand side by side in a sequence: the `value` of each, sorted, and the id
+     * that this one gets from a row that has only the others' values. */
+    struct list_cfg beside;
+    const char *filler;
     struct origin at;
 };
 

@@ -88,7 +88,9 @@ static enum status add_declared(struct item_columns *c, const struct schema *s,
 
 bool item_columns_join(const struct item_columns *c, const struct join_cfg *join)
 {
-    return is_lasting_table(join) && find(c->names, c->n, join->key.text) != SIZE_MAX;
+    for (size_t k = 0; k < join->keys.n; k++)
+        if (find(c->names, c->n, join->keys.v[k]) == SIZE_MAX) return false;
+    return is_lasting_table(join);
 }
 
 /* Of a side table, the schema's columns are read, and the keys of later ones. */
@@ -98,10 +100,11 @@ static void add_joined(struct item_columns *c, const struct schema *s, size_t jo
     const struct schema_plan *p = s->plan;
     for (size_t i = 0; i < p->n_columns; i++)
         if (p->columns[i].owner == (int)join) add(c, s, p->columns[i].name);
-    for (size_t j = join + 1; j < data->n_joins; j++) {
-        size_t i = find(p->known, p->n_known, data->joins[j].key.text);
-        if (i != SIZE_MAX && p->known_owner[i] == (int)join) add(c, s, p->known[i]);
-    }
+    for (size_t j = join + 1; j < data->n_joins; j++)
+        for (size_t k = 0; k < data->joins[j].keys.n; k++) {
+            size_t i = find(p->known, p->n_known, data->joins[j].keys.v[k]);
+            if (i != SIZE_MAX && p->known_owner[i] == (int)join) add(c, s, p->known[i]);
+        }
 }
 
 static enum status find_table(struct item_columns *c, const struct settings *s,

@@ -2,7 +2,7 @@
  *
  *   - the column of the item's id
  *   - those of retrieve.columns, and those of the features that item_side.of names
- *   - what is read of the side tables whose key is one of these
+ *   - what is read of the side tables whose key has only such columns
  *
  * Counters, event logs and dated side tables never do. A training row would have their values as of
  * its time and a negative their last ones, so the model would learn to tell the two apart. */

@@ -123,6 +123,7 @@ const char *schema_describe(const struct schema *s)
     for (size_t j = 0; j < data->n_joins; j++) {
         buffer_printf(&w, "join");
         put_text(&w, "key", data->joins[j].key.text);
+        if (data->joins[j].keys.n > 1) put_list(&w, "keys", &data->joins[j].keys);
         put_source(&w, &data->joins[j].source);
         if (data->joins[j].source.items.given) put_tally(&w, &data->joins[j].source);
         if (data->joins[j].as_of.text) {

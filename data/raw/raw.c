@@ -20,13 +20,19 @@
 #include "data/raw/raw_range.h"
 #include "data/raw/raw_reader.h"
 
+/* Where a column is: wanted column `place` of its owner. */
+struct owned_column {
+    int owner;
+    size_t place;
+};
+
 /* One join of an open raw. */
 struct joined {
     struct raw_join *table; /* NULL: nobody needs it */
     struct events *events;  /* in its place for an event log ... */
     size_t way;             /* ... with the index of the row's moment */
-    int key_owner;          /* -1: the main row, else an earlier join ... */
-    size_t key;             /* ... and which of its wanted columns */
+    struct owned_column key[JOIN_MAX_KEYS]; /* [n_key] of the main row or of earlier joins */
+    size_t n_key;
     const char **names;     /* [n] wanted of it */
     const struct list_cfg **missing;
     size_t n;
@@ -42,12 +48,6 @@ struct counted {
     size_t n;
     struct raw_counters_cursor place;
     struct raw_counters_row row; /* the current one */
-};
-
-/* Where column i is: wanted column `place` of its owner. */
-struct owned_column {
-    int owner;
-    size_t place;
 };
 
 struct raw {
@@ -105,7 +105,8 @@ void raw_close(struct raw *r)
 /* Every owner may be wanted for each column, each join's key and each column of the time. */
 static enum status allocate(struct raw *r, struct error *err)
 {
-    size_t n_joins = r->data->n_joins, most = r->n + n_joins + r->time.n;
+    size_t n_joins = r->data->n_joins, most = r->n + r->time.n;
+    for (size_t j = 0; j < n_joins; j++) most += r->data->joins[j].keys.n;
     ARENA_ARRAY(&r->arena, r->names, most);
     ARENA_ARRAY(&r->arena, r->missing, most);
     ARENA_ARRAY(&r->arena, r->joins, n_joins);
@@ -197,29 +198,28 @@ static bool is_event_log(const struct raw *r, int owner)
     return owner >= 0 && r->data->joins[owner].events.given;
 }
 
-/* The key of join j comes from the main row or from an earlier join. */
+/* A column of the key of join j comes from the main row or from an earlier join. */
 static enum status plan_key(struct raw *r, const struct raw_columns *known, bool sparse,
-                            size_t j, struct error *err)
+                            size_t j, const char *name, struct error *err)
 {
     const struct join_cfg *cfg = &r->data->joins[j];
-    int owner = owner_of(r, known, sparse, cfg->key.text);
+    int owner = owner_of(r, known, sparse, name);
     if (owner >= (int)j || owner < -1 || is_event_log(r, owner)) {
         config_fail(err, cfg->key.at,
                     "join key '%s' is not a column of the main rows or of an earlier join%s%s",
-                    cfg->key.text, *known->found ? "; " : "", known->found);
+                    name, *known->found ? "; " : "", known->found);
         if (owner > (int)j)
             return error_hint(err, ST_USAGE,
                               "move the join that provides this column before this join");
         size_t before = 0; /* columns that could be the key: joins follow the main rows */
         while (before < known->n && known->owner[before] < (int)j) before++;
-        const char *near = nearest_word(cfg->key.text, known->names, before);
+        const char *near = nearest_word(name, known->names, before);
         if (near) return error_hint(err, ST_USAGE, "did you mean '%s'?", near);
         return error_hint(err, ST_USAGE,
                           "the key column must have the same name in the main data and "
                           "in the side table");
     }
-    r->joins[j].key_owner = owner;
-    r->joins[j].key = want(r, owner, cfg->key.text, NULL, true);
+    r->joins[j].key[r->joins[j].n_key++] = (struct owned_column){owner, want(r, owner, name, NULL, true)};
     return ST_OK;
 }
 
@@ -326,8 +326,11 @@ static enum status plan(struct raw *r, const struct raw_columns *known, bool spa
     }
     TRY(plan_moment_columns(r, known, sparse, err));
     /* From the last join on: a key may make an earlier join needed. */
-    for (size_t j = r->data->n_joins; j-- > 0;)
-        if (r->joins[j].n && !is_event_log(r, (int)j)) TRY(plan_key(r, known, sparse, j, err));
+    for (size_t j = r->data->n_joins; j-- > 0;) {
+        const struct list_cfg *keys = &r->data->joins[j].keys;
+        if (!r->joins[j].n || is_event_log(r, (int)j)) continue;
+        for (size_t k = 0; k < keys->n; k++) TRY(plan_key(r, known, sparse, j, keys->v[k], err));
+    }
     return plan_time(r, known, sparse, err);
 }
 
@@ -486,8 +489,9 @@ enum status raw_set_uses(struct raw *r, const enum column_use *uses, struct erro
         if (c.owner != -1) continue;
         main[c.place] = i < r->n_asked ? feature_uses_merge(main[c.place], uses[i]) : COLUMN_TEXT;
     }
-    for (size_t j = 0; j < r->data->n_joins; j++)
-        if (r->joins[j].table && r->joins[j].key_owner < 0) main[r->joins[j].key] = COLUMN_TEXT;
+    for (const struct joined *join = r->joins; join < r->joins + r->data->n_joins; join++)
+        for (size_t k = 0; join->table && k < join->n_key; k++)
+            if (join->key[k].owner < 0) main[join->key[k].place] = COLUMN_TEXT;
     for (size_t i = 0; r->time.is_needed && i < r->time.n; i++) main[r->time.places[i]] = COLUMN_TEXT;
     r->uses = main;
     return raw_reader_set_uses(r->main, main, r->n_main, err);
@@ -512,8 +516,8 @@ static enum status copy_plan(struct raw *to, const struct raw *from, struct erro
         const struct joined *a = &from->joins[j];
         struct joined *b = &to->joins[j];
         b->table = a->table;
-        b->key_owner = a->key_owner;
-        b->key = a->key;
+        memcpy(b->key, a->key, sizeof b->key);
+        b->n_key = a->n_key;
         b->n = a->n;
         b->events = a->events;
         b->way = a->way;
@@ -574,6 +578,19 @@ static void side_cells(const struct joined *join, uint32_t side)
         for (size_t i = 0; i < join->n; i++) join->fields[i].n = 0;
 }
 
+/* A row that lacks a column of the key has no match. */
+static uint32_t find_side(const struct raw *r, const struct joined *join, const struct raw_field *main, double time)
+{
+    struct text key[JOIN_MAX_KEYS];
+    for (size_t k = 0; k < join->n_key; k++) {
+        const struct owned_column c = join->key[k];
+        const struct raw_field *field = c.owner < 0 ? &main[c.place] : &r->joins[c.owner].fields[c.place];
+        if (!field->n) return RAW_NO_MATCH;
+        key[k] = field->v[0];
+    }
+    return raw_join_find(join->table, key, time);
+}
+
 /* Find the side rows of the main row just read and their cells. ST_DATA means a bad row. */
 static enum status join_row(struct raw *r, const struct raw_field *main, struct error *err)
 {
@@ -582,10 +599,7 @@ static enum status join_row(struct raw *r, const struct raw_field *main, struct 
     for (size_t j = 0; j < r->data->n_joins; j++) {
         struct joined *join = &r->joins[j];
         if (!join->table) continue;
-        const struct raw_field *key = join->key_owner < 0
-                                          ? &main[join->key]
-                                          : &r->joins[join->key_owner].fields[join->key];
-        r->side[j] = key->n ? raw_join_find(join->table, key->v[0], time) : RAW_NO_MATCH;
+        r->side[j] = find_side(r, join, main, time);
         side_cells(join, r->side[j]);
     }
     return ST_OK;

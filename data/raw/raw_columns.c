@@ -142,7 +142,7 @@ static enum status add_events(const struct data_cfg *data, const struct join_cfg
     if (flag && all->n == before)
         return config_fail(err, join->source.at, "events.flag: there is already a column '%s'", flag);
     *n_owned = all->n;
-    enum status st = add_source(data, &join->source, join->key.text, all, n_owned, err);
+    enum status st = add_source(data, &join->source, join->keys.v[0], all, n_owned, err);
     return flag && (st == ST_NOINPUT || st == ST_DATA) ? ST_OK : st;
 }
 
@@ -155,7 +155,7 @@ static enum status add_join(const struct data_cfg *data, size_t j, struct raw_na
                            "a side table cannot have format: slot; use csv or tsv");
     enum status st = join->source.items.given ? add_tally(join, all, n_owned, err)
                      : join->events.given     ? add_events(data, join, all, n_owned, err)
-                         : add_source(data, &join->source, join->key.text, all, n_owned, err);
+                         : add_source(data, &join->source, join->keys.v[0], all, n_owned, err);
     return st == ST_OK ? st
                        : error_wrap(err, st, "side table with key %s", join->key.text);
 }

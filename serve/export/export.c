@@ -253,6 +253,13 @@ void export_put_member(struct buffer *b, const char *key, const char *text)
     buffer_puts(b, ", ");
 }
 
+static bool has_composite_key(const struct data_cfg *data)
+{
+    for (size_t j = 0; j < data->n_joins; j++)
+        if (data->joins[j].keys.n > 1) return true;
+    return false;
+}
+
 /* What a reader must know beyond release 0.3.0 to score the bundle rightly. */
 static void put_needs(const struct export *e, struct buffer *b)
 {
@@ -260,6 +267,7 @@ static void put_needs(const struct export *e, struct buffer *b)
     const char *needs[] = {
         preset_reads_blocks(&s->model, s->tasks, s->n_tasks) ? BUNDLE_NEEDS_BLOCKS : NULL,
         e->catalogue.n_columns ? BUNDLE_NEEDS_CATALOGUE : NULL,
+        has_composite_key(&s->data) ? BUNDLE_NEEDS_COMPOSITE_KEYS : NULL,
         export_needs_counters(e) ? BUNDLE_NEEDS_COUNTERS : NULL,
         export_has_dated_join(e) ? BUNDLE_NEEDS_DATED_TABLES : NULL};
     size_t n = 0;

@@ -46,7 +46,7 @@ static bool is_of_side_table(const struct export *e, const char *name)
 static bool is_key(const struct export *e, const char *name)
 {
     for (size_t j = 0; j < e->settings->data.n_joins; j++)
-        if (export_has_join(e, j) && !strcmp(e->settings->data.joins[j].key.text, name)) return true;
+        if (export_has_join(e, j) && join_has_key(&e->settings->data.joins[j], name)) return true;
     return false;
 }
 

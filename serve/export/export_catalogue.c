@@ -29,11 +29,8 @@ static bool item_side_reads(const struct export *e, const char *column)
     return false;
 }
 
-bool export_is_item_table(const struct export *e, size_t join)
+static bool is_item_key(const struct export *e, size_t join, const char *key)
 {
-    const struct join_cfg *cfg = &e->settings->data.joins[join];
-    const char *key = cfg->key.text;
-    if (!export_recommends(e) || cfg->events.given) return false;
     int owner = export_owner(e, key);
     if (owner >= 0 && (size_t)owner < join && export_is_item_table(e, (size_t)owner))
         return true;
@@ -41,6 +38,15 @@ bool export_is_item_table(const struct export *e, size_t join)
     for (size_t i = 0; i < r->columns.n; i++)
         if (!strcmp(r->columns.v[i], key)) return true;
     return !strcmp(r->item_column, key) || item_side_reads(e, key);
+}
+
+bool export_is_item_table(const struct export *e, size_t join)
+{
+    const struct join_cfg *cfg = &e->settings->data.joins[join];
+    if (!export_recommends(e) || cfg->events.given) return false;
+    for (size_t k = 0; k < cfg->keys.n; k++)
+        if (!is_item_key(e, join, cfg->keys.v[k])) return false;
+    return true;
 }
 
 /* ---- the catalogue's own table ---- */

@@ -66,7 +66,7 @@ enum status export_make_joins(struct export *e, struct error *err)
     const struct schema_plan *p = e->schema->plan;
     size_t n = e->settings->data.n_joins, most = e->columns.n + p->n_columns +
                                                  e->ranking->n_columns +
-                                                 e->counters.n_columns + n + 1;
+                                                 e->counters.n_columns + n * JOIN_MAX_KEYS + 1;
     e->joins = mem_zeroed(n + 1, sizeof *e->joins);
     e->sides = mem_zeroed(n + 1, sizeof *e->sides);
     if (!e->joins || !e->sides) return mem_error(err, "side tables", n * sizeof *e->joins);
@@ -90,9 +90,11 @@ enum status export_make_joins(struct export *e, struct error *err)
     }
     /* Last tables first: a key may be a column of an earlier one. */
     for (size_t j = n; j-- > 0;) {
-        const char *key = e->settings->data.joins[j].key.text;
-        int owner = export_owner(e, key);
-        if (e->joins[j].n && owner >= 0) add_name(&e->joins[owner], key);
+        const struct list_cfg *keys = &e->settings->data.joins[j].keys;
+        for (size_t k = 0; e->joins[j].n && k < keys->n; k++) {
+            int owner = export_owner(e, keys->v[k]);
+            if (owner >= 0) add_name(&e->joins[owner], keys->v[k]);
+        }
     }
     return ST_OK;
 }
@@ -233,6 +235,13 @@ static void put_score_columns(const struct export *e, struct buffer *b)
     if (any) buffer_puts(b, "],\n");
 }
 
+static void put_key_owners(const struct export *e, const struct list_cfg *keys, struct buffer *b)
+{
+    buffer_puts(b, keys->n > 1 ? "[" : "");
+    for (size_t k = 0; k < keys->n; k++) buffer_printf(b, "%s%d", k ? ", " : "", export_owner(e, keys->v[k]));
+    buffer_puts(b, keys->n > 1 ? "]" : "");
+}
+
 /* Whose column each side table's key is (-1 the main rows), and the columns inside. */
 void export_put_joins(const struct export *e, struct buffer *b)
 {
@@ -244,7 +253,9 @@ void export_put_joins(const struct export *e, struct buffer *b)
     buffer_puts(b, "\"joins\": [");
     for (size_t j = 0; j < e->settings->data.n_joins; j++) {
         const struct export_join *x = &e->joins[j];
-        buffer_printf(b, "%s[%d, [", j ? ", " : "", export_owner(e, e->settings->data.joins[j].key.text));
+        buffer_puts(b, j ? ", [" : "[");
+        put_key_owners(e, &e->settings->data.joins[j].keys, b);
+        buffer_puts(b, ", [");
         for (size_t c = 0; c < x->n; c++) {
             buffer_puts(b, c ? ", " : "");
             flow_put_string(b, x->names[c]);

@@ -377,7 +377,8 @@ static enum status check_id(struct bundle *b, const char *header, size_t n, stru
 static bool is_known_need(const char *name)
 {
     static const char *const known[] = {BUNDLE_NEEDS_BLOCKS, BUNDLE_NEEDS_CATALOGUE,
-                                        BUNDLE_NEEDS_COUNTERS, BUNDLE_NEEDS_DATED_TABLES};
+                                        BUNDLE_NEEDS_COUNTERS, BUNDLE_NEEDS_DATED_TABLES,
+                                        BUNDLE_NEEDS_COMPOSITE_KEYS};
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (!strcmp(name, known[i])) return true;
     return false;

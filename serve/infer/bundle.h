@@ -26,6 +26,7 @@
 /* Names under `needs` in the header. */
 #define BUNDLE_NEEDS_BLOCKS "blocks"
 #define BUNDLE_NEEDS_CATALOGUE "catalogue"
+#define BUNDLE_NEEDS_COMPOSITE_KEYS "composite_keys"
 #define BUNDLE_NEEDS_COUNTERS "counters"
 #define BUNDLE_NEEDS_DATED_TABLES "dated_side_tables"
 

@@ -164,21 +164,36 @@ static enum status find_typed(struct mtps_model *m, struct error *err)
 
 /* ---- side tables ---- */
 
-/* `joins` of the header: for each side table the owner of its key, and its columns. */
+/* The owner of a key's only column stands alone, and those of several are in a list. */
+static enum status read_owners(struct mtps_model *m, const struct node *e, struct loaded_join *join,
+                               struct error *err)
+{
+    join->n_keys = m->settings->data.joins[join->index].keys.n;
+    bool is_list = join->n_keys > 1;
+    if (is_list && (e->kind != NODE_LIST || e->n != join->n_keys))
+        return loaded_fault(m, err, "header: joins: expected the index of a side table for each column of a key");
+    for (size_t k = 0; k < join->n_keys; k++) {
+        const struct node *owner = is_list ? e->items[k] : e;
+        if (owner->kind != NODE_SCALAR || !loaded_owner(owner, join->index, &join->owners[k]))
+            return loaded_fault(m, err, "header: joins: the index of a side table is out of range");
+    }
+    join->keys = arena_take(m->arena, join->n_keys, sizeof *join->keys);
+    return join->keys ? ST_OK : loaded_no_memory(err);
+}
+
+/* `joins` of the header: for each side table the owners of its key, and its columns. */
 static enum status read_join(struct mtps_model *m, const struct node *e, struct loaded_join *join,
                              struct error *err)
 {
     bool is_pair = e->kind == NODE_LIST && e->n == 2;
-    bool has_owner = is_pair && e->items[0]->kind == NODE_SCALAR;
     bool has_columns = is_pair && e->items[1]->kind == NODE_LIST &&
                        e->items[1]->n <= LOADED_MAX_FEATURES;
-    if (!has_owner || !has_columns)
+    if (!has_columns)
         return loaded_fault(
             m, err,
             "header: joins: each entry must be the index of a side table and a list "
             "of its columns");
-    if (!loaded_owner(e->items[0], join->index, &join->owner))
-        return loaded_fault(m, err, "header: joins: the index of a side table is out of range");
+    TRY(read_owners(m, e->items[0], join, err));
     join->names = arena_take(m->arena, e->items[1]->n + 1, sizeof *join->names);
     if (!join->names) return loaded_no_memory(err);
     for (; join->table.n_cells < e->items[1]->n; join->table.n_cells++) {
@@ -205,23 +220,45 @@ static enum status open_joins(struct mtps_model *m, struct error *err)
     return ST_OK;
 }
 
-/* The column that holds the key of a side table: an input, or of an earlier table. */
-static void find_key(struct mtps_model *m, struct loaded_join *join)
+/* Column k of the key of a side table: an input, or of an earlier table. */
+static void find_key(struct mtps_model *m, struct loaded_join *join, size_t k)
 {
-    const char *key = m->settings->data.joins[join->index].key.text;
-    const struct source_cfg *source = source_of(m, join->owner);
-    join->key = (struct loaded_column){.input = SIZE_MAX,
-                                       .form.name = key,
-                                       .values = source->values,
-                                       .missing = &source->missing,
-                                       .trim = source->trim};
-    if (join->owner < 0 || !m->inputs.joins[join->owner].table.n_cells) {
-        join->key.input = join->key.sent = input_of(m, key);
+    const char *name = m->settings->data.joins[join->index].keys.v[k];
+    const int owner = join->owners[k];
+    const struct source_cfg *source = source_of(m, owner);
+    struct loaded_column *key = &join->keys[k];
+    *key = (struct loaded_column){.input = SIZE_MAX,
+                                  .form.name = name,
+                                  .values = source->values,
+                                  .missing = &source->missing,
+                                  .trim = source->trim};
+    if (owner < 0 || !m->inputs.joins[owner].table.n_cells) {
+        key->input = key->sent = input_of(m, name);
         return;
     }
-    join->key.join = &m->inputs.joins[join->owner];
-    join->key.side = key;
-    m->inputs.joins[join->owner].used = true;
+    key->join = &m->inputs.joins[owner];
+    key->side = name;
+    key->join->used = true;
+}
+
+static void add_to_chain(struct loaded_join *join, const struct loaded_join *link)
+{
+    for (size_t i = 0; i < join->n_chain; i++)
+        if (join->chain[i] == link) return;
+    join->chain[join->n_chain++] = link;
+}
+
+/* Several columns of a key may lead to one table, so following them anew each time could take
+ * exponentially long. */
+static enum status find_chain(struct mtps_model *m, struct loaded_join *join, struct error *err)
+{
+    join->chain = arena_take(m->arena, join->index + 1, sizeof *join->chain);
+    if (!join->chain) return loaded_no_memory(err);
+    add_to_chain(join, join);
+    for (size_t i = 0; i < join->n_chain; i++)
+        for (size_t k = 0; k < join->chain[i]->n_keys; k++)
+            if (join->chain[i]->keys[k].join) add_to_chain(join, join->chain[i]->keys[k].join);
+    return ST_OK;
 }
 
 static enum status find_cell(const struct mtps_model *m, struct loaded_column *c, struct error *err)
@@ -249,11 +286,16 @@ static enum status find_sides(struct mtps_model *m, bool check, struct error *er
 {
     for (size_t j = m->inputs.joins ? m->settings->data.n_joins : 0; j-- > 0;) {
         TRY(check_left_out(m, j, err));
-        if (!m->inputs.joins[j].used) continue;
-        find_key(m, &m->inputs.joins[j]);
-        TRY(loaded_side_open(m, j, check, &m->inputs.joins[j].table, err));
-        TRY(find_cell(m, &m->inputs.joins[j].key, err));
+        struct loaded_join *join = &m->inputs.joins[j];
+        if (!join->used) continue;
+        TRY(loaded_side_open(m, j, check, &join->table, err));
+        for (size_t k = 0; k < join->n_keys; k++) {
+            find_key(m, join, k);
+            TRY(find_cell(m, &join->keys[k], err));
+        }
     }
+    for (size_t j = 0; m->inputs.joins && j < m->settings->data.n_joins; j++)
+        if (m->inputs.joins[j].used) TRY(find_chain(m, &m->inputs.joins[j], err));
     for (size_t c = 0; c < m->schema->plan->n_columns; c++) TRY(find_cell(m, &m->inputs.columns[c], err));
     return ST_OK;
 }
@@ -306,7 +348,7 @@ static enum status place_columns(struct mtps_model *m, struct text_set *names, s
     for (size_t c = 0; c < n_columns; c++)
         if (in->columns[c].join || in->columns[c].counter) TRY(place_column(m, names, &in->columns[c], err));
     for (size_t j = 0; in->joins && j < m->settings->data.n_joins; j++)
-        TRY(place_column(m, names, &in->joins[j].key, err));
+        for (size_t k = 0; k < in->joins[j].n_keys; k++) TRY(place_column(m, names, &in->joins[j].keys[k], err));
     in->n_wide = names->n;
     for (size_t c = 0; c < n_columns; c++) TRY(place_column(m, names, &in->columns[c], err));
     in->n_places = names->n;
@@ -334,7 +376,7 @@ enum status loaded_list_inputs(struct mtps_model *m, bool check, struct error *e
 {
     const struct schema_plan *p = m->schema->plan;
     m->inputs.columns = arena_take(m->arena, p->n_columns + 1, sizeof *m->inputs.columns);
-    m->inputs.v = arena_take(m->arena, p->n_columns + m->settings->data.n_joins + 1, sizeof *m->inputs.v);
+    m->inputs.v = arena_take(m->arena, p->n_columns + m->settings->data.n_joins * JOIN_MAX_KEYS + 1, sizeof *m->inputs.v);
     if (!m->inputs.columns || !m->inputs.v) return loaded_no_memory(err);
     for (size_t c = 0; c < p->n_columns; c++) m->inputs.columns[c].input = m->inputs.columns[c].sent = SIZE_MAX;
     for (size_t i = 0; i < m->schema->n_features; i++) use_feature(m, i);
@@ -434,7 +476,11 @@ void loaded_choose_clocks(const struct mtps_model *m, bool *columns)
 
 void loaded_find_places(const struct mtps_model *m, const bool *columns, bool *is_read)
 {
-    for (size_t i = 0; i < m->schema->plan->n_columns; i++)
-        for (const struct loaded_column *c = &m->inputs.columns[i]; columns[i] && c; c = c->join ? &c->join->key : NULL)
-            is_read[c->sent] = true;
+    for (size_t i = 0; i < m->schema->plan->n_columns; i++) {
+        const struct loaded_column *c = &m->inputs.columns[i];
+        if (!columns[i]) continue;
+        is_read[c->sent] = true;
+        for (size_t t = 0; c->join && t < c->join->n_chain; t++)
+            for (size_t k = 0; k < c->join->chain[t]->n_keys; k++) is_read[c->join->chain[t]->keys[k].sent] = true;
+    }
 }

@@ -1,7 +1,7 @@
 /* What a request gives to an open model, and how the columns that its features read are filled: by
  * an input of the request, by a side table of the bundle, or by a counter whose states it has
- * (loaded_history.h). A side table's key is an input or a column of an earlier side table. The
- * arrays are in the model's arena.
+ * (loaded_history.h). Each column of a side table's key is an input or a column of an earlier side
+ * table. The arrays are in the model's arena.
  *
  * A column that the bundle fills is an *optional input*: a request may send a value for it, which
  * then wins. Optional inputs have the places after the inputs, and only *wide* rows hold them.
@@ -36,11 +36,15 @@ struct loaded_column {
 /* A side table. One without cells is not inside the bundle, so requests carry its columns. */
 struct loaded_join {
     size_t index; /* among data.joins */
-    int owner; /* of the column that holds its key: -1 the main rows, or an earlier join */
+    size_t n_keys;             /* the columns of its key */
+    int owners[JOIN_MAX_KEYS]; /* of those: -1 the main rows, or an earlier join */
     bool used;
     struct side_table table;
     const char **names; /* [table.n_cells] columns */
-    struct loaded_column key;
+    struct loaded_column *keys; /* [n_keys] once it is used; until then they have no names */
+    /* Of a used table: itself, and each table through which its key is found. */
+    const struct loaded_join **chain;
+    size_t n_chain;
 };
 
 struct loaded_inputs {

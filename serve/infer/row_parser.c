@@ -234,10 +234,29 @@ static void choose_sides(struct row_parser *s, size_t n_unsent)
     for (size_t j = 0; j < n; j++) s->side[j] = SIZE_MAX;
     for (size_t i = 0; i < n_unsent; i++) {
         const struct loaded_join *join = m->inputs.columns[s->unsent[i]].join;
-        if (join) s->side[join->index] = 0;
+        if (!join || s->side[join->index] == 0) continue;
+        for (size_t t = 0; t < join->n_chain; t++) s->side[join->chain[t]->index] = 0;
     }
-    for (size_t j = n; j-- > 0;)
-        if (s->side[j] != SIZE_MAX && m->inputs.joins[j].key.join) s->side[m->inputs.joins[j].key.join->index] = 0;
+}
+
+/* Gives key[join->n_keys], unless the row lacks one of these columns. */
+static enum status read_key(struct row_parser *s, const struct mtps_value *values, const struct loaded_join *join,
+                            struct text *key, bool *is_whole, struct error *err)
+{
+    *is_whole = true;
+    for (size_t k = 0; k < join->n_keys; k++) {
+        const struct loaded_column *c = &join->keys[k];
+        const struct mtps_value *sent = sent_value(s, values, c);
+        key[k] = (struct text){NULL, 0};
+        if (sent) {
+            TRY(scalar(s, sent, c->sent, &key[k], err));
+            key[k] = composed(s, c->values, key[k]);
+        } else if (c->join) {
+            key[k] = side_text(s, c);
+        }
+        *is_whole &= !row_text_is_missing(c, &key[k]);
+    }
+    return ST_OK;
 }
 
 /* The row of each chosen side table that the row's keys lead to. */
@@ -248,18 +267,13 @@ static enum status find_sides(struct row_parser *s, const struct mtps_value *val
     double time = m->history.has_dated_table ? s->history.times[0] : (double)INFINITY;
     for (size_t j = 0; m->inputs.joins && j < m->settings->data.n_joins; j++) {
         const struct loaded_join *join = &m->inputs.joins[j];
-        struct text t = {NULL, 0};
+        struct text key[JOIN_MAX_KEYS];
+        bool is_whole;
         if (s->side[j] == SIZE_MAX) continue;
         s->side[j] = SIZE_MAX;
-        const struct mtps_value *sent = sent_value(s, values, &join->key);
-        if (sent) {
-            TRY(scalar(s, sent, join->key.sent, &t, err));
-            t = composed(s, join->key.values, t);
-        } else if (join->key.join) {
-            t = side_text(s, &join->key);
-        }
-        if (row_text_is_missing(&join->key, &t)) continue;
-        const struct side_match match = side_table_find(&join->table, join->key.values, t, time);
+        TRY(read_key(s, values, join, key, &is_whole, err));
+        if (!is_whole) continue;
+        const struct side_match match = side_table_find(&join->table, join->keys->values, key, join->n_keys, time);
         row_history_narrow(&s->history, (struct valid_times){match.after, match.until});
         s->side[j] = match.row;
     }
@@ -287,7 +301,8 @@ static size_t row_bytes(const struct row_parser *s, const struct mtps_value *val
         if ((v = sent_value(s, values, c))) bytes += value_bytes(v, between(c));
     }
     for (size_t j = 0; in->joins && j < s->model->settings->data.n_joins; j++)
-        if (in->joins[j].used && (v = sent_value(s, values, &in->joins[j].key))) bytes += value_bytes(v, 0);
+        for (size_t k = 0; in->joins[j].used && k < in->joins[j].n_keys; k++)
+            if ((v = sent_value(s, values, &in->joins[j].keys[k]))) bytes += value_bytes(v, 0);
     return bytes;
 }
 

@@ -49,7 +49,7 @@ static bool is_provided(const struct score_columns *c, const char *name)
 {
     for (size_t i = 0; i < c->columns.n; i++) {
         int owner = c->columns.owner[i];
-        if (!strcmp(c->columns.names[i], name)) return owner < 0 || strcmp(c->data.joins[owner].key.text, name) != 0;
+        if (!strcmp(c->columns.names[i], name)) return owner < 0 || !join_has_key(&c->data.joins[owner], name);
     }
     return false;
 }

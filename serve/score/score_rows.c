@@ -138,7 +138,10 @@ static bool can_be_joined(const struct scoring *s, const char *name)
     size_t i = name_index_find(&s->files.index, name);
     int owner = i == SIZE_MAX ? -1 : s->files.columns.owner[i];
     if (owner < 0 || s->files.data.joins[owner].events.given) return false;
-    return is_own_column(s, s->files.data.joins[owner].key.text);
+    const struct list_cfg *keys = &s->files.data.joins[owner].keys;
+    for (size_t k = 0; k < keys->n; k++)
+        if (!is_own_column(s, keys->v[k])) return false;
+    return true;
 }
 
 /* A list without times cannot be computed from the scored files. */

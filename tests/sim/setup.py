@@ -135,8 +135,9 @@ def configuration(s, folders, complete):
         features.append({"name": "grade"})
         trace += " + coalesce(edition, 0)"
     if s.events:
-        events = {"match": ["item"], "wait": WAIT, "timeout": s.timeout, "flag": "liked"}
-        data["joins"].append({"files": "likes", "format": "csv", "key": "user", "events": events})
+        key, match = (["user", "item"], []) if s.side else ("user", ["item"])  # both ways to write the same join
+        events = {"match": match, "wait": WAIT, "timeout": s.timeout, "flag": "liked"}
+        data["joins"].append({"files": "likes", "format": "csv", "key": key, "events": events})
         tasks["like"] = {"label": "liked"}
     if s.counter:
         keys, factor = COUNTERS[s.counter]

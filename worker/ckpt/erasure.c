@@ -97,7 +97,7 @@ static void warn_of_remains(const struct erasure_model *m, const char *column)
                      "these ids until newer ones push them out",
                      c->name, column);
     for (size_t j = 0; j < data->n_joins; j++)
-        if (!data->joins[j].events.given && !strcmp(data->joins[j].key.text, column))
+        if (!data->joins[j].events.given && join_has_key(&data->joins[j], column))
             log_line(LOG_WARN, "forget",
                      "the side table %s is joined on %s; delete the rows of these ids "
                      "from its files, or bundles with side tables will keep them",

@@ -34,6 +34,7 @@ static enum status inspect_table(struct guess *g, const struct side_table *side,
     TRY(guess_source(g, &join->source, &plain, &clean, err));
     const struct list_cfg *names = &join->source.columns;
     join->key.text = side->key ? side->key : names->n ? names->v[0] : "";
+    TRY(guess_copy_list(g, &join->key.text, 1, &join->keys, err));
     *listed = true;
     if (join->source.format == SOURCE_ALICCP) {
         const char *fixed[] = {join->key.text, "common_feature_count"};

@@ -74,6 +74,37 @@ static enum status check_as_of(const struct data_cfg *d, const struct join_cfg *
     return error_hint(err, ST_USAGE, "set data.time to the column with the time of a row");
 }
 
+static enum status check_key_column(const struct join_cfg *join, size_t k, struct error *err)
+{
+    const struct list_cfg *keys = &join->keys;
+    for (size_t i = 0; i < k; i++)
+        if (!strcmp(keys->v[i], keys->v[k]))
+            return config_fail(err, keys->at, "data.joins.key: the column '%s' is given twice", keys->v[k]);
+    /* The key of an event log is an expression. */
+    if (join->events.given || strncmp(keys->v[k], "concat(", strlen("concat(")) != 0) return ST_OK;
+    config_fail(err, keys->at, "data.joins.key: expected the name of a column, but got the expression %s",
+                keys->v[k]);
+    return error_hint(err, ST_USAGE, "to join on several columns, list them, as in key: [product, store]");
+}
+
+static enum status check_key(struct settings *s, struct join_cfg *join, struct error *err)
+{
+    const struct list_cfg *keys = &join->keys;
+    if (keys->n > JOIN_MAX_KEYS)
+        return config_fail(err, keys->at, "data.joins.key: a key may have %d columns, but this one has %zu",
+                           JOIN_MAX_KEYS, keys->n);
+    if (keys->n > 1 && (join->source.items.given || join->source.format == SOURCE_ALICCP))
+        return config_fail(err, keys->at, "data.joins.key: a side table with %s has a key of one column",
+                           join->source.items.given ? "'items'" : "format: aliccp");
+    const char *names = keys->v[0];
+    for (size_t k = 0; k < keys->n; k++) {
+        TRY(check_key_column(join, k, err));
+        if (k && !(names = arena_printf(s->arena, "%s, %s", names, keys->v[k]))) return config_no_memory(err);
+    }
+    join->key = (struct text_cfg){.text = names, .at = keys->at};
+    return ST_OK;
+}
+
 static enum status check_data(struct settings *s, struct error *err)
 {
     struct data_cfg *d = &s->data;
@@ -81,6 +112,7 @@ static enum status check_data(struct settings *s, struct error *err)
     TRY(check_layout(&d->eval, "data.eval", err));
     for (size_t i = 0; i < d->n_joins; i++) {
         TRY(check_layout(&d->joins[i].source, "data.joins", err));
+        TRY(check_key(s, &d->joins[i], err));
         TRY(check_as_of(d, &d->joins[i], err));
         TRY(check_events(d, &d->joins[i], err));
     }

@@ -35,7 +35,7 @@ void check_values(struct settings *s)
     for (size_t i = 0; i < d->n_joins; i++) {
         link_source(&d->joins[i].source, s);
         d->joins[i].as_of.values = values;
-        d->joins[i].key.values = d->joins[i].events.time.values = values;
+        d->joins[i].events.time.values = values;
     }
     for (size_t i = 0; i < d->n_counters; i++) link_counter(&d->counters[i], values);
     for (size_t i = 0; i < s->n_features; i++) s->features[i].expr.values = values;

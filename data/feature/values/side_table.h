@@ -40,6 +40,12 @@ static inline uint64_t side_table_hash(struct text key)
     return hash_id(key.s, key.n);
 }
 
+/* The hash of a key's columns up to column k, given the hash of those before it. */
+static inline uint64_t side_table_hash_next(uint64_t before, size_t k, struct text column)
+{
+    return k ? hash_pair(before, side_table_hash(column)) : side_table_hash(column);
+}
+
 static inline size_t side_table_row(const struct side_table *t, size_t place)
 {
     return t->rows ? t->rows[place] : place;
@@ -89,14 +95,17 @@ static inline struct side_match side_table_match(const struct side_table *t, siz
     return (struct side_match){row, -INFINITY, INFINITY};
 }
 
-/* The same for the key that matches this text. */
+/* The same for the key whose n columns match these texts. */
 static inline struct side_match side_table_find(const struct side_table *t,
                                                 const struct values_cfg *values,
-                                                struct text text, double time)
+                                                const struct text *texts, size_t n,
+                                                double time)
 {
     char buf[VALUES_ID];
-    size_t key = lookup_find(&t->keys, side_table_hash(side_key(values, text, buf)));
-    return side_table_match(t, key, time);
+    uint64_t hash = 0;
+    for (size_t k = 0; k < n; k++)
+        hash = side_table_hash_next(hash, k, side_key(values, texts[k], buf));
+    return side_table_match(t, lookup_find(&t->keys, hash), time);
 }
 
 static inline uint64_t side_table_offset(const struct side_table *t, size_t i)

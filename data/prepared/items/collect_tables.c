@@ -43,7 +43,8 @@ static enum status choose_columns(struct item_table *t, const struct catalogue *
 static bool is_unlisted(void *item_table, const struct catalogue *c, size_t place)
 {
     const struct item_table *t = item_table;
-    return raw_join_find(t->rows, catalogue_id(c, place), INFINITY) == RAW_NO_MATCH;
+    const struct text id = catalogue_id(c, place);
+    return raw_join_find(t->rows, &id, INFINITY) == RAW_NO_MATCH;
 }
 
 static enum status take_items(struct item_table *t, struct catalogue *c,
@@ -59,13 +60,26 @@ static enum status take_items(struct item_table *t, struct catalogue *c,
     return ST_OK;
 }
 
+/* key_columns[t->cfg->keys.n] are of the catalogue. */
+static uint32_t find_row(const struct item_table *t, const struct catalogue *c,
+                         size_t place, const size_t *key_columns)
+{
+    struct text key[JOIN_MAX_KEYS];
+    for (size_t k = 0; k < t->cfg->keys.n; k++) {
+        key[k] = catalogue_cell(c, place, key_columns[k]);
+        if (!key[k].s) return RAW_NO_MATCH;
+    }
+    return raw_join_find(t->rows, key, INFINITY);
+}
+
 static enum status take_cells(struct item_table *t, struct catalogue *c,
                               struct error *err)
 {
-    size_t key_column = catalogue_column(c, t->cfg->key.text);
+    size_t key_columns[JOIN_MAX_KEYS];
+    for (size_t k = 0; k < t->cfg->keys.n; k++)
+        key_columns[k] = catalogue_column(c, t->cfg->keys.v[k]);
     for (size_t place = 0; t->n && place < catalogue_size(c); place++) {
-        const struct text key = catalogue_cell(c, place, key_column);
-        uint32_t row = key.s ? raw_join_find(t->rows, key, INFINITY) : RAW_NO_MATCH;
+        uint32_t row = find_row(t, c, place, key_columns);
         if (row != RAW_NO_MATCH) raw_join_get(t->rows, row, t->texts, t->fields);
         for (size_t k = 0; k < t->n; k++) {
             bool is_there = row != RAW_NO_MATCH && t->fields[k].n;

@@ -341,7 +341,8 @@ static enum status list_known(struct events_reader *r, struct error *err)
     size_t index;
     TRY(raw_reader_names(&(struct raw_wanted){.source = &r->source}, &r->known, err));
     if (!r->known.n || !source_names_values(r->source.format)) return ST_OK;
-    TRY(raw_names_add(&r->known, raw_text_of(cfg->key.text), &index, err));
+    for (size_t i = 0; i < cfg->keys.n; i++)
+        TRY(raw_names_add(&r->known, raw_text_of(cfg->keys.v[i]), &index, err));
     for (size_t i = 0; i < cfg->events.match.n; i++)
         TRY(raw_names_add(&r->known, raw_text_of(cfg->events.match.v[i]), &index, err));
     return ST_OK;

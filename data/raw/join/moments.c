@@ -55,24 +55,32 @@ static enum status parse(struct moments *m, const struct text_cfg *text,
     return ST_OK;
 }
 
-/* The key is made of `first`, unless that is NULL, and `more`. */
+static enum status parse_key(struct moments *m, struct moment_way *w,
+                             const struct list_cfg *texts,
+                             const struct raw_columns *known, struct error *err)
+{
+    for (size_t k = 0; k < texts->n; k++) {
+        const struct text_cfg text = {texts->v[k], texts->at, w->values};
+        TRY(parse(m, &text, known, &w->of[w->n_of++], err));
+    }
+    return ST_OK;
+}
+
+/* The key is made of `first` and `more`. */
 static enum status add(struct moments *m, struct moment_way way,
-                       const struct text_cfg *time, const struct text_cfg *first,
+                       const struct text_cfg *time, const struct list_cfg *first,
                        const struct list_cfg *more, const struct raw_columns *known,
                        struct error *err)
 {
-    ARENA_ARRAY(&m->arena, way.of, more->n + 1);
+    ARENA_ARRAY(&m->arena, way.of, first->n + more->n + 1);
     TRY(arena_status(&m->arena, "keys and times", err));
     TRY(ARRAY_NEED(m->ways, m->capacity, m->n + 1, "keys and times", err));
     struct moment_way *w = &m->ways[m->n++];
     *w = way;
     w->values = time->values;
     enum status st = parse(m, time, known, &w->time, err);
-    if (st == ST_OK && first) st = parse(m, first, known, &w->of[w->n_of++], err);
-    for (size_t k = 0; st == ST_OK && k < more->n; k++) {
-        const struct text_cfg text = {more->v[k], more->at, time->values};
-        st = parse(m, &text, known, &w->of[w->n_of++], err);
-    }
+    if (st == ST_OK) st = parse_key(m, w, first, known, err);
+    if (st == ST_OK) st = parse_key(m, w, more, known, err);
     return st == ST_OK ? st : error_wrap(err, st, "%s", w->what);
 }
 
@@ -85,14 +93,15 @@ enum status moments_add_events(struct moments *m, const struct join_cfg *cfg,
         .seed = 1,
         .trims = true};
     if (!way.what) return mem_error(err, "event log", 1);
-    return add(m, way, time, &cfg->key, &cfg->events.match, known, err);
+    return add(m, way, time, &cfg->keys, &cfg->events.match, known, err);
 }
 
 enum status moments_add_time(struct moments *m, const struct data_cfg *data,
                              const struct raw_columns *known, struct error *err)
 {
     const struct moment_way way = {.what = "data.time", .seed = 1};
-    return add(m, way, &data->time, NULL, &(struct list_cfg){0}, known, err);
+    const struct list_cfg none = {0};
+    return add(m, way, &data->time, &none, &none, known, err);
 }
 
 /* ---- reading ---- */

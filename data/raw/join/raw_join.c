@@ -22,7 +22,7 @@ struct origin_of_row {
 };
 
 struct raw_join {
-    struct side_table table; /* a row's key is one more cell, behind the others */
+    struct side_table table; /* the columns of a row's key are more cells, behind the others */
     const struct values_cfg *values;
     size_t rows;
     void *offsets; /* the table's */
@@ -60,9 +60,14 @@ struct text raw_join_key(const struct raw_join *j, uint32_t row)
     return side_table_cell(&j->table, row, j->table.n_cells);
 }
 
-uint32_t raw_join_find(const struct raw_join *j, struct text key, double time)
+static size_t n_key_columns(const struct raw_join *j)
 {
-    size_t row = side_table_find(&j->table, j->values, key, time).row;
+    return j->table.stride - j->table.n_cells;
+}
+
+uint32_t raw_join_find(const struct raw_join *j, const struct text *key, double time)
+{
+    size_t row = side_table_find(&j->table, j->values, key, n_key_columns(j), time).row;
     return row == SIZE_MAX ? RAW_NO_MATCH : (uint32_t)row;
 }
 
@@ -98,7 +103,7 @@ const char *raw_join_place(const struct raw_join *j, uint32_t row, uint64_t *lin
 
 /* What no two rows may share. The time is 0 in a table that is not dated. */
 struct identity {
-    struct text key;
+    struct side_row_key key;
     double time;
 };
 
@@ -109,7 +114,7 @@ struct seen_key {
     uint32_t tag; /* high half of its hash */
 };
 
-/* What is read: the key, the wanted columns, then the inputs of `where` and of `as_of`. */
+/* What is read: the key's columns, the wanted columns, then the inputs of `where` and of `as_of`. */
 struct loader {
     struct arena arena; /* owns the arrays */
     struct raw_join *join;
@@ -169,19 +174,19 @@ static enum status resize(void **block, size_t n, size_t size, struct error *err
     return ST_OK;
 }
 
-static struct identity identity_of(const struct loader *l, uint32_t row)
+static double time_of(const struct loader *l, uint32_t row)
 {
-    return (struct identity){raw_join_key(l->join, row), l->is_dated ? l->times[row] : 0};
+    return l->is_dated ? l->times[row] : 0;
 }
 
-static uint64_t hash_identity(const struct loader *l, struct identity id)
+static uint64_t hash_identity(const struct loader *l, const struct identity *id)
 {
-    uint64_t hash = side_table_hash(id.key);
-    return l->is_dated ? hash_bytes(&id.time, sizeof id.time, hash) : hash;
+    uint64_t hash = side_row_key_hash(&id->key);
+    return l->is_dated ? hash_bytes(&id->time, sizeof id->time, hash) : hash;
 }
 
 /* The row that has been read with this identity, or RAW_NO_MATCH. */
-static uint32_t find_seen(const struct loader *l, struct identity id)
+static uint32_t find_seen(const struct loader *l, const struct identity *id)
 {
     if (!l->seen) return RAW_NO_MATCH;
     uint64_t hash = hash_identity(l, id);
@@ -189,15 +194,17 @@ static uint32_t find_seen(const struct loader *l, struct identity id)
     for (size_t i = (size_t)hash & mask; l->seen[i].row; i = (i + 1) & mask) {
         if (l->seen[i].tag != (uint32_t)(hash >> 32)) continue;
         uint32_t row = l->seen[i].row - 1;
-        const struct identity there = identity_of(l, row);
-        if (there.time == id.time && raw_text_equal(there.key, id.key)) return row;
+        if (time_of(l, row) == id->time && side_row_has_key(&l->join->table, row, &id->key)) return row;
     }
     return RAW_NO_MATCH;
 }
 
 static void note_key(struct loader *l, uint32_t row)
 {
-    uint64_t hash = hash_identity(l, identity_of(l, row));
+    struct identity id;
+    id.time = time_of(l, row);
+    side_row_key_of(&l->join->table, row, &id.key);
+    uint64_t hash = hash_identity(l, &id);
     size_t mask = 2 * l->capacity - 1, i = (size_t)hash & mask;
     while (l->seen[i].row) i = (i + 1) & mask;
     l->seen[i] = (struct seen_key){row + 1, (uint32_t)(hash >> 32)};
@@ -285,15 +292,24 @@ static enum status reserve_bytes(struct loader *l, size_t n, struct error *err)
     return ST_OK;
 }
 
-static enum status twice(struct loader *l, struct text key, uint32_t row,
+static void print_key(const struct side_row_key *key, char *out, size_t size)
+{
+    for (size_t k = 0, n = 0; k < key->n && n < size; k++) {
+        char column[160];
+        raw_text_print(key->columns[k], 40, column, sizeof column);
+        n += (size_t)snprintf(out + n, size - n, "%s'%s'", k ? ", " : "", column);
+    }
+}
+
+static enum status twice(struct loader *l, const struct side_row_key *key, uint32_t row,
                          struct error *err)
 {
     uint64_t line;
     const char *file = raw_join_place(l->join, row, &line);
-    char shown[160];
-    raw_text_print(key, 40, shown, sizeof shown);
+    char shown[400] = "";
+    print_key(key, shown, sizeof shown);
     error_set(err, ST_DATA,
-              "%s:%llu: key %s '%s' appears twice in the side table%s: first at %s:%llu",
+              "%s:%llu: key %s %s appears twice in the side table%s: first at %s:%llu",
               file_of(l), (unsigned long long)line_of(l),
               l->spec->cfg->key.text, shown, l->is_dated ? " with the same time" : "", file,
               (unsigned long long)line);
@@ -319,7 +335,7 @@ static bool is_repeat(const struct loader *l, const struct raw_field *fields, ui
     for (size_t i = 0; i < j->table.n_cells; i++) {
         struct text there = side_table_cell(&j->table, row, i);
         bool missing = is_missing(j, row, i);
-        const struct raw_field *f = &fields[i + 1];
+        const struct raw_field *f = &fields[n_key_columns(j) + i];
         if (missing != !f->n || (f->n && !raw_text_equal(there, f->v[0]))) return false;
     }
     return true;
@@ -332,26 +348,30 @@ static void append_cell(struct raw_join *j, size_t cell, struct text t)
     set_offset(j, j->rows * j->table.stride + cell + 1, j->table.n_bytes);
 }
 
-/* fields[0] is the key, the rest are the wanted columns. */
+/* The fields are the key's columns, and then the wanted ones. */
 static enum status add_row(struct loader *l, const struct raw_field *fields, double time,
                            struct error *err)
 {
     struct raw_join *j = l->join;
-    char buf[VALUES_ID];
-    struct text key = side_key(j->values, fields[0].v[0], buf);
-    uint32_t there = find_seen(l, (struct identity){key, time});
+    char buf[JOIN_MAX_KEYS][VALUES_ID];
+    struct identity id = {.key.n = n_key_columns(j), .time = time};
+    size_t n = j->table.n_cells, bytes = 0;
+    for (size_t k = 0; k < id.key.n; k++) {
+        id.key.columns[k] = side_key(j->values, fields[k].v[0], buf[k]);
+        bytes += id.key.columns[k].n;
+    }
+    uint32_t there = find_seen(l, &id);
     if (there != RAW_NO_MATCH)
-        return is_repeat(l, fields, there) ? ST_OK : twice(l, key, there, err);
+        return is_repeat(l, fields, there) ? ST_OK : twice(l, &id.key, there, err);
     if (j->rows == l->capacity) TRY(grow_rows(l, err));
-    const struct raw_field *cells = fields + 1;
-    size_t n = j->table.n_cells, bytes = key.n;
+    const struct raw_field *cells = fields + id.key.n;
     for (size_t i = 0; i < n; i++) bytes += cells[i].n ? cells[i].v[0].n : 0;
     TRY(reserve_bytes(l, bytes, err));
     for (size_t i = 0; i < n; i++) {
         append_cell(j, i, cells[i].n ? cells[i].v[0] : (struct text){"", 0});
         set_missing(j, j->rows, i, !cells[i].n);
     }
-    append_cell(j, n, key);
+    for (size_t k = 0; k < id.key.n; k++) append_cell(j, n + k, id.key.columns[k]);
     size_t file;
     TRY(raw_names_add(&j->files, raw_text_of(file_of(l)), &file, err));
     uint64_t line = line_of(l);
@@ -400,12 +420,19 @@ static enum status is_wanted(struct loader *l, const struct raw_field *fields,
     if (!l->where) return ST_OK;
     struct value v;
     struct error why;
-    enum status st = evaluate(l, l->where, fields + 1 + l->spec->n, &v, &why);
+    enum status st = evaluate(l, l->where, fields + n_key_columns(l->join) + l->spec->n, &v, &why);
     if (st == ST_OK) st = values_condition(l->join->values, &v, wanted, &why);
     *wanted &= st == ST_OK;
     if (st == ST_OK) return ST_OK;
     if (st != ST_DATA) return error_set(err, st, "%s", why.text);
     return reject_row(l, why.text, err);
+}
+
+static bool has_whole_key(const struct raw_join *j, const struct raw_field *fields)
+{
+    for (size_t k = 0; k < n_key_columns(j); k++)
+        if (!fields[k].n) return false;
+    return true;
 }
 
 static enum status load(struct loader *l, struct error *err)
@@ -417,7 +444,7 @@ static enum status load(struct loader *l, struct error *err)
         const struct raw_field *fields = raw_reader_fields(l->reader);
         TRY(is_wanted(l, fields, &wanted, err));
         /* A row without a key can never be asked for. */
-        if (!wanted || !fields[0].n) continue;
+        if (!wanted || !has_whole_key(l->join, fields)) continue;
         TRY(l->tally      ? list_stats_add(l->tally, fields, err)
             : l->is_dated ? add_dated_row(l, fields, err)
                           : add_row(l, fields, 0, err));
@@ -446,23 +473,23 @@ static enum status list_columns(struct loader *l, struct error *err)
 {
     static const struct list_cfg nothing; /* statistics are the same whoever reads them */
     const struct raw_join_spec *spec = l->spec;
-    size_t n_where = l->where ? expr_n_columns(l->where) : 0;
-    size_t n_as_of = l->as_of ? expr_n_columns(l->as_of) : 0, n = 1 + spec->n + n_where + n_as_of;
+    size_t n_keys = spec->cfg->keys.n, n_where = l->where ? expr_n_columns(l->where) : 0;
+    size_t n_as_of = l->as_of ? expr_n_columns(l->as_of) : 0, n = n_keys + spec->n + n_where + n_as_of;
     ARENA_ARRAY(&l->arena, l->inputs, n);
     ARENA_ARRAY(&l->arena, l->names, n);
     ARENA_ARRAY(&l->arena, l->missing, n);
     TRY(arena_status(&l->arena, "side table", err));
     l->n = n;
-    l->names[0] = spec->cfg->key.text;
+    for (size_t k = 0; k < n_keys; k++) l->names[k] = spec->cfg->keys.v[k];
     const struct items_cfg *items = &spec->cfg->source.items;
     if (items->given) TRY(list_stats_create(&spec->cfg->source, spec->names, spec->n, &l->tally, err));
     for (size_t i = 0; i < spec->n; i++) {
         bool counts = items->count && !strcmp(items->count, spec->names[i]);
-        l->names[1 + i] = counts ? l->names[0] : spec->names[i]; /* a row counts by its key */
-        l->missing[1 + i] = items->given ? &nothing : spec->missing[i];
+        l->names[n_keys + i] = counts ? l->names[0] : spec->names[i]; /* a row counts by its key */
+        l->missing[n_keys + i] = items->given ? &nothing : spec->missing[i];
     }
     for (size_t i = 0; i < n_where; i++)
-        l->names[1 + spec->n + i] = expr_column(l->where, i);
+        l->names[n_keys + spec->n + i] = expr_column(l->where, i);
     for (size_t i = 0; i < n_as_of; i++) l->names[n - n_as_of + i] = expr_column(l->as_of, i);
     return ST_OK;
 }
@@ -519,7 +546,7 @@ static enum status create(const struct raw_join_spec *spec, struct bad_rows *bad
     struct raw_join *j = mem_zeroed(1, sizeof *j);
     if (!j) return mem_error(err, "side table", sizeof *j);
     j->table =
-        (struct side_table){.n_cells = spec->n, .stride = spec->n + 1, .is_narrow = true};
+        (struct side_table){.n_cells = spec->n, .stride = spec->n + spec->cfg->keys.n, .is_narrow = true};
     j->values = spec->cfg->source.values;
     struct loader l = {.join = j, .spec = spec, .bad = bad, .first_only = first_only};
     l.is_dated = spec->cfg->as_of.text != NULL;

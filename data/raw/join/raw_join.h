@@ -28,13 +28,13 @@ void raw_join_destroy(struct raw_join *j);
 bool raw_join_is_empty(const struct join_cfg *cfg);
 
 /* It lives as long as j. A missing cell is an empty one in it. Behind a row's cells it has
- * one more, with the text of the key. */
+ * one more for each column of the key. */
 const struct side_table *raw_join_table(const struct raw_join *j);
-/* Text of a row's key. */
+/* Text of the first column of a row's key. */
 struct text raw_join_key(const struct raw_join *j, uint32_t row);
 size_t raw_join_rows(const struct raw_join *j);
-/* The row that side_table_find() gives, or RAW_NO_MATCH. */
-uint32_t raw_join_find(const struct raw_join *j, struct text key, double time);
+/* The row that side_table_find() gives, or RAW_NO_MATCH. `key` has a text for each column of the key. */
+uint32_t raw_join_find(const struct raw_join *j, const struct text *key, double time);
 /* Cells of a row: texts[n] and whether each is there. */
 void raw_join_get(const struct raw_join *j, uint32_t row, struct text *texts,
                   struct raw_field *fields);

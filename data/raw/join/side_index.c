@@ -5,16 +5,44 @@
 #include <assert.h>
 #include <stdlib.h>
 
-static struct text key_of(const struct side_table *t, size_t row)
+void side_row_key_of(const struct side_table *t, size_t row, struct side_row_key *out)
 {
-    const struct text key = side_table_cell(t, row, t->n_cells);
-    assert(key.s);
-    return key;
+    out->n = t->stride - t->n_cells;
+    for (size_t k = 0; k < out->n; k++) {
+        out->columns[k] = side_table_cell(t, row, t->n_cells + k);
+        assert(out->columns[k].s);
+    }
+}
+
+uint64_t side_row_key_hash(const struct side_row_key *key)
+{
+    uint64_t hash = 0;
+    for (size_t k = 0; k < key->n; k++)
+        hash = side_table_hash_next(hash, k, key->columns[k]);
+    return hash;
+}
+
+bool side_row_has_key(const struct side_table *t, size_t row,
+                      const struct side_row_key *key)
+{
+    for (size_t k = 0; k < key->n; k++)
+        if (!raw_text_equal(side_table_cell(t, row, t->n_cells + k), key->columns[k]))
+            return false;
+    return true;
 }
 
 static uint64_t hash_of(const struct side_table *t, size_t row)
 {
-    return side_table_hash(key_of(t, row));
+    struct side_row_key key;
+    side_row_key_of(t, row, &key);
+    return side_row_key_hash(&key);
+}
+
+static bool have_same_key(const struct side_table *t, size_t row, size_t other)
+{
+    struct side_row_key key;
+    side_row_key_of(t, other, &key);
+    return side_row_has_key(t, row, &key);
 }
 
 static enum status same_hash(const struct side_rows *rows, uint64_t hash,
@@ -104,7 +132,7 @@ static enum status count_keys(const struct side_table *t, const struct side_rows
         size_t row = sorted[place].row;
         if (begins_key(sorted, place))
             ++*n_keys;
-        else if (!raw_text_equal(key_of(t, row), key_of(t, sorted[place - 1].row)))
+        else if (!have_same_key(t, row, sorted[place - 1].row))
             return same_hash(read, hash_of(t, row), err);
     }
     return ST_OK;

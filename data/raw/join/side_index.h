@@ -10,8 +10,17 @@
  */
 enum { SIDE_INDEX_DATED_BYTES = 56 };
 
-/* The rows of a table in the order of the files. The key of each is the cell after its
- * n_cells. No two have the same key or, if they have times, the same key and time. */
+/* The key of a row that has been read, which is in the cells after its n_cells. */
+struct side_row_key {
+    struct text columns[JOIN_MAX_KEYS]; /* results of side_key() */
+    size_t n;
+};
+void side_row_key_of(const struct side_table *t, size_t row, struct side_row_key *out);
+uint64_t side_row_key_hash(const struct side_row_key *key);
+bool side_row_has_key(const struct side_table *t, size_t row,
+                      const struct side_row_key *key);
+
+/* The rows of a table in the order of the files. No two have the same key or, if they have times, the same key and time. */
 struct side_rows {
     size_t n;
     const double *times; /* [n]; read only if the table is dated */

@@ -32,8 +32,13 @@ struct item_reader {
 /* Is it the item's id, or a cell to which that leads? */
 static bool follows_from(const struct loaded_column *c, size_t input)
 {
-    while (c->join) c = &c->join->key;
-    return !c->counter && c->sent == input;
+    if (!c->join) return !c->counter && c->sent == input;
+    for (size_t t = 0; t < c->join->n_chain; t++) {
+        const struct loaded_join *table = c->join->chain[t];
+        for (size_t k = 0; k < table->n_keys; k++)
+            if (!table->keys[k].join && table->keys[k].sent != input) return false;
+    }
+    return true;
 }
 
 static bool is_readable(const struct roles *roles, const struct mtps_model *m)
@@ -68,8 +73,9 @@ static void plan_columns(struct item_reader *r, struct arena *arena)
         size_t column = r->part->columns[i];
         const struct loaded_join *join = r->model->inputs.columns[column].join;
         ARENA_ARRAY(arena, r->texts[column], CHUNK_ROWS);
-        for (; join && !r->rows[join->index]; join = join->key.join)
-            ARENA_ARRAY(arena, r->rows[join->index], CHUNK_ROWS);
+        for (size_t t = 0; join && t < join->n_chain; t++)
+            if (!r->rows[join->chain[t]->index])
+                ARENA_ARRAY(arena, r->rows[join->chain[t]->index], CHUNK_ROWS);
     }
 }
 
@@ -141,19 +147,32 @@ static void read_column(const struct item_reader *r, const struct loaded_column 
 
 /* ---- side tables ---- */
 
+/* Adds column k of the key to hashes[r->n]. An item that lacks it gets SIZE_MAX in keys[r->n]. */
+static void hash_key_column(const struct item_reader *r, const struct loaded_join *join,
+                            size_t k, uint64_t *hashes, size_t *keys)
+{
+    const struct loaded_column *c = &join->keys[k];
+    struct text texts[CHUNK_ROWS];
+    char digits[VALUES_ID];
+    read_column(r, c, texts);
+    for (size_t i = 0; i < r->n; i++)
+        if (row_text_is_missing(c, &texts[i]))
+            keys[i] = SIZE_MAX;
+        else
+            hashes[i] =
+                side_table_hash_next(hashes[i], k, side_key(c->values, texts[i], digits));
+}
+
 /* Fills keys[r->n] with places among the table's keys, or SIZE_MAX. */
 static void find_keys(const struct item_reader *r, const struct loaded_join *join,
                       size_t *keys)
 {
     const struct lookup_keys *k = &join->table.keys;
-    uint64_t hashes[CHUNK_ROWS];
-    struct text texts[CHUNK_ROWS];
-    char digits[VALUES_ID];
-    read_column(r, &join->key, texts);
+    uint64_t hashes[CHUNK_ROWS] = {0};
+    memset(keys, 0, r->n * sizeof *keys);
+    for (size_t c = 0; c < join->n_keys; c++) hash_key_column(r, join, c, hashes, keys);
     for (size_t i = 0; i < r->n; i++) {
-        keys[i] = SIZE_MAX;
-        if (row_text_is_missing(&join->key, &texts[i])) continue;
-        hashes[i] = side_table_hash(side_key(join->key.values, texts[i], digits));
+        if (keys[i] == SIZE_MAX) continue;
         keys[i] = lookup_entry(hash_mix(hashes[i]), k->bits);
         PREFETCH(k->directory + keys[i]);
     }

@@ -56,17 +56,22 @@ static void add_time(struct sources *s)
     s->any_varies |= s->roles->time_varies;
 }
 
-/* A counter leads to the columns of its `of`, and a column of a side table to the input that is
- * the key of its chain of tables. */
+static void add_table(struct sources *s, const struct loaded_join *join)
+{
+    if (side_table_is_dated(&join->table)) add_time(s);
+    for (size_t k = 0; k < join->n_keys; k++)
+        add_input(s, join->keys[k].sent, join->keys[k].join != NULL);
+}
+
+/* A counter leads to the columns of its `of`, and a column of a side table to the inputs that are
+ * the keys of its chain of tables. */
 static void add_source(const struct mtps_model *m, size_t column, void *sources)
 {
     struct sources *s = sources;
     const struct loaded_column *c = &m->inputs.columns[column];
-    for (; c->join; c = &c->join->key) {
-        add_input(s, c->sent, true);
-        if (side_table_is_dated(&c->join->table)) add_time(s);
-    }
-    add_input(s, c->sent, c->counter != NULL);
+    add_input(s, c->sent, c->join || c->counter);
+    for (size_t t = 0; c->join && t < c->join->n_chain; t++)
+        add_table(s, c->join->chain[t]);
     if (!c->counter) return;
     add_time(s);
     s->is_unsteady |= !c->counter->is_steady;

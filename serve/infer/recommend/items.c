@@ -60,14 +60,25 @@ uint32_t items_find(const struct item_index *items, struct text id)
 /* ---- which items there are ---- */
 
 /* Of a dated table, the latest row counts, as it does for a request without a time. */
-static uint32_t find_row(const struct item_index *items, size_t table, struct text key)
+static uint32_t find_row(const struct item_index *items, size_t table,
+                         const struct text *key)
 {
     const struct mtps_model *m = items->model;
-    if (!key.n) return NO_ROW;
-    size_t row = side_table_find(m->catalogue.tables[table].table,
-                                 &m->settings->data.values, key, INFINITY)
-                     .row;
+    const struct item_table *t = &m->catalogue.tables[table];
+    for (size_t k = 0; k < t->n_keys; k++)
+        if (!key[k].n) return NO_ROW;
+    size_t row =
+        side_table_find(t->table, &m->settings->data.values, key, t->n_keys, INFINITY)
+            .row;
     return row == SIZE_MAX ? NO_ROW : (uint32_t)row;
+}
+
+static uint32_t find_item_row(const struct item_index *items, size_t table, size_t item)
+{
+    const struct item_table *t = &items->model->catalogue.tables[table];
+    struct text key[JOIN_MAX_KEYS];
+    for (size_t k = 0; k < t->n_keys; k++) key[k] = items_value(items, item, t->keys[k]);
+    return find_row(items, table, key);
 }
 
 /* Adds an item unless it is there already, or the table of items lacks it. */
@@ -75,7 +86,7 @@ static enum status add_item(struct item_index *items, struct text id, uint32_t o
                             struct error *err)
 {
     size_t listing = items->model->catalogue.listing_table;
-    uint32_t row = listing ? find_row(items, listing, id) : own_row;
+    uint32_t row = listing ? find_row(items, listing, &id) : own_row;
     if (!id.n || row == NO_ROW) return ST_OK;
     uint32_t item = key_set_add(&items->keys, key_of(items, id));
     if (item == SET_NONE) return mem_error(err, "items", items->n * sizeof(uint64_t));
@@ -106,8 +117,7 @@ static enum status list_items(struct item_index *items, struct error *err)
     /* The key of a table is a column of an earlier one. */
     for (size_t t = 1; t < c->n_tables; t++)
         for (size_t i = 0; t != c->listing_table && i < items->n; i++)
-            items->rows[t][i] =
-                find_row(items, t, items_value(items, i, c->tables[t].key));
+            items->rows[t][i] = find_item_row(items, t, i);
     return ST_OK;
 }
 

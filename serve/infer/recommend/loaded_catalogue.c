@@ -71,12 +71,24 @@ static enum status open_cells(struct mtps_model *m, struct error *err)
     if (!c->tables || !c->places || !c->columns || !c->names)
         return loaded_no_memory(err);
     TRY(open_sections(m, own.n, err));
-    add_table(c, (struct item_table){&c->cells, SIZE_MAX, 0}, own.names, &data->train);
+    add_table(c, (struct item_table){.table = &c->cells, .join = SIZE_MAX}, own.names,
+              &data->train);
     if (c->n_columns == own.n) return ST_OK;
     return loaded_fault(m, err, "header: catalogue: a column is named twice");
 }
 
 /* ---- side tables ---- */
+
+/* False if a column of the key does not belong to the item. */
+static bool find_keys(const struct loaded_catalogue *c, const struct list_cfg *names,
+                      struct item_table *table)
+{
+    for (; table->n_keys < names->n; table->n_keys++) {
+        table->keys[table->n_keys] = loaded_catalogue_find(c, names->v[table->n_keys]);
+        if (table->keys[table->n_keys] == SIZE_MAX) return false;
+    }
+    return true;
+}
 
 static enum status find_tables(struct mtps_model *m, struct error *err)
 {
@@ -85,15 +97,15 @@ static enum status find_tables(struct mtps_model *m, struct error *err)
     bool needs_listing = m->settings->retrieve->catalogue == CATALOGUE_TABLE;
     for (size_t j = 0; m->inputs.joins && j < data->n_joins; j++) {
         struct loaded_join *join = &m->inputs.joins[j];
-        const char *key_name = data->joins[j].key.text;
-        size_t key = loaded_catalogue_find(c, key_name), n_cells = join->table.n_cells;
-        if (key == SIZE_MAX || !n_cells) continue;
-        if (needs_listing && !c->listing_table && key == 0 &&
-            !strcmp(join->names[n_cells - 1], key_name))
+        struct item_table table = {.table = &join->table, .join = j};
+        size_t n_cells = join->table.n_cells;
+        if (!n_cells || !find_keys(c, &data->joins[j].keys, &table)) continue;
+        bool lists_items = table.n_keys == 1 && table.keys[0] == 0 &&
+                           !strcmp(join->names[n_cells - 1], c->names[0]);
+        if (needs_listing && !c->listing_table && lists_items)
             c->listing_table = c->n_tables;
         join->used = true;
-        add_table(c, (struct item_table){&join->table, j, key}, join->names,
-                  &data->joins[j].source);
+        add_table(c, table, join->names, &data->joins[j].source);
     }
     if (!needs_listing || c->listing_table) return ST_OK;
     return loaded_fault(m, err, "header: joins: the side table of the items is missing");

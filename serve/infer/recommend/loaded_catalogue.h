@@ -6,7 +6,8 @@
  *   catalogue/bytes    [bytes]
  *
  * The first column is the id, and the others are the item's columns in the log. A side
- * table *belongs to the item* if its key is one of these, or a column of a table that does.
+ * table *belongs to the item* if each column of its key is one of these, or a column of a table
+ * that does.
  *
  * The arrays are in the model's arena. */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_LOADED_CATALOGUE_H
@@ -23,8 +24,9 @@
 /* The catalogue, or a side table that belongs to the item. */
 struct item_table {
     const struct side_table *table;
-    size_t join; /* SIZE_MAX: it is the catalogue */
-    size_t key;  /* among the item's columns */
+    size_t join;                /* SIZE_MAX: it is the catalogue */
+    size_t keys[JOIN_MAX_KEYS]; /* [n_keys] among the item's columns */
+    size_t n_keys;
 };
 
 /* A column that filters and limits can read. */

@@ -88,6 +88,7 @@ struct join_cfg *raw_sample_join(struct raw_sample *s, const char *pattern,
     struct join_cfg *join = &s->joins[s->data.n_joins++];
     join->source = csv(s, s->data.n_joins, pattern);
     join->key = (struct text_cfg){.text = key, .at = {"f.yaml", 5, 9}};
+    join->keys = (struct list_cfg){&join->key.text, 1, join->key.at};
     return join;
 }
 
