@@ -431,8 +431,10 @@ static enum status add_row(struct events_reader *r, struct error *err)
     TRY(moments_read(&r->moments, fields, &r->scratch, &at, err));
     if (isnan(at.time)) return error_set(err, ST_DATA, "the event has no time");
     bool wanted = false;
-    TRY(at.key ? is_wanted(r, fields, &wanted, err)
-               : note_time(&r->heartbeats, at.time, err));
+    if (at.key)
+        TRY(is_wanted(r, fields, &wanted, err));
+    else if (!moments_have_key_part(&r->moments, 0, fields))
+        TRY(note_time(&r->heartbeats, at.time, err));
     TRY(note_time(&r->times, at.time, err));
     return wanted ? store(r, at, fields, err) : ST_OK;
 }

@@ -27,7 +27,8 @@ struct events_read {
     uint64_t n_rows;  /* that are not bad */
     uint64_t n;       /* events that have a key and a time, and pass `where` */
     uint64_t n_until; /* those of them with a time up to events_batch.until */
-    struct time_stretches stretches; /* of all rows; one without a key is a heartbeat */
+    /* Of all rows. One without any column of the key and of `match` is a heartbeat. */
+    struct time_stretches stretches;
 };
 
 struct events_batch {

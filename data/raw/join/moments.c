@@ -133,6 +133,16 @@ static enum status read_one(const struct moment_way *w, const struct raw_field *
     return ST_OK;
 }
 
+bool moments_have_key_part(const struct moments *m, size_t way,
+                           const struct raw_field *fields)
+{
+    const struct moment_way *w = &m->ways[way];
+    for (const struct moment_expr *e = w->of; e < w->of + w->n_of; e++)
+        for (size_t i = 0; i < expr_n_columns(e->expr); i++)
+            if (fields[e->columns[i]].n) return true;
+    return false;
+}
+
 enum status moments_read(const struct moments *m, const struct raw_field *fields,
                          struct moment_scratch *s, struct moment *out, struct error *err)
 {

@@ -33,6 +33,10 @@ enum status moments_add_events(struct moments *m, const struct join_cfg *cfg,
 enum status moments_add_time(struct moments *m, const struct data_cfg *data,
                              const struct raw_columns *known, struct error *err) MUST_USE;
 
+/* Whether the fields of m->columns have a value for any part of this way's key. */
+bool moments_have_key_part(const struct moments *m, size_t way,
+                           const struct raw_field *fields);
+
 /* One thread's memory for reading, zeroed at first. */
 struct moment_scratch {
     struct expr_scratch *expr;

@@ -35,8 +35,9 @@ static bool went_on_between(const struct event_log *l, const struct time_stretch
 }
 
 /* How far the log has come, for rows that need its events until `needed`. Events near that time
- * are believed. Those far beyond it may have a wrong time, so they must be a heartbeat, or be
- * borne out by another file. */
+ * are believed. Those far beyond it may have a wrong time, so they must be borne out by
+ * another file, or begin their file with a heartbeat. After a file's events, a row without a key may
+ * as well come from a visitor without an id whose clock is wrong. */
 static double reached(const struct event_log *l, double needed)
 {
     const struct event_batches read = event_log_state(l).batches;
@@ -51,7 +52,8 @@ static double reached(const struct event_log *l, double needed)
         for (size_t k = 0; k < b->stretches.n; k++) {
             const struct time_stretch *s = &b->stretches.v[k];
             if (k > 0 && s->reached > time && went_on_between(l, s - 1, s)) break;
-            if (s->first <= near || (s->heartbeat && s->reached <= future))
+            bool is_vouched_for = k == 0 && s->heartbeat && s->reached <= future;
+            if (s->first <= near || is_vouched_for)
                 time = fmax(time, s->reached);
             else if (s->reached <= future)
                 far = fmax(far, s->reached);
