@@ -179,6 +179,8 @@ enum status check_features(struct settings *s, struct error *err) MUST_USE;
  * second follows check_features(): it fills in the sides and adds the feature of the items' biases. */
 enum status check_retrieve_task(struct settings *s, struct error *err) MUST_USE;
 enum status check_retrieve(struct settings *s, struct error *err) MUST_USE;
+/* check_sequences.c: fills in counter_cfg.beside, once the features and blocks are checked. */
+enum status check_sequences(struct settings *s, struct error *err) MUST_USE;
 /* check_seen.c, called by it after those. */
 enum status check_seen(struct settings *s, struct error *err) MUST_USE;
 /* Whether a counter's values in the training rows are kept: it has no times, or it is retrieve.seen. */

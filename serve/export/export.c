@@ -260,11 +260,19 @@ static bool has_composite_key(const struct data_cfg *data)
     return false;
 }
 
+static bool has_aligned_lists(const struct export *e)
+{
+    for (size_t i = 0; e->counters.n && i < e->settings->data.n_counters; i++)
+        if (e->settings->data.counters[i].beside.n) return true;
+    return false;
+}
+
 /* What a reader must know beyond release 0.3.0 to score the bundle rightly. */
 static void put_needs(const struct export *e, struct buffer *b)
 {
     const struct settings *s = e->settings;
     const char *needs[] = {
+        has_aligned_lists(e) ? BUNDLE_NEEDS_ALIGNED_LISTS : NULL,
         preset_reads_blocks(&s->model, s->tasks, s->n_tasks) ? BUNDLE_NEEDS_BLOCKS : NULL,
         e->catalogue.n_columns ? BUNDLE_NEEDS_CATALOGUE : NULL,
         has_composite_key(&s->data) ? BUNDLE_NEEDS_COMPOSITE_KEYS : NULL,

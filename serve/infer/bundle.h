@@ -24,6 +24,7 @@
 /* In a folder of versions: rows that a version must be able to score before it is served. */
 #define BUNDLE_WARM_UP "warm_up.jsonl"
 /* Names under `needs` in the header. */
+#define BUNDLE_NEEDS_ALIGNED_LISTS "aligned_lists"
 #define BUNDLE_NEEDS_BLOCKS "blocks"
 #define BUNDLE_NEEDS_CATALOGUE "catalogue"
 #define BUNDLE_NEEDS_COMPOSITE_KEYS "composite_keys"

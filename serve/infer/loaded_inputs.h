@@ -35,13 +35,14 @@ struct loaded_column {
 
 /* A side table. One without cells is not inside the bundle, so requests carry its columns. */
 struct loaded_join {
-    size_t index; /* among data.joins */
+    size_t index;              /* among data.joins */
     size_t n_keys;             /* the columns of its key */
     int owners[JOIN_MAX_KEYS]; /* of those: -1 the main rows, or an earlier join */
     bool used;
     struct side_table table;
     const char **names; /* [table.n_cells] columns */
-    struct loaded_column *keys; /* [n_keys] once it is used; until then they have no names */
+    struct loaded_column
+        *keys; /* [n_keys] once it is used; until then they have no names */
     /* Of a used table: itself, and each table through which its key is found. */
     const struct loaded_join **chain;
     size_t n_chain;

@@ -419,6 +419,7 @@ enum status check_settings(struct settings *s, struct error *err)
     TRY(check_blocks(s, err));
     TRY(check_funnel(s, err));
     TRY(preset_check(s, err));
+    TRY(check_sequences(s, err));
     TRY(check_bias(s, err));
     TRY(check_metrics(s, err));
     TRY(check_calibration(s, err));

@@ -201,10 +201,12 @@ static const struct option join_rows[] = {
     {"files", OPTION_STRINGS, AT(join_cfg, source.files), .flags = OPTION_NOT_EMPTY,
      .def_text = "none; required unless `command` is set",
      .help = "Files of the side table, directories, or patterns with * and ?."},
-    {"key", OPTION_STRINGS, AT(join_cfg, keys), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
-     .help = "The join column, or a list of up to 8 columns, which both the input rows and "
-             "the side table must have. Keys in the side table must be unique. In a row "
-             "without a match, the side table's columns are missing."},
+    {"key", OPTION_STRINGS, AT(join_cfg, keys),
+     .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
+     .help =
+         "The join column, or a list of up to 8 columns, which both the input rows and "
+         "the side table must have. Keys in the side table must be unique. In a row "
+         "without a match, the side table's columns are missing."},
     {"where", OPTION_TEXT, .def_text = "every row", AT(join_cfg, source.where),
      .help = "Filter: only the side table's rows for which this expression is true are "
              "kept."},

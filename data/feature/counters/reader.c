@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/hash.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/late_event.h"
 #include "data/feature/counters/key.h"
@@ -29,6 +30,7 @@ struct read_counter {
     const struct counter_cfg *cfg;
     uint64_t seed;
     size_t time, *of, where, value;
+    size_t *beside;    /* [cfg->beside.n] NO_TERM where the rows lack a column */
     size_t first_part; /* among those of all counters */
     bool lacks_events;
     size_t *logs, n_logs; /* the joins whose events it reads */
@@ -105,6 +107,8 @@ unsigned counter_reader_roles(const struct counter_reader *r, size_t i, size_t c
         if (term_reads(r, c->of[k], column)) roles |= COUNTER_READS_OF;
     if (term_reads(r, c->where, column) || term_reads(r, c->value, column))
         roles |= COUNTER_READS_EVENT;
+    for (size_t k = 0; c->beside && k < c->cfg->beside.n; k++)
+        if (term_reads(r, c->beside[k], column)) roles |= COUNTER_READS_EVENT;
     return roles;
 }
 
@@ -139,6 +143,22 @@ static bool lacks_columns(const struct text_cfg *text, const struct raw_columns 
     return lacks;
 }
 
+static enum status add_beside(struct counter_reader *r,
+                              const struct counter_reader_spec *spec,
+                              struct read_counter *c, struct error *err)
+{
+    const struct list_cfg *values = &c->cfg->beside;
+    ARENA_ARRAY(&r->arena, c->beside, values->n);
+    TRY(arena_status(&r->arena, "counters", err));
+    for (size_t k = 0; k < values->n; k++) {
+        const struct text_cfg text = {values->v[k], values->at, c->cfg->time.values};
+        c->beside[k] = NO_TERM;
+        if (spec->events_optional && lacks_columns(&text, spec->known)) continue;
+        TRY(add_term(r, spec->known, TERM_ID, &text, &c->beside[k], err));
+    }
+    return ST_OK;
+}
+
 static enum status add_terms(struct counter_reader *r,
                              const struct counter_reader_spec *spec,
                              struct read_counter *c, struct error *err)
@@ -157,6 +177,7 @@ static enum status add_terms(struct counter_reader *r,
                                                 lacks_columns(value_text(cfg), known));
     if (c->lacks_events) return ST_OK;
     TRY(add_term(r, known, TERM_CONDITION, &cfg->where, &c->where, err));
+    if (cfg->beside.n) TRY(add_beside(r, spec, c, err));
     return add_term(r, known, cfg->kind == COUNTER_LIST ? TERM_ID : TERM_NUMBER,
                     value_text(cfg), &c->value, err);
 }
@@ -491,6 +512,29 @@ static double known_at(const struct counter_reading *x, const struct read_counte
     return known + c->cfg->delay;
 }
 
+/* A row is in all of the lists that stand side by side if it has the value of any. Its rank comes
+ * from all these values, so it does not depend on the order in which rows are read. */
+static enum status read_aligned(struct counter_reading *x, const struct read_counter *c,
+                                struct counter_event *event, struct error *err)
+{
+    uint64_t hash = 0;
+    bool has_any = false;
+    for (size_t k = 0; k < c->cfg->beside.n; k++) {
+        if (c->beside[k] == NO_TERM) continue;
+        const struct term_result *value = &x->results[c->beside[k]];
+        TRY(evaluate(x, c, c->beside[k], err));
+        if (value->is_present) hash = hash_bytes(value->id.text, value->id.n, hash + k);
+        has_any |= value->is_present;
+    }
+    if (!has_any) return ST_OK;
+    const struct term_result *own = &x->results[c->value];
+    event->id = own->is_present ? (struct text){own->id.text, own->id.n}
+                                : raw_text_of(c->cfg->filler);
+    event->number = 1 + (double)(hash >> 32);
+    event->known = known_at(x, c, event->time);
+    return ST_OK;
+}
+
 enum status counter_read_event(struct counter_reading *x, size_t i,
                                struct counter_row *row, struct error *err)
 {
@@ -500,6 +544,7 @@ enum status counter_read_event(struct counter_reading *x, size_t i,
         TRY(evaluate(x, c, c->where, err));
         if (!x->results[c->where].is_present) return ST_OK;
     }
+    if (c->beside) return read_aligned(x, c, &row->event, err);
     row->event.number = 1;
     if (c->value != NO_TERM) {
         const struct term_result *value = &x->results[c->value];

@@ -26,7 +26,9 @@ struct stored_event {
     double known; /* NaN: there is none */
     union {
         double number;
-        uint64_t id_length;
+        struct {
+            uint32_t id_length, rank; /* of a list */
+        };
     };
 };
 
@@ -86,7 +88,10 @@ void counter_record_add(struct counter_family family, const struct counter_row *
     for (size_t i = 0; i < family.n; i++) {
         const struct counter_event *e = &rows[i].event;
         stored[i] = (struct stored_event){e->known, .number = e->number};
-        if (is_list(family, i)) stored[i].id_length = e->id.n;
+        if (is_list(family, i)) {
+            stored[i].id_length = (uint32_t)e->id.n;
+            stored[i].rank = e->id.n ? (uint32_t)(e->number - 1) : 0;
+        }
         if (e->id.n) memcpy(id, e->id.s, e->id.n);
         id += e->id.n;
     }
@@ -265,7 +270,7 @@ static void add_events(struct rows_run *run, const struct counter_record *r)
         struct counter_lane *lane = &run->lanes[i];
         struct counter_event e = {r->time, stored[i].known, stored[i].number, {NULL, 0}};
         if (is_list(family, i)) {
-            e.number = 1;
+            e.number = 1 + (double)stored[i].rank;
             e.id = (struct text){id, stored[i].id_length};
             id += e.id.n;
         }

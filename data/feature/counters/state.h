@@ -26,9 +26,12 @@
 
 /* Times are in seconds. */
 struct counter_event {
-    double time;    /* of its row */
-    double known;   /* at least `time` */
-    double number;  /* finite, and not -0; 1 for a count or a list */
+    double time;  /* of its row */
+    double known; /* at least `time` */
+    /* Finite, and not -0. It is 1 for a count. For a list it is 1 plus the event's *rank*, which is
+     * below 2^32 and orders events that are known at the same time. Lists that stand side by side
+     * (counter_cfg.beside) give a row the same rank; any other list has the rank 0. */
+    double number;
     struct text id; /* of a list, and not empty; borrowed */
 };
 

@@ -282,6 +282,19 @@ static enum status make_list(const struct dataset_spec *spec, struct buffer *out
 
 /* ---- every worker ---- */
 
+/* It names the segments, but is no part of the digest, so that a run which an earlier release has
+ * begun with unaligned lists can be resumed. */
+static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
+{
+    for (size_t i = 0; i < data->n_counters; i++) {
+        const struct counter_cfg *c = &data->counters[i];
+        if (!c->beside.n) continue;
+        source_hash_text(h, c->name);
+        source_hash_text(h, c->filler);
+        for (size_t k = 0; k < c->beside.n; k++) source_hash_text(h, c->beside.v[k]);
+    }
+}
+
 static enum status unpack_list(struct inputs *in, struct error *err)
 {
     struct unpacker u = unpacker_of(&in->packed);
@@ -305,6 +318,7 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     source_hash_add(&in->rules, kept, (size_t)(u.at - kept));
     in->meaning = *(const struct source_hash *)unpack(&u, 1, sizeof in->meaning);
     source_hash_add(&in->rules, &in->meaning, sizeof in->meaning);
+    hash_alignment(&in->rules, &in->spec->schema->settings->data);
     inputs_hash_form(&in->form, in->spec->source);
     return ST_OK;
 }

@@ -265,6 +265,7 @@ ELEMENTS = {
         # These read columns of side tables and counters; `repair` removes those that have none.
         (1, {"name": "shop"}),
         (0.5, {"name": "bid", "kind": "dense"}),
+        (1, {"name": "deal"}),
         (1, {"name": "viewers", "kind": "dense"}),
         (1, {"name": "shown", "kind": "dense", "transform": ["log1p"]}),
         (1, {"name": "played", "kind": "dense", "transform": ["log1p"]}),
@@ -287,6 +288,7 @@ ELEMENTS = {
     "tables": [(0.9, {"default": {}}), (0.4, {"item": {}}), (0.3, {"user": {}})],
     "data.joins": [
         (0.8, {"files": ["items.txt"], "key": "item"}),
+        (0.4, {"files": ["deals.txt"], "key": ["item", "page"]}),
         (0.4, {"files": ["users.txt"], "key": "item", "items": {"of": "watched", "name": "item", "count": "viewers"}}),
         (0.5, {"files": ["shares"], "key": "item", "events": {"wait": 20, "flag": "shared", "match": ["user"]}}),
     ],
@@ -502,6 +504,8 @@ def repair_columns(c, _):
     missing = {"shown", "played", "rate", "latest", "visited"} - {k["name"] for k in c["data"].get("counters", [])}
     if not any(join["files"] == ["items.txt"] for join in joins):
         missing |= {"shop", "bid"}
+    if not any(join["files"] == ["deals.txt"] for join in joins):
+        missing |= {"deal"}
     if not any("items" in join for join in joins):
         missing |= {"viewers"}
     if not any("events" in join for join in joins):
@@ -554,12 +558,23 @@ def repair_features(c, _):
         drop(tables.get("user", {}), "dim")
 
 
+def add_aligned_lists(c):
+    """The sequence reads two counters side by side. Some rows lack a price."""
+    latest = next(k for k in c["data"]["counters"] if k["name"] == "latest")
+    c["data"]["counters"].append(copy.deepcopy(latest) | {"name": "latest_prices", "value": "price"})
+    c["features"].append({"name": "latest_prices", "split": " ", "table": "item"})
+    c["model"]["blocks"][0].update(sequence={"max_len": 3, "append": ["item", "item"]}, of=["latest", "latest_prices"])
+    c["features"] = [f for f in c["features"] if name_of(f) != "history_items"]
+
+
 def add_blocks(c, dice):
     """The blocks must all be read, so a tower keeps its usual input."""
     model = c["model"]
     model["blocks"], output = copy.deepcopy(dice.choice(GRAPHS))
     if any("history_items" in block.get("of", []) for block in model["blocks"]):
         c["features"].append({"name": "history_items", "column": "seen", "split": " ", "table": "item"})
+        if any(k["name"] == "latest" for k in c["data"].get("counters", [])):
+            add_aligned_lists(c)
     for tower in [model["towers"], *(task.get("tower", {}) for task in c["tasks"].values())]:
         drop(tower, "of")
     if output:
