@@ -22,6 +22,7 @@ mtps_library(worker
     report/wait_times.c
     session/data_warnings.c session/kernels.c session/session.c session/session_data.c session/session_retrieval.c
     session/session_calibration.c session/signals.c
+    session/column_roles.c session/list_lengths.c session/row_checks.c
     state/expiry.c state/train_state.c
     step/batches.c
     step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c step/trainer.c

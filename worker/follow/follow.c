@@ -18,6 +18,7 @@
 #include "worker/follow/versions.h"
 #include "worker/loop.h"
 #include "worker/progress.h"
+#include "worker/session/row_checks.h"
 #include "worker/session/signals.h"
 #include "worker/skew_meter.h"
 
@@ -196,6 +197,7 @@ static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
     /* A model that has learnt nothing says nothing about a pass. */
     bool is_blank = f->run.state.past.steps + f->run.state.step == 0;
     if (!is_blank) TRY(measure_skew(f, p, false, err));
+    TRY(row_checks_run(f->spec->session, p->data, err));
     TRY(pass_items_before(f, p, err));
     TRY(train_pass(f, err));
     if (is_blank) TRY(measure_skew(f, p, true, err));

@@ -10,6 +10,7 @@
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/data_warnings.h"
+#include "worker/session/row_checks.h"
 #include "worker/session/session_calibration.h"
 #include "worker/session/session_retrieval.h"
 #include "worker/state/epochs.h"
@@ -39,6 +40,7 @@ void session_close(struct session *s)
     calibration_destroy(s->calibration);
     rates_destroy(s->rates);
     hot_changes_destroy(s->changes);
+    row_checks_destroy(s->row_checks);
     session_close_retrieval(s);
     fit_destroy(s->fit);
     dataset_close(s->train);
@@ -167,6 +169,7 @@ enum status session_model(struct session *s, struct ckpt *ckpt, struct error *er
         TRY(choose_forms(s, err));
     }
     TRY(session_open_retrieval(s, ckpt, err));
+    if (!ckpt && !session_follows(s)) TRY(row_checks_run(s, s->train, err));
     return make_model(s, &s->model, err);
 }
 

@@ -44,6 +44,7 @@ struct session {
     struct catalogue *catalogue; /* of the retrieval task, or NULL */
     struct item_rows *items;     /* its items as rows */
     struct histories histories;  /* of list counters; most models have none */
+    struct row_checks *row_checks; /* at the leader, once it has checked rows */
     struct calibration
         *calibration; /* that scoring applies, or NULL: session_calibration.h */
     uint8_t *project; /* [n_features] form of layer 1, kept in checkpoints */

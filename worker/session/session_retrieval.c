@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "common/base/log.h"
+#include "data/feature/user_side.h"
 #include "data/prepared/items/collect.h"
 #include "data/prepared/items/item_rows.h"
 
@@ -70,6 +71,8 @@ static enum status begin(struct session *s, struct error *err)
     enum status st = item_columns_find(s->schema, &columns, err);
     if (st == ST_OK)
         st = item_columns_check(&columns, s->schema, s->tables->side[SIDE_ITEM], err);
+    if (st == ST_OK)
+        st = user_side_check(&columns, s->schema, s->tables->side[SIDE_USER], err);
     if (st == ST_OK) st = catalogue_create(columns.names, columns.n, &s->catalogue, err);
     item_columns_close(&columns);
     return st == ST_OK ? inherit(s, err) : st;

@@ -6,6 +6,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/text/nearest.h"
 #include "common/config/config.h"
+#include "data/feature/column_sources.h"
 #include "data/feature/counters/reader.h"
 #include "data/feature/item_columns.h"
 #include "data/feature/ranking/ranking.h"
@@ -140,6 +141,26 @@ static enum status add_items(struct choice *c, const struct schema *s, struct er
     return add_staying(c, s->settings->data.user.text, err);
 }
 
+/* The roles of the log's columns are checked on the rows (worker/session/column_roles.h). Most can
+ * be read from a feature. The time has a new value in each row, and is known to be no item's. */
+static enum status add_checked(struct choice *c, const struct schema *s,
+                               struct error *err)
+{
+    const char *time = s->settings->data.time.text;
+    struct column_sources sources = {.schema = s};
+    enum status st = column_sources_add_scores(&sources, err);
+    for (size_t f = 0; st == ST_OK && f < s->n_features; f++)
+        if (!s->features[f].cfg->training_only)
+            st = column_sources_add_feature(&sources, f, err);
+    for (size_t i = 0; st == ST_OK && i < sources.n; i++) {
+        const char *name = sources.names[i];
+        if (!column_is_of_log(s, name) || (time && !strcmp(name, time))) continue;
+        if (column_plain_feature(s, name) == SIZE_MAX) st = add_staying(c, name, err);
+    }
+    column_sources_close(&sources);
+    return st;
+}
+
 static enum status add_retrieval(struct choice *c, const struct schema *s,
                                  struct error *err)
 {
@@ -148,7 +169,9 @@ static enum status add_retrieval(struct choice *c, const struct schema *s,
     for (size_t i = 0; i < data->n_counters; i++)
         if (counter_has_histories(s->settings, &data->counters[i]))
             TRY(add_history(c, data, i, err));
-    return s->settings->retrieve ? add_items(c, s, err) : ST_OK;
+    if (!s->settings->retrieve) return ST_OK;
+    TRY(add_checked(c, s, err));
+    return add_items(c, s, err);
 }
 
 static int compare_names(const void *a, const void *b)

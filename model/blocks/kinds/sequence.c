@@ -29,6 +29,12 @@ static const struct option rows[] = {
 static const struct option_group options = {ROWS(rows),
                                             .size = sizeof(struct sequence_options)};
 
+bool graph_newest_is_first(const struct block *b)
+{
+    const struct sequence_options *o = b->options;
+    return b->kind == &block_sequence && o->newest == NEWEST_FIRST;
+}
+
 static enum status check_appended(struct shaping *s, const struct block_list *append,
                                   const struct shape *items)
 {
@@ -54,6 +60,7 @@ static enum status shape(struct shaping *s)
         TRY(sequence_shape_of(s, of->v[i], o->max_len, &list));
         fields[i] = (struct shape_field){
             .name = of->v[i]->name, .width = list.width, .feature = BLOCK_NONE};
+        if (i == 0) out->list = list.list;
         out->width += list.width;
         if (list.max_len > out->max_len) out->max_len = list.max_len;
     }

@@ -1,0 +1,52 @@
+/* Tells from a sample of a log whether a column belongs to the item.
+ *
+ * A row is compared with its *partner*, an earlier row of the same item and another user, and with
+ * a *control*, which is a row of another item next to that partner. The control shows how often
+ * values agree for other reasons: because one is common, or because both rows are of one hour. The
+ * same is done with the roles of item and user exchanged.
+ *
+ * The results depend on the sample alone. */
+#ifndef MTPS_DATA_PREPARED_FIT_DEPENDENCE_H
+#define MTPS_DATA_PREPARED_FIT_DEPENDENCE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+
+struct row_pairs {
+    struct row_pair *v;
+    size_t n;
+};
+/* Pairs the rows that have the same one of ids[n] and differ in others[n]. The rows are in the
+ * order of the log. 0 is a missing id, which equals no other. Free out->v with mem_free(). */
+enum status row_pairs_find(const uint64_t *ids, const uint64_t *others, size_t n,
+                           struct row_pairs *out, struct error *err) MUST_USE;
+
+struct sampled_value {
+    uint64_t hash;
+    float number; /* NaN unless the value is an amount, which can be near another */
+};
+
+/* Counts of pairs. */
+struct dependence {
+    size_t n;
+    size_t partner_differs, control_differs;
+    size_t partner_nearer, control_nearer;
+};
+/* values[] has an entry for each row of the sample. */
+struct dependence dependence_measure(struct row_pairs pairs,
+                                     const struct sampled_value *values);
+
+/* Whether partners differ at most `share` times as often as controls, and the sample is large
+ * enough to say so. */
+bool dependence_decides(const struct dependence *d, double share);
+/* Whether a column has no value that one could keep for an item. A price that changes now and then
+ * has one, even in a log that is not in the order of time. */
+bool dependence_is_foreign(const struct dependence *on_item,
+                           const struct dependence *on_user);
+/* Whether it keeps its value for a user, so that it is known before the item is. */
+bool dependence_is_of_user(const struct dependence *on_user);
+
+#endif

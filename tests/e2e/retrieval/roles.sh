@@ -1,0 +1,101 @@
+#!/usr/bin/env bash
+# A column that contradicts its role in retrieval is refused if the configuration shows it, and else is found on the rows.
+. "${TOP:?}/tests/e2e/lib.sh"
+
+# Items live for some days, and users mostly stay with one topic.
+#   of the item: topic, tags, and a price that changes every third day     of the user: country, and city, which the item decides too
+#   of neither: slot, day, and the topic of the user's previous row
+awk 'BEGIN { srand(3); print "n,user,item,t,click,topic,tags,price,country,city,slot,day,before"
+    for (n = 0; n < 6000; n++) {
+        u = int(rand() * 200); day = int(n / 500)
+        topic = u in last && rand() < 0.6 ? last[u] : int(rand() * 4)
+        i = (day + int(rand() * 6)) * 12 + topic * 3 + u % 3
+        printf "%d,u%d,i%d,%d,%d,k%d,a%d b%d,%.2f,c%d,town%d,%d,%d,k%s\n", n, u, i, 1700000000 + 170 * n, rand() < 0.5, topic, i % 7, i % 5,
+            5 + i * 17 % 90 + int((day + i) / 3) / 4, u % 7 == 0, u % 3, rand() * 6, day, last[u]
+        last[u] = topic } }' >by_time.csv
+sorted() { head -n 1 by_time.csv && tail -n +2 by_time.csv | LC_ALL=C sort -s -t, "-k$1,$1"; }
+sorted 2 >by_user.csv
+sorted 3 >by_item.csv
+mkdir passes
+awk 'NR == 1 { head = $0; next } (NR - 2) % 300 == 0 { file = sprintf("passes/%04d.csv", NR); print head >file } { print >file }' by_time.csv
+awk -F, 'NR == 1 { print "item,maker" } NR > 1 && !seen[$3]++ { print $3 ",m" substr($3, 2) % 9 }' by_time.csv >items.csv
+awk -F, 'NR == 1 { print "item,at,stars" } NR > 1 && !seen[$3]++ { print $3 ",1600000000,3" }' by_time.csv >stars.csv
+awk -F, 'NR == 1 { print "n,topic_again" } NR > 1 { print $1 "," $6 }' by_time.csv >by_row.csv
+cat >base.yaml <<'YAML'
+version: 2
+data:
+  train: by_time.csv
+  user: user
+  time: t
+  joins: [{files: items.csv, key: item}, {files: stars.csv, key: item, as_of: at}, {files: by_row.csv, key: n}]
+  counters:
+    - {name: times_seen, of: [user, item]}
+    - {name: of_maker, of: "concat(user, maker)"}
+    - {name: of_topic, of: [user, topic]}
+    - {name: makers, of: user, last: 3, value: maker}
+tables: {default: {dim: 4}}
+tasks: {click: {label: click}, next: {retrieve: {item: item, negatives: 8, user_side: {layers: [4]}, item_side: {layers: [4]}}}}
+model: {type: dnn, bottom: {layers: [4]}}
+train: {batch_size: 1000, epochs: 1}
+cluster: {threads: 1}
+guard: {passes: "off", models: "off"}
+follow: {complete: rename, settle: 0, min_rows: 1, pass_rows: 300}
+YAML
+write() { # FEATURES USER-SIDE ITEM-SIDE COLUMNS
+    echo "{include: base.yaml, features: [{names: [user, item]}, $1], tasks: {next: {retrieve:
+        {user_side: {of: [user, $2]}, item_side: {of: [item, $3]}, columns: [$4]}}}}" >job.yaml
+}
+
+# ---- what the configuration shows
+refuses() { # SENTENCE FEATURES COLUMN
+    write "$2" x "" price
+    expect_error 64 "feature 'x' depends on the column '$3'" "the user's side cannot read $1" "$MTPS" train -c job.yaml --run-dir refused
+}
+refuses "a column of the item's table" "{name: x, column: maker}" maker
+refuses "a column of its dated table" "{name: x, column: stars}" item
+refuses "the item by another name" "{name: x, column: item}" item
+refuses "an expression of it" '{name: x, expr: "concat(slot, item)"}' item
+refuses "a cross with it" "{name: x, cross: [user, item]}" item
+refuses "a counter of it" "{name: x, column: times_seen}" item
+refuses "a counter of a column of its table" "{name: x, column: of_maker}" maker
+refuses "one of retrieve.columns" "{name: x, column: price}" price
+
+# ---- what the rows show
+n_runs=0
+found() { # OPTION...: the columns that get a warning, each with its kind
+    "${launcher[@]}" "$MTPS" train -c job.yaml --run-dir "run$((n_runs += 1))_$RANDOM" "$@" >log 2>&1 || echo failed
+    sed -n 's/.*reads the column \([a-z_]*\), which the item decides.*/leak:\1/p
+            s/.*the column \([a-z_]*\) does not belong to the item.*/foreign:\1/p
+            s/.*the column \([a-z_]*\) belongs to the item.*/missed:\1/p' log | LC_ALL=C sort | xargs echo found
+}
+launcher=()
+follow=(--follow --set follow.stop_when_idle=0 --set data.train=passes)
+all='{names: [topic, country, city, slot, day, before]}, {name: makers}, {name: tags, split: " "}, {name: price, kind: dense}'
+write "$all" "country, city, slot, day, before, makers" "topic, price" tags
+for order in time user item; do
+    same "sound roles get no warning in a log by $order" found "$(found --set data.train=by_$order.csv)"
+done
+same "nor in a followed one" found "$(found "${follow[@]}")"
+
+write "$all" topic country slot
+wrong="found foreign:country foreign:slot leak:topic missed:price missed:tags"
+same "wrong roles are found" "$wrong" "$(found)"
+grep -o 'retrieve.*pairs of rows.*' log >alone
+same "in one pass" "$wrong" "$(found --set data.one_pass=true)"
+same "once each in a followed log" "$wrong" "$(found "${follow[@]}")"
+for order in user item; do
+    same "and in a log by $order" "${wrong/ missed:price/}" "$(found --set data.train=by_$order.csv | sed 's/ missed:price//')"
+done
+launcher=(ranks 3)
+same "on several ranks" "$wrong" "$(found --set train.lanes=2)"
+check "  with the same counts" cmp alone <(grep -o 'retrieve.*pairs of rows.*' log)
+launcher=()
+
+write '{name: x, expr: "concat(slot, topic)"}' x "" ""
+same "a column is found inside an expression" "found leak:topic" "$(found)"
+write "{name: x, column: of_topic}" x "" ""
+same "in the group of a counter" "found leak:topic" "$(found)"
+write "{name: x, column: topic_again}" x "" ""
+same "in a table that is keyed by the row" "found leak:topic_again" "$(found)"
+write "{name: slot}" slot "" ""
+same "and in a named score" "found missed:price" "$(found --set 'ranking.scores.feed=click * price')"

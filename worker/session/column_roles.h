@@ -1,0 +1,30 @@
+/* Finds the columns whose rows contradict their role in a model with a retrieval task:
+ *
+ *   the user's side reads it     but the item decides it, so it tells the model its target
+ *   the catalogue has it         but it does not belong to the item
+ *   only ranking reads it        but it belongs to the item, so recommended candidates lack it
+ *
+ * The last kind is not added to the catalogue. The rows cannot tell an item's property from a
+ * context that limits the items, such as the shelf that a user looks at, which requests must send. */
+#ifndef MTPS_WORKER_SESSION_COLUMN_ROLES_H
+#define MTPS_WORKER_SESSION_COLUMN_ROLES_H
+
+#include "data/prepared/rows/page.h"
+#include "model/assemble/tables.h"
+
+enum { COLUMN_ROLES_ROWS = 32768 }; /* that a sample holds */
+
+struct column_roles;
+/* The arguments are borrowed. *out is NULL if no column needs a check. */
+enum status column_roles_create(const struct schema *s, const struct model_tables *tables,
+                                struct column_roles **out, struct error *err) MUST_USE;
+void column_roles_destroy(struct column_roles *c);
+
+/* Begins a new sample unless this one has room for so many more rows. */
+void column_roles_expect(struct column_roles *c, uint64_t n_rows);
+/* Adds rows in the order of the log. They fit into the sample. */
+void column_roles_add(struct column_roles *c, const struct page_slice *rows);
+/* Logs a warning for each column that the sample contradicts, unless it has had one. */
+enum status column_roles_warn(struct column_roles *c, struct error *err) MUST_USE;
+
+#endif

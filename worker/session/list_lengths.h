@@ -1,0 +1,19 @@
+/* Finds the lists that stand side by side in a `sequence` block and differ in their lengths. One of
+ * them then lacks an entry, and the items beyond that place are paired with the wrong partners. */
+#ifndef MTPS_WORKER_SESSION_LIST_LENGTHS_H
+#define MTPS_WORKER_SESSION_LIST_LENGTHS_H
+
+#include "data/prepared/rows/page.h"
+#include "model/blocks/graph.h"
+
+struct list_lengths;
+/* The arguments are borrowed. *out is NULL if no lists need a check. */
+enum status list_lengths_create(const struct schema *s, const struct graph *g,
+                                struct list_lengths **out, struct error *err) MUST_USE;
+void list_lengths_destroy(struct list_lengths *l);
+
+void list_lengths_add(struct list_lengths *l, const struct page_slice *rows);
+/* Logs a warning for each pair of lists that has differed so far, unless it has had one. */
+void list_lengths_warn(struct list_lengths *l);
+
+#endif

@@ -1,0 +1,73 @@
+#include "worker/session/row_checks.h"
+
+#include "common/base/partition.h"
+#include "common/base/smaller.h"
+#include "data/prepared/read/cursor.h"
+#include "worker/session/column_roles.h"
+#include "worker/session/list_lengths.h"
+
+/* Long stretches of consecutive rows have an item twice, however briefly items live. */
+enum { N_STRETCHES = 8, STRETCH_ROWS = COLUMN_ROLES_ROWS / N_STRETCHES };
+
+struct row_checks {
+    struct column_roles *roles; /* either is NULL if the model has nothing to check */
+    struct list_lengths *lengths;
+};
+
+void row_checks_destroy(struct row_checks *c)
+{
+    if (!c) return;
+    column_roles_destroy(c->roles);
+    list_lengths_destroy(c->lengths);
+    mem_free(c);
+}
+
+static enum status create(struct session *s, struct error *err)
+{
+    struct row_checks *c = s->row_checks = mem_zeroed(1, sizeof *c);
+    if (!c) return mem_error(err, "the checks of the rows", sizeof *c);
+    TRY(column_roles_create(s->schema, s->tables, &c->roles, err));
+    return list_lengths_create(s->schema, s->tables->graph, &c->lengths, err);
+}
+
+static enum status add_slice(void *row_checks, const struct page_slice *rows,
+                             UNUSED struct error *err)
+{
+    struct row_checks *c = row_checks;
+    if (c->roles) column_roles_add(c->roles, rows);
+    if (c->lengths) list_lengths_add(c->lengths, rows);
+    return ST_OK;
+}
+
+static enum status read_sample(struct row_checks *c, const struct dataset *d,
+                               struct error *err)
+{
+    struct cursor *cursor;
+    TRY(cursor_open(d, &cursor, err));
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < N_STRETCHES; i++) {
+        const struct range part = partition_part(dataset_rows(d), i, N_STRETCHES);
+        uint64_t end = smaller(part.end, part.first + STRETCH_ROWS);
+        if (part.first < end)
+            st = cursor_walk(cursor, NULL, part.first, end, add_slice, c, err);
+    }
+    cursor_close(cursor);
+    return st;
+}
+
+static enum status run(struct session *s, const struct dataset *rows, struct error *err)
+{
+    if (!s->row_checks) TRY(create(s, err));
+    struct row_checks *c = s->row_checks;
+    if (!c->roles && !c->lengths) return ST_OK;
+    if (c->roles) column_roles_expect(c->roles, dataset_rows(rows));
+    TRY(read_sample(c, rows, err));
+    if (c->lengths) list_lengths_warn(c->lengths);
+    return c->roles ? column_roles_warn(c->roles, err) : ST_OK;
+}
+
+enum status row_checks_run(struct session *s, const struct dataset *rows,
+                           struct error *err)
+{
+    return team_agree(s->team, team_self(s->team) ? ST_OK : run(s, rows, err), err);
+}

@@ -1,0 +1,17 @@
+/* Checks on a sample of the training rows that columns are what the model takes them for: the roles
+ * of columns in retrieval (column_roles.h), and lists that stand side by side (list_lengths.h).
+ *
+ * Only the leader reads the sample, which depends on the selected rows alone. The findings are
+ * warnings, because a sample proves nothing, and each is given once. */
+#ifndef MTPS_WORKER_SESSION_ROW_CHECKS_H
+#define MTPS_WORKER_SESSION_ROW_CHECKS_H
+
+#include "worker/session/session.h"
+
+/* Collective. Checks the training rows, or the next pass of a followed log. The session has its
+ * tables. Small passes add up to one sample. */
+enum status row_checks_run(struct session *s, const struct dataset *rows,
+                           struct error *err) MUST_USE;
+void row_checks_destroy(struct row_checks *c);
+
+#endif
