@@ -55,7 +55,7 @@ static enum status take_items(struct item_table *t, struct catalogue *c,
         char room[VALUES_ID];
         uint32_t place;
         const struct text id = side_key(t->values, raw_join_key(t->rows, row), room);
-        if (id.n) TRY(catalogue_add(c, id, &place, err));
+        if (id.n) TRY(catalogue_list(c, id, &place, err));
     }
     return ST_OK;
 }

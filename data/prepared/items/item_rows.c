@@ -160,7 +160,8 @@ static const struct retrieve_cfg *cfg_of(const struct item_rows *r)
 
 size_t item_rows_pool_size(const struct item_rows *r)
 {
-    return cfg_of(r)->all_negatives || !r->store->n ? r->store->n : cfg_of(r)->negatives;
+    return cfg_of(r)->all_negatives || !r->n_drawable ? r->n_drawable
+                                                      : cfg_of(r)->negatives;
 }
 
 static double log_weight(const struct item_rows *r, const struct catalogue *c, size_t i)
@@ -170,14 +171,17 @@ static double log_weight(const struct item_rows *r, const struct catalogue *c, s
 
 static void weigh_items(struct item_rows *r, const struct catalogue *c)
 {
-    size_t n = catalogue_size(c);
+    for (uint32_t place = 0; place < catalogue_size(c); place++)
+        if (catalogue_has_rows(c, place)) r->drawable[r->n_drawable++] = place;
+    size_t n = r->n_drawable;
     double total = 0;
     if (cfg_of(r)->all_negatives || !n) return;
     for (size_t i = 0; i < n; i++)
-        r->cumulative[i] = total += fmath_exp(log_weight(r, c, i));
+        r->cumulative[i] = total += fmath_exp(log_weight(r, c, r->drawable[i]));
     double log_scale = fmath_log((double)item_rows_pool_size(r) / total);
     for (size_t i = 0; i < n; i++)
-        r->pool.log_q[i] = (float)(log_weight(r, c, i) + log_scale);
+        r->pool.log_q[r->drawable[i]] =
+            (float)(log_weight(r, c, r->drawable[i]) + log_scale);
 }
 
 enum { DRAWN_TOGETHER = 64 };
@@ -188,9 +192,10 @@ static void find_weights(const struct item_rows *r, size_t m, const double *weig
                          uint32_t *items)
 {
     memset(items, 0, m * sizeof *items);
-    for (uint32_t left = (uint32_t)r->store->n; left > 1; left -= left / 2)
+    for (uint32_t left = (uint32_t)r->n_drawable; left > 1; left -= left / 2)
         for (size_t j = 0; j < m; j++)
             items[j] += left / 2 * (r->cumulative[items[j] + left / 2 - 1] <= weights[j]);
+    for (size_t j = 0; j < m; j++) items[j] = r->drawable[items[j]];
 }
 
 /* The j-th of M negatives comes from the j-th M-th of the weights. Each item is expected as often
@@ -201,7 +206,7 @@ void item_rows_draw(const struct item_rows *r, uint64_t seed, uint64_t step,
     const struct rng rng = rng_make(seed, RNG_POOL, step);
     size_t m = item_rows_pool_size(r);
     if (cfg_of(r)->all_negatives) {
-        for (uint32_t j = 0; j < m; j++) drawn[j] = j;
+        for (size_t j = 0; j < m; j++) drawn[j] = r->drawable[j];
         return;
     }
     for (size_t first = 0; first < m; first += DRAWN_TOGETHER) {
@@ -209,7 +214,7 @@ void item_rows_draw(const struct item_rows *r, uint64_t seed, uint64_t step,
         double weights[DRAWN_TOGETHER];
         for (size_t j = first; j < end; j++) {
             double share = ((double)j + rng_uniform(&rng, j, 0)) / (double)m;
-            weights[j - first] = share * r->cumulative[r->store->n - 1];
+            weights[j - first] = share * r->cumulative[r->n_drawable - 1];
         }
         find_weights(r, end - first, weights, drawn + first);
     }
@@ -221,6 +226,7 @@ static enum status fill(struct item_rows *r, const struct catalogue *c,
                         const struct schema *s, const struct fit *fit, struct error *err)
 {
     size_t n = catalogue_size(c);
+    ARENA_ARRAY(&r->arena, r->drawable, n);
     ARENA_ARRAY(&r->arena, r->cumulative, n);
     ARENA_ARRAY(&r->arena, r->pool.log_q, n);
     ARENA_ARRAY(&r->arena, r->pool.places, n);

@@ -13,6 +13,7 @@ enum { FORMAT = 1 };
 struct item {
     uint64_t count, step;
 };
+static const uint64_t NO_ROW_YET = UINT64_MAX; /* as a step */
 
 struct catalogue {
     struct arena arena; /* owns the names */
@@ -97,9 +98,14 @@ uint64_t catalogue_count(const struct catalogue *c, size_t place)
     return c->items[place].count;
 }
 
+bool catalogue_has_rows(const struct catalogue *c, size_t place)
+{
+    return c->items[place].step != NO_ROW_YET;
+}
+
 uint64_t catalogue_step(const struct catalogue *c, size_t place)
 {
-    return c->items[place].step;
+    return catalogue_has_rows(c, place) ? c->items[place].step : 0;
 }
 
 /* ---- changing ---- */
@@ -117,6 +123,15 @@ enum status catalogue_add(struct catalogue *c, struct text id, uint32_t *place,
     c->items[n] = (struct item){0};
     for (size_t k = 0; k < c->n_columns; k++)
         c->cells[n * c->n_columns + k] = TEXT_MISSING;
+    return ST_OK;
+}
+
+enum status catalogue_list(struct catalogue *c, struct text id, uint32_t *place,
+                           struct error *err)
+{
+    size_t n = catalogue_size(c);
+    TRY(catalogue_add(c, id, place, err));
+    if (*place == n) c->items[n].step = NO_ROW_YET;
     return ST_OK;
 }
 

@@ -41,6 +41,8 @@ struct text catalogue_id(const struct catalogue *c, size_t place);
 /* The s of a missing cell is NULL. */
 struct text catalogue_cell(const struct catalogue *c, size_t place, size_t column);
 uint64_t catalogue_count(const struct catalogue *c, size_t place);
+/* False for an item of catalogue_list() until rows of it, positive or not, are merged. */
+bool catalogue_has_rows(const struct catalogue *c, size_t place);
 /* The step of catalogue_merge() in which the item last had a row. */
 uint64_t catalogue_step(const struct catalogue *c, size_t place);
 
@@ -49,6 +51,9 @@ uint64_t catalogue_step(const struct catalogue *c, size_t place);
 /* Gives the place of an item. A new one has no cell but its id. */
 enum status catalogue_add(struct catalogue *c, struct text id, uint32_t *place,
                           struct error *err) MUST_USE;
+/* The same for an item that a side table lists, and no row. */
+enum status catalogue_list(struct catalogue *c, struct text id, uint32_t *place,
+                           struct error *err) MUST_USE;
 void catalogue_add_count(struct catalogue *c, size_t place, uint64_t n);
 /* The column is not the first, and the text does not lie in this catalogue. */
 enum status catalogue_set_cell(struct catalogue *c, size_t place, size_t column,

@@ -99,11 +99,68 @@ static void test_all_negatives_are_each_item_once_and_uncorrected(void **state)
     item_rows_destroy(items);
 }
 
+/* Of six listed items, the second has a positive row and the fifth a negative one. */
+static struct catalogue *make_listed(struct data_sample *s)
+{
+    const struct text ids[] = {{"a", 1}, {"b", 1}, {"c", 1},
+                               {"d", 1}, {"e", 1}, {"f", 1}};
+    struct catalogue *listed, *rows, *stored;
+    struct buffer bytes = {0};
+    uint32_t place;
+    expect_ok(s, catalogue_create(SETS("item"), 1, &listed, &s->err));
+    expect_ok(s, catalogue_create(SETS("item"), 1, &rows, &s->err));
+    for (size_t i = 0; i < 6; i++)
+        expect_ok(s, catalogue_list(listed, ids[i], &place, &s->err));
+    expect_ok(s, catalogue_add(rows, ids[4], &place, &s->err));
+    expect_ok(s, catalogue_add(rows, ids[1], &place, &s->err));
+    catalogue_add_count(rows, place, 2);
+    expect_ok(s, catalogue_merge(listed, rows, (struct catalogue_merging){0}, &s->err));
+    expect_ok(
+        s, catalogue_list(listed, ids[4], &place, &s->err)); /* the table is read again */
+    catalogue_pack(listed, &bytes);
+    expect_ok(s, catalogue_unpack((struct text){bytes.text, bytes.n}, &stored, &s->err));
+    buffer_close(&bytes);
+    catalogue_destroy(rows);
+    catalogue_destroy(listed);
+    return stored;
+}
+
+/* Returns how often the second item is in a pool of n, which has no other but the fifth. */
+static size_t draw_listed(struct data_sample *s, const char *setting, size_t n)
+{
+    static const bool item_side[] = {false, true, true};
+    struct item_rows *items;
+    uint32_t drawn[N_DRAWS];
+    size_t n_second = 0;
+    data_sample_rows(s, "a.csv", 0, 100);
+    data_sample_train(s, BODY, SETS(setting));
+    struct catalogue *c = make_listed(s);
+    expect_ok(s, item_rows_create(c, s->schema, s->fit, item_side, &items, &s->err));
+    assert_int_equal(item_rows_pool_size(items), n);
+    item_rows_draw(items, 1, 0, drawn);
+    for (size_t j = 0; j < n; j++) {
+        assert_true(drawn[j] == 1 || drawn[j] == 4);
+        n_second += drawn[j] == 1;
+    }
+    assert_true(fabs((double)items->pool.log_q[1] - log((double)n_second)) < 1e-5);
+    item_rows_destroy(items);
+    catalogue_destroy(c);
+    return n_second;
+}
+
+static void test_an_item_without_a_row_is_no_negative(void **state)
+{
+    assert_int_equal(draw_listed(*state, "tasks.next.retrieve.sampling=1", N_DRAWS),
+                     N_DRAWS * 3 / 4);
+    assert_int_equal(draw_listed(*state, "tasks.next.retrieve.negatives=all", 2), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_items_are_drawn_by_a_power_of_their_counts),
         TEST(test_the_seed_and_the_step_decide_the_pool),
+        TEST(test_an_item_without_a_row_is_no_negative),
         TEST(test_all_negatives_are_each_item_once_and_uncorrected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
