@@ -2,11 +2,11 @@
 mtps_library(cli
   SOURCES
     cli.c options.c
-    cmd/cmd_version.c config/cmd_config.c config/model_views.c
+    cmd/cmd_version.c config/cmd_config.c config/model_views.c config/train_check.c
     plan/larger_batch.c plan/step_advice.c plan/step_model.c
     predict/score_text.c
   PUBLIC mtps::base mtps::config PkgConfig::JANSSON
-  PRIVATE mtps::assemble mtps::raw mtps::math)
+  PRIVATE mtps::assemble mtps::raw mtps::math mtps::worker mtps::publish mtps::ps)
 add_dependencies(mtps_cli mtps_build_id)
 
 # "./" tells data/ and launch/ here from the folders at the top of the tree.

@@ -6,6 +6,7 @@
 
 #include "build_id.h"
 #include "cli/cli.h"
+#include "cli/config/train_check.h"
 #include "cli/plan/estimate.h"
 #include "cli/job/follow_job.h"
 #include "cli/job/job.h"
@@ -200,10 +201,7 @@ static enum status lock_run_dir(const struct args *a, struct job *j, struct plac
 static enum status take_place(const struct args *a, struct job *j, struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
-    if (s->calibration.given && !s->data.valid.given && !s->follow.enabled) {
-        error_set(err, ST_USAGE, "calibration needs data.valid or --follow");
-        return error_hint(err, ST_USAGE, "for example data.valid: {fraction: 0.1}");
-    }
+    TRY(train_check_finished_log(s, err));
     TRY(lock_run_dir(a, j, p, err));
     if (!a->dry_run && journal_exists(s->run_dir)) {
         error_set(err, ST_MISMATCH, "%s belongs to a job that follows a log", s->run_dir);

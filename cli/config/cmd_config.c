@@ -6,13 +6,14 @@
 
 #include "cli/cli.h"
 #include "cli/config/model_views.h"
+#include "cli/config/train_check.h"
 #include "common/base/mem.h"
 #include "common/config/print/docs.h"
-#include "data/raw/schema_check.h"
 
 struct args {
     struct common_args common;
     const char *verb, *key;
+    bool follow;
     struct option_group kinds; /* of blocks */
 };
 
@@ -23,14 +24,20 @@ static enum status check_options(struct cli_parser *p)
     return ST_OK;
 }
 
+static const struct cli_option options[] = {
+    {"follow", AS_FLAG(follow), .sets = "follow.enabled=true",
+     .help = "take the configuration as 'mtps train --follow' does"},
+    {0}};
+
 static const struct cli_syntax command_line = {
+    .options = options,
     .words = WORDS({AS_TEXT(verb)}, {CONFIG_WORD}, {AS_TEXT(key)}),
     .common = WITH_CONFIG,
     .check = check_options,
     .usage = "check -c FILE\nshow -c FILE\nblocks -c FILE\ndefinition -c FILE\nexplain [KEY]\nschema",
     .about = "Check, show and explain configurations.\v"
-             "check       check FILE, the files it includes and the header lines of its data, and report any "
-             "errors\n"
+             "check       check FILE, the files it includes and the header lines of its data, and report "
+             "what 'mtps train' would refuse\n"
              "show        print every value and where it was set: FILE:LINE, --set or default\n"
              "blocks      list the model's blocks with their inputs, shapes and parameters\n"
              "definition  print the model, of any type, as YAML in blocks, to paste and edit\n"
@@ -83,8 +90,7 @@ static enum status check(const struct args *a, struct error *err)
     struct settings *s;
     char *unread = NULL;
     TRY(cli_settings(&a->common, &s, err));
-    enum status st = schema_check(s, &unread, err);
-    if (st == ST_OK && !unread) st = model_view_check(s, err);
+    enum status st = train_check(s, &unread, err);
     if (st == ST_OK) st = print_check(a, s, unread, err);
     mem_free(unread);
     settings_destroy(s);

@@ -47,14 +47,6 @@ static void view_close(struct view *v)
     arena_close(&v->arena);
 }
 
-enum status model_view_check(const struct settings *s, struct error *err)
-{
-    struct view v = {0};
-    enum status st = view_open(&v, s, err);
-    view_close(&v);
-    return st;
-}
-
 /* ---- the table ---- */
 
 enum column { NAME, KIND, SHAPE, PARAMS, INPUTS, N_COLUMNS };

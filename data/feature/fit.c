@@ -98,6 +98,15 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     return ST_OK;
 }
 
+enum status fit_assume(const struct schema *s, size_t levels, struct fit **out,
+                       struct error *err)
+{
+    TRY(fit_create(s, out, err));
+    for (size_t i = 0; i < s->n_one_hot; i++) (*out)->n_levels[i] = levels;
+    for (size_t k = 0; k < s->settings->n_tasks; k++) (*out)->base[k] = 0.5;
+    return ST_OK;
+}
+
 void fit_destroy(struct fit *f)
 {
     if (!f) return;

@@ -13,6 +13,10 @@
 
 struct fit; /* transforms, bucket boundaries, levels, base and presence rates */
 void fit_destroy(struct fit *f);
+/* Statistics that stand in for those of rows, so that a model's structure can be checked. Each
+ * one_hot feature has this many levels, without keys. */
+enum status fit_assume(const struct schema *s, size_t levels, struct fit **out,
+                       struct error *err) MUST_USE;
 /* The sum of the weights of rows with a label (funnel.h), divided by all rows. */
 double fit_presence(const struct fit *f, size_t task);
 /* The weighted mean target (common/math/target.h): a rate, or the mean label. */

@@ -79,6 +79,7 @@ struct raw {
     bool plain;    /* raw_allow_plain() has taken effect */
     bool direct;   /* the columns are those of the main rows, in their order */
     bool rejected; /* the last row, after the limit was last checked */
+    bool is_check; /* of raw_check(): the joins are opened, but not read */
     bool shared;   /* the side tables are another's */
 };
 
@@ -340,6 +341,7 @@ static enum status read_events(struct raw *r, size_t j, struct error *err)
     const struct join_cfg *cfg = &r->data->joins[j];
     struct joined *join = &r->joins[j];
     TRY(events_create(cfg, join->names, join->n, r->data->join_memory, &join->events, err));
+    if (r->is_check) return events_check(join->events, r->bad, err);
     return events_read_finished(join->events, r->bad, err);
 }
 
@@ -358,7 +360,8 @@ static enum status read_sides(struct raw *r, struct error *err)
                                      .n = join->n,
                                      .limit = r->data->join_memory,
                                      .used = &r->join_bytes};
-        TRY(raw_join_create(&spec, r->bad, &join->table, err));
+        TRY(r->is_check ? raw_join_check(&spec, r->bad, err)
+                        : raw_join_create(&spec, r->bad, &join->table, err));
         for (size_t i = 0; i < join->n; i++) join->fields[i].v = &join->texts[i];
     }
     return ST_OK;
@@ -431,6 +434,18 @@ enum status raw_open_followed(const struct raw_followed *f, const struct source_
                               size_t n, struct bad_rows *bad, struct raw **out, struct error *err)
 {
     return create(f->data, f, source, columns, missing, NULL, n, bad, out, err);
+}
+
+enum status raw_check(const struct data_cfg *data, const struct source_cfg *source,
+                      const char *const *columns, size_t n, struct error *err)
+{
+    struct bad_rows ignored = {.max = INFINITY};
+    struct raw *r = mem_zeroed(1, sizeof *r);
+    if (!r) return mem_error(err, "raw rows", sizeof *r);
+    *r = (struct raw){.data = data, .bad = &ignored, .n_asked = n, .is_check = true};
+    enum status st = set_up(r, source, columns, NULL, err);
+    raw_close(r);
+    return st;
 }
 
 bool raw_has_counters(const struct raw *r)

@@ -123,6 +123,11 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
                      size_t n, struct bad_rows *bad, struct raw **out,
                      struct error *err) MUST_USE;
 
+/* What raw_open() would refuse in the headers and in the keys of the joins. It reads each side table
+ * up to its first row, and computes no counters. */
+enum status raw_check(const struct data_cfg *data, const struct source_cfg *source,
+                      const char *const *columns, size_t n, struct error *err) MUST_USE;
+
 /* What the rows of a followed log are joined with. All of it is borrowed. */
 struct raw_followed {
     const struct data_cfg *data; /* whose joins name the current side tables */

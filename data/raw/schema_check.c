@@ -3,6 +3,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/counters/reader.h"
 #include "data/feature/expr/expr.h"
 #include "data/feature/schema_plan.h"
 #include "data/raw/raw.h"
@@ -110,6 +111,11 @@ static const struct source_cfg *find_stream(const struct settings *s, const stru
     return NULL;
 }
 
+bool schema_can_read_header(const struct settings *s, const struct source_cfg *source)
+{
+    return source->files.n && !find_stream(s, source);
+}
+
 static enum status check_source(const struct settings *s, const struct source_cfg *source,
                                 char **unread, struct error *err)
 {
@@ -148,4 +154,34 @@ enum status schema_check(const struct settings *s, char **unread, struct error *
     TRY(check_source(s, &d->train, unread, err));
     TRY(check_source(s, &d->eval, unread, err));
     return check_source(s, &d->valid.source, unread, err);
+}
+
+static enum status check_counter(const struct schema *schema, size_t counter, struct error *err)
+{
+    const struct data_cfg *data = &schema->settings->data;
+    const struct raw_columns known = schema_columns(schema);
+    const bool is_computed = schema_computes(schema, data->counters[counter].name);
+    if (!is_computed && !counter_has_histories(schema->settings, &data->counters[counter])) return ST_OK;
+    const struct counter_reader_spec spec = {
+        .data = data, .which = &counter, .n = 1, .known = &known, .ignores_time = !is_computed};
+    struct counter_reader *reader;
+    size_t n;
+    TRY(counter_reader_create(&spec, &reader, err));
+    const char *const *columns = counter_reader_columns(reader, &n);
+    enum status st = raw_check(data, &data->train, columns, n, err);
+    counter_reader_destroy(reader);
+    return st;
+}
+
+enum status schema_check_reading(const struct schema *schema, struct error *err)
+{
+    const struct data_cfg *data = &schema->settings->data;
+    const struct schema_plan *p = schema->plan;
+    for (size_t i = 0; i < data->n_counters; i++) TRY(check_counter(schema, i, err));
+    const char **names = mem_array(p->n_columns + 1, sizeof *names);
+    if (!names) return mem_error(err, "column names", p->n_columns * sizeof *names);
+    for (size_t i = 0; i < p->n_columns; i++) names[i] = p->columns[i].name;
+    enum status st = raw_check(data, &data->train, names, p->n_columns, err);
+    mem_free(names);
+    return st;
 }

@@ -11,6 +11,9 @@
 enum status schema_check(const struct settings *s, char **unread,
                          struct error *err) MUST_USE;
 
+/* False if the rows of the source, or of a side table, come from a command or from standard input. */
+bool schema_can_read_header(const struct settings *s, const struct source_cfg *source);
+
 /* Checks the features, the tasks and the filters of one source against its columns. */
 struct raw_columns;
 enum status schema_check_header(const struct settings *s, const struct source_cfg *source,
@@ -22,5 +25,9 @@ enum status schema_check_header(const struct settings *s, const struct source_cf
 struct schema;
 enum status schema_check_pretrain(const struct schema *schema,
                                   struct error *err) MUST_USE;
+
+/* Checks what reading data.train for this schema needs: the columns of its counters, and the keys,
+ * times and filters of its joins. */
+enum status schema_check_reading(const struct schema *schema, struct error *err) MUST_USE;
 
 #endif

@@ -3,6 +3,7 @@
 #include "model/assemble/count.h"
 
 #include "common/base/containers/name_index.h"
+#include "model/assemble/describe.h"
 #include "model/model.h"
 
 struct stand_in {
@@ -139,5 +140,36 @@ enum status assemble_count_params(struct arena *a, const struct graph_spec *spec
     model_destroy(model);
     for (size_t i = 0; i < g->n_features; i++)
         out->is_open |= g->uses[i] && g->blocks[i]->shape.is_open;
+    return st;
+}
+
+static enum status try_graph(struct arena *a, const struct settings *s,
+                             const struct graph *g, struct error *err)
+{
+    struct graph_spec spec;
+    struct stand_in m = {0};
+    struct graph *exact;
+    struct model *model;
+    TRY(assemble_graph_spec(a, s, NULL, NULL, &spec, err));
+    TRY(describe(a, &spec, g, &m, err));
+    /* The rows may have the numbers of levels that the blocks need, where one level does not fit. */
+    spec.features = m.features;
+    enum status st = graph_build(&spec, &exact, err);
+    if (st != ST_OK) return st == ST_USAGE ? ST_OK : st;
+    graph_destroy(exact);
+    m.spec.cfg.balance = s->model.balance;
+    TRY(model_create(&m.spec, &model, err));
+    model_destroy(model);
+    return ST_OK;
+}
+
+enum status assemble_try_named(const struct settings *s, struct error *err)
+{
+    struct arena a = {0};
+    struct graph *g;
+    TRY(assemble_graph(s, NULL, &g, err));
+    enum status st = g ? try_graph(&a, s, g, err) : ST_OK;
+    graph_destroy(g);
+    arena_close(&a);
     return st;
 }

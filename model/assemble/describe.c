@@ -61,8 +61,9 @@ static enum status add_named(const struct settings *s, const struct named_featur
         const struct feature_cfg *cfg = named[i].cfg;
         v[i] = feature_of(named[i].name, cfg);
         if (cfg->kind != FEATURE_ID) continue;
-        /* Only the columns show whether an id is a list, as in the sparse formats. */
-        v[i].is_list = true;
+        const struct counter_cfg *counter =
+            counter_named(&s->data, cfg->column ? cfg->column : named[i].name);
+        v[i].is_list |= counter && counter->kind == COUNTER_LIST;
         v[i].table = cfg->table ? cfg->table : named[i].name;
         size_t t = name_index_find(tables, v[i].table);
         v[i].width = s->tables[t == SIZE_MAX ? 0 : t].dim;

@@ -122,6 +122,17 @@ enum status version_writer_check(const struct version_writer *w,
     return st;
 }
 
+enum status version_writer_try(const struct settings *settings,
+                               const struct raw_columns *columns,
+                               const struct model *model, struct error *err)
+{
+    struct version_writer w = {0};
+    enum status st = version_writer_describe(&w, settings, columns, err);
+    if (st == ST_OK) st = version_writer_check(&w, model, err);
+    forget_model(&w);
+    return st;
+}
+
 enum status version_writer_prepare(struct version_writer *w,
                                    const struct side_source *sides, bool *needs_all,
                                    struct error *err)

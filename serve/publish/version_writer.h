@@ -33,6 +33,10 @@ enum status version_writer_describe(struct version_writer *w,
 /* ST_USAGE if publish.project is set, but the described model does not allow it. */
 enum status version_writer_check(const struct version_writer *w,
                                  const struct model *model, struct error *err) MUST_USE;
+/* What describing and checking would refuse, without a writer or a folder. */
+enum status version_writer_try(const struct settings *settings,
+                               const struct raw_columns *columns,
+                               const struct model *model, struct error *err) MUST_USE;
 /* Stores the side tables. *needs_all: the version must have every embedding row. */
 enum status version_writer_prepare(struct version_writer *w,
                                    const struct side_source *sides, bool *needs_all,

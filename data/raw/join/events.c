@@ -474,6 +474,15 @@ static void close_reader(struct events_reader *r)
     arena_close(&r->arena);
 }
 
+enum status events_check(struct events *e, struct bad_rows *bad, struct error *err)
+{
+    struct events_reader r = {.e = e, .source = e->cfg->source, .bad = bad};
+    bool has_header = list_known(&r, NULL) == ST_OK && r.known.n;
+    enum status st = has_header ? open_rows(&r, err) : ST_OK;
+    close_reader(&r);
+    return st;
+}
+
 enum status events_add(struct events *e, const struct events_batch *batch,
                        struct bad_rows *bad, struct events_read *out, struct error *err)
 {

@@ -569,6 +569,15 @@ enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *b
     return create(spec, bad, false, out, err);
 }
 
+enum status raw_join_check(const struct raw_join_spec *spec, struct bad_rows *bad,
+                           struct error *err)
+{
+    struct raw_join *j = NULL;
+    TRY(create(spec, bad, true, &j, err));
+    raw_join_destroy(j);
+    return ST_OK;
+}
+
 bool raw_join_is_empty(const struct join_cfg *cfg)
 {
     uint64_t used = 0;

@@ -23,6 +23,9 @@ struct raw_join_spec {
  * keys the same hash; ST_NOMEM: over the limit. */
 enum status raw_join_create(const struct raw_join_spec *spec, struct bad_rows *bad,
                             struct raw_join **out, struct error *err) MUST_USE;
+/* What that would refuse up to the table's first row. */
+enum status raw_join_check(const struct raw_join_spec *spec, struct bad_rows *bad,
+                           struct error *err) MUST_USE;
 void raw_join_destroy(struct raw_join *j);
 /* Whether the table can be read and has no row to join. It reads up to the first one. */
 bool raw_join_is_empty(const struct join_cfg *cfg);

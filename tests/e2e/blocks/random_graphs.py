@@ -150,19 +150,25 @@ class Drawing:
         feature = self.r.choice(["price", "user"])
         self.add("cross", {"layers": 1, "rank": 0}, [self.add("concat", {}, [feature], False), feature], False)
 
-    def finish(self):
-        """Leads every block and most features to the logit, and gives its terms."""
-        self.unread = [name for name in self.unread if name.startswith("b") or self.r.random() < 0.6]
+    def finish(self, needed):
+        """Leads every block, the needed features and most others to the logit, and gives its terms."""
+        self.unread = [name for name in self.unread if name.startswith("b") or name in needed or self.r.random() < 0.6]
         terms = [name for name in self.unread if name.startswith("b") and self.shape(name).width == 1][:2]
         rest = [name for name in self.unread if name not in terms] or ["user"]
         return [*terms, self.add("mlp", {**self.stack(), "out": 1}, rest, True)]
+
+
+def reads_all_tables(seed):
+    """An unread feature shifts the model's inputs. These seeds have that alone, and the others shift its tables too."""
+    return seed % 2 == 0
 
 
 def draw_features(r, seed):
     """Any ten seeds in a row have every kind of unread feature."""
     features = list(FEATURES)
     for i, feature in enumerate(UNREAD):
-        if (i + seed) % 5 == 0 or r.random() < 0.1:
+        has_table = "kind" not in feature and "table" not in feature
+        if ((i + seed) % 5 == 0 or r.random() < 0.2) and not (has_table and reads_all_tables(seed)):
             features.insert(r.randint(0, len(features)), feature)
     return features
 
@@ -177,7 +183,7 @@ def draw_config(seed):
     for _ in range(r.randint(3, 12)):
         if block := drawing.draw():
             drawing.add(*block, r.random() < 0.15)
-    output = drawing.finish()
+    output = drawing.finish(DIMS if reads_all_tables(seed) else ())
     return rows, {
         "version": 2,
         "name": "graph",

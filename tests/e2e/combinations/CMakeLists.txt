@@ -3,6 +3,8 @@ target_link_libraries(settings_probe PRIVATE mtps_options mtps::config PkgConfig
 
 mtps_e2e(forms combinations ARGS forms 0..99 ROOMS common/config)
 mtps_e2e(routes combinations ARGS routes 0..7 COST 15 TIMEOUT 300)
+mtps_e2e(refusals combinations ARGS refusals 0..3 COST 8 ROOMS common/config cli)
+mtps_e2e(refusals_long combinations ARGS refusals 4..999 THOROUGH TIMEOUT 3600)
 mtps_e2e(routes_more combinations ARGS routes 8..15 EXTENDED "more seeds" COST 15 TIMEOUT 300)
 mtps_e2e(routes_onnx combinations ARGS routes 16..21 --onnx EXTENDED "needs ONNX Runtime" COST 15)
 mtps_e2e(forms_long combinations ARGS forms 100..4999 THOROUGH TIMEOUT 1800 ROOMS common/config)

@@ -3,6 +3,7 @@
 #
 #   combinations.sh forms SEEDS             every way to write a configuration means the same
 #   combinations.sh routes SEEDS [--onnx]   it is refused, or trains and scores alike by every route
+#   combinations.sh refusals SEEDS          with a mistake in it, config check and train agree
 #
 # SEEDS is FIRST..LAST or one seed. With --keep DIR, the files of each failing seed are left there.
 . "${TOP:?}/tests/e2e/lib.sh"

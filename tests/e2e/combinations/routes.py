@@ -1,7 +1,8 @@
 """A drawn configuration is refused with a reason, or it trains, resumes and scores alike by every route.
 
-Only the first training may refuse it. After that every command must succeed, except that an export may say
-that it does not support the model.
+Only the first training may refuse it, and `config check` must then have said so too, unless the reason is in
+the rows or in the checkpoint of a hot start. After that every command must succeed, except that an export
+may say that it does not support the model.
 """
 
 import contextlib
@@ -27,7 +28,7 @@ from seeds import Broken, Refused
 
 MTPS = os.environ["MTPS"]
 REFUSALS = (64, 65, 66, 78)
-STOPPED = 75
+USAGE, STOPPED = 64, 75
 PATIENCE = 150  # seconds after which a command counts as hung
 # Ranking, --project and --shared sum in another order, and watch times magnify the difference. A training that
 # has diverged, as its scores far above any label show, has such large sums that few of their digits agree.
@@ -86,7 +87,7 @@ class Trial:
                 raise Broken(f"{command} hangs") from None
         errors = [line for line in err.splitlines() if line.startswith("error: ")]
         if may_refuse and process.returncode in REFUSALS and len(errors) == 1:
-            raise Refused(errors[0])
+            raise Refused(errors[0], process.returncode)
         if process.returncode not in codes:
             raise Broken(f"{command} ends with {process.returncode}: {errors or (out + err)[-500:]}")
         return out
@@ -109,17 +110,30 @@ class Trial:
         self.write("earlier.yaml", earlier)
         self.mtps("train", "earlier.yaml", "--run-dir", "earlier", "--set", "train.max_steps=4", may_refuse=True)
 
+    def check_configuration(self):
+        """Gives the reason if `config check` refuses it."""
+        try:
+            self.mtps("config", "check", "job.yaml", "--set", "follow.publish=published", may_refuse=True)
+        except Refused as reason:
+            return str(reason)
+        return None
+
     def train(self):
         dataset.write(self.folder, self.config)
         self.write("job.yaml", self.config)
         if "hot_start" in self.config:
             self.train_earlier_model()
+        objection = self.check_configuration()
         try:
             self.mtps("train", "job.yaml", "--run-dir", "whole", "--publish", "published", may_refuse=True)
         except Refused as reason:
+            if reason.code == USAGE and not objection and not self.trust:  # the check runs no command
+                raise Broken(f"config check accepts what train refuses: {reason}") from None
             if any(self.folder.glob("whole/checkpoints/step-*")):
                 raise Broken(f"the configuration is refused only after training: {reason}") from None
             raise
+        if objection:
+            raise Broken(f"config check refuses what train accepts: {objection}")
 
     def resume(self):
         """A run that is stopped, and goes on with other threads or on several ranks, ends with the same bits."""

@@ -17,6 +17,10 @@ class Broken(Exception):
 class Refused(Exception):
     """mtps has refused the configuration with a reason."""
 
+    def __init__(self, reason, code=None):
+        super().__init__(reason)
+        self.code = code
+
 
 def seed_range(text):
     first, _, last = text.partition("..")

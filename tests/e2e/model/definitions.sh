@@ -70,6 +70,27 @@ expect_error 64 "block 'hidden' \(mlp\): it reads 'x' more than once" "an input 
     "$MTPS" config check graph.yaml --set 'model.blocks.hidden.of=[x, x]'
 expect_error 64 'two blocks have a tensor with the name same/layer0' "tensors of one name" "$MTPS" train -c graph.yaml \
     --run-dir runs/same --set 'model.blocks=[{name: x, cross: {prefix: same}, of: "*"}, {name: hidden, cross: {prefix: same}}]'
+checks() { # MESSAGE SENTENCE OPTION...: what only the compiled model shows is found with and without the data
+    expect_error 64 "$1" "config check finds $2" "$MTPS" config check graph.yaml "${@:3}"
+    expect_error 64 "$1" "  also without the files" "$MTPS" config check graph.yaml "${@:3}" --set data.train.files=absent.csv
+}
+checks 'two blocks have a tensor' "that too" \
+    --set 'model.blocks=[{name: x, cross: {prefix: same}, of: "*"}, {name: hidden, cross: {prefix: same}}]'
+checks "it needs a sequence, but 'user' is the vector" "a sequence of a single id" \
+    --set 'model.blocks=[{name: x, sequence: {max_len: 5}, of: user}, {name: hidden, pool: {by: mean}}]'
+checks 'calibration needs data.valid or --follow' "a calibration without rows" --set data.valid=null --set 'calibration={}'
+expect_exit 0 "which a followed job has" "$MTPS" config check graph.yaml --follow --set data.valid=null --set 'calibration={}'
+levels=(--set 'model.blocks=[{name: x, mlp: {out: 3}, of: user}, {name: hidden, add: {}, of: [x, level]}]')
+expect_exit 0 "a one_hot feature may have the levels that a block needs" "$MTPS" config check graph.yaml "${levels[@]}" \
+    --set 'features=[{name: user}, {name: level, column: user, kind: one_hot, max_levels: 3}]'
+expect_error 64 'widths must be equal' "but not more than max_levels" "$MTPS" config check graph.yaml "${levels[@]}" \
+    --set 'features=[{name: user}, {name: level, column: user, kind: one_hot, max_levels: 2}]'
+expect_error 78 "hot_start.freeze: 'hiden' matches nothing" "config check finds a misspelt pattern of a hot start" \
+    "$MTPS" config check graph.yaml --set 'hot_start={from: runs/earlier, freeze: [{names: [hiden]}]}'
+expect_error 64 'train.table_memory: too small' "and too little memory for a table" \
+    "$MTPS" config check graph.yaml --set train.table_memory=100
+expect_error 64 'publish.project is not supported for ensembles' "and what cannot be published" \
+    "$MTPS" config check graph.yaml --set publish.project=true --set model.members=2
 expect_error 64 'values for each row, but the limit is' "a model that no machine can run" "$MTPS" train -c graph.yaml \
     --run-dir runs/vast --set model.blocks.hidden.count=4096 --set 'model.blocks.hidden.mlp.layers=[65536]'
 

@@ -1,0 +1,135 @@
+#include "cli/config/train_check.h"
+
+#include "common/math/optim.h"
+#include "data/feature/item_columns.h"
+#include "data/raw/raw.h"
+#include "data/raw/schema_check.h"
+#include "model/assemble/count.h"
+#include "model/assemble/trial.h"
+#include "ps/table/table.h"
+#include "serve/publish/version_writer.h"
+#include "worker/follow/stage.h"
+#include "worker/hot/plan/hot_plan.h"
+
+enum status train_check_finished_log(const struct settings *s, struct error *err)
+{
+    if (!s->data.train.files.n)
+        return error_set(err, ST_USAGE,
+                         "data.train is not set: list its files in the configuration");
+    if (!s->calibration.given || s->data.valid.given) return ST_OK;
+    error_set(err, ST_USAGE, "calibration needs data.valid or --follow");
+    return error_hint(err, ST_USAGE, "for example data.valid: {fraction: 0.1}");
+}
+
+/* ---- the steps that need a model ---- */
+
+static enum status check_items(const struct schema *schema,
+                               const struct model_tables *tables, struct error *err)
+{
+    if (!schema->settings->retrieve) return ST_OK;
+    struct item_columns columns;
+    enum status st = item_columns_find(schema, &columns, err);
+    if (st == ST_OK)
+        st = item_columns_check(&columns, schema, tables->side[SIDE_ITEM], err);
+    item_columns_close(&columns);
+    return st;
+}
+
+static enum status check_table_memory(const struct settings *s,
+                                      const struct model_tables *tables,
+                                      struct error *err)
+{
+    for (size_t t = 0; s->train.table_memory && t < tables->n; t++) {
+        const struct table_cfg cfg = model_tables_cfg(s, tables->name[t]);
+        const struct table_shape shape = {
+            .name = tables->name[t],
+            .dim = tables->dim[t],
+            .bf16 = cfg.dtype == ROWS_BF16,
+            .n_state = optim_layout(cfg.optimizer.kind, tables->dim[t]).floats};
+        struct table *table;
+        TRY(table_create(&shape, &table, err));
+        enum status st = table_check_memory(table, s->train.table_memory, err);
+        table_destroy(table);
+        TRY(st);
+    }
+    return ST_OK;
+}
+
+/* A plan without a checkpoint checks the patterns against the new model. */
+static enum status check_hot_start(const struct settings *s, const struct model_trial *t,
+                                   struct error *err)
+{
+    if (!s->hot_start.given) return ST_OK;
+    struct hot_model m = {.tables = t->tables->name,
+                          .dims = t->tables->dim,
+                          .n_tables = t->tables->n,
+                          .graph = model_graph(t->model)};
+    m.tensors = model_tensors(t->model, &m.n_tensors);
+    struct settings view = *s;
+    /* `exclude` may name what only the checkpoint has. */
+    if (s->hot_start.from || s->pretrain.settings) view.hot_start.exclude.n = 0;
+    struct hot_plan *plan;
+    TRY(hot_plan_make(&view, &m, NULL, NULL, &plan, err));
+    hot_plan_destroy(plan);
+    return ST_OK;
+}
+
+/* The folder of versions is often named by `train --publish` alone, so the keys that can be wrong
+ * are checked without it too. */
+static bool may_publish(const struct settings *s)
+{
+    return s->follow.publish || s->publish.project || s->publish.shared.n;
+}
+
+static enum status check_model(const struct schema *schema,
+                               const struct raw_columns *columns,
+                               const struct model_trial *t, struct error *err)
+{
+    const struct settings *s = schema->settings;
+    TRY(check_items(schema, t->tables, err));
+    TRY(check_table_memory(s, t->tables, err));
+    if (!t->model) return ST_OK;
+    TRY(check_hot_start(s, t, err));
+    return may_publish(s) ? version_writer_try(s, columns, t->model, err) : ST_OK;
+}
+
+/* ---- the whole ---- */
+
+static enum status check_with_columns(const struct settings *s,
+                                      const struct raw_columns *columns,
+                                      struct error *err)
+{
+    struct schema *schema;
+    struct model_trial trial = {0};
+    TRY(schema_build(s, columns, false, &schema, err));
+    enum status st = schema_check_reading(schema, err);
+    if (st == ST_OK) st = model_trial_open(schema, &trial, err);
+    if (st == ST_OK) st = check_model(schema, columns, &trial, err);
+    model_trial_close(&trial);
+    schema_destroy(schema);
+    return st;
+}
+
+static enum status check_training(const struct settings *s, struct error *err)
+{
+    struct raw_columns columns;
+    if (!schema_can_read_header(s, &s->data.train)) return assemble_try_named(s, err);
+    enum status st = raw_columns_read(&s->data, &s->data.train, &columns, err);
+    if (st == ST_NOINPUT) return assemble_try_named(s, err);
+    TRY(st);
+    st = check_with_columns(s, &columns, err);
+    raw_columns_close(&columns);
+    return st;
+}
+
+enum status train_check(const struct settings *s, char **unread, struct error *err)
+{
+    TRY(schema_check(s, unread, err));
+    TRY(s->follow.enabled ? stage_check_settings(s, err)
+                          : train_check_finished_log(s, err));
+    if (s->pretrain.settings) {
+        enum status st = check_training(s->pretrain.settings, err);
+        if (st != ST_OK) return error_wrap(err, st, "pretrain");
+    }
+    return check_training(s, err);
+}

@@ -1,0 +1,21 @@
+/* What `mtps train` would refuse, found without training.
+ *
+ * This module has few rules of its own. It takes the steps of a job's start with the job's own
+ * functions, on the header lines and on assumed statistics. A new step of that start which can
+ * refuse a configuration belongs here too. The test e2e.refusals compares the two. */
+#ifndef MTPS_CLI_CONFIG_TRAIN_CHECK_H
+#define MTPS_CLI_CONFIG_TRAIN_CHECK_H
+
+#include "common/base/status.h"
+#include "common/config/settings.h"
+
+/* The rules for a job that does not follow a log. Other commands accept such settings. */
+enum status train_check_finished_log(const struct settings *s,
+                                     struct error *err) MUST_USE;
+
+/* All steps. *unread (free it with mem_free) is NULL, or says why the columns of some source could
+ * not be checked. */
+enum status train_check(const struct settings *s, char **unread,
+                        struct error *err) MUST_USE;
+
+#endif
