@@ -169,6 +169,10 @@ bool expr_text_list(struct expr_scratch *s, const struct expr_cell *args, const 
 struct expr_cell expr_text_contains(const struct expr_cell *args);
 struct expr_cell expr_text_substr(const struct expr_cell *args, size_t n);
 struct expr_cell expr_text_hash(const struct expr_cell *arg);
+/* The order of two strings: -1, 0 or 1. Times are ordered as times, however each is spelt, and all
+ * else by its bytes. Normalized, a date that can be read in two ways is ST_DATA. */
+enum status expr_order_texts(const struct values_cfg *values, struct text a, struct text b, int *order,
+                             struct error *err) MUST_USE;
 /* OP_HOUR, OP_WEEKDAY, OP_DATE of a time and, n == 2, an offset in hours. Normalized, a text
  * that is no time is ST_DATA. */
 enum status expr_time(const struct values_cfg *values, enum expr_op op, struct expr_scratch *s,

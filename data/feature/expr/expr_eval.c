@@ -165,10 +165,9 @@ static struct expr_cell absolute(const struct expr_cell *a, bool negate)
     return expr_cell_int(negate || a->u.i < 0 ? -a->u.i : a->u.i);
 }
 
-static struct expr_cell compare(enum expr_op op, const struct expr_cell *a,
-                                const struct expr_cell *b)
+/* c is the order of the operands. */
+static struct expr_cell compare(enum expr_op op, int c)
 {
-    int c = expr_cell_compare(a, b);
     switch (op) {
     case OP_EQUAL:
         return expr_cell_int(c == 0);
@@ -274,7 +273,7 @@ static struct expr_cell on_numbers(const struct expr *e, enum expr_op op, const 
 {
     if (op >= OP_ADD && op <= OP_MOD) return arithmetic(op, &a[0], &a[1], values_normalized(e->values));
     if (op == OP_EQUAL || op == OP_NOT_EQUAL) return expr_cell_int(is_same(e, &a[0], &a[1]) == (op == OP_EQUAL));
-    if (op >= OP_EQUAL && op <= OP_GREATER_EQUAL) return compare(op, &a[0], &a[1]);
+    if (op >= OP_EQUAL && op <= OP_GREATER_EQUAL) return compare(op, expr_cell_compare(&a[0], &a[1]));
     if (op >= OP_FLOOR && op <= OP_ROUND) return rounded(op, a);
     if (op >= OP_SQRT && op <= OP_LOG1P) return real_function(op, a);
     if (op == OP_POW) return expr_cell_float(fmath_pow(expr_cell_number(&a[0]), expr_cell_number(&a[1])));
@@ -296,6 +295,15 @@ static bool on_texts(const struct expr *e, enum expr_op op, struct expr_scratch 
     if (op == OP_SUBSTR) *a = expr_text_substr(a, n);
     if (op == OP_HASH) *a = expr_text_hash(a);
     return true;
+}
+
+static enum status order_texts(const struct expr *e, enum expr_op op, struct expr_cell *a, struct error *err)
+{
+    int order;
+    const struct text left = {a[0].u.s, a[0].n}, right = {a[1].u.s, a[1].n};
+    enum status st = expr_order_texts(e->values, left, right, &order, err);
+    *a = compare(op, order);
+    return name_column(e, st, err);
 }
 
 static bool any_missing(const struct expr_cell *a, size_t n)
@@ -324,6 +332,8 @@ static enum status apply(const struct expr *e, const struct expr_instr *at, stru
         *a = expr_cell_int(0);
     else if (any_missing(a, at->n_args))
         *a = expr_cell_missing();
+    else if (a->kind == VALUE_STRING && op >= OP_LESS && op <= OP_GREATER_EQUAL)
+        return order_texts(e, op, a, err);
     else if (op <= OP_CLIP)
         put(a, on_numbers(e, op, a, at->n_args));
     else if (op >= OP_HOUR)

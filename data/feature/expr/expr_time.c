@@ -119,3 +119,38 @@ enum status expr_time(const struct values_cfg *values, enum expr_op op, struct e
         *out = expr_cell_int(((days + 3) % 7 + 7) % 7); /* 1970-01-01 was a Thursday: 3 */
     return ST_OK;
 }
+
+/* ---- order ---- */
+
+/* A date with a year of four digits. A number does not count, and nor does a version such as
+ * 1.2.10, although either can be read as a time. */
+static bool may_spell_date(struct text t)
+{
+    struct value number;
+    size_t digits = 0;
+    for (size_t i = 0; i < t.n && digits < 4; i++) digits = t.s[i] >= '0' && t.s[i] <= '9' ? digits + 1 : 0;
+    return digits == 4 && !text_number(t, &number);
+}
+
+static bool is_time(enum values_result fit)
+{
+    return fit == VALUES_OK || fit == VALUES_AMBIGUOUS;
+}
+
+enum status expr_order_texts(const struct values_cfg *values, struct text a, struct text b, int *order,
+                             struct error *err)
+{
+    const struct expr_cell first = expr_cell_string(a.s, a.n), second = expr_cell_string(b.s, b.n);
+    *order = expr_cell_compare(&first, &second);
+    if (*order == 0 || !(may_spell_date(a) || may_spell_date(b))) return ST_OK;
+    double x, y;
+    enum values_result fit_a = values_time(values, a, &x), fit_b = values_time(values, b, &y);
+    if (fit_a == VALUES_OK && fit_b == VALUES_OK) {
+        *order = (x > y) - (x < y);
+        return ST_OK;
+    }
+    if (!is_time(fit_a) || !is_time(fit_b) || !values_normalized(values)) return ST_OK;
+    char shown[160];
+    raw_text_print(fit_a == VALUES_AMBIGUOUS ? a : b, 40, shown, sizeof shown);
+    return error_set(err, ST_DATA, "'%s': %s", shown, values_why(VALUES_AMBIGUOUS, true));
+}

@@ -12,7 +12,7 @@
 #include "common/base/os/file.h"
 #include "data/raw/join/stored_stats.h"
 
-enum { CACHE_VERSION = 1, CHECKSUM = sizeof(uint64_t) };
+enum { CACHE_VERSION = 2, CHECKSUM = sizeof(uint64_t) };
 
 static char *copy(struct arena *arena, const char *bytes, size_t n)
 {
