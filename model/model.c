@@ -304,6 +304,11 @@ size_t model_n_tasks(const struct model *m)
     return m->n_tasks;
 }
 
+const struct model_task *model_task(const struct model *m, size_t task)
+{
+    return &m->tasks[task];
+}
+
 size_t model_n_inputs(const struct model *m)
 {
     return m->n_inputs;

@@ -106,6 +106,7 @@ const struct graph *model_graph(const struct model *m);
  * model's own business and the same on every rank. */
 size_t model_n_params(const struct model *m);
 size_t model_n_tasks(const struct model *m);
+const struct model_task *model_task(const struct model *m, size_t task);
 size_t model_n_inputs(const struct model *m);
 /* Place of an input by name; model_n_inputs() when there is none. */
 size_t model_find_input(const struct model *m, const char *name);

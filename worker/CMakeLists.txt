@@ -1,6 +1,6 @@
 mtps_library(worker
   SOURCES
-    early_stop.c loop.c loss_warning.c pause.c progress.c resume.c run.c skew_meter.c train_run.c validation.c
+    early_stop.c loop.c loss_warning.c pause.c progress.c resume.c run.c skew_meter.c skip_cause.c train_run.c validation.c
     bench/bench.c bench/bench_cluster.c bench/bench_data.c bench/bench_phases.c
     calibrate/calibrator.c calibrate/histograms.c calibrate/map_fit.c calibrate/maps.c calibrate/renewal.c
     ckpt/ckpt_import.c ckpt/dense.c ckpt/erasure.c ckpt/erasure_retrieval.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c

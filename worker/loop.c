@@ -56,11 +56,15 @@ static void count_skipped(struct train_run *r)
     uint64_t skipped = r->skipped_earlier + trainer_skipped(r->trainer);
     r->skipped_in_row = skipped > r->state.skipped ? r->skipped_in_row + 1 : 0;
     r->state.skipped = skipped;
-    if (leads(r) && r->skipped_in_row && r->skipped_in_row <= LOOP_DIVERGED)
-        notice(
-            NOTICE_STEP_SKIPPED,
-            "step %llu skipped: a loss or gradient is NaN, infinite or larger than 2^50",
-            (unsigned long long)r->state.step);
+    if (!r->skipped_in_row || r->skipped_in_row > LOOP_DIVERGED) return;
+    const struct skip_cause now = skip_cause_find(r->trainer, r->spec->session->model);
+    /* Other workers may have had the examples of this step that show the cause. */
+    if (now.task || r->skipped_in_row == 1) r->skip_cause = now;
+    if (leads(r))
+        notice(NOTICE_STEP_SKIPPED, "step %llu skipped: %s",
+               (unsigned long long)r->state.step,
+               now.task ? now.text
+                        : "a loss or gradient is NaN, infinite or larger than 2^50");
 }
 
 /* *flags gets the requests of all workers. */

@@ -67,6 +67,12 @@ static enum status validate(struct train_run *r, struct error *err)
 static enum status check_diverged(const struct train_run *r, struct error *err)
 {
     if (r->skipped_in_row < LOOP_DIVERGED) return ST_OK;
+    if (r->skip_cause.task) {
+        error_set(err, ST_INTERNAL, "training ended at step %llu after %d skipped steps in a row: %s",
+                  (unsigned long long)r->state.step, LOOP_DIVERGED, r->skip_cause.text);
+        return error_hint(err, ST_INTERNAL, "keep the expression away from that case, as in x / max(label, 1), or "
+                                            "leave such rows out with tasks.%s.present", r->skip_cause.task);
+    }
     error_set(err, ST_INTERNAL,
               "training diverged at step %llu: %d steps in a row had a NaN or infinite loss or "
               "gradient",

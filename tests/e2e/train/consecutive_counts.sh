@@ -51,6 +51,15 @@ same "in metrics.jsonl, too" "15 600" "$(json skipped <last.json) $(json rows <l
 sed 's/^[0-4],/1e30,/' one-bad.csv >all-bad.csv
 expect_error 70 'diverged at step 10: 10 steps in a row' "ten in a row end the run" \
     "$MTPS" train "${skips[@]}" --set 'data={train: {files: [all-bad.csv]}}' --run-dir runs/all-bad
+awk 'BEGIN { print "x,y,z"; for (i = 0; i < 40; i++) print i % 5 "," i % 7 ",0" }' >zeros.csv
+zeros=("${skips[@]}" --set 'data={train: {files: [zeros.csv]}}' --set 'tasks.z={label: z, loss: mse}')
+expect_error 70 'tasks.z.loss_expression has no finite value for the label 0 ' "a loss that divides by 0 is named" \
+    "$MTPS" train "${zeros[@]}" --set 'tasks.z.loss_expression=abs(prediction - 1) / label' --run-dir runs/divides
+expect_error 70 'tasks.z.loss_expression has no finite derivative' "and so is one without a derivative" \
+    "$MTPS" train "${zeros[@]}" --set 'tasks.z.loss_expression=sqrt(logit)' --run-dir runs/root
+expect_exit 0 "a loss that fails for few rows" "$MTPS" train "${zeros[@]}" --set train.epochs=1 \
+    --set 'tasks.y.loss_expression=abs(prediction - label) / (label - 6)' --run-dir runs/rare
+check "  is named in the warnings" grep -q 'skipped: tasks.y.loss_expression has no finite value for the label 6 ' "$err"
 
 # ---- checkpoints that fail: three in a row end a run, a good one between them begins anew
 in_background "$MTPS" train "${skips[@]}" --set train.epochs=1000000 --run-dir runs/saves

@@ -1,0 +1,43 @@
+#include "worker/skip_cause.h"
+
+#include <math.h>
+#include <stdio.h>
+
+#include "common/math/target.h"
+#include "model/train/loss_formula.h"
+
+/* Beyond this logit the model has diverged, and a sound expression may overflow too. */
+static const double LARGEST_SOUND_LOGIT = 1e6;
+
+/* `at` is the place of an example and a task in the batch. */
+static bool blame_example(const struct model_task *task, const struct batch *b, size_t at,
+                          double logit, struct skip_cause *out)
+{
+    double label = b->labels[at], slope;
+    if (isnan(label) || !(fabs(logit) < LARGEST_SOUND_LOGIT)) return false;
+    if (task->loss == LOSS_COMPLETION)
+        label = target_of_label(task->loss, label, (double)b->durations[at]);
+    double loss = loss_formula_value(task->formula, task->loss, logit, label, &slope);
+    if (isfinite(loss) && isfinite(slope)) return false;
+    out->task = task->name;
+    snprintf(out->text, sizeof out->text,
+             "tasks.%.100s.loss_expression has no finite %s for the label %g and the "
+             "logit %.3g",
+             task->name, isfinite(loss) ? "derivative" : "value", label, logit);
+    return true;
+}
+
+struct skip_cause skip_cause_find(const struct trainer *t, const struct model *model)
+{
+    struct skip_cause cause = {0};
+    for (size_t lane = 0; lane < trainer_n_lanes(t); lane++) {
+        const struct batch *b;
+        const float *logits = trainer_logits(t, lane, &b);
+        for (size_t at = 0; at < b->n_rows * b->n_tasks; at++) {
+            const struct model_task *task = model_task(model, at % b->n_tasks);
+            if (task->formula && blame_example(task, b, at, (double)logits[at], &cause))
+                return cause;
+        }
+    }
+    return cause;
+}
