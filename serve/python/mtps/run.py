@@ -9,7 +9,7 @@ import os
 import re
 import shutil
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Optional, Union
 
 from mtps import frames
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 _ID = "call.id"  # file in a run directory that identifies the settings of its train() call
 _PAGE = "report.html"
+_MISSING = 66  # exit code: an input is not there
 _EXISTS = 73  # exit code: a file or folder is there already
 _OTHER_MODEL = 78  # exit code: the folder holds a checkpoint of another configuration
 
@@ -196,48 +197,70 @@ class Run:
     ) -> str:
         """Exports a bundle for mtps_infer.Model and `mtps serve`, and returns its path.
 
-        An existing version is never overwritten: a different model gets the next version number.
+        An existing version is never overwritten: a different model gets the next version number. If the newest
+        version, or the one with the run's own number, is this model already, its path is returned.
         folder: a path, or an address such as s3://bucket/models/my
         options: further arguments for `mtps export`
         with_counters: include the states of counters, and so the users' histories; requests then need only ids"""
         if with_counters:
             options = (*options, "--with-counters")
         folder = os.fspath(folder or os.path.join("bundles", os.path.basename(self._path)))
-        try:
+        if any(option.startswith("--version") for option in options):
             return self._export(folder, options)
-        except Error as error:
-            if error.code != _EXISTS or any(option.startswith("--version") for option in options):
-                raise
-        if is_address(folder):
-            return self._export_again(folder, options)
-        with tempfile.TemporaryDirectory(dir=folder, prefix=".tmp-") as other:
-            made = self._export(other, options)
-            there = os.path.join(folder, os.path.basename(made))
-            if _sums(made) == _sums(there):
-                return there
-        newest = max(int(name) for name in os.listdir(folder) if name.isdecimal())
+        # `mtps export` gives a calibrated model, or other named scores, a new number if their own is taken.
+        is_renumbered = bool(self._keys_under("calibration:")) or any(option.startswith("--set") for option in options)
+        if not is_renumbered:
+            with _unless_exists():
+                return self._export(folder, options)
+        versions = self._versions(folder)
+        if not versions:
+            return self._export(folder, options)
+        newest = max(versions)
+        for numbered in (options, (*options, f"--version={newest}")):
+            if same := self._find_export(folder, numbered, versions):
+                return same
+        with _unless_exists():
+            return self._export(folder, options)
         return self._export(folder, (*options, f"--version={newest + 1}"))
 
-    def _export_again(self, address: str, options: Sequence[str]) -> str:
-        """Exports to an address that has the run's version number already."""
+    def _ask(self, *words: str) -> Any:
+        return json.loads(call([*words, "--json"], home=self._home))
 
-        def ask(*words: str) -> Any:
-            return json.loads(call([*words, "--json"], home=self._home))
+    def _versions(self, folder: str) -> list[int]:
+        if not is_address(folder):
+            return [int(name) for name in os.listdir(folder) if name.isdecimal()] if os.path.isdir(folder) else []
+        try:
+            return [entry["version"] for entry in self._ask("fetch", folder, "--list")["versions"]]
+        except Error as error:
+            if error.code != _MISSING:
+                raise
+        return []
 
-        versions = ask("fetch", address, "--list")["versions"]
-        with tempfile.TemporaryDirectory() as other:
-            # A delta cannot be made away from its base, and so is not compared.
-            if not any(option.startswith("--delta-from") for option in options):
-                made = ask("export", f"--ckpt={self._path}", "-o", os.path.join(other, "made"), *options)
-                there = os.path.join(address, str(made["version"]))
-                if any(v["file"] == os.path.join(there, "model.mtps") for v in versions):
-                    if ask("fetch", there, "-o", os.path.join(other, "there"))["id"] == made.get("id"):
-                        return there
-        return self._export(address, (*options, f"--version={versions[0]['version'] + 1}"))
+    def _find_export(self, folder: str, options: Sequence[str], versions: Sequence[int]) -> Optional[str]:
+        """Exports to a scratch folder, and returns the version in `folder` that has the same number and contents."""
+        if any(option.startswith("--delta-from") for option in options):
+            return None  # a delta cannot be made away from its base
+        with tempfile.TemporaryDirectory(dir=None if is_address(folder) else folder, prefix=".tmp-") as scratch:
+            made = self._ask("export", f"--ckpt={self._path}", "-o", absolute(os.path.join(scratch, "made")), *options)
+            there = os.path.join(folder, str(made["version"]))
+            if made["version"] not in versions:
+                return None
+            if not is_address(folder):
+                is_same = _sums(made["path"]) == _sums(there)
+            else:
+                is_same = self._fetched_id(there, scratch) == made.get("id", "")
+            return there if is_same else None
+
+    def _fetched_id(self, version: str, scratch: str) -> Optional[str]:
+        """None unless the version at this address is a bundle."""
+        listed = self._ask("fetch", os.path.dirname(version), "--list")["versions"]
+        if not any(entry["file"] == os.path.join(version, "model.mtps") for entry in listed):
+            return None
+        return str(self._ask("fetch", version, "-o", os.path.join(scratch, "there"))["id"])
 
     def _export(self, folder: str, options: Sequence[str]) -> str:
-        words = ["export", f"--ckpt={self._path}", "-o", absolute(folder), "--json", *options]
-        return os.path.join(folder, os.path.basename(json.loads(call(words, home=self._home))["path"]))
+        words = ["export", f"--ckpt={self._path}", "-o", absolute(folder), *options]
+        return os.path.join(folder, os.path.basename(self._ask(*words)["path"]))
 
     def page(self, by: Texts = ()) -> str:
         """Writes the HTML report of the run so far (`mtps report`), and returns its path.
@@ -293,9 +316,21 @@ def _read_scores(path: str, n_kept: int) -> pandas.DataFrame:
     return pandas.read_csv(path, dtype=types, na_values=missing, float_precision="round_trip", **options)
 
 
-def _sums(bundle: str) -> str:
-    with open(os.path.join(bundle, "SHA256SUMS"), encoding="utf-8") as file:
+@contextlib.contextmanager
+def _unless_exists() -> Iterator[None]:
+    """Goes on after the block if the version that it exports exists already."""
+    try:
+        yield
+    except Error as error:
+        if error.code != _EXISTS:
+            raise
+
+
+def _sums(bundle: str) -> Optional[str]:
+    """None for a version without checksums, such as a published one."""
+    with contextlib.suppress(FileNotFoundError), open(os.path.join(bundle, "SHA256SUMS"), encoding="utf-8") as file:
         return file.read()
+    return None
 
 
 def inline(page: str) -> str:

@@ -125,6 +125,11 @@ assert "</html&gt;" in run._repr_html_() or "/html" in run._repr_html_()
 bundle = run.export()
 assert run.export() == bundle  # the same again
 assert run.export(None, "--project") == f"bundles/small/{int(os.path.basename(bundle)) + 1}"
+assert run.export(None, "--project") == f"bundles/small/{int(os.path.basename(bundle)) + 1}"
+for variant, options in (calibrated, []), (run, ["--set", "ranking.scores={twice: 2 * click}"]):
+    before = set(os.listdir("bundles/small"))
+    first, again = (variant.export("bundles/small", *options) for _ in range(2))
+    assert first == again and set(os.listdir("bundles/small")) - before == {os.path.basename(first)}
 if os.environ["MTPS_INFER_LIBRARY"]:
     with mtps_infer.Model(bundle) as model:
         served = pd.DataFrame(model.score(later[model.inputs]), index=later.index)
