@@ -63,8 +63,8 @@ extern const char *const guess_delimiters[N_DELIMITERS];
  * lines when a quoted value does. Returns false if it is malformed. */
 bool guess_next_record(struct raw_split *s, const struct first_lines *l, size_t *i,
                        struct text *record);
-/* Whether --label names this column. */
-bool guess_label_reads(const struct guess_request *q, struct text name);
+/* Whether --label, --ids, --user or --item names this column. */
+bool guess_request_names(const struct guess_request *q, struct text name);
 
 /* Detects CSV and TSV. source->columns gets the column names. *clean is true when they
  * are exactly those of the header line, so that the draft need not list them. */

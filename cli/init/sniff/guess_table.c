@@ -268,13 +268,31 @@ static struct text name_cell(const struct cell_grid *grid, size_t k)
     return raw_text_trim(grid->cells[k]);
 }
 
-bool guess_label_reads(const struct guess_request *q, struct text name)
+static bool is_named(const char *option, struct text name)
+{
+    return option && name.n > 1 && raw_text_equal(raw_text_of(option), name);
+}
+
+bool guess_request_names(const struct guess_request *q, struct text name)
 {
     for (size_t i = 0; i < q->labels.n; i++)
-        if (name.n > 1 && strlen(q->labels.v[i]) == name.n &&
-            !memcmp(q->labels.v[i], name.s, name.n))
-            return true;
-    return false;
+        if (is_named(q->labels.v[i], name)) return true;
+    for (size_t i = 0; i < q->ids.n; i++)
+        if (is_named(q->ids.v[i], name)) return true;
+    return is_named(q->user, name) || is_named(q->item, name);
+}
+
+/* A header has no name for the empty column after a separator that ends every line, nor
+ * for the row numbers that a data frame writes first. */
+static bool needs_no_name(const struct cell_grid *grid, size_t k)
+{
+    struct value number;
+    if (name_cell(grid, k).n) return false;
+    for (size_t i = 1; i < grid->n; i++) {
+        struct text cell = raw_text_trim(grid->cells[i * grid->fields + k]);
+        if (cell.n && (k > 0 || !text_number(cell, &number))) return false;
+    }
+    return true;
 }
 
 /* Compares cell k of the first line with the cells below it. Returns 1 if only they are
@@ -301,11 +319,13 @@ static int header_evidence(const struct cell_grid *grid, size_t k)
  * names. */
 static bool has_header(const struct cell_grid *grid, const struct guess_request *q)
 {
-    size_t strong = 0, against = 0, empty = 0, numbers = 0, wordy = 0;
+    size_t strong = 0, against = 0, empty = 0, numbers = 0, wordy = 0, judged = 0;
     for (size_t k = 0; k < grid->fields; k++) {
         struct text name = name_cell(grid, k);
         struct value number;
-        if (guess_label_reads(q, name)) return true;
+        if (guess_request_names(q, name)) return true;
+        if (needs_no_name(grid, k)) continue;
+        judged++;
         int verdict = header_evidence(grid, k);
         strong += verdict > 0;
         against += verdict < 0;
@@ -316,7 +336,7 @@ static bool has_header(const struct cell_grid *grid, const struct guess_request 
     }
     if (against || empty > 1) return false;
     if (strong) return true;
-    return !numbers && grid->n > 1 && wordy == grid->fields && !empty;
+    return !numbers && grid->n > 1 && judged && wordy == judged && !empty;
 }
 
 /* RecBole's atomic files give a type after each name, as in user_id:token. Returns the

@@ -12,8 +12,9 @@
 /* What one delimiter makes of a line. */
 struct shape {
     size_t cells, filled, numbers; /* all 0 if its quotes are broken */
+    size_t width;                  /* cells up to the last one that is filled */
     size_t end;                    /* the next line; a quoted cell may span several */
-    bool is_comment, names_label;
+    bool is_comment, has_given_name;
     bool is_prose; /* a space follows some delimiter */
 };
 
@@ -22,6 +23,7 @@ struct table {
     struct shape line[MAX_LINES];
     size_t n;
     size_t cells;     /* of most rows; 0 if this is not the table's delimiter */
+    size_t width;     /* the largest of those rows; separators may follow it */
     bool has_numbers; /* by which a header differs from a row */
 };
 
@@ -57,8 +59,9 @@ static struct shape shape_of(const struct first_lines *l, size_t i, struct raw_s
             raw_text_trim((struct text){record.s + c->begin, c->end - c->begin});
         struct value number;
         shape.filled += t.n > 0;
+        if (t.n) shape.width = k + 1;
         shape.numbers += text_number(t, &number);
-        shape.names_label |= !q->columns.n && guess_label_reads(q, t);
+        shape.has_given_name |= !q->columns.n && guess_request_names(q, t);
         shape.is_prose |= k && t.n && record.s[c->begin] == ' ';
     }
     return shape;
@@ -68,16 +71,19 @@ static struct shape shape_of(const struct first_lines *l, size_t i, struct raw_s
 static void find_rows(struct table *t)
 {
     size_t first = t->n / 2, most = 0;
-    t->cells = 0;
+    t->cells = t->width = 0;
     for (size_t i = first; i < t->n; i++) {
-        size_t cells = t->line[i].cells, same = 0, with_numbers = 0;
+        size_t cells = t->line[i].cells, same = 0, with_numbers = 0, width = 0;
         for (size_t k = first; k < t->n; k++) {
             same += t->line[k].cells == cells;
             with_numbers += t->line[k].cells == cells && t->line[k].numbers;
+            if (t->line[k].cells == cells && t->line[k].width > width)
+                width = t->line[k].width;
         }
         if (cells < 2 || same <= most || 3 * same < t->n - first) continue;
         most = same;
         t->cells = cells;
+        t->width = width;
         t->has_numbers = 2 * with_numbers > same;
     }
 }
@@ -96,27 +102,27 @@ static void read_table(const struct first_lines *l, const char *delimiter,
 }
 
 /* Spreadsheets pad a title with empty cells to the width of the table. */
-static bool is_padded(const struct shape *s)
+static bool is_padded(const struct table *t, const struct shape *s)
 {
-    return 2 * s->filled <= (s->cells < CELLS_LOOKED_AT ? s->cells : CELLS_LOOKED_AT);
+    return 2 * s->filled <= (s->cells < t->width ? s->cells : t->width);
 }
 
 /* A header may lack one name, as R writes it, and be longer than rows that omit cells. */
 static bool could_be_header(const struct table *t, const struct shape *s)
 {
     return !s->is_comment && !s->numbers && s->filled > 1 && s->cells + 1 >= t->cells &&
-           !is_padded(s);
+           !is_padded(t, s);
 }
 
 static bool is_row(const struct table *t, const struct shape *s)
 {
-    return !s->is_comment && s->cells == t->cells && s->numbers && !is_padded(s);
+    return !s->is_comment && s->cells == t->cells && s->numbers && !is_padded(t, s);
 }
 
-static size_t find_label(const struct table *t)
+static size_t find_given_name(const struct table *t)
 {
     for (size_t i = 0; i + 1 < t->n; i = t->line[i].end)
-        if (t->line[i].names_label && could_be_header(t, &t->line[i])) return i;
+        if (t->line[i].has_given_name && could_be_header(t, &t->line[i])) return i;
     return NOT_FOUND;
 }
 
@@ -126,11 +132,11 @@ static bool is_better_header(const struct shape *a, const struct shape *b)
     return a->filled != b->filled ? a->filled > b->filled : b->is_prose && !a->is_prose;
 }
 
-/* The line that has the name of a --label. Otherwise, if numbers tell rows from names, the
+/* The line that has a name that --label or another option gives. Otherwise, if numbers tell rows from names, the
  * best line of names above the first row. */
 static size_t find_header(const struct table *t)
 {
-    size_t best = find_label(t);
+    size_t best = find_given_name(t);
     if (best != NOT_FOUND || !t->has_numbers) return best;
     for (size_t i = 0; i + 1 < t->n && !is_row(t, &t->line[i]); i = t->line[i].end) {
         const struct shape *s = &t->line[i];
@@ -147,7 +153,7 @@ static bool is_above_rows(const struct table *t, const struct shape *s)
     if (s->end >= t->n) return false;
     if (s->cells && s->filled < 2) return !s->numbers;
     if (!s->is_comment) return false;
-    if (s->cells != t->cells || is_padded(s)) return true;
+    if (s->cells != t->cells || is_padded(t, s)) return true;
     return !s->numbers && t->line[s->end].is_comment;
 }
 

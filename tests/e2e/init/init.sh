@@ -58,6 +58,19 @@ check "  and skipped" grep -q 'skip_lines: 321' "$out"
 expect_exit 0 "a title with as many commas as a row" "$MTPS" init --quick --data prose.csv
 check "  is no header" grep -q 'skip_lines: 1' "$out"
 trains above5
+awk 'BEGIN { print "who,what,liked"; for (i = 0; i < 300; i++) print "u" i % 7 ",song " i % 11 "," (i % 3 ? "no" : "yes") }' >words.csv
+sed 's/$/,/' words.csv >separator.csv
+sed 's/$/,,,,/' words.csv >separators.csv
+awk '{ print (NR == 1 ? "" : NR - 2) "," $0 }' words.csv >numbered.csv
+for file in separator separators numbered; do
+    expect_exit 0 "a table of texts in $file.csv" "$MTPS" init --quick --data $file.csv --label 'liked == "yes"'
+    check "  has its header" grep -q 'who, what, liked' "$out"
+done
+{ echo "Songs,,,,,,"; cat separators.csv; } >titled.csv
+expect_exit 0 "a title above rows that end with many separators" "$MTPS" init --quick --data titled.csv --label liked
+check "  is skipped" grep -q 'skip_lines: 1' "$out"
+sed '1s/what/the song/' words.csv >spaces.csv
+expect_exit 0 "a name with a space is known as one from --item" "$MTPS" init --quick --data spaces.csv --user who --item 'the song'
 { echo "# clicks"; for i in $(seq 60); do echo "{\"user\": \"u$((i % 7))\", \"click\": $((i % 2))}"; done; } >notes.jsonl
 drafts "a comment above JSON Lines" notes --data notes.jsonl --label click
 trains notes
