@@ -644,6 +644,15 @@ enum status feature_duration(const struct schema *s, size_t task,
     return ST_OK;
 }
 
+/* A message shows the cell of a column that is to blame. An expression's result is in no cell. */
+static enum status bad_result(struct feature_scratch *x, const struct schema_expr *e, float result,
+                              struct error *err, const char *what, const char *name)
+{
+    if (expr_is_column(e->expr)) return bad(x, e->inputs[0], err, what, name);
+    x->bad_column = SIZE_MAX;
+    return error_set(err, ST_DATA, "%s: %s (its expression gives %g)", name, what, (double)result);
+}
+
 /* Labels of times are at least 0; a completion is no label without a duration. */
 static enum status check_time(const struct schema *s, size_t task,
                               const struct raw_field *fields, struct feature_scratch *x,
@@ -651,9 +660,7 @@ static enum status check_time(const struct schema *s, size_t task,
 {
     const struct task_cfg *t = &s->settings->tasks[task];
     const struct task_plan *p = &s->plan->tasks[task];
-    if (*y < 0)
-        return bad(x, p->label.n == 1 ? p->label.inputs[0] : SIZE_MAX, err,
-                   "label below 0", t->name);
+    if (*y < 0) return bad_result(x, &p->label, *y, err, "label below 0", t->name);
     if (!p->duration.expr) return ST_OK;
     float d;
     TRY(feature_duration(s, task, fields, x, &d, err));
@@ -685,16 +692,13 @@ static enum status label_and_weight(const struct schema *s, size_t task,
     TRY(label_float(s, task, fields, x, &y, err));
     if (isnan(y)) return ST_OK;
     if (t->loss == LOSS_BCE && (y < 0 || y > 1))
-        return bad(x, p->label.n == 1 ? p->label.inputs[0] : SIZE_MAX, err,
-                   "the label is outside [0, 1]", t->name);
+        return bad_result(x, &p->label, y, err, "the label is outside [0, 1]", t->name);
     if (target_is_time(t->loss)) TRY(check_time(s, task, fields, x, &y, err));
     if (t->loss == LOSS_SOFTMAX) y = y > 0 ? 1 : NAN;
     if (isnan(y)) return ST_OK;
     if (p->weight.expr && !reads_absent(x, &p->weight)) TRY(expr_float(s, &p->weight, fields, t->name, x, &w, err));
     if (isnan(w)) return ST_OK;
-    if (w < 0)
-        return bad(x, p->weight.n == 1 ? p->weight.inputs[0] : SIZE_MAX, err,
-                   "negative row_weight", t->name);
+    if (w < 0) return bad_result(x, &p->weight, w, err, "negative row_weight", t->name);
     *label = y;
     *weight = w;
     return ST_OK;

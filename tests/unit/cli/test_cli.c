@@ -157,6 +157,8 @@ static void usage_errors_are_one_line(void **state)
     refused(LINE("--learning-rate=0.1"), "mtps test: unrecognized option '--learning-rate=0.1'",
             "set a configuration key with --set KEY=0.1, where KEY is 'train.optimizer.adam.lr', "
             "'tables.default.optimizer.adagrad.lr' or 'model.wide.optimizer.ftrl.lr'");
+    refused(LINE("--zebra", "large"), "mtps test: unrecognized option '--zebra'",
+            "did you mean '--size large'?");
     refused(LINE("--zebra"), "mtps test: unrecognized option '--zebra'",
             "see 'mtps test --help'");
     refused(LINE("--config"), "mtps test: option '--config' requires an argument",

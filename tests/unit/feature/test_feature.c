@@ -217,6 +217,15 @@ static enum status label_of(struct data_sample *s, const char *task, const char 
     return st;
 }
 
+/* The cell 3 is not what is negative, so the message has the expression's result. */
+static void test_bad_result_is_shown(void **state)
+{
+    struct data_sample *s = *state;
+    float label, weight;
+    assert_int_equal(label_of(s, "{label: y, row_weight: 'b - 5'}", "1", "3", "1", &label, &weight), ST_DATA);
+    assert_non_null(strstr(s->err.text, "negative row_weight (its expression gives -2)"));
+}
+
 struct label_case {
     const char *task, *a, *b, *y;
     enum status status;
@@ -278,7 +287,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_text_ids), TEST(test_expression_ids), TEST(test_uint64_keys),
         TEST(test_crosses),  TEST(test_lists),          TEST(test_kept_end),
-        TEST(test_numbers),  TEST(test_labels),
+        TEST(test_numbers),  TEST(test_labels),         TEST(test_bad_result_is_shown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
