@@ -169,10 +169,27 @@ static double log_weight(const struct item_rows *r, const struct catalogue *c, s
     return cfg_of(r)->sampling * fmath_log((double)catalogue_count(c, i) + 1);
 }
 
+static bool reads_only_ids(const struct item_rows *r)
+{
+    const struct schema *s = r->record.schema;
+    for (size_t f = 0; f < s->n_features; f++)
+        if (r->pool.features[f] && f != item_feature(s) &&
+            !s->features[f].cfg->is_item_bias)
+            return false;
+    return true;
+}
+
+static void find_drawable(struct item_rows *r, const struct catalogue *c)
+{
+    bool takes_all = reads_only_ids(r);
+    for (uint32_t place = 0; place < catalogue_size(c); place++)
+        if (takes_all || catalogue_has_rows(c, place))
+            r->drawable[r->n_drawable++] = place;
+}
+
 static void weigh_items(struct item_rows *r, const struct catalogue *c)
 {
-    for (uint32_t place = 0; place < catalogue_size(c); place++)
-        if (catalogue_has_rows(c, place)) r->drawable[r->n_drawable++] = place;
+    find_drawable(r, c);
     size_t n = r->n_drawable;
     double total = 0;
     if (cfg_of(r)->all_negatives || !n) return;

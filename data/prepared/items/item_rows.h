@@ -14,7 +14,8 @@ struct item_rows {
     struct store *store;
     struct pool_source pool;
     /* The places of the items that can be negatives, which are those with a training row. Any other
-     * would only ever be pushed down, and so would never be shown and get its first row. */
+     * would only ever be pushed down, and so would never be shown and get its first row. If the
+     * item's side reads only the id, such an item's vector is noise, and all can be negatives. */
     uint32_t *drawable;
     size_t n_drawable;
     double *cumulative; /* [n_drawable] the weights of those up to each */
@@ -31,7 +32,7 @@ enum status item_rows_create(const struct catalogue *c, const struct schema *s,
                              struct item_rows **out, struct error *err) MUST_USE;
 void item_rows_destroy(struct item_rows *r);
 
-/* The number of negatives in each step. It is 0 if no item has a row. */
+/* The number of negatives in each step. It is 0 if no item can be one. */
 size_t item_rows_pool_size(const struct item_rows *r);
 /* Writes the places of a step's negatives, in ascending order. An item's probability is in
  * proportion to (count + 1) ^ retrieve.sampling. */

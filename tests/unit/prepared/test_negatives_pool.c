@@ -128,7 +128,7 @@ static struct catalogue *make_listed(struct data_sample *s)
 /* Returns how often the second item is in a pool of n, which has no other but the fifth. */
 static size_t draw_listed(struct data_sample *s, const char *setting, size_t n)
 {
-    static const bool item_side[] = {false, true, true};
+    static const bool item_side[] = {true, true, true}; /* more than the id */
     struct item_rows *items;
     uint32_t drawn[N_DRAWS];
     size_t n_second = 0;
@@ -155,12 +155,27 @@ static void test_an_item_without_a_row_is_no_negative(void **state)
     assert_int_equal(draw_listed(*state, "tasks.next.retrieve.negatives=all", 2), 1);
 }
 
+static void test_an_item_that_is_only_an_id_is_always_a_negative(void **state)
+{
+    static const bool item_side[] = {false, true, true};
+    struct data_sample *s = *state;
+    struct item_rows *items;
+    data_sample_rows(s, "a.csv", 0, 100);
+    data_sample_train(s, BODY, SETS("tasks.next.retrieve.negatives=all"));
+    struct catalogue *c = make_listed(s);
+    expect_ok(s, item_rows_create(c, s->schema, s->fit, item_side, &items, &s->err));
+    assert_int_equal(item_rows_pool_size(items), 6);
+    item_rows_destroy(items);
+    catalogue_destroy(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_items_are_drawn_by_a_power_of_their_counts),
         TEST(test_the_seed_and_the_step_decide_the_pool),
         TEST(test_an_item_without_a_row_is_no_negative),
+        TEST(test_an_item_that_is_only_an_id_is_always_a_negative),
         TEST(test_all_negatives_are_each_item_once_and_uncorrected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
