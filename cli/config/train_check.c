@@ -1,7 +1,7 @@
 #include "cli/config/train_check.h"
 
 #include "common/math/optim.h"
-#include "data/feature/item_columns.h"
+#include "data/feature/user_side.h"
 #include "data/raw/raw.h"
 #include "data/raw/schema_check.h"
 #include "model/assemble/count.h"
@@ -31,6 +31,7 @@ static enum status check_items(const struct schema *schema,
     enum status st = item_columns_find(schema, &columns, err);
     if (st == ST_OK)
         st = item_columns_check(&columns, schema, tables->side[SIDE_ITEM], err);
+    if (st == ST_OK) st = user_side_check(&columns, schema, tables->side[SIDE_USER], err);
     item_columns_close(&columns);
     return st;
 }

@@ -59,6 +59,7 @@ refuses "a cross with it" "{name: x, cross: [user, item]}" item
 refuses "a counter of it" "{name: x, column: times_seen}" item
 refuses "a counter of a column of its table" "{name: x, column: of_maker}" maker
 refuses "one of retrieve.columns" "{name: x, column: price}" price
+expect_error 64 "depends on the column 'price'" "config check says so too" "$MTPS" config check job.yaml
 
 # ---- what the rows show
 n_runs=0
