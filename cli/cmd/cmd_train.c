@@ -18,6 +18,7 @@
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 #include "common/base/os/file.h"
+#include "common/remote/remote.h"
 #include "common/store/journal.h"
 #include "common/store/lock.h"
 #include "worker/calibrate/calibrator.h"
@@ -399,6 +400,45 @@ static enum status check_cache(struct job *j, struct error *err)
     return start_check_shared(j, data->cache, "the folder of prepared data (data.cache)", err);
 }
 
+/* Opens the data, and the checkpoint to resume if there is one. The caller closes *ckpt, also after a failure. */
+static enum status open_data_once(struct job *j, const char *resume, struct ckpt **ckpt, struct error *err)
+{
+    struct session_spec data = {.settings = j->settings, .net = j->net, .uses = SESSION_TRAIN | SESSION_VALID};
+    if (j->settings->data.eval.files.n) data.uses |= SESSION_EVAL;
+    TRY(job_data(j, &data, err));
+    enum status st = resume && !j->is_server ? ckpt_open(resume, false, ckpt, err) : ST_OK;
+    if (*ckpt && st == ST_OK) st = session_same_data(j->session, *ckpt, err);
+    return job_agree(j, st, "opening the checkpoint", err);
+}
+
+static bool is_at_remote(const struct source_cfg *source)
+{
+    for (size_t i = 0; i < source->files.n; i++)
+        if (!strncmp(source->files.v[i], "rclone:", strlen("rclone:"))) return true;
+    return false;
+}
+
+static bool reads_remote(const struct data_cfg *data)
+{
+    for (size_t i = 0; i < data->n_joins; i++)
+        if (is_at_remote(&data->joins[i].source)) return true;
+    return is_at_remote(&data->train) || is_at_remote(&data->valid.source);
+}
+
+/* An older checkpoint may name the same files at a remote by other checksums, which are costly. They are
+ * computed only if the usual ones do not match. */
+static enum status open_data(struct job *j, const char *resume, struct ckpt **ckpt, struct error *err)
+{
+    enum status st = open_data_once(j, resume, ckpt, err);
+    if (st != ST_MISMATCH || !resume || !reads_remote(&j->settings->data)) return st;
+    ckpt_close(*ckpt);
+    session_close(j->session);
+    *ckpt = NULL;
+    j->session = NULL;
+    remote_use_all_checksums();
+    return open_data_once(j, resume, ckpt, err);
+}
+
 static enum status train(const struct args *a, struct job *j, struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
@@ -414,14 +454,7 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     st = job_tell(j, &resume, err);
     if (st == ST_OK && !resume && s->pretrain.settings) st = pretrain(a, j, p, err);
     struct ckpt *ckpt = NULL;
-    struct session_spec data = {.settings = s, .net = j->net, .uses = SESSION_TRAIN | SESSION_VALID};
-    if (s->data.eval.files.n) data.uses |= SESSION_EVAL;
-    if (st == ST_OK) st = job_data(j, &data, err);
-    if (st == ST_OK) {
-        enum status open = resume && !j->is_server ? ckpt_open(resume, false, &ckpt, err) : ST_OK;
-        if (ckpt && open == ST_OK) open = session_same_data(j->session, ckpt, err);
-        st = job_agree(j, open, "opening the checkpoint", err);
-    }
+    if (st == ST_OK) st = open_data(j, resume, &ckpt, err);
     if (st == ST_OK && a->dry_run) st = dry_run(j, err);
     else if (st == ST_OK) st = make_model(j, p, resume, ckpt, err);
     if (st == ST_OK && !j->is_server && !a->dry_run) {

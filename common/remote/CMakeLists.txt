@@ -1,3 +1,5 @@
 mtps_library(remote
-  SOURCES attempts.c client.c entries.c environment.c exchange.c location.c remote.c
+  SOURCES
+    attempts.c aws_profile.c azure_keys.c client.c entries.c environment.c exchange.c failures.c location.c rclone_log.c
+    remote.c
   PUBLIC mtps::base)

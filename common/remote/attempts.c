@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <math.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,135 +11,129 @@
 #include "common/base/log.h"
 #include "common/base/notice.h"
 #include "common/base/os/unique.h"
-#include "common/remote/client.h"
 #include "common/remote/entries.h"
+#include "common/remote/failures.h"
+#include "common/remote/rclone_log.h"
 #include "common/remote/remote.h"
 
 static const double DEFAULT_PATIENCE = 60, FIRST_PAUSE = 0.05, LONGEST_PAUSE = 4;
-static const double NOTICE_AFTER = 5; /* seconds without any answer */
+static const double NOTICE_AFTER = 5; /* seconds without an answer */
+/* Keys that rclone has read so recently are not read again, since some refusals are usual. */
+static const double FRESH_KEYS_SECONDS = 1;
 
 static _Thread_local struct remote_patience patience;
 static _Thread_local bool (*give_up_test)(void);
 static struct {
     _Atomic uint64_t requests, retries, failures, bytes_read, bytes_written;
     atomic_bool has_answered;
-    _Atomic double failing_since; /* 0 after an answer */
 } totals;
 
-/* ---- what a failure means ----
- * rclone passes on the words of each store's library, and no code. */
+/* ---- the notice ----
+ * It lasts while no request is answered, or while one call keeps failing among others that work. */
 
-static const char *const refused_keys[] = {"StatusCode: 401",
-                                           "StatusCode: 403",
-                                           "status code: 401",
-                                           "status code: 403",
-                                           "Error 401",
-                                           "Error 403",
-                                           "RESPONSE 401",
-                                           "RESPONSE 403",
-                                           "ExpiredToken",
-                                           "InvalidToken",
-                                           "invalid_grant",
-                                           "permission denied",
-                                           NULL};
-static const char *const missing_keys[] = {"failed to refresh cached credentials",
-                                           "could not find default credentials",
-                                           "NoCredentialProviders",
-                                           "DefaultAzureCredential",
-                                           "failed to get shared config profile",
-                                           NULL};
-static const char *const missing_bucket[] = {"NoSuchBucket", "ContainerNotFound",
-                                             "specified bucket does not exist", NULL};
-static const char *const missing_object[] = {
-    "object not found", "directory not found",   "is a directory not a file",
-    "NoSuchKey",        "is not a regular file", NULL};
-/* S3 reports some failures of the network as bad requests. */
-static const char *const passing[] = {"RequestTimeout", "IncompleteBody", "BadDigest",
-                                      "Throttl", NULL};
-static const char *const wrong_settings[] = {"StatusCode: 400",
-                                             "StatusCode: 301",
-                                             "StatusCode: 405",
-                                             "didn't find section in config",
-                                             "didn't find backend",
-                                             "couldn't parse",
-                                             "couldn't find method",
-                                             "not a valid URI",
-                                             "x509:",
-                                             "failed to load config",
-                                             "account must be set",
-                                             NULL};
+static struct {
+    pthread_mutex_t lock;
+    double since;     /* of the first failure after the last answer, or 0 */
+    size_t n_overdue; /* calls that have been failing for NOTICE_AFTER */
+} outage = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-static bool mentions(const char *text, const char *const *phrases)
+/* One call of remote_attempt(). */
+struct call {
+    const struct remote_location *location;
+    const struct rclone_request *request;
+    double failing_since; /* or 0 */
+    bool is_overdue;
+    bool has_tried[CURE_REPEAT + 1];
+};
+
+static void note_failure(struct call *c, const char *cause)
 {
-    while (*phrases && !strstr(text, *phrases)) phrases++;
-    return *phrases;
-}
-
-/* The cause comes last in the message, after the names of all layers that it has passed. */
-static const char *cause_of(const char *message)
-{
-    static const char *const marks[] = {"api error ", "request send failed, ",
-                                        "get credentials: "};
-    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
-        if (strstr(message, marks[i]))
-            return strstr(message, marks[i]) + strlen(marks[i]);
-    return message;
-}
-
-static const char *where_keys_are(enum address_store store)
-{
-    switch (store) {
-    case ADDRESS_GCS:
-        return "check GOOGLE_APPLICATION_CREDENTIALS, and the rights of the account";
-    case ADDRESS_AZURE:
-        return "check the AZURE_ variables or 'az login', and the rights of the account";
-    case ADDRESS_HDFS:
-        return "check HADOOP_USER_NAME, and the rights of that user";
-    case ADDRESS_RCLONE:
-        return "check the remote with 'rclone config'";
-    default:
-        return "check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, and "
-               "the "
-               "rights of those keys";
+    const char *address = c->location->address;
+    const double now = clock_seconds();
+    log_line(LOG_DEBUG, "store", "%s: %s", address, cause);
+    if (c->failing_since == 0) c->failing_since = now;
+    pthread_mutex_lock(&outage.lock);
+    if (outage.since == 0) outage.since = now;
+    if (!c->is_overdue && now - c->failing_since >= NOTICE_AFTER) {
+        c->is_overdue = true;
+        outage.n_overdue++;
     }
+    if (c->is_overdue || now - outage.since >= NOTICE_AFTER)
+        notice_begin(NOTICE_STORE_UNAVAILABLE,
+                     "%s: the store does not answer, so requests are repeated (%s)",
+                     address, cause);
+    pthread_mutex_unlock(&outage.lock);
 }
 
-enum status remote_no_bucket(const struct remote_location *l, struct error *err)
+static void note_end(const struct call *c, bool is_answered)
 {
-    totals.failures++;
-    error_set(err, ST_USAGE, "%s: the bucket '%.*s' does not exist", l->address,
-              (int)strcspn(l->path, "/"), l->path);
-    return error_hint(err, ST_USAGE,
-                      "check its name and the store's endpoint, or create it");
+    if (is_answered) totals.has_answered = true;
+    pthread_mutex_lock(&outage.lock);
+    outage.n_overdue -= c->is_overdue;
+    if (is_answered) outage.since = 0;
+    if (is_answered && !outage.n_overdue) notice_end(NOTICE_STORE_UNAVAILABLE);
+    pthread_mutex_unlock(&outage.lock);
 }
 
-static enum status refusal(const struct remote_location *l, const char *what,
-                           const char *message, const char *hint, struct error *err)
+/* ---- one attempt ---- */
+
+/* rclone reads the keys when it makes the client of a store, and keeps a client that is in use for
+ * ever. This has it make new ones. Returns whether its keys may be newer than those of a request
+ * that began at that time. */
+static bool renew_keys(double began)
 {
-    totals.failures++;
-    error_set(err, ST_USAGE, "%s: %s (%.300s)", l->address, what, cause_of(message));
-    return error_hint(err, ST_USAGE, "%s", hint);
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static double renewed_at = -INFINITY;
+    pthread_mutex_lock(&lock);
+    if (renewed_at < began - FRESH_KEYS_SECONDS) {
+        struct buffer json = {0};
+        struct rclone_request request = {0};
+        struct rclone_reply reply = {0};
+        buffer_puts(&json, "{}");
+        rclone_request_call(&request, "fscache/clear", &json);
+        if (rclone_exchange(&request, patience.stop, &reply, NULL) == ST_OK)
+            renewed_at = clock_seconds();
+        buffer_close(&reply.body);
+        buffer_close(&request.text);
+        buffer_close(&json);
+    }
+    const bool are_newer = renewed_at >= began;
+    pthread_mutex_unlock(&lock);
+    return are_newer;
 }
 
-/* With ST_IO the text is only the cause. */
-static enum status judge(const struct remote_location *l, struct rclone_reply *reply,
-                         struct error *err)
+static enum status judge(const struct call *c, struct rclone_reply *reply,
+                         enum remote_cure *cure, struct error *err)
 {
+    char cause[RCLONE_CAUSE];
     if (reply->code == 200 || reply->code == 206 || reply->code == 416) return ST_OK;
-    const char *message = remote_parse_error(&reply->body);
-    const char *keys = where_keys_are(l->parts.store);
-    if (mentions(message, missing_bucket)) return remote_no_bucket(l, err);
-    if (mentions(message, missing_object))
-        return error_set(err, ST_NOINPUT, "%s: there is no such object", l->address);
-    /* Keys that have worked are being renewed, and their source may come back. */
-    if (mentions(message, missing_keys) && !totals.has_answered)
-        return refusal(l, "no keys for the store were found", message, keys, err);
-    if (mentions(message, refused_keys))
-        return refusal(l, "the store refuses the keys", message, keys, err);
-    if (mentions(message, wrong_settings) && !mentions(message, passing))
-        return refusal(l, "the store cannot be used with these settings", message,
-                       "check the address, the endpoint, the region and the keys", err);
-    return error_set(err, ST_IO, "%.400s", cause_of(message));
+    struct remote_failure f = {.has_worked = totals.has_answered};
+    f.is_of_contents =
+        c->request->into && reply->code == 404 && !remote_is_json(&reply->body);
+    if (!f.is_of_contents)
+        f.message = remote_parse_error(&reply->body);
+    else if (rclone_log_take_cause(c->location->path, cause))
+        f.message = cause;
+    else
+        f.message = "rclone finds the object, but cannot open it";
+    return remote_explain(c->location, f, cure, err);
+}
+
+/* A refusal stands only after its cure has been tried. With ST_IO the text is only the cause. */
+static enum status attempt(struct call *c, struct rclone_reply *reply, struct error *err)
+{
+    for (;; totals.retries++) {
+        const double began = clock_seconds();
+        enum remote_cure cure = CURE_NONE;
+        totals.requests++;
+        enum status st = rclone_exchange(c->request, patience.stop, reply, err);
+        if (st == ST_IO) return st;
+        if (st != ST_OK) return error_wrap(err, st, "%s", c->location->address);
+        st = judge(c, reply, &cure, err);
+        if (cure == CURE_NONE || c->has_tried[cure]) return st;
+        if (cure == CURE_NEW_KEYS && !renew_keys(began)) return st;
+        c->has_tried[cure] = true;
+    }
 }
 
 /* ---- repeating ---- */
@@ -180,53 +175,27 @@ static void pause_for(double longest)
         nanosleep(&(struct timespec){.tv_nsec = (long)(1e9 * fmin(left, 0.05))}, NULL);
 }
 
-static void note_answer(void)
-{
-    totals.has_answered = true;
-    if (atomic_exchange(&totals.failing_since, 0) > 0)
-        notice_end(NOTICE_STORE_UNAVAILABLE);
-}
-
-static void note_failure(const char *address, const char *cause)
-{
-    double since = 0;
-    log_line(LOG_DEBUG, "store", "%s: %s", address, cause);
-    if (!atomic_compare_exchange_strong(&totals.failing_since, &since, clock_seconds()) &&
-        clock_seconds() - since >= NOTICE_AFTER)
-        notice_begin(NOTICE_STORE_UNAVAILABLE,
-                     "%s: the store does not answer, so requests are repeated (%s)",
-                     address, cause);
-}
-
-static enum status attempt(const struct remote_location *l,
-                           const struct rclone_request *r, struct rclone_reply *reply,
-                           struct error *err)
-{
-    totals.requests++;
-    enum status st = rclone_exchange(r, patience.stop, reply, err);
-    if (st == ST_OK) return judge(l, reply, err);
-    return st == ST_IO ? st : error_wrap(err, st, "%s", l->address);
-}
-
 enum status remote_attempt(const struct remote_location *l,
                            const struct rclone_request *r, struct rclone_reply *reply,
                            struct error *err)
 {
+    struct call c = {.location = l, .request = r};
     struct error why;
-    double seconds, deadline = INFINITY, pause = FIRST_PAUSE;
+    double seconds, pause = FIRST_PAUSE;
     TRY(patience_seconds(&seconds, err));
     enum status st;
-    while ((st = attempt(l, r, reply, &why)) == ST_IO && !is_stopped()) {
-        note_failure(l->address, why.text);
+    while ((st = attempt(&c, reply, &why)) == ST_IO && !is_stopped()) {
+        note_failure(&c, why.text);
         /* The time limit starts at the first failure, because a large upload may
          * have run for long before it failed. */
-        deadline = fmin(deadline, clock_seconds() + seconds);
+        const double deadline = c.failing_since + seconds;
         if (clock_seconds() >= deadline) break;
         pause_for(fmin(pause, 2 * (deadline - clock_seconds())));
         pause = fmin(2 * pause, LONGEST_PAUSE);
         totals.retries++;
     }
-    if (st == ST_OK || st == ST_NOINPUT) note_answer();
+    note_end(&c, st == ST_OK || st == ST_NOINPUT);
+    totals.failures += st == ST_USAGE;
     if (st == ST_IO) {
         totals.failures += !is_stopped();
         error_wrap(&why, st, "%s: the store does not answer", l->address);
@@ -240,6 +209,11 @@ enum status remote_attempt(const struct remote_location *l,
 
 /* ---- counts ---- */
 
+void remote_count_failure(void)
+{
+    totals.failures++;
+}
+
 void remote_count_bytes(uint64_t read, uint64_t written)
 {
     totals.bytes_read += read;
@@ -248,7 +222,7 @@ void remote_count_bytes(uint64_t read, uint64_t written)
 
 struct remote_counts remote_counts(void)
 {
-    const uint64_t own = rclone_own_retries();
+    const uint64_t own = rclone_log_retries();
     return (struct remote_counts){totals.requests + own, totals.retries + own,
                                   totals.failures, totals.bytes_read,
                                   totals.bytes_written};

@@ -1,4 +1,4 @@
-/* Repeats a request until it is answered, and says what a failure means. It also implements the
+/* Repeats a request until it is answered, with new keys if it is refused. It also implements the
  * patience and the counts of remote.h. */
 #ifndef MTPS_REMOTE_ATTEMPTS_H
 #define MTPS_REMOTE_ATTEMPTS_H
@@ -12,9 +12,8 @@ enum status remote_attempt(const struct remote_location *l,
                            const struct rclone_request *r, struct rclone_reply *reply,
                            struct error *err) MUST_USE;
 
-/* Sets the error for a missing bucket, and gives ST_USAGE. */
-enum status remote_no_bucket(const struct remote_location *l, struct error *err);
-
+/* Counts a refusal that remote_attempt() has not seen as one. */
+void remote_count_failure(void);
 void remote_count_bytes(uint64_t read, uint64_t written);
 
 #endif

@@ -14,7 +14,9 @@
 #include "common/base/background.h"
 #include "common/base/clock.h"
 #include "common/base/os/child.h"
+#include "common/remote/azure_keys.h"
 #include "common/remote/environment.h"
+#include "common/remote/rclone_log.h"
 
 #define INSTALL_HINT                                                                     \
     "install rclone 1.68 or newer from rclone.org or conda-forge, and put it on the "    \
@@ -38,9 +40,7 @@ static struct {
     /* The keeper's results. */
     atomic_bool has_ended;
     _Atomic pid_t pid;
-    _Atomic uint64_t own_retries;
-    int start_error;     /* an errno value */
-    char last_line[256]; /* of rclone's log */
+    int start_error; /* an errno value */
 } rclone = {.lock = PTHREAD_MUTEX_INITIALIZER, .socket_handle = -1};
 
 static const char *program(void)
@@ -98,41 +98,14 @@ static enum status spawn(const char *const *environment, int log, pid_t *pid)
 static int start_process(int log, pid_t *pid)
 {
     struct arena arena = {0};
-    const char **environment = rclone_environment((const char *[]){NULL}, &arena);
+    const char *azure[AZURE_REMOTE_ENTRIES];
+    azure_remote_entries(azure, &arena);
+    const char **environment = rclone_environment(azure, &arena);
     int why = ENOMEM;
-    if (environment) why = spawn(environment, log, pid) == ST_OK ? 0 : errno;
+    if (arena_status(&arena, "rclone's environment", NULL) == ST_OK)
+        why = spawn(environment, log, pid) == ST_OK ? 0 : errno;
     arena_close(&arena);
     return why;
-}
-
-static void take_line(const char *line)
-{
-    /* For S3 rclone makes a second attempt whatever it is told, and only its log says so. */
-    if (strstr(line, "pacer: low level retry 1/2")) rclone.own_retries++;
-    if (*line && !strstr(line, "DEBUG"))
-        snprintf(rclone.last_line, sizeof rclone.last_line, "%s", line);
-}
-
-/* The log is not passed on, since its debugging lines may show secrets. */
-static void read_log(int log)
-{
-    char block[4096], line[sizeof rclone.last_line];
-    size_t n = 0;
-    for (ssize_t got; (got = read(log, block, sizeof block)) > 0;)
-        for (ssize_t i = 0; i < got; i++) {
-            if (block[i] == '\n') {
-                line[n] = '\0';
-                take_line(line);
-                n = 0;
-            } else if (n + 1 < sizeof line) {
-                line[n++] = block[i];
-            }
-        }
-}
-
-uint64_t rclone_own_retries(void)
-{
-    return rclone.own_retries;
 }
 
 static void *keeper_main(void *unused)
@@ -145,7 +118,7 @@ static void *keeper_main(void *unused)
         rclone.start_error = start_process(log[1], &pid);
         rclone.pid = pid;
         close(log[1]);
-        read_log(log[0]);
+        rclone_log_read(log[0]);
         close(log[0]);
     }
     rclone.pid = 0;
@@ -210,6 +183,8 @@ static enum status explain_end(struct error *err)
     const bool may_pass =
         rclone.has_worked || why == EAGAIN || why == ENOMEM || why == EMFILE;
     const enum status st = may_pass ? ST_IO : ST_USAGE;
+    char last_line[RCLONE_CAUSE];
+    rclone_log_last_line(last_line);
     if (why)
         error_set(err, st,
                   "an address needs the program rclone, but '%s' cannot be started: %s",
@@ -217,7 +192,7 @@ static enum status explain_end(struct error *err)
     else
         error_set(err, st,
                   "an address needs the program rclone, but '%s' ended at its start: %s",
-                  program(), *rclone.last_line ? rclone.last_line : "it gave no reason");
+                  program(), *last_line ? last_line : "it gave no reason");
     return error_hint(err, st, INSTALL_HINT);
 }
 
@@ -246,7 +221,6 @@ static enum status start(struct error *err)
     snprintf(rclone.socket.sun_path, sizeof rclone.socket.sun_path, "%s/rclone",
              rclone.folder);
     rclone.has_ended = false;
-    rclone.last_line[0] = '\0';
     enum status st = background_start(&rclone.keeper, "rclone", "the thread of rclone",
                                       keeper_main, NULL, err);
     if (st != ST_OK || !await_socket()) {

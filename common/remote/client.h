@@ -3,16 +3,11 @@
 #ifndef MTPS_REMOTE_CLIENT_H
 #define MTPS_REMOTE_CLIENT_H
 
-#include <stdint.h>
-
 #include "common/base/status.h"
 
 /* Opens a new connection, which the caller closes. Starts rclone if it is not running.
  * ST_USAGE: it is missing, too old, or refuses its settings. ST_IO: it may work next time. */
 enum status rclone_connect(int *fd, struct error *err) MUST_USE;
-
-/* The requests that rclone has repeated by itself. */
-uint64_t rclone_own_retries(void);
 
 /* A folder for temporary files, in which this process may write. */
 const char *rclone_temp_folder(void);

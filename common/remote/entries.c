@@ -1,5 +1,6 @@
 #include "common/remote/entries.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +28,16 @@ static int64_t seconds_of(struct text t)
     return timegm(&when) - zone.tm_gmtoff;
 }
 
+/* The nanoseconds of such a time. */
+static uint64_t fraction_of(struct text t)
+{
+    const char *end = t.s + t.n, *dot = memchr(t.s, '.', t.n);
+    uint64_t nanoseconds = 0, unit = 1000000000;
+    for (const char *c = dot ? dot + 1 : end; c < end && isdigit((unsigned char)*c); c++)
+        nanoseconds += (uint64_t)(*c - '0') * (unit /= 10);
+    return nanoseconds;
+}
+
 static uint64_t read_tag(struct jsonin *r)
 {
     struct text name, value;
@@ -38,7 +49,8 @@ static uint64_t read_tag(struct jsonin *r)
 }
 
 /* Gives the path. */
-static struct text read_entry(struct jsonin *r, struct remote_entry *e)
+static struct text read_entry(struct jsonin *r, enum remote_tags tags,
+                              struct remote_entry *e)
 {
     struct text key, path = {"", 0}, time;
     struct jsonin_number size;
@@ -52,7 +64,9 @@ static struct text read_entry(struct jsonin *r, struct remote_entry *e)
             if (jsonin_number(r, &size) && size.whole && size.fits && size.integer > 0)
                 e->info.bytes = (uint64_t)size.integer;
         } else if (is(key, "ModTime")) {
-            if (jsonin_string(r, &time)) e->info.modified = seconds_of(time);
+            if (!jsonin_string(r, &time)) continue;
+            e->info.modified = seconds_of(time);
+            if (tags == TAGS_OF_TIMES) e->info.tag = fraction_of(time);
         } else if (is(key, "Hashes")) {
             e->info.tag = read_tag(r);
         } else {
@@ -64,10 +78,11 @@ static struct text read_entry(struct jsonin *r, struct remote_entry *e)
 }
 
 /* False when memory is short. */
-static bool add_entry(struct jsonin *r, size_t skipped, struct remote_listing *out)
+static bool add_entry(struct jsonin *r, size_t skipped, enum remote_tags tags,
+                      struct remote_listing *out)
 {
     struct remote_entry e = {0};
-    const struct text path = read_entry(r, &e);
+    const struct text path = read_entry(r, tags, &e);
     if (r->why || path.n <= skipped) return true;
     e.name = arena_strndup(&out->arena, path.s + skipped, path.n - skipped);
     struct remote_entry *slot = e.name ? ARRAY_PUSH(out->v, out->n, out->capacity) : NULL;
@@ -77,12 +92,14 @@ static bool add_entry(struct jsonin *r, size_t skipped, struct remote_listing *o
 
 static int by_name(const void *a, const void *b)
 {
-    return strcmp(((const struct remote_entry *)a)->name,
-                  ((const struct remote_entry *)b)->name);
+    const struct remote_entry *x = a, *y = b;
+    const int order = strcmp(x->name, y->name);
+    return order ? order : x->is_folder - y->is_folder;
 }
 
 enum status remote_parse_entries(struct buffer *json, const char *folder,
-                                 struct remote_listing *out, struct error *err)
+                                 enum remote_tags tags, struct remote_listing *out,
+                                 struct error *err)
 {
     const size_t skipped = *folder ? strlen(folder) + 1 : 0;
     char nothing[] = "";
@@ -94,10 +111,10 @@ enum status remote_parse_entries(struct buffer *json, const char *folder,
     while (has_memory && jsonin_key(&r, &key)) {
         if (jsonin_passed_null(&r)) continue;
         if (is(key, "item"))
-            has_memory = add_entry(&r, skipped, out);
+            has_memory = add_entry(&r, skipped, tags, out);
         else if (is(key, "list") && jsonin_array(&r))
             while (has_memory && jsonin_item(&r))
-                has_memory = add_entry(&r, skipped, out);
+                has_memory = add_entry(&r, skipped, tags, out);
         else
             jsonin_skip(&r);
     }
@@ -108,13 +125,18 @@ enum status remote_parse_entries(struct buffer *json, const char *folder,
     return ST_OK;
 }
 
+bool remote_is_json(const struct buffer *answer)
+{
+    return answer->n && answer->text[0] == '{';
+}
+
 const char *remote_parse_error(struct buffer *json)
 {
     struct jsonin r;
     struct text key, message;
     if (!json->n) return "the request failed";
     /* A failure in the middle of serving an object is plain text. */
-    if (json->text[0] != '{') return json->text;
+    if (!remote_is_json(json)) return json->text;
     jsonin_open(&r, json->text, json->n);
     jsonin_object(&r);
     while (jsonin_key(&r, &key)) {

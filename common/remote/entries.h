@@ -5,10 +5,16 @@
 #include "common/base/containers/buffer.h"
 #include "common/remote/remote.h"
 
+/* What the tag of an object is made of. */
+enum remote_tags { TAGS_OF_CHECKSUMS, TAGS_OF_TIMES };
+
 /* Appends the entries of a listing, or the one of a stat if there is one, and sorts them.
  * `folder` is the path that is cut off their names. */
 enum status remote_parse_entries(struct buffer *json, const char *folder,
-                                 struct remote_listing *out, struct error *err) MUST_USE;
+                                 enum remote_tags tags, struct remote_listing *out,
+                                 struct error *err) MUST_USE;
+
+bool remote_is_json(const struct buffer *answer);
 
 /* The message of a failure. It points into the buffer, or to a constant. */
 const char *remote_parse_error(struct buffer *json);

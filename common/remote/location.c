@@ -2,12 +2,15 @@
  * overrides rclone's variables, so each one is left out if the user has set its variable. */
 #include "common/remote/location.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
+#include "common/remote/aws_profile.h"
+#include "common/remote/azure_keys.h"
 #include "common/remote/environment.h"
 
 static void add_option(struct buffer *fs, const char *name, struct text value)
@@ -35,14 +38,67 @@ static void add_default(struct buffer *fs, const char *backend, const char *name
  * would then send the request to Amazon. */
 static void add_s3(struct buffer *fs, const char *provider, const char *endpoint)
 {
+    const char *region = remote_variable("AWS_REGION", "AWS_DEFAULT_REGION");
     buffer_puts(fs, ":s3");
     add_default(fs, "s3", "provider", provider);
     add_default(fs, "s3", "env_auth", "true");
     add_default(fs, "s3", "endpoint", endpoint);
-    add_default(fs, "s3", "region", remote_variable("AWS_REGION", "AWS_DEFAULT_REGION"));
+    add_default(fs, "s3", "region", region ? region : aws_profile_region());
     add_default(fs, "s3", "chunk_size", "32Mi");
     /* A misspelt bucket must not be created, and the look at each new object is not needed. */
     buffer_puts(fs, ",no_check_bucket,no_head:");
+}
+
+/* rclone would prefer an identity to these. */
+static bool has_own_azure_secret(void)
+{
+    return remote_variable("RCLONE_AZUREBLOB_KEY", "RCLONE_AZUREBLOB_SAS_URL") ||
+           remote_variable("RCLONE_AZUREBLOB_CONNECTION_STRING", NULL);
+}
+
+static enum status add_azure(struct buffer *fs, const struct remote_location *l,
+                             struct error *err)
+{
+    const struct text account = l->parts.account;
+    const bool uses_secret = !has_own_azure_secret() && azure_remote_serves(account);
+    const bool uses_identity = !has_own_azure_secret() && !uses_secret;
+    if (uses_identity && !account.n && !azure_account() &&
+        !remote_variable("RCLONE_AZUREBLOB_ENV_AUTH", NULL)) {
+        error_set(err, ST_USAGE, "%s: the storage account is not set", l->address);
+        return error_hint(err, ST_USAGE,
+                          "set AZURE_STORAGE_ACCOUNT or AZURE_STORAGE_CONNECTION_STRING");
+    }
+    buffer_puts(fs, uses_secret ? AZURE_REMOTE : ":azureblob");
+    if (uses_identity) add_default(fs, "azureblob", "env_auth", "true");
+    if (account.n)
+        add_option(fs, "account", account);
+    else
+        add_default(fs, "azureblob", "account", azure_account());
+    buffer_puts(fs, ",no_check_container:");
+    return ST_OK;
+}
+
+static enum status add_hdfs(struct buffer *fs, const struct remote_location *l,
+                            struct error *err)
+{
+    const struct text host = l->parts.root;
+    if (!host.n && !remote_variable("RCLONE_HDFS_NAMENODE", NULL)) {
+        error_set(
+            err, ST_USAGE,
+            "%s: the address has no name node, and Hadoop's configuration is not read",
+            l->address);
+        return error_hint(err, ST_USAGE,
+                          "write hdfs://HOST:PORT/PATH, or list the name nodes in "
+                          "RCLONE_HDFS_NAMENODE, as in a:8020,b:8020");
+    }
+    buffer_puts(fs, ":hdfs");
+    add_default(fs, "hdfs", "username", remote_variable("HADOOP_USER_NAME", "USER"));
+    if (host.n && memchr(host.s, ':', host.n))
+        add_option(fs, "namenode", host);
+    else if (host.n)
+        buffer_printf(fs, ",namenode='%.*s:8020'", (int)host.n, host.s);
+    buffer_puts(fs, ":/");
+    return ST_OK;
 }
 
 static enum status add_store(struct buffer *fs, const struct remote_location *l,
@@ -73,20 +129,9 @@ static enum status add_store(struct buffer *fs, const struct remote_location *l,
         buffer_puts(fs, ",no_check_bucket:");
         break;
     case ADDRESS_AZURE:
-        buffer_puts(fs, ":azureblob");
-        add_default(fs, "azureblob", "env_auth", "true");
-        if (p->account.n) add_option(fs, "account", p->account);
-        buffer_puts(fs, ",no_check_container:");
-        break;
+        return add_azure(fs, l, err);
     case ADDRESS_HDFS:
-        buffer_puts(fs, ":hdfs");
-        add_default(fs, "hdfs", "username", remote_variable("HADOOP_USER_NAME", "USER"));
-        if (p->root.n && memchr(p->root.s, ':', p->root.n))
-            add_option(fs, "namenode", p->root);
-        else if (p->root.n)
-            buffer_printf(fs, ",namenode='%.*s:8020'", (int)p->root.n, p->root.s);
-        buffer_puts(fs, ":/");
-        break;
+        return add_hdfs(fs, l, err);
     case ADDRESS_RCLONE:
         buffer_printf(fs, "%.*s:", (int)p->root.n, p->root.s);
         break;
@@ -110,6 +155,20 @@ static void set_path(struct remote_location *l)
         part += length;
     }
     l->path[n] = '\0';
+    snprintf(l->bucket, sizeof l->bucket, "%.*s", (int)strcspn(l->path, "/"), l->path);
+    l->is_in_bucket = false;
+}
+
+void remote_enter_bucket(struct remote_location *l)
+{
+    const size_t n = strlen(l->bucket), end = strlen(l->fs);
+    assert(!l->is_in_bucket && end + n < sizeof l->fs);
+    const char *rest = l->path + n;
+    if (!n || (*rest && *rest != '/')) return; /* no bucket has such a long name */
+    rest += *rest == '/';
+    memcpy(l->fs + end, l->bucket, n + 1);
+    memmove(l->path, rest, strlen(rest) + 1);
+    l->is_in_bucket = true;
 }
 
 enum status remote_locate(const char *address, struct remote_location *out,
@@ -121,7 +180,8 @@ enum status remote_locate(const char *address, struct remote_location *out,
     enum status st = add_store(&fs, out, err);
     if (st == ST_OK && fs.failed)
         st = error_set(err, ST_NOMEM, "out of memory: an address");
-    if (st == ST_OK && (fs.n >= sizeof out->fs || strlen(address) >= sizeof out->path))
+    if (st == ST_OK && (fs.n + sizeof out->bucket >= sizeof out->fs ||
+                        strlen(address) >= sizeof out->path))
         st = error_set(err, ST_USAGE, "%.200s: the address or its endpoint is too long",
                        address);
     if (st == ST_OK) {

@@ -4,12 +4,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <math.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
 #include "common/base/hash.h"
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/file.h"
@@ -18,11 +21,16 @@
 #include "common/remote/attempts.h"
 #include "common/remote/client.h"
 #include "common/remote/entries.h"
+#include "common/remote/failures.h"
 
 enum {
     COPY_BLOCK = 32 << 20, /* bytes of one request of a download */
     COPY_TRIES = 5         /* of an object that is replaced while it is copied */
 };
+
+/* The kinds of checksums that a stat asks for, as JSON. */
+#define ONE_CHECKSUM "[\"md5\"]"
+#define ALL_CHECKSUMS "[]"
 
 /* ---- calls ---- */
 
@@ -37,13 +45,19 @@ static void add_member(struct buffer *json, const char *name, const char *value)
     json_quote((struct text){value, strlen(value)}, JSON_QUOTE_LOSSLESS, put_bytes, json);
 }
 
+/* A stat that names a kind of checksum makes the store read the whole file. */
+static bool is_quick(const char *function, const char *options)
+{
+    if (strstr(function, "/stat")) return !strstr(options, ONE_CHECKSUM);
+    return strstr(function, "/deletefile");
+}
+
 /* Completes the object in *json with the members in `more`, and closes it. *answer may be NULL. */
 static enum status call(const struct remote_location *l, const char *function,
                         struct buffer *json, const char *more, struct buffer *answer,
                         struct error *err)
 {
-    const bool is_quick = strstr(function, "/stat") || strstr(function, "/deletefile");
-    struct rclone_request request = {.may_take_long = !is_quick};
+    struct rclone_request request = {.may_take_long = !is_quick(function, more)};
     struct rclone_reply reply = {0};
     buffer_printf(json, "%s%s}", *more ? "," : "", more);
     rclone_request_call(&request, function, json);
@@ -66,26 +80,86 @@ static enum status call_on(const struct remote_location *l, const char *function
     return call(l, function, &json, more, answer, err);
 }
 
-/* Other stores have real folders, and files that are seen while they are written. */
-static enum status has_buckets(const struct remote_location *l, bool *out,
-                               struct error *err)
+/* ---- kinds of stores ---- */
+
+enum {
+    HAS_BUCKETS =
+        1, /* other stores have real folders, and files that are seen while they are written */
+    COMPUTES_CHECKSUMS =
+        2,            /* it reads a whole file for each one, as a disk or SFTP does */
+    IS_ALL_OF_S3 = 4, /* a path begins with the name of a bucket of S3 */
+    ALL_TRAITS = 7
+};
+
+struct place {
+    struct remote_location l;
+    unsigned traits;
+};
+
+static unsigned traits_in(const char *info)
 {
-    struct buffer answer = {0};
-    *out = l->parts.store != ADDRESS_HDFS;
-    if (l->parts.store != ADDRESS_RCLONE) return ST_OK;
-    TRY(call_on(l, "operations/fsinfo", "", &answer, err));
-    *out = answer.text && strstr(answer.text, "\"BucketBased\": true");
-    buffer_close(&answer);
+    unsigned traits = 0;
+    if (strstr(info, "\"BucketBased\": true")) traits |= HAS_BUCKETS;
+    if (strstr(info, "\"SlowHash\": true")) traits |= COMPUTES_CHECKSUMS;
+    if (strstr(info, "\"String\": \"S3 root\"")) traits |= IS_ALL_OF_S3;
+    return traits;
+}
+
+/* A slot has the hash of a remote's name, with its traits in the lowest bits. A collision or a race
+ * costs one call. */
+static enum status ask_traits(struct place *p, struct error *err)
+{
+    static _Atomic uint64_t known[64];
+    const uint64_t hash = hash_id(p->l.fs, strlen(p->l.fs));
+    _Atomic uint64_t *slot = &known[hash % (sizeof known / sizeof *known)];
+    uint64_t found = *slot;
+    if ((found | ALL_TRAITS) != (hash | ALL_TRAITS)) {
+        struct buffer answer = {0};
+        TRY(call_on(&p->l, "operations/fsinfo", "", &answer, err));
+        found =
+            (hash & ~(uint64_t)ALL_TRAITS) | traits_in(answer.text ? answer.text : "");
+        *slot = found;
+        buffer_close(&answer);
+    }
+    p->traits = found & ALL_TRAITS;
     return ST_OK;
+}
+
+static enum status find_place(const char *address, struct place *out, struct error *err)
+{
+    static const unsigned traits[] = {[ADDRESS_S3] = HAS_BUCKETS | IS_ALL_OF_S3,
+                                      [ADDRESS_OSS] = HAS_BUCKETS | IS_ALL_OF_S3,
+                                      [ADDRESS_GCS] = HAS_BUCKETS,
+                                      [ADDRESS_AZURE] = HAS_BUCKETS,
+                                      [ADDRESS_HDFS] = 0};
+    TRY(remote_locate(address, &out->l, err));
+    if (out->l.parts.store == ADDRESS_RCLONE)
+        TRY(ask_traits(out, err));
+    else
+        out->traits = traits[out->l.parts.store];
+    if (out->traits & IS_ALL_OF_S3) remote_enter_bucket(&out->l);
+    return ST_OK;
+}
+
+bool remote_has_buckets(const char *address)
+{
+    struct place p;
+    return find_place(address, &p, NULL) == ST_OK && p.traits & HAS_BUCKETS;
+}
+
+static enum remote_tags tags_of(const struct place *p)
+{
+    return p->traits & COMPUTES_CHECKSUMS ? TAGS_OF_TIMES : TAGS_OF_CHECKSUMS;
 }
 
 static enum status ask_entries(const struct remote_location *l, const char *function,
                                const char *options, const char *folder,
-                               struct remote_listing *out, struct error *err)
+                               enum remote_tags tags, struct remote_listing *out,
+                               struct error *err)
 {
     struct buffer answer = {0};
     TRY(call_on(l, function, options, &answer, err));
-    enum status st = remote_parse_entries(&answer, folder, out, err);
+    enum status st = remote_parse_entries(&answer, folder, tags, out, err);
     buffer_close(&answer);
     return st == ST_OK ? st : error_wrap(err, st, "%s", l->address);
 }
@@ -96,7 +170,7 @@ static enum status ask_entries(const struct remote_location *l, const char *func
 static _Atomic uint64_t *bucket_slot(const struct remote_location *l, uint64_t *hash)
 {
     static _Atomic uint64_t known[64];
-    *hash = hash_bytes(l->path, strcspn(l->path, "/"), hash_id(l->fs, strlen(l->fs)));
+    *hash = hash_bytes(l->bucket, strlen(l->bucket), hash_id(l->fs, strlen(l->fs)));
     return &known[*hash % (sizeof known / sizeof *known)];
 }
 
@@ -107,31 +181,35 @@ static void remember_bucket(const struct remote_location *l)
     *slot = hash;
 }
 
-static enum status list(const struct remote_location *l, unsigned how,
-                        struct remote_listing *out, struct error *err)
+static enum status list(const struct place *p, unsigned how, struct remote_listing *out,
+                        struct error *err)
 {
-    char options[192];
+    const struct remote_location *l = &p->l;
     const char *deep = how & REMOTE_DESCENDANTS ? "true" : "false";
+    const bool wants_checksums =
+        !(how & REMOTE_WITHOUT_TAGS) && tags_of(p) == TAGS_OF_CHECKSUMS;
+    char options[192];
     snprintf(
         options, sizeof options,
         "\"opt\":{\"noMimeType\":true,\"recurse\":%s,\"filesOnly\":%s,\"showHash\":%s}",
-        deep, deep, how & REMOTE_WITHOUT_TAGS ? "false" : "true");
-    enum status st = ask_entries(l, "operations/list", options, l->path, out, err);
+        deep, deep, wants_checksums ? "true" : "false");
+    enum status st =
+        ask_entries(l, "operations/list", options, l->path, tags_of(p), out, err);
     if (st == ST_OK) remember_bucket(l);
     if (st != ST_NOINPUT) return st;
+    if (!(p->traits & HAS_BUCKETS)) return ST_OK;
     /* In a bucket every prefix can be listed. */
-    bool is_bucket;
-    TRY(has_buckets(l, &is_bucket, err));
-    return is_bucket ? remote_no_bucket(l, err) : ST_OK;
+    remote_count_failure();
+    return remote_no_bucket(l, err);
 }
 
 enum status remote_list(const char *folder, unsigned how, struct remote_listing *out,
                         struct error *err)
 {
-    struct remote_location l;
+    struct place p;
     *out = (struct remote_listing){0};
-    TRY(remote_locate(folder, &l, err));
-    return list(&l, how, out, err);
+    TRY(find_place(folder, &p, err));
+    return list(&p, how, out, err);
 }
 
 void remote_listing_close(struct remote_listing *l)
@@ -142,51 +220,61 @@ void remote_listing_close(struct remote_listing *l)
 }
 
 /* The answer to a stat does not tell a missing object from a missing bucket, but a listing does. */
-static enum status explain_absence(const struct remote_location *l, struct error *err)
+static enum status explain_absence(const struct place *p, struct error *err)
 {
     uint64_t hash;
-    const _Atomic uint64_t *slot = bucket_slot(l, &hash);
-    if (*slot != hash) {
-        struct remote_location empty = *l;
+    const _Atomic uint64_t *slot = bucket_slot(&p->l, &hash);
+    if (*slot != hash && p->traits & HAS_BUCKETS) {
+        struct place empty = *p;
         struct remote_listing none = {0};
-        snprintf(empty.path, sizeof empty.path, "%.*s/.mtps-probe",
-                 (int)strcspn(l->path, "/"), l->path);
+        snprintf(empty.l.path, sizeof empty.l.path, "%s%s.mtps-probe",
+                 p->l.is_in_bucket ? "" : p->l.bucket, p->l.is_in_bucket ? "" : "/");
         enum status st = list(&empty, REMOTE_WITHOUT_TAGS, &none, err);
         remote_listing_close(&none);
         /* The rights of some keys end at a prefix. */
-        if (st == ST_USAGE && list(l, REMOTE_WITHOUT_TAGS, &none, err) == ST_OK)
+        if (st == ST_USAGE && list(p, REMOTE_WITHOUT_TAGS, &none, err) == ST_OK)
             st = ST_OK;
         remote_listing_close(&none);
         TRY(st);
     }
-    return error_set(err, ST_NOINPUT, "%s: there is no such object", l->address);
+    return error_set(err, ST_NOINPUT, "%s: there is no such object", p->l.address);
 }
 
 /* ---- reading ---- */
 
-static enum status stat_at(const struct remote_location *l, struct remote_info *out,
-                           struct error *err)
+/* `kinds` names the checksums that make the tag. With NULL the time makes it. */
+static enum status stat_at(const struct place *p, const char *kinds,
+                           struct remote_info *out, struct error *err)
 {
     struct remote_listing one = {0};
+    char options[192];
     *out = (struct remote_info){0};
-    enum status st =
-        ask_entries(l, "operations/stat",
-                    "\"opt\":{\"filesOnly\":true,\"noMimeType\":true,\"showHash\":true}",
-                    "", &one, err);
+    snprintf(options, sizeof options,
+             "\"opt\":{\"filesOnly\":true,\"noMimeType\":true%s%s}",
+             kinds ? ",\"showHash\":true,\"hashTypes\":" : "", kinds ? kinds : "");
+    enum status st = ask_entries(&p->l, "operations/stat", options, "",
+                                 kinds ? TAGS_OF_CHECKSUMS : TAGS_OF_TIMES, &one, err);
     if (st == ST_OK && (!one.n || one.v->is_folder)) st = ST_NOINPUT;
     if (st == ST_OK) {
         *out = one.v->info;
-        remember_bucket(l);
+        remember_bucket(&p->l);
     }
     remote_listing_close(&one);
-    return st == ST_NOINPUT ? explain_absence(l, err) : st;
+    return st == ST_NOINPUT ? explain_absence(p, err) : st;
 }
 
 enum status remote_stat(const char *address, struct remote_info *out, struct error *err)
 {
-    struct remote_location l;
-    TRY(remote_locate(address, &l, err));
-    return stat_at(&l, out, err);
+    struct place p;
+    TRY(find_place(address, &p, err));
+    return stat_at(&p, tags_of(&p) == TAGS_OF_CHECKSUMS ? ALL_CHECKSUMS : NULL, out, err);
+}
+
+bool remote_times_are_arrivals(const char *address)
+{
+    struct address_parts parts;
+    if (address_parse(address, &parts, NULL) != ST_OK) return false;
+    return parts.store != ADDRESS_GCS && parts.store != ADDRESS_RCLONE;
 }
 
 bool remote_info_equal(const struct remote_info *a, const struct remote_info *b)
@@ -200,16 +288,72 @@ static enum status changed(const char *address, struct error *err)
                      address);
 }
 
+/* The checksums that this process has had computed. A collision costs one reading. */
+static struct {
+    pthread_mutex_t lock;
+    struct computed_checksum {
+        uint64_t version,
+            checksum; /* the first is a hash of all that the second depends on */
+    } known[4096];
+    atomic_bool uses_all_kinds;
+} computed = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+void remote_use_all_checksums(void)
+{
+    computed.uses_all_kinds = true;
+}
+
+static enum status compute_checksum(const struct place *p,
+                                    const struct remote_info *version, uint64_t *out,
+                                    struct error *err)
+{
+    const bool all_kinds = computed.uses_all_kinds;
+    const char *address = p->l.address;
+    const uint64_t numbers[] = {version->bytes, (uint64_t)version->modified, version->tag,
+                                all_kinds};
+    const uint64_t key =
+        hash_bytes(numbers, sizeof numbers, hash_id(address, strlen(address)));
+    struct computed_checksum *slot =
+        &computed.known[key % (sizeof computed.known / sizeof *computed.known)];
+    pthread_mutex_lock(&computed.lock);
+    const struct computed_checksum known = *slot;
+    pthread_mutex_unlock(&computed.lock);
+    *out = known.checksum;
+    if (known.version == key) return ST_OK;
+    struct remote_info now;
+    TRY(stat_at(p, all_kinds ? ALL_CHECKSUMS : ONE_CHECKSUM, &now, err));
+    if (now.bytes != version->bytes || now.modified != version->modified)
+        return changed(address, err);
+    *out = now.tag;
+    /* Without a tag, a file may be replaced unseen until its second is over. */
+    if (!version->tag && fabs(clock_unix_seconds() - (double)now.modified) < 2)
+        return ST_OK;
+    pthread_mutex_lock(&computed.lock);
+    *slot = (struct computed_checksum){key, now.tag};
+    pthread_mutex_unlock(&computed.lock);
+    return ST_OK;
+}
+
+enum status remote_checksum(const char *address, const struct remote_info *version,
+                            uint64_t *out, struct error *err)
+{
+    struct place p;
+    TRY(find_place(address, &p, err));
+    if (p.traits & COMPUTES_CHECKSUMS) return compute_checksum(&p, version, out, err);
+    *out = version->tag;
+    return ST_OK;
+}
+
 enum status remote_read(const char *address, const struct remote_info *version,
                         uint64_t offset, void *into, size_t n, struct error *err)
 {
-    struct remote_location l;
+    struct place p;
     struct rclone_request request = {0};
     struct rclone_reply reply = {0};
-    TRY(remote_locate(address, &l, err));
+    TRY(find_place(address, &p, err));
     if (!n) return ST_OK;
-    rclone_request_range(&request, l.fs, l.path, offset, into, n);
-    enum status st = remote_attempt(&l, &request, &reply, err);
+    rclone_request_range(&request, p.l.fs, p.l.path, offset, into, n);
+    enum status st = remote_attempt(&p.l, &request, &reply, err);
     buffer_close(&request.text);
     buffer_close(&reply.body);
     TRY(st);
@@ -323,15 +467,13 @@ static enum status transfer(const struct remote_location *l, const char *functio
         NULL, err);
 }
 
-static enum status upload(const char *absolute, const struct remote_location *l,
-                          struct error *err)
+static enum status upload(const char *absolute, const struct place *p, struct error *err)
 {
     /* With this encoding rclone takes the path as it is. */
     static const char local[] = ":local,encoding=Slash:/";
     char hidden[PATH_MAX + 32];
-    bool is_atomic;
-    TRY(has_buckets(l, &is_atomic, err));
-    if (is_atomic)
+    const struct remote_location *l = &p->l;
+    if (p->traits & HAS_BUCKETS)
         return transfer(l, "operations/copyfile", local, absolute + 1, l->path, err);
     const char *slash = strrchr(l->path, '/');
     snprintf(hidden, sizeof hidden, "%.*s.%08" PRIx32 ".tmp",
@@ -342,13 +484,13 @@ static enum status upload(const char *absolute, const struct remote_location *l,
 
 enum status remote_upload(const char *path, const char *address, struct error *err)
 {
-    struct remote_location l;
+    struct place p;
     char absolute[PATH_MAX];
     struct stat info;
-    TRY(remote_locate(address, &l, err));
+    TRY(find_place(address, &p, err));
     if (!realpath(path, absolute) || stat(absolute, &info) || access(absolute, R_OK))
         return file_error(errno == ENOENT ? ST_NOINPUT : ST_IO, err, "cannot read", path);
-    TRY(upload(absolute, &l, err));
+    TRY(upload(absolute, &p, err));
     remote_count_bytes(0, (uint64_t)info.st_size);
     return ST_OK;
 }
@@ -371,9 +513,9 @@ enum status remote_put(const char *address, const void *data, size_t bytes,
 
 enum status remote_remove(const char *address, struct error *err)
 {
-    struct remote_location l;
-    TRY(remote_locate(address, &l, err));
-    enum status st = call_on(&l, "operations/deletefile", "", NULL, err);
-    if (st == ST_NOINPUT) st = explain_absence(&l, err);
+    struct place p;
+    TRY(find_place(address, &p, err));
+    enum status st = call_on(&p.l, "operations/deletefile", "", NULL, err);
+    if (st == ST_NOINPUT) st = explain_absence(&p, err);
     return st == ST_NOINPUT ? ST_OK : st;
 }

@@ -3,7 +3,7 @@
  * An address (common/base/os/address.h) names an object, or a folder, which is the prefix of
  * other objects. A folder needs no creation and no final slash. The requests are made by rclone,
  * which the first call starts and which ends with this process. It finds the credentials and
- * signs the requests, so no secret passes through mtps.
+ * signs the requests, so no secret is in a request, a message or a command line.
  *
  * A request that fails, is throttled or stalls is repeated with growing pauses, and counted.
  * Every function may be called from any thread, and calls from several threads overlap. Each
@@ -12,8 +12,9 @@
  *   ST_NOINPUT  The object does not exist. The store has answered, and the bucket exists.
  *   ST_IO       The store gave no answer within the caller's patience, or a local file failed.
  *               The call may succeed later. A write may or may not have happened.
- *   ST_USAGE    Somebody must act: the keys are refused, the bucket does not exist, rclone is
- *               missing, or the address is not valid. */
+ *   ST_USAGE    Somebody must act: the keys are refused even after they were read again, the bucket
+ *               does not exist, the object is archived, rclone is missing, or the address is not
+ *               valid. */
 #ifndef MTPS_REMOTE_REMOTE_H
 #define MTPS_REMOTE_REMOTE_H
 
@@ -29,10 +30,18 @@
 /* One version of an object. A listing and remote_stat() give the same values. */
 struct remote_info {
     uint64_t bytes;
-    int64_t modified; /* Unix seconds, by the store's clock */
-    uint64_t tag;     /* a hash of the store's checksum; 0 if it gives none */
+    /* Unix seconds, by the store's clock. GCS and some remotes give the time that the file had at its
+     * writer; see remote_times_are_arrivals(). */
+    int64_t modified;
+    /* Tells apart versions of one size and second; 0 if nothing does. It is a hash of the store's
+     * checksum, or the fraction of the second if a checksum would have to be computed. */
+    uint64_t tag;
 };
 bool remote_info_equal(const struct remote_info *a, const struct remote_info *b);
+/* Whether the time of an object says when it has arrived in the store. It makes no request. */
+bool remote_times_are_arrivals(const char *address);
+/* Whether it is a store of objects, and no file system. False also if that cannot be found out. */
+bool remote_has_buckets(const char *address);
 
 /* ---- reading ---- */
 
@@ -40,12 +49,20 @@ bool remote_info_equal(const struct remote_info *a, const struct remote_info *b)
 enum status remote_stat(const char *address, struct remote_info *out,
                         struct error *err) MUST_USE;
 
+/* A hash of the checksum of the version that remote_stat() gave; 0 if the store has none. A disk or
+ * SFTP reads the whole file for it, about once in a process. ST_NOINPUT if it is found changed. */
+enum status remote_checksum(const char *address, const struct remote_info *version,
+                            uint64_t *out, struct error *err) MUST_USE;
+/* From now on such a remote computes every kind of checksum that it knows, and reads the file for
+ * each. The digests of data in older checkpoints were made of those. */
+void remote_use_all_checksums(void);
+
 struct remote_listing {
     struct remote_entry {
         const char *name; /* relative to the folder, without a final slash */
         bool is_folder;
         struct remote_info info; /* zeros for a folder */
-    } * v;                       /* sorted by strcmp() of the names */
+    } * v; /* sorted by strcmp() of the names; an object precedes its namesake folder */
     size_t n, capacity;
     struct arena arena;
 };

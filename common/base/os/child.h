@@ -21,8 +21,8 @@ struct child_stream {
 
 /* Fields that are zero change nothing, but SIGPIPE always has its default action. */
 struct child_spec {
-    const char *const *argv; /* ends with NULL */
-    const char *program;     /* NULL: argv[0], searched for in PATH */
+    const char *const *argv;        /* ends with NULL */
+    const char *program;            /* NULL: argv[0], searched for in PATH */
     const char *const *environment; /* ends with NULL; NULL: the parent's */
     struct child_stream in, out, errors;
     bool close_other_fds; /* also those without FD_CLOEXEC, such as MPI's */

@@ -303,9 +303,11 @@ static size_t delivery_folder(const struct watch *w, const struct entry *e)
     return f->done.exists && !f->done.in_root ? f->done.folder_length : 0;
 }
 
-/* Seconds since it was written. If its time lies ahead, since it was seen to change. */
+/* Seconds since it was written. If its time lies ahead or may come from another place, since it was
+ * seen to change. */
 static double age_of(const struct watch *w, const struct entry *e)
 {
+    if (storage_has_writers_times(e->listed.path)) return w->now - e->changed_at;
     return fmax(clock_unix_seconds() - 1e-9 * (double)e->state.modified_ns,
                 w->now - e->changed_at);
 }

@@ -85,10 +85,9 @@ enum status source_copy(const char *from, const char *to, struct source_hash *ha
 static enum status sample_object(const char *address, uint64_t *out, struct error *err)
 {
     struct object_version v;
-    bool changed = false;
-    TRY(object_tree_file(address, &v, err));
-    if (!v.has_tag) TRY(object_tree_stat(address, &v, &changed, err));
-    *out = hash_pair(v.info.bytes, v.info.tag ? v.info.tag : (uint64_t)v.info.modified);
+    uint64_t checksum;
+    TRY(object_tree_checksum(address, &v, &checksum, err));
+    *out = hash_pair(v.info.bytes, checksum ? checksum : (uint64_t)v.info.modified);
     return ST_OK;
 }
 

@@ -15,6 +15,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
+#include "common/remote/remote.h"
 #include "data/raw/listing/storage_objects.h"
 
 static enum storage_kind kind_of(unsigned type)
@@ -49,6 +50,11 @@ int storage_resolve(const char *path, char out[PATH_MAX])
     while (path[n - 1] == '/') n--;
     snprintf(out, PATH_MAX, "%.*s", (int)n, path);
     return 0;
+}
+
+bool storage_has_writers_times(const char *path)
+{
+    return address_is(path) && !remote_times_are_arrivals(path);
 }
 
 bool storage_is_local(const char *path)

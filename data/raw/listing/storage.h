@@ -32,6 +32,8 @@ bool storage_has(const char *folder, const char *name);
 int storage_resolve(const char *path, char out[PATH_MAX]);
 /* Whether the files there get their times from this host's clock. */
 bool storage_is_local(const char *path);
+/* Whether the file's times may be those that it had elsewhere, and say nothing of its arrival. */
+bool storage_has_writers_times(const char *path);
 /* Reads a whole file, and appends a zero. The caller frees *text with mem_free(). */
 enum status storage_read(const char *path, char **text, size_t *n,
                          struct error *err) MUST_USE;

@@ -11,6 +11,7 @@
 #include "common/base/clock.h"
 #include "common/base/containers/array.h"
 #include "common/base/log.h"
+#include "common/base/notice.h"
 #include "data/raw/objects/object_patience.h"
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -194,6 +195,33 @@ static size_t group_size(const struct remote_entry *e, const struct remote_entry
     return n;
 }
 
+/* A folder takes the place of the object with its name, which is harmless only if that is empty. */
+static void warn_of_hidden_object(struct object_node *node, const struct answer *a,
+                                  struct text path)
+{
+    const size_t n = strlen(a->address) - (a->address[strlen(a->address) - 1] == '/');
+    if (!node->is_reported)
+        notice(NOTICE_FILE_SKIPPED,
+               "%.*s/%.*s is left out, because a folder has the same name; rename the "
+               "object",
+               (int)n, a->address, (int)path.n, path.s);
+    node->is_reported = true;
+}
+
+/* Whether the listing has an object with contents at this path. */
+static bool lists_object(const struct remote_listing *l, struct text path)
+{
+    size_t low = 0, high = l->n;
+    while (low < high) {
+        const size_t middle = (low + high) / 2;
+        if (compare_name(path, l->v[middle].name) > 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < l->n && !compare_name(path, l->v[low].name) && l->v[low].info.bytes;
+}
+
 /* Takes entries whose first `skip` bytes name this folder. False when memory is short. */
 static bool take_entries(struct object_node *parent, const struct remote_entry *e,
                          const struct remote_entry *end, size_t skip, struct answer *a)
@@ -218,6 +246,8 @@ static bool take_entries(struct object_node *parent, const struct remote_entry *
         if (is_deeper || e->is_folder) {
             a->changed |= !node->is_folder;
             node->is_folder = true;
+            const struct text path = {e->name, skip + name.n};
+            if (lists_object(&a->listing, path)) warn_of_hidden_object(node, a, path);
         } else {
             take_version(node, e->info, false, a);
         }
@@ -314,6 +344,27 @@ enum status object_tree_stat(const char *address, struct object_version *out,
                : error_set(err, ST_NOINPUT, "%s: there is no such object", address);
 }
 
+/* An address without a final slash means the object, if there is one with contents. The keys may not
+ * allow the listing, so its failure is no error. A file system cannot have both. */
+static void warn_of_hidden_folder(const char *address)
+{
+    static const double PATIENCE_SECONDS = 1;
+    struct remote_listing below = {0};
+    struct remote_patience outer = remote_set_patience((struct remote_patience){0});
+    remote_set_patience((struct remote_patience){PATIENCE_SECONDS, outer.stop});
+    if (remote_has_buckets(address) &&
+        remote_list(address, REMOTE_CHILDREN | REMOTE_WITHOUT_TAGS, &below, NULL) ==
+            ST_OK &&
+        below.n)
+        notice(NOTICE_FILE_SKIPPED,
+               "%s is an object, so the folder with the same name is left out; a final "
+               "slash "
+               "names the folder",
+               address);
+    remote_set_patience(outer);
+    remote_listing_close(&below);
+}
+
 enum status object_tree_refresh(const char *address, bool deep, double since,
                                 struct error *err)
 {
@@ -329,8 +380,10 @@ enum status object_tree_refresh(const char *address, bool deep, double since,
     bool changed = false;
     if (may_be_file) TRY(stat_node(address, &node, &changed, err));
     /* An empty object may only mark a folder. */
-    if (may_be_file && node.is_file && node.version.info.bytes) return ST_OK;
-    return object_tree_list(address, deep, &changed, err);
+    const bool is_object = may_be_file && node.is_file && node.version.info.bytes;
+    if (!is_object) return object_tree_list(address, deep, &changed, err);
+    if (deep && !is_file) warn_of_hidden_folder(address);
+    return ST_OK;
 }
 
 /* False if it is not known. */
@@ -382,4 +435,32 @@ enum status object_tree_file(const char *address, struct object_version *out,
     if (kind == OBJECT_FOLDER)
         return error_set(err, ST_NOINPUT, "%s: is a folder", address);
     return kind == OBJECT_FILE ? ST_OK : object_tree_stat(address, out, &changed, err);
+}
+
+struct checksum_request {
+    const char *address;
+    const struct remote_info *version;
+    uint64_t checksum;
+};
+
+static enum status request_checksum(void *request, struct error *err)
+{
+    struct checksum_request *r = request;
+    return remote_checksum(r->address, r->version, &r->checksum, err);
+}
+
+enum status object_tree_checksum(const char *address, struct object_version *version,
+                                 uint64_t *checksum, struct error *err)
+{
+    struct checksum_request request = {address, &version->info, 0};
+    bool changed = false;
+    TRY(object_tree_file(address, version, err));
+    if (!version->has_tag) TRY(object_tree_stat(address, version, &changed, err));
+    enum status st = object_request(request_checksum, &request, err);
+    if (st == ST_NOINPUT) { /* what was known may have been out of date */
+        TRY(object_tree_stat(address, version, &changed, err));
+        st = object_request(request_checksum, &request, err);
+    }
+    *checksum = request.checksum;
+    return st;
 }

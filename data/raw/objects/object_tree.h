@@ -25,6 +25,9 @@ enum status object_tree_find(const char *address, enum object_kind *kind,
  * ST_NOINPUT if the store does not have it either. */
 enum status object_tree_file(const char *address, struct object_version *out,
                              struct error *err) MUST_USE;
+/* As remote_checksum(), of the version that object_tree_file() gives. */
+enum status object_tree_checksum(const char *address, struct object_version *version,
+                                 uint64_t *checksum, struct error *err) MUST_USE;
 /* Whether object_tree_find() takes no request. */
 bool object_tree_knows(const char *address);
 /* Takes a folder that may not be listed for an empty one. */
@@ -47,6 +50,7 @@ enum status object_tree_refresh(const char *address, bool deep, double since,
 struct object_node {
     char *name;
     bool is_file, is_folder;       /* neither: it was looked for, and is not there */
+    bool is_reported;              /* a warning has said that it is both */
     struct object_version version; /* of a file */
     double seen_at;                /* when the last request about it began */
     struct object_folder {

@@ -2,8 +2,10 @@
 import glob
 import os
 import shutil
+import subprocess
+import time
 
-from cases import HEADER, check, config, digest, mtps, rows, run_cases, write
+from cases import HEADER, IDLE, Job, check, config, digest, mtps, rows, run_cases, write
 from store import FOREIGN
 
 
@@ -49,4 +51,50 @@ def foreign_variables(disk):
           len(warnings) == 1 and set(warnings[0].split(": ")[-1].split(", ")) == set(harmful) and "a-secret" not in result.stderr, warnings)
 
 
-run_cases([foreign_variables], Disk)
+def few_readings(disk):
+    text = HEADER + rows(0, 20000, note=200)
+    write("disk/log/0.csv", text)
+    with Job(disk, "large", {"train": disk.address + "/log"}) as job:
+        job.awaits("a large file is followed", "log/0.csv")
+        rclone = subprocess.check_output(["pgrep", "-P", str(job.process.pid), "rclone"], text=True).strip()
+        read = int(job.text(f"/proc/{rclone}/io").split()[1])
+    check("  and rclone reads it about once", len(text) <= read < 2 * len(text), read, len(text))
+
+
+def checksums(disk):
+    """One pass names its data by their checksums."""
+    def one_pass(name, *words):
+        return train(disk, name, disk.address + "/log", "--set", "data.one_pass=true", *words)
+
+    text = HEADER + rows(0, 3000)
+    write("disk/log/0.csv", text)
+    for name in ("touched", "changed"):
+        one_pass(name, "--until", "2")
+    write("disk/log/0.csv", text)
+    result = one_pass("touched")
+    check("a run resumes on the same bytes with a new time", not result.returncode, result.stderr)
+    write("disk/log/0.csv", text.replace(",0\n", ",1\n", 1))
+    result = one_pass("changed")
+    check("  but not on other bytes", result.returncode == 78, result.stderr)
+
+
+def copied_folder(disk):
+    """A copy keeps the files' times, which are a day old."""
+    def copy(path, text):
+        write("copy.tmp", text)
+        os.utime("copy.tmp", (time.time() - 86400,) * 2)
+        os.renames("copy.tmp", "disk/log/" + path)
+
+    copy("day=1/0.csv", HEADER + rows(0, 600))
+    copy("day=1/_SUCCESS", "")
+    copy("day=2/0.csv", HEADER + rows(1000, 600))
+    words = (*IDLE, "--set", "follow.settle=0s")
+    result = train(disk, "copied", disk.address + "/log", *words)
+    check("a folder with old times waits for its done file",
+          "day=2/0.csv waits for a done file" in result.stderr and "pass 1:" in result.stderr and "pass 2:" not in result.stderr, result.stderr)
+    copy("day=2/_SUCCESS", "")
+    result = train(disk, "copied", disk.address + "/log", *words)
+    check("  and is read once it has one", "pass 2:" in result.stderr, result.stderr)
+
+
+run_cases([foreign_variables, few_readings, checksums, copied_folder], Disk)

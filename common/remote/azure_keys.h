@@ -1,0 +1,27 @@
+/* The secrets of Azure's own tools: AZURE_STORAGE_CONNECTION_STRING, AZURE_STORAGE_KEY and
+ * AZURE_STORAGE_SAS_TOKEN. rclone knows only Entra identities by itself. So its environment gets a
+ * remote with the first of these secrets that is set, and they stay out of requests and of the
+ * user's own remotes. */
+#ifndef MTPS_REMOTE_AZURE_KEYS_H
+#define MTPS_REMOTE_AZURE_KEYS_H
+
+#include <stdbool.h>
+
+#include "common/base/mem.h"
+#include "common/base/text/text.h"
+
+#define AZURE_REMOTE "MTPSAZURE"
+
+/* The account that a variable names, or NULL. */
+const char *azure_account(void);
+
+/* Whether AZURE_REMOTE exists, and is for the account of an address, which is empty if the address
+ * names none. */
+bool azure_remote_serves(struct text account);
+
+/* Sets the entries of the environment that define AZURE_REMOTE, if there is a secret, and a final
+ * NULL. The arena remembers a failure. */
+enum { AZURE_REMOTE_ENTRIES = 3 };
+void azure_remote_entries(const char *out[AZURE_REMOTE_ENTRIES], struct arena *arena);
+
+#endif

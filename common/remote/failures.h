@@ -1,0 +1,27 @@
+/* What a failed request means. rclone passes on the words of each store's library, and no code. */
+#ifndef MTPS_REMOTE_FAILURES_H
+#define MTPS_REMOTE_FAILURES_H
+
+#include "common/remote/location.h"
+
+struct remote_failure {
+    const char *message; /* rclone's */
+    bool is_of_contents; /* the object was found, but could not be opened */
+    bool has_worked;     /* a store has answered this process before */
+};
+
+/* What may cure a refusal without anybody's help. */
+enum remote_cure {
+    CURE_NONE,
+    CURE_NEW_KEYS, /* rclone reads the keys again */
+    CURE_REPEAT    /* rclone may have learnt the bucket's region from the refusal */
+};
+
+/* Gives a status of remote.h, and its error. With ST_IO the text is only the cause. */
+enum status remote_explain(const struct remote_location *l, struct remote_failure f,
+                           enum remote_cure *cure, struct error *err);
+
+/* Sets the error for a missing bucket, and gives ST_USAGE. */
+enum status remote_no_bucket(const struct remote_location *l, struct error *err);
+
+#endif

@@ -1,0 +1,1 @@
+mtps_test(unit remote_settings LINK mtps::remote)
