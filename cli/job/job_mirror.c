@@ -35,6 +35,18 @@ static enum status compare_jobs(struct settings *then, const struct settings *no
     return st;
 }
 
+/* mtps has written this configuration, so the user's own is not at fault if it cannot be read. */
+static enum status parse_mirrored(const char *config, struct settings **out,
+                                  struct error *err)
+{
+    enum status st = settings_parse(config, "its configuration", NULL, 0, out, err);
+    if (st == ST_OK || st == ST_NOMEM) return st;
+    error_wrap(err, st, "the mirror's index is damaged, or of a later release");
+    return error_hint(
+        err, ST_NOINPUT,
+        "restore its newest object in index/, or use the release that wrote it");
+}
+
 static enum status accept_copy(void *claimant, const char *config, struct error *err)
 {
     const struct claimant *c = claimant;
@@ -43,7 +55,7 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
         error_set(err, ST_CANTCREATE, "--resume never: a run is mirrored there already");
         return error_hint(err, ST_CANTCREATE, "name another address");
     }
-    TRY(settings_parse(config, "its configuration", NULL, 0, &then, err));
+    TRY(parse_mirrored(config, &then, err));
     enum status st = compare_jobs(then, c->settings, err);
     bool may_change = then->follow.enabled && c->settings->follow.enabled;
     settings_destroy(then);

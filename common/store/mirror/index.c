@@ -1,5 +1,6 @@
 #include "common/store/mirror/index.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -27,6 +28,7 @@ static const struct codec FILE_CODEC = CODEC(struct mirror_file,
     FIELD(struct mirror_file, object, REQUIRED));
 static const struct codec INDEX_CODEC = CODEC(struct mirror_index,
     FIELD(struct mirror_index, version, REQUIRED),
+    FIELD(struct mirror_index, checksum, OPTIONAL),
     FIELD(struct mirror_index, run, REQUIRED),
     FIELD(struct mirror_index, config, REQUIRED),
     FIELD_LIST(struct mirror_index, files, FILE_CODEC, OPTIONAL));
@@ -45,10 +47,39 @@ struct index_name index_name(struct generation g, uint64_t number)
     return name;
 }
 
+/* The checksum is the SHA-256 of the text in which this stands in its place. */
+static const char BLANK_CHECKSUM[SHA256_HEX] =
+    "0000000000000000000000000000000000000000000000000000000000000000";
+
 enum status index_print(struct mirror_index index, struct buffer *out, struct error *err)
 {
+    const size_t start = out->n;
+    char checksum[SHA256_HEX];
     index.version = INDEX_VERSION;
-    return codec_print(&INDEX_CODEC, &index, out, err);
+    index.checksum = BLANK_CHECKSUM;
+    TRY(codec_print(&INDEX_CODEC, &index, out, err));
+    bytes_sha256(out->text + start, out->n - start, checksum);
+    char *blank = strstr(out->text + start, BLANK_CHECKSUM);
+    assert(blank);
+    memcpy(blank, checksum, SHA256_HEX - 1);
+    return ST_OK;
+}
+
+static enum status verify_checksum(struct text json, const char *stated,
+                                   struct error *err)
+{
+    const size_t n = SHA256_HEX - 1;
+    char found[SHA256_HEX] = "", *copy = mem_alloc(json.n);
+    if (!copy) return mem_error(err, "the mirror's index", json.n);
+    memcpy(copy, json.s, json.n);
+    char *place = strlen(stated) == n ? memmem(copy, json.n, stated, n) : NULL;
+    if (place) {
+        memcpy(place, BLANK_CHECKSUM, n);
+        bytes_sha256(copy, json.n, found);
+    }
+    mem_free(copy);
+    if (place && !strcmp(found, stated)) return ST_OK;
+    return error_set(err, ST_DATA, "its checksum does not match");
 }
 
 /* Whether the path leads to something below the folder, and nowhere else. */
@@ -80,8 +111,9 @@ enum status index_parse(struct text json, struct mirror_index **out, struct erro
 {
     struct mirror_index *index;
     TRY(codec_parse(&INDEX_CODEC, json, &index, err));
-    enum status st = ST_OK;
-    if (index->version != INDEX_VERSION)
+    enum status st =
+        index->checksum ? verify_checksum(json, index->checksum, err) : ST_OK;
+    if (st == ST_OK && index->version != INDEX_VERSION)
         st = error_set(err, ST_DATA, "its version is %" PRIu64 ", but %d was expected",
                        index->version, INDEX_VERSION);
     for (size_t i = 0; st == ST_OK && i < index->files.n; i++)
@@ -125,9 +157,10 @@ static enum status read_named(const char *address, const struct index_name *name
     enum status st = index_parse((struct text){text, n}, out, err);
     mem_free(text);
     if (st != ST_DATA) return st;
-    error_wrap(err, st, "%s: the mirror's index cannot be read", object);
+    error_wrap(err, st, "%s: the mirror's index is damaged, or of a later release",
+               object);
     return error_hint(err, ST_NOINPUT,
-                      "use the release that wrote it, or restore that object");
+                      "restore that object, or use the release that wrote it");
 }
 
 /* A running job may delete an index between the listing and the reading. */

@@ -19,15 +19,17 @@ struct index_name index_name(struct generation g, uint64_t number);
 
 struct mirror_index {
     uint64_t version;
+    const char *checksum;      /* of the text; NULL in the indexes of older releases */
     const char *run;           /* a random id, which all generations of a run share */
     const char *config;        /* of the start that wrote it */
     struct mirror_files files; /* sorted, and all stored */
 };
 
-/* The text of an index, whose version is filled in. */
+/* The text of an index, whose version and checksum are filled in. */
 enum status index_print(struct mirror_index index, struct buffer *out,
                         struct error *err) MUST_USE;
-/* *out is one block (mem_free). ST_DATA unless each file lies in a mirrored folder. */
+/* *out is one block (mem_free). ST_DATA if the text is damaged, or a file lies outside the mirrored
+ * folders. */
 enum status index_parse(struct text json, struct mirror_index **out,
                         struct error *err) MUST_USE;
 /* Reads the newest index. *out is NULL if the address has none. */

@@ -87,6 +87,20 @@ same "  which mends the mirror" "$(digest "$at/damaged")" "$(digest whole)"
 rm -r store/b/damaged/files
 expect_error 66 'none of 3 checkpoints is usable' "a mirror without its objects is no fresh start" \
     "${train[@]}" --run-dir lost --set "checkpoint.mirror=$at/damaged"
+change_index() { # SED-SCRIPT: of the newest index, in a fresh copy of the mirror
+    rm -r store/b/damaged && cp -r store/b/job store/b/damaged
+    sed -i -E "$1" "$(find store/b/damaged/index -type f | sort | tail -1)"
+}
+on_damaged=("${train[@]}" --run-dir flipped --set "checkpoint.mirror=$at/damaged")
+for flip in s/batch_size/batch_sizd/ 's/keep: 3/keep: 2/' 's/step-000000000032/step-000000000033/' 's/"files"/"filer"/'; do
+    change_index "$flip"
+    expect_error 66 "index is damaged.*checksum" "a changed byte in the index is damage ($flip)" "${on_damaged[@]}"
+done
+unsigned='s/"checksum": ?"[0-9a-f]+", ?//'
+change_index "$unsigned; s/batch_size/batch_sizd/"
+expect_error 66 "index is damaged.*batch_sizd" "  also in an older index, which has no checksum" "${on_damaged[@]}"
+change_index "$unsigned"
+expect_exit 0 "  and which is used if it is sound" "${on_damaged[@]}"
 
 # ---- erasing, from the stale disk
 before=$(objects job)
