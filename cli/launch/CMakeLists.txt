@@ -3,4 +3,4 @@ mtps_library(launch
   SOURCES
     attempt.c daemon_guard.c hosts.c mpirun.c remote_shell.c restart_policy.c stderr_relay.c
   PUBLIC mtps::base PkgConfig::JANSSON
-  PRIVATE mtps::store ${CMAKE_DL_LIBS})
+  PRIVATE mtps::remote mtps::store ${CMAKE_DL_LIBS})

@@ -14,6 +14,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
 #include "common/base/os/control_group.h"
+#include "common/remote/environment.h"
 
 enum { MAX_OPTIONS = 48 };
 
@@ -117,7 +118,8 @@ enum status mpirun_find(enum launcher_kind kind, struct mpirun *out, struct erro
 
 struct command_line {
     const char **argv;
-    size_t n;
+    size_t n, most_options;
+    struct arena arena; /* owns argv */
     char ranks[32], hosts[48];
     char guard[2 * PATH_MAX + 32], shell[PATH_MAX + REMOTE_SHELL_SIZE + 32];
 };
@@ -127,7 +129,7 @@ struct command_line {
 static void add_words(struct command_line *line, const char *const *words)
 {
     while (*words) line->argv[line->n++] = *words++;
-    assert(line->n < MAX_OPTIONS);
+    assert(line->n < line->most_options);
 }
 
 /* The names that changed between Open MPI 4 and 5. */
@@ -189,6 +191,36 @@ static void open_mpi_remote(const struct mpirun *m, const struct open_mpi_names 
     ADD(line, names->option, names->shell, line->shell);
 }
 
+static size_t count_store_variables(void)
+{
+    size_t n = 0;
+    for (char **entry = environ; *entry; entry++) n += remote_needs_variable(*entry);
+    return n;
+}
+
+/* Over ssh, Open MPI gives the ranks only the variables that it is told to. It is told only their
+ * names, and sends the values over its own connection, so no key is on a command line. It refuses -x
+ * if the user has a list of such names, so then they join that list. */
+static void pass_store_variables(struct command_line *line)
+{
+    static const char list_name[] = "OMPI_MCA_mca_base_env_list";
+    const char *list = getenv(list_name);
+    const char *delimiter = getenv("OMPI_MCA_mca_base_env_list_delimiter");
+    for (char **entry = environ; *entry; entry++) {
+        if (!remote_needs_variable(*entry)) continue;
+        const char *name = arena_strndup(&line->arena, *entry, strcspn(*entry, "="));
+        if (!name) return;
+        if (!list) {
+            ADD(line, "-x", name);
+            continue;
+        }
+        list =
+            arena_printf(&line->arena, "%s%s%s", name, delimiter ? delimiter : ";", list);
+        if (!list) return;
+    }
+    if (list) setenv(list_name, list, 1);
+}
+
 static void open_mpi_options(const struct mpirun *m, const struct mpirun_job *job,
                              struct command_line *line)
 {
@@ -200,6 +232,7 @@ static void open_mpi_options(const struct mpirun *m, const struct mpirun_job *jo
     if (job->hosts) ADD(line, "--host", job->hosts);
     if (job->remote) {
         open_mpi_remote(m, names, line);
+        pass_store_variables(line);
         return;
     }
     /* mpirun does not start without a remote shell, even if it needs none. */
@@ -228,9 +261,10 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
 {
     size_t words = 0;
     while (job->command[words]) words++;
-    struct command_line line = {.argv = mem_array(words + MAX_OPTIONS, sizeof(char *))};
-    if (!line.argv)
-        return mem_error(err, "mpirun's command line", words * sizeof(char *));
+    struct command_line line = {.most_options =
+                                    MAX_OPTIONS + 2 * count_store_variables()};
+    ARENA_ARRAY(&line.arena, line.argv, words + line.most_options);
+    if (!line.argv) return arena_status(&line.arena, "mpirun's command line", err);
     snprintf(line.ranks, sizeof line.ranks, "%zu", job->n_ranks);
     /* Called by its full path, Open MPI 4 puts its folder first in the ranks' PATH. They
      * would then run /usr/bin/python3 instead of the user's. */
@@ -252,8 +286,9 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
                               .death_signal = SIGKILL,
                               .mask = &blocked,
                               .ignored = {SIGUSR1, SIGUSR2}};
-    enum status st = child_start(&spec, pid, err);
-    mem_free(line.argv);
+    enum status st = arena_status(&line.arena, "mpirun's command line", err);
+    if (st == ST_OK) st = child_start(&spec, pid, err);
+    arena_close(&line.arena);
     return st;
 }
 

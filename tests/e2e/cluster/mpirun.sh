@@ -29,6 +29,28 @@ expect_error 64 "but the mpirun of $other_name has started it" "a rank notices a
 check "and names the right one" grep -qF "hint: start it with $mpirun_path," "$err"
 expect_error 64 'the command is missing' "--local needs a command" "$MTPS" launch --local 2
 
+# ---- variables. The other host is this one, behind a remote shell that passes no environment.
+cat >bare-shell <<END
+#!/bin/sh
+echo "\$@" >>$PWD/remote.commands
+shift
+exec env -i PATH="$PATH" HOME="$HOME" TMPDIR="$TMPDIR" LD_LIBRARY_PATH="${LD_LIBRARY_PATH:-}" sh -c "\$*"
+END
+printf '#!/bin/sh\nenv >%s/rank.env\nexit 1\n' "$PWD" >noting-rclone
+chmod +x bare-shell noting-rclone
+reaches_ranks() { # SENTENCE VARIABLE=VALUE...
+    rm -f rank.env
+    with_remote_shell "$PWD/bare-shell" expect_exit 64 "$1" env "${@:2}" MTPS_RCLONE="$PWD/noting-rclone" \
+        OMPI_MCA_oob_tcp_if_include=lo AWS_SECRET_ACCESS_KEY='a dummy;secret' RCLONE_CONFIG_DISK_TYPE=alias \
+        "$MTPS" launch --hosts 127.0.0.2:2 train "${common[@]}" --set data.train=rclone://disk/log --run-dir runs/remote
+    same "  its ranks get the variables of stores" 2 \
+        "$(grep -cx 'AWS_SECRET_ACCESS_KEY=a dummy;secret\|RCLONE_CONFIG_DISK_TYPE=alias' rank.env)"
+}
+reaches_ranks "a job runs on another host"
+reaches_ranks "and one with a list of variables for Open MPI" OMPI_MCA_mca_base_env_list=OWN=1
+[ "$mpi" = mpich ] || check "  and those of the list" grep -qx OWN=1 rank.env
+same "no key is on a command line" 0 "$(grep -c dummy remote.commands)"
+
 # ---- binding
 if [ "$(nproc)" -gt 1 ]; then
     first_core=$(taskset -pc $$ | sed -E 's/.*: ([0-9]+).*/\1/')
