@@ -78,3 +78,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A server has been unable to fetch new versions of {{ $labels.model }} for 15 minutes; its log says why."
+
+      - alert: MtpsServerWithoutModel
+        expr: mtps_models_without_version > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The server {{ $labels.instance }} has had no usable version of a model for 10 minutes; its log says why."
+
+      - alert: MtpsServerRefusesVersions
+        expr: mtps_newest_version_refused > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "The server {{ $labels.instance }} has refused the newest version of {{ $labels.model }} for 15 minutes; its log says why."

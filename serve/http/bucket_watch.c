@@ -84,6 +84,13 @@ static void refuse(void *watch, uint64_t version, const struct error *why)
         *why->hint ? "; " : "", why->hint);
 }
 
+static void note_damage(struct bucket_watch *w)
+{
+    const uint64_t newest = w->cache.newest;
+    const bool was_refused = key_set_find(&w->refused, newest) != SET_NONE;
+    atomic_store(&w->item->newest_is_damaged, was_refused && !is_open(w, newest));
+}
+
 /* A failure is reported when it begins or becomes one of another kind, and when it ends. */
 static void report(struct bucket_watch *w, enum status st, const struct error *why)
 {
@@ -110,6 +117,7 @@ static void look(struct bucket_watch *w, bool again)
     if (atomic_load(&w->stop)) return;
     report(w, st, &why);
     open_versions(w, false);
+    note_damage(w);
 }
 
 static void *watch(void *arg)
@@ -149,6 +157,7 @@ enum status bucket_watch_start(struct bucket_watch *w, struct models *models,
             w->spec.address);
     atomic_fetch_add(&item->refused, w->refused.n);
     atomic_store(&item->fetch_fails, w->failure != ST_OK);
+    note_damage(w);
     return background_start(&w->thread, "fetch", "the thread that fetches new versions",
                             watch, w, err);
 }

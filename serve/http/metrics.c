@@ -112,6 +112,22 @@ static void put_versions(struct models *models, struct jsonout *out)
     }
 }
 
+/* A model without a version may have no name yet, so these are only counted. */
+static void put_missing_versions(struct models *models, struct jsonout *out)
+{
+    uint64_t n_without = 0;
+    head(out, "mtps_newest_version_refused", "gauge", "1 while the model's newest version cannot be loaded.");
+    for (size_t i = 0; i < models->n_items; i++) {
+        struct models_item *item = &models->items[i];
+        struct served *v = models_hold(item, 0);
+        n_without += !v;
+        served_release(v);
+        const bool is_refused = atomic_load(&item->newest_is_broken) || atomic_load(&item->newest_is_damaged);
+        if (item->name) counts_print(out, "mtps_newest_version_refused{model=\"%s\"} %d\n", item->name, (int)is_refused);
+    }
+    one(out, "mtps_models_without_version", "gauge", "Models of which no version is loaded.", n_without);
+}
+
 static void put_stores(struct models *models, struct jsonout *out)
 {
     struct buffer totals = {0};
@@ -152,6 +168,7 @@ void metrics_write(struct metrics *m, struct models *models, struct batcher *bat
     put_forms(m, out);
     put_models(models, out);
     put_versions(models, out);
+    put_missing_versions(models, out);
     put_stores(models, out);
     skew_metrics_write(models, out);
     if (batcher) put_batches(batcher, out);

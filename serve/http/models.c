@@ -341,6 +341,18 @@ static void put_versions(struct models *m, struct models_item *item, struct serv
     }
 }
 
+/* A folder without its file is no version yet. */
+static bool is_newest_broken(const struct models_item *item, const struct folder *f)
+{
+    struct served_stamp t;
+    for (size_t i = 0; i < f->n; i++) {
+        if (!stamp(item, f->versions[i], &t)) continue;
+        const struct served *v = open_one(item, f->versions[i]);
+        return find_broken(item, f->versions[i]) && !(v && same_file(v->file, t));
+    }
+    return false;
+}
+
 /* The newest versions that can be used. An error is that of the last one that cannot: ST_USAGE
  * when the name in its bundle is of no use, else ST_NOINPUT. */
 enum status models_look_at(struct models *m, struct models_item *item, bool again, struct error *err)
@@ -356,8 +368,9 @@ enum status models_look_at(struct models *m, struct models_item *item, bool agai
     }
     for (size_t i = 0; i < f.n && n < m->spec.n_versions && st != ST_USAGE; i++)
         if ((v[n] = get_version(m, item, &f, f.versions[i], &st, err))) n++;
-    mem_free(f.versions);
     if (n) put_versions(m, item, v, n);
+    atomic_store(&item->newest_is_broken, is_newest_broken(item, &f));
+    mem_free(f.versions);
     return n ? ST_OK : st == ST_USAGE ? st : ST_NOINPUT;
 }
 

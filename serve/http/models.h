@@ -35,6 +35,8 @@ struct models_item {
     _Atomic uint64_t opened, refused; /* versions */
     bool is_fetched;                  /* from an object store (bucket_watch.h) */
     atomic_bool fetch_fails;          /* the last attempt has */
+    /* The newest version is not served, because it cannot be opened, or is damaged in the store. */
+    atomic_bool newest_is_broken, newest_is_damaged;
     /* inside */
     struct skew_watch *watch; /* NULL until a version is open */
     pthread_mutex_t lock;

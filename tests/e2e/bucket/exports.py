@@ -98,8 +98,10 @@ def check_faults(store):
         refused(65, f"{MODELS}/99/model.mtps: ", "predict", "--bundle", MODELS)
         server = Server(MODELS)
         assert server.versions() == [32] and server.metric("mtps_versions_refused_total") == 1
+        assert server.metric("mtps_newest_version_refused") == 1
         store.put("local/10/model.mtps", f"{MODELS}/99/model.mtps")
         server.until_serving(99)
+        server.until(lambda: server.metric("mtps_newest_version_refused") == 0, "the end of the alarm")
         server.stop()
 
     with case("wrong keys, a missing bucket and a missing client get one line each"):

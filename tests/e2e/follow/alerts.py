@@ -1,4 +1,4 @@
-"""Prints a test for `promtool test rules`: which alerts fire on a metrics.prom that stays as it is.
+"""Prints a test for `promtool test rules`: which alerts fire on a metrics.prom, or a server's /metrics, that stays as it is.
 
     alerts.py RULES METRICS MINUTES [ALERT[:KIND]]...
 
@@ -13,7 +13,7 @@ with open(metrics, encoding="utf-8") as lines:
 
 # The clock of promtool begins at 0. The file is written a day later, since 0 means "never".
 DAY = 24 * 60
-written = next(value for series, value in samples.items() if "_heartbeat_" in series)
+written = next((value for series, value in samples.items() if "_heartbeat_" in series), 0)
 inputs = []
 for series, value in samples.items():
     is_time = "_timestamp_seconds{" in series and value > 0

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# launch/alerts.yaml notices a server that has no model, or that refuses the versions that it is given.
+# shellcheck source=tests/e2e/lib.sh
+. "$(dirname "$0")/../lib.sh"
+need curl promtool python3
+
+has_metric() { curl -fs "$url/metrics" >metrics.prom && grep -qxF "$1" metrics.prom; }
+fires() { # SENTENCE LINE-OF-METRICS [ALERT]...: 20 minutes after the server has that line
+    until_true has_metric "$2"
+    python3 "$TOP/tests/e2e/follow/alerts.py" "$TOP/launch/alerts.yaml" metrics.prom 20 "${@:3}" >test.json
+    expect_exit 0 "$1" promtool test rules test.json
+}
+deliver() { # VERSION [BYTES]: of a bundle, which is cut short if BYTES is given
+    mkdir versions/.new
+    head -c "${2:--0}" "$(find bundle -name model.mtps)" >versions/.new/model.mtps
+    mv versions/.new "versions/$1"
+}
+
+small_data
+expect_exit 0 "(a model)" "$MTPS" train -c small.yaml --set train.max_steps=2 --run-dir run
+expect_exit 0 "(its bundle)" "$MTPS" export run -o bundle
+mkdir versions
+in_background "$MTPS" serve --bundle m=versions --port 0 --json --threads 1 --poll 1
+until_true grep -q '"url"' "$out"
+url=$(json url <"$out")
+refused='mtps_newest_version_refused{model="m"}'
+
+fires "a server without a version" 'mtps_models_without_version 1' MtpsServerWithoutModel
+deliver 1 1000
+fires "one that refuses its only version" "$refused 1" MtpsServerWithoutModel MtpsServerRefusesVersions
+deliver 2
+fires "a sound version ends both" "$refused 0"
+deliver 3 1000
+fires "one that is left with an old version" "$refused 1" MtpsServerRefusesVersions
+rm -r versions/3
+mkdir versions/4
+fires "a version that is withdrawn, or still has no file, is no refusal" "$refused 0"
+kill "$job"
+wait "$job" || true
+finish
