@@ -50,6 +50,25 @@ for width in 1200 420; do
     page_verdicts "$width"
 done
 
+# A feed has a retrieval task beside its ranking tasks, and many metrics.
+cat >feed.yaml <<'YAML'
+version: 2
+data: {train: train.csv, eval: eval.csv, valid: {fraction: 0.2}, group: user, user: user}
+features: [{names: [user, item]}]
+tasks: {click: {label: click}, like: {label: like}, next: {label: click, retrieve: {item: item}}}
+model: {type: dnn, bottom: {layers: [8]}}
+ranking: {scores: {feed: click + like}}
+metrics: {top_k: [3, 10, 20]}
+train: {batch_size: 128, epochs: 2, eval_every: 1 epoch}
+YAML
+expect_exit 0 "a feed" "$MTPS" train feed.yaml --run-dir runs/feed
+{
+    sed '/<\/body>/d' runs/feed/report.html
+    printf '<script>\n%s\n</script></body></html>\n' "$(cat "$TOP/tests/e2e/train/report_feed.js")"
+} >page.html
+browse "file://$work/page.html" --window-size=1200,900
+page_verdicts 1200
+
 # After an early stop, the page is about the model that was kept.
 mkdir early && echo '{"state":"done","step":30}' >early/status.json
 echo '{"steps":30,"best_step":10,"stopped_early":true}' >early/result.json
