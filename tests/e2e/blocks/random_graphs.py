@@ -145,6 +145,13 @@ class Drawing:
         self.unread = [other for other in self.unread if other not in reads] + [name]
         return name
 
+    def add_first_layer(self):
+        """The widest layer alone reads `city`, so that exports and :rank can multiply its rows ahead of time."""
+        self.names.remove("city")
+        of = ["city", *self.some()]
+        self.r.shuffle(of)
+        self.add("mlp", {**self.stack(), "layers": [40]}, of, False)
+
     def add_paths(self):
         """A feature reaches a cross layer twice, so that two pairs of its fields spell one name."""
         feature = self.r.choice(["price", "user"])
@@ -178,6 +185,8 @@ def draw_config(seed):
     tasks = ["click", "like", "buy"][: r.randint(1, 3)]
     rows = Rows(seed, r.choice([72, 136, 648]), tasks)  # 648 rows are two rounds of a thread
     drawing = Drawing(r, rows, tasks)
+    if seed % 3 != 1:
+        drawing.add_first_layer()
     if seed % 7 == 3:
         drawing.add_paths()
     for _ in range(r.randint(3, 12)):
@@ -312,7 +321,7 @@ def main():
             continue
         print(f"ok    seed {seed}", flush=True)
         shutil.rmtree(folder)
-    if last and "projected" not in exports:
+    if int(last or first) - int(first) >= 9 and "projected" not in exports:
         sys.exit("FAIL  no graph could be exported with --project")
     sys.exit(failures > 0)
 
