@@ -118,8 +118,8 @@ static enum status find_projected(struct mtps_model *m, bool check, struct error
         const struct schema_feature *f = &m->schema->features[i];
         if (!loaded_can_project(m->kinds, m->infer, i)) continue;
         TRY(lookup_section(m->bundle, "projected", f->name, SECTION_F32,
-                           loaded_embeddings(m, i)->keys.n, m->tables.projected_width,
-                           &s, err));
+                           loaded_embeddings(m, i)->keys.n, m->tables.projected_width, &s,
+                           err));
         if (check && !bundle_is_finite(s))
             return error_set(err, ST_DATA,
                              "%s: section %s contains a number that is not finite",
