@@ -13,7 +13,7 @@ mtps_library(worker
     follow/follow.c follow/orders.c follow/pass_items.c follow/requests.c
     follow/retention.c follow/stage.c follow/start.c follow/verdicts.c follow/versions.c follow/contest.c
     follow/early_tables.c
-    hot/hot_coverage.c hot/hot_report.c hot/hot_start.c
+    hot/hot_coverage.c hot/hot_report.c hot/hot_start.c hot/hot_state.c
     hot/plan/hot_names.c hot/plan/hot_plan.c hot/plan/hot_plan_check.c hot/plan/hot_plan_gate.c
     hot/plan/hot_changes.c hot/plan/hot_plan_changes.c hot/plan/rates.c
     hot/plan/hot_blocks.c hot/plan/hot_plan_fields.c

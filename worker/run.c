@@ -309,29 +309,14 @@ static enum status look_at_end(struct train_run *r, struct error *err)
     return saver_mark_best(&saver, &r->state, err);
 }
 
-/* The files may still have the rows of ids that `mtps forget` has erased from the checkpoint. */
-static enum status read_erased_ids(const struct train_run *r, struct ckpt **ckpt, struct erased_ids *out,
-                                   struct error *err)
-{
-    if (!r->path || !r->settings->publish.with_counters) return ST_OK;
-    TRY(ckpt_open(r->path, false, ckpt, err));
-    TRY(ckpt_read_state(*ckpt, err));
-    *out = ckpt_erased_ids(*ckpt);
-    return ST_OK;
-}
-
 /* Only the result is published: an unfinished model must not replace the served one. */
 static enum status publish_result(struct train_run *r, uint64_t step, struct error *err)
 {
     struct publish_request request = {.session = r->spec->session, .client = r->spec->client, .step = step,
                                       .skew = &r->skew};
-    struct ckpt *ckpt = NULL;
     TRY(run_measure_skew(r, r->spec->session->calibration, err));
-    enum status st = read_erased_ids(r, &ckpt, &request.erased, err);
-    if (st == ST_OK) st = publisher_publish(r->spec->publisher, &request, err);
-    ckpt_close(ckpt);
-    TRY(st);
-    st = publisher_wait(r->spec->publisher, err);
+    TRY(publisher_publish(r->spec->publisher, &request, err));
+    enum status st = publisher_wait(r->spec->publisher, err);
     return st == ST_OK ? st : error_wrap(err, st, "--publish");
 }
 

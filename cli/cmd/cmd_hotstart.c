@@ -66,7 +66,7 @@ static enum status print(const struct args *a, const struct hot_start *h,
     return cli_print_json(doc, 0, err);
 }
 
-static enum status plan(const struct args *a, const struct settings *s, struct hot_start *h,
+static enum status plan(const struct args *a, struct settings *s, struct hot_start *h,
                         struct session **session, struct error *err)
 {
     if (!s->hot_start.given) {
@@ -75,6 +75,8 @@ static enum status plan(const struct args *a, const struct settings *s, struct h
     }
     TRY(hot_start_find(s, true, h, err));
     struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
+    TRY(carried_create(&s->data, s->arena, &spec.carried, err));
+    TRY(hot_state_inherit(s, h->ckpt, spec.carried, err));
     TRY(session_open(&spec, session, err));
     (*session)->hot = h->ckpt;
     TRY(session_model(*session, NULL, err));

@@ -400,14 +400,27 @@ static enum status check_cache(struct job *j, struct error *err)
     return start_check_shared(j, data->cache, "the folder of prepared data (data.cache)", err);
 }
 
-/* Opens the data, and the checkpoint to resume if there is one. The caller closes *ckpt, also after a failure. */
-static enum status open_data_once(struct job *j, const char *resume, struct ckpt **ckpt, struct error *err)
+/* Opens the checkpoint that is resumed. Counters need what it carries, or what that of a hot start
+ * does, before any row is read. */
+static enum status open_origin(struct job *j, const struct place *p, const char *resume,
+                               struct ckpt **ckpt, struct carried **carried, struct error *err)
 {
-    struct session_spec data = {.settings = j->settings, .net = j->net, .uses = SESSION_TRAIN | SESSION_VALID};
+    struct settings *s = j->settings;
+    if (j->is_server) return ST_OK;
+    if (resume) TRY(ckpt_open(resume, false, ckpt, err));
+    TRY(carried_create(&s->data, s->arena, carried, err));
+    if (!j->leader) return ST_OK;
+    return resume ? carried_read(*carried, *ckpt, err) : hot_state_inherit(s, p->hot.ckpt, *carried, err);
+}
+
+/* Opens the data, and compares it with the checkpoint to resume if there is one. */
+static enum status open_data_once(struct job *j, struct ckpt *ckpt, struct carried *carried, struct error *err)
+{
+    struct session_spec data = {.settings = j->settings, .net = j->net, .uses = SESSION_TRAIN | SESSION_VALID,
+                                .carried = carried};
     if (j->settings->data.eval.files.n) data.uses |= SESSION_EVAL;
     TRY(job_data(j, &data, err));
-    enum status st = resume && !j->is_server ? ckpt_open(resume, false, ckpt, err) : ST_OK;
-    if (*ckpt && st == ST_OK) st = session_same_data(j->session, *ckpt, err);
+    enum status st = ckpt ? session_same_data(j->session, ckpt, err) : ST_OK;
     return job_agree(j, st, "opening the checkpoint", err);
 }
 
@@ -427,16 +440,15 @@ static bool reads_remote(const struct data_cfg *data)
 
 /* An older checkpoint may name the same files at a remote by other checksums, which are costly. They are
  * computed only if the usual ones do not match. */
-static enum status open_data(struct job *j, const char *resume, struct ckpt **ckpt, struct error *err)
+static enum status open_data(struct job *j, const char *resume, struct ckpt *ckpt, struct carried *carried,
+                             struct error *err)
 {
-    enum status st = open_data_once(j, resume, ckpt, err);
+    enum status st = open_data_once(j, ckpt, carried, err);
     if (st != ST_MISMATCH || !resume || !reads_remote(&j->settings->data)) return st;
-    ckpt_close(*ckpt);
     session_close(j->session);
-    *ckpt = NULL;
     j->session = NULL;
     remote_use_all_checksums();
-    return open_data_once(j, resume, ckpt, err);
+    return open_data_once(j, ckpt, carried, err);
 }
 
 static enum status train(const struct args *a, struct job *j, struct place *p, struct error *err)
@@ -454,7 +466,9 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     st = job_tell(j, &resume, err);
     if (st == ST_OK && !resume && s->pretrain.settings) st = pretrain(a, j, p, err);
     struct ckpt *ckpt = NULL;
-    if (st == ST_OK) st = open_data(j, resume, &ckpt, err);
+    struct carried *carried = NULL;
+    if (st == ST_OK) st = job_agree(j, open_origin(j, p, resume, &ckpt, &carried, err), "opening the checkpoint", err);
+    if (st == ST_OK) st = open_data(j, resume, ckpt, carried, err);
     if (st == ST_OK && a->dry_run) st = dry_run(j, err);
     else if (st == ST_OK) st = make_model(j, p, resume, ckpt, err);
     if (st == ST_OK && !j->is_server && !a->dry_run) {

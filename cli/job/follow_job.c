@@ -50,6 +50,8 @@ struct following {
     struct settings *wanted;
     struct shared_plan *plan;
     struct shared_start *start;
+    struct carried *carried;
+    struct arena carried_arena;
     struct ckpt *resumed;
     struct raw_columns columns;
     /* At the leader. */
@@ -114,6 +116,19 @@ static enum status open_checkpoint(struct following *g, struct error *err)
     if (!g->plan->configures) return ckpt_open(own, false, &g->resumed, err);
     TRY(hot_start_open(own, hot, err));
     ckpt_trust(hot->ckpt);
+    return ST_OK;
+}
+
+static enum status open_carried(struct following *g, struct error *err)
+{
+    struct settings *s = g->j->settings;
+    struct ckpt *past = g->resumed ? g->resumed : g->f->hot->ckpt;
+    if (g->j->is_server) return ST_OK;
+    TRY(carried_create(&s->data, &g->carried_arena, &g->carried, err));
+    if (!g->j->leader) return ST_OK;
+    TRY(g->plan->checkpoint ? carried_read(g->carried, past, err)
+                            : hot_state_inherit(s, past, g->carried, err));
+    carried_follow(g->carried);
     return ST_OK;
 }
 
@@ -184,6 +199,7 @@ static enum status begin_stage(struct following *g, struct error *err)
     if (!g->plan->checkpoint && j->settings->pretrain.settings)
         TRY(g->f->pretrain(g->f->arg, err));
     enum status st = open_checkpoint(g, err);
+    if (st == ST_OK) st = open_carried(g, err);
     if (st == ST_OK && j->leader) st = start_intake(g, err);
     TRY(job_agree(j, st, "opening the checkpoint", err));
     return await_first_pass(g, err);
@@ -199,6 +215,7 @@ static enum status open_first_pass(struct following *g, struct error *err)
     TRY(follow_open_pass(s, g->start->pass, &g->stage.first_item.bytes, 0, err));
     if (path && !hot->ckpt) TRY(hot_start_open(path, hot, err));
     s->hot = hot->ckpt;
+    s->continues_job = g->plan->checkpoint != NULL;
     return ST_OK;
 }
 
@@ -215,7 +232,8 @@ static enum status make_model(struct following *g, struct error *err)
     const struct session_spec data = {.settings = j->settings,
                                       .net = j->net,
                                       .uses = SESSION_TRAIN,
-                                      .columns = &g->columns};
+                                      .columns = &g->columns,
+                                      .carried = g->carried};
     enum status st = stage_columns(g->start->columns, &g->columns, err);
     TRY(job_agree(j, st, "the columns", err));
     TRY(job_data(j, &data, err));
@@ -284,6 +302,9 @@ static enum status run_stage(struct following *g, bool *again, json_t **result,
 static void close_stage(struct following *g)
 {
     stage_close(&g->stage);
+    if (g->carried) g->carried->data->counter_past = NULL;
+    arena_close(&g->carried_arena);
+    g->carried = NULL;
     raw_columns_close(&g->columns);
     ckpt_close(g->resumed);
     mem_free(g->plan);

@@ -98,6 +98,7 @@ enum status scoring_settings(const struct scoring_args *a, char **path, struct s
     TRY(ckpt_open(*path, false, &ckpt, err));
     enum status st =
         settings_from(&a->common, a->calibrates, ckpt_meta(ckpt)->config, *path, lists_of_ckpt(ckpt), out, err);
+    if (st == ST_OK) st = carried_attach(*out, ckpt, err);
     ckpt_close(ckpt);
     return st;
 }

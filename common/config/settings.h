@@ -251,6 +251,8 @@ struct data_cfg {
     struct counter_cfg *counters;
     size_t n_counters;
     enum eval_counters eval_counters;
+    /* From a checkpoint: what the counters go on from (data/raw/join/counter_past.h); or NULL. */
+    const struct counter_past *counter_past;
     struct text_cfg user; /* column of the user whose events a request may bring */
     struct slot_cfg slot;
     struct negatives_cfg negatives;

@@ -16,7 +16,7 @@ mtps_library(raw
     raw_path.c raw_range.c raw_reader.c schema_check.c
     convert/raw_command.c convert/raw_convert.c convert/raw_items.c
     counts/counts.c counts/counts_groups.c counts/counts_lookup.c counts/counts_stored.c
-    counts/counts_time.c counts/group_log.c
+    counts/counts_past.c counts/counts_time.c counts/group_log.c
     format/plain_row.c format/plain_row_avx512.c
     format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
     format/raw_sparse.c format/raw_split.c format/raw_text_rows.c
@@ -24,7 +24,7 @@ mtps_library(raw
     io/source_guard.c io/source_gzip.c io/source_hash.c io/source_input.c io/source_lines.c
     io/source_readahead.c
     join/counter_history.c join/counter_lines.c join/counter_pieces.c join/counter_plan.c
-    join/counter_scan.c join/counter_values.c
+    join/counter_merge.c join/counter_past.c join/counter_scan.c join/counter_timeline.c join/counter_values.c
     join/counter_warnings.c join/events.c join/join_warnings.c join/list_stats.c join/moments.c
     join/raw_counters.c join/raw_join.c join/record_exchange.c join/spool.c join/stored_stats.c
     listing/listing.c listing/names.c listing/storage.c listing/table_log.c listing/tables.c

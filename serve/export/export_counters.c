@@ -1,5 +1,6 @@
 /* The states of counters inside the bundle, so that a request need not carry their values. A
- * followed job has the states; those of a finished run are computed from its files. */
+ * followed job has the states; those of a finished run are computed from its files, and go on from
+ * those that a hot start has brought. */
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include "common/config/tree/flow.h"
 #include "data/feature/counters/key.h"
 #include "data/feature/counters/reader.h"
+#include "data/prepared/fit/carried.h"
 #include "data/prepared/follow/joins/join_state.h"
 #include "data/raw/join/raw_counters.h"
 #include "serve/export/export_impl.h"
@@ -179,16 +181,7 @@ enum status export_states_of_counts(const struct export *e, const struct counts 
 struct file_listing {
     const struct export *export;
     struct state_lists *lists;
-    struct erased_ids erased;
 };
-
-static bool is_erased(void *file_listing, size_t counter, size_t k, uint64_t part)
-{
-    const struct file_listing *l = file_listing;
-    const char *column = l->export->settings->data.counters[counter].of.v[k];
-    return erased_has(l->erased.fingerprints, l->erased.n,
-                      erased_id_fingerprint(column, part));
-}
 
 static enum status list_final_state(void *file_listing, size_t counter, uint64_t key,
                                     struct text state, struct error *err)
@@ -222,10 +215,9 @@ static enum status find_earlier_rows(const struct export *e, const struct data_c
 
 /* Evaluation files that go on from the training files are the newest part of the same log. */
 enum status export_states_of_files(const struct export *e, const struct data_cfg *data,
-                                   struct erased_ids erased, struct state_lists *out,
-                                   struct error *err)
+                                   struct state_lists *out, struct error *err)
 {
-    struct file_listing listing = {.export = e, .lists = out, .erased = erased};
+    struct file_listing listing = {.export = e, .lists = out};
     const struct source_cfg *sources[3] = {&data->train};
     size_t n = 1;
     bool continues = data->eval_counters == EVAL_COUNTERS_CONTINUED;
@@ -245,15 +237,14 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
                                              .n_sources = n,
                                              .before = &e->counters.before,
                                              .where = where.text ? &where : NULL,
-                                             .skips = listing.erased.n ? is_erased : NULL,
                                              .take = list_final_state,
                                              .arg = &listing};
-    double latest;
+    struct snapshot_times times[MOST_COUNTERS];
     TRY(state_lists_open(e->counters.n, out, err));
     if (!n_timed) return ST_OK;
-    enum status st = raw_counters_final_states(&spec, &latest, err);
+    enum status st = raw_counters_final_states(&spec, times, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", option_name(e));
-    out->until = fmax(out->until, latest);
+    for (size_t i = 0; i < n_timed; i++) out->until = fmax(out->until, times[i].latest);
     return ST_OK;
 }
 
@@ -273,9 +264,10 @@ static enum status read_timed(struct export *e, struct error *err)
 {
     struct state_lists *states = &e->counters.states;
     const struct stored_joins saved = join_state_stored(e->ckpt);
-    if (!saved.state.n)
-        return export_states_of_files(e, &e->settings->data, ckpt_erased_ids(e->ckpt),
-                                      states, err);
+    if (!saved.state.n) {
+        TRY(carried_attach(e->settings, e->ckpt, err));
+        return export_states_of_files(e, &e->settings->data, states, err);
+    }
     if (!e->spec->counters_before) return states_of_job(e, saved, states, err);
     error_set(err, ST_USAGE, "--counters-before applies only to a finished run");
     return error_hint(err, ST_USAGE, "export an earlier checkpoint of this followed job");

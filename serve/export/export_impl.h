@@ -92,7 +92,7 @@ bool export_needs_counters(const struct export *e);                 /* that rele
 struct counts;
 enum status export_states_of_counts(const struct export *e, const struct counts *counts, bool only_changed,
                                     struct state_lists *out, struct error *err) MUST_USE;
-enum status export_states_of_files(const struct export *e, const struct data_cfg *data, struct erased_ids erased,
+enum status export_states_of_files(const struct export *e, const struct data_cfg *data,
                                    struct state_lists *out, struct error *err) MUST_USE;
 /* Fills counters.states with those of the checkpoint, and reduces them to their differences from a model's. */
 enum status export_read_counters(struct export *e, struct error *err) MUST_USE;

@@ -153,7 +153,7 @@ enum status version_writer_list_counters(const struct version_writer *w,
     assert(all || source.counts);
     TRY(source.counts
             ? export_states_of_counts(model, source.counts, !all, out, err)
-            : export_states_of_files(model, source.data, source.erased, out, err));
+            : export_states_of_files(model, source.data, out, err));
     TRY(export_add_histories(model, source.histories, !all, out, err));
     if (source.counts) counts_restart_changes(source.counts);
     histories_restart_changes(source.histories);

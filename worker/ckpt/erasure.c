@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <limits.h>
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@
 #include "common/store/ckpt/ckpt_merge.h"
 #include "data/feature/schema_plan.h"
 #include "data/feature/values/values.h"
+#include "data/prepared/fit/carried.h"
 #include "data/prepared/follow/joins/join_state.h"
 #include "data/raw/raw.h"
 #include "model/assemble/tables.h"
@@ -212,7 +214,7 @@ static void set_bytes(struct erasing *g, const char *name, struct text bytes)
  * them, a run resumes as it does when that key is first set. */
 static enum status copy_state(struct erasing *g, struct error *err)
 {
-    enum { NEW_ARRAYS = 3 };
+    enum { NEW_ARRAYS = 3 + CARRIED_ARRAYS };
     size_t n;
     const struct named_array *old = ckpt_state(g->ckpt, &n);
     ARENA_ARRAY(&g->arena, g->state, n + NEW_ARRAYS);
@@ -236,28 +238,67 @@ static enum status erase_groups(struct erasing *g, struct stored_joins joins,
     return ST_OK;
 }
 
-static enum status list_erased_ids(struct erasing *g, struct error *err)
+static enum status list_erased_ids(struct erasing *g, struct carried *c, double until,
+                                   struct error *err)
 {
     const struct erasure *e = g->erasure;
-    const struct erased_ids before = ckpt_erased_ids(g->ckpt);
-    uint64_t *all;
-    ARENA_ARRAY(&g->arena, all, before.n + e->n);
+    const struct erased_ids before = c->erased;
+    uint64_t *own, *all;
+    double *times;
+    ARENA_ARRAY(&g->arena, own, e->n + 1);
+    ARENA_ARRAY(&g->arena, all, before.n + e->n + 1);
+    ARENA_ARRAY(&g->arena, times, before.n + e->n + 1);
     TRY(arena_status(&g->arena, "erased ids", err));
     for (size_t i = 0; i < e->n; i++)
-        all[i] = erased_id_fingerprint(e->column, e->hashes[i]);
+        own[i] = all[i] = erased_id_fingerprint(e->column, e->hashes[i]);
     for (size_t i = 0; i < before.n; i++) all[e->n + i] = before.fingerprints[i];
-    size_t n = erased_sort(all, before.n + e->n);
-    set_array(g, (struct named_array){CKPT_ERASED_IDS_ARRAY, DTYPE_U64, n, 0, 0, all});
-    return ST_OK;
+    size_t n_own = erased_sort(own, e->n), n = erased_sort(all, before.n + e->n);
+    for (size_t i = 0, old = 0; i < n; i++) {
+        times[i] = erased_has(own, n_own, all[i]) ? until : -(double)INFINITY;
+        if (old < before.n && before.fingerprints[old] == all[i])
+            times[i] = fmax(times[i], before.until[old++]);
+    }
+    return carried_set_erased(c, (struct erased_ids){all, n, times}, err);
 }
 
-/* A followed job keeps the states of its counters in the checkpoint. Those of a finished run are
- * computed when it is exported. */
+static enum status erase_snapshots(const struct erasing *g, struct carried *c,
+                                   struct carried_states *states, struct error *err)
+{
+    const struct erasure *e = g->erasure;
+    const struct erased_parts erased = {e->column, e->hashes, e->n};
+    struct buffer kept = {0};
+    if (!states->snapshots.n) return ST_OK;
+    enum status st = counter_past_erase(c->data, states->snapshots, erased, &kept, err);
+    if (st == ST_OK)
+        st = carried_set_states(c, states, (struct text){kept.text, kept.n}, err);
+    buffer_close(&kept);
+    return st;
+}
+
+/* A followed job's later rows are new. The exports of a finished run may count any of its files. */
+static double erased_until(const struct erasing *g)
+{
+    double until = NAN;
+    for (size_t i = 0; g->joins && i < g->model.settings->data.n_counters; i++)
+        until = fmax(until, counts_until(join_state_counts(g->joins), i));
+    return isnan(until) ? (double)INFINITY : until;
+}
+
 static enum status erase_from_counters(struct erasing *g, struct error *err)
 {
     const struct stored_joins joins = join_state_stored(g->ckpt);
-    if (!counters_read_earlier_rows(&g->model.settings->data)) return ST_OK;
-    return joins.state.n ? erase_groups(g, joins, err) : list_erased_ids(g, err);
+    struct data_cfg *data = &g->model.settings->data;
+    struct named_array arrays[CARRIED_ARRAYS];
+    struct carried *c;
+    TRY(carried_create(data, &g->arena, &c, err));
+    TRY(carried_read(c, g->ckpt, err));
+    if (joins.state.n) carried_follow(c);
+    if (joins.state.n && counters_read_earlier_rows(data)) TRY(erase_groups(g, joins, err));
+    TRY(erase_snapshots(g, c, &c->before, err));
+    TRY(erase_snapshots(g, c, &c->after, err));
+    TRY(list_erased_ids(g, c, erased_until(g), err));
+    for (size_t i = 0, n = carried_arrays(c, arrays); i < n; i++) set_array(g, arrays[i]);
+    return ST_OK;
 }
 
 static enum status erase_from_retrieval(struct erasing *g, struct error *err)

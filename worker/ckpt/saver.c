@@ -44,6 +44,8 @@ struct saving {
     struct train_state state;
     struct arena copies; /* of the spec's arrays, and of the next */
     struct stored_retrieval retrieval;
+    struct named_array carried[CARRIED_ARRAYS];
+    size_t n_carried;
     struct ckpt_save *save;
     struct dense dense;
     struct ckpt_file_info *files; /* the servers', dense, state */
@@ -134,7 +136,7 @@ static enum status write_state(const struct saving *g, struct ckpt_file_info *in
     size_t n_names;
     TRY(raw_columns_pack(&columns, &names, &n_names, err));
     struct named_array *all =
-        mem_array(n + TRAIN_STATE_ARRAYS + 6 + s->n_more + g->retrieval.n +
+        mem_array(n + TRAIN_STATE_ARRAYS + 6 + s->n_more + g->retrieval.n + g->n_carried +
                       session->n_lists + n_rates + STALE_STATE_ARRAYS,
                   sizeof *all);
     if (!all) {
@@ -154,6 +156,7 @@ static enum status write_state(const struct saving *g, struct ckpt_file_info *in
     if (s->balance) all[n++] = *s->balance;
     for (size_t i = 0; i < s->n_more; i++) all[n++] = s->more[i];
     for (size_t i = 0; i < g->retrieval.n; i++) all[n++] = g->retrieval.arrays[i];
+    for (size_t i = 0; i < g->n_carried; i++) all[n++] = g->carried[i];
     if (s->lent) all[n++] = *s->lent;
     enum status st = s->stale_state ? stale_state_list(s->stale_state, all + n, err) : ST_OK;
     if (s->stale_state) n += STALE_STATE_ARRAYS;
@@ -363,6 +366,8 @@ static enum status take_snapshot(struct saving *g, struct error *err)
     TRY(add_calibration(g, err));
     TRY(copy_arrays(g, &g->spec.more, g->spec.n_more, err));
     TRY(session_store_retrieval(g->spec.session, &g->copies, &g->retrieval, err));
+    const struct carried *carried = g->spec.session->spec.carried;
+    if (carried) g->n_carried = carried_arrays(carried, g->carried);
     TRY(dense_make(g->spec.session, &g->dense, err));
     TRY(client_dense_get(g->spec.client, g->dense.params, g->dense.slots, &step, &updates, err));
     return client_save_as(g->spec.client, ckpt_save_path(g->save), &g->how, err);

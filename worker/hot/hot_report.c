@@ -66,12 +66,12 @@ static json_t *coverage_json(const struct hot_coverage *c)
     return doc;
 }
 
-static json_t *changes_json(const struct hot_plan *p)
+static json_t *notes_json(const struct hot_note *notes, size_t n)
 {
     json_t *changes = json_array();
-    for (size_t i = 0; i < p->n_notes; i++)
-        json_array_append_new(changes, json_pack("{s:s, s:s, s:s}", "name", p->notes[i].name, "action",
-                                                 p->notes[i].action, "reason", p->notes[i].reason));
+    for (size_t i = 0; i < n; i++)
+        json_array_append_new(changes, json_pack("{s:s, s:s, s:s}", "name", notes[i].name, "action",
+                                                 notes[i].action, "reason", notes[i].reason));
     return changes;
 }
 
@@ -88,7 +88,8 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
                             "loaded", (json_int_t)p->n_loaded, "targets", targets);
     if (doc && h->ckpt)
         json_object_set_new(doc, "step", json_integer((json_int_t)ckpt_meta(h->ckpt)->step));
-    if (doc) json_object_set_new(doc, "changes", changes_json(p));
+    if (doc) json_object_set_new(doc, "changes", notes_json(p->notes, p->n_notes));
+    if (doc) json_object_set_new(doc, "state", notes_json(h->state.v, h->state.n));
     if (doc && coverage) json_object_set_new(doc, "coverage", coverage_json(coverage));
     return doc;
 }
@@ -150,6 +151,12 @@ static size_t put_line(FILE *f, const struct hot_plan *p, const struct hot_cover
     return n;
 }
 
+static void put_notes(FILE *f, const struct hot_note *notes, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        fprintf(f, "%-12s %-32s  %s\n", notes[i].action, notes[i].name, notes[i].reason);
+}
+
 static void put_share(FILE *f, const char *kind, const struct hot_share *s)
 {
     double distinct = s->distinct ? 100.0 * (double)s->distinct_found / (double)s->distinct : 0;
@@ -179,9 +186,9 @@ enum status hot_report_text(const struct hot_start *h, const struct hot_coverage
     fprintf(f, "mode %s%s%s", mode_name(h), h->ckpt ? " from " : "", p->path);
     if (h->ckpt) fprintf(f, ", step %llu", (unsigned long long)ckpt_meta(h->ckpt)->step);
     fprintf(f, ": %zu of %zu tables and tensors loaded\n", p->n_loaded, p->n_tables + p->n_tensors);
-    for (size_t i = 0; i < p->n_notes; i++)
-        fprintf(f, "%-12s %-32s  %s\n", p->notes[i].action, p->notes[i].name, p->notes[i].reason);
+    put_notes(f, p->notes, p->n_notes);
     for (size_t i = 0; i < p->n;) i += put_line(f, p, coverage, i);
+    put_notes(f, h->state.v, h->state.n);
     if (coverage) put_coverage(f, coverage);
     bool written = fclose(f) == 0;
     *out = written ? mem_strdup(text) : NULL;
@@ -217,6 +224,12 @@ static void warn_each_epoch(const struct hot_plan *p)
     }
 }
 
+static void warn_of_notes(const struct hot_note *notes, size_t n_notes)
+{
+    for (const struct hot_note *n = notes; n_notes--; n++)
+        if (n->warns) log_line(LOG_WARN, "hot", "hot start: %s is %s: %s", n->name, n->action, n->reason);
+}
+
 enum status hot_report_run(const struct hot_start *h, const struct hot_coverage *coverage,
                            const char *run_dir, struct error *err)
 {
@@ -226,10 +239,8 @@ enum status hot_report_run(const struct hot_start *h, const struct hot_coverage 
     for (char *line; (line = strsep(&rest, "\n")) && *line;)
         log_line(LOG_INFO, "hot", "%s", line);
     mem_free(text);
-    for (size_t i = 0; i < h->plan->n_notes; i++) {
-        const struct hot_note *n = &h->plan->notes[i];
-        if (n->warns) log_line(LOG_WARN, "hot", "hot start: %s is %s: %s", n->name, n->action, n->reason);
-    }
+    warn_of_notes(h->plan->notes, h->plan->n_notes);
+    warn_of_notes(h->state.v, h->state.n);
     warn_each_epoch(h->plan);
     write_file(h, coverage, run_dir);
     return ST_OK;

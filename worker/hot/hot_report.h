@@ -5,6 +5,7 @@
  *    "targets":[{"name":…,"kind":"table"|"tensor","action":"loaded"|"initialised"|"skipped",
  *                "reason":…,"source":…,"shape":[r,c],"source_shape":[r,c],"state":"kept"|"fresh"}…],
  *    "changes":[{"name":…,"action":…,"reason":…}…],
+ *    "state":[{"name":…,"action":"loaded"|"restarted","reason":…}…],
  *    "coverage":{"features":{NAME:{"table":…,"distinct":…,"distinct_found":…,"lookups":…,
  *                "lookups_found":…}},"tables":{NAME:{"rows":…, …}},"sampled":…}}
  *

@@ -93,7 +93,8 @@ enum status hot_start_plan(struct hot_start *h, const struct session *s, struct 
                           .graph = model_graph(s->model),
                           .changes = s->changes};
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));
-    return hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err);
+    TRY(hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err));
+    return hot_state_describe(h->plan, s, &h->state, err);
 }
 
 enum status hot_start_replace(struct hot_start *h, struct session *s, struct error *err)

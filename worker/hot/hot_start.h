@@ -1,6 +1,7 @@
 /* A hot start from beginning to end (docs/hot-start.md):
  *
  *   hot_start_find    leader: the checkpoint, before all else
+ *   hot_state_inherit leader: counters and erasures, before the data is opened (hot_state.h)
  *   hot_start_open    other workers: the same one
  *   (session->hot, session_model: statistics and model)
  *   hot_start_plan    every worker: what is taken from where (worker/hot/plan/hot_plan.h)
@@ -11,6 +12,7 @@
 #define MTPS_WORKER_HOT_HOT_START_H
 
 #include "worker/client/client.h"
+#include "worker/hot/hot_state.h"
 #include "worker/hot/plan/hot_plan.h"
 #include "worker/session/session.h"
 #include "worker/state/train_state.h"
@@ -19,6 +21,7 @@ struct hot_start {
     char *path;         /* of the checkpoint; NULL: mode cold without one */
     struct ckpt *ckpt;
     struct hot_plan *plan;
+    struct hot_state_notes state; /* a part of the plan */
     /* Set by a job that holds its run directory, and kept by hot_start_close(). An address is then
      * fetched to there, where all ranks can read it, and otherwise to a temporary folder. */
     bool in_run_dir;

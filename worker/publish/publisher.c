@@ -287,7 +287,7 @@ static enum status copy_tables(struct publisher *p, const struct publish_request
 {
     struct publication *v = &p->current;
     const struct counter_source counters = {r->counts, &r->session->spec.settings->data,
-                                            r->erased, &r->session->histories};
+                                            &r->session->histories};
     TRY(list_rows(v, r, err));
     TRY(version_writer_list_counters(p->writer, counters, v->contents.has_all,
                                      &v->counters, err));

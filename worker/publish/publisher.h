@@ -61,7 +61,6 @@ struct publish_request {
     const struct data_cfg *side_tables;
     /* The counters of a followed job; NULL: they are computed from the session's files. */
     struct counts *counts;
-    struct erased_ids erased; /* whose rows in those files get no states */
 };
 /* Call it while the servers have no step to do (trainer_settle). It fails only if a server
  * is lost. Any other failure is a notice, which lasts until a version is written. */

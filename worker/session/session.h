@@ -8,6 +8,7 @@
 #include "common/net/topology.h"
 #include "common/net/transport.h"
 #include "data/prepared/dataset.h"
+#include "data/prepared/fit/carried.h"
 #include "data/prepared/retrieval/histories.h"
 #include "model/assemble/tables.h"
 #include "worker/client/crew.h"
@@ -28,6 +29,9 @@ struct session_spec {
     /* The columns of a followed log, or NULL. With them no data is opened: each pass becomes
      * the training data in turn. */
     const struct raw_columns *columns;
+    /* Of a training, or NULL. The leader has filled it from the checkpoint that it resumes or starts
+     * hot from. The session tells the others, and adds the states after the training files. */
+    struct carried *carried;
 };
 
 enum { SESSION_DIGEST = 2 * DATASET_DIGEST };
@@ -57,6 +61,7 @@ struct session {
     size_t n_lists;            /* arena; the leader of a training alone has them */
     struct rates *rates; /* of a hot start, or NULL: everything learns plainly */
     struct ckpt *hot;  /* borrowed: the checkpoint that training starts hot from, or NULL */
+    bool continues_job; /* that checkpoint is the followed job's own, so its counts go on */
     struct hot_changes *changes; /* of features and tasks since that checkpoint, or NULL */
 };
 
@@ -73,6 +78,9 @@ bool session_has_eval(const struct session *s);
 enum status session_open_eval(struct session *s, struct error *err) MUST_USE;
 /* The second half of session_open(). */
 enum status session_open_data(struct session *s, struct error *err) MUST_USE;
+
+/* Whether the counter has times and the model needs it, so that checkpoints have its states. */
+bool session_keeps_states(const struct session *s, const struct counter_cfg *cfg);
 
 /* Collective. Builds the schema from the source's columns, which only the leader reads. */
 enum status session_schema(const struct settings *settings, const struct source_cfg *source,

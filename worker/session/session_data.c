@@ -6,6 +6,8 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/text/duration.h"
+#include "common/config/config.h"
+#include "data/feature/schema_plan.h"
 #include "data/prepared/fit/lists.h"
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/objects/object_patience.h"
@@ -258,6 +260,43 @@ static enum status count_lists(struct session *s, struct error *err)
     return ST_OK;
 }
 
+bool session_keeps_states(const struct session *s, const struct counter_cfg *cfg)
+{
+    const struct settings *settings = s->spec.settings;
+    const char *seen = settings->retrieve ? settings->retrieve->seen.text : NULL;
+    if (counter_is_untimed(cfg)) return false;
+    if (schema_computes(s->schema, cfg->name)) return true;
+    /* A named score may read any counter. */
+    const struct raw_columns columns = schema_columns(s->schema);
+    bool is_read = settings->ranking.scores.n || (seen && !strcmp(seen, cfg->name));
+    return is_read && carried_is_computed(&columns, cfg);
+}
+
+static enum status on_counting(void *session, UNUSED double bytes, UNUSED uint64_t rows,
+                               struct error *err)
+{
+    const struct session *s = session;
+    if (s->spec.net) transport_progress(s->spec.net, 0);
+    if (!signals_stopping()) return ST_OK;
+    return error_set(err, ST_STOPPED, "stopped before the first step");
+}
+
+/* The files may be gone when a later run starts from this one, so its checkpoints have the states. */
+static enum status count_states(struct session *s, struct error *err)
+{
+    const struct data_cfg *data = &s->spec.settings->data;
+    struct carried *c = s->spec.carried;
+    if (!c || !counters_read_earlier_rows(data)) return ST_OK;
+    size_t *which = arena_take(s->schema->arena, data->n_counters, sizeof *which);
+    struct raw_counters_states spec = {
+        .data = data, .which = which, .team = s->team, .progress = on_counting, .arg = s};
+    TRY(team_agree(s->team, which ? ST_OK : mem_error(err, "counters", data->n_counters),
+                   err));
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (session_keeps_states(s, &data->counters[i])) which[spec.n++] = i;
+    return carried_finish(c, &spec, data->one_pass ? NULL : dataset_digest(s->train), err);
+}
+
 static bool has_valid_files(const struct session *s)
 {
     return s->valid && s->spec.settings->data.valid.source.files.n;
@@ -299,6 +338,7 @@ enum status session_open_data(struct session *s, struct error *err)
     unsigned uses = s->spec.uses;
     raw_command_stop_when(signals_stopping);
     object_stop_when(signals_stopping);
+    if (s->spec.carried) TRY(carried_share(s->spec.carried, s->team, err));
     if (session_follows(s)) {
         enum status st =
             schema_build(s->spec.settings, s->spec.columns, false, &s->schema, err);
@@ -318,7 +358,7 @@ enum status session_open_data(struct session *s, struct error *err)
     TRY(open_source(s, USE_TRAIN, &s->train, err));
     join_digests(s, dataset_digest(s->train), s->valid ? dataset_digest(s->valid) : "",
                  s->data_digest);
-    return ST_OK;
+    return count_states(s, err);
 }
 
 /* ---- names of the data ---- */

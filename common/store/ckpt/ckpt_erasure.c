@@ -6,6 +6,9 @@
 
 #include "common/base/hash.h"
 
+#define ERASED_IDS_ARRAY "erased_ids"
+#define ERASED_UNTIL_ARRAY "erased_until"
+
 enum { ERASURE_NUMBERS = sizeof(struct ckpt_erasure) / sizeof(uint64_t) };
 
 static const struct named_array *find_numbers(struct ckpt *c, const char *name)
@@ -29,8 +32,22 @@ struct named_array ckpt_erasure_array(struct ckpt_erasure *e)
 
 struct erased_ids ckpt_erased_ids(struct ckpt *c)
 {
-    const struct named_array *a = find_numbers(c, CKPT_ERASED_IDS_ARRAY);
-    return a ? (struct erased_ids){a->data, a->rows} : (struct erased_ids){0};
+    const struct named_array *ids = find_numbers(c, ERASED_IDS_ARRAY);
+    const struct named_array *until = ckpt_find_state(c, ERASED_UNTIL_ARRAY);
+    if (!ids) return (struct erased_ids){0};
+    bool has_times =
+        until && until->type == DTYPE_F64 && !until->cols && until->rows == ids->rows;
+    return (struct erased_ids){ids->data, ids->rows, has_times ? until->data : NULL};
+}
+
+size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[2])
+{
+    if (!ids.n) return 0;
+    out[0] = (struct named_array){
+        ERASED_IDS_ARRAY, DTYPE_U64, ids.n, 0, 0, (void *)ids.fingerprints};
+    out[1] =
+        (struct named_array){ERASED_UNTIL_ARRAY, DTYPE_F64, ids.n, 0, 0, (void *)ids.until};
+    return 2;
 }
 
 uint64_t erased_id_fingerprint(const char *column, uint64_t id_hash)
@@ -56,4 +73,12 @@ size_t erased_sort(uint64_t *hashes, size_t n)
 bool erased_has(const uint64_t *sorted, size_t n, uint64_t hash)
 {
     return n && bsearch(&hash, sorted, n, sizeof *sorted, ascending);
+}
+
+bool erased_covers(const struct erased_ids *ids, uint64_t fingerprint, double time)
+{
+    const uint64_t *found = ids->n ? bsearch(&fingerprint, ids->fingerprints, ids->n,
+                                             sizeof fingerprint, ascending)
+                                   : NULL;
+    return found && !(ids->until && time > ids->until[found - ids->fingerprints]);
 }

@@ -6,7 +6,6 @@
 #include "common/store/ckpt/ckpt.h"
 
 #define CKPT_ERASURE_ARRAY "erasure"
-#define CKPT_ERASED_IDS_ARRAY "erased_ids"
 
 /* The newest erasure. It is stored as three numbers. */
 struct ckpt_erasure {
@@ -19,13 +18,19 @@ struct ckpt_erasure ckpt_last_erasure(struct ckpt *c);
 /* The array that stores it, which borrows `e`. */
 struct named_array ckpt_erasure_array(struct ckpt_erasure *e);
 
-/* The counters of a finished run are computed from its files, so its checkpoints list the ids that
- * must not be counted. The fingerprints are sorted, and borrowed from the checkpoint. */
+/* Files may still have the rows of erased ids, so checkpoints list the ids that must not be counted
+ * again. The arrays are borrowed from the checkpoint. */
 struct erased_ids {
-    const uint64_t *fingerprints;
+    const uint64_t *fingerprints; /* [n] sorted */
     size_t n;
+    /* [n] Rows after this time are new, and count. NULL: it is INFINITY for all. */
+    const double *until;
 };
 struct erased_ids ckpt_erased_ids(struct ckpt *c);
+/* Gives the arrays that store them, and returns their number. They have `until`. */
+size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[2]);
+/* Whether a row of the id at this time is erased. One without a time, NaN, is. */
+bool erased_covers(const struct erased_ids *ids, uint64_t fingerprint, double time);
 /* id_hash is hash_id() of the id's text. */
 uint64_t erased_id_fingerprint(const char *column, uint64_t id_hash);
 

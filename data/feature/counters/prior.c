@@ -135,6 +135,33 @@ void counter_first_events_merge(struct counter_first_events *f, struct text stat
     compact(f);
 }
 
+void counter_first_events_unite(struct counter_first_events *f, struct text state)
+{
+    struct counter_first_events other = {0};
+    counter_first_events_merge(&other, state);
+    compact(f);
+    size_t n_new = 0;
+    for (size_t i = 0; i < other.n; i++) {
+        const struct counter_moment m = other.moments[i];
+        struct counter_moment *same =
+            f->n ? bsearch(&m, f->moments, f->n, sizeof m, compare_moments) : NULL;
+        if (!same)
+            other.moments[n_new++] = m;
+        else if (m.n > same->n)
+            *same = m;
+    }
+    for (size_t i = 0; i < n_new; i++) add_moment(f, other.moments[i]);
+    f->failed |= other.failed;
+    counter_first_events_close(&other);
+}
+
+void counter_first_events_cut(struct counter_first_events *f, double time)
+{
+    compact(f);
+    while (f->n && f->moments[f->n - 1].time >= time) f->n--;
+    f->is_full = false;
+}
+
 enum status counter_first_events_save(struct counter_first_events *f, struct buffer *out,
                                       struct error *err)
 {

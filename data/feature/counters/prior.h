@@ -42,6 +42,11 @@ void counter_first_events_close(struct counter_first_events *f);
 void counter_first_events_add(struct counter_first_events *f, double time, double number);
 /* Adds the events that the state of a prior holds. */
 void counter_first_events_merge(struct counter_first_events *f, struct text state);
+/* The same for events that may have been added already. Of two sets of rows with one time, it keeps
+ * the larger. */
+void counter_first_events_unite(struct counter_first_events *f, struct text state);
+/* Drops the events of the rows from this time on. */
+void counter_first_events_cut(struct counter_first_events *f, double time);
 /* Appends the state of the prior, which is empty if there are no events. */
 enum status counter_first_events_save(struct counter_first_events *f, struct buffer *out,
                                       struct error *err) MUST_USE;

@@ -97,6 +97,18 @@ void counter_record_add(struct counter_family family, const struct counter_row *
     }
 }
 
+struct counter_row counter_record_row(const struct counter_cfg *cfg,
+                                      const struct counter_record *r)
+{
+    const struct stored_event *stored = events_of((struct counter_family){&cfg, 1}, r);
+    struct counter_event e = {r->time, stored->known, stored->number, {NULL, 0}};
+    if (cfg->kind == COUNTER_LIST) {
+        e.number = 1 + (double)stored->rank;
+        e.id = (struct text){(const char *)(stored + 1), stored->id_length};
+    }
+    return (struct counter_row){r->key, counter_record_parts(r), e};
+}
+
 static bool is_record_valid(struct counter_family family, const struct counter_record *r)
 {
     const struct stored_event *stored = events_of(family, r);

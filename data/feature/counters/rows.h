@@ -40,6 +40,10 @@ static inline const uint64_t *counter_record_parts(const struct counter_record *
 void counter_record_add(struct counter_family family, const struct counter_row *rows,
                         uint64_t tag, struct buffer *set);
 
+/* The row of a record, for a family of one counter. It points into the record. */
+struct counter_row counter_record_row(const struct counter_cfg *cfg,
+                                      const struct counter_record *r);
+
 /* One group of one counter. */
 struct counter_group {
     size_t counter; /* in the family */

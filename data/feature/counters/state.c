@@ -107,6 +107,43 @@ enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *
                                         : ST_OK;
 }
 
+void counter_state_folded_part(const struct counter_cfg *cfg, struct text state,
+                               struct buffer *out)
+{
+    static const char zeros[STATE_ALIGNMENT];
+    const struct counter_layout l = counter_layout_of(cfg, state);
+    struct counter_head head = *l.head;
+    if (isinf(head.last)) return;
+    head.n_pending = 0;
+    head.latest = fmin(head.latest, head.last);
+    buffer_add(out, &head, sizeof head);
+    buffer_add(out, l.parts, (size_t)((const char *)l.pending - (const char *)l.parts));
+    if (cfg->kind != COUNTER_LIST) return;
+    size_t n = l.ids.n - counter_unfolded_begin(cfg, state).ids.n;
+    buffer_add(out, l.ids.s, n);
+    buffer_add(out, zeros, (STATE_ALIGNMENT - n % STATE_ALIGNMENT) % STATE_ALIGNMENT);
+}
+
+enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *cfg,
+                              struct text state, struct counter_cut cut,
+                              struct buffer *out, struct error *err)
+{
+    struct counter_unfolded pending = counter_unfolded_begin(cfg, state);
+    struct counter_event *events = mem_array(head_of(state)->n_pending + 1, sizeof *events);
+    struct counter_addition add = {events, 0, counter_state_parts(cfg, state), cut.horizon};
+    struct buffer folded = {0};
+    while (events && counter_unfolded_next(&pending, &events[add.n]))
+        add.n += events[add.n].time < cut.before;
+    counter_state_folded_part(cfg, state, add.n ? &folded : out);
+    bool failed = !events || folded.failed || out->failed;
+    enum status st = failed ? mem_error(err, "a counter's state", state.n) : ST_OK;
+    if (st == ST_OK && add.n)
+        st = counter_state_add(w, cfg, (struct text){folded.text, folded.n}, &add, out, err);
+    buffer_close(&folded);
+    mem_free(events);
+    return st;
+}
+
 void counter_list_begin(const struct counter_cfg *cfg, const uint64_t *parts, size_t n,
                         struct buffer *out)
 {
@@ -218,6 +255,29 @@ bool counter_state_is_valid(const struct counter_cfg *cfg, uint64_t key,
 }
 
 /* ---- looking at states ---- */
+
+struct counter_unfolded counter_unfolded_begin(const struct counter_cfg *cfg,
+                                               struct text state)
+{
+    const struct counter_layout l = counter_layout_of(cfg, state);
+    if (!state.n) return (struct counter_unfolded){0};
+    struct counter_unfolded u = {cfg, l.pending, l.pending + l.head->n_pending, l.ids,
+                                 l.head->latest};
+    for (size_t i = 0; cfg->kind == COUNTER_LIST && i < l.head->n_folded; i++)
+        counter_items_next(&u.ids);
+    return u;
+}
+
+bool counter_unfolded_next(struct counter_unfolded *u, struct counter_event *out)
+{
+    if (u->next == u->end) return false;
+    const struct counter_pending *p = u->next++;
+    *out = (struct counter_event){.time = fmin(p->known - u->cfg->delay, u->latest),
+                                  .known = p->known,
+                                  .number = p->number};
+    if (u->cfg->kind == COUNTER_LIST) out->id = counter_items_next(&u->ids);
+    return true;
+}
 
 double counter_state_latest(struct text state)
 {

@@ -112,6 +112,19 @@ enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *
                               struct text state, const struct counter_addition *add,
                               struct buffer *out, struct error *err) MUST_USE;
 
+/* Appends the state without its pending events, which is empty if it has folded none. */
+void counter_state_folded_part(const struct counter_cfg *cfg, struct text state,
+                               struct buffer *out);
+
+struct counter_cut {
+    double before;  /* the pending events of rows from this time on are left out */
+    double horizon; /* the others are folded as in counter_state_add() */
+};
+/* Appends the state that is left, which may be empty. `w` is only used for its memory. */
+enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *cfg,
+                              struct text state, struct counter_cut cut,
+                              struct buffer *out, struct error *err) MUST_USE;
+
 /* Appends the state of a list without times: this, counter_items_add() for each of its n ids, and
  * counter_list_end(). `out` is empty at first. */
 void counter_list_begin(const struct counter_cfg *cfg, const uint64_t *parts, size_t n,
@@ -137,6 +150,18 @@ void counter_state_move(const struct counter_cfg *cfg, void *state, double secon
 /* Whether untrusted bytes are safe for all functions here and in prior.h. */
 bool counter_state_is_valid(const struct counter_cfg *cfg, uint64_t key,
                             struct text state);
+
+/* Goes through the pending events of a state that is not a prior's. The members are private. */
+struct counter_unfolded {
+    const struct counter_cfg *cfg;
+    const struct counter_pending *next, *end;
+    struct text ids;
+    double latest;
+};
+struct counter_unfolded counter_unfolded_begin(const struct counter_cfg *cfg,
+                                               struct text state);
+/* A state does not keep the times of rows, so an event gets the latest that its row can have had. */
+bool counter_unfolded_next(struct counter_unfolded *u, struct counter_event *out);
 
 /* The time of the latest row that gave an event, and the time at which the latest folded event
  * became known. They are -INFINITY if there is none. */

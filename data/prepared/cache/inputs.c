@@ -295,6 +295,16 @@ static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
     }
 }
 
+/* The digest of a data set leaves this out, so that a run still resumes after an erasure. */
+static void hash_earlier_runs(const struct dataset_spec *spec, struct source_hash *h)
+{
+    const struct data_cfg *data = &spec->schema->settings->data;
+    if (!data->counter_past || !data->counter_past->hash) return;
+    const uint64_t past[] = {data->counter_past->hash,
+                             counter_earlier_runs(data, spec->source).n};
+    source_hash_add(h, past, sizeof past);
+}
+
 static enum status unpack_list(struct inputs *in, struct error *err)
 {
     struct unpacker u = unpacker_of(&in->packed);
@@ -320,6 +330,7 @@ static enum status unpack_list(struct inputs *in, struct error *err)
     in->meaning = *(const struct source_hash *)unpack(&u, 1, sizeof in->meaning);
     source_hash_add(&in->rules, &in->meaning, sizeof in->meaning);
     hash_alignment(&in->rules, &in->spec->schema->settings->data);
+    hash_earlier_runs(in->spec, &in->rules);
     inputs_hash_form(&in->form, in->spec->source);
     return ST_OK;
 }

@@ -33,6 +33,7 @@ static enum status set_up(struct counts *c, struct error *err)
     ARENA_ARRAY(&c->arena, c->committed.times, n + 1);
     ARENA_ARRAY(&c->arena, c->ended.times, n + 1);
     ARENA_ARRAY(&c->arena, c->current.times, n + 1);
+    ARENA_ARRAY(&c->arena, c->earlier, n + 1);
     TRY(arena_status(&c->arena, "counters", err));
     c->ended.below = &c->committed;
     c->current.below = &c->ended;
@@ -66,6 +67,9 @@ void counts_destroy(struct counts *c)
     group_log_close(&c->ended.groups);
     group_log_close(&c->current.groups);
     buffer_close(&c->saved);
+    for (size_t i = 0; c->earlier && i < c->data->n_counters; i++)
+        key_set_close(&c->earlier[i].fingerprints);
+    buffer_close(&c->new_rows);
     key_set_close(&c->moments);
     mem_free(c->values);
     buffer_close(&c->items);
@@ -244,6 +248,7 @@ static enum status count_set(struct counts *c, struct counting x, struct text se
 {
     double horizon;
     if (!set.n) return ST_OK;
+    TRY(counts_join_past(c, x, &set, err));
     TRY(find_horizon(c, x, set, &horizon, err));
     struct buffer prior = {0};
     enum status st =

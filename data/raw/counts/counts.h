@@ -6,6 +6,8 @@
  * counts_begin() works out a delivery's values without changing the counts, and
  * counts_commit() adds the deliveries of a pass once it is known to be trained on.
  *
+ * After a hot start, they go on from data.counter_past (counts_past.c).
+ *
  * A wrong time neither freezes nor empties a group (counts_time.c).
  *
  * Groups are forgotten when they are well past their gap, window or half-life, which changes no
@@ -57,6 +59,10 @@ enum status counts_commit_accepted(struct counts *c, struct text changes,
 uint64_t counts_groups(const struct counts *c);
 /* The time of the latest row that a counter holds, leaving out wrong times. NaN if it has none. */
 double counts_until(const struct counts *c, size_t counter);
+
+/* Whether some counter has not yet come to the end of data.counter_past. Once all have, the counts
+ * are the same without it. */
+bool counts_need_past(const struct counts *c);
 
 /* The state is valid during the call. It is empty if the group has been forgotten. */
 typedef enum status counts_visitor(void *arg, uint64_t key, struct text state,

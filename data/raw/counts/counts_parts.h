@@ -2,6 +2,7 @@
  *
  *   counts.c          deliveries: their values, their changes, committing
  *   counts_time.c     each counter's clock, and groups whose time was wrong
+ *   counts_past.c     going on from the states of an earlier run
  *   counts_groups.c   forgetting, visiting and erasing the committed groups
  *   counts_stored.c   saving and loading
  *
@@ -22,7 +23,8 @@ struct counter_times {
     double folded;  /* no group has folded an event after this time; NaN at first */
     double present; /* both the clock and the last delivery have reached it; or NaN */
     double until;   /* of counts_until() */
-    uint64_t has_parked;
+    uint32_t has_parked;
+    uint32_t era; /* 1 + the index of the snapshot that it went on from; 0: none */
 };
 
 struct counts_layer {
@@ -40,6 +42,12 @@ struct counted_value {
     uint32_t n_items, item_bytes;
 };
 
+/* The pending events of the snapshot that a counter has gone on from, once they are needed. */
+struct earlier_events {
+    uint32_t era; /* as in struct counter_times */
+    struct key_set fingerprints;
+};
+
 struct counts {
     const struct data_cfg *data;
     struct arena arena;
@@ -49,6 +57,9 @@ struct counts {
     bool is_accepting;   /* counts_commit_accepted() is at work */
     double said_full;    /* by clock_seconds() */
     struct buffer saved; /* a copy of the committed groups */
+
+    struct earlier_events *earlier; /* [data->n_counters] */
+    struct buffer new_rows;         /* a set without the events of the earlier run */
 
     /* Of the delivery that is being read. */
     struct key_set moments;
@@ -103,6 +114,13 @@ enum status counts_follow_jumps(struct counting x, struct text set,
                                 struct time_span period, struct error *err) MUST_USE;
 /* Tells the clock of a delivery, and gives the horizon up to which its events may be folded. */
 double counts_advance(struct counter_times *t, struct time_span period);
+
+/* ---- counts_past.c ---- */
+
+/* Comes before a set is counted. A counter's first set gives it the states of data.counter_past.
+ * *set loses the events that those have already, and is valid until the next call. */
+enum status counts_join_past(struct counts *c, struct counting x, struct text *set,
+                             struct error *err) MUST_USE;
 
 /* ---- counts_groups.c ---- */
 

@@ -30,6 +30,21 @@ size_t counter_earlier_sources(const struct data_cfg *data,
     return n;
 }
 
+struct text counter_earlier_runs(const struct data_cfg *data,
+                                 const struct source_cfg *source)
+{
+    const struct counter_past *past = data->counter_past;
+    size_t n_shared = 0;
+    if (!past || !past->snapshots.n) return (struct text){0};
+    if (data->eval_counters == EVAL_COUNTERS_CONTINUED ||
+        lists_same_files(source, &data->train))
+        return past->snapshots;
+    bool shares_files = data->train.files.n &&
+                        raw_common_files(source, &data->train, &n_shared, NULL) == ST_OK &&
+                        n_shared > 0;
+    return shares_files ? past->snapshots : (struct text){0};
+}
+
 /* ---- the leader's list ---- */
 
 /* Notes a file, and tells whether it is new. A stream always is. */
@@ -129,8 +144,6 @@ static enum status scan_source(const struct counter_history *h,
     struct source_scan s = {0};
     const struct counter_scan_spec spec = {.source = source,
                                            .assignment = &s.assignment,
-                                           .skips = h->skips,
-                                           .arg = h->arg,
                                            .before = h->before,
                                            .where =
                                                source == h->sources[0] ? h->where : NULL};

@@ -11,14 +11,17 @@ size_t counter_earlier_sources(const struct data_cfg *data,
                                const struct source_cfg *source,
                                const struct source_cfg *out[COUNTER_MOST_EARLIER]);
 
+/* The snapshots that the counters of a source go on from (counter_past.h). They come before the
+ * training files, so a source that is counted without those has none. */
+struct text counter_earlier_runs(const struct data_cfg *data,
+                                 const struct source_cfg *source);
+
 struct counter_history {
     const struct source_cfg *const *sources; /* [n] */
     size_t n;
     /* The team, and the files that are counted anyway. Its progress is told of no bytes. */
     const struct raw_assignment *counted;
     bool whole_files; /* are read, and no ranges, so that none can be cut */
-    counter_skips *skips;
-    void *arg;
     const double *before;         /* as in struct counter_scan_spec */
     const struct text_cfg *where; /* the same, for the first source alone */
 };

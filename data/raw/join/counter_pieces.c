@@ -3,8 +3,6 @@
  * progress. */
 #include "data/raw/join/counter_pieces.h"
 
-#include <assert.h>
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -57,8 +55,10 @@ static struct text find_state(void *arg, const struct counter_group *group)
 {
     const struct pieces *p = arg;
     const struct buffer *state = &p->before.states[group->counter];
-    if (!is_carried(p, &p->before, group)) return (struct text){0};
-    return (struct text){state->text, state->n};
+    if (is_carried(p, &p->before, group) && state->n)
+        return (struct text){state->text, state->n};
+    return p->spec->find_state ? p->spec->find_state(p->spec->arg, group)
+                               : (struct text){0};
 }
 
 static enum status take_values(void *arg, const struct counter_record *row,
@@ -265,7 +265,6 @@ static enum status run_whole(struct pieces *p, const struct spool *spool, size_t
 enum status counter_pieces_run(const struct counter_rows_spec *spec, struct spool *spool,
                                size_t bin, uint64_t memory, struct error *err)
 {
-    assert(!spec->find_state && isinf(spec->horizon));
     struct pieces p = {.spec = spec, .piece_bytes = memory / MEMORY_PARTS};
     if (p.piece_bytes < LEAST_PIECE_BYTES) p.piece_bytes = LEAST_PIECE_BYTES;
     enum status st = spool_bytes(spool, bin) <= p.piece_bytes

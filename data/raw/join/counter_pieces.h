@@ -9,8 +9,8 @@
 #include "data/feature/counters/rows.h"
 #include "data/raw/join/spool.h"
 
-/* The set is a bin of the spool, and is dropped. The groups have no states before it, so
- * spec->find_state is NULL. `memory` is for the pieces and their sorting. */
+/* The set is a bin of the spool, and is dropped. A state that spec->find_state gives has no pending
+ * events. `memory` is for the pieces and their sorting. */
 enum status counter_pieces_run(const struct counter_rows_spec *spec, struct spool *spool,
                                size_t bin, uint64_t memory, struct error *err) MUST_USE;
 

@@ -12,35 +12,44 @@ static const char *temporary_dir(const struct data_cfg *data)
     return dir && *dir ? dir : "/tmp";
 }
 
-static bool has_family(const struct counter_plan *plan, const struct counter_cfg *cfg)
+static void add_counter(struct counter_plan *plan, const size_t *which, size_t asked)
 {
-    for (size_t f = 0; f < plan->n_families; f++)
-        if (counters_share_groups(plan->families[f].family.counters[0], cfg)) return true;
-    return false;
+    struct planned_family *f = &plan->families[plan->n_families - 1];
+    const struct counter_cfg *cfg = &plan->data->counters[which[asked]];
+    plan->counters[plan->n] = cfg;
+    plan->which[plan->n] = which[asked];
+    plan->asked[plan->n++] = asked;
+    f->family.n++;
+    f->n_lists += cfg->kind == COUNTER_LIST;
 }
 
 enum status counter_plan_open(const struct data_cfg *data, const size_t *which, size_t n,
-                              struct counter_plan *out, struct error *err)
+                              struct text past, struct counter_plan *out,
+                              struct error *err)
 {
+    bool *is_placed;
     *out = (struct counter_plan){.data = data, .dir = temporary_dir(data)};
     ARENA_ARRAY(&out->arena, out->counters, n + 1);
     ARENA_ARRAY(&out->arena, out->which, n + 1);
     ARENA_ARRAY(&out->arena, out->asked, n + 1);
     ARENA_ARRAY(&out->arena, out->families, n + 1);
+    ARENA_ARRAY(&out->arena, is_placed, n + 1);
     TRY(arena_status(&out->arena, "counters", err));
     for (size_t i = 0; i < n; i++) {
         const struct counter_cfg *founder = &data->counters[which[i]];
-        size_t first = out->n, n_lists = 0;
-        if (has_family(out, founder)) continue;
-        for (size_t k = i; k < n; k++) {
-            if (!counters_share_groups(founder, &data->counters[which[k]])) continue;
-            out->counters[out->n] = &data->counters[which[k]];
-            n_lists += out->counters[out->n]->kind == COUNTER_LIST;
-            out->which[out->n] = which[k];
-            out->asked[out->n++] = k;
+        if (is_placed[i]) continue;
+        struct planned_family *f = &out->families[out->n_families++];
+        *f = (struct planned_family){.family.counters = out->counters + out->n,
+                                     .first = out->n,
+                                     .snapshots = counter_past_find(past, founder)};
+        add_counter(out, which, i);
+        for (size_t k = i + 1; !f->snapshots.n && k < n; k++) {
+            const struct counter_cfg *cfg = &data->counters[which[k]];
+            if (!counters_share_groups(founder, cfg) || counter_past_find(past, cfg).n)
+                continue;
+            add_counter(out, which, k);
+            is_placed[k] = true;
         }
-        out->families[out->n_families++] = (struct planned_family){
-            {out->counters + first, out->n - first}, first, n_lists};
     }
     return ST_OK;
 }

@@ -4,11 +4,13 @@
 
 #include "common/base/mem.h"
 #include "data/feature/counters/rows.h"
+#include "data/raw/join/counter_past.h"
 
 struct planned_family {
     struct counter_family family;
     size_t first; /* its counters are the plan's from this one on */
     size_t n_lists;
+    struct counter_snapshots snapshots; /* a counter that has any is a family of its own */
 };
 
 /* The plan's counters are those that were asked for, in the order of their families. */
@@ -23,9 +25,11 @@ struct counter_plan {
     size_t n_families;
     const char *dir; /* for temporary files */
 };
-/* which[n] are indices into data->counters. Close the plan even if this fails. */
+/* which[n] are indices into data->counters, which go on from the snapshots in `past`. Close the
+ * plan even if this fails. */
 enum status counter_plan_open(const struct data_cfg *data, const size_t *which, size_t n,
-                              struct counter_plan *out, struct error *err) MUST_USE;
+                              struct text past, struct counter_plan *out,
+                              struct error *err) MUST_USE;
 void counter_plan_close(struct counter_plan *plan);
 
 /* The shares of data.join_memory, in 16ths. */

@@ -40,8 +40,33 @@ enum status counter_records_open(const struct counter_plan *plan,
         .plan = plan,
         .spool = {.memory = counter_memory(plan, MEMORY_OF_RECORDS), .dir = plan->dir},
         .first = mem_zeroed(plan->n + 1, sizeof *out->first),
-        .latest = -(double)INFINITY};
-    return out->first ? ST_OK : mem_error(err, "counters", plan->n * sizeof *out->first);
+        .spans = mem_array(plan->n_families + 1, sizeof *out->spans)};
+    if (!out->first || !out->spans)
+        return mem_error(err, "counters", plan->n * sizeof *out->first);
+    for (size_t f = 0; f < plan->n_families; f++)
+        out->spans[f] = (struct time_span){INFINITY, -(double)INFINITY};
+    return ST_OK;
+}
+
+static void widen(struct time_span *span, struct time_span by)
+{
+    if (by.first < span->first) span->first = by.first;
+    if (by.last > span->last) span->last = by.last;
+}
+
+static void add_span(void *own, void *all)
+{
+    widen(all, *(const struct time_span *)own);
+}
+
+enum status counter_records_finish(struct counter_records *r, const struct team *team,
+                                   struct error *err)
+{
+    for (size_t f = 0; f < r->plan->n_families; f++) {
+        struct time_span own = r->spans[f];
+        TRY(team_fold(team, &r->spans[f], sizeof own, add_span, &own, err));
+    }
+    return ST_OK;
 }
 
 void counter_records_close(struct counter_records *r)
@@ -49,19 +74,13 @@ void counter_records_close(struct counter_records *r)
     for (size_t i = 0; r->first && i < r->plan->n; i++)
         counter_first_events_close(&r->first[i]);
     mem_free(r->first);
+    mem_free(r->spans);
     r->first = NULL;
+    r->spans = NULL;
     spool_close(&r->spool);
 }
 
 /* ---- one row ---- */
-
-static bool is_skipped(const struct scan *s, size_t i)
-{
-    for (size_t k = 0; s->spec->skips && k < s->plan->counters[i]->of.n; k++)
-        if (s->spec->skips(s->spec->arg, s->plan->which[i], k, s->rows[i].parts[k]))
-            return true;
-    return false;
-}
 
 /* ST_DATA means a bad row. */
 static enum status read_row(struct scan *s, const struct raw_row *row, struct error *err)
@@ -80,38 +99,46 @@ static enum status read_row(struct scan *s, const struct raw_row *row, struct er
     return ST_OK;
 }
 
-/* Removes the events that must not count, and notes the others for the priors. Returns whether the
- * family has any left. */
-static bool choose_events(struct scan *s, const struct planned_family *f,
-                          bool is_repeated)
+/* Removes the events that must not count, and notes the others for the priors. Returns how many the
+ * family has left. */
+static size_t choose_events(struct scan *s, const struct planned_family *f, uint64_t tag,
+                            bool is_repeated)
 {
-    bool has_events = false;
+    const struct counter_row *row = &s->rows[f->first];
+    bool is_skipped = counter_past_skips(s->data.counter_past, f->family.counters[0],
+                                         row->parts, row->event.time);
+    bool counts = !is_repeated && tag != COUNTER_WITHHELD;
+    size_t n_events = 0;
     for (size_t i = f->first; i < f->first + f->family.n; i++) {
         struct counter_event *e = &s->rows[i].event;
         if (isnan(e->known)) continue;
-        if (!is_repeated && counter_learns_prior(s->plan->counters[i]))
+        if (counts && counter_learns_prior(s->plan->counters[i]))
             counter_first_events_add(&s->records->first[i], e->time, e->number);
-        if (is_repeated || is_skipped(s, i)) e->known = NAN;
-        has_events |= !isnan(e->known);
+        if (is_repeated || is_skipped) e->known = NAN;
+        n_events += !isnan(e->known);
     }
-    return has_events;
+    return n_events;
 }
 
 static enum status send_records(struct scan *s, uint64_t tag, bool is_repeated,
                                 struct error *err)
 {
+    struct counter_records *records = s->records;
     size_t n_members = team_size(s->exchange.team);
     for (size_t k = 0; k < s->plan->n_families; k++) {
         const struct planned_family *f = &s->plan->families[k];
         const struct counter_row *rows = &s->rows[f->first];
-        if (!rows->key) continue;
-        if (s->spec->before && rows->event.time >= *s->spec->before) continue;
-        if (rows->event.time > s->records->latest) s->records->latest = rows->event.time;
-        if (!choose_events(s, f, is_repeated) && tag == COUNTER_NO_TAG) continue;
-        /* The upper half of the key chooses the member, and the middle of it the bin. */
+        double time = rows->event.time;
+        if (!rows->key || (tag == COUNTER_WITHHELD && !f->snapshots.n)) continue;
+        if (s->spec->before && time >= *s->spec->before) continue;
+        if (tag != COUNTER_WITHHELD)
+            widen(&records->spans[k], (struct time_span){time, time});
+        size_t n_events = choose_events(s, f, tag, is_repeated);
+        if (!n_events && (tag == COUNTER_NO_TAG || tag == COUNTER_WITHHELD)) continue;
+        if (records->timeline) counter_timeline_add(records->timeline, time, n_events);
         uint64_t bin = k * COUNTER_BINS + (rows->key >> 24) % COUNTER_BINS;
         struct buffer *out =
-            record_exchange_to(&s->exchange, (rows->key >> 32) * n_members >> 32);
+            record_exchange_to(&s->exchange, counter_owner(rows->key, n_members));
         buffer_add(out, &bin, sizeof bin);
         counter_record_add(f->family, rows, tag, out);
         TRY(record_exchange_sent(&s->exchange, err));
@@ -139,7 +166,7 @@ static enum status add_row(struct scan *s, const struct raw_row *row, bool is_re
     uint64_t tag =
         lines ? counter_tag(team_self(s->exchange.team), lines->n_rows) : COUNTER_NO_TAG;
     struct error why;
-    if (s->where && !is_selected(s, row)) return ST_OK;
+    if (s->where && !is_selected(s, row)) tag = COUNTER_WITHHELD;
     enum status st = read_row(s, row, &why);
     if (st != ST_OK && st != ST_DATA) return error_set(err, st, "%s", why.text);
     if (lines) TRY(counter_lines_add(lines, row->line, st == ST_OK ? NULL : &why, err));

@@ -3,16 +3,23 @@
 #ifndef MTPS_DATA_RAW_JOIN_COUNTER_SCAN_H
 #define MTPS_DATA_RAW_JOIN_COUNTER_SCAN_H
 
+#include "common/base/log_clock.h"
 #include "data/feature/counters/prior.h"
 #include "data/raw/join/counter_lines.h"
 #include "data/raw/join/counter_plan.h"
+#include "data/raw/join/counter_timeline.h"
 
 /* A family's groups are divided among so many bins of each member. */
 enum { COUNTER_BINS = 64 };
 
-/* Tells whether expression k of a counter's `of` may not have the value with this counter_part().
- * `counter` is an index into data->counters. */
-typedef bool counter_skips(void *arg, size_t counter, size_t k, uint64_t part);
+/* The upper half of a group's key chooses its member, and the middle of it the bin. */
+static inline size_t counter_owner(uint64_t key, size_t n_members)
+{
+    return (key >> 32) * n_members >> 32;
+}
+
+/* The tag of a row that `where` holds back, although a snapshot may have counted it. */
+#define COUNTER_WITHHELD (COUNTER_NO_TAG - 1)
 
 /* What the scans of one or more sources have brought to this member. */
 struct counter_records {
@@ -20,11 +27,17 @@ struct counter_records {
     struct spool spool; /* family f has the bins from f * COUNTER_BINS on */
     struct counter_first_events
         *first;    /* [plan->n] of the rows that this member has read */
-    double latest; /* the time of the latest of those, or -INFINITY */
+    /* [plan->n_families] The times of those rows, and after counter_records_finish() of all
+     * members' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
+    struct time_span *spans;
+    struct counter_timeline *timeline; /* gets the events of those rows, unless it is NULL */
 };
 enum status counter_records_open(const struct counter_plan *plan,
                                  struct counter_records *out, struct error *err) MUST_USE;
 void counter_records_close(struct counter_records *r);
+/* Collective, after the last scan. */
+enum status counter_records_finish(struct counter_records *r, const struct team *team,
+                                   struct error *err) MUST_USE;
 
 struct counter_scan_spec {
     const struct source_cfg *source;
@@ -32,8 +45,6 @@ struct counter_scan_spec {
     /* Numbers the rows, which then get values. NULL: they only give events. */
     struct counter_lines *lines;
     bool events_optional; /* as in struct counter_reader_spec */
-    counter_skips *skips; /* or NULL */
-    void *arg;
     const double *before; /* without `lines`: only rows before this time count; or NULL */
     const struct text_cfg *where; /* the same for the rows that it selects */
 };

@@ -4,7 +4,8 @@
  *      So it does with the files that come before these (counter_history.h).
  *   2. The members tell each other the first events that they have read, which give the priors.
  *   3. Each member works out the values of its groups, bin by bin (counter_pieces.h), and sends
- *      them back to the rows (counter_values.h).
+ *      them back to the rows (counter_values.h). After a hot start, the groups go on from the
+ *      states of the earlier run (counter_merge.h).
  *
  * Readers then find rows by range and line (counter_lines.h). */
 #include "data/raw/join/raw_counters.h"
@@ -14,6 +15,7 @@
 #include <string.h>
 
 #include "data/raw/join/counter_history.h"
+#include "data/raw/join/counter_merge.h"
 #include "data/raw/join/counter_pieces.h"
 
 struct raw_counters {
@@ -38,6 +40,8 @@ struct counting {
     struct buffer *prior_bytes; /* [plan->n] */
     struct text *priors;        /* [plan->n] the same */
     size_t family;              /* that is being worked on */
+    bool *are_distinct;         /* [plan->n_families] of counter_merge_are_distinct() */
+    double before, horizon;     /* as in struct counter_cut */
     const struct raw_assignment *assignment;
     struct counter_values *values;
     struct record_exchange exchange;
@@ -50,6 +54,7 @@ static void close_counting(struct counting *g)
         buffer_close(&g->prior_bytes[i]);
     mem_free(g->prior_bytes);
     mem_free(g->priors);
+    mem_free(g->are_distinct);
     counter_records_close(&g->records);
 }
 
@@ -57,7 +62,9 @@ static enum status open_counting(struct counting *g, struct error *err)
 {
     g->prior_bytes = mem_zeroed(g->plan->n + 1, sizeof *g->prior_bytes);
     g->priors = mem_zeroed(g->plan->n + 1, sizeof *g->priors);
-    if (!g->prior_bytes || !g->priors) return mem_error(err, "counters", g->plan->n);
+    g->are_distinct = mem_zeroed(g->plan->n + 1, sizeof *g->are_distinct);
+    if (!g->prior_bytes || !g->priors || !g->are_distinct)
+        return mem_error(err, "counters", g->plan->n);
     return counter_records_open(g->plan, &g->records, err);
 }
 
@@ -70,26 +77,37 @@ static enum status merge_prior(void *arg, UNUSED size_t from, struct text state,
     return ST_OK;
 }
 
-/* Collective. */
+static void add_earlier_prior(const struct counting *g, const struct planned_family *f,
+                              struct counter_first_events *first)
+{
+    const struct counter_snapshot *s = &f->snapshots.v[f->snapshots.n - 1];
+    const struct text state =
+        counter_snapshot_find(s, counter_prior_key(f->family.counters[0]));
+    if (g->are_distinct[g->family])
+        counter_first_events_merge(first, state);
+    else
+        counter_first_events_unite(first, state);
+    counter_first_events_cut(first, g->before);
+    if (g->states && g->states->where)
+        counter_first_events_cut(first,
+                                 nextafter(g->records.spans[g->family].last, INFINITY));
+}
+
+/* Collective. Counter i is of the current family. */
 static enum status find_prior(struct counting *g, size_t i, struct error *err)
 {
     const struct team *team = g->assignment->team;
+    const struct planned_family *f = &g->plan->families[g->family];
     struct counter_first_events *first = &g->records.first[i];
     struct buffer *state = &g->prior_bytes[i];
     TRY(team_agree(team, counter_first_events_save(first, state, err), err));
     counter_first_events_close(first);
     TRY(team_gather(team, state, merge_prior, first, err));
+    if (f->snapshots.n) add_earlier_prior(g, f, first);
     buffer_clear(state);
     TRY(team_agree(team, counter_first_events_save(first, state, err), err));
     TRY(team_tell(team, state, err));
     g->priors[i] = (struct text){state->text, state->n};
-    return ST_OK;
-}
-
-static enum status find_priors(struct counting *g, struct error *err)
-{
-    for (size_t i = 0; i < g->plan->n; i++)
-        if (counter_learns_prior(g->plan->counters[i])) TRY(find_prior(g, i, err));
     return ST_OK;
 }
 
@@ -110,43 +128,98 @@ static enum status give_state(void *arg, const struct counter_group *group,
     return g->states->take(g->states->arg, counter, group->key, state, err);
 }
 
-static enum status run_families(struct counting *g, struct error *err)
+static struct counter_rows_spec rows_of_family(struct counting *g)
 {
-    const struct raw_assignment *a = g->assignment;
+    const struct planned_family *f = &g->plan->families[g->family];
+    return (struct counter_rows_spec){.family = f->family,
+                                      .priors = g->priors + f->first,
+                                      .take_values = g->values ? send_values : NULL,
+                                      .take_state = g->states ? give_state : NULL,
+                                      .horizon = g->horizon,
+                                      .arg = g};
+}
+
+static struct counter_merge_spec merge_of_family(struct counting *g,
+                                                 const struct counter_rows_spec *rows)
+{
+    return (struct counter_merge_spec){.rows = rows,
+                                       .snapshots = g->plan->families[g->family].snapshots,
+                                       .records = &g->records,
+                                       .family = g->family,
+                                       .team = g->assignment->team,
+                                       .before = g->before};
+}
+
+/* Collective. Finds what depends on the rows of all members. */
+static enum status end_scans(struct counting *g, struct error *err)
+{
+    TRY(counter_records_finish(&g->records, g->assignment->team, err));
     for (g->family = 0; g->family < g->plan->n_families; g->family++) {
         const struct planned_family *f = &g->plan->families[g->family];
-        const struct counter_rows_spec spec = {
-            .family = f->family,
-            .priors = g->priors + f->first,
-            .take_values = g->values ? send_values : NULL,
-            .take_state = g->states ? give_state : NULL,
-            .horizon = INFINITY,
-            .arg = g};
-        for (size_t bin = 0; bin < COUNTER_BINS; bin++) {
-            TRY(counter_pieces_run(&spec, &g->records.spool,
-                                   g->family * COUNTER_BINS + bin,
-                                   counter_memory(g->plan, MEMORY_OF_PIECES), err));
-            if (a->progress) TRY(a->progress(a->arg, 0, 0, err));
-        }
+        const struct counter_rows_spec rows = rows_of_family(g);
+        const struct counter_merge_spec merge = merge_of_family(g, &rows);
+        if (f->snapshots.n)
+            TRY(counter_merge_are_distinct(&merge, &g->are_distinct[g->family], err));
+        for (size_t i = f->first; i < f->first + f->family.n; i++)
+            if (counter_learns_prior(g->plan->counters[i])) TRY(find_prior(g, i, err));
+    }
+    return ST_OK;
+}
+
+/* `merge` is NULL if the family has no snapshots. */
+static enum status run_bins(struct counting *g, const struct counter_rows_spec *rows,
+                            struct counter_merge *merge, struct error *err)
+{
+    const struct raw_assignment *a = g->assignment;
+    uint64_t memory = counter_memory(g->plan, MEMORY_OF_PIECES);
+    for (size_t i = 0; i < COUNTER_BINS; i++) {
+        size_t bin = g->family * COUNTER_BINS + i;
+        TRY(merge ? counter_merge_run(merge, bin, err)
+                  : counter_pieces_run(rows, &g->records.spool, bin, memory, err));
+        if (a->progress) TRY(a->progress(a->arg, 0, 0, err));
+    }
+    return merge ? counter_merge_finish(merge, err) : ST_OK;
+}
+
+static enum status run_families(struct counting *g, struct error *err)
+{
+    for (g->family = 0; g->family < g->plan->n_families; g->family++) {
+        const struct counter_rows_spec rows = rows_of_family(g);
+        const struct counter_merge_spec spec = merge_of_family(g, &rows);
+        struct counter_merge *merge = NULL;
+        enum status st = ST_OK;
+        if (spec.snapshots.n)
+            st = counter_merge_create(&spec, g->are_distinct[g->family], &merge, err);
+        if (st == ST_OK) st = run_bins(g, &rows, merge, err);
+        counter_merge_destroy(merge);
+        TRY(st);
     }
     return ST_OK;
 }
 
 /* ---- values ---- */
 
-/* Collective. If an earlier file is cut, those files are read again, each as one range. */
+/* Collective. If a file is cut, the files are read again, each as one range. */
+static enum status scan_history(struct counting *g, struct counter_history *history,
+                                struct error *err)
+{
+    struct counter_timeline *timeline = g->records.timeline;
+    bool is_cut;
+    TRY(counter_history_scan(history, &g->records, &is_cut, err));
+    if (!is_cut) return ST_OK;
+    counter_records_close(&g->records);
+    if (timeline) counter_timeline_close(timeline);
+    TRY(team_agree(g->assignment->team, counter_records_open(g->plan, &g->records, err),
+                   err));
+    g->records.timeline = timeline;
+    history->whole_files = true;
+    return counter_history_scan(history, &g->records, &is_cut, err);
+}
+
 static enum status scan_earlier(struct counting *g, struct counter_history *history,
                                 struct error *err)
 {
-    const struct team *team = g->assignment->team;
-    bool is_cut;
-    enum status st = counter_history_scan(history, &g->records, &is_cut, err);
-    if (st == ST_OK && is_cut) {
-        counter_records_close(&g->records);
-        TRY(team_agree(team, counter_records_open(g->plan, &g->records, err), err));
-        history->whole_files = true;
-        st = counter_history_scan(history, &g->records, &is_cut, err);
-    }
+    enum status st = scan_history(g, history, err);
     if (st == ST_NOINPUT)
         error_hint(err, st,
                    "counters go on from the training files, so those must be there; a "
@@ -180,12 +253,14 @@ static enum status compute_values(struct counting *g,
                                   struct raw_counters *c, bool *cut, struct error *err)
 {
     const struct team *team = g->assignment->team;
-    enum status st = counter_plan_open(spec->data, spec->which, spec->n, &c->plan, err);
+    const struct text past = counter_earlier_runs(spec->data, spec->source);
+    enum status st =
+        counter_plan_open(spec->data, spec->which, spec->n, past, &c->plan, err);
     TRY(team_agree(team, st == ST_OK ? open_counting(g, err) : st, err));
     c->lines.spool.memory = counter_memory(&c->plan, MEMORY_OF_LINES);
     c->lines.spool.dir = c->plan.dir;
     TRY(scan_all(g, spec, &c->lines, cut, err));
-    TRY(find_priors(g, err));
+    TRY(end_scans(g, err));
 
     const struct counter_values_spec values = {&c->plan, team, c->lines.n_rows,
                                                spec->uses};
@@ -209,7 +284,10 @@ enum status raw_counters_create(const struct raw_counters_spec *spec,
     struct raw_counters *c = mem_zeroed(1, sizeof *c);
     if (!c)
         return team_agree(assignment->team, mem_error(err, "counters", sizeof *c), err);
-    struct counting g = {.plan = &c->plan, .assignment = assignment};
+    struct counting g = {.plan = &c->plan,
+                         .assignment = assignment,
+                         .before = INFINITY,
+                         .horizon = INFINITY};
     enum status st = compute_values(&g, spec, c, cut, err);
     close_counting(&g);
     if (st == ST_OK)
@@ -259,41 +337,83 @@ enum status raw_counters_get(const struct raw_counters *c,
 
 /* ---- final states ---- */
 
-static enum status compute_states(struct counting *g, struct error *err)
+static enum status scan_sources(struct counting *g, struct error *err)
 {
     const struct raw_counters_states *spec = g->states;
-    const struct counter_history history = {.sources = spec->sources,
-                                            .n = spec->n_sources,
-                                            .counted = g->assignment,
-                                            .whole_files = true,
-                                            .skips = spec->skips,
-                                            .arg = spec->arg,
-                                            .before = spec->before,
-                                            .where = spec->where};
-    bool is_cut;
-    TRY(open_counting(g, err));
-    TRY(counter_history_scan(&history, &g->records, &is_cut, err));
-    assert(!is_cut);
-    TRY(find_priors(g, err));
-    for (size_t i = 0; i < g->plan->n; i++)
+    struct counter_timeline timeline = {0};
+    struct counter_history history = {.sources = spec->sources,
+                                      .n = spec->n_sources,
+                                      .counted = g->assignment,
+                                      .whole_files = team_size(spec->team) == 1,
+                                      .before = spec->before,
+                                      .where = spec->where};
+    g->records.timeline = spec->most_pending ? &timeline : NULL;
+    enum status st = scan_history(g, &history, err);
+    if (st == ST_OK && spec->most_pending)
+        st = counter_timeline_horizon(&timeline, g->plan, spec->team, spec->most_pending,
+                                      &g->horizon, err);
+    g->records.timeline = NULL;
+    counter_timeline_close(&timeline);
+    return st;
+}
+
+static enum status give_all_states(struct counting *g, struct error *err)
+{
+    const struct raw_counters_states *spec = g->states;
+    for (size_t i = 0; !team_self(spec->team) && i < g->plan->n; i++)
         if (g->priors[i].n)
             TRY(spec->take(spec->arg, g->plan->which[i],
                            counter_prior_key(g->plan->counters[i]), g->priors[i], err));
     return run_families(g, err);
 }
 
-enum status raw_counters_final_states(const struct raw_counters_states *spec,
-                                      double *latest, struct error *err)
+static struct snapshot_times times_of_family(const struct counting *g, size_t family)
 {
+    const struct counter_snapshots *earlier = &g->plan->families[family].snapshots;
+    const struct time_span own = g->records.spans[family];
+    struct snapshot_times t = {NAN, NAN, NAN, NAN};
+    if (own.first <= own.last)
+        t = (struct snapshot_times){own.first, own.first, own.last, NAN};
+    if (!earlier->n) return t;
+    const struct snapshot_times *then = &earlier->v[earlier->n - 1].times;
+    t.origin = isnan(then->origin) ? then->origin : fmin(t.origin, then->origin);
+    bool is_held_back = g->states->where || then->latest >= g->before;
+    if (!is_held_back) t.latest = fmax(t.latest, then->latest);
+    return t;
+}
+
+static enum status compute_states(struct counting *g, struct snapshot_times *times,
+                                  struct error *err)
+{
+    const struct counter_plan *plan = g->plan;
+    TRY(scan_sources(g, err));
+    TRY(end_scans(g, err));
+    for (size_t k = 0; k < plan->n_families; k++)
+        for (size_t i = 0; i < plan->families[k].family.n; i++)
+            times[plan->asked[plan->families[k].first + i]] = times_of_family(g, k);
+    return team_agree(g->states->team, give_all_states(g, err), err);
+}
+
+enum status raw_counters_final_states(const struct raw_counters_states *spec,
+                                      struct snapshot_times *times, struct error *err)
+{
+    const struct counter_past *past = spec->data->counter_past;
     const struct raw_ranges no_files = {0};
-    const struct raw_assignment alone = {.all = &no_files};
+    const struct raw_assignment all = {.team = spec->team,
+                                       .all = &no_files,
+                                       .progress = spec->progress,
+                                       .arg = spec->arg};
     struct counter_plan plan;
-    struct counting g = {.plan = &plan, .assignment = &alone, .states = spec};
-    *latest = NAN;
+    struct counting g = {.plan = &plan,
+                         .assignment = &all,
+                         .states = spec,
+                         .before = spec->before ? *spec->before : (double)INFINITY,
+                         .horizon = INFINITY};
     if (!spec->n) return ST_OK;
-    enum status st = counter_plan_open(spec->data, spec->which, spec->n, &plan, err);
-    if (st == ST_OK) st = compute_states(&g, err);
-    if (st == ST_OK && isfinite(g.records.latest)) *latest = g.records.latest;
+    enum status st = counter_plan_open(spec->data, spec->which, spec->n,
+                                       past ? past->snapshots : (struct text){0}, &plan, err);
+    st = team_agree(spec->team, st == ST_OK ? open_counting(&g, err) : st, err);
+    if (st == ST_OK) st = compute_states(&g, times, err);
     close_counting(&g);
     counter_plan_close(&plan);
     return st;

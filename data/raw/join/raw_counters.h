@@ -4,7 +4,7 @@
  * All rows of a source's files count, whatever its `where` says. The values depend neither on the
  * order of rows and files nor on the team. A file listed twice counts once. A row without a time
  * or without one of the values of `of` gets no counter and is not counted. A row of which a counter
- * cannot parse a value is a bad row.
+ * cannot parse a value is a bad row. The counters go on from data.counter_past.
  *
  * Each member takes at most about data.join_memory (counter_plan.h). What exceeds it goes to
  * temporary files in data.cache, or in $TMPDIR if that folder is not writable. */
@@ -59,19 +59,23 @@ struct raw_counters_states {
     size_t n;
     const struct source_cfg *const *sources; /* a file that several have counts once */
     size_t n_sources;
-    counter_skips *skips; /* the groups to leave out, or NULL */
+    const struct team *team; /* NULL: one process */
+    /* The latest events stay pending, up to about so many. 0: only those that must. */
+    uint64_t most_pending;
     const double *before; /* only rows before this time count; or NULL */
     const struct text_cfg
         *where; /* selects the rows of the first source that count; or NULL */
-    /* Takes each group that has events once, and each prior. `counter` is an index into
+    /* Takes each group that has events, and each prior, at one member. `counter` is an index into
      * data->counters. The state is valid during the call. */
     enum status (*take)(void *arg, size_t counter, uint64_t key, struct text state,
                         struct error *err);
+    /* As in struct raw_assignment, but it is told of no bytes; or NULL. */
+    enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
     void *arg;
 };
-/* Works out the states after all rows of the sources, in one process. *latest is the time of the
- * latest row, or NaN if there is none. */
+/* Works out the states after all rows of the sources, and times[spec->n] but for their `folded`.
+ * Collective. */
 enum status raw_counters_final_states(const struct raw_counters_states *spec,
-                                      double *latest, struct error *err) MUST_USE;
+                                      struct snapshot_times *times, struct error *err) MUST_USE;
 
 #endif

@@ -222,11 +222,11 @@ static void test_final_states_come_once_in_any_memory(void **state)
                                                  .n_sources = 1 + i,
                                                  .take = take_state,
                                                  .arg = &all[i]};
-        double latest;
+        struct snapshot_times spans[COUNTERS];
         s->data.join_memory = i ? 1 : 1 << 30;
-        assert_int_equal(raw_counters_final_states(&spec, &latest, &s->err), ST_OK);
+        assert_int_equal(raw_counters_final_states(&spec, spans, &s->err), ST_OK);
         assert_int_equal(all[i].groups.n, 13 * COUNTERS);
-        assert_true(latest == EPOCH + 149 * 50);
+        assert_true(spans[0].latest == EPOCH + 149 * 50);
         key_set_close(&all[i].groups);
     }
     assert_int_equal(all[0].digest, all[1].digest);

@@ -344,3 +344,10 @@ size_t hot_side_find(const struct hot_side *side, const char *name)
 {
     return name_index_find(&side->index, name);
 }
+
+bool hot_fits_counter(const char *pattern, const struct counter_cfg *counter)
+{
+    static const char prefix[] = "counter/";
+    return !counter_is_untimed(counter) && !strncmp(pattern, prefix, strlen(prefix)) &&
+           !fnmatch(pattern + strlen(prefix), counter->name, FNM_NOESCAPE);
+}

@@ -49,6 +49,9 @@ size_t hot_unit(const char *name);
 bool hot_fits(const char *pattern, const char *name, const struct settings *s,
               const struct text_set *features);
 
+/* counter/P fits the counters with times whose names P fits. No other pattern does. */
+bool hot_fits_counter(const char *pattern, const struct counter_cfg *counter);
+
 /* The name in the checkpoint of what is called `name` now. *by: the rename's place among
  * pairs, SIZE_MAX when none fits; *by2: another one that says otherwise, or SIZE_MAX.
  * NULL: out of memory. */

@@ -72,12 +72,20 @@ static enum status must_fit(struct planning *pl, const char *key, const char *pa
     return fits_nothing(pl, key, pattern, "this model", &pl->now);
 }
 
+static bool fits_counter(const char *pattern, const struct data_cfg *data)
+{
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (hot_fits_counter(pattern, &data->counters[i])) return true;
+    return false;
+}
+
 static enum status check_lists(struct planning *pl)
 {
     const struct hot_start_cfg *h = pl->h;
     for (size_t i = 0; i < h->include.n; i++) TRY(must_fit(pl, "include", h->include.v[i]));
     for (size_t i = 0; i < h->exclude.n; i++) {
         if (pl->ckpt && fits_side(h->exclude.v[i], &pl->then)) continue;
+        if (fits_counter(h->exclude.v[i], &pl->now.settings->data)) continue;
         TRY(must_fit(pl, "exclude", h->exclude.v[i]));
     }
     for (size_t i = 0; i < h->n_perturb; i++) TRY(must_fit(pl, "perturb", h->perturb[i].name));

@@ -1,0 +1,337 @@
+/* An array of states is a mark and the snapshots, so that it exists even if there are none. */
+#include "data/prepared/fit/carried.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/hash.h"
+#include "common/base/log.h"
+#include "common/config/config.h"
+#include "data/feature/counters/key.h"
+#include "data/prepared/rows/packed.h"
+
+#define BEFORE_ARRAY "counters_before"
+#define AFTER_ARRAY "counters_after"
+
+static const uint64_t STATES_MARK = 0x3174736170; /* "past1" */
+
+/* At 16 bytes each, and the ids of lists. */
+enum { MOST_PENDING_EVENTS = 1 << 21 };
+
+/* ---- the past ---- */
+
+double carried_latest(const struct data_cfg *data, struct text snapshots)
+{
+    double latest = NAN;
+    for (size_t i = 0; i < data->n_counters; i++) {
+        const struct counter_snapshots found =
+            counter_past_find(snapshots, &data->counters[i]);
+        if (found.n) latest = fmax(latest, found.v[found.n - 1].times.latest);
+    }
+    return latest;
+}
+
+static bool is_erased(const void *erased, const char *column, uint64_t part, double time)
+{
+    return erased_covers(erased, erased_id_fingerprint(column, part), time);
+}
+
+static void renew_past(struct carried *c)
+{
+    const struct text snapshots = c->before.snapshots;
+    const struct erased_ids *e = &c->erased;
+    struct counter_past *p = &c->past;
+    *p = (struct counter_past){.snapshots = snapshots, .until = -(double)INFINITY};
+    if (!counters_read_earlier_rows(c->data)) return;
+    p->until = fmax(p->until, carried_latest(c->data, snapshots));
+    if (snapshots.n) p->hash = hash_bytes(snapshots.s, snapshots.n, 0) | 1;
+    if (!e->n) return;
+    p->skips = is_erased;
+    p->arg = e;
+    for (size_t i = 0; i < e->n; i++) p->until = fmax(p->until, e->until[i]);
+    p->hash = hash_bytes(e->fingerprints, e->n * sizeof *e->fingerprints, p->hash);
+    p->hash = hash_bytes(e->until, e->n * sizeof *e->until, p->hash) | 1;
+}
+
+enum status carried_create(struct data_cfg *data, struct arena *arena,
+                           struct carried **out, struct error *err)
+{
+    struct carried *c = arena_take(arena, 1, sizeof *c);
+    if (!c) return mem_error(err, "the states of counters", sizeof *c);
+    *c = (struct carried){.data = data, .arena = arena};
+    renew_past(c);
+    data->counter_past = &c->past;
+    *out = c;
+    return ST_OK;
+}
+
+enum status carried_set_states(struct carried *c, struct carried_states *states,
+                               struct text snapshots, struct error *err)
+{
+    char *bytes;
+    size_t n = sizeof STATES_MARK + snapshots.n;
+    ARENA_WITH(mem_array, c->arena, bytes, n);
+    if (!bytes) return mem_error(err, "the states of counters", n);
+    memcpy(bytes, &STATES_MARK, sizeof STATES_MARK);
+    if (snapshots.n) memcpy(bytes + sizeof STATES_MARK, snapshots.s, snapshots.n);
+    *states =
+        (struct carried_states){{bytes, n}, {bytes + sizeof STATES_MARK, snapshots.n}};
+    if (states == &c->before) renew_past(c);
+    return ST_OK;
+}
+
+enum status carried_set_erased(struct carried *c, struct erased_ids erased,
+                               struct error *err)
+{
+    uint64_t *fingerprints;
+    double *until;
+    if (!erased.n) return ST_OK;
+    ARENA_WITH(mem_array, c->arena, fingerprints, erased.n);
+    ARENA_WITH(mem_array, c->arena, until, erased.n);
+    if (!fingerprints || !until) return mem_error(err, "erased ids", erased.n);
+    for (size_t i = 0; i < erased.n; i++) {
+        fingerprints[i] = erased.fingerprints[i];
+        until[i] = erased.until ? erased.until[i] : (double)INFINITY;
+    }
+    c->erased = (struct erased_ids){fingerprints, erased.n, until};
+    renew_past(c);
+    return ST_OK;
+}
+
+void carried_follow(struct carried *c)
+{
+    if (!c->before.stored.n) c->data->counter_past = NULL;
+}
+
+/* ---- checkpoints ---- */
+
+static enum status read_states(struct carried *c, struct ckpt *ckpt, const char *name,
+                               struct carried_states *out, struct error *err)
+{
+    const struct named_array *a = ckpt_find_state(ckpt, name);
+    if (!a) return ST_OK;
+    bool has_mark = a->type == DTYPE_U8 && a->rows >= sizeof STATES_MARK &&
+                    !memcmp(a->data, &STATES_MARK, sizeof STATES_MARK);
+    if (has_mark) {
+        const struct text snapshots = {(const char *)a->data + sizeof STATES_MARK,
+                                       a->rows - sizeof STATES_MARK};
+        if (counter_past_is_valid(c->data, snapshots))
+            return carried_set_states(c, out, snapshots, err);
+    }
+    return error_set(err, ST_NOINPUT, "%s: the array '%s' is damaged", ckpt_path(ckpt),
+                     name);
+}
+
+enum status carried_read(struct carried *c, struct ckpt *ckpt, struct error *err)
+{
+    TRY(ckpt_read_state(ckpt, err));
+    TRY(read_states(c, ckpt, BEFORE_ARRAY, &c->before, err));
+    TRY(read_states(c, ckpt, AFTER_ARRAY, &c->after, err));
+    return carried_set_erased(c, ckpt_erased_ids(ckpt), err);
+}
+
+enum status carried_attach(struct settings *s, struct ckpt *ckpt, struct error *err)
+{
+    struct carried *c;
+    if (!counters_read_earlier_rows(&s->data)) return ST_OK;
+    TRY(ckpt_read_state(ckpt, err));
+    TRY(carried_create(&s->data, s->arena, &c, err));
+    TRY(read_states(c, ckpt, BEFORE_ARRAY, &c->before, err));
+    return carried_set_erased(c, ckpt_erased_ids(ckpt), err);
+}
+
+static struct named_array array_of(const char *name, struct text bytes)
+{
+    return (struct named_array){name, DTYPE_U8, bytes.n, 0, 0, (char *)bytes.s};
+}
+
+size_t carried_arrays(const struct carried *c, struct named_array out[CARRIED_ARRAYS])
+{
+    size_t n = 0;
+    if (c->before.stored.n) out[n++] = array_of(BEFORE_ARRAY, c->before.stored);
+    if (c->after.stored.n) out[n++] = array_of(AFTER_ARRAY, c->after.stored);
+    return n + ckpt_erased_arrays(c->erased, out + n);
+}
+
+/* ---- several workers ---- */
+
+static enum status take_shared(struct carried *c, const struct buffer *packed,
+                               struct error *err)
+{
+    struct unpacker u = unpacker_of(packed);
+    const struct text snapshots = unpack_text(&u);
+    struct erased_ids erased = {.n = unpack_u64(&u)};
+    erased.fingerprints = unpack(&u, erased.n, sizeof *erased.fingerprints);
+    erased.until = unpack(&u, erased.n, sizeof *erased.until);
+    if (snapshots.n) TRY(carried_set_states(c, &c->before, snapshots, err));
+    return carried_set_erased(c, erased, err);
+}
+
+enum status carried_share(struct carried *c, const struct team *team, struct error *err)
+{
+    const struct erased_ids *e = &c->erased;
+    struct buffer packed = {0};
+    if (team_size(team) == 1) return ST_OK;
+    pack_text(&packed, c->before.snapshots.s, c->before.snapshots.n);
+    pack_u64(&packed, e->n);
+    pack(&packed, e->fingerprints, e->n * sizeof *e->fingerprints);
+    pack(&packed, e->until, e->n * sizeof *e->until);
+    enum status st = team_tell(team, &packed, err);
+    if (st == ST_OK)
+        st =
+            team_agree(team, team_self(team) ? take_shared(c, &packed, err) : ST_OK, err);
+    buffer_close(&packed);
+    return st;
+}
+
+/* ---- counting the training files ---- */
+
+bool carried_is_computed(const struct raw_columns *columns, const struct counter_cfg *cfg)
+{
+    for (size_t i = 0; i < columns->n; i++)
+        if (!strcmp(columns->names[i], cfg->name))
+            return columns->owner[i] == COLUMN_OF_COUNTER;
+    return false;
+}
+
+struct counting_files {
+    const struct raw_counters_states *spec;
+    struct buffer *groups;        /* [data->n_counters] of this member */
+    struct snapshot_times *times; /* [spec->n] */
+    struct buffer gathered;
+};
+
+static enum status list_group(void *arg, size_t counter, uint64_t key, struct text state,
+                              struct error *err)
+{
+    struct buffer *groups = &((struct counting_files *)arg)->groups[counter];
+    counter_groups_add(groups, key, state);
+    return packed_status(groups, "the states of counters", err);
+}
+
+static enum status tell_progress(void *arg, double bytes, uint64_t rows,
+                                 struct error *err)
+{
+    const struct raw_counters_states *spec = ((struct counting_files *)arg)->spec;
+    return spec->progress ? spec->progress(spec->arg, bytes, rows, err) : ST_OK;
+}
+
+static enum status gather_groups(void *gathered, UNUSED size_t from, struct text groups,
+                                 struct error *err)
+{
+    if (groups.n) buffer_add(gathered, groups.s, groups.n);
+    return packed_status(gathered, "the states of counters", err);
+}
+
+static enum status count_files(struct counting_files *g, struct buffer *out,
+                               struct error *err)
+{
+    const struct raw_counters_states *asked = g->spec;
+    const struct source_cfg *train = &asked->data->train;
+    const struct raw_counters_states spec = {.data = asked->data,
+                                             .which = asked->which,
+                                             .n = asked->n,
+                                             .sources = &train,
+                                             .n_sources = 1,
+                                             .team = asked->team,
+                                             .most_pending = MOST_PENDING_EVENTS,
+                                             .take = list_group,
+                                             .progress = tell_progress,
+                                             .arg = g};
+    TRY(raw_counters_final_states(&spec, g->times, err));
+    for (size_t i = 0; i < spec.n; i++) {
+        struct buffer *own = &g->groups[spec.which[i]];
+        buffer_clear(&g->gathered);
+        TRY(team_gather(spec.team, own, gather_groups, &g->gathered, err));
+        buffer_close(own);
+        const struct text groups = {g->gathered.text, g->gathered.n};
+        enum status st = counter_past_add(&spec.data->counters[spec.which[i]],
+                                          g->times[i], groups, out, err);
+        TRY(team_agree(spec.team, st, err));
+    }
+    return ST_OK;
+}
+
+enum status carried_count(const struct raw_counters_states *spec, struct buffer *out,
+                          struct error *err)
+{
+    size_t n = spec->data->n_counters;
+    struct counting_files g = {.spec = spec,
+                               .groups = mem_zeroed(n + 1, sizeof *g.groups),
+                               .times = mem_zeroed(n + 1, sizeof *g.times)};
+    enum status st = g.groups && g.times ? ST_OK : mem_error(err, "counters", n);
+    st = team_agree(spec->team, st, err);
+    if (st == ST_OK) st = count_files(&g, out, err);
+    for (size_t i = 0; g.groups && i < n; i++) buffer_close(&g.groups[i]);
+    mem_free(g.groups);
+    mem_free(g.times);
+    buffer_close(&g.gathered);
+    return st;
+}
+
+/* ---- the cache ---- */
+
+static void name_in_cache(const struct carried *c, const struct raw_counters_states *spec,
+                          const char *digest, char out[PATH_MAX])
+{
+    uint64_t h = hash_pair(c->past.hash, hash_pair(STATES_MARK, MOST_PENDING_EVENTS));
+    for (size_t i = 0; i < spec->n; i++)
+        h = hash_pair(h, counter_definition(&c->data->counters[spec->which[i]]));
+    snprintf(out, PATH_MAX, "%s/%016" PRIx64 "%016" PRIx64 ".states", c->data->cache,
+             hash_bytes(digest, strlen(digest), 0), h);
+}
+
+/* A file of the cache is the snapshots and their checksum. One that is of no use is ignored. */
+static void recall(struct carried *c, const char *path)
+{
+    char *bytes;
+    size_t n;
+    uint64_t sum;
+    if (file_read_all(path, &bytes, &n, SIZE_MAX / 2, NULL) != ST_OK) return;
+    const struct text snapshots = {bytes, n >= sizeof sum ? n - sizeof sum : 0};
+    sum = hash_bytes(snapshots.s, snapshots.n, STATES_MARK);
+    bool is_sound = n >= sizeof sum && !memcmp(&sum, bytes + snapshots.n, sizeof sum) &&
+                    counter_past_is_valid(c->data, snapshots);
+    if (is_sound && carried_set_states(c, &c->after, snapshots, NULL) != ST_OK)
+        log_line(LOG_DEBUG, "prepare", "%s does not fit into memory", path);
+    mem_free(bytes);
+}
+
+static void remember(const char *path, struct buffer *snapshots)
+{
+    struct error why;
+    uint64_t sum = hash_bytes(snapshots->text, snapshots->n, STATES_MARK);
+    buffer_add(snapshots, &sum, sizeof sum);
+    if (!snapshots->failed &&
+        file_write_atomic(path, snapshots->text, snapshots->n, &why) != ST_OK)
+        log_line(LOG_DEBUG, "prepare", "cannot cache the states of counters: %s",
+                 why.text);
+}
+
+static void add_own_answer(void *carried, void *is_known)
+{
+    *(bool *)is_known |= ((const struct carried *)carried)->after.stored.n > 0;
+}
+
+enum status carried_finish(struct carried *c, const struct raw_counters_states *spec,
+                           const char *digest, struct error *err)
+{
+    bool leads = !team_self(spec->team), is_known = false;
+    char path[PATH_MAX] = "";
+    if (leads && digest && spec->n) name_in_cache(c, spec, digest, path);
+    if (*path && !c->after.stored.n) recall(c, path);
+    TRY(team_fold(spec->team, &is_known, sizeof is_known, add_own_answer, c, err));
+    if (is_known) return ST_OK;
+    struct buffer snapshots = {0};
+    enum status st = carried_count(spec, &snapshots, err);
+    const struct text all = {snapshots.text, snapshots.n};
+    if (st == ST_OK)
+        st = team_agree(spec->team,
+                        leads ? carried_set_states(c, &c->after, all, err) : ST_OK, err);
+    if (st == ST_OK && *path) remember(path, &snapshots);
+    buffer_close(&snapshots);
+    return st;
+}

@@ -1,0 +1,110 @@
+#!/usr/bin/env bash
+# Counters go on through hot starts: three days as three runs give what pandas counts in the whole log.
+. "${TOP:?}/tests/e2e/lib.sh"
+python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
+export PYTHONPATH=$TOP/tests/lib:$TOP/tests/e2e/data PYTHONDONTWRITEBYTECODE=1
+"$python" "$TOP/tests/e2e/ckpt/hot_counters.py" write
+counters=$(<kept.txt)
+
+train() { "$MTPS" train -c job.json --run-dir "$1" --set "data.train.files=[$2]" "${@:3}"; }
+hot() { train "$1" "$3" --set "hot_start={from: $2, mode: all}" "${@:4}"; } # RUN FROM FILES
+follow=(--follow --set follow.stop_when_idle=0s --set follow.complete=rename --set 'guard={passes: warn, models: warn}')
+# These leave NAME.kept.csv, and its name says what it is compared with at the end.
+values() { "$MTPS" predict --ckpt "$1" -i "$2" --keep "$counters" -o "all.$1.kept.csv" -q; }
+served() {
+    "$MTPS" export "$1" -o "$1.bundle" --with-counters -q "${@:3}" >/dev/null &&
+        "$MTPS" predict --bundle "$1.bundle" -i ask.csv --keep "$counters" -o "${2:-all}.$1.bundle.kept.csv" -q
+}
+has_warning() { grep -E '^warning:| W w[0-9]+ ' "$err" | grep -qE "$1"; }
+no_warning() { ! has_warning "$1"; }
+
+# ---- a file for each day, which is gone on the next
+for day in 1 2 3; do cp "day$day.csv" "today$day.csv"; done
+expect_exit 0 "the first day" train d1 today1.csv
+rm today1.csv
+expect_exit 0 "the plan of the second" "$MTPS" hotstart plan -c job.json --from d1 --set data.train.files=today2.csv
+check "lists its counters" grep -qE '^loaded +counter/clicked +[0-9]+ states' "$out"
+expect_exit 0 "the second day" hot d2 d1 today2.csv
+check "warns of no counter" no_warning counter/
+values d2 today2.csv
+rm today2.csv
+expect_exit 0 "the third day" hot d3 d2 today3.csv
+values d3 today3.csv
+served d3
+expect_exit 0 "on three workers with little memory" ranks 4 "$MTPS" train -c job.json --run-dir team \
+    --set 'hot_start={from: d2, mode: all}' --set data.train.files=today3.csv --set data.cache=team-cache \
+    --set data.join_memory=150KiB
+same "has the same bits" "$(digest d3)" "$(digest team)"
+expect_exit 0 "(its export)" served team
+same "and the same states" "$(checksum <all.d3.bundle.kept.csv)" "$(checksum <all.team.bundle.kept.csv)"
+cp -r d2 gone
+expect_exit 75 "a run stops" hot paused gone today3.csv --until 1
+rm -r gone
+expect_exit 0 "and resumes without the earlier one" hot paused gone today3.csv --set data.cache=other-cache
+same "to the same bits" "$(digest d3)" "$(digest paused)"
+expect_exit 0 "it is published" hot d3 d2 today3.csv --publish versions --set publish.with_counters=true
+"$MTPS" predict --bundle versions -i ask.csv --keep "$counters" -o all.version.kept.csv -q
+
+# ---- rows that two runs read
+expect_exit 0 "a window of files" hot window d2 day2.csv,day3.csv
+values window day2.csv
+served window
+expect_exit 0 "the same rows with another task" hot again d3 day3.csv --set tasks.far.label='play > 5'
+values again day3.csv
+served again
+expect_exit 0 "one file that has grown" hot grown d2 days.csv --set 'data.train.where=day == 3'
+values grown days.csv
+served grown
+expect_exit 0 "an export of an earlier time" "$MTPS" export d3 -o earlier --with-counters --counters-before "$(<cut.txt)"
+"$MTPS" predict --bundle earlier -i ask.csv --keep "$counters" -o earlier.d3.kept.csv -q
+
+# ---- followed jobs
+mkdir new whole first
+cp day3.csv new
+cp day[123].csv whole
+cp day1.csv day2.csv first
+expect_exit 0 "a followed job goes on from a finished run" hot f3 d2 new "${follow[@]}"
+served f3
+expect_exit 0 "also if its folder has the earlier days" hot f123 d2 whole "${follow[@]}"
+served f123
+expect_exit 0 "(two followed days)" train f12 first "${follow[@]}"
+expect_exit 0 "a finished run goes on from a followed job" hot after f12 day3.csv
+values after day3.csv
+served after
+expect_exit 0 "also if it reads that job's rows" hot over f12 days.csv
+check "and then says that it cannot tell them apart" has_warning 'counter/seen .* older'
+values over days.csv
+served over
+expect_exit 0 "a followed job goes on from another" hot ff f12 new "${follow[@]}"
+served ff
+expect_exit 0 "or counts its folder again" hot ff123 f12 whole "${follow[@]}"
+check "with a warning" has_warning 'counter/seen is restarted'
+served ff123
+
+# ---- counters that do not go on
+sed 's/"gap": 300/"gap": 400/; s/since_click/since_tap/g' job.json >changed.json
+expect_exit 0 "other counters" "$MTPS" train -c changed.json --run-dir changed --set data.train.files=day3.csv \
+    --set 'hot_start={from: d2, mode: all, exclude: [counter/heat]}'
+same "are restarted, and only those" "counter/heat counter/since_tap counter/visit" \
+    "$(grep -oE 'restarted +counter/[a-z_]+' "$err" | awk '{ print $2 }' | sort | xargs)"
+check "a changed one with a warning" has_warning 'counter/visit is restarted: its definition'
+check "a new one too" has_warning 'counter/since_tap is restarted'
+check "but not an excluded one" no_warning counter/heat
+
+# ---- an erased user, whose old rows the files still have
+cp -r d2 erased
+expect_exit 0 "a user is erased" "$MTPS" forget erased --id user=0
+expect_exit 0 "the next day" hot e3 erased days.csv --set 'data.train.where=day == 3'
+check "loads the erasure" grep -qE 'loaded +erasures +1 id' "$err"
+served e3 erased
+expect_exit 0 "and so does the day after" hot e4 e3 days.csv
+served e4 erased
+expect_exit 0 "and a followed job" hot ef erased whole "${follow[@]}"
+served ef erased
+cp -r f12 erased-job
+expect_exit 0 "the user is erased from a followed job" "$MTPS" forget erased-job --id user=0
+expect_exit 0 "and a finished run reads the whole log" hot fe erased-job days.csv
+served fe erased
+
+expect_exit 0 "all values are those of pandas" "$python" "$TOP/tests/e2e/ckpt/hot_counters.py" compare ./*.kept.csv
+finish

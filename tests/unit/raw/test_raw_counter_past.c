@@ -1,0 +1,200 @@
+/* Counters that go on from snapshots, against those of the whole log, which other tests check. The
+ * snapshots may keep only few events pending, as with a large log. */
+#include <math.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/rng.h"
+#include "data/raw/join/raw_counters.h"
+#include "tests/lib/counter_kinds.h"
+#include "tests/unit/raw/raw_sample.h"
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, raw_sample_setup, raw_sample_teardown)
+
+enum { ROWS = 360, DAY = ROWS / 3, EPOCH = 1650844800, ALL_PENDING = 1 << 20 };
+
+static struct counter_cfg counters[N_COUNTER_KINDS];
+static const char *const names[N_COUNTER_KINDS] = {"a", "b", "c", "d", "e",
+                                                   "f", "g", "h", "i"};
+static const size_t which[N_COUNTER_KINDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8};
+static struct counter_past past;
+
+/* Four rows have each time, and the counters' periods are stretched to several of those. */
+static void set_up(struct raw_sample *s)
+{
+    for (size_t i = 0; i < N_COUNTER_KINDS; i++) {
+        struct counter_cfg *c = &counters[i];
+        *c = counter_of_kind(i);
+        c->name = names[i];
+        c->gap *= 100;
+        c->delay *= 100;
+        c->window *= 100;
+        c->half_life *= 1000;
+        if (c->kind == COUNTER_SUM) c->sum.text = "x";
+        if (c->kind == COUNTER_MEAN) c->mean.text = "x";
+        if (c->kind == COUNTER_LIST) c->value.text = "x";
+    }
+    s->data.counters = counters;
+    s->data.n_counters = N_COUNTER_KINDS;
+    s->data.cache = s->dir.path;
+    s->data.counter_past = &past;
+    past = (struct counter_past){0};
+}
+
+static void write_rows(struct raw_sample *s, size_t first, size_t end)
+{
+    const struct rng rng = rng_make(7, RNG_TEST, 0);
+    struct buffer text = {0};
+    buffer_puts(&text, "user,tab,t,x\n");
+    for (size_t i = first; i < end; i++)
+        buffer_printf(&text, "%d,%d,%zu,%d\n", (int)(rng_u64(&rng, i, 0) % 3),
+                      (int)(rng_u64(&rng, i, 1) % 2), EPOCH + i / 4 * 250,
+                      (int)(rng_u64(&rng, i, 2) % 3));
+    raw_sample_file(s, "log.in", text.text);
+    buffer_close(&text);
+}
+
+static enum status list_group(void *groups, size_t counter, uint64_t key,
+                              struct text state, UNUSED struct error *err)
+{
+    counter_groups_add((struct buffer *)groups + counter, key, state);
+    return ST_OK;
+}
+
+/* Appends the snapshots after these rows and the current past. */
+static void add_snapshots(struct raw_sample *s, size_t first, size_t end,
+                          uint64_t most_pending, struct buffer *out)
+{
+    struct buffer groups[N_COUNTER_KINDS] = {0};
+    struct snapshot_times times[N_COUNTER_KINDS];
+    const struct source_cfg *source = s->source;
+    const struct raw_counters_states spec = {.data = &s->data,
+                                             .which = which,
+                                             .n = N_COUNTER_KINDS,
+                                             .sources = &source,
+                                             .n_sources = 1,
+                                             .most_pending = most_pending,
+                                             .take = list_group,
+                                             .arg = groups};
+    write_rows(s, first, end);
+    assert_int_equal(raw_counters_final_states(&spec, times, &s->err), ST_OK);
+    for (size_t i = 0; i < N_COUNTER_KINDS; i++) {
+        const struct text listed = {groups[i].text, groups[i].n};
+        assert_int_equal(counter_past_add(&counters[i], times[i], listed, out, NULL),
+                         ST_OK);
+        buffer_close(&groups[i]);
+    }
+    assert_true(counter_past_is_valid(&s->data, (struct text){out->text, out->n}));
+}
+
+static void go_on_from(const struct buffer *snapshots)
+{
+    past.snapshots = (struct text){snapshots->text, snapshots->n};
+}
+
+static const char *skip_lines(const char *text, size_t n)
+{
+    while (n--) text = strchr(text, '\n') + 1;
+    return text;
+}
+
+static const char *values_of(struct raw_sample *s, size_t first)
+{
+    write_rows(s, first, ROWS);
+    const char *values = raw_sample_read(s, "a,b,c,d,e,f,g,h,i");
+    assert_int_equal(s->status, ST_OK);
+    return values;
+}
+
+/* The files have the rows from `first` on, and those from `exact` on must get the whole log's
+ * values. */
+static void expect_whole_log(struct raw_sample *s, size_t first, size_t exact)
+{
+    static char whole[sizeof s->out];
+    s->data.counter_past = NULL;
+    snprintf(whole, sizeof whole, "%s", values_of(s, 0));
+    s->data.counter_past = &past;
+    assert_string_equal(skip_lines(values_of(s, first), exact - first),
+                        skip_lines(whole, exact));
+}
+
+static void test_each_day_goes_on_from_the_last(void **state)
+{
+    struct raw_sample *s = *state;
+    const uint64_t budgets[] = {1, 300, ALL_PENDING};
+    for (size_t i = 0; i < 6; i++) {
+        struct buffer first = {0}, second = {0};
+        set_up(s);
+        s->data.join_memory = i % 2 ? 1 : 1 << 30;
+        add_snapshots(s, 0, DAY, budgets[i / 2], &first);
+        go_on_from(&first);
+        add_snapshots(s, DAY, (size_t)2 * DAY, budgets[i / 2], &second);
+        go_on_from(&second);
+        expect_whole_log(s, (size_t)2 * DAY, (size_t)2 * DAY);
+        expect_whole_log(s, 0, 0);
+        buffer_close(&first);
+        buffer_close(&second);
+    }
+}
+
+static void test_folded_rows_are_served_by_the_snapshot_before(void **state)
+{
+    struct raw_sample *s = *state;
+    struct buffer first = {0}, both = {0};
+    set_up(s);
+    add_snapshots(s, 0, DAY, 300, &first);
+    go_on_from(&first);
+    buffer_add(&both, first.text, first.n);
+    add_snapshots(s, DAY, (size_t)2 * DAY, 300, &both);
+    go_on_from(&both);
+    const struct counter_snapshot last = counter_past_find(past.snapshots, counters).v[1];
+    assert_true(last.times.folded > last.times.first);
+    assert_false(counter_snapshot_is_cut_at(&last, last.times.first));
+    expect_whole_log(s, DAY, DAY);
+    assert_true(counter_snapshot_is_cut_at(&last, last.times.first + 250));
+    expect_whole_log(s, DAY + 4, (size_t)2 * DAY);
+    buffer_close(&first);
+    buffer_close(&both);
+}
+
+static void test_files_may_be_cut_among_rows_of_one_time(void **state)
+{
+    struct raw_sample *s = *state;
+    for (size_t cut = DAY + 3; cut < DAY + 40; cut += 4) {
+        struct buffer first = {0};
+        set_up(s);
+        add_snapshots(s, 0, cut, ALL_PENDING, &first);
+        go_on_from(&first);
+        expect_whole_log(s, cut, cut);
+        expect_whole_log(s, cut - 3, cut - 3); /* all rows of that time come again */
+        buffer_close(&first);
+    }
+}
+
+static void test_cut_snapshots_are_not_valid(void **state)
+{
+    struct raw_sample *s = *state;
+    struct buffer all = {0};
+    size_t n_valid = 0;
+    set_up(s);
+    add_snapshots(s, 0, 20, ALL_PENDING, &all);
+    for (size_t n = 1; n <= all.n; n++)
+        n_valid += counter_past_is_valid(&s->data, (struct text){all.text, n});
+    assert_int_equal(n_valid, N_COUNTER_KINDS);
+    buffer_close(&all);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_each_day_goes_on_from_the_last),
+        TEST(test_folded_rows_are_served_by_the_snapshot_before),
+        TEST(test_files_may_be_cut_among_rows_of_one_time),
+        TEST(test_cut_snapshots_are_not_valid)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,284 @@
+/* The states of counters come from a finished run's snapshots, from a followed job's counts, or from
+ * the files of a run that stored neither. */
+#include "worker/hot/hot_state.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "common/base/log.h"
+#include "common/config/config.h"
+#include "data/feature/counters/key.h"
+#include "data/feature/schema_plan.h"
+#include "data/prepared/fit/lists.h"
+#include "data/prepared/follow/joins/join_state.h"
+#include "worker/hot/plan/hot_names.h"
+
+struct inheriting {
+    const struct settings *now;
+    struct ckpt *ckpt;
+    struct settings *then;
+    struct carried *old; /* of `then` */
+    struct buffer after; /* snapshots that the checkpoint does not have as such */
+    struct buffer past;  /* the result */
+};
+
+static bool has_counter(const struct settings *s, const struct counter_cfg *cfg)
+{
+    const struct counter_cfg *same = counter_named(&s->data, cfg->name);
+    return same && counter_is_untimed(same) == counter_is_untimed(cfg) &&
+           counter_definition(same) == counter_definition(cfg);
+}
+
+/* The lists of a sequence would no longer be aligned if only some of them went on. */
+static bool has_same_neighbours(const struct settings *s, const struct counter_cfg *cfg)
+{
+    const struct list_cfg *other = &counter_named(&s->data, cfg->name)->beside;
+    for (size_t k = 0; other->n == cfg->beside.n && k < other->n; k++)
+        if (strcmp(other->v[k], cfg->beside.v[k]) != 0) return false;
+    return other->n == cfg->beside.n;
+}
+
+static bool is_excluded(const struct settings *s, const struct counter_cfg *cfg)
+{
+    for (size_t i = 0; i < s->hot_start.exclude.n; i++)
+        if (hot_fits_counter(s->hot_start.exclude.v[i], cfg)) return true;
+    return false;
+}
+
+/* Pretraining has other data, which is no earlier part of the same log. */
+static bool is_wanted(const struct settings *now, const struct counter_cfg *cfg)
+{
+    if (now->pretrain.settings || now->hot_start.mode == HOT_COLD) return false;
+    if (counter_is_untimed(cfg) || is_excluded(now, cfg)) return false;
+    return has_counter(now, cfg) && has_same_neighbours(now, cfg);
+}
+
+/* ---- a followed job ---- */
+
+static enum status list_group(void *groups, uint64_t key, struct text state,
+                              struct error *err)
+{
+    struct buffer *b = groups;
+    counter_groups_add(b, key, state);
+    return b->failed ? mem_error(err, "the states of counters", b->n) : ST_OK;
+}
+
+static enum status add_counts(struct inheriting *g, const struct counts *counts, size_t i,
+                              struct error *err)
+{
+    const struct snapshot_times times = {NAN, NAN, counts_until(counts, i), NAN};
+    struct buffer groups = {0};
+    enum status st = counts_visit(counts, i, false, list_group, &groups, err);
+    if (st == ST_OK)
+        st = counter_past_add(&g->then->data.counters[i], times,
+                              (struct text){groups.text, groups.n}, &g->after, err);
+    buffer_close(&groups);
+    return st;
+}
+
+static enum status read_job(struct inheriting *g, struct error *err)
+{
+    const struct data_cfg *data = &g->then->data;
+    const struct log_clock no_clock = {0};
+    struct join_state *joins;
+    enum status st =
+        join_state_open(g->then, join_state_stored(g->ckpt), &no_clock, &joins, err);
+    for (size_t i = 0; st == ST_OK && i < data->n_counters; i++)
+        if (is_wanted(g->now, &data->counters[i]))
+            st = add_counts(g, join_state_counts(joins), i, err);
+    join_state_close(joins);
+    return st;
+}
+
+/* ---- a finished run of an earlier release ---- */
+
+static enum status count_old_files(struct inheriting *g, struct raw_columns *columns,
+                                   struct error *err)
+{
+    const struct data_cfg *data = &g->then->data;
+    size_t *which = arena_take(g->then->arena, data->n_counters, sizeof *which);
+    struct raw_counters_states spec = {.data = data, .which = which};
+    if (!which) return mem_error(err, "counters", data->n_counters);
+    /* A command or the standard input would give other rows today. */
+    if (source_is_command(&data->train) || !strcmp(data->train.files.v[0], SOURCE_STREAM))
+        return error_set(err, ST_NOINPUT, "its rows came from a stream");
+    TRY(lists_attach(g->then, lists_of_ckpt(g->ckpt), g->then, err));
+    TRY(raw_columns_read(data, &data->train, columns, err));
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (is_wanted(g->now, &data->counters[i]) &&
+            carried_is_computed(columns, &data->counters[i]))
+            which[spec.n++] = i;
+    return carried_count(&spec, &g->after, err);
+}
+
+static enum status read_old_files(struct inheriting *g, struct error *err)
+{
+    struct raw_columns columns = {0};
+    struct error why;
+    enum status st = count_old_files(g, &columns, &why);
+    raw_columns_close(&columns);
+    if (st == ST_OK) return ST_OK;
+    if (st == ST_NOMEM || st == ST_STOPPED) return error_set(err, st, "%s", why.text);
+    buffer_clear(&g->after);
+    log_line(LOG_WARN, "hot",
+             "hot start: the checkpoint has no states of counters, and they cannot be "
+             "counted from its training files: %s",
+             why.text);
+    return ST_OK;
+}
+
+/* ---- any run ---- */
+
+static enum status find_last_states(struct inheriting *g, struct text *out,
+                                    struct error *err)
+{
+    const struct data_cfg *data = &g->then->data;
+    bool wants_any = false;
+    for (size_t i = 0; i < data->n_counters; i++)
+        wants_any |= is_wanted(g->now, &data->counters[i]);
+    *out = g->old->after.snapshots;
+    if (!wants_any || g->old->after.stored.n || !data->train.files.n) return ST_OK;
+    TRY(join_state_stored(g->ckpt).state.n ? read_job(g, err) : read_old_files(g, err));
+    *out = (struct text){g->after.text, g->after.n};
+    return ST_OK;
+}
+
+/* If the last snapshot has folded rows of its own run, a run that reads those again needs the one
+ * that they went on from. */
+static void add_snapshots(struct inheriting *g, const struct counter_cfg *cfg,
+                          struct text after)
+{
+    const struct counter_snapshots last = counter_past_find(after, cfg);
+    const struct counter_snapshots before =
+        counter_past_find(g->old->before.snapshots, cfg);
+    if (!last.n) return;
+    const struct snapshot_times *times = &last.v[0].times;
+    size_t n = times->folded >= times->first ? before.n : 0;
+    while (n && before.v[n - 1].times.first == times->first) n--;
+    if (n) buffer_add(&g->past, before.v[n - 1].bytes.s, before.v[n - 1].bytes.n);
+    buffer_add(&g->past, last.v[0].bytes.s, last.v[0].bytes.n);
+}
+
+/* An id that was erased from a finished run had no later rows than that run, so those are new. */
+static enum status inherit_erasures(const struct inheriting *g, double latest,
+                                    struct carried *into, struct error *err)
+{
+    struct erased_ids erased = g->old->erased;
+    double *until = arena_take(g->then->arena, erased.n + 1, sizeof *until);
+    if (!until) return mem_error(err, "erased ids", erased.n);
+    for (size_t i = 0; i < erased.n; i++)
+        until[i] = isinf(erased.until[i]) && !isnan(latest) ? latest : erased.until[i];
+    erased.until = until;
+    return carried_set_erased(into, erased, err);
+}
+
+static enum status inherit(struct inheriting *g, struct carried *into, struct error *err)
+{
+    struct text after;
+    enum status st = settings_parse(ckpt_meta(g->ckpt)->config, ckpt_path(g->ckpt), NULL,
+                                    0, &g->then, err);
+    if (st != ST_OK) return st == ST_NOMEM ? st : ST_MISMATCH;
+    const struct data_cfg *data = &g->then->data;
+    TRY(carried_create(&g->then->data, g->then->arena, &g->old, err));
+    TRY(carried_read(g->old, g->ckpt, err));
+    TRY(find_last_states(g, &after, err));
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (is_wanted(g->now, &data->counters[i]))
+            add_snapshots(g, &data->counters[i], after);
+    if (g->past.failed) return mem_error(err, "the states of counters", g->past.n);
+    TRY(inherit_erasures(g, carried_latest(data, after), into, err));
+    if (!counters_read_earlier_rows(&g->now->data)) return ST_OK;
+    return carried_set_states(into, &into->before, (struct text){g->past.text, g->past.n},
+                              err);
+}
+
+enum status hot_state_inherit(const struct settings *s, struct ckpt *ckpt,
+                              struct carried *into, struct error *err)
+{
+    struct inheriting g = {.now = s, .ckpt = ckpt};
+    if (!ckpt) return ST_OK;
+    TRY(ckpt_read_state(ckpt, err));
+    if (!counters_read_earlier_rows(&s->data))
+        return carried_set_erased(into, ckpt_erased_ids(ckpt), err);
+    enum status st = inherit(&g, into, err);
+    buffer_close(&g.after);
+    buffer_close(&g.past);
+    settings_destroy(g.then);
+    return st == ST_OK ? st : error_wrap(err, st, "hot_start.from");
+}
+
+/* ---- the lines of the plan ---- */
+
+static struct hot_note loaded(const char *reason)
+{
+    return (struct hot_note){.action = "loaded", .reason = reason};
+}
+
+static struct hot_note restarted(const char *reason, bool warns)
+{
+    return (struct hot_note){.action = "restarted", .reason = reason, .warns = warns};
+}
+
+static struct hot_note describe_snapshots(const struct hot_plan *p,
+                                          const struct carried *c,
+                                          const struct counter_cfg *cfg)
+{
+    const struct counter_snapshots before = counter_past_find(c->before.snapshots, cfg);
+    const struct counter_snapshots after = counter_past_find(c->after.snapshots, cfg);
+    if (!before.n) return restarted("the checkpoint has no states of it", true);
+    const struct counter_snapshot *s = &before.v[before.n - 1];
+    struct hot_note note = loaded(arena_printf(p->arena, "%zu states", s->n));
+    note.warns = after.n && counter_snapshot_is_cut_at(s, after.v[0].times.first);
+    if (note.warns)
+        note.reason = arena_printf(
+            p->arena,
+            "%zu states, but the files begin with rows that are older than those; such "
+            "rows are taken as counted, and their own values may lack the rows before "
+            "these files",
+            s->n);
+    return note;
+}
+
+static struct hot_note describe_counter(const struct hot_plan *p, const struct session *s,
+                                        const struct counter_cfg *cfg)
+{
+    if (p->settings->pretrain.settings && !s->continues_job)
+        return restarted("pretraining has other data", false);
+    if (!counter_named(&p->then->data, cfg->name))
+        return restarted("the checkpoint has no such counter", true);
+    if (!has_counter(p->then, cfg)) return restarted("its definition has changed", true);
+    if (s->continues_job) return loaded("");
+    if (p->settings->hot_start.mode == HOT_COLD) return restarted("mode cold", false);
+    if (is_excluded(p->settings, cfg)) return restarted("in hot_start.exclude", false);
+    if (!has_same_neighbours(p->then, cfg))
+        return restarted("other lists stand beside it in a sequence", true);
+    return describe_snapshots(p, s->spec.carried, cfg);
+}
+
+static void add_note(struct hot_state_notes *to, const char *name, struct hot_note note)
+{
+    note.name = name;
+    to->v[to->n++] = note;
+}
+
+enum status hot_state_describe(const struct hot_plan *plan, const struct session *s,
+                               struct hot_state_notes *out, struct error *err)
+{
+    enum { OTHER_PARTS = 3 };
+    const struct data_cfg *data = &plan->settings->data;
+    const struct carried *c = s->spec.carried;
+    *out = (struct hot_state_notes){0};
+    if (!plan->then || !c) return ST_OK;
+    out->v = arena_take(plan->arena, data->n_counters + OTHER_PARTS, sizeof *out->v);
+    if (!out->v) return mem_error(err, "the plan of the hot start", data->n_counters);
+    for (size_t i = 0; i < data->n_counters; i++) {
+        const struct counter_cfg *cfg = &data->counters[i];
+        if (session_keeps_states(s, cfg))
+            add_note(out, arena_printf(plan->arena, "counter/%s", cfg->name),
+                     describe_counter(plan, s, cfg));
+    }
+    if (c->erased.n)
+        add_note(out, "erasures",
+                 loaded(arena_printf(plan->arena, "%zu ids", c->erased.n)));
+    return arena_status(plan->arena, "the plan of the hot start", err);
+}
