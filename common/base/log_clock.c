@@ -22,6 +22,8 @@ enum {
     MOST_HOST_JUMP_S = 24 * HOUR_S
 };
 
+enum { LEAST_FOR_BULK = 32 }; /* times whose quartiles mean something */
+
 /* ---- the times of one delivery ---- */
 
 static int compare_times(const void *a, const void *b)
@@ -48,6 +50,30 @@ struct time_span times_span(const double *sorted, size_t n, double slack)
     while (low > 0 && sorted[low] - sorted[low - 1] <= silence) low--;
     while (high + 1 < n && sorted[high + 1] - sorted[high] <= silence) high++;
     return (struct time_span){sorted[low], sorted[high]};
+}
+
+/* Evenly spread times end twice as far from their median as the quartiles lie. A tail pulls one
+ * quartile away, so the nearer one counts. */
+struct time_span times_bulk(const double *sorted, size_t n, struct time_span span)
+{
+    if (n < LEAST_FOR_BULK) return span;
+    double median = sorted[n / 2];
+    double quarter = fmin(median - sorted[n / 4], sorted[n - 1 - n / 4] - median);
+    if (!(quarter > 0)) return span; /* the times are coarse, such as dates */
+    if (span.first < median - 3 * quarter) span.first = median - 2 * quarter;
+    if (span.last > median + 3 * quarter) span.last = median + 2 * quarter;
+    return span;
+}
+
+static bool has_middle_of(struct time_span outer, struct time_span inner)
+{
+    double middle = (inner.first + inner.last) / 2;
+    return outer.first < middle && middle < outer.last;
+}
+
+bool time_spans_share_half(struct time_span a, struct time_span b)
+{
+    return has_middle_of(a, b) || has_middle_of(b, a);
 }
 
 /* ---- tracks ---- */

@@ -5,6 +5,7 @@
 #ifndef MTPS_BASE_LOG_CLOCK_H
 #define MTPS_BASE_LOG_CLOCK_H
 
+#include <math.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -16,11 +17,23 @@ struct time_span {
     double first, last;
 };
 
+/* The least span that has both. One that is NaN does not count. */
+static inline struct time_span time_spans_join(struct time_span a, struct time_span b)
+{
+    return (struct time_span){fmin(a.first, b.first), fmax(a.last, b.last)};
+}
+
+/* Whether more than half of the shorter one lies within the other. */
+bool time_spans_share_half(struct time_span a, struct time_span b);
+
 void times_sort(double *times, size_t n);
 /* The period of most of the sorted times: their densest half, and whatever follows on from it
  * without a silence longer than that half, or than `slack`. Fewer than half of the times cannot
  * move it far, however wrong they are. */
 struct time_span times_span(const double *sorted, size_t n, double slack);
+/* The part of that span in which its rows were logged, without a tail of late ones at either end.
+ * It is the whole span if the times are few, or evenly spread. */
+struct time_span times_bulk(const double *sorted, size_t n, struct time_span span);
 
 /* A part of a log between two long silences (data/raw/join/stretches.h). */
 struct time_stretch {

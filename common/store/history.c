@@ -23,6 +23,14 @@ struct pass_event *history_find(const struct history *h, uint64_t pass)
     return NULL;
 }
 
+const struct pass_event *history_newest_learnt(const struct history *h)
+{
+    const struct pass_event *newest = NULL;
+    for (const struct pass_event *e = h->events; e < h->events + h->n_events; e++)
+        if (pass_event_trains(e) && (!newest || e->pass > newest->pass)) newest = e;
+    return newest;
+}
+
 const struct journal_record *history_next_erasure(const struct history *h, uint64_t n)
 {
     for (size_t i = 0; i < h->n_erasures; i++)
@@ -119,7 +127,17 @@ static enum status add_files(struct history *h, struct file_entries files,
     return ST_OK;
 }
 
-/* A review or a version belongs to the newest event of its pass, if the journal still has one. */
+/* A contest, a review or a version belongs to the newest event of its pass, if the journal still has
+ * one. */
+static enum status add_contest(struct history *h, const struct journal_record *record,
+                               struct error *err)
+{
+    struct pass_event *e = history_find(h, record->contest.pass);
+    if (!e) return ST_OK;
+    e->contest = codec_keep(&RECORD_CODEC, record, &h->records);
+    return e->contest ? ST_OK : no_memory(err);
+}
+
 static enum status add_review(struct history *h, const struct journal_record *record,
                               struct error *err)
 {
@@ -155,6 +173,8 @@ static enum status add_record(void *history, const struct journal_record *record
     case RECORD_SKIP:
         if (record->skip.copy_of) TRY(add_copy(h, record, err));
         return add_files(h, record->skip.files, err);
+    case RECORD_CONTEST:
+        return add_contest(h, record, err);
     case RECORD_REVIEW:
         return add_review(h, record, err);
     case RECORD_VERSION:

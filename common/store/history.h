@@ -17,7 +17,7 @@ struct pass_event {
     bool dropped;    /* by a later rollback */
     bool configures; /* it is the first pass of a configuration that is not undone */
     /* The newest records about it, or NULL. */
-    const struct journal_record *review, *version;
+    const struct journal_record *contest, *review, *version;
     size_t first_version; /* the index in `versions` of the first that came after it */
 };
 
@@ -62,6 +62,9 @@ enum status history_roll_back(struct history *h, uint64_t n,
                               struct error *err) MUST_USE;
 /* The newest event of a pass, or NULL. */
 struct pass_event *history_find(const struct history *h, uint64_t pass);
+/* The event of the latest pass that is trained on, or NULL. One that was accepted later keeps its
+ * place in the log. */
+const struct pass_event *history_newest_learnt(const struct history *h);
 /* The first `erasure` record after record n, or NULL. */
 const struct journal_record *history_next_erasure(const struct history *h, uint64_t n);
 /* The text of the newest configuration that is not undone, or NULL if the journal has lost it. */

@@ -17,7 +17,7 @@ struct file_entry {
     uint64_t bytes;
     int64_t modified_ns;
     uint64_t hash;
-    uint64_t id, head, text_bytes, text_hash; /* as in log_file.h */
+    uint64_t id, head, text_bytes, text_hash, lines; /* as in log_file.h */
     uint64_t first_row, rows;
     bool complete; /* it has no rows after these */
     struct file_range {
@@ -153,7 +153,9 @@ struct pass_record {
     /* The period of its delivery's rows without outliers, and the clock of the log before it
      * (common/base/log_clock.h). Each is NaN if it is not known. */
     double earliest, latest, clock;
+    struct time_span bulk; /* that period without late rows; zeros if it has none */
 
+    struct text_list new_ids;  /* features with unusually many ids that are just new */
     const char *rule;          /* of the guard, that it breaks; or NULL */
     const char *aside;         /* why it is set aside, or NULL */
     const char *finding;       /* what is wrong with it although it is learnt, or NULL */
@@ -206,6 +208,7 @@ struct version_record {
     const char *job;      /* its id, which the versions name; NULL in older journals */
     const char *replaces; /* the id of the version that was being served, or NULL */
     uint64_t side_tables; /* a hash of them */
+    uint64_t ranking;     /* a hash of the named scores; 0 without a retrieval task */
     struct early_tables early;
     bool failed; /* to be written; the record is repeated whenever this changes */
 };
@@ -225,8 +228,8 @@ struct task_losses {
 /* The model before a pass has been compared with the served version (worker/follow/contest.h). */
 struct contest_record {
     uint64_t pass;
-    const char *served;   /* that version's id */
-    uint64_t side_tables; /* as in a version_record */
+    const char *served;            /* that version's id */
+    uint64_t side_tables, ranking; /* as in a version_record */
     bool matches;
     const char *why; /* it does not, or "" */
     struct {

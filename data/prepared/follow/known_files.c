@@ -17,7 +17,7 @@ enum {
 };
 
 /* Entries without a head, which older journals have, can be found only by name and time. */
-enum found_by { BY_PATH, BY_ID, BY_HEAD, BY_FOLDER, BY_OLD_PATH, BY_OLD_TIME };
+enum found_by { BY_PATH, BY_ID, BY_HEAD, BY_FOLDER, BY_LINES, BY_OLD_PATH, BY_OLD_TIME };
 
 static uint64_t path_hash(const char *path)
 {
@@ -92,6 +92,7 @@ enum status known_files_add(struct known_files *k, const struct log_file *f,
     /* Only the first file of a folder is linked to it. */
     if (!known_files_first_beside(k, f->path))
         ok = ok && link_last(k, BY_FOLDER, folder_hash(f->path));
+    if (f->lines) ok = ok && link_last(k, BY_LINES, f->lines);
     if (f->head)
         ok = ok && link_last(k, BY_HEAD, f->head);
     else
@@ -165,6 +166,41 @@ enum status known_files_match(const struct known_files *k, struct log_file *f,
     /* If the known file has since grown in another way, `f` is a branch of it, and gets no id from it. */
     const struct log_file last = log_file_of_entry(newest(k, BY_ID, out->id));
     if (log_file_text_bytes(&last) > log_file_text_bytes(out)) out->id = 0;
+    return ST_OK;
+}
+
+static const struct file_entry *find_lines(const struct known_files *k,
+                                           const struct log_file *f)
+{
+    for (uint32_t i = first_link(k, BY_LINES, f->lines); i != SET_NONE;
+         i = k->links[i].next) {
+        const struct file_entry *e = &k->v[k->links[i].entry];
+        const struct log_file known = log_file_of_entry(e);
+        if (known.complete && !is_in_other_partition(&known, f)) return e;
+    }
+    return NULL;
+}
+
+/* Whether `f`, which continues `known`, has no more text than that, though it may be compressed
+ * in another way. */
+static bool is_same_text(const struct log_file *f, const struct log_file *known)
+{
+    return f->hash == known->hash || log_file_text_bytes(f) == log_file_text_bytes(known);
+}
+
+enum status known_files_recognise(const struct known_files *k, bool in_any_order,
+                                  struct log_file *f, struct log_file *known,
+                                  bool *is_copy, struct error *err)
+{
+    TRY(known_files_match(k, f, known, err));
+    TRY(log_file_describe(f, err));
+    *is_copy = known->path && is_same_text(f, known);
+    if (*is_copy) f->lines = known->lines;
+    if (*is_copy || !in_any_order) return ST_OK;
+    TRY(log_file_hash_lines(f, err));
+    const struct file_entry *original = find_lines(k, f);
+    *is_copy = original != NULL;
+    if (original) *known = log_file_of_entry(original);
     return ST_OK;
 }
 

@@ -39,6 +39,12 @@ const struct file_entry *known_files_first_beside(const struct known_files *k,
 enum status known_files_match(const struct known_files *k, struct log_file *f,
                               struct log_file *out, struct error *err) MUST_USE;
 
+/* Matches f likewise, and describes it. *is_copy says that it has no other text than *known. With
+ * `in_any_order`, it is also a copy of a file that was read to its end and has the same lines. */
+enum status known_files_recognise(const struct known_files *k, bool in_any_order,
+                                  struct log_file *f, struct log_file *known,
+                                  bool *is_copy, struct error *err) MUST_USE;
+
 /* Removes from v[*n], which is in the order of reading, the entries that need not be remembered:
  * older states of a file, and all but the last few files that were deleted or replaced. The
  * files of a folder that is away stay. `patterns` are those of the source. */

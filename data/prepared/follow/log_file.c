@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/base/hash.h"
+#include "common/base/smaller.h"
 #include "common/store/journal.h"
 #include "data/raw/io/source_archive.h"
 
@@ -16,7 +17,8 @@ enum {
     N_SAMPLES = 16,
     SAMPLE_BYTES = 16 << 10,
     HEAD_BYTES = 64 << 10,
-    FETCHED_WHOLE = 1 << 20
+    FETCHED_WHOLE = 1 << 20,
+    MOST_FOR_LINES = 16 << 20
 };
 
 /* Reads forwards. After a failure it gives nothing, and close_reader() reports it. */
@@ -136,6 +138,21 @@ enum status log_file_describe(struct log_file *f, struct error *err)
     return close_reader(&r);
 }
 
+enum status log_file_hash_lines(struct log_file *f, struct error *err)
+{
+    struct reader r;
+    uint64_t bytes = log_file_text_bytes(f), sum = 0, line = 0;
+    if (bytes > MOST_FOR_LINES) return ST_OK;
+    open_reader(&r, f->path, true, err);
+    for (size_t n; (n = read_block(&r, smaller(bytes - r.at, sizeof r.block)));)
+        for (const char *c = r.block; c < r.block + n; c++) {
+            if (*c == '\n') sum += hash_mix(line);
+            line = *c == '\n' ? 0 : hash_mix(line + (unsigned char)*c + 1);
+        }
+    f->lines = line ? sum + hash_mix(line) : sum;
+    return close_reader(&r);
+}
+
 enum status log_file_check(const struct log_file *f, struct error *err)
 {
     uint64_t hash;
@@ -198,6 +215,7 @@ struct file_entry log_file_entry(const struct log_file *f, uint64_t first_row)
                                .head = f->head,
                                .text_bytes = f->text_bytes,
                                .text_hash = f->text_hash,
+                               .lines = f->lines,
                                .first_row = first_row,
                                .rows = f->next.row - first_row,
                                .complete = f->complete,
@@ -215,6 +233,7 @@ struct log_file log_file_of_entry(const struct file_entry *e)
         .head = e->head,
         .text_bytes = e->text_bytes,
         .text_hash = e->text_hash,
+        .lines = e->lines,
         .next = {e->first_row + e->rows, e->range.begin, e->range.first_row},
         .complete = e->complete};
 }

@@ -27,6 +27,7 @@ struct log_file {
     uint64_t id;   /* stays when the file grows, or is renamed, copied or compressed */
     uint64_t head; /* the last of log_file_heads(); 0 in older journals */
     uint64_t text_bytes, text_hash; /* 0 unless it is compressed */
+    uint64_t lines;                 /* from log_file_hash_lines(), or 0 */
     struct file_position next;      /* the first row that no pass has */
     bool complete;                  /* there is no such row */
 };
@@ -36,10 +37,13 @@ static inline uint64_t log_file_text_bytes(const struct log_file *f)
     return f->text_bytes ? f->text_bytes : f->bytes;
 }
 
-/* The next four fail if the file cannot be read, with ST_DATA if its compression is damaged. */
+/* The next five fail if the file cannot be read, with ST_DATA if its compression is damaged. */
 
 /* Sets hash, text_bytes and text_hash from the path and the size. */
 enum status log_file_describe(struct log_file *f, struct error *err) MUST_USE;
+/* Sets `lines` of a described file to a hash of its text that does not depend on the order of the
+ * lines. It stays 0 above 16 MiB of text. */
+enum status log_file_hash_lines(struct log_file *f, struct error *err) MUST_USE;
 /* ST_NOINPUT unless the file still begins with the bytes that it had. */
 enum status log_file_check(const struct log_file *f, struct error *err) MUST_USE;
 /* Whether the text of f begins with all the text that `known` had. */

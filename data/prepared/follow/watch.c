@@ -35,8 +35,6 @@ enum {
     PAUSE_S = 300,             /* between two batches of a writer */
     MOST_MERGED = 64           /* files in deliveries that become one */
 };
-static const double LEAST_OVERLAP =
-    0.1; /* of a delivery's period; less is just late rows */
 
 struct entry {
     struct listed_file listed; /* owns its path */
@@ -50,9 +48,10 @@ struct entry {
     /* What it was when it was last given, and whether it was replaced before that could be read. */
     struct log_file given;
     bool is_replaced;
-    bool is_ranked; /* the next two are known for this state */
-    bool continues; /* a pass has its first rows */
-    double time;    /* of its first rows; NaN: unknown */
+    bool is_ranked;        /* the next three are set for this state */
+    bool continues;        /* a pass has its first rows */
+    double time;           /* of its first rows; NaN: unknown */
+    struct time_span bulk; /* of all its rows; NaN until bulk_of() has read them */
 };
 
 struct queued {
@@ -145,13 +144,6 @@ static struct log_file file_of(const struct entry *e)
     return (struct log_file){.path = e->listed.path,
                              .bytes = e->state.bytes,
                              .modified_ns = e->state.modified_ns};
-}
-
-/* Whether `f`, which continues `known`, has no more text than that, though it may be compressed
- * in another way. */
-static bool is_same_text(const struct log_file *f, const struct log_file *known)
-{
-    return f->hash == known->hash || log_file_text_bytes(f) == log_file_text_bytes(known);
 }
 
 /* Returns whether the file is there, and is as the entry knew it. At first sight, the size and
@@ -430,7 +422,8 @@ static void rank_entry(const struct watch *w, struct entry *e)
                    known.next.row > 0;
     e->time = e->continues || !w->data
                   ? NAN
-                  : scan_file_times(w->data, f.path, ROWS_FOR_TIME).first;
+                  : scan_file_times(w->data, f.path, ROWS_FOR_TIME).span.first;
+    e->bulk = (struct time_span){NAN, NAN};
 }
 
 static int by_name(const void *a, const void *b)
@@ -502,22 +495,36 @@ static void order_deliveries(struct watch *w)
     qsort(w->queue, w->n_queued, sizeof *w->queue, by_time);
 }
 
+/* The period of the delivery at place i of the queue, without late rows. */
+static struct time_span bulk_of(const struct watch *w, size_t i)
+{
+    struct time_span all = {NAN, NAN};
+    for (size_t end = delivery_end(w, i); i < end && !isnan(w->queue[i].e->time); i++) {
+        struct entry *e = w->queue[i].e;
+        if (isnan(e->bulk.first))
+            e->bulk = scan_file_times(w->data, e->listed.path, UINT64_MAX).bulk;
+        all = time_spans_join(all, e->bulk);
+    }
+    return all;
+}
+
 /* Counters are exact only among the rows of one delivery, so the next one takes in those that
- * other writers have made of the same period. `last` is the latest time of the rows taken in so
- * far, and `at` the earliest of a delivery. */
+ * other writers have made of the same period. Files that follow each other overlap too if they
+ * have late rows, but not by half of their periods. */
 static void merge_overlapping(struct watch *w)
 {
     struct queued *q = w->queue;
-    size_t begin = w->head, end = delivery_end(w, begin); /* the one taken in last */
-    for (double last = NAN; end < w->n_queued && !isnan(q[end].e->time);) {
+    size_t end = delivery_end(w, w->head);
+    bool is_resumed = isinf(q[w->head].at);
+    if (is_resumed || end == w->n_queued || isnan(q[end].e->time)) return;
+    struct time_span period = bulk_of(w, w->head);
+    while (end < w->n_queued && q[end].at < period.last && !w->interrupted) {
         size_t next_end = delivery_end(w, end);
-        if (next_end - w->head > MOST_MERGED || w->interrupted) return;
-        for (size_t i = begin; i < end && !isnan(q[i].e->time); i++)
-            last = fmax(last,
-                        scan_file_times(w->data, q[i].e->listed.path, UINT64_MAX).last);
-        bool overlaps = last - q[end].at > LEAST_OVERLAP * (last - q[begin].at);
-        if (!overlaps) return;
-        for (begin = end; end < next_end; end++) q[end].delivery = q[w->head].delivery;
+        if (next_end - w->head > MOST_MERGED) return;
+        const struct time_span next = bulk_of(w, end);
+        if (!time_spans_share_half(period, next)) return;
+        period = time_spans_join(period, next);
+        for (; end < next_end; end++) q[end].delivery = q[w->head].delivery;
     }
 }
 
@@ -531,10 +538,12 @@ static enum status postpone_copies(struct watch *w, struct error *err)
     if (q + 1 == end) return ST_OK;
     while (st == ST_OK && q < end && !w->interrupted) {
         struct log_file f = file_of(q->e), original;
+        bool is_copy;
         f.id = q->place + 1;
-        bool is_readable = known_files_match(&earlier, &f, &original, NULL) == ST_OK &&
-                           log_file_describe(&f, NULL) == ST_OK;
-        if (is_readable && original.path && is_same_text(&f, &original)) {
+        f.complete = true;
+        bool is_readable =
+            known_files_recognise(&earlier, true, &f, &original, &is_copy, NULL) == ST_OK;
+        if (is_readable && is_copy) {
             const struct queued copy = {q->e, q->place, SIZE_MAX - 1 - q->place, q->at};
             memmove(q, q + 1, (size_t)(--end - q) * sizeof *q);
             *end = copy;
@@ -664,14 +673,16 @@ static enum status fill_arrival(struct watch *w, struct entry *e, struct arrival
     struct log_file *f = &out->file, known;
     *f = file_of(e);
     e->pending = e->retries = false;
-    out->status = known_files_match(&w->known, f, &known, &out->why);
-    if (out->status == ST_OK) out->status = log_file_describe(f, &out->why);
+    /* The guard finds a reordered copy that has a pass to itself, but not one among other rows. */
+    bool shares_passes = w->cfg->min_rows > 1, is_copy;
+    out->status =
+        known_files_recognise(&w->known, shares_passes, f, &known, &is_copy, &out->why);
     if (out->status == ST_NOMEM) return error_set(err, ST_NOMEM, "%s", out->why.text);
     e->given = *f;
     if (out->status != ST_OK) return ST_OK;
     f->id = known.id ? known.id : hash_bytes(f->path, strlen(f->path), f->hash);
     f->next = known.next;
-    f->complete = known.complete && is_same_text(f, &known);
+    f->complete = known.complete && is_copy;
     if (!f->complete) return ST_OK;
     const struct file_entry *here = known_files_at(&w->known, f->path);
     bool is_new_name = !here || here->hash != f->hash;

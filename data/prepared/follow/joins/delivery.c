@@ -40,6 +40,7 @@ static enum status describe_times(struct delivery *d, struct error *err)
     d->stretches = stretches_find(&times, NULL, &d->arena);
     stretches_drop_strays(&d->stretches);
     d->span = times_span(times.v, n, SLACK_S);
+    d->bulk = times_bulk(times.v, n, d->span);
     double most = n ? times.v[n - 1 - n / MANY_ONE_IN] : (double)NAN;
     d->most_until =
         most <= d->span.last + NEAR_S ? fmax(most, d->span.last) : d->span.last;

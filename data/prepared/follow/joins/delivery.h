@@ -15,6 +15,7 @@ struct delivery {
     double arrival;       /* Unix time at which its last file appeared */
     /* Of data.time. */
     struct time_span span; /* without outliers */
+    struct time_span bulk; /* and without late rows */
     double most_until;     /* its end, or somewhat later if many rows lie there */
     struct time_stretches stretches;
     uint64_t n_far; /* rows whose times are taken to be wrong */

@@ -37,7 +37,7 @@ static enum status read_clock(struct joiner *j, struct error *err)
 bool joiner_is_old(struct joiner *j, const char *path)
 {
     return j && j->cfg->time.text && read_clock(j, NULL) == ST_OK &&
-           scan_file_times(j->cfg, path, ROWS_FOR_TIME).last <
+           scan_file_times(j->cfg, path, ROWS_FOR_TIME).span.last <
                log_clock_now(&j->clock) - DELIVERIES_APART_S;
 }
 
@@ -309,5 +309,7 @@ void joiner_added(struct joiner *j)
     assert(j->firsts.n < j->firsts.capacity && j->lasts.n < j->lasts.capacity);
     j->firsts.v[j->firsts.n++] = j->delivery.span.first;
     j->lasts.v[j->lasts.n++] = j->delivery.span.last;
+    const struct time_span bulk = j->delivery.bulk;
+    j->bulk = j->firsts.n == 1 ? bulk : time_spans_join(j->bulk, bulk);
     j->is_timed = true;
 }

@@ -68,6 +68,7 @@ struct joiner {
     struct arena pass_arena, finished_arena; /* of its changes, and of the last pass's */
     struct buffer counted;
     struct time_list firsts, lasts;   /* of its deliveries */
+    struct time_span bulk;            /* of all of them, if `firsts` has any */
     const struct pass_record *record; /* NULL unless it is a recorded one */
     size_t next_change, next_record;
 };

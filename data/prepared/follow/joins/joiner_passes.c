@@ -26,6 +26,10 @@ static enum status complete_record(struct joiner *j, struct pass_record *record,
     record->joins = j->changes;
     record->latest = span_of(&j->lasts).last;
     record->earliest = fmin(span_of(&j->firsts).first, record->latest);
+    const struct time_span bulk = {fmax(j->bulk.first, record->earliest),
+                                   fmin(j->bulk.last, record->latest)};
+    bool has_tail = bulk.first > record->earliest || bulk.last < record->latest;
+    if (has_tail && bulk.first < bulk.last) record->bulk = bulk;
     record->clock = log_clock_now(&j->clock);
     if (j->cfg->time.text && isnan(record->latest) && !j->said_no_time) {
         notice(NOTICE_WRONG_TIME,

@@ -323,8 +323,8 @@ static enum status read_times(struct time_reader *r, const struct data_cfg *data
     return ST_OK;
 }
 
-struct time_span scan_file_times(const struct data_cfg *data, const char *path,
-                                 uint64_t most_rows)
+struct file_times scan_file_times(const struct data_cfg *data, const char *path,
+                                  uint64_t most_rows)
 {
     char pattern[2 * PATH_MAX];
     struct source_cfg source = data->train;
@@ -338,10 +338,11 @@ struct time_span scan_file_times(const struct data_cfg *data, const char *path,
         r.n = 0;
     times_sort(r.times, r.n);
     const struct time_span span = times_span(r.times, r.n, SLACK_S);
+    const struct file_times times = {span, times_bulk(r.times, r.n, span)};
     raw_reader_close(r.rows);
     moment_scratch_close(&r.scratch);
     moments_close(&r.moments);
     raw_names_close(&r.known);
     mem_free(r.times);
-    return span;
+    return times;
 }

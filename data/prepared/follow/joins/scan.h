@@ -40,9 +40,12 @@ enum status row_scan_file(struct row_scan *s, struct delivery_file *file,
 
 enum { ROWS_FOR_TIME = 1000 }; /* enough to tell when a file begins */
 
-/* The period of the first rows of a file, without outliers, by data.time or else by the first
- * counter's time. It is NaN without these, or if the file cannot be read. Side tables are not read. */
-struct time_span scan_file_times(const struct data_cfg *data, const char *path,
-                                 uint64_t most_rows);
+struct file_times {
+    struct time_span span, bulk; /* as times_span() and times_bulk() give them */
+};
+/* The times of the first rows of a file, by data.time or else by the first counter's time. They are
+ * NaN without these, or if the file cannot be read. Side tables are not read. */
+struct file_times scan_file_times(const struct data_cfg *data, const char *path,
+                                  uint64_t most_rows);
 
 #endif
