@@ -7,7 +7,8 @@ mtps_library(worker
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
     eval/evaluator.c eval/recall.c eval/top_items.c eval/importance.c eval/scorer.c eval/slices.c
     eval/named_scores.c eval/row_cache.c eval/unseen_ids.c
-    guard/baseline.c guard/fitness.c guard/guard.c guard/profile.c guard/rules.c guard/sample.c guard/seen.c
+    guard/baseline.c guard/fitness.c guard/demand.c guard/ordinary.c guard/spelling.c
+    guard/guard.c guard/profile.c guard/rules.c guard/sample.c guard/seen.c
     guard/pass_groups.c guard/periods.c guard/retrieval.c guard/review.c guard/series.c
     follow/log_state.c
     follow/follow.c follow/orders.c follow/pass_items.c follow/requests.c

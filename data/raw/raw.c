@@ -83,6 +83,11 @@ struct raw {
     bool shared;   /* the side tables are another's */
 };
 
+static bool borrows_events(const struct raw *r)
+{
+    return r->followed && r->followed->events;
+}
+
 void raw_close(struct raw *r)
 {
     if (!r) return;
@@ -90,7 +95,7 @@ void raw_close(struct raw *r)
     row_time_close(&r->time);
     for (size_t j = 0; !r->shared && r->joins && j < r->data->n_joins; j++) {
         raw_join_destroy(r->joins[j].table);
-        if (!r->followed) events_destroy(r->joins[j].events);
+        if (!borrows_events(r)) events_destroy(r->joins[j].events);
     }
     if (!r->shared) moments_close(&r->moments);
     moment_scratch_close(&r->scratch);
@@ -312,7 +317,7 @@ static enum status plan(struct raw *r, const struct raw_columns *known, bool spa
     TRY(allocate(r, err));
     for (size_t j = 0; j < r->data->n_joins; j++) {
         r->joins[j].way = ways[j] - 1;
-        if (ways[j] && r->followed) TRY(borrow_events(r, j, err));
+        if (ways[j] && borrows_events(r)) TRY(borrow_events(r, j, err));
     }
     for (size_t i = 0; i < r->n_asked; i++) {
         bool again = name_index_find(&r->wanted, names[i]) != i;
@@ -536,7 +541,7 @@ static enum status copy_plan(struct raw *to, const struct raw *from, struct erro
         b->n = a->n;
         b->events = a->events;
         b->way = a->way;
-        if (b->events && to->followed) TRY(borrow_events(to, j, err));
+        if (b->events && borrows_events(to)) TRY(borrow_events(to, j, err));
         for (size_t i = 0; i < b->n; i++) b->fields[i].v = &b->texts[i];
     }
     return ST_OK;

@@ -132,7 +132,8 @@ enum status raw_check(const struct data_cfg *data, const struct source_cfg *sour
 struct raw_followed {
     const struct data_cfg *data; /* whose joins name the current side tables */
     struct raw_columns columns;  /* of the log and its joins */
-    struct events *const *events; /* [n_joins] the table of each event log */
+    /* [n_joins] the table of each event log; NULL: the files of `data` are read whole */
+    struct events *const *events;
     const struct counts *counts;
 };
 /* Like raw_open(), but events and counts are looked up there instead of being read. */

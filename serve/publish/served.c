@@ -213,22 +213,37 @@ static bool ask_served(struct comparing *c, const struct scored_block *b, size_t
     return mtps_score(c->scorer, c->request, 1, c->scores, NULL) == MTPS_OK;
 }
 
-/* Whether a model retrieves this item for the user of a wide row, which loses the item's columns. */
-static float retrieves(struct mtps_scorer *scorer, const struct mtps_model *m,
-                       struct mtps_value *row, struct text item, size_t k)
+/* A model and the user whom it is asked about, as a wide row. */
+struct asked {
+    struct mtps_scorer *scorer;
+    const struct mtps_value *user;
+};
+
+static bool is_listed(struct asked a, struct text item, size_t k, bool keeps_seen)
 {
-    const struct mtps_query query = {.user = row,
-                                     .top_k = k,
-                                     .n_candidates = k,
-                                     .by = m->outputs.tasks[m->outputs.n - 1].name,
-                                     .keeps_seen = true};
+    const struct mtps_query query = {
+        .user = a.user, .top_k = k, .keeps_seen = keeps_seen};
     struct mtps_recommendations list;
-    recommender_clear_item(m, row);
-    if (mtps_recommend(scorer, &query, &list, NULL) != MTPS_OK) return 0;
+    if (mtps_recommend(a.scorer, &query, &list, NULL) != MTPS_OK) return false;
     for (size_t i = 0; i < list.n; i++)
         if (raw_text_equal((struct text){list.items[i].u.text, list.items[i].n}, item))
-            return 1;
-    return 0;
+            return true;
+    return false;
+}
+
+/* The newer model knows of more items that the user has seen. It must not lose for that when a user
+ * returns to one, so a list that lacks the item only because it is seen is as good as the other. */
+static struct paired_row pair_hits(const struct comparing *c, struct text item)
+{
+    const struct asked own = {c->recommender, c->user}, other = {c->scorer, c->request};
+    size_t k = c->spec->settings->metrics.top_k.v[0];
+    bool keeps_seen = c->spec->is_learnt;
+    bool candidate = is_listed(own, item, k, keeps_seen);
+    bool served = is_listed(other, item, k, keeps_seen);
+    if (candidate != served && !keeps_seen &&
+        is_listed(served ? own : other, item, k, true))
+        candidate = served = true;
+    return (struct paired_row){1, 1, candidate, served};
 }
 
 /* It follows ask_served(). The last kept column is the item's. */
@@ -242,10 +257,9 @@ static void pair_lists(struct comparing *c, const struct scored_block *b, size_t
     item = values_id_by(&s->data.values, item, room);
     for (size_t i = 0; i < c->candidate->inputs.n_wide; i++)
         c->user[i] = i < b->n_values ? b->values[row * b->n_values + i] : mtps_text(NULL);
-    size_t k = s->metrics.top_k.v[0];
-    task->rows[task->n++] = (struct paired_row){
-        1, 1, retrieves(c->recommender, c->candidate, c->user, item, k),
-        retrieves(c->scorer, c->served, c->request, item, k)};
+    recommender_clear_item(c->candidate, c->user);
+    recommender_clear_item(c->served, c->request);
+    task->rows[task->n++] = pair_hits(c, item);
 }
 
 static enum status pair_block(void *comparing, const struct scored_block *b,
@@ -340,6 +354,7 @@ static enum status compare(struct comparing *c, const char *dir, const char *can
     const struct score_rows_spec rows = {.settings = c->spec->settings,
                                          .source = c->spec->source,
                                          .first_row = c->spec->first_row,
+                                         .counts = c->spec->counts,
                                          .keep = c->names,
                                          .n_keep = c->n_kept,
                                          .keep_option = "its inputs",

@@ -26,8 +26,8 @@ void served_check_clients(const char *dir, const struct mtps_model *candidate,
                           struct buffer *head);
 
 /* The scores that both models give to the rows that have a label for one task. For a retrieval task
- * a score is 1 if the row's item is among the model's best K for its user, and else 0. K is the first
- * of metrics.top_k. Seen items stay in both lists, since the two models know different ones. */
+ * a score is 1 if the row's item is in the list that mtps_recommend() gives its user by default, and
+ * else 0. The lists have as many items as the first K of metrics.top_k. */
 struct paired_scores {
     bool is_served; /* the served version has a task of this name and kind */
     size_t n;
@@ -42,6 +42,10 @@ struct served_comparison {
     const struct settings *settings; /* of the candidate */
     const struct source_cfg *source;
     uint64_t first_row;
+    const struct counts
+        *counts; /* as in score_rows_spec; NULL: counters start from zero */
+    bool
+        is_learnt; /* a model may have learnt the rows, so seen items stay in the lists */
     struct paired_scores *tasks; /* [n_tasks], zeroed; receives the result */
 };
 enum status served_compare(const char *dir, const char *candidate,

@@ -48,6 +48,7 @@ struct scoring {
     size_t *keep, *inputs; /* places among them; SIZE_MAX for an optional input that is not read */
     size_t *keep_states;   /* [n_keep] from column_of_states(); such a column has no place in `keep` */
     size_t n_values;       /* of a row of the model */
+    struct raw_followed followed;
     struct raw *raw;
     struct threads *threads;
     struct share shares[MOST_SHARES];
@@ -299,6 +300,15 @@ static enum status open_shares(struct scoring *s, struct error *err)
     return threads_create(s->n_shares, &s->threads, err);
 }
 
+static enum status open_reader(struct scoring *s, struct bad_rows *ledger, struct error *err)
+{
+    const struct score_columns *f = &s->files;
+    if (!s->spec->counts)
+        return raw_open(&f->data, &f->source, s->names, s->missing, s->n_names, ledger, &s->raw, err);
+    s->followed = (struct raw_followed){.data = &f->data, .columns = f->columns, .counts = s->spec->counts};
+    return raw_open_followed(&s->followed, &f->source, s->names, s->missing, s->n_names, ledger, &s->raw, err);
+}
+
 static enum status open_rows(struct scoring *s, struct bad_rows *ledger, struct error *err)
 {
     TRY(open_columns(s, err));
@@ -307,10 +317,9 @@ static enum status open_rows(struct scoring *s, struct bad_rows *ledger, struct 
     TRY(feature_scratch_create(s->schema, &s->scratch, err));
     TRY(arena_create(&s->texts, err));
     TRY(open_shares(s, err));
-    enum status st = raw_open(&s->files.data, &s->files.source, s->names, s->missing,
-                              s->n_names, ledger, &s->raw, err);
-    TRY(score_columns_fault(&s->files, st, err));
-    if (!s->spec->as_requests || !s->model->history.n_counters)
+    TRY(score_columns_fault(&s->files, open_reader(s, ledger, err), err));
+    bool has_states = s->spec->as_requests && s->model->history.n_counters;
+    if (!has_states && !s->spec->counts)
         counter_warn_restart(s->model->schema, &s->files.source, &s->files.columns);
     return ST_OK;
 }

@@ -13,7 +13,7 @@
 #include "common/base/log.h"
 #include "common/base/notice.h"
 #include "common/math/target.h"
-#include "worker/guard/baseline.h"
+#include "worker/follow/verdicts.h"
 #include "worker/guard/fitness.h"
 
 /* ---- what is served ---- */
@@ -42,6 +42,22 @@ uint64_t contest_hash_tables(const struct follow_run *f,
         hash = hash_bytes(name, strlen(name), hash);
     }
     return hash;
+}
+
+static uint64_t hash_pairs(const struct pairs_cfg *pairs, uint64_t hash)
+{
+    for (size_t i = 0; i < pairs->n; i++) {
+        hash = hash_bytes(pairs->key[i], strlen(pairs->key[i]), hash);
+        hash = hash_bytes(pairs->value[i], strlen(pairs->value[i]), hash);
+    }
+    return hash;
+}
+
+/* Named scores order the lists of a retrieval task. Nothing else that is compared reads them. */
+uint64_t contest_hash_ranking(const struct settings *s)
+{
+    if (!s->retrieve) return 0;
+    return hash_pairs(&s->ranking.params, hash_pairs(&s->ranking.scores, 1));
 }
 
 static enum status hash_current_tables(struct follow_run *f, uint64_t *out,
@@ -98,16 +114,22 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
         .served = served,
         .side_tables = side_tables,
         .is_other_job = is_other_job(served, last ? &last->version : NULL),
+        .change = "",
         .why = "the model has not yet been compared with the served one on new rows"};
-    bool serves_recorded = served->number && last;
-    bool has_new_tables = serves_recorded && out->side_tables &&
-                          out->side_tables != last->version.side_tables;
+    uint64_t ranking = contest_hash_ranking(f->settings);
+    const struct version_record *own = served->number && last ? &last->version : NULL;
+    if (own && ranking && own->ranking && ranking != own->ranking)
+        out->change = "since the named scores changed, ";
+    if (own && side_tables && side_tables != own->side_tables)
+        out->change = "since a side table changed, ";
+    if (out->is_other_job) out->change = "in the new model, ";
     /* A model that has learnt from a wrong table stays suspect after the table's repair. */
     if (compared && !compared->matches) {
         out->is_open = true;
         out->why = compared->why;
-    } else if (!compared || compared->side_tables != out->side_tables) {
-        out->is_open = out->is_other_job || has_new_tables;
+    } else if (!compared || compared->side_tables != side_tables ||
+               (compared->ranking && compared->ranking != ranking)) {
+        out->is_open = *out->change;
     }
     f->versions.is_uncontested = !out->is_open && !out->is_other_job;
     return ST_OK;
@@ -115,18 +137,49 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
 
 /* ---- scoring ---- */
 
-/* Scores the rows of a pass with the model and with the served version. It takes the files that
- * begin in this pass, or else the one that the pass continues. */
+/* The rows on which the models are compared. */
+struct trial_rows {
+    struct file_entries files;
+    const struct counts *counts; /* as in a served_comparison, like the next */
+    bool is_learnt;
+};
+
+/* Counters that start from zero would favour a model from the log's first days. A new pass still
+ * has the true values of its last delivery, so that is taken if it has at least half of the rows. */
+static struct trial_rows rows_of_pass(const struct follow_run *f,
+                                      const struct follow_pass *p)
+{
+    const struct pass_record *record = &p->record->pass;
+    const struct trial_rows all = {.files = record->files};
+    uint64_t first = 0, before = 0, within = 0;
+    if (p->replayed || p->accepted || !f->settings->data.n_counters) return all;
+    for (size_t i = 0; i < record->joins.n; i++)
+        if (record->joins.v[i].kind == JOIN_BEGIN) first = record->joins.v[i].at;
+    for (size_t i = 0; i < record->files.n; i++)
+        *(i < first ? &before : &within) += record->files.v[i].rows;
+    if (!within || within < before) return all;
+    return (struct trial_rows){
+        .files = {record->files.v + first, record->files.n - first},
+        .counts = join_state_counts(f->stage->log.joins)};
+}
+
+/* Scores the rows with the model and with the served version. It takes the files that begin in
+ * their pass, or else the one that the pass continues. */
 static enum status score_pass(struct follow_run *f, const struct version_tables *tables,
-                              const struct file_entries *files, struct arena *arena,
+                              struct trial_rows rows, struct arena *arena,
                               struct paired_scores *tasks, struct error *err)
 {
+    const struct file_entries *files = &rows.files;
     const struct publish_request candidate = contest_candidate(f, tables);
     const struct data_cfg *joined;
     TRY(join_state_tables(f->stage->log.joins, true, &joined, err));
     struct settings settings = *f->settings;
     struct source_cfg source = settings.data.train;
-    struct served_comparison comparison = {&settings, &source, 0, tasks};
+    struct served_comparison comparison = {.settings = &settings,
+                                           .source = &source,
+                                           .counts = rows.counts,
+                                           .is_learnt = rows.is_learnt,
+                                           .tasks = tasks};
     settings.data = *joined;
     source.cache = NULL;
     source.files.n = 0;
@@ -188,6 +241,7 @@ static struct loss_pair losses_of(const struct task_cfg *task,
 struct round {
     struct contest contest;
     const struct contest_record *earlier; /* that the model has lost, or NULL */
+    bool is_held;                         /* a pass has harmed the model */
     bool is_fresh;                        /* the served version has not learnt the rows */
     struct paired_scores *scores;         /* [n_tasks] */
     struct scored_row *rows;
@@ -204,12 +258,13 @@ static struct loss_pair earlier_losses(const struct round *r, const char *task)
     return (struct loss_pair){0};
 }
 
-/* A new job and a model that has lost must prove themselves, while new side tables have the
+/* A new job and a model that was harmed or has lost must prove themselves. Any other change has the
  * benefit of the doubt, as have tasks with few labels. Rows that the served version may have
  * learnt flatter it, so they can decide for the model, but are not held against it later. */
 static void judge_round(const struct settings *s, struct round *r)
 {
-    bool needs_proof = r->contest.is_other_job || r->earlier, has_evidence = false;
+    bool needs_proof = r->contest.is_other_job || r->is_held || r->earlier;
+    bool has_evidence = false, shares_task = false;
     size_t most_labels = 0;
     for (size_t k = 0; k < s->n_tasks; k++)
         if (r->scores[k].n > most_labels) most_labels = r->scores[k].n;
@@ -226,14 +281,13 @@ static void judge_round(const struct settings *s, struct round *r)
         r->outcome.tasks.v[r->outcome.tasks.n++] =
             (struct task_losses){name, r->is_fresh ? sums : before};
         has_evidence |= sums.rows > 0;
+        shares_task |= r->scores[k].is_served;
         bool counts = sums.rows && !settings_names_fit(&s->guard.ignore, name);
         if (matches || !counts) continue;
-        snprintf(r->why, sizeof r->why, "%s, task %s %s",
-                 r->contest.is_other_job ? "in the new model"
-                                         : "since a side table changed",
-                 name, why);
+        snprintf(r->why, sizeof r->why, "%stask %s %s", r->contest.change, name, why);
     }
-    if (needs_proof && !has_evidence)
+    /* A job that has replaced all its tasks could never show more. */
+    if (needs_proof && !has_evidence && (shares_task || r->contest.is_other_job))
         snprintf(r->why, sizeof r->why, "the two models have no labelled task in common");
     r->outcome.matches = !*r->why;
 }
@@ -255,11 +309,11 @@ static enum status compare_on_pass(struct follow_run *f, const struct follow_pas
 {
     struct error why;
     struct version_tables tables;
-    assert(r->contest.is_open);
+    struct trial_rows rows = rows_of_pass(f, p);
+    rows.is_learnt = !r->is_fresh;
     TRY(allocate_round(f, r, arena, err));
     TRY(early_tables_current(f, arena, &tables, err));
-    enum status st =
-        score_pass(f, &tables, &p->record->pass.files, arena, r->scores, &why);
+    enum status st = score_pass(f, &tables, rows, arena, r->scores, &why);
     if (st == ST_PEER) return error_set(err, st, "%s", why.text);
     if (st == ST_OK) {
         judge_round(f->settings, r);
@@ -301,10 +355,14 @@ enum status contest_compare(struct follow_run *f, const struct follow_pass *p,
                             struct error *err)
 {
     struct round r = {0};
-    bool is_due = false;
-    if (f->settings->guard.models != GUARD_MODE_OFF) TRY(may_be_open(f, &is_due, err));
-    if (is_due) TRY(contest_read(f, &r.contest, err));
-    if (!r.contest.is_open) return ST_OK;
+    const struct review *review = verdicts_review(f->verdicts);
+    bool is_doubted = review->is_held || review->is_changed, is_due = is_doubted;
+    if (f->settings->guard.models == GUARD_MODE_OFF) return ST_OK;
+    if (!is_due) TRY(may_be_open(f, &is_due, err));
+    if (!is_due) return ST_OK;
+    TRY(contest_read(f, &r.contest, err));
+    if (!r.contest.is_open && !(is_doubted && r.contest.served->number)) return ST_OK;
+    r.is_held = review->is_held;
     bool is_other_job = r.contest.is_other_job;
     /* A replayed pass is not compared again if the journal has gone on to a comparison, or to a
      * version that is not contested by another job's. */
@@ -324,6 +382,7 @@ enum status contest_compare(struct follow_run *f, const struct follow_pass *p,
     r.outcome = (struct contest_record){.pass = p->number,
                                         .served = r.contest.served->id,
                                         .side_tables = r.contest.side_tables,
+                                        .ranking = contest_hash_ranking(f->settings),
                                         .why = r.why};
     struct arena arena = {0};
     enum status st = compare_on_pass(f, p, &r, &arena, err);
@@ -333,25 +392,17 @@ enum status contest_compare(struct follow_run *f, const struct follow_pass *p,
 
 /* ---- side tables without a pass ---- */
 
-/* An older pass that was accepted later says less about today's tables. */
-static const struct pass_event *newest_learnt(const struct history *h)
-{
-    const struct pass_event *newest = NULL;
-    for (const struct pass_event *e = h->events; e < h->events + h->n_events; e++)
-        if (pass_event_trains(e) && (!newest || e->pass > newest->pass)) newest = e;
-    return newest;
-}
-
 static enum status judge_on_learnt(struct follow_run *f,
                                    const struct version_tables *tables,
                                    const struct history *h, struct round *r,
                                    struct arena *arena, struct error *err)
 {
-    const struct pass_event *e = newest_learnt(h);
+    const struct pass_event *e = history_newest_learnt(h);
     size_t n_labels = 0;
     if (!e) return error_set(err, ST_NOINPUT, "the journal has no learnt pass");
     TRY(allocate_round(f, r, arena, err));
-    TRY(score_pass(f, tables, &e->record->pass.files, arena, r->scores, err));
+    const struct trial_rows rows = {.files = e->record->pass.files, .is_learnt = true};
+    TRY(score_pass(f, tables, rows, arena, r->scores, err));
     for (size_t k = 0; k < f->settings->n_tasks; k++) n_labels += r->scores[k].n;
     if (!n_labels)
         return error_set(err, ST_DATA, "the files of pass %" PRIu64 " give no labels",
@@ -365,7 +416,7 @@ enum status contest_try_tables(struct follow_run *f, const struct version_tables
 {
     struct history h;
     struct arena arena = {0};
-    struct round r = {0};
+    struct round r = {.contest.change = "since a side table changed, "};
     enum status st = history_read(f->settings->run_dir, &h, why);
     if (st == ST_OK) st = judge_on_learnt(f, tables, &h, &r, &arena, why);
     arena_close(&arena);

@@ -1,7 +1,8 @@
-/* Compares the model with the served version where the guard cannot. The guard knows how the
- * served version scores only if that is the job's own and has the model's side tables.
- * Otherwise both are scored as a server would score them, on the raw rows of a pass before it
- * is learnt, until the model matches. The journal keeps the evidence and the outcome.
+/* Compares the model with the served version where the guard cannot. The guard compares the model
+ * after a pass with the one before it. That is the served version, unless the model has been held
+ * back or hot-started, has other side tables or named scores, or is another job's. Then both are
+ * scored as a server would score them, on the raw rows of each pass before it is learnt, until the
+ * model matches. The journal keeps the evidence and the outcome.
  *
  * All this is for a leader that publishes. */
 #ifndef MTPS_WORKER_FOLLOW_CONTEST_H
@@ -15,6 +16,8 @@ struct publish_request contest_candidate(const struct follow_run *f,
 /* The `side_tables` of the records of a version that has them. */
 uint64_t contest_hash_tables(const struct follow_run *f,
                              const struct version_tables *tables);
+/* The `ranking` of those records. */
+uint64_t contest_hash_ranking(const struct settings *s);
 
 /* Valid until the next record or version. */
 struct contest {
@@ -23,12 +26,14 @@ struct contest {
     bool is_other_job;    /* that has made the served version */
     bool is_open;         /* the model has yet to match it, ... */
     const char *why;      /* ... for this reason */
+    const char *change;   /* how it differs, as the beginning of a sentence; or "" */
 };
 /* Waits for the version that is being written. */
 enum status contest_read(struct follow_run *f, struct contest *out,
                          struct error *err) MUST_USE;
 
-/* Scores the rows of the pass that is learnt next, if the contest is open. */
+/* Scores the rows of the pass that is learnt next, if the contest is open or the guard doubts the
+ * model. It must precede stage_count_pass(). */
 enum status contest_compare(struct follow_run *f, const struct follow_pass *p,
                             struct error *err) MUST_USE;
 

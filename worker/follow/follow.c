@@ -186,13 +186,19 @@ static enum status measure_skew(struct follow_run *f, const struct follow_pass *
     return team_agree(f->spec->session->team, st, err);
 }
 
-/* The model meets the served version first, since the calibration shows it the pass's labels. */
+static enum status count_pass(struct follow_run *f, struct error *err)
+{
+    return leads(&f->run) ? stage_count_pass(f->stage, err) : ST_OK;
+}
+
+/* The model meets the served version first, since the counters and the calibration show it the
+ * pass's labels. */
 static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
                               struct error *err)
 {
     assert(!p->aside);
-    if (f->settings->follow.publish)
-        TRY(team_agree(f->spec->session->team, versions_before_pass(f, p, err), err));
+    enum status st = versions_before_pass(f, p, err);
+    TRY(team_agree(f->spec->session->team, st == ST_OK ? count_pass(f, err) : st, err));
     TRY(renewal_before_pass(f->renewal, p->data, f->run.state.position.rows, err));
     /* A model that has learnt nothing says nothing about a pass. */
     bool is_blank = f->run.state.past.steps + f->run.state.step == 0;
@@ -220,7 +226,7 @@ static enum status take_pass(struct follow_run *f, struct follow_pass *p,
     TRY(follow_open_pass(session, p->number, &f->pass_bytes, r->state.step, err));
     p->data = session->train;
     pass_file_use_spares(p->data, &f->spares);
-    if (!dataset_rows(p->data)) return ST_OK;
+    if (!dataset_rows(p->data)) return count_pass(f, err);
     TRY(verdicts_judge(f, p, err));
     if (!p->replayed)
         TRY(team_agree(session->team, leads(r) ? order_record(f, p, err) : ST_OK, err));
@@ -279,7 +285,7 @@ static enum status next_order(struct follow_run *f, struct order *o, struct erro
     /* These point into the leader's memory. */
     o->pass.record = NULL;
     o->pass.bytes = (struct buffer){0};
-    o->pass.review = o->pass.version = NULL;
+    o->pass.contest = o->pass.review = o->pass.version = NULL;
     return ST_OK;
 }
 

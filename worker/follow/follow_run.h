@@ -6,7 +6,7 @@
 #include "worker/follow/follow.h"
 #include "worker/train_run.h"
 
-/* The pass at work. All workers have the same, but for the last six members. */
+/* The pass at work. All workers have the same, but for the last seven members. */
 struct follow_pass {
     uint64_t number;
     double time;            /* of its record, in Unix seconds */
@@ -20,7 +20,7 @@ struct follow_pass {
     struct journal_record *record; /* at the leader (mem_free) */
     struct buffer bytes;           /* there, those of its file if it is new */
     /* There, if it is replayed: the newest records about it, or NULL. */
-    const struct journal_record *review, *version;
+    const struct journal_record *contest, *review, *version;
     size_t first_version; /* as in its pass_event */
 };
 

@@ -120,6 +120,7 @@ static enum status order_recorded(struct follow_run *f, struct order *out,
     TRY(record_clone(e->record, &record, err));
     order_pass(f, record, out);
     out->pass.replayed = true;
+    out->pass.contest = e->contest;
     out->pass.review = e->review;
     out->pass.version = e->version;
     out->pass.first_version = e->first_version;

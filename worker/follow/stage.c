@@ -571,7 +571,13 @@ static const bool *find_new_tasks(struct stage *s, const struct settings *settin
 enum status stage_note_pass(struct stage *s, const struct journal_record *record,
                             bool trained, struct error *err)
 {
-    return join_state_pass(s->log.joins, record, trained, &s->log.time, err);
+    TRY(join_state_pass(s->log.joins, record, trained, &s->log.time, err));
+    return trained ? ST_OK : stage_count_pass(s, err);
+}
+
+enum status stage_count_pass(struct stage *s, struct error *err)
+{
+    return join_state_count(s->log.joins, err);
 }
 
 /* The intake restores the rows of the stage's passes that may be trained on, and follows the joins

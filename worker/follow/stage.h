@@ -76,9 +76,11 @@ enum status stage_start(struct stage *s, const struct follow_request *r,
  * the file of s->first_pass; or s->first_item is INTAKE_END. */
 enum status stage_await(struct stage *s, struct journal *journal, double seconds,
                         bool *ready, struct error *err) MUST_USE;
-/* Tells the joins of a pass that has been judged. */
+/* Tells the joins of a pass that has been judged. If it is trained on, the counters lack it and the
+ * intake waits until stage_count_pass(). */
 enum status stage_note_pass(struct stage *s, const struct journal_record *record,
                             bool trained, struct error *err) MUST_USE;
+enum status stage_count_pass(struct stage *s, struct error *err) MUST_USE;
 /* Whether a stage that awaits its first pass should end, so that the earlier configuration can
  * serve a request (requests.h). */
 bool stage_yields(const struct stage *s, const char *run_dir);

@@ -76,9 +76,10 @@ enum status verdicts_state(struct verdicts *g, struct named_array *out, struct e
 
 /* ---- passes ---- */
 
-/* Puts a verdict that names a rule into the pass's record, which borrows from it. */
+/* Puts a verdict into the pass's record, which borrows from it. */
 static void record_verdict(struct verdict *v, struct pass_record *record)
 {
+    record->new_ids = v->new_ids;
     if (!v->rule) return;
     record->rule = v->rule;
     *(v->aside ? &record->aside : &record->finding) = v->why;
@@ -89,12 +90,33 @@ static struct pass_origin origin_of(const struct pass_record *r)
 {
     static const struct file_entry none = {.path = ""};
     const struct file_entry *last = r->files.n ? &r->files.v[r->files.n - 1] : &none;
-    return (struct pass_origin){.earliest = r->earliest,
-                                .latest = r->latest,
+    bool has_late_rows = r->bulk.first < r->bulk.last;
+    return (struct pass_origin){.earliest = has_late_rows ? r->bulk.first : r->earliest,
+                                .latest = has_late_rows ? r->bulk.last : r->latest,
                                 .path = last->path,
                                 .written = 1e-9 * (double)last->modified_ns,
                                 .continues = r->part > 0,
                                 .has_more = r->more};
+}
+
+struct new_pass {
+    const struct settings *settings;
+    const struct pass_record *record;
+};
+
+static enum spelling spelling_in_pass(void *new_pass, const char *column)
+{
+    const struct new_pass *p = new_pass;
+    struct history h;
+    struct error why;
+    enum spelling spelling = SPELLING_UNKNOWN;
+    enum status st = history_read(p->settings->run_dir, &h, &why);
+    const struct pass_event *learnt = st == ST_OK ? history_newest_learnt(&h) : NULL;
+    if (learnt)
+        spelling = spelling_compare(&p->settings->data, column,
+                                    learnt->record->pass.files, p->record->files);
+    history_close(&h);
+    return spelling;
 }
 
 /* The guard decides only on a new pass. Of any other it is told what has been decided. */
@@ -110,8 +132,15 @@ enum status verdicts_judge(struct follow_run *f, struct follow_pass *p, struct e
     struct verdict *v = &f->verdicts->verdict;
     enum guard_order order = guard_order_of(p);
     struct pass_origin from = {0};
-    if (p->record) from = origin_of(&p->record->pass);
-    TRY(guard_judge(f->verdicts->guard, p->number, p->data, &from, order, v, err));
+    struct new_pass pass = {f->settings, p->record ? &p->record->pass : NULL};
+    struct pass_files files = {
+        order == GUARD_DECIDE ? spelling_in_pass : NULL, &pass, {0}};
+    if (p->record) {
+        from = origin_of(pass.record);
+        files.new_ids = pass.record->new_ids;
+    }
+    TRY(guard_judge(f->verdicts->guard, p->number, p->data, &from, &files, order, v,
+                    err));
     p->aside = v->aside;
     if (p->record && order == GUARD_WAS_ASIDE)
         snprintf(v->why, sizeof v->why, "%s", p->record->pass.aside);
@@ -160,10 +189,22 @@ static enum status record_review(struct follow_run *f, const struct follow_pass 
     return st;
 }
 
+/* How the model has fared against the served version before this pass, or NULL. A replay takes that
+ * from the journal, so the guard comes to the same state. */
+static const struct contest_record *contest_of(const struct follow_run *f,
+                                               const struct follow_pass *p)
+{
+    if (!leads(&f->run)) return NULL;
+    const struct journal_record *r = journal_last(f->journal, RECORD_CONTEST);
+    bool is_of_pass = r && r->contest.pass == p->number && r->n > f->stage->at.record;
+    if (!is_of_pass) r = p->contest;
+    return r ? &r->contest : NULL;
+}
+
 enum status verdicts_after_pass(struct follow_run *f, const struct follow_pass *p,
                                 struct error *err)
 {
-    TRY(guard_review(f->verdicts->guard, err));
+    TRY(guard_review(f->verdicts->guard, contest_of(f, p), err));
     return team_agree(f->spec->session->team,
                       leads(&f->run) ? record_review(f, p, err) : ST_OK, err);
 }

@@ -152,6 +152,7 @@ static enum status add_version(struct follow_run *f, const struct contest *conte
                     .job = last && last->job ? last->job : f->spec->run_uuid,
                     .replaces = contest->served->id,
                     .side_tables = contest_hash_tables(f, tables),
+                    .ranking = contest_hash_ranking(s),
                     .early = tables->early}};
     struct version_record *v = &record.version;
     if (last && v->number <= last->number) v->number = last->number + 1;
@@ -246,7 +247,8 @@ static enum status offer_version(struct follow_run *f,
         .is_past = replayed != NULL,
         .is_fit = review->fit,
         .is_sound = review->sound,
-        .loses = contest.is_open,
+        /* The guard reports a model that it holds back for nothing else. */
+        .loses = contest.is_open && (review->fit || *contest.change),
         .serves_other_job = contest.is_other_job,
         .serves_dropped_passes = has_learnt_dropped_passes(f)};
     enum version_decision decision = version_decide(facts);

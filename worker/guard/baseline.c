@@ -53,18 +53,26 @@ static struct point point_now(const struct baseline *base, const struct reading 
     return p;
 }
 
+struct finding baseline_check(const struct baseline *base, const struct reading *r,
+                              size_t n_tasks)
+{
+    const struct track *t = find_track(base, r->rule, r->subject);
+    struct reading dated = *r;
+    dated.point = point_now(base, r);
+    return t ? rule_check(&dated, &t->usual, n_tasks) : (struct finding){0};
+}
+
 /* Checks reading i against the usual values of its track. It also gives the track, which is made
  * if it is new, and is valid until the next call. */
 static enum status check_reading(struct baseline *base, const struct readings *r,
                                  size_t i, struct track **track, struct finding *out,
                                  struct error *err)
 {
-    struct reading dated = r->v[i];
-    dated.point = point_now(base, &dated);
-    TRY(add_track(base, rule_key(dated.rule, dated.subject), err));
-    *track = find_track(base, dated.rule, dated.subject);
+    const struct reading *own = &r->v[i];
+    TRY(add_track(base, rule_key(own->rule, own->subject), err));
+    *track = find_track(base, own->rule, own->subject);
     assert(*track);
-    *out = rule_check(&dated, &(*track)->usual, r->n_tasks);
+    *out = baseline_check(base, own, r->n_tasks);
     return ST_OK;
 }
 
@@ -126,6 +134,16 @@ static struct finding continue_run(const struct track *t, const struct reading *
         f = rule_check_pending(r, &t->usual, &t->changed, t->direction);
     if (!f.direction && t->run > repairs->run[r->rule]) repairs->run[r->rule] = t->run;
     return f;
+}
+
+/* An explained reading breaks no rule. A model that is out of date may take several passes to catch
+ * up, so the level that it had is forgotten. */
+static struct finding excuse_explained(struct track *t, const struct reading *r,
+                                       struct finding f)
+{
+    if (!r->is_explained || !f.direction) return f;
+    if (rule_needs_model(r->rule)) *t = (struct track){0};
+    return (struct finding){0};
 }
 
 static bool is_lasting(const struct track *t, const struct reading *r, size_t patience)
@@ -247,7 +265,7 @@ enum status baseline_judge(struct baseline *base, uint64_t pass, const struct re
         struct track *t;
         struct finding f;
         TRY(check_reading(base, r, i, &t, &f, err));
-        f = continue_run(t, own, f, &repairs);
+        f = excuse_explained(t, own, continue_run(t, own, f, &repairs));
         excuse_repair(base, own, t);
         note_finding(t, own->rule, f, point_now(base, own));
         if (f.is_suspect) add_broken(&suspect, own, f);

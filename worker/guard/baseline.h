@@ -14,6 +14,7 @@
 #define MTPS_WORKER_GUARD_BASELINE_H
 
 #include "common/base/containers/sets.h"
+#include "common/store/codec.h"
 #include "data/prepared/rows/packed.h"
 #include "worker/guard/rules.h"
 
@@ -46,10 +47,14 @@ struct verdict {
     /* With `changed`: the passes that were set aside for that change alone, oldest first. */
     uint64_t cleared[BASELINE_ASIDE];
     size_t n_cleared;
+    struct text_list new_ids; /* as in a pass_record; the guard owns the list */
 };
 
 /* Precedes the first pass of each period. */
 void baseline_begin_period(struct baseline *base);
+/* What a reading of the next pass would break, unless it is explained. */
+struct finding baseline_check(const struct baseline *base, const struct reading *r,
+                              size_t n_tasks);
 /* Judges the next pass, and adds it. With patience 0, only the user accepts a change. */
 enum status baseline_judge(struct baseline *base, uint64_t pass, const struct readings *r,
                            size_t patience, struct verdict *out,

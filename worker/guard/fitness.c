@@ -13,14 +13,13 @@
 static const double CLEARLY_WORSE = 4, CLEARLY_BETTER = 2;
 static const double MOST_BIAS = 1.5;    /* scores over labels, or the reverse */
 static const double RECENT_ROWS = 8192; /* that a record remembers */
-/* The served model ages, so the tolerance grows by this share with each held pass. */
-static const double AGEING = 0.1;
 static const double MOST_HARM =
     10; /* on one row: in nats, or in mean losses of real labels */
 /* A leap is this many times the usual movement, and this many times the tolerance. */
 static const double LEAP = 5;
 enum { LEAST_UNLEARNT = 100 }; /* rows that can vouch for a leap */
 enum { LEAST_ROWS = 20 };
+enum { LEAST_TO_WIN = 1000 }; /* rows on which a lower loss needs no margin */
 /* It is added to every recall, so that a model that finds nothing can still be compared. */
 static const double RECALL_FLOOR = 1e-4;
 
@@ -207,6 +206,11 @@ static bool new_task_is_fit(struct task_record *r, const struct task_evidence *e
     return false;
 }
 
+bool task_is_harmed(const struct task_evidence *e, double tolerance)
+{
+    return is_worse(&e->unlearnt, tolerance) || is_worse(&e->learnt, tolerance);
+}
+
 /* A pass has done harm if the loss is worse than before it, on rows not yet learnt or on all, or
  * if it has moved biased scores further from the labels. */
 static bool pass_did_no_harm(const struct task_evidence *e, double tolerance, char *why,
@@ -242,23 +246,26 @@ static bool is_unproven_leap(const struct task_record *r, const struct task_evid
     return r->state != TASK_HELD && is_leap && lacks_proof;
 }
 
-/* A held model has to show that it has recovered; a doubted one is held only on clear
- * evidence. Age never excuses a model that is worse than a constant. */
-static bool matches_served(const struct task_record *r, const struct task_evidence *e,
-                           double tolerance, char *why, size_t size)
+/* A model that is clearly ahead of the served version may lose that lead in the pass. Otherwise one
+ * whose every pass does a little harm would never replace a version that has decayed. */
+static double tolerance_with_lead(const struct loss_pair *p, double tolerance)
 {
-    const struct loss_pair *s = &e->skill;
-    if (!(s->other > 0)) return true;
-    double served = r->skill.other > 0 ? r->skill.own / r->skill.other : 1;
-    double limit = fmin(served * (1 + tolerance * (1 + AGEING * r->held)),
-                        fmax(served * (1 + tolerance), 1));
-    double slack = deviation(s) * (r->state == TASK_DOUBTED ? CLEARLY_WORSE : 1);
-    if (s->own - slack <= limit * s->other) return true;
-    snprintf(why, size, "has %.3g times the %s, against %.3g for the served model",
-             e->is_recall ? s->other / s->own : s->own / s->other,
-             e->is_recall ? "recall of the most popular items"
-                          : "loss of a constant score",
-             e->is_recall ? 1 / served : served);
+    if (p->rows < LEAST_UNLEARNT || !(p->own > 0)) return tolerance;
+    double lead = p->other / (p->own + CLEARLY_BETTER * deviation(p));
+    return fmax(tolerance, lead * (1 + tolerance) - 1);
+}
+
+/* Whether a held or hot-started model was as good as the served version before the pass. If there
+ * was none to compare with, it must not be clearly worse than a constant. The most popular items are
+ * no such standard, since a useful model may stay below them for good. */
+static bool has_recovered(const struct task_evidence *e, struct standing standing,
+                          double tolerance, char *why, size_t size)
+{
+    if (standing.has_lost) return false;
+    if (standing.losses.rows > 0 || e->is_recall || !is_worse(&e->skill, tolerance))
+        return true;
+    snprintf(why, size, "has %.3g times the loss of a constant score",
+             e->skill.own / e->skill.other);
     return false;
 }
 
@@ -267,39 +274,33 @@ void task_record_forget(struct task_record *r)
     *r = (struct task_record){.state = r->state == TASK_NEW ? TASK_NEW : TASK_TRUSTED};
 }
 
-/* Only a fit model adds to what is usual, since it is the one that is served. A new task has added
- * its skill already, and stays new until it is fit. */
+/* Only a fit model adds to what is usual, since it is the one that is served. A new task stays new
+ * until it is fit. */
 static void update_record(struct task_record *r, const struct task_evidence *e, bool fit)
 {
-    bool is_new = r->state == TASK_NEW;
-    if (!fit) {
-        if (!is_new) r->state = TASK_HELD;
-        r->held++;
-        return;
-    }
-    if (!is_new) add_recent(&r->skill, &e->skill, RECENT_ROWS);
-    r->movement = fmax(movement_of(e), 0.8 * r->movement);
-    r->state = TASK_TRUSTED;
-    r->held = 0;
+    if (fit) r->movement = fmax(movement_of(e), 0.8 * r->movement);
+    if (fit || r->state != TASK_NEW) r->state = fit ? TASK_TRUSTED : TASK_HELD;
 }
 
-bool task_is_fit(struct task_record *r, const struct task_evidence *e, double tolerance,
-                 char *why, size_t size)
+bool task_is_fit(struct task_record *r, const struct task_evidence *e,
+                 struct standing standing, double tolerance, char *why, size_t size)
 {
     bool fit = false;
+    double allowed = tolerance_with_lead(&standing.losses, tolerance);
     if (!e->finite)
         snprintf(why, size, "has scores that are not finite");
     else if (r->state == TASK_NEW)
         fit = new_task_is_fit(r, e, why, size);
     else if (r->state == TASK_HELD && !e->skill.rows)
         snprintf(why, size, "has no labels that could show its recovery");
-    else if (is_unproven_leap(r, e, tolerance))
+    else if (is_unproven_leap(r, e, allowed))
         snprintf(why, size,
                  "has changed its scores far more than usual, which the next pass must "
                  "confirm");
     else
-        fit = pass_did_no_harm(e, tolerance, why, size) &&
-              (r->state == TASK_TRUSTED || matches_served(r, e, tolerance, why, size));
+        fit = pass_did_no_harm(e, allowed, why, size) &&
+              (r->state == TASK_TRUSTED ||
+               has_recovered(e, standing, tolerance, why, size));
     update_record(r, e, fit);
     return fit;
 }
@@ -323,6 +324,7 @@ bool task_matches(struct loss_pair *recent, const struct loss_pair *more, bool i
              is_recall ? recall_of(recent, recent->own) : recent->other / recent->weight);
     if (!needs_proof) return !is_worse(recent, tolerance);
     if (recent->rows < LEAST_UNLEARNT) return false;
+    if (recent->rows >= LEAST_TO_WIN && recent->own <= recent->other) return true;
     double margin =
         recent->rows < RECENT_ROWS / 2 ? CLEARLY_BETTER * deviation(recent) : 0;
     return recent->own + margin <= recent->other * (1 + tolerance);

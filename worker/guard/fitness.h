@@ -10,8 +10,9 @@
  * A pass of one step has no second half. If it moves the scores far more than usual, the model
  * waits for the next pass, whose rows it has not learnt.
  *
- * While a model is held back, the served one cannot score new rows. Losses are then compared
- * relative to the loss of a constant score, which allows for easier and harder passes. */
+ * After a hot start, and while a model is held back, the model before the pass is not the served
+ * one. Those two are then compared on the pass's rows (worker/follow/contest.h). Nothing is ever
+ * compared with a loss on other rows, because a served model ages and passes differ. */
 #ifndef MTPS_WORKER_GUARD_FITNESS_H
 #define MTPS_WORKER_GUARD_FITNESS_H
 
@@ -61,18 +62,29 @@ enum task_state {
 struct task_record {
     uint16_t state;
     uint16_t is_unsound;    /* task_is_sound() has said no to the latest model */
-    uint32_t held;          /* passes in a row */
-    struct loss_pair skill; /* of the served models, or of a new task, on recent rows */
+    uint32_t unused;        /* checkpoints have this layout */
+    struct loss_pair skill; /* of a new task, on recent rows */
     double movement;        /* relative to the loss, in recent passes */
 };
 
 /* For a task whose labels have a new meaning: it stays served if it was, but starts anew. */
 void task_record_forget(struct task_record *r);
 
-/* Updates the record, and returns whether the task's scores are fit to be served. If they
- * are not, `why` continues "task NAME ...". The loss may rise by the share `tolerance`. */
-bool task_is_fit(struct task_record *r, const struct task_evidence *e, double tolerance,
-                 char *why, size_t size);
+/* How the model before the pass has fared against the served version. It is zeroed if they were
+ * not compared. */
+struct standing {
+    bool has_lost;           /* in any task */
+    struct loss_pair losses; /* of this task; model : served version */
+};
+
+/* Updates the record, and returns whether the task's scores are fit to be served. If they are not,
+ * `why` continues "task NAME ...", or is left as it is if only the standing is against them. The
+ * loss may exceed that of the served version by the share `tolerance`. */
+bool task_is_fit(struct task_record *r, const struct task_evidence *e,
+                 struct standing standing, double tolerance, char *why, size_t size);
+
+/* Whether the task is clearly worse after the pass than before it. */
+bool task_is_harmed(const struct task_evidence *e, double tolerance);
 
 /* The least that is asked of any model: finite scores that are neither upside down nor clearly
  * worse than a constant. */

@@ -10,7 +10,7 @@
 #include "common/math/target.h"
 #include "data/prepared/follow/pass_file.h"
 
-enum { STATE_VERSION = 2 };
+enum { STATE_VERSION = 3 };
 _Static_assert((int)SAMPLE_BATCH == (int)SCORE_BLOCK,
                "the scorer takes the sample's batches");
 
@@ -26,6 +26,7 @@ static enum status create_parts(struct guard *g, struct error *err)
         ARENA_ARRAY(&g->arena, g->late, n_logits);
         ARENA_ARRAY(&g->arena, g->after, n_logits);
         ARENA_ARRAY(&g->arena, g->rows, SAMPLE_ROWS);
+        ARENA_ARRAY(&g->arena, g->new_ids, session->schema->n_features + 1);
         ARENA_ARRAY(&g->arena, g->withheld, g->n_tasks);
         ARENA_ARRAY(&g->arena, g->released, g->n_tasks);
         ARENA_ARRAY(&g->arena, g->offered, g->settings->ranking.scores.n + 1);
@@ -91,6 +92,7 @@ void guard_pack(const struct guard *g, struct buffer *out)
     seen_pack(g->seen, out);
     baseline_pack(&g->baseline, out);
     pack(out, &g->periods, sizeof g->periods);
+    pack(out, &g->demand, sizeof g->demand);
     for (size_t i = 0; i < g->ranking->n_scores; i++)
         if (g->offered[i]) pack_string(out, g->settings->ranking.scores.key[i]);
 }
@@ -124,6 +126,16 @@ static void unpack_record(struct guard *g, struct unpacker *u, bool hot)
     }
 }
 
+/* Version 2 ends before `begun`. */
+static void unpack_periods(struct periods *p, uint64_t version, struct unpacker *u)
+{
+    size_t bytes = version > 2 ? sizeof *p : offsetof(struct periods, begun);
+    const void *stored = unpack(u, 1, bytes);
+    if (stored) memcpy(p, stored, bytes);
+    for (size_t i = 0; version == 2 && i < PERIODS_KEPT; i++)
+        p->begun[i] = isnan(p->v[i].earliest) ? p->written : p->v[i].earliest;
+}
+
 /* Restores what is known of earlier passes. A hot start forgets the history of repeats and of
  * leaks: other features may repeat more often, and they or another model may explain the labels
  * better. */
@@ -132,8 +144,9 @@ static enum status unpack_passes(struct guard *g, uint64_t version, struct unpac
 {
     TRY(seen_unpack(g->seen, version, u, err));
     TRY(baseline_unpack(&g->baseline, version, u, err));
-    const struct periods *periods = version > 1 ? unpack(u, 1, sizeof *periods) : NULL;
-    if (periods) g->periods = *periods;
+    if (version > 1) unpack_periods(&g->periods, version, u);
+    const struct demand *demand = version > 2 ? unpack(u, 1, sizeof *demand) : NULL;
+    if (demand) g->demand = *demand;
     if (hot) baseline_forget(&g->baseline, RULE_COPIES, 0);
     for (size_t k = 0; hot && k < g->n_tasks; k++) {
         baseline_forget(&g->baseline, RULE_LEAK, profile_task_subject(g->profile, k));
@@ -217,7 +230,8 @@ static void explain_repeat(struct overlap o, struct verdict *v)
  * only reported, since they do not spoil the other rows. */
 static enum status find_verdict(struct guard *g, uint64_t pass,
                                 const struct census *census,
-                                const struct pass_origin *from, enum guard_order order,
+                                const struct pass_origin *from,
+                                const struct pass_files *files, enum guard_order order,
                                 struct verdict *v, struct error *err)
 {
     struct readings *readings;
@@ -235,9 +249,11 @@ static enum status find_verdict(struct guard *g, uint64_t pass,
     const struct period_news news = periods_add(&g->periods, from, (double)census->rows);
     if (news.begins) baseline_begin_period(&g->baseline);
     readings->checksum = census->checksum;
+    const struct text_list new_ids = guard_explain_readings(g, files, news.gap, readings);
     TRY(baseline_judge(&g->baseline, pass, readings, g->settings->guard.patience, v,
                        err));
     if (!v->rule && g->seen->overlap.minor > 0) explain_repeat(g->seen->overlap, v);
+    v->new_ids = new_ids;
     if (!news.rule) return ST_OK;
     size_t n = strlen(v->why);
     snprintf(v->why + n, sizeof v->why - n, "%s%s", n ? "; " : "", news.why);
@@ -245,17 +261,11 @@ static enum status find_verdict(struct guard *g, uint64_t pass,
     return ST_OK;
 }
 
-/* A real change makes earlier losses useless as a standard. */
-static void forget_losses(struct guard *g)
-{
-    for (size_t k = 0; k < g->n_tasks; k++)
-        if (g->records[k].state != TASK_NEW) g->records[k].skill = (struct loss_pair){0};
-}
-
 /* The leader measures the pass and finds its verdict, which sets it aside only if the guard
  * enforces and has to decide. Only a pass that is learnt is remembered as seen. */
 static enum status judge_pass(struct guard *g, uint64_t pass,
-                              const struct pass_origin *from, enum guard_order order,
+                              const struct pass_origin *from,
+                              const struct pass_files *files, enum guard_order order,
                               struct verdict *v, struct error *err)
 {
     struct census census;
@@ -263,21 +273,21 @@ static enum status judge_pass(struct guard *g, uint64_t pass,
     TRY(pass_file_census(g->spec.data, &g->census, &census, err));
     TRY(profile_measure(g->profile, g->spec.data, g->sample, err));
     TRY(guard_score_sample(g, g->before, err));
-    TRY(find_verdict(g, pass, &census, from, order, v, err));
+    TRY(find_verdict(g, pass, &census, from, files, order, v, err));
     if (g->settings->guard.passes != GUARD_MODE_ENFORCE) {
         v->aside = false;
         v->n_cleared = 0;
     }
     if (order != GUARD_DECIDE) v->aside = order == GUARD_WAS_ASIDE;
-    if (v->changed) forget_losses(g);
     if (v->aside) return ST_OK;
     profile_remember(g->profile, g->seen);
+    if (order != GUARD_ACCEPTED) demand_add_all(&g->demand, profile_demand(g->profile));
     return seen_add_pass(g->seen, pass, &census, err);
 }
 
 enum status guard_judge(struct guard *g, uint64_t pass, struct dataset *data,
-                        const struct pass_origin *from, enum guard_order order,
-                        struct verdict *out, struct error *err)
+                        const struct pass_origin *from, const struct pass_files *files,
+                        enum guard_order order, struct verdict *out, struct error *err)
 {
     const struct team team = crew_team(g->spec.crew);
     *out = (struct verdict){0};
@@ -286,7 +296,8 @@ enum status guard_judge(struct guard *g, uint64_t pass, struct dataset *data,
     buffer_clear(&g->late_rows);
     TRY(retrieval_check_before(&g->retrieval, &g->spec, err));
     TRY(team_agree(
-        &team, is_leader(g) ? judge_pass(g, pass, from, order, out, err) : ST_OK, err));
+        &team, is_leader(g) ? judge_pass(g, pass, from, files, order, out, err) : ST_OK,
+        err));
     return crew_tell(g->spec.crew, &out->aside, sizeof out->aside, "the guard's verdict",
                      err);
 }

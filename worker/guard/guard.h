@@ -4,16 +4,18 @@
  *   guard_step      takes training's scores          model/metrics/progressive.h, pass_groups.h
  *   guard_review    is the model fit to be served?   fitness.h
  *
- * The leader holds the state and decides. Verdicts depend only on the passes and the model, so
- * they are the same on any layout and after any restart. The servers must have applied all
+ * The leader holds the state and decides. Verdicts depend only on the passes, the model and the
+ * journal, so they are the same on any layout and after any restart. The servers must have applied all
  * steps when a pass is judged or reviewed. */
 #ifndef MTPS_WORKER_GUARD_GUARD_H
 #define MTPS_WORKER_GUARD_GUARD_H
 
+#include "common/store/records.h"
 #include "model/metrics/metric.h"
 #include "worker/eval/scorer.h"
 #include "worker/guard/baseline.h"
 #include "worker/guard/periods.h"
+#include "worker/guard/spelling.h"
 
 struct guard;
 /* Every worker has a guard. The spec is copied, and its `data` is not used. */
@@ -36,12 +38,22 @@ enum guard_order {
     GUARD_ACCEPTED /* the user or a later verdict, for a pass that was set aside */
 };
 
+/* What the raw files of a pass show. */
+struct pass_files {
+    /* How a column's ids are spelt, compared with the pass that was learnt last. It is NULL for a
+     * recorded pass, whose record has `new_ids`. */
+    enum spelling (*spelling)(void *arg, const char *column);
+    void *arg;
+    struct text_list new_ids;
+};
+
 /* Collective. Every worker gets out->aside, and the leader the rest. A pass may have a `why`
- * without being set aside. Only the leader needs `from`. The data is that of pass_file_open(), and
+ * without being set aside. Only the leader needs `from` and `files`. The data is that of pass_file_open(), and
  * stays borrowed until the review. */
 enum status guard_judge(struct guard *g, uint64_t pass, struct dataset *data,
-                        const struct pass_origin *from, enum guard_order order,
-                        struct verdict *out, struct error *err) MUST_USE;
+                        const struct pass_origin *from, const struct pass_files *files,
+                        enum guard_order order, struct verdict *out,
+                        struct error *err) MUST_USE;
 
 /* Takes the logits that training computed for one lane in step `step` of `n_steps`, counted
  * within the pass. */
@@ -53,15 +65,20 @@ struct review {
         *metrics; /* [n_tasks] of the rows before they were learnt */
     bool fit;
     bool sound; /* every served task is (fitness.h), which is enough after a rollback */
+    /* These ask for a comparison with the served version on the next pass. */
+    bool is_held;               /* a served task has been harmed, and has not recovered */
+    bool is_changed;            /* by a hot start */
     char why[VERDICT_TEXT];     /* the model is worse than the served one, or "" */
     char waiting[VERDICT_TEXT]; /* why a new task is not served yet, or "" */
     const bool *withheld;       /* [n_tasks] new tasks that are not served yet */
     const bool *released; /* [n_tasks] new tasks that have become fit with this pass */
 };
 
-/* Collective, after the last step of a pass. */
-enum status guard_review(struct guard *g, struct error *err) MUST_USE;
-/* At the leader: the latest review. After a restore it has `fit`, `sound` and `withheld` only. */
+/* Collective, after the last step of a pass. The leader gives the comparison of the model before the
+ * pass with the served version, or NULL if there was none. */
+enum status guard_review(struct guard *g, const struct contest_record *contest,
+                         struct error *err) MUST_USE;
+/* At the leader: the latest review. After a restore it lacks the metrics, the texts and `released`. */
 const struct review *guard_latest(const struct guard *g);
 
 #endif

@@ -24,6 +24,8 @@ struct guard {
     struct baseline baseline;
     struct seen *seen;
     struct periods periods;
+    struct demand demand;        /* of the learnt passes */
+    const char **new_ids;        /* [n_features] for the verdict */
     struct buffer census;        /* the bytes of the pass's */
     struct task_record *records; /* [n_tasks] */
     bool has_served;             /* some model has been fit */
@@ -47,5 +49,8 @@ enum status guard_score_sample(struct guard *g, float *logits,
                                struct error *err) MUST_USE;
 size_t guard_collect_rows(struct guard *g, size_t task);
 void guard_conclude(struct guard *g);
+/* Sets `gap` and `is_explained` of the readings, and returns the verdict's new_ids. */
+struct text_list guard_explain_readings(struct guard *g, const struct pass_files *files,
+                                        uint32_t gap, struct readings *all);
 
 #endif

@@ -155,6 +155,25 @@ static void find_gap(struct periods *p, struct period_news *news)
              duration_text(round(to - from), text));
 }
 
+static double begun_ago(const struct periods *p, size_t ago)
+{
+    return p->begun[(p->n - 1 - ago) % PERIODS_KEPT];
+}
+
+/* Counts the periods that would fit between the open one and the last that had a tenth of its rows.
+ * Their length is the shorter of the two steps before that one, since either may be a gap too. */
+static uint32_t count_missing(struct periods *p)
+{
+    size_t ago = 1;
+    while (ago < n_kept(p) && 10 * period_ago(p, ago)->rows < period_ago(p, 0)->rows)
+        ago++;
+    if (ago + 2 >= n_kept(p)) return 0;
+    double step = fmin(begun_ago(p, ago) - begun_ago(p, ago + 1),
+                       begun_ago(p, ago + 1) - begun_ago(p, ago + 2));
+    double steps = round((begun_ago(p, 0) - begun_ago(p, ago)) / fmax(step, HOUR));
+    return (uint32_t)fmin(fmax(steps, (double)ago), PERIODS_KEPT) - 1;
+}
+
 struct period_news periods_add(struct periods *p, const struct pass_origin *from,
                                double rows)
 {
@@ -162,6 +181,8 @@ struct period_news periods_add(struct periods *p, const struct pass_origin *from
     if (news.begins) {
         check_row_count(p, "the period before it", &news);
         p->follows_pause = p->n && from->written - p->written >= 5 * MINUTE;
+        p->begun[p->n % PERIODS_KEPT] =
+            isnan(from->earliest) ? from->written : from->earliest;
         p->v[p->n++ % PERIODS_KEPT] = (struct period){from->earliest, from->latest, 0, 0};
         p->end = isnan(from->earliest)
                      ? from->written + HOUR - MINUTE
@@ -174,6 +195,7 @@ struct period_news periods_add(struct periods *p, const struct pass_origin *from
     open->passes++;
     p->written = from->written;
     p->writing = name_writing(from->path);
+    news.gap = count_missing(p);
     /* A period is checked when the next begins, or earlier if it has its usual passes. */
     if (p->n < LEAST_PERIODS || from->has_more) return news;
     bool has_usual_passes = open->passes >= period_ago(p, 1)->passes &&

@@ -13,7 +13,7 @@
 
 /* Where a pass comes from. Times are Unix seconds. */
 struct pass_origin {
-    double earliest, latest; /* data.time of its delivery, or NaN */
+    double earliest, latest; /* data.time of its delivery without late rows, or NaN */
     const char *path;        /* of its last file */
     double written;          /* when that was last modified */
     bool continues,
@@ -37,10 +37,13 @@ struct periods {
     uint64_t follows_pause; /* it began minutes after the last file before it */
     uint64_t counted;       /* periods whose rows have been checked */
     double shortfall;       /* the mean square of log(rows / expected) below 0 */
+    double
+        begun[PERIODS_KEPT]; /* `earliest` of each, or else when it was first written */
 };
 
 struct period_news {
     bool begins;      /* the pass is the first of a period */
+    uint32_t gap;     /* periods right before its own that have no rows, or hardly any */
     const char *rule; /* "missing_rows", "time_gap" or NULL */
     char why[160];
 };

@@ -7,6 +7,7 @@
 
 #include "common/math/fmath.h"
 #include "common/math/target.h"
+#include "data/feature/item_columns.h"
 #include "data/feature/negatives.h"
 #include "data/prepared/read/cursor.h"
 
@@ -70,6 +71,7 @@ struct profile {
     size_t n;                   /* rows in the sample */
     float factors[SAMPLE_ROWS]; /* the rows that each stands for */
     struct readings readings;
+    struct demand demand;
 
     /* Of the feature that is being read. */
     struct key_set distinct;
@@ -228,6 +230,16 @@ static uint64_t value_of(const struct page *page, size_t feature, uint32_t row)
     return n ? column_key(c, starts[row] + hash_mix(row) % n) : NO_VALUE;
 }
 
+static void add_demand(struct profile *p, const struct page_slice *s)
+{
+    size_t item = item_feature(p->schema);
+    const struct column *labels =
+        &s->page->columns[s->page->layout->labels + p->settings->n_ranking_tasks];
+    for (size_t i = 0; i < s->n; i++)
+        if (column_number(labels, s->rows[i]) > 0)
+            demand_add(&p->demand, value_of(s->page, item, s->rows[i]));
+}
+
 /* Counts the labels of all rows of a slice, and keeps the features of those that are in the
  * sample. */
 static enum status take_rows(void *arg, const struct page_slice *s, struct error *err)
@@ -249,6 +261,7 @@ static enum status take_rows(void *arg, const struct page_slice *s, struct error
     for (size_t f = 0; f < p->schema->n_features; f++)
         for (size_t i = 0; p->features[f].checked && i < chosen.n; i++)
             p->features[f].values[p->n + i] = value_of(s->page, f, rows[i]);
+    if (p->settings->retrieve) add_demand(p, &chosen);
     p->n += chosen.n;
     return sample_add(p->sample, &chosen, err);
 }
@@ -260,7 +273,7 @@ enum status profile_measure(struct profile *p, const struct dataset *pass,
     p->sample = sample;
     p->shift = sample_shift(dataset_rows(pass));
     p->rows = 0;
-    p->n = 0;
+    p->n = p->demand.n = 0;
     for (size_t k = 0; k < p->settings->n_tasks; k++)
         p->tasks[k].sums = (struct label_sums){.low = INFINITY, .high = -INFINITY};
     TRY(sample_begin(sample, dataset_rows(pass), err));
@@ -474,7 +487,8 @@ static enum status read_feature(struct profile *p, size_t feature,
 {
     const struct feature_profile *f = &p->features[feature];
     const struct reading r = {.name = p->schema->features[feature].name,
-                              .subject = f->subject};
+                              .subject = f->subject,
+                              .feature = feature};
     TRY(find_codes(p, f->values, err));
     if (!f->is_number) read_known(p, r, seen);
     read_values(p, f, r);
@@ -592,4 +606,36 @@ void profile_remember(const struct profile *p, struct seen *seen)
             if (own->values[i] != NO_VALUE)
                 seen_add_id(seen, own->subject, own->values[i]);
     }
+}
+
+const struct demand *profile_demand(const struct profile *p)
+{
+    return &p->demand;
+}
+
+/* The share of the sample's rows whose id of one feature was learnt as an id of another. */
+static double share_known_as(const struct profile *p, const struct seen *seen,
+                             const struct feature_profile *own,
+                             const struct feature_profile *other)
+{
+    double known = 0;
+    for (size_t i = 0; i < p->n; i++)
+        known += seen_has_id(seen, other->subject, own->values[i]);
+    return known / (double)p->n;
+}
+
+/* Small numbers are ids of many features, so it takes evidence in both directions. */
+bool profile_is_swapped(const struct profile *p, const struct seen *seen, size_t feature)
+{
+    const struct feature_profile *a = &p->features[feature];
+    double least = fmax(1.5 * share_known_as(p, seen, a, a), 0.25);
+    for (const struct feature_profile *b = p->features;
+         b < p->features + p->schema->n_features; b++) {
+        if (b == a || !b->checked || b->is_number) continue;
+        if (share_known_as(p, seen, a, b) < least) continue;
+        if (share_known_as(p, seen, b, a) >
+            fmax(0.9 * share_known_as(p, seen, b, b), 0.25))
+            return true;
+    }
+    return false;
 }

@@ -6,6 +6,7 @@
 
 #include "data/prepared/dataset.h"
 #include "worker/guard/baseline.h"
+#include "worker/guard/demand.h"
 #include "worker/guard/fitness.h"
 #include "worker/guard/sample.h"
 #include "worker/guard/seen.h"
@@ -32,5 +33,11 @@ enum status profile_read(struct profile *p, const struct seen *seen, const float
 
 /* Adds the ids of the measured pass. */
 void profile_remember(const struct profile *p, struct seen *seen);
+/* The rest is about the pass that was read last. */
+
+/* The items of the sample's positive rows. It has none without a retrieval task. */
+const struct demand *profile_demand(const struct profile *p);
+/* Whether a feature has the known ids of another, which in turn has its own. */
+bool profile_is_swapped(const struct profile *p, const struct seen *seen, size_t feature);
 
 #endif

@@ -49,13 +49,16 @@ void guard_conclude(struct guard *g)
 {
     bool held = false, any_served = false;
     g->review.sound = true;
+    g->review.is_changed = false;
     for (size_t k = 0; k < g->n_tasks; k++) {
         held = held || g->records[k].state == TASK_HELD;
+        g->review.is_changed |= g->records[k].state == TASK_DOUBTED;
         g->withheld[k] =
             enforces_models(g) && g->has_served && g->records[k].state == TASK_NEW;
         any_served = any_served || !g->withheld[k];
         if (g->records[k].is_unsound && !g->withheld[k]) g->review.sound = false;
     }
+    g->review.is_held = enforces_models(g) && held;
     g->review.fit = !enforces_models(g) || (!held && any_served);
     keep_scores(g);
 }
@@ -96,19 +99,38 @@ static enum status take_late_rows(void *arg, size_t from, struct text bytes,
     return ST_OK;
 }
 
+static struct standing standing_of(const struct contest_record *c, const char *task)
+{
+    struct standing s = {.has_lost = c && !c->matches};
+    for (size_t i = 0; c && i < c->tasks.n; i++)
+        if (!strcmp(c->tasks.v[i].task, task)) s.losses = c->tasks.v[i].sums;
+    return s;
+}
+
+/* A model that was harmed or hot-started may go on at a lower level. How well the earlier one fitted
+ * its passes is then no standard for the next, even if models are not checked. */
+static void forget_earlier_model(struct guard *g, size_t task)
+{
+    uint64_t subject = profile_task_subject(g->profile, task);
+    baseline_forget(&g->baseline, RULE_SIGNAL, subject);
+    baseline_forget(&g->baseline, RULE_RECALL, subject);
+}
+
 /* Judges one task after the pass, updates its record, and keeps the first reason against a served
  * task and against a new one. */
-static void review_task(struct guard *g, size_t k)
+static void review_task(struct guard *g, size_t k, const struct contest_record *contest)
 {
     const struct task_cfg *task = &g->settings->tasks[k];
     struct task_record *r = &g->records[k];
     struct task_evidence e;
-    char why[VERDICT_TEXT / 2];
+    char why[VERDICT_TEXT / 2] = "";
     bool is_new = r->state == TASK_NEW;
     if (task->loss == LOSS_SOFTMAX)
         retrieval_check_evidence(&g->retrieval, &e);
     else
         task_evidence_of(task, g->rows, guard_collect_rows(g, k), &e);
+    if (r->state != TASK_TRUSTED || task_is_harmed(&e, g->settings->guard.tolerance))
+        forget_earlier_model(g, k);
     /* Any first model is better than none. */
     bool is_ignored = settings_names_fit(&g->settings->guard.ignore, task->name);
     bool exempt =
@@ -118,29 +140,36 @@ static void review_task(struct guard *g, size_t k)
     if (fit)
         *r = (struct task_record){.state = TASK_TRUSTED};
     else
-        fit = task_is_fit(r, &e, g->settings->guard.tolerance, why, sizeof why);
+        fit = task_is_fit(r, &e, standing_of(contest, task->name),
+                          g->settings->guard.tolerance, why, sizeof why);
     if (e.worth.rows > 0)
         r->is_unsound =
             is_ignored ? !e.finite : !task_is_sound(&e, g->settings->guard.tolerance);
     g->released[k] = fit && is_new && g->has_served;
     char *first = r->state == TASK_NEW ? g->review.waiting : g->review.why;
-    if (!fit && !*first) snprintf(first, VERDICT_TEXT, "task %s %s", task->name, why);
+    if (fit || *first) return;
+    if (*why)
+        snprintf(first, VERDICT_TEXT, "task %s %s", task->name, why);
+    else
+        snprintf(first, VERDICT_TEXT, "%s", contest->why);
 }
 
 /* The leader scores the sample again and judges each task. The first model without a finding
  * counts as served from then on. */
-static enum status review_model(struct guard *g, struct error *err)
+static enum status review_model(struct guard *g, const struct contest_record *contest,
+                                struct error *err)
 {
     assert(is_leader(g));
     TRY(guard_score_sample(g, g->after, err));
     g->review.why[0] = g->review.waiting[0] = '\0';
-    for (size_t k = 0; k < g->n_tasks; k++) review_task(g, k);
+    for (size_t k = 0; k < g->n_tasks; k++) review_task(g, k, contest);
     g->has_served = g->has_served || !g->review.why[0];
     guard_conclude(g);
     return ST_OK;
 }
 
-enum status guard_review(struct guard *g, struct error *err)
+enum status guard_review(struct guard *g, const struct contest_record *contest,
+                         struct error *err)
 {
     const struct team team = crew_team(g->spec.crew);
     TRY(progressive_take(g->progressive, &team, g->metrics, err));
@@ -149,7 +178,7 @@ enum status guard_review(struct guard *g, struct error *err)
     if (g->settings->retrieve)
         g->metrics[g->settings->n_ranking_tasks] = g->retrieval.metrics;
     TRY(team_gather(&team, &g->late_rows, take_late_rows, g, err));
-    return team_agree(&team, is_leader(g) ? review_model(g, err) : ST_OK, err);
+    return team_agree(&team, is_leader(g) ? review_model(g, contest, err) : ST_OK, err);
 }
 
 const struct review *guard_latest(const struct guard *g)

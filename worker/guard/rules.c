@@ -163,6 +163,7 @@ static struct finding check_level(const struct reading *r, const struct series *
     uint32_t last = history->points[history->n - 1].turn;
     struct point next = r->point;
     if (next.turn > last + most) next.turn = last + most;
+    if (most > 1) next.turn += r->gap < MOST_DRIFT ? r->gap : MOST_DRIFT;
     struct forecast f = forecast_of(r->rule, history, next);
     int direction = large_change(r, history, f.level);
     bool of_labels = r->rule == RULE_RATE || r->rule == RULE_SIZE || is_of_model;

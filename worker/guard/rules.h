@@ -47,6 +47,10 @@ struct reading {
      * expected, or NULL. */
     const char *culprit;
     bool has_many_ids; /* RULE_LEAK: a small pass could not have examined that feature */
+    size_t feature;    /* RULE_KNOWN: its index */
+    uint32_t
+        gap; /* periods that are missing before the pass, in which any level drifts */
+    bool is_explained; /* by an ordinary change of the log, so it breaks no rule */
 };
 
 struct finding {

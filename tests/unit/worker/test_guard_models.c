@@ -24,6 +24,7 @@ static const struct model_like good = {1, 0.2, 0}, noisy = {1, 2, 0},
 struct trial {
     struct task_record record;
     struct scored_row rows[ROWS];
+    struct standing standing; /* against the served version, before the next pass */
     uint64_t pass;
     char why[200];
 };
@@ -55,7 +56,7 @@ static bool judge(struct trial *t, size_t n)
 {
     struct task_evidence e;
     task_evidence_of(&click, t->rows, n, &e);
-    return task_is_fit(&t->record, &e, 0.02, t->why, sizeof t->why);
+    return task_is_fit(&t->record, &e, t->standing, 0.02, t->why, sizeof t->why);
 }
 
 static bool is_fit(struct trial *t, struct model_like before, struct model_like late,
@@ -111,11 +112,47 @@ static void test_a_worse_model_is_held_until_it_has_recovered(void **state)
     serve_good_model(&t);
     assert_false(is_fit(&t, good, good, noisy));
     assert_non_null(strstr(t.why, "before the pass"));
-    /* It gets no worse, and fits the rows that it has learnt, but age does not excuse it. */
+    /* It gets no worse, and fits the rows that it has learnt, but no version vouches for it. */
     for (int i = 0; i < 30; i++) assert_false(is_fit(&t, noisy, noisy, good));
-    assert_non_null(strstr(t.why, "for the served model"));
+    assert_non_null(strstr(t.why, "loss of a constant score"));
     assert_false(judge(&t, 0));
     assert_true(is_fit(&t, good, good, good));
+}
+
+/* Compares a model with the served one on new rows, as a contest does. */
+static void meet(struct trial *t, struct model_like own, struct model_like served)
+{
+    struct task_evidence e;
+    draw(t, served, served, own);
+    task_evidence_of(&click, t->rows, ROWS, &e);
+    t->standing = (struct standing){0};
+    t->standing.has_lost = !task_matches(&t->standing.losses, &e.learnt, false, true,
+                                         0.02, t->why, sizeof t->why);
+}
+
+/* The held model never gets back to what the served one once was. */
+static void test_a_held_model_is_measured_by_the_served_one_of_today(void **state)
+{
+    (void)state;
+    const struct model_like mediocre = {1, 1, 0};
+    struct trial t;
+    serve_good_model(&t);
+    assert_false(is_fit(&t, good, good, mediocre));
+    meet(&t, mediocre, good);
+    assert_false(is_fit(&t, mediocre, mediocre, mediocre));
+    meet(&t, mediocre, noisy);
+    assert_true(is_fit(&t, mediocre, mediocre, mediocre));
+}
+
+static void test_a_pass_may_cost_a_model_its_lead_but_no_more(void **state)
+{
+    (void)state;
+    const struct model_like mediocre = {1, 1, 0}, wild = {1, 4, 0};
+    struct trial t;
+    serve_good_model(&t);
+    meet(&t, good, noisy);
+    assert_false(is_fit(&t, good, good, wild));
+    assert_true(is_fit(&t, good, good, mediocre));
 }
 
 static void test_a_model_that_only_fits_its_training_rows_is_held(void **state)
@@ -248,6 +285,8 @@ int main(void)
         cmocka_unit_test(test_equal_models_are_fit_on_few_rows_and_on_many),
         cmocka_unit_test(test_a_few_rows_without_a_positive_prove_nothing),
         cmocka_unit_test(test_a_worse_model_is_held_until_it_has_recovered),
+        cmocka_unit_test(test_a_held_model_is_measured_by_the_served_one_of_today),
+        cmocka_unit_test(test_a_pass_may_cost_a_model_its_lead_but_no_more),
         cmocka_unit_test(test_a_model_that_only_fits_its_training_rows_is_held),
         cmocka_unit_test(test_a_leap_in_one_step_waits_for_the_next_pass),
         cmocka_unit_test(test_a_biased_model_is_held),

@@ -3,6 +3,7 @@
  * and the clocks of the counters. Their groups are stored apart, because they are large. */
 #include "data/prepared/follow/joins/join_state.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <math.h>
 #include <pthread.h>
@@ -22,6 +23,9 @@ struct join_state {
      * happens, so they are counted at the end of the next delivery. */
     struct buffer deferred;
     struct buffer saved;
+    /* The pass that waits for join_state_count(), or 0, and its changes. */
+    uint64_t uncounted;
+    struct buffer changes;
     struct data_cfg data[2]; /* for join_state_tables(), without events and with them */
     struct arena arenas[2];
     _Atomic uint64_t covered, learnt;
@@ -178,6 +182,7 @@ void join_state_close(struct join_state *s)
     counts_destroy(s->counts);
     buffer_close(&s->deferred);
     buffer_close(&s->saved);
+    buffer_close(&s->changes);
     arena_close(&s->arenas[0]);
     arena_close(&s->arenas[1]);
     pthread_cond_destroy(&s->changed);
@@ -220,21 +225,35 @@ static enum status commit_deferred(struct join_state *s, struct error *err)
     return ST_OK;
 }
 
-/* Applies a judged pass to the ledger and the counts. The ledger has had a pass that is accepted
- * later, so only its counts are left, and they wait until a delivery ends. */
+/* Applies a judged pass to the ledger, and keeps its changes of the counts. The ledger has had a
+ * pass that is accepted later, so only its counts are left, and they wait until a delivery ends. */
 static enum status commit(struct join_state *s, const struct pass_record *record,
                           struct text changes, struct error *err)
 {
     bool is_accepted_later = record->number <= ledger_pass(s->ledger);
-    if (is_accepted_later) {
-        if (changes.n) buffer_add(&s->deferred, changes.s, changes.n);
-        return packed_status(&s->deferred, "counters", err);
-    }
-    s->judged = record->number;
-    TRY(ledger_apply(s->ledger, record, err));
-    TRY(counts_commit(s->counts, add_to_lineage(s, changes), err));
+    struct buffer *kept = is_accepted_later ? &s->deferred : &s->changes;
+    assert(!s->uncounted);
+    if (changes.n) buffer_add(kept, changes.s, changes.n);
+    TRY(packed_status(kept, "counters", err));
+    if (is_accepted_later) return ST_OK;
+    s->uncounted = record->number;
+    return ledger_apply(s->ledger, record, err);
+}
+
+enum status join_state_count(struct join_state *s, struct error *err)
+{
+    if (!s->uncounted) return ST_OK;
+    const struct text changes = {s->changes.text, s->changes.n};
     bool delivery_continues = ledger_delivery(s->ledger).n > 0;
-    return delivery_continues ? ST_OK : commit_deferred(s, err);
+    pthread_mutex_lock(&s->lock);
+    enum status st = counts_commit(s->counts, add_to_lineage(s, changes), err);
+    if (st == ST_OK && !delivery_continues) st = commit_deferred(s, err);
+    s->judged = s->uncounted;
+    pthread_cond_broadcast(&s->changed);
+    pthread_mutex_unlock(&s->lock);
+    s->uncounted = 0;
+    buffer_close(&s->changes);
+    return st;
 }
 
 /* Advances the clock by a pass that is learnt: by its rows with data.time, and otherwise by the
@@ -278,7 +297,6 @@ enum status join_state_pass(struct join_state *s, const struct journal_record *r
     out->is_explained = is_explained(s, record);
     if (st == ST_OK) st = commit(s, &record->pass, note.says.changes, err);
     if (st == ST_OK && trained) st = learn(s, record, note.says.time, out, err);
-    pthread_cond_broadcast(&s->changed);
     pthread_mutex_unlock(&s->lock);
     mem_free(note.bytes);
     return st;

@@ -56,6 +56,9 @@ struct pass_time {
 enum status join_state_pass(struct join_state *s, const struct journal_record *record,
                             bool trained, struct pass_time *out,
                             struct error *err) MUST_USE;
+/* Must follow that call. Until then the counts lack the pass, and the joiner begins no other
+ * delivery, so counts_find() still has the values of a new pass's last delivery. */
+enum status join_state_count(struct join_state *s, struct error *err) MUST_USE;
 /* Says that no checkpoint is older than this pass, so that copies can be deleted. */
 void join_state_cover(struct join_state *s, uint64_t pass);
 /* The configuration with the side tables of the newest pass that is trained on. With `events`, its

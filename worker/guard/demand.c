@@ -1,0 +1,63 @@
+/* Counts pairs of rows with the same item, within two samples and between them. */
+#include "worker/guard/demand.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+#include "common/base/smaller.h"
+
+/* The demand has moved if fewer than this share of the expected pairs are left. */
+static const double LEAST_KEPT = 0.6;
+
+void demand_add(struct demand *d, uint64_t item)
+{
+    d->items[d->n++ % DEMAND_ROWS] = item;
+}
+
+void demand_add_all(struct demand *d, const struct demand *more)
+{
+    for (size_t i = 0; i < smaller(more->n, DEMAND_ROWS); i++)
+        demand_add(d, more->items[i]);
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return (x > y) - (x < y);
+}
+
+static void sort_items(struct demand *d)
+{
+    d->n = smaller(d->n, DEMAND_ROWS);
+    qsort(d->items, d->n, sizeof *d->items, compare_keys);
+}
+
+/* The pairs of a row of `a` and a row of `b` that have the same item. Both are sorted. */
+static double count_pairs(const struct demand *a, const struct demand *b)
+{
+    size_t pairs = 0, first = 0, end = 0;
+    for (size_t i = 0; i < a->n; i++) {
+        while (first < b->n && b->items[first] < a->items[i]) first++;
+        while (end < b->n && b->items[end] <= a->items[i]) end++;
+        pairs += end - first;
+    }
+    return (double)pairs;
+}
+
+/* The chance that two different rows have the same item. */
+static double concentration(const struct demand *d)
+{
+    double n = (double)d->n;
+    return (count_pairs(d, d) - n) / (n * (n - 1));
+}
+
+bool demand_has_moved(const struct demand *before, const struct demand *now)
+{
+    struct demand a = *before, b = *now;
+    if (a.n < 2 || b.n < 2) return false;
+    sort_items(&a);
+    sort_items(&b);
+    double chance = fmax(concentration(&a), concentration(&b));
+    double expected = chance * (double)a.n * (double)b.n;
+    return count_pairs(&a, &b) + 3 * sqrt(expected) < LEAST_KEPT * expected;
+}
