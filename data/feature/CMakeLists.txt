@@ -8,7 +8,7 @@ mtps_library(feature
     counters/held.c counters/cell.c counters/key.c counters/prior.c counters/reader.c counters/rows.c
     counters/state.c counters/walk.c
     expr/expr_build.c expr/expr_eval.c expr/expr_lex.c expr/expr_parse.c expr/expr_text.c expr/expr_time.c
-    expr/expr_value.c
+    expr/expr_columns.c expr/expr_list.c expr/expr_steps.c expr/expr_value.c
     ranking/ranking.c ranking/ranking_compute.c
     values/values.c values/values_compose.c values/values_items.c values/values_time.c
     values/values_typed.c values/values_vector.c

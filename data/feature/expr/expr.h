@@ -47,6 +47,16 @@ enum status expr_parse_indexed(const struct text_cfg *text, const char *const *k
 enum status expr_parse_number(const struct text_cfg *text, const char *const *known,
                               size_t n_known, const char *const *numbers, size_t n_numbers,
                               struct expr **out, struct error *err) MUST_USE;
+/* How the cells of a column hold lists. Its texts are borrowed. */
+struct expr_list_form {
+    const char *split; /* between items; NULL: the column has single values */
+    const char *pair;  /* between an item and its weight, or NULL */
+};
+/* Parses an expression over columns that have these forms[n_known]. With a list, ==, !=, `in`
+ * and `not in` ask whether it has such an item, and a missing list has none. */
+enum status expr_parse_with_lists(const struct text_cfg *text, const char *const *known,
+                                  const struct expr_list_form *forms, size_t n_known,
+                                  struct expr **out, struct error *err) MUST_USE;
 void expr_destroy(struct expr *e);
 
 /* Columns the expression reads, each once; the order of expr_eval's inputs. */
@@ -57,7 +67,7 @@ bool expr_column_is_string(const struct expr *e, size_t i); /* else number */
 bool expr_column_asks(const struct expr *e, size_t i);
 /* A number column that is never read as a time, so its text does not matter. */
 bool expr_column_is_number(const struct expr *e, size_t i);
-/* The separator of a column that n_items() or item() reads as a list; its s is NULL otherwise. */
+/* The separator of a column that a function of lists reads; its s is NULL otherwise. */
 struct text expr_column_split(const struct expr *e, size_t i);
 /* True when the expression is one bare column (its value is then the column's text). */
 bool expr_is_column(const struct expr *e);
@@ -82,6 +92,18 @@ enum status expr_eval(const struct expr *e, const struct text *columns,
 enum status expr_eval_values(const struct expr *e, const struct value *columns,
                              struct expr_scratch *scratch, struct value *out,
                              struct error *err) MUST_USE;
+
+/* The work of an evaluation, in steps of at most about a nanosecond. */
+struct expr_steps {
+    uint64_t most, taken;
+};
+/* The same as expr_eval_values() for an expression that is not trusted. It adds to steps->taken,
+ * and stops with ST_DATA before an instruction that would exceed steps->most. */
+enum status expr_eval_within(const struct expr *e, const struct value *columns,
+                             struct expr_scratch *scratch, struct expr_steps *steps,
+                             struct value *out, struct error *err) MUST_USE;
+/* The steps of value_id_text() for this number. */
+uint64_t expr_steps_to_print(double x);
 
 /* The whole number as INT or WIDE. */
 struct value value_whole(__int128 i);

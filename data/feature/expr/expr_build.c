@@ -122,5 +122,5 @@ bool expr_build_finish(struct expr_build *b, struct expr *e)
     e->lists = copy(e->arena, b->lists, b->n_lists, sizeof *e->lists);
     e->columns = copy(e->arena, b->columns, b->n_columns, sizeof *e->columns);
     e->n_columns = b->n_columns;
-    return e->code && e->constants && e->lists && e->columns;
+    return e->code && e->constants && e->lists && e->columns && expr_list_sort_all(e, b->n_lists);
 }

@@ -16,6 +16,7 @@ struct expr_part {
     uint32_t type; /* variable */
     size_t at;     /* where it starts */
     size_t column; /* a bare column: 1 + the place of its instruction; else 0 */
+    size_t list;   /* it is a list: 1 + the column that has its form; else 0 */
 };
 
 struct expr_variable {

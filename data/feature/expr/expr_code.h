@@ -62,6 +62,9 @@ enum expr_op {
     OP_IS_MISSING,
     OP_N_ITEMS,
     OP_ITEM,
+    OP_HAS_ITEM,
+    OP_ITEM_EQUALS, /* == with a list on its left; arg: the column that has its form */
+    OP_EQUALS_ITEM, /* the same with the list on its right */
     OP_CONTAINS,
     OP_CONCAT,
     OP_LOWER,
@@ -96,12 +99,15 @@ struct expr_cell {
 };
 
 struct expr_list {
-    uint32_t first, n; /* constants */
+    uint32_t first, n;              /* constants */
+    size_t items_of;                /* 1 + the column of a list that is tested; else 0 */
+    const struct expr_cell *sorted; /* [n] the constants, with texts spelt as ids */
 };
 
 struct expr_column {
     const char *name;
     bool is_string;
+    struct expr_list_form form;
 };
 
 struct expr {
@@ -153,6 +159,23 @@ char *expr_text_take(struct expr_scratch *s, size_t n) MUST_USE;
 void expr_text_reset(struct expr_scratch *s);
 void expr_text_unread(struct expr_scratch *s, struct text t); /* for expr_unread_time() */
 struct expr_cell *expr_text_stack(struct expr_scratch *s); /* [-1 .. EXPR_STACK) */
+
+/* ---- membership (expr_list.c); all give false when out of memory ---- */
+
+/* Fills `sorted` of each list of a finished expression. */
+bool expr_list_sort_all(struct expr *e, size_t n_lists) MUST_USE;
+/* These replace their first argument with the result. Any argument may be missing. */
+bool expr_list_in(const struct expr *e, const struct expr_list *list, struct expr_scratch *scratch,
+                  struct expr_cell *a) MUST_USE;
+bool expr_list_equal(const struct expr *e, const struct expr_instr *at, struct expr_scratch *scratch,
+                     struct expr_cell *args) MUST_USE;
+bool expr_list_has_item(const struct expr *e, struct expr_scratch *scratch, struct expr_cell *args) MUST_USE;
+
+/* ---- work (expr_steps.c) ---- */
+
+/* The steps that an instruction will take. `top` is the topmost value of the stack. */
+uint64_t expr_steps_of(const struct expr *e, const struct expr_instr *at, const struct value *columns,
+                       const struct expr_cell *top);
 
 /* ---- functions on strings and times (expr_text.c, expr_time.c) ---- */
 

@@ -12,6 +12,7 @@
 struct eval_inputs {
     const struct text *texts;
     const struct value *values; /* when texts is NULL */
+    struct expr_steps *steps;   /* of expr_eval_within(), else NULL */
 };
 
 static enum status misfit(const struct expr *e, size_t column, struct text t, enum values_result fit,
@@ -257,16 +258,6 @@ static bool is_same(const struct expr *e, const struct expr_cell *a, const struc
                           values_id_by(e->values, (struct text){b->u.s, b->n}, y));
 }
 
-static struct expr_cell is_in(const struct expr *e, const struct expr_cell *a,
-                              uint32_t list)
-{
-    const struct expr_list *l = &e->lists[list];
-    for (uint32_t i = 0; i < l->n; i++)
-        if (is_same(e, a, &e->constants[l->first + i]))
-            return expr_cell_int(1);
-    return expr_cell_int(0);
-}
-
 /* ---- the machine ---- */
 
 static struct expr_cell on_numbers(const struct expr *e, enum expr_op op, const struct expr_cell *a, size_t n)
@@ -381,6 +372,14 @@ static enum status load_column(const struct expr *e, const struct expr_instr *at
     return column_of_value(e, at, &in->values[at->arg], scratch, out, err);
 }
 
+static enum status take_steps(const struct expr *e, const struct expr_instr *at, const struct eval_inputs *in,
+                              const struct expr_cell *top, struct error *err)
+{
+    in->steps->taken += expr_steps_of(e, at, in->values, top);
+    if (in->steps->taken <= in->steps->most) return ST_OK;
+    return error_set(err, ST_DATA, "the expression needs too much work");
+}
+
 static enum status run(const struct expr *e, const struct eval_inputs *in,
                        struct expr_scratch *scratch, struct value *out, struct error *err)
 {
@@ -392,6 +391,7 @@ static enum status run(const struct expr *e, const struct eval_inputs *in,
     for (uint32_t at = 0; at < e->n_code; at++) {
         const struct expr_instr *now = &e->code[at];
         uint32_t to;
+        if (UNLIKELY(in->steps != NULL)) TRY(take_steps(e, now, in, top, err));
         switch ((enum expr_op)now->op) {
         case OP_COLUMN:
             if (!last_load || last_load->arg != now->arg || last_load->n_args != now->n_args)
@@ -404,9 +404,16 @@ static enum status run(const struct expr *e, const struct eval_inputs *in,
             break;
         case OP_IN:
         case OP_NOT_IN:
-            if (top->kind == VALUE_MISSING) break;
-            *top = is_in(e, top, now->arg);
-            if (now->op == OP_NOT_IN) top->u.i = !top->u.i;
+            if (!expr_list_in(e, &e->lists[now->arg], scratch, top)) return mem_error(err, "a list", top->n);
+            if (now->op == OP_NOT_IN && top->kind != VALUE_MISSING) top->u.i = !top->u.i;
+            break;
+        case OP_HAS_ITEM:
+            top -= 2;
+            if (!expr_list_has_item(e, scratch, top)) return mem_error(err, "a list", top->n);
+            break;
+        case OP_ITEM_EQUALS:
+        case OP_EQUALS_ITEM:
+            if (!expr_list_equal(e, now, scratch, --top)) return mem_error(err, "a list", top->n);
             break;
         case OP_AND:
             top--;
@@ -447,4 +454,11 @@ enum status expr_eval_values(const struct expr *e, const struct value *columns,
                              struct error *err)
 {
     return run(e, &(struct eval_inputs){.values = columns}, scratch, out, err);
+}
+
+enum status expr_eval_within(const struct expr *e, const struct value *columns,
+                             struct expr_scratch *scratch, struct expr_steps *steps,
+                             struct value *out, struct error *err)
+{
+    return run(e, &(struct eval_inputs){.values = columns, .steps = steps}, scratch, out, err);
 }

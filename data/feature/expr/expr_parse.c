@@ -25,6 +25,7 @@ struct parser {
     const struct text_set *index; /* of known, or NULL */
     const char *const *numbers;   /* of expr_parse_number(), else NULL */
     size_t n_numbers;
+    const struct expr_list_form *forms; /* of known, or NULL */
     struct expr_lexer lexer;
     struct expr_token now; /* the word looked at */
     struct expr_build build;
@@ -60,6 +61,7 @@ static const struct function {
     {"is_missing", "a", TYPE_NUMBER, OP_IS_MISSING},
     {"n_items", "ss", TYPE_NUMBER, OP_N_ITEMS},
     {"item", "ssn", TYPE_STRING, OP_ITEM},
+    {"has_item", "ssa", TYPE_NUMBER, OP_HAS_ITEM},
     {"contains", "ss", TYPE_NUMBER, OP_CONTAINS},
     {"concat", "a*", TYPE_STRING, OP_CONCAT},
     {"lower", "s", TYPE_STRING, OP_LOWER},
@@ -198,7 +200,7 @@ static bool need_same(struct parser *p, const struct expr_part *a,
 static bool typed(struct parser *p, enum expr_type type, size_t at, struct expr_part *out)
 {
     out->at = at;
-    out->column = 0;
+    out->column = out->list = 0;
     return expr_build_variable(&p->build, type, at, &out->type) ? true : fail_memory(p);
 }
 
@@ -261,7 +263,10 @@ static bool parse_column(struct parser *p, struct text name, size_t at,
     const char *kept = arena_strndup(p->arena, name.s, name.n);
     size_t column;
     if (!kept || !expr_build_column(&p->build, kept, at, &column)) return fail_memory(p);
-    *out = (struct expr_part){p->build.column_type[column], at, p->build.n_code + 1};
+    *out = (struct expr_part){p->build.column_type[column], at, p->build.n_code + 1, 0};
+    for (size_t i = 0; p->forms && i < p->n_known; i++)
+        if (!strcmp(p->known[i], kept)) p->build.columns[column].form = p->forms[i];
+    if (p->build.columns[column].form.split) out->list = column + 1;
     if (is_number(p, name)) (void)expr_build_bind(&p->build, out->type, TYPE_NUMBER, at);
     return emit(p, OP_COLUMN, 0, column, 1);
 }
@@ -336,6 +341,7 @@ struct branches {
     size_t jumps[EXPR_STACK]; /* instructions that jump to the end */
     size_t n;
     size_t to_else;
+    size_t list; /* of the first argument that is a list and may become the result */
 };
 
 static void land(struct parser *p, size_t instr)
@@ -375,6 +381,7 @@ static bool parse_arguments(struct parser *p, const struct function *f, size_t a
         if (*n == EXPR_STACK - 1) return fail(p, p->now.at, "too many arguments; the limit is 255");
         if (!parse_or(p, &part) || !check_argument(p, f, kind, &part, branch))
             return false;
+        if (!b->list && (kind == 'v' || f->op == OP_LOWER)) b->list = part.list;
         ++*n;
         bool comma;
         if (!take(p, ",", &comma)) return false;
@@ -402,10 +409,12 @@ static bool parse_call(struct parser *p, struct text name, size_t at,
     if (!parse_arguments(p, f, at, &b, &n, &branch)) return false;
     for (size_t i = 0; i < b.n; i++) land(p, b.jumps[i]);
     if (f->op == OP_IF || f->op == OP_COALESCE) {
-        *out = (struct expr_part){branch.type, at, 0};
+        *out = (struct expr_part){branch.type, at, 0, b.list};
         return true;
     }
-    return typed(p, f->result, at, out) && emit(p, f->op, n, 0, 1 - (int)n);
+    if (!typed(p, f->result, at, out)) return false;
+    out->list = b.list;
+    return emit(p, f->op, n, 0, 1 - (int)n);
 }
 
 /* ---- operators ---- */
@@ -542,7 +551,7 @@ static bool parse_list_item(struct parser *p, const struct expr_part *left, uint
     if (minus && c.kind == VALUE_WIDE) c = expr_cell_wide(-expr_cell_whole_value(&c));
     if (!typed(p, t.kind == TOKEN_NUMBER ? TYPE_NUMBER : TYPE_STRING, at, &item))
         return false;
-    if (!need_same(p, left, &item, "'in' compares values")) return false;
+    if (!left->list && !need_same(p, left, &item, "'in' compares values")) return false;
     if (!expr_build_constant(&p->build, c, &index)) return fail_memory(p);
     ++*n;
     return advance(p);
@@ -550,7 +559,7 @@ static bool parse_list_item(struct parser *p, const struct expr_part *left, uint
 
 static bool parse_list(struct parser *p, struct expr_part *left, enum expr_op op)
 {
-    struct expr_list list = {(uint32_t)p->build.n_constants, 0};
+    struct expr_list list = {.first = (uint32_t)p->build.n_constants, .items_of = left->list};
     size_t index;
     bool comma = true;
     if (!expect(p, "[")) return false;
@@ -559,6 +568,22 @@ static bool parse_list(struct parser *p, struct expr_part *left, enum expr_op op
     if (!expect(p, "]")) return false;
     if (!expr_build_list(&p->build, list, &index)) return fail_memory(p);
     return emit(p, op, 1, index, 0) && typed(p, TYPE_NUMBER, left->at, left);
+}
+
+/* A list equals each of its items, which may be written as texts or as numbers. */
+static bool emit_comparison(struct parser *p, enum expr_op op, const struct expr_part *left,
+                            const struct expr_part *right)
+{
+    bool is_equality = op == OP_EQUAL || op == OP_NOT_EQUAL;
+    if (is_equality && !left->list != !right->list) {
+        size_t column = (left->list ? left->list : right->list) - 1;
+        if (!emit(p, left->list ? OP_ITEM_EQUALS : OP_EQUALS_ITEM, 2, column, -1)) return false;
+        return op == OP_EQUAL || emit(p, OP_NOT, 1, 0, 0);
+    }
+    if (!need_same(p, left, right, "comparison")) return false;
+    /* Order between columns of no known type is that of numbers. */
+    if (!is_equality) (void)expr_build_bind(&p->build, left->type, TYPE_NUMBER, left->at);
+    return emit(p, op, 2, 0, -1);
 }
 
 static bool parse_comparison(struct parser *p, struct expr_part *out)
@@ -575,11 +600,8 @@ static bool parse_comparison(struct parser *p, struct expr_part *out)
     if (!row) return true;
     if (row->op == OP_NOT_IN && !expect(p, "in")) return false;
     if (row->op == OP_IN || row->op == OP_NOT_IN) return parse_list(p, out, row->op);
-    if (!parse_sum(p, &right) || !need_same(p, out, &right, "comparison")) return false;
-    /* Order between columns of no known type is that of numbers. */
-    if (row->op != OP_EQUAL && row->op != OP_NOT_EQUAL)
-        (void)expr_build_bind(&p->build, out->type, TYPE_NUMBER, out->at);
-    if (!emit(p, row->op, 2, 0, -1) || !typed(p, TYPE_NUMBER, out->at, out)) return false;
+    if (!parse_sum(p, &right) || !emit_comparison(p, row->op, out, &right)) return false;
+    if (!typed(p, TYPE_NUMBER, out->at, out)) return false;
     size_t at = p->now.at;
     if (!take_operator(p, rows, &again)) return false;
     return again ? fail(p, at, "comparisons cannot be chained: write 'a < b and b < c'")
@@ -710,68 +732,14 @@ enum status expr_parse_number(const struct text_cfg *text, const char *const *kn
     return parse(p, out, err);
 }
 
+enum status expr_parse_with_lists(const struct text_cfg *text, const char *const *known,
+                                  const struct expr_list_form *forms, size_t n_known,
+                                  struct expr **out, struct error *err)
+{
+    return parse((struct parser){.cfg = text, .known = known, .n_known = n_known, .forms = forms}, out, err);
+}
+
 void expr_destroy(struct expr *e)
 {
     if (e) arena_destroy(e->arena);
-}
-
-size_t expr_n_columns(const struct expr *e)
-{
-    return e->n_columns;
-}
-
-const char *expr_column(const struct expr *e, size_t i)
-{
-    return e->columns[i].name;
-}
-
-bool expr_column_is_string(const struct expr *e, size_t i)
-{
-    return e->columns[i].is_string;
-}
-
-bool expr_column_asks(const struct expr *e, size_t i)
-{
-    for (size_t k = 0; k < e->n_code; k++)
-        if (e->code[k].op == OP_COLUMN && e->code[k].arg == i && e->code[k].n_args == ASK_NUMBER) return false;
-    return !e->columns[i].is_string;
-}
-
-bool expr_column_is_number(const struct expr *e, size_t i)
-{
-    for (size_t k = 0; k < e->n_code; k++)
-        if (e->code[k].op == OP_COLUMN && e->code[k].arg == i && e->code[k].n_args == ASK_TIME)
-            return false;
-    return !e->columns[i].is_string;
-}
-
-/* Whether the code from k on completes n_items(), or item() with a plain index. */
-static bool ends_list_function(const struct expr *e, size_t k)
-{
-    if (e->code[k].op == OP_N_ITEMS) return true;
-    if (e->code[k].op != OP_CONST && e->code[k].op != OP_COLUMN) return false;
-    if (++k < e->n_code && e->code[k].op == OP_NEG) k++;
-    return k < e->n_code && e->code[k].op == OP_ITEM;
-}
-
-struct text expr_column_split(const struct expr *e, size_t i)
-{
-    for (size_t k = 0; k + 2 < e->n_code; k++) {
-        const struct expr_instr *c = &e->code[k];
-        if (c[0].op != OP_COLUMN || c[0].arg != i || c[1].op != OP_CONST) continue;
-        const struct expr_cell *split = &e->constants[c[1].arg];
-        if (split->kind == VALUE_STRING && split->n && ends_list_function(e, k + 2))
-            return (struct text){split->u.s, split->n};
-    }
-    return (struct text){NULL, 0};
-}
-
-bool expr_is_column(const struct expr *e)
-{
-    return e->is_column;
-}
-
-bool expr_gives_string(const struct expr *e)
-{
-    return e->gives_string;
 }

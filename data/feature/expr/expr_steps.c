@@ -1,0 +1,85 @@
+/* Estimates the steps of an instruction before it runs. A step takes at most about a
+ * nanosecond. */
+#include <math.h>
+#include <stdlib.h>
+
+#include "data/feature/expr/expr_code.h"
+
+enum {
+    PLAIN = 8,
+    COLUMN = 30,
+    FUNCTION = 60,
+    TIME = 200,
+    COMPARISON = 12, /* in a binary search */
+    COPIED_BYTE = 1, /* it is copied, compared or hashed */
+    PARSED_BYTE = 8, /* it is searched, counted or split */
+    PRINTED_WHOLE = 40,
+    PRINTED_FRACTION = 1500,
+    PRINTED_EXTREME = 30000 /* up to 17 attempts with hundreds of digits */
+};
+
+uint64_t expr_steps_to_print(double x)
+{
+    if (fabs(x) <= 0x1p53 && x == floor(x)) return PRINTED_WHOLE;
+    return fabs(x) > 1e-30 && fabs(x) < 1e15 ? PRINTED_FRACTION : PRINTED_EXTREME;
+}
+
+/* Numbers among the arguments are turned into texts. */
+static uint64_t steps_of_texts(const struct expr_cell *args, size_t n, uint64_t per_byte)
+{
+    uint64_t steps = FUNCTION;
+    for (const struct expr_cell *a = args; a < args + n; a++) {
+        if (a->kind == VALUE_STRING)
+            steps += PLAIN + a->n * per_byte;
+        else if (a->kind != VALUE_MISSING)
+            steps += expr_steps_to_print(expr_cell_number(a));
+    }
+    return steps;
+}
+
+static uint64_t steps_of_in(const struct expr_list *list, const struct expr_cell *a)
+{
+    uint64_t depth = 32 - (uint64_t)__builtin_clz(list->n), search = depth * COMPARISON;
+    if (list->items_of)
+        return search + steps_of_texts(a, 1, 2 * PARSED_BYTE + search / 2);
+    return search + (a->kind == VALUE_STRING ? steps_of_texts(a, 1, COPIED_BYTE) : PLAIN);
+}
+
+/* fmod() takes a turn for each bit by which the exponents differ. */
+static uint64_t steps_of_modulo(const struct expr_cell *args)
+{
+    int x = 0, y = 0;
+    if (args[0].kind == VALUE_MISSING || args[1].kind == VALUE_MISSING) return PLAIN;
+    frexp(expr_cell_number(&args[0]), &x);
+    frexp(expr_cell_number(&args[1]), &y);
+    return FUNCTION + PLAIN * (uint64_t)abs(x - y);
+}
+
+static uint64_t steps_of_function(enum expr_op op, const struct expr_cell *args, size_t n)
+{
+    if (op >= OP_HOUR)
+        return TIME + steps_of_texts(args, args->kind == VALUE_STRING, PARSED_BYTE);
+    if (op == OP_CONCAT || op == OP_LOWER || op == OP_HASH)
+        return steps_of_texts(args, n, COPIED_BYTE);
+    if (op == OP_CONTAINS) return steps_of_texts(args, n, 2 * COPIED_BYTE);
+    if (op >= OP_N_ITEMS) return steps_of_texts(args, n, 2 * PARSED_BYTE);
+    if (args->kind == VALUE_STRING) return steps_of_texts(args, n, COPIED_BYTE);
+    if (op == OP_MOD) return steps_of_modulo(args);
+    return op >= OP_FLOOR && op <= OP_POW ? FUNCTION : PLAIN * (1 + n);
+}
+
+uint64_t expr_steps_of(const struct expr *e, const struct expr_instr *at,
+                       const struct value *columns, const struct expr_cell *top)
+{
+    enum expr_op op = (enum expr_op)at->op;
+    if (op == OP_COLUMN) {
+        const struct value *v = &columns[at->arg];
+        bool is_string = e->columns[at->arg].is_string;
+        if (v->kind == VALUE_STRING)
+            return COLUMN + v->s.n * (is_string ? COPIED_BYTE : PARSED_BYTE);
+        return is_string && v->kind == VALUE_FLOAT ? expr_steps_to_print(v->f) : COLUMN;
+    }
+    if (op == OP_IN || op == OP_NOT_IN) return steps_of_in(&e->lists[at->arg], top);
+    if (op <= OP_OR || op == OP_IS_MISSING) return PLAIN;
+    return steps_of_function(op, top + 1 - at->n_args, at->n_args);
+}
