@@ -328,8 +328,53 @@ enum status scan_best(const struct scan_index *index, const struct scan_query *q
     return ST_OK;
 }
 
+/* ---- all items ---- */
+
+/* A number that rises as the score falls. 0 and -0 have the same. */
+static uint32_t falling_key(float score)
+{
+    uint32_t bits;
+    score += 0.0f;
+    memcpy(&bits, &score, sizeof bits);
+    return bits >> 31 ? bits : ~bits & 0x7fffffffu;
+}
+
+/* One pass of a radix sort, which keeps the order of hits with the same byte. */
+static void sort_by_byte(const struct scan_hit *from, size_t n, unsigned shift,
+                         struct scan_hit *to)
+{
+    size_t next[257] = {0};
+    for (size_t i = 0; i < n; i++)
+        next[1 + (falling_key(from[i].score) >> shift & 255)]++;
+    for (size_t byte = 1; byte < 256; byte++) next[byte] += next[byte - 1];
+    for (size_t i = 0; i < n; i++)
+        to[next[falling_key(from[i].score) >> shift & 255]++] = from[i];
+}
+
+enum status scan_all(const struct scan_index *index, const float *vector,
+                     struct scan_work *w, struct error *err)
+{
+    const struct scan_items *items = &index->items;
+    w->n_hits = w->n_rescored = 0;
+    if (!items->n || !vec_is_moderate(items->dim, vector)) return ST_OK;
+    TRY(ARRAY_NEED(w->hits, w->max_hits, items->n, "the order of all items", err));
+    TRY(ARRAY_NEED(w->spare, w->max_spare, items->n, "the order of all items", err));
+    for (uint32_t i = 0; i < items->n; i++) {
+        if (!is_usable(items, i)) continue;
+        float dot = vec_dot(items->dim, vector, items->vectors + i * items->dim);
+        w->hits[w->n_hits++] = (struct scan_hit){dot + items->biases[i], i};
+    }
+    w->n_rescored = w->n_hits;
+    for (unsigned shift = 0; shift < 32; shift += 16) {
+        sort_by_byte(w->hits, w->n_hits, shift, w->spare);
+        sort_by_byte(w->spare, w->n_hits, shift + 8, w->hits);
+    }
+    return ST_OK;
+}
+
 void scan_work_close(struct scan_work *w)
 {
+    mem_free(w->spare);
     mem_free(w->hits);
     mem_free(w->codes);
     *w = (struct scan_work){0};

@@ -54,6 +54,8 @@ struct scan_work {
     size_t n_rescored; /* items that were scored in f32 */
     /* Private. */
     size_t max_hits;
+    struct scan_hit *spare; /* for sorting */
+    size_t max_spare;
     int8_t *codes;
     size_t max_codes;
 };
@@ -62,5 +64,9 @@ void scan_work_close(struct scan_work *w);
 /* It fails only for lack of memory. */
 enum status scan_best(const struct scan_index *index, const struct scan_query *query,
                       struct scan_work *w, struct error *err) MUST_USE;
+/* Finds all items, as scan_best() would without `accepts`. It is faster than that function if k
+ * is more than a few percent of the items. */
+enum status scan_all(const struct scan_index *index, const float *vector,
+                     struct scan_work *w, struct error *err) MUST_USE;
 
 #endif

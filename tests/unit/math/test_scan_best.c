@@ -71,11 +71,16 @@ static size_t compare_with_sorting(const struct scan_items *items, struct scan_q
         assert_int_equal(w.n_hits, n < q.k ? n : q.k);
         if (w.n_hits) assert_memory_equal(w.hits, all, w.n_hits * sizeof *all);
     }
-    n = w.n_rescored;
+    size_t n_rescored = w.n_rescored;
+    if (!q.accepts) {
+        assert_int_equal(scan_all(index, q.vector, &w, NULL), ST_OK);
+        assert_int_equal(w.n_hits, n);
+        if (n) assert_memory_equal(w.hits, all, n * sizeof *all);
+    }
     scan_work_close(&w);
     scan_index_destroy(index);
     mem_free(all);
-    return n;
+    return n_rescored;
 }
 
 static bool is_rare(UNUSED void *arg, uint32_t item)
@@ -117,6 +122,57 @@ static void test_few_items_are_scored_again(UNUSED void **state)
     }
 }
 
+/* ---- bounds that are reached ---- */
+
+enum { WIDE = 64, WINNER = 1024 };
+
+/* The best item comes long after a rival whose score is only just lower, so it is found only if
+ * its bound is at least about its score. Its mirror image keeps the centre at 0. */
+static void find_narrow_winner(const float *query, const float *winner, float bias)
+{
+    enum { N = WINNER + 2 };
+    static float vectors[N][WIDE], biases[N];
+    for (size_t j = 0; j < WIDE; j++) {
+        vectors[WINNER][j] = winner[j];
+        vectors[WINNER + 1][j] = -winner[j];
+    }
+    biases[WINNER] = bias;
+    biases[0] = (vec_dot(WIDE, query, winner) + bias) * 0.999f;
+    compare_with_sorting(&(struct scan_items){N, WIDE, vectors[0], biases},
+                         (struct scan_query){.vector = query, .k = 1});
+}
+
+/* A largest element of 127 gives a scale of 1, so the codes are the rounded elements. */
+static void fill(float *vector, float first, float others)
+{
+    for (size_t j = 0; j < WIDE; j++) vector[j] = j ? others : first;
+}
+
+/* Nearly all elements of the item lose almost 1/2, each in the direction of the query. */
+static void test_slack_covers_the_rounding_of_items(UNUSED void **state)
+{
+    float query[WIDE], item[WIDE];
+    fill(query, 127, 127);
+    fill(item, 127, 0.499f);
+    find_narrow_winner(query, item, 0);
+}
+
+/* What the query loses is parallel to the longest item. */
+static void test_slack_covers_the_rounding_of_queries(UNUSED void **state)
+{
+    float query[WIDE], item[WIDE];
+    fill(query, 127, 0.499f);
+    fill(item, 0, 127);
+    find_narrow_winner(query, item, 0);
+}
+
+/* The nearest bfloat16 of this bias is 1, which is below the rival's score. */
+static void test_biases_are_rounded_up(UNUSED void **state)
+{
+    const float zeros[WIDE] = {0};
+    find_narrow_winner(zeros, zeros, 1.003f);
+}
+
 static void test_items_that_are_not_finite_are_left_out(UNUSED void **state)
 {
     const float vectors[] = {1, NAN, 3, INFINITY, 2}, biases[] = {0, 0, NAN, 0, 0},
@@ -130,6 +186,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_scan_is_exact),
         cmocka_unit_test(test_few_items_are_scored_again),
+        cmocka_unit_test(test_slack_covers_the_rounding_of_items),
+        cmocka_unit_test(test_slack_covers_the_rounding_of_queries),
+        cmocka_unit_test(test_biases_are_rounded_up),
         cmocka_unit_test(test_items_that_are_not_finite_are_left_out)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
