@@ -562,7 +562,7 @@ components:
                 nullable: true
                 description: Other values for parameters of the named scores
                 additionalProperties: {$ref: "#/components/schemas/Param"}
-              filter: {type: string, nullable: true, description: "An expression over the item's columns that must be true"}
+              filter: {type: string, nullable: true, description: "An expression over the item's columns and counters that must be true"}
               exclude: {type: array, nullable: true, description: Ids of items to leave out, items: {$ref: "#/components/schemas/Value"}}
               max_per:
                 type: object
@@ -598,7 +598,7 @@ components:
       description: The request has neither a Content-Length nor chunked encoding
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     TooLarge:
-      description: The request exceeds --max-body, --max-rows or --max-values
+      description: The request exceeds --max-body, --max-rows, --max-values or --max-work
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     OtherType:
       description: The Content-Type is not supported, or the body has a Content-Encoding

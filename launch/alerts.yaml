@@ -72,6 +72,13 @@ groups:
         annotations:
           summary: "Requests for {{ $labels.model }} differ from training in {{ $labels.feature }}{{ $labels.task }}: {{ $labels.measure }}."
 
+      - alert: MtpsUsersUnknown
+        expr: rate(mtps_unknown_users_total[15m]) > 0.95 * rate(mtps_lists_total[15m]) and increase(mtps_lists_total[15m]) >= 50
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "Nearly all users of {{ $labels.model }} are unknown, and get only popular items."
+
       - alert: MtpsCannotFetchVersions
         expr: mtps_fetch_failing > 0
         for: 15m

@@ -212,13 +212,17 @@ static size_t used_column(const struct export *e, const char *name)
     return c;
 }
 
-bool export_scoring_reads(const struct export *e, const char *column)
+bool export_model_reads(const struct export *e, const char *column)
 {
-    const char *seen = export_recommends(e) ? e->settings->retrieve->seen.text : NULL;
-    if (seen && !strcmp(seen, column)) return true;
     for (size_t c = 0; c < e->ranking->n_columns; c++)
         if (!strcmp(e->ranking->columns[c], column)) return true;
     return used_column(e, column) != SIZE_MAX;
+}
+
+bool export_scoring_reads(const struct export *e, const char *column)
+{
+    const char *seen = export_recommends(e) ? e->settings->retrieve->seen.text : NULL;
+    return (seen && !strcmp(seen, column)) || export_model_reads(e, column);
 }
 
 /* Every column that scoring reads, once, with its owner: -1 or a join. */

@@ -49,6 +49,11 @@ bool export_is_item_table(const struct export *e, size_t join)
     return true;
 }
 
+bool export_is_item_column(const struct export *e, const char *column)
+{
+    return export_recommends(e) && is_item_key(e, e->settings->data.n_joins, column);
+}
+
 /* ---- the catalogue's own table ---- */
 
 static bool is_copied(const struct export *e, const char *const *names, size_t column)

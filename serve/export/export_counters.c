@@ -40,6 +40,34 @@ static int owner_in_training(const struct export *e, const char *name)
     return -1;
 }
 
+/* The filter of a request may read a counter of the item, even if the model does not. */
+static bool filters_may_read(const struct export *e, const struct counter_cfg *c)
+{
+    for (size_t k = 0; k < c->of.n; k++)
+        if (!export_is_item_column(e, c->of.v[k])) return false;
+    return c->of.n > 0 && owner_in_training(e, c->name) == COLUMN_OF_COUNTER;
+}
+
+/* A request to recommend usually has only the user's id, and cannot send the counters of items. */
+static void warn_of_missing_states(const struct export *e)
+{
+    const struct data_cfg *data = &e->settings->data;
+    for (const struct counter_cfg *c = data->counters;
+         c < data->counters + data->n_counters; c++) {
+        if (!export_model_reads(e, c->name)) continue;
+        if (owner_in_training(e, c->name) != COLUMN_OF_COUNTER) continue;
+        char text[768];
+        snprintf(
+            text, sizeof text,
+            "the model reads counters such as %.255s, whose states the bundle lacks, so "
+            "it cannot recommend from a user's id alone: requests must send their "
+            "values; %s to include the states",
+            c->name, e->ckpt ? "add --with-counters" : "set publish.with_counters: true");
+        e->spec->warn(NULL, text);
+        return;
+    }
+}
+
 /* If the files had a counter's column, training has read that, and mtps cannot vouch that it would
  * compute the same values. */
 static void choose_counters(struct export *e)
@@ -48,7 +76,8 @@ static void choose_counters(struct export *e)
     struct export_counters *c = &e->counters;
     for (size_t i = 0; i < data->n_counters; i++) {
         const char *name = data->counters[i].name;
-        if (!export_scoring_reads(e, name)) continue;
+        if (!export_scoring_reads(e, name) && !filters_may_read(e, &data->counters[i]))
+            continue;
         if (owner_in_training(e, name) == COLUMN_OF_COUNTER) {
             c->which[c->n] = i;
             c->v[c->n++] = &data->counters[i];
@@ -92,6 +121,8 @@ enum status export_make_counters(struct export *e, struct error *err)
 {
     struct export_counters *c = &e->counters;
     size_t most = e->settings->data.n_counters;
+    if (!e->spec->with_counters && export_recommends(e) && e->spec->warn)
+        warn_of_missing_states(e);
     if (!e->spec->with_counters) return counters_set_bundled(e->settings, false, err);
     c->before = INFINITY;
     if (e->spec->counters_before) TRY(read_before(e, err));

@@ -60,6 +60,8 @@ enum status export_head(const struct export *e, bool projected, const char *own,
                         char **out, struct error *err) MUST_USE;
 /* Whether a feature or a named score reads the column, or it has the seen items. */
 bool export_scoring_reads(const struct export *e, const char *column);
+/* The same without the seen items: a feature or a named score reads it. */
+bool export_model_reads(const struct export *e, const char *column);
 /* Appends "KEY": "TEXT", to a header. */
 void export_put_member(struct buffer *b, const char *key, const char *text);
 
@@ -109,6 +111,7 @@ enum status export_read_histories(struct export *e, struct error *err) MUST_USE;
 bool export_recommends(const struct export *e);
 /* Whether the side table belongs to that task's items. The bundle then has all its columns. */
 bool export_is_item_table(const struct export *e, size_t join);
+bool export_is_item_column(const struct export *e, const char *column);
 /* Fills e->catalogue from the checkpoint, or from that of a running job, which may be NULL. */
 struct catalogue;
 enum status export_read_catalogue(struct export *e, struct error *err) MUST_USE;

@@ -6,6 +6,7 @@
 #include "common/base/background.h"
 #include "common/base/clock.h"
 #include "common/base/mem.h"
+#include "serve/http/protocol/ask.h"
 
 /* Memory of one thread for the rows of several jobs side by side. */
 struct job_table {
@@ -58,12 +59,12 @@ static void add_named(struct batch_job *job)
 
 void batcher_score_alone(struct batch_job *job)
 {
-    if (job->alone) {
-        job->status = served_answer(job->served, job->alone, &job->error);
-        return;
-    }
-    job->status = served_score(job->served, job->rows, job->n_rows, job->scores, &job->error);
-    if (job->status == MTPS_OK) add_named(job);
+    struct ask plain = {.n_rows = job->n_rows,
+                        .values = (struct mtps_value *)job->rows,
+                        .scores = job->scores,
+                        .params = (double *)job->params};
+    if (job->read && !job->read(job)) return;
+    job->status = served_answer(job->served, job->alone ? job->alone : &plain, &job->error);
 }
 
 /* All jobs at once; false when a row does not fit, or memory is short. */
@@ -89,7 +90,7 @@ static void run(struct job_table *t, struct batch_job *jobs)
     bool together = jobs->next && score_together(t, jobs, count_rows(jobs));
     for (struct batch_job *j = jobs, *next; j; j = next) {
         next = j->next; /* done may end the job's life */
-        if (!together) batcher_score_alone(j);
+        if (!together || j->status == MTPS_USAGE) batcher_score_alone(j);
         j->done(j);
     }
 }
@@ -160,7 +161,7 @@ static void *work(void *arg)
 bool batcher_submit(struct batcher *b, struct batch_job *job)
 {
     pthread_mutex_lock(&b->lock);
-    bool ok = b->counts.waiting < b->spec.max_jobs;
+    bool ok = !b->stop && b->counts.waiting < b->spec.max_jobs;
     if (ok) {
         job->next = NULL;
         job->arrived = clock_nanoseconds();
@@ -213,15 +214,21 @@ enum status batcher_create(const struct batcher_spec *spec, struct batcher **out
     return st;
 }
 
-void batcher_destroy(struct batcher *b)
+void batcher_stop(struct batcher *b)
 {
     if (!b) return;
     pthread_mutex_lock(&b->lock);
     b->stop = true;
     pthread_cond_broadcast(&b->more);
     pthread_mutex_unlock(&b->lock);
+    for (size_t i = 0; i < b->n_started; i++) background_join(&b->tables[i].thread);
+}
+
+void batcher_destroy(struct batcher *b)
+{
+    if (!b) return;
+    batcher_stop(b);
     for (size_t i = 0; i < b->n_started; i++) {
-        background_join(&b->tables[i].thread);
         mem_free(b->tables[i].rows);
         mem_free(b->tables[i].scores);
     }

@@ -45,6 +45,7 @@ static void put_models(struct models *models, struct jsonout *out)
     } counters[] = {
         {"mtps_rows_total", "Rows scored.", offsetof(struct models_item, rows)},
         {"mtps_requests_total", "Scoring requests that succeeded.", offsetof(struct models_item, requests)},
+        {"mtps_lists_total", "Lists that were recommended.", offsetof(struct models_item, lists)},
         {"mtps_unknown_users_total", "Lists that were made of popular items, because the model does not know the user.",
                                      offsetof(struct models_item, unknown_users)},
         {"mtps_short_lists_total", "Lists with fewer items than the request asked for.",

@@ -215,7 +215,7 @@ static enum status load(const struct models *m, const struct models_item *item, 
     struct mtps_model *open[MODELS_MAX_VERSIONS];
     for (size_t i = 0; i < item->n_versions; i++) open[i] = item->versions[i]->model;
     struct served_spec spec = {m->spec.n_scorers, m->spec.open_flags, stat(rows, &s) == 0 ? rows : NULL, open,
-                               item->n_versions, m->spec.rank_cache, item->n_versions ? open[0] : NULL};
+                               item->n_versions, m->spec.rank_cache, item->n_versions ? open[0] : NULL, m->spec.work};
     return served_open(path, version, &spec, out, err);
 }
 

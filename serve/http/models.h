@@ -25,13 +25,14 @@ struct models_spec {
     void (*say)(void *arg, bool failed, const char *text);
     void *arg;
     size_t rank_cache; /* of served_spec */
+    struct served_work work;
 };
 
 struct models_item {
     const char *_Atomic name; /* NULL until a bundle says it */
     const char *path;
     _Atomic uint64_t rows, requests;  /* scored */
-    _Atomic uint64_t unknown_users, short_lists; /* among the answers to :recommend */
+    _Atomic uint64_t lists, unknown_users, short_lists; /* among the answers to :recommend */
     _Atomic uint64_t opened, refused; /* versions */
     bool is_fetched;                  /* from an object store (bucket_watch.h) */
     atomic_bool fetch_fails;          /* the last attempt has */

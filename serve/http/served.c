@@ -19,10 +19,16 @@
 #include "serve/infer/named.h"
 #include "serve/infer/rank/warm_up.h"
 #include "serve/infer/recommend/items.h"
+#include "serve/infer/recommend/recommender.h"
 #include "serve/infer/scorer.h"
 
 enum { BATCH = 128 }; /* rows of the largest piece that the library scores at once */
 enum { RETIRE_MS = 20 }; /* a request that runs longer frees its version itself */
+enum {
+    AT_ONCE_STEPS = 5000000,
+    BATCH_SHARE = 4,        /* of the limit on steps */
+    USUAL_ITEMS = 1000000   /* for which the default limit is meant */
+};
 
 static enum status status_of(enum mtps_status code)
 {
@@ -165,6 +171,13 @@ static enum status make_items(struct served *v, struct error *err)
     return ST_OK;
 }
 
+static uint64_t limit_of(const struct served *v, struct served_work work)
+{
+    const struct item_index *items = v->model->catalogue.items;
+    if (!work.is_default || !items || items->n <= USUAL_ITEMS) return work.steps;
+    return work.steps / USUAL_ITEMS * items->n;
+}
+
 static enum status fill(struct served *v, const char *path, uint64_t version, const struct served_spec *spec,
                         struct error *err)
 {
@@ -177,6 +190,7 @@ static enum status fill(struct served *v, const char *path, uint64_t version, co
     enum status st = spec->earlier ? warm_up_model(v->model, spec->earlier, limits, err) : ST_OK;
     if (st == ST_OK) st = make_scorers(v, spec, err);
     if (st == ST_OK) st = make_items(v, err);
+    v->max_steps = limit_of(v, spec->work);
     return st == ST_OK ? ST_OK : error_wrap(err, st, "%s", path);
 }
 
@@ -229,51 +243,48 @@ void served_retire(struct served *v)
 
 /* ---- scoring ---- */
 
-static struct mtps_scorer *take_scorer(struct served *v)
+/* The scorer's meter starts with this limit. NULL if none is idle and the caller does not wait. */
+static struct mtps_scorer *take_scorer(struct served *v, uint64_t max_steps, bool waits)
 {
     pthread_mutex_lock(&v->lock);
-    while (!v->n_idle) pthread_cond_wait(&v->back, &v->lock);
-    struct mtps_scorer *scorer = v->idle[--v->n_idle];
+    while (waits && !v->n_idle) pthread_cond_wait(&v->back, &v->lock);
+    struct mtps_scorer *scorer = v->n_idle ? v->idle[--v->n_idle] : NULL;
     pthread_mutex_unlock(&v->lock);
+    if (scorer) meter_start(&scorer->parser.meter, max_steps);
     return scorer;
 }
 
-static void return_scorer(struct served *v, struct mtps_scorer *scorer)
+/* Returns the outcome of the scorer's request. Too much work is not the fault of the row at which
+ * it was noticed, so that error is worded anew. */
+static enum mtps_status return_scorer(struct served *v, struct mtps_scorer *scorer, enum mtps_status code,
+                                      struct mtps_error *error)
 {
+    struct error err;
+    if (code == MTPS_USAGE) code = MTPS_INTERNAL; /* the request was checked when it was read */
+    if (meter_is_over(&scorer->parser.meter)) {
+        meter_refuse(&scorer->parser.meter, &err);
+        code = loaded_fail(ST_USAGE, &err, error);
+    }
     pthread_mutex_lock(&v->lock);
     v->idle[v->n_idle++] = scorer;
     pthread_cond_signal(&v->back);
     pthread_mutex_unlock(&v->lock);
-}
-
-/* mtps_score and mtps_rank, whose requests the model's watch gets to see. */
-static enum mtps_status score_watched(struct served *v, struct mtps_scorer *scorer, const struct mtps_value *rows,
-                                      size_t n_rows, float *scores, struct mtps_error *error)
-{
-    enum mtps_status code = mtps_score(scorer, rows, n_rows, scores, error);
-    const struct scored_request r = {scorer, rows, NULL, n_rows, scores, v->names.n_tasks};
-    if (code == MTPS_OK) skew_watch_request(v->watch, &v->sampler, &r, clock_nanoseconds());
     return code;
 }
 
-static enum mtps_status rank_watched(struct served *v, struct mtps_scorer *scorer, const struct ask_rank *rank,
-                                     float *scores, struct mtps_error *error)
+static uint64_t batch_steps(const struct served *v)
 {
-    const struct mtps_request *q = &rank->request;
-    enum mtps_status code = mtps_rank(scorer, q, rank->by, rank->top_k, rank->order, scores, error);
-    const struct scored_request r = {scorer, NULL, q, q->n_candidates, scorer->rank.unranked,
-                                     names_n_outputs(&v->names)};
-    if (code == MTPS_OK) skew_watch_request(v->watch, &v->sampler, &r, clock_nanoseconds());
-    return code;
+    return (v->max_steps + BATCH_SHARE - 1) / BATCH_SHARE;
 }
 
 enum mtps_status served_score(struct served *v, const struct mtps_value *rows, size_t n_rows, float *scores,
                               struct mtps_error *error)
 {
-    struct mtps_scorer *scorer = take_scorer(v);
-    enum mtps_status code = score_watched(v, scorer, rows, n_rows, scores, error);
-    return_scorer(v, scorer);
-    return code;
+    struct mtps_scorer *scorer = take_scorer(v, batch_steps(v), true);
+    enum mtps_status code = mtps_score(scorer, rows, n_rows, scores, error);
+    const struct scored_request r = {scorer, rows, NULL, n_rows, scores, v->names.n_tasks};
+    if (code == MTPS_OK) skew_watch_request(v->watch, &v->sampler, &r, clock_nanoseconds());
+    return return_scorer(v, scorer, code, error);
 }
 
 static enum mtps_status add_named(const struct served *v, struct mtps_scorer *scorer, const struct mtps_value *rows,
@@ -288,32 +299,72 @@ enum mtps_status served_add_named(struct served *v, const struct mtps_value *row
                                   const double *params, float *scores, struct mtps_error *error)
 {
     if (!v->names.n_named) return MTPS_OK;
-    struct mtps_scorer *scorer = take_scorer(v);
-    enum mtps_status code = add_named(v, scorer, rows, n_rows, params, scores, error);
-    return_scorer(v, scorer);
-    return code;
+    struct mtps_scorer *scorer = take_scorer(v, batch_steps(v), true);
+    return return_scorer(v, scorer, add_named(v, scorer, rows, n_rows, params, scores, error), error);
 }
 
 static enum mtps_status score_ask(struct served *v, struct mtps_scorer *scorer, struct ask *a,
                                   struct mtps_error *error)
 {
+    const struct ask_rank *rank = a->rank;
     if (a->recommend) return recommend_json_answer(a, scorer, error);
-    if (a->rank) return rank_watched(v, scorer, a->rank, a->scores, error);
-    enum mtps_status code = score_watched(v, scorer, a->values, a->n_rows, a->scores, error);
+    if (rank) return mtps_rank(scorer, &rank->request, rank->by, rank->top_k, rank->order, a->scores, error);
+    enum mtps_status code = mtps_score(scorer, a->values, a->n_rows, a->scores, error);
     if (code != MTPS_OK || !v->names.n_named) return code;
     return add_named(v, scorer, a->values, a->n_rows, a->params, a->scores, error);
 }
 
-/* An idle scorer keeps nothing of a request. */
-enum mtps_status served_answer(struct served *v, struct ask *a, struct mtps_error *error)
+/* The rows of a list are those that a log will get if it is shown. Its scores are the best of many,
+ * so they are not compared. */
+static void watch_list(struct served *v, struct mtps_scorer *scorer, const struct mtps_recommendations *list)
 {
-    struct mtps_scorer *scorer = take_scorer(v);
+    struct mtps_request listed;
+    struct error err;
+    skew_watch_user(v->watch, list->is_popular);
+    if (!list->n || recommender_last_list(scorer, &listed, &err) != ST_OK) return;
+    mtps_scorer_set_wide_rows(scorer, true);
+    const struct scored_request r = {.scorer = scorer, .rank = &listed, .n_rows = list->n};
+    skew_watch_request(v->watch, &v->sampler, &r, clock_nanoseconds());
+}
+
+/* Shows an answered request to the model's watch. */
+static void watch(struct served *v, struct mtps_scorer *scorer, const struct ask *a)
+{
+    struct scored_request r = {scorer, a->values, NULL, a->n_rows, a->scores, names_n_outputs(&v->names)};
+    skew_watch_events(v->watch, scorer->parser.history.n_incomplete_events, mtps_scorer_events_warning(scorer));
+    if (a->rank) {
+        r.rank = &a->rank->request;
+        r.scores = scorer->rank.unranked;
+    }
+    if (!a->recommend)
+        skew_watch_request(v->watch, &v->sampler, &r, clock_nanoseconds());
+    else if (!a->recommend->vector)
+        watch_list(v, scorer, &a->recommend->list);
+}
+
+/* An idle scorer keeps nothing of a request. */
+static enum mtps_status answer(struct served *v, struct mtps_scorer *scorer, struct ask *a, struct mtps_error *error)
+{
     mtps_scorer_set_wide_rows(scorer, a->is_wide);
     enum mtps_status code = mtps_scorer_set_events(scorer, a->events, a->n_events, error);
     if (code == MTPS_OK) code = score_ask(v, scorer, a, error);
     if (code == MTPS_OK && a->with_features) code = features_json_make(a, scorer, error);
+    if (code == MTPS_OK) watch(v, scorer, a);
     mtps_scorer_set_wide_rows(scorer, false);
     mtps_scorer_set_events(scorer, NULL, 0, NULL);
-    return_scorer(v, scorer);
-    return code;
+    return return_scorer(v, scorer, code, error);
+}
+
+enum mtps_status served_answer(struct served *v, struct ask *a, struct mtps_error *error)
+{
+    return answer(v, take_scorer(v, v->max_steps, true), a, error);
+}
+
+bool served_answer_at_once(struct served *v, struct ask *a, enum mtps_status *status, struct mtps_error *error)
+{
+    bool is_last_word = v->max_steps && v->max_steps <= AT_ONCE_STEPS;
+    struct mtps_scorer *scorer = take_scorer(v, is_last_word ? v->max_steps : AT_ONCE_STEPS, false);
+    if (!scorer) return false;
+    *status = answer(v, scorer, a, error);
+    return is_last_word || *status != MTPS_USAGE;
 }

@@ -12,6 +12,12 @@
 #include "serve/http/protocol/names.h"
 #include "serve/http/skew_watch.h"
 
+/* The limit on the work of a request, in the steps of serve/infer/meter.h. */
+struct served_work {
+    uint64_t steps;  /* 0: there is none */
+    bool is_default; /* it grows with a catalogue of more than a million items */
+};
+
 struct served_spec {
     size_t n_scorers;    /* that score at the same time */
     unsigned open_flags; /* enum mtps_open_flags */
@@ -20,6 +26,7 @@ struct served_spec {
     size_t n_open;
     size_t rank_cache; /* bytes of each scorer's cache of items */
     struct mtps_model *earlier; /* whose recent requests to rank warm it up; or NULL */
+    struct served_work work;
 };
 
 /* What tells a file from the one that takes its place. */
@@ -40,6 +47,7 @@ struct served {
     struct served_stamp file; /* when it was opened; for models.c */
     struct answer_counts answers;    /* to requests for its scores */
     _Atomic uint64_t rows;    /* scored */
+    uint64_t max_steps;       /* of a request; 0: any number */
     struct skew_sampler sampler;
     struct skew_watch *watch; /* of its model, which models.c sets; or NULL */
     pthread_mutex_t lock;
@@ -58,15 +66,22 @@ void served_release(struct served *v); /* NULL is fine */
  * this waits a moment for the requests that still hold it, and spares the last one that work. */
 void served_retire(struct served *v);
 
-/* mtps_score with a scorer that is idle. Any thread. */
+/* The functions below wait for an idle scorer, and any thread may call them. MTPS_USAGE says that
+ * the work exceeds its limit. */
+
+/* mtps_score for the rows of several requests. This function and the next have only a part of the
+ * limit, so that whatever they accept would also be accepted alone. */
 enum mtps_status served_score(struct served *v, const struct mtps_value *rows, size_t n_rows, float *scores,
                               struct mtps_error *error);
 /* Turns the scores[n_rows, n_tasks] of served_score() into [n_rows, n_outputs], by adding the named
- * scores with these parameters. Any thread. */
+ * scores with these parameters. */
 enum mtps_status served_add_named(struct served *v, const struct mtps_value *rows, size_t n_rows,
                                   const double *params, float *scores, struct mtps_error *error);
-/* Scores, ranks or recommends for one request by itself, with all that it brings and asks for. Any thread. */
+/* Scores, ranks or recommends for one request by itself, with all that it brings and asks for. */
 struct ask;
 enum mtps_status served_answer(struct served *v, struct ask *a, struct mtps_error *error);
+/* served_answer() for a thread that must stay free. It gives up and returns false if no scorer is
+ * idle, or as soon as the request needs more than a few milliseconds. */
+bool served_answer_at_once(struct served *v, struct ask *a, enum mtps_status *status, struct mtps_error *error);
 
 #endif

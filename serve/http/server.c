@@ -1,5 +1,6 @@
 #include "serve/http/server.h"
 
+#include <math.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "serve/infer/bundle.h"
 
 enum { MIB = 1 << 20, OTHER_FILES = 256 + CLOSING_MOST };
+enum { MILLION = 1000000, USUAL_ROWS = 4096, USUAL_VALUES = MILLION, USUAL_WORK = 1500 };
 
 #define OPTION(name, field, unit, least, most, usual, help) \
     {name, unit, help, least, most, usual, offsetof(struct server_numbers, field)}
@@ -32,9 +34,12 @@ const struct server_option server_options[] = {
             "maximum number of requests waiting for a batch; further ones get HTTP 503"),
     OPTION("rank-cache", rank_cache, "BYTES", 0, UINT64_C(1) << 40, MTPS_DEFAULT_CACHE,
            "memory in which each thread keeps the items that it has ranked, for each loaded version; 0 keeps none"),
-    OPTION("max-rows", max_rows, "N", 1, 1 << 24, 4096, "maximum rows or candidates per request; larger requests get HTTP 413"),
-    OPTION("max-values", max_values, "N", 1, 1 << 30, 1000000,
+    OPTION("max-rows", max_rows, "N", 1, 1 << 24, USUAL_ROWS, "maximum rows or candidates per request; larger requests get HTTP 413"),
+    OPTION("max-values", max_values, "N", 1, 1 << 30, USUAL_VALUES,
             "maximum values per request, over all rows and inputs; larger requests get HTTP 413"),
+    OPTION("max-work", max_work, "N", 0, UINT64_C(1) << 30, 0,
+            "maximum work per request, in millions of steps of up to a nanosecond; larger requests get HTTP 413; "
+            "0 chooses 1500 or more"),
     OPTION("max-body", max_body, "BYTES", 1, UINT64_C(1) << 31, 8 * MIB,
             "maximum size of a request body; larger requests get HTTP 413"),
     OPTION("max-memory", max_memory, "BYTES", MIB, UINT64_C(1) << 40, 512 * (uint64_t)MIB,
@@ -144,10 +149,19 @@ static enum status open_buckets(struct model_server *s, struct error *err)
     return ST_OK;
 }
 
+/* Whoever allows larger requests than usual also allows the work for them. */
+static struct served_work work_of(const struct server_numbers *n)
+{
+    if (n->max_work) return (struct served_work){n->max_work * MILLION, false};
+    double scale = fmax(1, fmax((double)n->max_rows / USUAL_ROWS, (double)n->max_values / USUAL_VALUES));
+    return (struct served_work){(uint64_t)(scale * USUAL_WORK * MILLION), true};
+}
+
 static enum status open_models(struct model_server *s, struct error *err)
 {
     const struct server_numbers *n = &s->spec.numbers;
-    struct models_spec spec = {n->versions, n->threads, s->spec.open_flags, s->spec.say, s->spec.arg, n->rank_cache};
+    struct models_spec spec = {n->versions, n->threads, s->spec.open_flags, s->spec.say, s->spec.arg, n->rank_cache,
+                               work_of(n)};
     TRY(models_create(&spec, &s->service.models, err));
     bool *waits = mem_zeroed(s->spec.n_places, sizeof *waits);
     if (!waits) return mem_error(err, "models", s->spec.n_places);
@@ -165,8 +179,9 @@ static enum status open_models(struct model_server *s, struct error *err)
 static enum status start_batcher(struct model_server *s, struct error *err)
 {
     const struct server_numbers *n = &s->spec.numbers;
-    if (n->batch_rows == 1) return ST_OK;
     struct batcher_spec spec = {n->threads, n->batch_rows, n->batch_window, n->max_waiting};
+    s->service.is_unbatched = n->batch_rows == 1;
+    if (s->service.is_unbatched) spec.max_jobs = n->max_connections;
     return batcher_create(&spec, &s->service.batcher, err);
 }
 
@@ -226,8 +241,9 @@ void server_stop(struct model_server *s)
 {
     if (!s) return;
     if (s->http) http_drain(s->http, (unsigned)s->spec.numbers.drain_time);
-    batcher_destroy(s->service.batcher); /* wakes what waits: nothing is suspended after it */
+    batcher_stop(s->service.batcher); /* wakes what waits: nothing is suspended after it */
     http_stop(s->http);
+    batcher_destroy(s->service.batcher);
     folder_watch_stop(s->watch);
     for (size_t i = 0; i < s->n_buckets; i++) bucket_watch_stop(s->buckets[i]);
     mem_free(s->buckets);

@@ -9,7 +9,7 @@
 struct server_numbers {
     uint64_t port, threads, versions, poll;
     uint64_t batch_rows, batch_window, max_waiting, rank_cache;
-    uint64_t max_rows, max_values, max_body, max_memory, max_connections;
+    uint64_t max_rows, max_values, max_work, max_body, max_memory, max_connections;
     uint64_t header_time, body_time, idle_time, write_time, drain_time;
 };
 

@@ -16,7 +16,8 @@
 
 enum {
     MAX_ERROR = 600, /* bytes of an error's text */
-    SHOWN = 64       /* characters of a name in it */
+    SHOWN = 64,      /* characters of a name in it */
+    LARGE_BODY = 256 << 10 /* bytes that may take milliseconds to read */
 };
 
 static const char json_type[] = "application/json";
@@ -119,6 +120,8 @@ static void let_go(struct call *call)
 
 static void count_list(struct models_item *item, const struct ask_recommend *r)
 {
+    if (r->vector) return;
+    atomic_fetch_add_explicit(&item->lists, 1, memory_order_relaxed);
     if (r->list.is_popular) atomic_fetch_add_explicit(&item->unknown_users, 1, memory_order_relaxed);
     if (r->list.n < r->query.top_k) atomic_fetch_add_explicit(&item->short_lists, 1, memory_order_relaxed);
 }
@@ -148,28 +151,41 @@ static void write_scores(struct call *call)
     if (call->ask.recommend) count_list(call->item, call->ask.recommend);
 }
 
-void service_finish(struct service *s, struct call *call)
+static void write_outcome(struct call *call)
 {
     const struct mtps_error *e = &call->job.error;
     if (call->job.status == MTPS_OK)
         write_scores(call);
     else if (call->job.status == MTPS_DATA)
         fail(call, 400, e->text, e->hint);
+    else if (call->job.status == MTPS_USAGE)
+        fail(call, 413, e->text, e->hint);
     else /* not the request's fault, and its text not the client's business */
         fail(call, call->job.status == MTPS_NOMEM ? 503 : 500, "scoring failed", "");
+}
+
+void service_finish(struct service *s, struct call *call)
+{
+    if (!call->status) write_outcome(call);
     count(s, call);
     let_go(call);
 }
 
+static struct call *call_of(struct batch_job *job)
+{
+    return (struct call *)((char *)job - offsetof(struct call, job));
+}
+
 static void wake(struct batch_job *job)
 {
-    struct call *call = (struct call *)((char *)job - offsetof(struct call, job));
+    struct call *call = call_of(job);
+    if (call->job.status == MTPS_OK && call->ask.with_features && !call->status)
+        write_scores(call); /* such an answer may be large */
     call->wake(call);
 }
 
-static enum ask_status read_ask(struct service *s, struct call *call, struct error *err)
+static enum ask_status read_ask(struct call *call, struct error *err)
 {
-    call->ask = (struct ask){.names = &call->served->names, .limits = &s->limits, .pad = call->pad, .plain = s->plain};
     if (call->route->operation == ROUTE_INFER) return kserve_read(&call->ask, &call->body, err);
     if (call->route->operation == ROUTE_RANK) return rank_json_read(&call->ask, &call->body, err);
     if (call->route->operation == ROUTE_RECOMMEND) return recommend_json_read(&call->ask, &call->body, err);
@@ -178,34 +194,43 @@ static enum ask_status read_ask(struct service *s, struct call *call, struct err
 }
 
 /* False: it has been answered. */
-static bool prepare(struct service *s, struct call *call)
+static bool read_body(struct batch_job *job)
 {
+    struct call *call = call_of(job);
     struct error err = {.hint = ""};
-    if (!find_model(s, call)) return false;
-    enum ask_status st = read_ask(s, call, &err);
-    if (st != ASK_OK) {
-        fail(call, st, err.text, err.hint);
+    enum ask_status st = read_ask(call, &err);
+    if (st != ASK_OK) fail(call, st, err.text, err.hint);
+    return st == ASK_OK;
+}
+
+/* False: the batcher must do it. The calling thread has other connections, whose health checks
+ * must not wait for much work. */
+static bool answer_here(struct service *s, struct call *call)
+{
+    struct batch_job *job = &call->job;
+    struct ask *a = &call->ask;
+    if (s->batcher && call->body.n > LARGE_BODY) {
+        job->read = read_body;
         return false;
     }
-    call->job = (struct batch_job){.served = call->served,
-                                   .rows = call->ask.values,
-                                   .n_rows = call->ask.n_rows,
-                                   .params = call->ask.params,
-                                   .alone = ask_is_plain(&call->ask) ? NULL : &call->ask,
-                                   .scores = call->ask.scores,
-                                   .done = wake};
-    return true;
+    if (!read_body(job)) return true;
+    job->rows = a->values;
+    job->n_rows = a->n_rows;
+    job->params = a->params;
+    job->scores = a->scores;
+    if (s->is_unbatched) return served_answer_at_once(call->served, a, &job->status, &job->error);
+    if (ask_is_plain(a)) job->alone = NULL;
+    if (!s->batcher) batcher_score_alone(job);
+    return !s->batcher;
 }
 
 static enum service_step score(struct service *s, struct call *call)
 {
-    if (!prepare(s, call)) {
-        count(s, call);
-        let_go(call);
-        return SERVICE_DONE;
+    if (find_model(s, call)) {
+        call->ask = (struct ask){.names = &call->served->names, .limits = &s->limits, .pad = call->pad, .plain = s->plain};
+        call->job = (struct batch_job){.served = call->served, .alone = &call->ask, .done = wake};
+        if (!answer_here(s, call)) return SERVICE_WAIT;
     }
-    if (s->batcher) return SERVICE_WAIT;
-    batcher_score_alone(&call->job);
     service_finish(s, call);
     return SERVICE_DONE;
 }
@@ -294,7 +319,7 @@ static void tell(struct service *s, struct call *call)
         break;
     case ROUTE_METRICS:
         call->pad->may_exceed = true; /* an overloaded server must still be observed */
-        metrics_write(&s->metrics, s->models, s->batcher, &s->memory, &out);
+        metrics_write(&s->metrics, s->models, s->is_unbatched ? NULL : s->batcher, &s->memory, &out);
         type = "text/plain; version=0.0.4";
         break;
     case ROUTE_SERVER:

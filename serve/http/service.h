@@ -13,6 +13,7 @@
 struct service {
     struct models *models;
     struct batcher *batcher; /* NULL: the calling thread scores */
+    bool is_unbatched;       /* the batcher only gets what the calling thread cannot answer at once */
     struct ask_limits limits;
     struct budget memory; /* of large requests */
     struct metrics metrics;

@@ -5,6 +5,7 @@
 #include "serve/infer/loaded.h"
 
 #define SKEWED "mtps_skewed"
+#define INCOMPLETE "mtps_incomplete_events_total"
 
 static const struct {
     const char *measure, *name, *help;
@@ -77,8 +78,23 @@ static void put_measure(struct models_item *item, enum skew_measure measure,
     served_release(v);
 }
 
+static void put_incomplete_events(struct models *models, struct jsonout *out)
+{
+    counts_print(out,
+                 "# HELP " INCOMPLETE " Events that a counter has left out, because they "
+                 "lack a value of its `of`.\n# TYPE " INCOMPLETE " counter\n");
+    for (size_t i = 0; i < models->n_items; i++) {
+        struct served *v = models_hold(&models->items[i], 0);
+        if (!v) continue;
+        counts_print(out, INCOMPLETE "{model=\"%s\"} %llu\n", models->items[i].name,
+                     (unsigned long long)skew_watch_incomplete_events(v->watch));
+        served_release(v);
+    }
+}
+
 void skew_metrics_write(struct models *models, struct jsonout *out)
 {
+    put_incomplete_events(models, out);
     for (int k = 0; k < SKEW_MEASURES; k++) {
         counts_print(out, "# HELP %s %s, of recent requests and of training.\n",
                      families[k].name, families[k].help);

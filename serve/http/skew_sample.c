@@ -8,7 +8,7 @@
 #include "common/base/partition.h"
 #include "serve/infer/scorer.h"
 
-enum { MOST_ROWS = 16 }; /* of one request */
+enum { MOST_ROWS = 16, MOST_STEPS = 20000000 }; /* of one request */
 
 /* ---- training ---- */
 
@@ -77,6 +77,47 @@ void skew_sampler_close(struct skew_sampler *s)
 
 /* ---- requests ---- */
 
+/* How a feature depends on a recommended item. The later values say more. */
+enum item_use { NOT_OF_ITEM, OF_ITEM_COLUMN, OF_ITEM_COUNTER };
+
+static enum item_use more_of(enum item_use a, enum item_use b)
+{
+    return a > b ? a : b;
+}
+
+static enum item_use use_of_column(const struct mtps_model *m, size_t column)
+{
+    const struct loaded_column *c = &m->inputs.columns[column];
+    for (size_t k = 0; c->counter && k < c->counter->n_of; k++)
+        if (use_of_column(m, c->counter->of[k]) != NOT_OF_ITEM) return OF_ITEM_COUNTER;
+    bool is_of_item = c->sent < m->inputs.n_wide && m->catalogue.is_item_input[c->sent];
+    return is_of_item ? OF_ITEM_COLUMN : NOT_OF_ITEM;
+}
+
+static enum item_use use_of_feature(const struct mtps_model *m, size_t feature)
+{
+    const struct feature_plan *p = &m->schema->plan->features[feature];
+    enum item_use use = NOT_OF_ITEM;
+    if (p->from == FROM_COLUMN) return use_of_column(m, p->column);
+    if (p->from == FROM_CROSS)
+        return more_of(use_of_feature(m, p->cross[0]), use_of_feature(m, p->cross[1]));
+    for (size_t i = 0; i < p->expr.n; i++)
+        use = more_of(use, use_of_column(m, p->expr.inputs[i]));
+    return use;
+}
+
+/* Recommended items may well be newer or dearer than those of the log, and the user has not had
+ * them yet. The only fault that they can show is a column that they lack. */
+static void forget_items(struct skew_sampler *s)
+{
+    for (size_t i = 0; i < s->model->schema->n_features; i++) {
+        enum item_use use = use_of_feature(s->model, i);
+        for (size_t k = 0; use != NOT_OF_ITEM && k < SKEW_MEASURES; k++)
+            if (use == OF_ITEM_COUNTER || k != SKEW_MISSING)
+                s->request.sums[i][k] = (struct skew_sums){0};
+    }
+}
+
 static void count_feature(void *sampler, size_t feature, const uint64_t *keys, size_t n,
                           const float *numbers)
 {
@@ -130,9 +171,13 @@ bool skew_sampler_read(struct skew_sampler *s, const struct scored_request *r,
 {
     struct error err;
     enum status st = ST_OK;
+    struct meter *meter = &r->scorer->parser.meter;
+    const struct meter of_request = *meter;
+    meter_start(meter, MOST_STEPS);
     skew_clear(&s->request);
     s->n_rows = r->n_rows < MOST_ROWS ? r->n_rows : MOST_ROWS;
     s->n_values = 0;
+    s->is_list = !r->scores;
     locale_t before = uselocale(s->model->plain);
     for (size_t i = 0; i < s->n_rows && st == ST_OK; i++) {
         struct range stretch = partition_part(r->n_rows, i, s->n_rows);
@@ -143,6 +188,10 @@ bool skew_sampler_read(struct skew_sampler *s, const struct scored_request *r,
                              s->durations, &err);
     }
     uselocale(before);
-    count_scores(s, r);
+    *meter = of_request;
+    if (r->scores)
+        count_scores(s, r);
+    else
+        forget_items(s);
     return st == ST_OK;
 }

@@ -13,7 +13,9 @@ struct scored_request {
     const struct mtps_value *rows;   /* as for mtps_score, or else ... */
     const struct mtps_request *rank; /* ... as for mtps_rank */
     size_t n_rows;
-    const float *scores; /* of all rows; those of the tasks come first in each */
+    /* Of all rows; those of the tasks come first in each. NULL for a recommended list, whose
+     * items the model has chosen, so that neither they nor their scores are like a log's. */
+    const float *scores;
     size_t scores_per_row;
 };
 
@@ -27,6 +29,7 @@ struct skew_sampler {
     struct mtps_value *row;
     float *durations;
     double weight; /* of the row that is being read */
+    bool is_list;  /* the last request was one to recommend */
     struct arena arena;
 };
 
@@ -35,7 +38,8 @@ enum status skew_sampler_open(struct skew_sampler *s, const struct mtps_model *m
                               struct error *err) MUST_USE;
 void skew_sampler_close(struct skew_sampler *s);
 
-/* Fills s->request from rows that `seed` chooses. False if memory is short. */
+/* Fills s->request from rows that `seed` chooses. False if memory is short, or if
+ * these rows are too much work. */
 bool skew_sampler_read(struct skew_sampler *s, const struct scored_request *r,
                        uint64_t seed) MUST_USE;
 

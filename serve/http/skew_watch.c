@@ -15,7 +15,10 @@ enum {
     /* Parsing so many values takes a few milliseconds, however busy the server is. */
     VALUES_PER_SECOND = 50000,
     SAVED_SECONDS = 5, /* of that allowance, which a quiet server may use at once */
-    MOST_NAMED = 8     /* subjects in one warning */
+    MOST_NAMED = 8,    /* subjects in one warning */
+    /* The users of lists are judged in blocks. */
+    BLOCK_USERS = 100,
+    NEARLY_ALL_USERS = 95
 };
 
 #define NS_PER_SECOND INT64_C(1000000000)
@@ -37,7 +40,9 @@ struct skew_watch {
     skew_warn *warn;
     void *arg;
     _Atomic int64_t next_sample; /* no request is sampled before this time */
-    pthread_mutex_t lock;        /* of the rest, and of the samplers */
+    _Atomic uint64_t n_users, n_unknown_in_block, n_incomplete_events;
+    atomic_bool has_warned_of_users;
+    pthread_mutex_t lock; /* of the rest, and of the samplers */
     uint64_t n_requests;
     struct key_set hashes; /* of the subjects of all versions so far */
     struct subject *subjects;
@@ -215,6 +220,9 @@ static void warn_of(struct skew_watch *w, const struct skew_sampler *version,
     }
     if (n > MOST_NAMED) buffer_printf(&text, " and %zu more", n - MOST_NAMED);
     if (n) buffer_printf(&text, "; %s", words[measure].advice);
+    if (n && version->is_list && measure == SKEW_MISSING)
+        buffer_puts(&text,
+                    "; if a column belongs to the item, add it to retrieve.columns");
     if (n) w->warn(w->arg, w->model, text.failed ? words[measure].finding : text.text);
     buffer_close(&text);
 }
@@ -243,4 +251,30 @@ void skew_watch_request(struct skew_watch *w, struct skew_sampler *version,
     /* Keeping and judging the sums of a subject costs about as much as two values. */
     pay(w, version->n_values + 2 * version->request.n, now);
     pthread_mutex_unlock(&w->lock);
+}
+
+/* ---- users and events ---- */
+
+void skew_watch_user(struct skew_watch *w, bool is_unknown)
+{
+    if (!w) return;
+    if (is_unknown) atomic_fetch_add(&w->n_unknown_in_block, 1);
+    if ((atomic_fetch_add(&w->n_users, 1) + 1) % BLOCK_USERS) return;
+    if (atomic_exchange(&w->n_unknown_in_block, 0) < NEARLY_ALL_USERS) return;
+    if (atomic_exchange(&w->has_warned_of_users, true)) return;
+    w->warn(w->arg, w->model,
+            "nearly all users of the last 100 lists were unknown, so they got popular "
+            "items; check that their ids are written as in the training files, and that "
+            "the bundle has their histories (--with-counters)");
+}
+
+void skew_watch_events(struct skew_watch *w, size_t n, const char *warning)
+{
+    if (w && n && atomic_fetch_add(&w->n_incomplete_events, n) == 0)
+        w->warn(w->arg, w->model, warning);
+}
+
+uint64_t skew_watch_incomplete_events(struct skew_watch *w)
+{
+    return w ? atomic_load(&w->n_incomplete_events) : 0;
 }

@@ -9,7 +9,7 @@
 #include "common/base/containers/buffer.h"
 #include "serve/http/skew_sample.h"
 
-/* Gets a warning for the log. It is called with the watch locked. */
+/* Gets a warning for the log. It may be called with the watch locked. */
 typedef void skew_warn(void *arg, const char *model, const char *text);
 
 struct skew_watch;
@@ -22,6 +22,12 @@ void skew_watch_destroy(struct skew_watch *w);
  * clock_nanoseconds(). A NULL watch does nothing. */
 void skew_watch_request(struct skew_watch *w, struct skew_sampler *version,
                         const struct scored_request *r, int64_t now);
+
+/* Notes whether the user of a recommended list was unknown, and warns if nearly all are. */
+void skew_watch_user(struct skew_watch *w, bool is_unknown);
+/* Notes n events that a counter has left out, and logs the first such warning. */
+void skew_watch_events(struct skew_watch *w, size_t n, const char *warning);
+uint64_t skew_watch_incomplete_events(struct skew_watch *w);
 
 /* One measure of one subject. A mean is NaN if it is not known. */
 struct skew_reading {

@@ -205,6 +205,11 @@ enum mtps_status mtps_scorer_set_events(struct mtps_scorer *scorer, const struct
     return code;
 }
 
+const char *mtps_scorer_events_warning(const struct mtps_scorer *scorer)
+{
+    return scorer && scorer->parser.history.n_incomplete_events ? scorer->parser.history.events_warning : NULL;
+}
+
 /* ---- scoring ---- */
 
 /* One of the two forms of a batch. */
@@ -238,7 +243,7 @@ static enum mtps_status score(struct mtps_scorer *s, const struct rows *r, size_
 {
     size_t tasks = s->model->outputs.n, row = 0;
     struct error err;
-    enum status st = ST_OK;
+    enum status st = meter_add(&s->parser.meter, METER_MODEL, n_rows * s->parser.meter.per_row, &err);
     locale_t before = uselocale(s->model->plain);
     chunk_empty(&s->chunk);
     for (size_t first = 0; st == ST_OK && first < n_rows; first += CHUNK_ROWS) {

@@ -209,6 +209,22 @@ static bool find_small(struct embeddings *e, const bool *is_small)
 
 /* ---- the batch ---- */
 
+/* The steps of the look-up that has just found the places of its keys. */
+static uint64_t count_steps(const struct embeddings *e)
+{
+    enum { PLACE_STEPS = 100, PROJECTED_PER_STEP = 64 };
+    uint64_t steps = 0, width = e->model->tables.projected_width;
+    for (size_t k = 0; k < e->n_requests; k++) {
+        const struct lookup_request *r = &e->requests[k];
+        uint64_t if_unknown = e->meter->keys[e->wanted[k].id].if_unknown;
+        if (is_projected(&e->wanted[k]))
+            if_unknown += width + if_unknown * width / PROJECTED_PER_STEP;
+        for (size_t j = 0; j < r->n; j++)
+            steps += PLACE_STEPS + (r->place[j] == SIZE_MAX ? if_unknown : 0);
+    }
+    return steps;
+}
+
 static enum status find_rows(struct embeddings *e, const bool *is_small,
                              struct error *err)
 {
@@ -216,6 +232,7 @@ static enum status find_rows(struct embeddings *e, const bool *is_small,
         return mem_error(err, "embedding rows", 0);
     request_rows(e, is_small);
     lookup_places(e->requests, e->n_requests);
+    if (e->meter->limit) TRY(meter_add(e->meter, METER_VALUES, count_steps(e), err));
     if (e->model->tables.projected_width && !grow_born(e))
         return mem_error(err, "embedding rows", 0);
     float *born = e->born;
@@ -271,12 +288,14 @@ enum status embeddings_look_up(struct embeddings *e, struct chunk_batch *out,
     return embeddings_look_up_small(e, NULL, out, err);
 }
 
-enum status embeddings_open(struct embeddings *e, struct chunk *chunk, struct error *err)
+enum status embeddings_open(struct embeddings *e, struct chunk *chunk,
+                            struct meter *meter, struct error *err)
 {
     const struct schema *schema = chunk->model->schema;
     size_t n_tables = chunk->model->kinds->n + 1;
     e->model = chunk->model;
     e->chunk = chunk;
+    e->meter = meter;
     ARENA_ARRAY(&e->arena, e->requests, 2 * schema->n_ids + 1);
     ARENA_ARRAY(&e->arena, e->wanted, 2 * schema->n_ids + 1);
     ARENA_ARRAY(&e->arena, e->rows, n_tables);

@@ -7,7 +7,7 @@
 #define MTPS_SERVE_INFER_EMBEDDINGS_H
 
 #include "model/model.h"
-#include "serve/infer/chunk.h"
+#include "serve/infer/meter.h"
 
 /* What a request for rows is for. */
 struct wanted_rows {
@@ -18,6 +18,7 @@ struct wanted_rows {
 struct embeddings {
     const struct mtps_model *model;
     struct chunk *chunk;
+    struct meter *meter;
     /* What the last look-up asked for, and what it found. */
     struct lookup_request *requests; /* [n_requests <= 2 n_ids] */
     struct wanted_rows *wanted;      /* the same */
@@ -41,9 +42,9 @@ struct embeddings {
     struct arena arena;
 };
 
-/* *e is zeroed before, and borrows the chunk. Close it also after a failure. */
+/* *e is zeroed before, and borrows the chunk and the meter. Close it also after a failure. */
 enum status embeddings_open(struct embeddings *e, struct chunk *chunk,
-                            struct error *err) MUST_USE;
+                            struct meter *meter, struct error *err) MUST_USE;
 void embeddings_close(struct embeddings *e);
 
 struct chunk_batch {

@@ -69,6 +69,7 @@ static enum status add_row(struct row_parser *s, const struct mtps_value *values
     for (size_t i = 0; i < m->schema->n_features; i++)
         if (!part->features || part->features[i])
             TRY(row_parser_add_feature(s, i, to->n_rows, to, err));
+    if (s->meter.limit) TRY(meter_add_keys(&s->meter, to, err));
     if (part->features_only) return ST_OK;
     for (size_t k = 0; m->has_durations && k < tasks; k++)
         if (m->settings->tasks[k].loss == LOSS_COMPLETION)

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <math.h>
+#include <stdio.h>
 
 #include "common/base/compiler.h"
 #include "common/base/smaller.h"
@@ -104,6 +105,15 @@ static enum status set_field(struct remembered_value *r, enum column_use use,
     return ST_OK;
 }
 
+/* A group's events are folded anew for each row that has another group or time than the last. */
+static uint64_t steps_to_fold(const struct counter_event *events, size_t n)
+{
+    enum { EVENT_STEPS = 40 };
+    uint64_t steps = n * EVENT_STEPS;
+    for (size_t i = 0; i < n; i++) steps += events[i].id.n;
+    return steps;
+}
+
 static enum status compute(struct row_history *h, const struct loaded_counter *c,
                            uint64_t key, struct text state, struct error *err)
 {
@@ -113,6 +123,8 @@ static enum status compute(struct row_history *h, const struct loaded_counter *c
     struct counter_value value;
     double time = time_of(h, c);
     r->key = 0;
+    if (n_events)
+        TRY(meter_add(h->meter, METER_VALUES, steps_to_fold(events, n_events), err));
     if (time != r->prior_time) r->prior_value = counter_prior(c->cfg, r->prior, time);
     r->prior_time = time;
     counter_walk_begin(&r->walk, c->cfg, state, events, n_events);
@@ -193,6 +205,7 @@ void row_history_find_states(struct row_history *h, struct counter_choice counte
 
 void row_history_clear_events(struct row_history *h)
 {
+    h->n_incomplete_events = 0;
     if (isinf(h->events.latest)) return;
     request_events_clear(&h->events);
     for (size_t i = 0; i < h->model->history.n_counters; i++) h->remembered[i].key = 0;
@@ -277,8 +290,25 @@ static enum status read_late_event(struct row_history *h,
     return ST_OK;
 }
 
+/* Training leaves such a row out of the counter too, so it is no error. But more often the client
+ * has forgotten the column. */
+static void word_warning(struct row_history *h, const struct loaded_counter *c,
+                         const struct raw_field *fields)
+{
+    const char *lacking = "a value of `of`";
+    for (size_t k = c->n_of; k-- > 0;)
+        if (!fields[c->of[k]].n) lacking = name_of(h, c->of[k]);
+    snprintf(
+        h->events_warning, sizeof h->events_warning,
+        "an event lacks %.150s, so the counter %.150s leaves it out; send that column "
+        "with each event, or the key of its side table",
+        lacking, c->cfg->name);
+}
+
+/* Sets *is_incomplete if the event is in no group of the counter. */
 static enum status add_to_counter(struct row_history *h, size_t i,
-                                  const struct raw_field *fields, struct error *err)
+                                  const struct raw_field *fields, bool *is_incomplete,
+                                  struct error *err)
 {
     const struct loaded_history *history = &h->model->history;
     const struct loaded_counter *c = &history->counters[i];
@@ -292,6 +322,9 @@ static enum status add_to_counter(struct row_history *h, size_t i,
     TRY(counter_read_query(h->reading, i, &row, err));
     TRY(counter_read_event(h->reading, i, &row, err));
     request_events_see_time(&h->events, time);
+    if (!row.key && !*is_incomplete && !h->n_incomplete_events)
+        word_warning(h, c, fields);
+    *is_incomplete |= !row.key;
     if (!is_group(c, row.key) || isnan(row.event.known)) return ST_OK;
     return request_events_add(&h->events, i, row.key, &row.event, err);
 }
@@ -304,8 +337,11 @@ enum status row_history_add_event(struct row_history *h, const struct raw_field 
         return error_set(err, ST_DATA, "%s: an event needs its user",
                          name_of(h, history->user));
     begin_reading(h, fields, h->happened);
+    bool is_incomplete = false;
     for (size_t i = 0; i < history->n_counters; i++)
-        if (history->counters[i].takes_events) TRY(add_to_counter(h, i, fields, err));
+        if (history->counters[i].takes_events)
+            TRY(add_to_counter(h, i, fields, &is_incomplete, err));
+    h->n_incomplete_events += is_incomplete;
     return ST_OK;
 }
 
@@ -329,10 +365,11 @@ enum status row_history_settle_events(struct row_history *h, struct error *err)
 /* ---- the whole ---- */
 
 enum status row_history_open(struct row_history *h, const struct mtps_model *m,
-                             struct error *err)
+                             struct meter *meter, struct error *err)
 {
     const struct loaded_history *history = &m->history;
     h->model = m;
+    h->meter = meter;
     h->batch_row = SIZE_MAX;
     request_events_clear(&h->events);
     if (!history->n_clocks && !history->n_counters) return ST_OK;

@@ -4,7 +4,7 @@
 #ifndef MTPS_SERVE_INFER_ROW_HISTORY_H
 #define MTPS_SERVE_INFER_ROW_HISTORY_H
 
-#include "serve/infer/loaded.h"
+#include "serve/infer/meter.h"
 #include "serve/infer/request_events.h"
 
 /* The times t of the first clock with after < t <= until. A row without a time has t = INFINITY. */
@@ -26,8 +26,12 @@ struct row_history {
     struct valid_times span;
     bool has_early_row; /* some row so far was no later than the bundle's latest */
     struct request_events events;
+    /* Those of them that some counter has left out, because they lack a value of its `of`. */
+    size_t n_incomplete_events;
+    char events_warning[512]; /* about the first of these */
     size_t batch_row; /* of the batch, whose states the next row takes; SIZE_MAX: none */
     /* Private. */
+    struct meter *meter;
     uint64_t *batch_keys;      /* [n_counters, HISTORY_BATCH] */
     struct text *batch_states; /* the same */
     struct counter_reading *reading;
@@ -39,9 +43,9 @@ struct row_history {
     struct arena arena;
 };
 
-/* *h is zeroed before. Close it also after a failure. */
+/* *h is zeroed before, and borrows the meter. Close it also after a failure. */
 enum status row_history_open(struct row_history *h, const struct mtps_model *m,
-                             struct error *err) MUST_USE;
+                             struct meter *meter, struct error *err) MUST_USE;
 void row_history_close(struct row_history *h);
 
 /* ---- a row ---- */

@@ -1,5 +1,6 @@
 /* From a request's raw values to the texts that a file would hold, and to the columns that the
  * bundle adds to them. */
+#include <float.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -14,6 +15,8 @@
 #include "serve/infer/row_parser.h"
 
 enum { NUMBER_TEXT = VALUES_ID };
+/* For the meter. */
+enum { READ_STEPS = 200, COLUMN_STEPS = 10, COMPOSED_BYTE_STEPS = 25, SHORT_REAL_STEPS = 600 };
 
 static enum status misfit(const struct row_parser *s, size_t input, const char *what,
                           struct error *err)
@@ -49,6 +52,15 @@ static struct text large_real(struct row_parser *s, double v)
     return (struct text){own, t.n};
 }
 
+/* A fraction with up to 15 digits is printed at the first attempt. */
+static enum status count_real(struct row_parser *s, double v, size_t length, struct error *err)
+{
+    if (!s->meter.limit) return ST_OK;
+    uint64_t steps = expr_steps_to_print(v);
+    bool is_short = length <= DBL_DIG && fabs(v) > 1e-30 && fabs(v) < 1e15;
+    return meter_add(&s->meter, METER_VALUES, is_short && steps > SHORT_REAL_STEPS ? SHORT_REAL_STEPS : steps, err);
+}
+
 /* Text of a value that is no list; a number's is written into s->digits. */
 static enum status scalar(struct row_parser *s, const struct mtps_value *v, size_t input,
                           struct text *out, struct error *err)
@@ -68,7 +80,7 @@ static enum status scalar(struct row_parser *s, const struct mtps_value *v, size
         if (!isfinite(v->u.real)) return ST_OK; /* how numbers say that there is none */
         x = (struct value){.kind = VALUE_FLOAT, .f = v->u.real};
         if (fabs(x.f) > 0x1p53 && s->model->settings->data.values.typed) *out = large_real(s, x.f);
-        if (out->s) return ST_OK;
+        if (out->s) return count_real(s, x.f, SIZE_MAX, err);
         break;
     case MTPS_LIST:
         return misfit(s, input, "got a list, but this input takes a single value", err);
@@ -77,7 +89,7 @@ static enum status scalar(struct row_parser *s, const struct mtps_value *v, size
     }
     *out = value_id_text(&x, s->digits + s->n_digits);
     s->n_digits += out->n;
-    return ST_OK;
+    return x.kind == VALUE_FLOAT ? count_real(s, x.f, out->n, err) : ST_OK;
 }
 
 static void put_bytes(struct row_parser *s, const char *bytes, size_t n)
@@ -168,6 +180,7 @@ static struct text composed(struct row_parser *s, const struct values_cfg *value
 {
     if (!t.s || !values_normalized(values) || !values_may_compose(t)) return t;
     char *own = s->digits + s->n_digits;
+    meter_note(&s->meter, METER_VALUES, t.n * COMPOSED_BYTE_STEPS);
     put_bytes(s, t.s, t.n);
     return (struct text){own, values_compose(own, t.n)};
 }
@@ -192,6 +205,7 @@ static enum status fill_field(struct row_parser *s, size_t column, const struct 
     s->fields[column] = (struct raw_field){.v = s->texts[column], .n = 0};
     if (joined) {
         TRY(join(s, v, c, &t, err));
+        if (s->meter.limit && values_may_compose(t)) meter_note(&s->meter, METER_VALUES, t.n * COMPOSED_BYTE_STEPS);
         if (values_normalized(c->values)) t.n = values_compose(s->digits + (t.s - s->digits), t.n);
         put_text(s, column, t);
         return ST_OK;
@@ -355,6 +369,7 @@ enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *
     TRY(row_bytes_to_texts(s, &values, err));
     /* At once: texts that stand there already must not move. */
     size_t bytes = row_bytes(s, values, part);
+    TRY(meter_add(&s->meter, METER_VALUES, READ_STEPS + COLUMN_STEPS * part->n_columns + bytes, err));
     if (!ARRAY_RESERVE(s->digits, s->max_digits, bytes)) return mem_error(err, "values", bytes);
     s->n_digits = 0;
     s->history.span = (struct valid_times){-(double)INFINITY, INFINITY};
@@ -365,7 +380,8 @@ enum status row_parser_read_part(struct row_parser *s, const struct mtps_value *
     for (size_t i = 0; i < n_unsent; i++)
         if (s->model->inputs.columns[s->unsent[i]].join) TRY(fill_side(s, s->unsent[i], err));
     TRY(read_clocks(s, n_early_clocks, n_clocks, err));
-    return fill_counters(s, n_unsent, err);
+    TRY(fill_counters(s, n_unsent, err));
+    return s->meter.limit ? meter_add_fields(&s->meter, s->fields, part->columns, part->n_columns, err) : ST_OK;
 }
 
 enum status row_parser_read(struct row_parser *s, const struct mtps_value *values,
@@ -424,7 +440,8 @@ enum status row_parser_open(struct row_parser *s, const struct mtps_model *m, st
     ARENA_ARRAY(&s->arena, s->unsent, n_columns + 1);
     ARENA_ARRAY(&s->arena, s->event, m->inputs.n_places + 1);
     TRY(arena_status(&s->arena, "scorer", err));
-    TRY(row_history_open(&s->history, m, err));
+    TRY(meter_open(&s->meter, m, &s->arena, err));
+    TRY(row_history_open(&s->history, m, &s->meter, err));
     return feature_scratch_create(m->schema, &s->scratch, err);
 }
 

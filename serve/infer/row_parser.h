@@ -8,6 +8,7 @@
 
 #include "data/feature/feature_uses.h"
 #include "serve/infer/chunk.h"
+#include "serve/infer/meter.h"
 #include "serve/infer/row_history.h"
 
 /* The numbers of a column that holds vectors, on the current row. */
@@ -25,8 +26,9 @@ struct row_parser {
     struct feature_scratch
         *scratch; /* names the column at fault, and collects warnings */
     struct row_history history;
-    size_t *chosen; /* [n_columns] room for a choice of columns as a list */
-    size_t *unsent; /* [n_columns] room for the columns that the bundle must fill */
+    struct meter meter; /* of the scorer's current request */
+    size_t *chosen;     /* [n_columns] room for a choice of columns as a list */
+    size_t *unsent;     /* [n_columns] room for the columns that the bundle must fill */
     /* What the fields point to. */
     struct text **texts; /* [n_columns] texts of each field */
     size_t *max_texts;

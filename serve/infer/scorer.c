@@ -12,7 +12,7 @@ static enum status create(struct mtps_scorer *s, struct error *err)
     TRY(arena_status(&s->arena, "scorer", err));
     TRY(row_parser_open(&s->parser, m, err));
     TRY(chunk_open(&s->chunk, m, err));
-    TRY(embeddings_open(&s->embeddings, &s->chunk, err));
+    TRY(embeddings_open(&s->embeddings, &s->chunk, &s->parser.meter, err));
     TRY(named_work_open(s, err));
     return infer_work_create(m->infer, CHUNK_ROWS, &s->work, err);
 }

@@ -5,6 +5,9 @@
 #include <string.h>
 
 #include "serve/http/protocol/rank_json.h"
+#include "serve/infer/scorer.h"
+
+enum { BYTE_STEPS = 20 }; /* for the meter: making and writing a byte of the features */
 
 static void write_value(struct jsonout *out, const struct mtps_value *v)
 {
@@ -93,6 +96,10 @@ enum mtps_status features_json_make(struct ask *a, struct mtps_scorer *scorer,
         if (st != MTPS_OK) return st;
         a->features[i] = write_row(a, shown);
         if (!a->features[i].s) return MTPS_NOMEM;
+        struct error err;
+        if (meter_add(&scorer->parser.meter, METER_VALUES, a->features[i].n * BYTE_STEPS,
+                      &err) != ST_OK)
+            return loaded_fail(ST_DATA, &err, error);
     }
     return MTPS_OK;
 }

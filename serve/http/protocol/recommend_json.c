@@ -60,10 +60,11 @@ static enum ask_status keep_name(struct ask *a, struct text t, const char **out,
 static enum ask_status read_user_id(struct ask *a, struct jsonin *r,
                                     struct mtps_value *row, struct error *err)
 {
-    ptrdiff_t input = mtps_find_user_input(a->names->model);
-    if (input < 0) {
-        ask_bad(err, "the input of this id is not clear, because data.user names none");
-        error_hint(err, ST_DATA, "send an object with the names of the user's inputs");
+    struct mtps_error why;
+    size_t input;
+    if (mtps_choose_user_input(a->names->model, &input, &why) != MTPS_OK) {
+        ask_bad(err, "%s", why.text);
+        error_hint(err, ST_DATA, "%s", why.hint);
         return ASK_BAD;
     }
     if (row[input].kind != MTPS_MISSING)

@@ -26,7 +26,7 @@ uint16_t http_port(const struct http *h);
 /* No new connections. Waits until all requests are answered and none came for a moment,
  * at most so many seconds; every answer ends its connection. */
 void http_drain(struct http *h, unsigned seconds);
-/* Closes all connections. After the service's batcher has ended. NULL is fine. */
+/* Closes all connections. After the service's batcher has stopped. NULL is fine. */
 void http_stop(struct http *h);
 
 #endif

@@ -204,6 +204,10 @@ MTPS_API const char *mtps_log_column(const struct mtps_model *model, size_t i);
 MTPS_API enum mtps_status mtps_scorer_set_events(struct mtps_scorer *scorer,
                                                  const struct mtps_value *events, size_t n_events,
                                                  struct mtps_error *error);
+/* NULL, or a line for people if one of the scorer's events lacks a value of a counter's `of`. That
+ * counter leaves the event out, as it does with such a row of the log. The text is valid until the
+ * scorer's events are replaced. */
+MTPS_API const char *mtps_scorer_events_warning(const struct mtps_scorer *scorer);
 
 /* ---- named scores ---- */
 
@@ -358,7 +362,7 @@ struct mtps_query {
         n_candidates; /* that are ranked; 0: MTPS_DEFAULT_CANDIDATES. At least top_k are */
     const char *by; /* a score; NULL: the first named score, or else the retrieval task */
     const double *params; /* [mtps_n_params] all finite; NULL for those of the bundle */
-    const char *filter;   /* an expression over the item's columns that must be true */
+    const char *filter;   /* must be true of the item's columns and counters */
     const struct mtps_value
         *excluded; /* [n_excluded] ids of items; unknown ones are ignored */
     size_t n_excluded;
@@ -383,6 +387,9 @@ struct mtps_recommendations {
 MTPS_API int mtps_can_recommend(const struct mtps_model *model);
 /* The place of the input that `data.user` names; -1 when there is none. */
 MTPS_API ptrdiff_t mtps_find_user_input(const struct mtps_model *model);
+/* The same with a reason: sets *input, or gives MTPS_USAGE if a user's id has no input. */
+MTPS_API enum mtps_status mtps_choose_user_input(const struct mtps_model *model,
+                                                 size_t *input, struct mtps_error *error);
 /* MTPS_USAGE if the model cannot recommend, or if `by`, the filter or a limit is wrong. MTPS_DATA
  * if a value of the user does not fit, or if the filter cannot read one of an item. */
 MTPS_API enum mtps_status mtps_recommend(struct mtps_scorer *scorer,

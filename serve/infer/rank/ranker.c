@@ -172,6 +172,8 @@ static enum status compute_user(struct job *j)
         r->row[i] = j->request->user ? j->request->user[i] : (struct mtps_value){0};
     enum status st = add_row(j, ROLE_USER);
     if (st != ST_OK) return error_wrap(j->err, st, "user");
+    TRY(meter_add_candidates(&j->s->parser.meter, &j->s->chunk, j->request->n_candidates,
+                             j->err));
     j->time =
         j->s->model->history.n_clocks ? j->s->parser.history.times[0] : (double)INFINITY;
     for (size_t i = 0; i < r->roles.n_lists; i++)
@@ -275,12 +277,34 @@ static bool read_missed(const struct job *j)
     return item_reader_fill(r->reader, &j->s->parser, &ids, &j->s->chunk, r->spans);
 }
 
+/* An item that the cache may keep has been counted at a flat rate, so that a request has the
+ * same steps whatever is cached. Any other is counted as it is read. */
+static enum status add_item(struct job *j, struct fresh_item item)
+{
+    struct meter *meter = &j->s->parser.meter;
+    uint64_t limit = meter->limit;
+    if (item.is_usual) meter->limit = 0;
+    enum status st = add_candidate(j, item.candidate, ROLE_ITEM);
+    if (st == ST_OK) st = meter_add_unknown_keys(meter, &j->s->chunk, j->err);
+    meter->limit = limit;
+    return st;
+}
+
+static enum status compute_items(const struct job *j)
+{
+    struct meter *meter = &j->s->parser.meter;
+    uint64_t limit = meter->limit;
+    meter->limit = 0; /* their keys have been counted */
+    enum status st = compute_partials(j, ROLE_ITEM, j->r->fresh);
+    meter->limit = limit;
+    return st;
+}
+
 static enum status parse_missed(struct job *j)
 {
     struct ranker *r = j->r;
     for (size_t i = 0; i < r->n_missed; i++) {
-        TRY(blame(j, &r->roles.parts[ROLE_ITEM],
-                  add_candidate(j, r->missed[i].candidate, ROLE_ITEM)));
+        TRY(blame(j, &r->roles.parts[ROLE_ITEM], add_item(j, r->missed[i])));
         r->spans[i] = j->s->parser.history.span;
     }
     j->at = SIZE_MAX;
@@ -302,7 +326,7 @@ static enum status find_items(struct job *j)
     }
     if (r->n_missed == 0) return ST_OK;
     if (!read_missed(j)) TRY(parse_missed(j));
-    return compute_partials(j, ROLE_ITEM, r->fresh);
+    return compute_items(j);
 }
 
 /* Comes after the chunk's logits, because it may evict partials that they read. */

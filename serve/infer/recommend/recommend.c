@@ -1,4 +1,6 @@
 /* The functions of mtps.h that recommend. */
+#include <string.h>
+
 #include "serve/infer/recommend/recommender.h"
 #include "serve/infer/recommend/sides.h"
 
@@ -22,6 +24,57 @@ int mtps_can_recommend(const struct mtps_model *model)
 ptrdiff_t mtps_find_user_input(const struct mtps_model *model)
 {
     return model ? mtps_find_input(model, model->settings->data.user.text) : -1;
+}
+
+/* A counter whose `of` is this column, or NULL. */
+static const char *counter_of(const struct data_cfg *data, const char *column)
+{
+    for (size_t i = 0; i < data->n_counters; i++)
+        for (size_t k = 0; k < data->counters[i].of.n; k++)
+            if (!strcmp(data->counters[i].of.v[k], column)) return data->counters[i].name;
+    return NULL;
+}
+
+/* Says why the model has no input for a user's id. */
+static enum status refuse_user_id(const struct mtps_model *m, struct error *err)
+{
+    static const char send_object[] =
+        "send an object with the names of the user's inputs";
+    const char *column = m->settings->data.user.text;
+    const char *counter = column ? counter_of(&m->settings->data, column) : NULL;
+    if (counter && !m->history.n_counters) {
+        error_set(err, ST_USAGE,
+                  "the model knows a user only by counters such as %s, and the bundle "
+                  "lacks their states",
+                  counter);
+        return error_hint(
+            err, ST_USAGE,
+            "export it with --with-counters, set publish.with_counters, or %s",
+            send_object);
+    }
+    if (column)
+        error_set(err, ST_USAGE, "the model does not read %s, which data.user names",
+                  column);
+    else
+        error_set(err, ST_USAGE,
+                  "the input of this id is not clear, because data.user names none");
+    return error_hint(err, ST_USAGE, "%s", send_object);
+}
+
+enum mtps_status mtps_choose_user_input(const struct mtps_model *model, size_t *input,
+                                        struct mtps_error *error)
+{
+    struct error err;
+    ptrdiff_t found = mtps_find_user_input(model);
+    enum status st = ST_OK;
+    if (!model || !input)
+        st = error_set(&err, ST_USAGE, "%s: %s is NULL", __func__,
+                       model ? "input" : "model");
+    else if (found < 0)
+        st = refuse_user_id(model, &err);
+    else
+        *input = (size_t)found;
+    return st == ST_OK ? MTPS_OK : loaded_fail(st, &err, error);
 }
 
 enum mtps_status mtps_recommend(struct mtps_scorer *scorer,

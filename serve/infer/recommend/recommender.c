@@ -12,6 +12,15 @@
 #include "serve/infer/recommend/user.h"
 #include "serve/infer/scorer.h"
 
+enum {
+    DEEPER = 8,        /* times as many items as the search before */
+    SORTED_SHARE = 16, /* to find more than this part of the items, all are sorted */
+    /* For the meter. */
+    SCANNED_PER_STEP = 12, /* numbers of the items' vectors */
+    HIT_STEPS = 100,
+    SORTED_ITEM_STEPS = 50
+};
+
 struct candidate {
     double key; /* the score to order by */
     uint32_t item;
@@ -34,6 +43,7 @@ struct recommender {
     double *keys;
     size_t max_keys;
     /* The result. */
+    size_t n_listed;
     struct mtps_value *ids;
     size_t max_ids;
     float *listed_scores;
@@ -67,7 +77,9 @@ struct job {
     size_t n_listed;  /* items so far */
     size_t n_earlier; /* candidates of the earlier rounds */
     size_t n;         /* and of this one */
-    size_t n_walked;  /* popular items */
+    size_t depth;     /* the items that the last search has asked for */
+    size_t n_found;   /* and those that it has found */
+    size_t n_walked;  /* of these, or of the popular items */
     struct error *err;
 };
 
@@ -78,28 +90,71 @@ static struct candidate *round_of(const struct job *j)
 
 /* ---- retrieving ---- */
 
-static void add_candidate(struct job *j, uint32_t item)
+/* In the order of retrieval, a candidate that has room is sure to be listed. It is counted at once,
+ * so no item is retrieved and scored in vain. */
+static enum status offer(struct job *j, uint32_t item)
 {
+    struct item_rules *rules = &j->r->rules;
+    if (!rules_allow(rules, item)) return ST_OK;
     round_of(j)[j->n] = (struct candidate){0, item, (uint32_t)(j->n_earlier + j->n)};
     j->n++;
-    rules_drop(&j->r->rules, item);
+    rules_drop(rules, item);
+    return j->keeps_order ? rules_count(rules, item, j->err) : ST_OK;
 }
 
-static void retrieve_popular(struct job *j, size_t wanted)
+static enum status retrieve_popular(struct job *j, size_t wanted)
 {
-    while (j->n < wanted && j->n_walked < j->items->n - j->items->n_unfit) {
-        uint32_t item = j->items->popular[j->n_walked++];
-        if (rules_allow(&j->r->rules, item)) add_candidate(j, item);
-    }
+    while (j->n < wanted && j->n_walked < j->items->n - j->items->n_unfit)
+        TRY(offer(j, j->items->popular[j->n_walked++]));
+    return ST_OK;
 }
 
-static enum status retrieve_nearest(struct job *j, size_t wanted)
+/* Finds the best items that are still allowed, in r->scan. Each search of a request goes deeper
+ * than the one before, and the last sorts all items. */
+static enum status search(struct job *j, size_t wanted)
 {
     struct recommender *r = j->r;
-    const struct scan_query q = {r->user.vector, wanted, rules_allow, &r->rules, NULL};
-    TRY(scan_best(j->items->index, &q, &r->scan, j->err));
-    for (size_t i = 0; i < r->scan.n_hits; i++) add_candidate(j, r->scan.hits[i].item);
+    struct meter *meter = &j->s->parser.meter;
+    size_t n = j->items->n, d = model_retrieval_width(j->s->model->model);
+    bool is_first = j->depth == 0;
+    bool looks_ahead = j->query->n_limits && wanted < MTPS_DEFAULT_CANDIDATES;
+    j->depth = !is_first     ? DEEPER * j->depth
+               : looks_ahead ? MTPS_DEFAULT_CANDIDATES
+                             : wanted;
+    j->n_walked = 0;
+    if (!is_first && j->depth > n / SORTED_SHARE) {
+        j->depth = SIZE_MAX;
+        TRY(meter_add(meter, METER_SEARCH, n * (SORTED_ITEM_STEPS + d), j->err));
+        TRY(scan_all(j->items->index, r->user.vector, &r->scan, j->err));
+    } else {
+        const struct scan_query q = {r->user.vector, j->depth, rules_allow, &r->rules,
+                                     NULL};
+        TRY(meter_add(meter, METER_SEARCH, n * (d + 16) / SCANNED_PER_STEP, j->err));
+        TRY(scan_best(j->items->index, &q, &r->scan, j->err));
+        TRY(meter_add(meter, METER_SEARCH, r->scan.n_rescored * (HIT_STEPS + d), j->err));
+    }
+    j->n_found = r->scan.n_hits;
     return ST_OK;
+}
+
+/* Rules only get stricter, so what is left of a search is still the best of the allowed items. */
+static enum status retrieve_nearest(struct job *j, size_t wanted)
+{
+    while (j->n < wanted && j->r->rules.status == ST_OK) {
+        if (j->n_walked < j->n_found)
+            TRY(offer(j, j->r->scan.hits[j->n_walked++].item));
+        else if (j->n_found == j->depth)
+            TRY(search(j, wanted));
+        else
+            break;
+    }
+    return ST_OK;
+}
+
+static enum status check_rules(const struct job *j)
+{
+    if (j->r->rules.status != ST_OK) *j->err = j->r->rules.err;
+    return j->r->rules.status;
 }
 
 static enum status retrieve(struct job *j, size_t wanted)
@@ -108,12 +163,8 @@ static enum status retrieve(struct job *j, size_t wanted)
     j->n = 0;
     TRY(ARRAY_NEED(r->candidates, r->max_candidates, j->n_listed + wanted, "candidates",
                    j->err));
-    if (r->user.is_known)
-        TRY(retrieve_nearest(j, wanted));
-    else
-        retrieve_popular(j, wanted);
-    if (r->rules.status != ST_OK) *j->err = r->rules.err;
-    return r->rules.status;
+    TRY(r->user.is_known ? retrieve_nearest(j, wanted) : retrieve_popular(j, wanted));
+    return check_rules(j);
 }
 
 /* ---- scoring ---- */
@@ -191,19 +242,21 @@ static enum status take_best(struct job *j)
     struct candidate *round = round_of(j);
     if (!j->keeps_order) qsort(round, j->n, sizeof *round, best_first);
     for (size_t i = 0; i < j->n && j->n_listed < j->query->top_k; i++) {
-        if (!rules_have_room(&r->rules, round[i].item)) continue;
-        TRY(rules_count(&r->rules, round[i].item, j->err));
+        if (!j->keeps_order) {
+            if (!rules_have_room(&r->rules, round[i].item)) continue;
+            TRY(rules_count(&r->rules, round[i].item, j->err));
+        }
         r->candidates[j->n_listed++] = round[i];
     }
     j->n_earlier += j->n;
-    return ST_OK;
+    return check_rules(j);
 }
 
 static size_t candidates_of_round(const struct job *j)
 {
     const struct mtps_query *q = j->query;
     size_t n = q->n_candidates ? q->n_candidates : MTPS_DEFAULT_CANDIDATES;
-    if (n < q->top_k || (j->keeps_order && !q->n_limits)) n = q->top_k;
+    if (n < q->top_k || j->keeps_order) n = q->top_k;
     return smaller(n, j->items->n);
 }
 
@@ -235,6 +288,7 @@ static enum status write_list(const struct job *j, struct mtps_recommendations *
                r->scores + r->candidates[i].place * j->width,
                j->width * sizeof *r->scores);
     }
+    r->n_listed = j->n_listed;
     *out = (struct mtps_recommendations){.n = j->n_listed,
                                          .items = r->ids,
                                          .scores = r->listed_scores,
@@ -285,7 +339,7 @@ static enum status run(struct job *j, size_t n_values, struct mtps_recommendatio
     struct recommender *r = j->r;
     TRY(choose_score(j));
     TRY(items_get(j->s, &j->items, j->err));
-    TRY(rules_begin(&r->rules, j->items, j->query, j->err));
+    TRY(rules_begin(&r->rules, j->items, &j->s->parser, j->query, j->err));
     TRY(user_read(&r->user, j->s, j->query->user, n_values, j->err));
     TRY(check_user(j));
     if (!j->query->keeps_seen) TRY(user_drop_seen(&r->user, j->s, &r->rules, j->err));
@@ -328,6 +382,19 @@ enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *quer
     TRY(borrow(s, &before, err));
     struct job j = {.s = s, .r = s->recommender, .query = query, .err = err};
     return give_back(s, before, run(&j, before.width, out));
+}
+
+enum status recommender_last_list(struct mtps_scorer *s, struct mtps_request *out,
+                                  struct error *err)
+{
+    struct recommender *r = s->recommender;
+    const struct job j = {.s = s,
+                          .r = r,
+                          .query = &(struct mtps_query){0},
+                          .items = r->rules.items,
+                          .n = r->n_listed,
+                          .err = err};
+    return describe_candidates(&j, out);
 }
 
 enum status recommender_user_vector(struct mtps_scorer *s, const struct mtps_value *user,

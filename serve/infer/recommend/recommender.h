@@ -5,7 +5,8 @@
  *   3. takes them in the order of the chosen score, as far as the limits leave room.
  *
  * Seen and filtered items never become candidates, so one round is enough unless the limits
- * leave too few. The next round then retrieves among the groups that still have room. */
+ * leave too few. The next round then retrieves among the groups that still have room. It
+ * goes on where the last search has stopped, so a request searches only a few times. */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_RECOMMENDER_H
 #define MTPS_SERVE_INFER_RECOMMEND_RECOMMENDER_H
 
@@ -21,6 +22,10 @@ void recommender_clear_item(const struct mtps_model *m, struct mtps_value *row);
 /* The pointers of the query are valid. */
 enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *query,
                             struct mtps_recommendations *out, struct error *err) MUST_USE;
+/* Describes the user and the items of the list that the scorer has just made, as a request to rank
+ * with wide rows. It is valid as long as that list and its query. */
+enum status recommender_last_list(struct mtps_scorer *s, struct mtps_request *out,
+                                  struct error *err) MUST_USE;
 /* Fills vector[sides_width()]. */
 enum status recommender_user_vector(struct mtps_scorer *s, const struct mtps_value *user,
                                     float *vector, struct error *err) MUST_USE;

@@ -6,50 +6,45 @@
 #ifndef MTPS_SERVE_INFER_RECOMMEND_RULES_H
 #define MTPS_SERVE_INFER_RECOMMEND_RULES_H
 
-#include "serve/infer/recommend/items.h"
+#include "serve/infer/recommend/item_filter.h"
 
 enum { RULES_KEPT_FILTERS = 8 };
-
-struct item_filter {
-    char *text; /* NULL: there is none */
-    struct expr *expr;
-    size_t *columns; /* [expr_n_columns] among the item's */
-    struct text *values;
-    uint64_t *is_known, *passes; /* a bit for each item */
-    struct arena arena;
-};
 
 struct group_limit {
     size_t column, most;
     struct text_set groups; /* the values that items of the list have */
     size_t *counts, max_counts;
+    bool has_full_group;
 };
 
 /* A zeroed struct is ready. */
 struct item_rules {
     const struct item_index *items;
-    uint64_t *dropped; /* a bit for each item */
+    struct row_parser *parser;
+    /* A bit for each item. Rules only get stricter during a request, so an item that one of them
+     * has refused is dropped, and the filter is asked about an item at most once. */
+    uint64_t *dropped, *passed;
     struct item_filter kept[RULES_KEPT_FILTERS];
     size_t next_kept;           /* the one that is replaced next */
     struct item_filter *filter; /* of this request, or NULL */
-    struct expr_scratch *scratch;
     struct group_limit limits[MTPS_MAX_LIMITS];
     size_t n_limits;
-    /* The first failure of the filter on an item. After it, no item is allowed. */
+    /* The first failure, of the filter or of the meter. After it, no item is allowed. */
     enum status status;
     struct error err;
 };
 void rules_close(struct item_rules *r);
 
 /* Takes the filter and the limits of a request; no item is dropped yet. ST_USAGE says what is
- * wrong with them. */
+ * wrong with them. The parser is borrowed, for its meter and for the counters of the filter. */
 enum status rules_begin(struct item_rules *r, const struct item_index *items,
-                        const struct mtps_query *query, struct error *err) MUST_USE;
+                        struct row_parser *parser, const struct mtps_query *query,
+                        struct error *err) MUST_USE;
 void rules_drop(struct item_rules *r, uint32_t item);
 /* The `accepts` of a scan. */
 bool rules_allow(void *rules, uint32_t item);
 /* Whether the item's groups all have room. An item without a value is in no group. */
-bool rules_have_room(const struct item_rules *r, uint32_t item);
+bool rules_have_room(struct item_rules *r, uint32_t item);
 /* Counts an item that joins the list. */
 enum status rules_count(struct item_rules *r, uint32_t item, struct error *err) MUST_USE;
 

@@ -48,6 +48,7 @@ import math
 import operator
 import os
 import threading
+import warnings
 import types
 import weakref
 from collections.abc import Iterable, Mapping
@@ -233,6 +234,8 @@ def _load():
         ("mtps_event_input", ctypes.POINTER(_Input), pointer, size),
         ("mtps_log_column", ctypes.c_char_p, pointer, size),
         ("mtps_scorer_set_events", ctypes.c_int, pointer, ctypes.POINTER(_Value), size, error),
+        ("mtps_scorer_events_warning", ctypes.c_char_p, pointer),
+        ("mtps_choose_user_input", ctypes.c_int, pointer, ctypes.POINTER(size), error),
         ("mtps_show_features", ctypes.c_int, pointer, ctypes.POINTER(_Value), ctypes.POINTER(_Shown), error),
         ("mtps_n_tasks", size, pointer),
         ("mtps_task", ctypes.POINTER(_Task), pointer, size),
@@ -558,8 +561,10 @@ class Model:
         """The values of a user and a context as one row, whether it is wide, and what pointers lead to."""
         if user is not None and not hasattr(user, "items"):
             if self._user_place < 0:
-                hint = "pass a mapping with the names of the user's inputs"
-                raise Error(_USAGE, "user: the input of this id is not clear, because data.user names none", hint)
+                error, place = _Error(), ctypes.c_size_t()
+                with self._lock:
+                    status = self._lib.mtps_choose_user_input(self._model, ctypes.byref(place), ctypes.byref(error))
+                raise Error(status, "user: " + error.text.decode("utf-8", "replace"), error.hint.decode("utf-8", "replace"))
             user = {self.inputs[self._user_place]: user}
         if context is not None and not hasattr(context, "items"):
             raise TypeError(f"context: a mapping from inputs to values is expected, not {type(context).__name__}")
@@ -732,6 +737,9 @@ class Model:
         if n_events or self.event_inputs:
             error = _Error()
             _check(self._lib.mtps_scorer_set_events(scorer.pointer, values, n_events, ctypes.byref(error)), error)
+            warning = self._lib.mtps_scorer_events_warning(scorer.pointer) if n_events else None
+            if warning:
+                warnings.warn(warning.decode("utf-8", "replace"), stacklevel=3)
         return scorer
 
 

@@ -15,3 +15,4 @@ mtps_e2e(counted_requests_followed counted_requests ARGS followed EXTENDED "the 
 mtps_e2e(histories histories COST 10)
 mtps_e2e(histories_whole histories ARGS whole THOROUGH TIMEOUT 900)
 mtps_e2e(recommend recommend)
+mtps_e2e(request_rules request_rules COST 5)

@@ -78,7 +78,7 @@ static void drop(struct fixture *f, unsigned v)
 
 static enum status open_folder(struct fixture *f, size_t n_versions)
 {
-    struct models_spec spec = {n_versions, 1, 0, say, f, 0};
+    struct models_spec spec = {.n_versions = n_versions, .n_scorers = 1, .say = say, .arg = f};
     assert_int_equal(models_create(&spec, &f->models, &f->err), ST_OK);
     return models_add(f->models, "m", f->dir.path, &f->err);
 }

@@ -128,7 +128,7 @@ static void page_and_counters_are_texts(void **state)
     assert_non_null(memmem(f->call.text.s, f->call.text.n, "mtps_answers_total{form=\"other\",code=\"200\"} 1\n", 46));
     size_t lines = 0;
     for (size_t i = 0; i < f->call.text.n; i++) lines += f->call.text.s[i] == '\n';
-    assert_in_range(lines, 60, 200);
+    assert_in_range(lines, 60, 260);
     assert_int_equal(f->call.text.s[f->call.text.n - 1], '\n');
 }
 

@@ -1,0 +1,179 @@
+/* Estimates the steps of a model's rows, values and keys. The constants are rounded up from
+ * the times of tests/bench/worst_requests.py. */
+#include "serve/infer/meter.h"
+
+#include <string.h>
+
+#include "model/ops/op.h"
+
+enum {
+    PRODUCTS_PER_STEP = 24, /* of two floats, in a product of matrices */
+    ROW_STEPS = 300,
+    FEATURE_STEPS = 30,
+    ITEM_FEATURE_STEPS = 300, /* with its cell of a side table and its embedding row */
+    TEXT_STEPS = 30,
+    BYTE_STEPS = 2,       /* trimming and hashing */
+    SPLIT_BYTE_STEPS = 8, /* a list, a vector or an expression */
+    KEY_STEPS = 25,
+    DRAWN_FLOAT_STEPS = 16,
+    /* A block of kind attention has a network of its own. This is that of the usual one. */
+    ATTENDED_FLOAT_STEPS = 16
+};
+
+/* ---- the steps of a model ---- */
+
+static size_t n_members(const struct model *model)
+{
+    return model->ensemble ? model_n_members(model) : 1;
+}
+
+static void price_columns(struct meter *m, const struct schema *s, size_t feature)
+{
+    const struct feature_plan *p = &s->plan->features[feature];
+    bool is_split =
+        s->features[feature].multi || (p->store == STORE_NUMBER && p->width > 1);
+    if (p->from == FROM_COLUMN) m->per_byte[p->column] += is_split ? SPLIT_BYTE_STEPS : 1;
+    for (size_t i = 0; p->from == FROM_EXPR && i < p->expr.n; i++)
+        m->per_byte[p->expr.inputs[i]] += SPLIT_BYTE_STEPS;
+    for (size_t i = 0; p->from == FROM_CROSS && i < 2; i++)
+        price_columns(m, s, p->cross[i]);
+}
+
+static void price_keys(struct meter *m, const struct mtps_model *model)
+{
+    const struct schema *s = model->schema;
+    for (size_t i = 0; i < s->n_ids; i++) {
+        size_t dim = s->features[s->plan->ids[i]].width * n_members(model->model);
+        m->keys[i].in_row = KEY_STEPS + dim / 2;
+        m->keys[i].if_unknown = DRAWN_FLOAT_STEPS * dim;
+    }
+}
+
+static void price_pooling_by_attention(struct meter *m, const struct model *model)
+{
+    for (size_t i = 0; i < model->n_attention; i++) {
+        const struct attention *a = &model->attention[i];
+        uint64_t products = 0;
+        for (size_t k = 0; k < a->mlp.n_layers; k++)
+            products += a->mlp.layers[k].in * a->mlp.layers[k].out;
+        m->keys[a->list.place].per_candidate +=
+            n_members(model) *
+            (KEY_STEPS + 2 * a->mlp.dim + products / PRODUCTS_PER_STEP);
+    }
+}
+
+/* An item of a sequence may go through all matrices of the ops, and meet all other items. */
+static void price_sequences(struct meter *m, const struct model *model)
+{
+    const struct net *net = &model->net;
+    uint64_t products = 0, members = n_members(model);
+    bool has_attention = false;
+    for (size_t i = 0; i < net->n_matrices; i++)
+        products += net->matrices[i].in * net->matrices[i].out;
+    for (size_t i = 0; i < net->n_ops; i++)
+        has_attention |= strcmp(net->ops[i].kind->name, "attention") == 0;
+    for (const struct net_part *p = net->parts; p < net->parts + net->n_parts; p++) {
+        if (!p->items.max_len) continue;
+        const struct model_input *list = &model->inputs[p->inputs[0].input];
+        struct key_steps *key = &m->keys[list->place];
+        uint64_t meetings = products ? 4 * p->items.max_len * list->width : 0;
+        key->in_row += members * (products + meetings) / PRODUCTS_PER_STEP;
+        if (has_attention)
+            key->per_candidate += members * ATTENDED_FLOAT_STEPS * list->width;
+    }
+}
+
+enum status meter_open(struct meter *m, const struct mtps_model *model,
+                       struct arena *arena, struct error *err)
+{
+    const struct schema *s = model->schema;
+    ARENA_ARRAY(arena, m->per_byte, s->plan->n_columns + 1);
+    ARENA_ARRAY(arena, m->keys, s->n_ids + 1);
+    TRY(arena_status(arena, "scorer", err));
+    m->per_row = ROW_STEPS + FEATURE_STEPS * s->n_features +
+                 model_n_params(model->model) / PRODUCTS_PER_STEP;
+    for (size_t i = 0; i < s->plan->n_columns; i++)
+        m->per_byte[i] =
+            i == model->catalogue.seen_column ? SPLIT_BYTE_STEPS : BYTE_STEPS;
+    for (size_t i = 0; i < s->n_features; i++) price_columns(m, s, i);
+    price_keys(m, model);
+    price_pooling_by_attention(m, model->model);
+    price_sequences(m, model->model);
+    return ST_OK;
+}
+
+/* ---- a request ---- */
+
+void meter_start(struct meter *m, uint64_t limit)
+{
+    m->limit = limit;
+    m->total = 0;
+    memset(m->parts, 0, sizeof m->parts);
+}
+
+enum status meter_refuse(const struct meter *m, struct error *err)
+{
+    static const struct {
+        const char *name, *advice;
+    } parts[METER_PARTS] = {
+        [METER_VALUES] = {"reading its values",
+                          "send shorter texts and lists, or fewer rows and events"},
+        [METER_MODEL] = {"scoring",
+                         "ask for fewer rows or candidates, or loosen max_per"},
+        [METER_SEARCH] = {"the search",
+                          "limit fewer columns with max_per, or lower top_k"},
+        [METER_FILTER] = {"its filter",
+                          "simplify the filter, and begin it with its cheapest test"}};
+    size_t most = 0;
+    for (size_t i = 1; i < METER_PARTS; i++)
+        if (m->parts[i] > m->parts[most]) most = i;
+    error_set(err, ST_DATA,
+              "the request needs more than %g million steps of work, which is the limit, "
+              "mostly for %s",
+              (double)m->limit / 1e6, parts[most].name);
+    return error_hint(err, ST_DATA, "%s, or raise --max-work", parts[most].advice);
+}
+
+enum status meter_add_fields(struct meter *m, const struct raw_field *fields,
+                             const size_t *columns, size_t n, struct error *err)
+{
+    uint64_t steps = 0;
+    for (size_t i = 0; m->limit && i < n; i++) {
+        const struct raw_field *f = &fields[columns[i]];
+        size_t bytes = 0;
+        for (size_t k = 0; k < f->n; k++) bytes += f->v[k].n;
+        /* The ids of a typed list need no splitting. */
+        steps += f->n * TEXT_STEPS + bytes * (f->typed ? 1 : m->per_byte[columns[i]]);
+    }
+    return meter_add(m, METER_VALUES, steps, err);
+}
+
+enum status meter_add_keys(struct meter *m, const struct chunk *c, struct error *err)
+{
+    uint64_t steps = 0;
+    for (size_t i = 0; m->limit && i < c->model->schema->n_ids; i++)
+        steps += (c->ids[i].n - c->ids[i].off[c->n_rows]) *
+                 (m->keys[i].in_row + m->keys[i].per_candidate);
+    return meter_add(m, METER_VALUES, steps, err);
+}
+
+enum status meter_add_unknown_keys(struct meter *m, const struct chunk *c,
+                                   struct error *err)
+{
+    uint64_t steps = 0, width = model_layer1_width(c->model->model);
+    /* Such a row may also be projected through layer 1. */
+    for (size_t i = 0; m->limit && i < c->model->schema->n_ids; i++)
+        steps += (c->ids[i].n - c->ids[i].off[c->n_rows - 1]) *
+                 (ITEM_FEATURE_STEPS + width + m->keys[i].if_unknown * (1 + width / 64));
+    return meter_add(m, METER_VALUES, steps, err);
+}
+
+enum status meter_add_candidates(struct meter *m, const struct chunk *user, size_t n,
+                                 struct error *err)
+{
+    const struct schema *s = user->model->schema;
+    uint64_t each = m->per_row + ITEM_FEATURE_STEPS * s->n_features;
+    for (size_t i = 0; m->limit && i < s->n_ids; i++)
+        each += user->ids[i].n * m->keys[i].per_candidate;
+    return meter_add(m, METER_MODEL, m->per_row + n * each, err);
+}

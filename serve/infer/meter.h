@@ -1,0 +1,82 @@
+/* Counts the work of one request, so that a server can refuse it before it takes too long.
+ *
+ * The unit is a *step*, which takes at most about a nanosecond. Steps follow from the request
+ * and the model alone. No clock is read, and work that a cache has spared counts all the same,
+ * so a request is either always answered or always refused. tests/bench/worst_requests.py
+ * compares steps with processor time.
+ *
+ * A meter is a part of a row parser. It counts nothing until it gets a limit. */
+#ifndef MTPS_SERVE_INFER_METER_H
+#define MTPS_SERVE_INFER_METER_H
+
+#include "serve/infer/chunk.h"
+
+/* What steps are spent on. A refusal names the largest part. */
+enum meter_part { METER_VALUES, METER_MODEL, METER_SEARCH, METER_FILTER, METER_PARTS };
+
+/* The steps of one key of an id feature. */
+struct key_steps {
+    uint64_t in_row;        /* hashing and pooling it */
+    uint64_t per_candidate; /* attention to it */
+    uint64_t if_unknown;    /* making the embedding row that the bundle lacks */
+};
+
+struct meter {
+    uint64_t limit; /* 0: nothing is counted */
+    uint64_t total, parts[METER_PARTS];
+    /* The steps of this model. */
+    uint64_t per_row;       /* of the forward pass */
+    uint64_t *per_byte;     /* [columns of the schema] of a value */
+    struct key_steps *keys; /* [n_ids] */
+};
+
+/* The arrays are taken from the arena. */
+enum status meter_open(struct meter *m, const struct mtps_model *model,
+                       struct arena *arena, struct error *err) MUST_USE;
+/* Begins a request, or stops counting with a limit of 0. */
+void meter_start(struct meter *m, uint64_t limit);
+
+static inline bool meter_is_over(const struct meter *m)
+{
+    return m->limit && m->total > m->limit;
+}
+
+static inline uint64_t meter_left(const struct meter *m)
+{
+    if (!m->limit) return UINT64_MAX;
+    return meter_is_over(m) ? 0 : m->limit - m->total;
+}
+
+/* Says that the request needs too much work, and what for. It returns ST_DATA. */
+enum status meter_refuse(const struct meter *m, struct error *err);
+
+/* Counts steps where failing is awkward. The next of the functions below notices them. */
+static inline void meter_note(struct meter *m, enum meter_part part, uint64_t steps)
+{
+    if (!m->limit) return;
+    m->parts[part] += steps;
+    m->total += steps;
+}
+
+/* This and the functions below fail like meter_refuse() once the meter is over its limit. */
+static inline MUST_USE enum status meter_add(struct meter *m, enum meter_part part,
+                                             uint64_t steps, struct error *err)
+{
+    meter_note(m, part, steps);
+    return meter_is_over(m) ? meter_refuse(m, err) : ST_OK;
+}
+
+/* Counts what features will do with these columns[n] of a row's fields. */
+enum status meter_add_fields(struct meter *m, const struct raw_field *fields,
+                             const size_t *columns, size_t n, struct error *err) MUST_USE;
+/* Counts the keys of the row that is being added to the chunk. */
+enum status meter_add_keys(struct meter *m, const struct chunk *c,
+                           struct error *err) MUST_USE;
+/* Counts looking up the keys of the chunk's last row, as if the bundle had none of them. */
+enum status meter_add_unknown_keys(struct meter *m, const struct chunk *c,
+                                   struct error *err) MUST_USE;
+/* Counts ranking n candidates that no cache has, for the user who is the chunk's only row. */
+enum status meter_add_candidates(struct meter *m, const struct chunk *user, size_t n,
+                                 struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,46 @@
+/* The filter of a request: an expression over the columns and the counters of an item.
+ *
+ * A counter is the item's if its `of` reads nothing but the item's columns. It has its value at
+ * the time of the request. A column holds lists if a feature splits it, or if its cells are in
+ * brackets, as those of JSON and Parquet are.
+ *
+ * A filter belongs to one scorer. It remembers its result for each item, unless it reads a
+ * counter. */
+#ifndef MTPS_SERVE_INFER_RECOMMEND_ITEM_FILTER_H
+#define MTPS_SERVE_INFER_RECOMMEND_ITEM_FILTER_H
+
+#include "common/base/containers/buffer.h"
+#include "serve/infer/recommend/items.h"
+#include "serve/infer/row_parser.h"
+
+/* For the meter: finding a cell of an item waits for memory up to three times. */
+enum { ITEM_CELL_STEPS = 220 };
+
+/* A zeroed struct is closed. */
+struct item_filter {
+    char *text; /* NULL unless it is open */
+    /* Private. */
+    const struct item_index *items;
+    struct expr *expr;
+    struct expr_scratch *scratch;
+    struct filter_input *inputs; /* [expr_n_columns] */
+    struct value *values;        /* the same */
+    struct raw_field *fields;    /* [columns of the schema] that counters read */
+    uint8_t *results;            /* [items->n]; NULL if they are not remembered */
+    struct arena arena;
+};
+
+/* ST_USAGE says what is wrong with the text. Close the filter also after a failure. */
+enum status item_filter_open(struct item_filter *f, const struct item_index *items,
+                             const char *text, struct error *err) MUST_USE;
+void item_filter_close(struct item_filter *f);
+
+/* The parser has read the request's user, whose time the counters take, and its meter counts the
+ * work. ST_DATA if a value of the item does not fit, or if the meter is over its limit. */
+enum status item_filter_test(struct item_filter *f, struct row_parser *parser,
+                             uint32_t item, bool *passes, struct error *err) MUST_USE;
+
+/* Gives an error the names of the item's columns as its hint. It returns ST_USAGE. */
+enum status item_filter_hint_columns(const struct loaded_catalogue *c, struct error *err);
+
+#endif
