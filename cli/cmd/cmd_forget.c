@@ -57,7 +57,8 @@ static const struct cli_option options[] = {
     {"id", 0, "COLUMN=ID", AS_LIST(ids, n_ids, "values for --id"),
      .help = "an id to erase, spelt as in the log (repeatable)"},
     {"ids", 0, "COLUMN=FILE", AS_LIST(files, n_files, "values for --ids"),
-     .help = "a text file with one id on each line (repeatable)"},
+     .help = "a text file with one id on each line, which may be in double quotes "
+             "(repeatable)"},
     {"queue", AS_FLAG(request.queues),
      .help = "followed jobs: only leave the request for the job, for example if the "
              "model does not fit on this host"},
@@ -87,6 +88,7 @@ struct forgetting {
     struct erasure_model model;
     uint64_t *hashes;
     size_t n, capacity;
+    struct buffer unquoted;
     /* The outcome. */
     struct ckpt_erasure done;
     bool is_counted; /* `done` has the numbers of this erasure */
@@ -95,9 +97,37 @@ struct forgetting {
     bool has_published;       /* before this erasure */
 };
 
-static enum status add_id(struct forgetting *f, struct text id, struct error *err)
+/* Reads one quoted field, in which a quote is doubled. False if the text is anything else. */
+static bool unquote(struct text field, struct buffer *out)
 {
+    for (size_t i = 1; i < field.n; i++) {
+        bool is_doubled = i + 1 < field.n && field.s[i + 1] == '"';
+        if (field.s[i] == '"' && !is_doubled) return i > 1 && i + 1 == field.n;
+        buffer_add(out, &field.s[i], 1);
+        i += field.s[i] == '"';
+    }
+    return false;
+}
+
+/* An id may be quoted as in a CSV file, unless quotes are plain characters in the log. */
+static enum status add_id(struct forgetting *f, const char *place, struct text id,
+                          struct error *err)
+{
+    bool has_quoting = f->model.settings->data.train.quotes == QUOTES_DOUBLE;
     TRY(ARRAY_NEED(f->hashes, f->capacity, f->n + 1, "ids", err));
+    if (has_quoting && id.s[0] == '"') {
+        char shown[160];
+        buffer_clear(&f->unquoted);
+        if (!unquote(id, &f->unquoted)) {
+            raw_text_print(id, 40, shown, sizeof shown);
+            error_set(err, ST_DATA, "%s: expected one id between the quotes, but got %s",
+                      place, shown);
+            return error_hint(err, ST_DATA,
+                              "give one id on each line, and double a quote inside it");
+        }
+        if (f->unquoted.failed) return mem_error(err, "ids", id.n);
+        id = (struct text){f->unquoted.text, f->unquoted.n};
+    }
     f->hashes[f->n++] = erasure_hash(&f->model, id);
     return ST_OK;
 }
@@ -114,7 +144,7 @@ static enum status add_lines(struct forgetting *f, const char *path, const char 
         text += strlen(byte_order_mark);
     while (*(text += strspn(text, "\r\n"))) {
         const struct text line = {text, strcspn(text, "\r\n")};
-        if (raw_text_trim(line).n) TRY(add_id(f, raw_text_trim(line), err));
+        if (raw_text_trim(line).n) TRY(add_id(f, path, raw_text_trim(line), err));
         text += line.n;
     }
     return ST_OK;
@@ -125,7 +155,7 @@ static enum status read_ids(struct forgetting *f, struct error *err)
     const struct args *a = f->args;
     size_t skip = strlen(a->column) + 1;
     for (size_t i = 0; i < a->n_ids; i++)
-        TRY(add_id(f, raw_text_of(a->ids[i] + skip), err));
+        TRY(add_id(f, "--id", raw_text_of(a->ids[i] + skip), err));
     for (size_t i = 0; i < a->n_files; i++) {
         const char *path = a->files[i] + skip;
         char *text;
@@ -314,6 +344,16 @@ static void warn_of_pretraining(const char *run_dir)
             run_dir);
 }
 
+static void warn_of_no_match(const struct forgetting *f)
+{
+    if (!f->is_counted || f->done.rows || f->done.groups) return;
+    if (!erasure_has_table(&f->model, f->args->column)) return;
+    log_line(LOG_WARN, "forget",
+             "the model has no embedding row for any of these ids; check that they are "
+             "spelt as in the column %s",
+             f->args->column);
+}
+
 static enum status run(struct forgetting *f, struct error *err)
 {
     const char *run_dir = f->args->request.run_dir;
@@ -327,6 +367,7 @@ static enum status run(struct forgetting *f, struct error *err)
     TRY(read_ids(f, err));
     warn_of_pretraining(run_dir);
     TRY(journal_exists(run_dir) ? forget_followed(f, err) : forget_finished(f, err));
+    warn_of_no_match(f);
     return print_outcome(f, err);
 }
 
@@ -340,5 +381,6 @@ int cmd_forget(int argc, char **argv)
     if (st == ST_OK) st = run(&f, &err);
     erasure_model_close(&f.model);
     mem_free(f.hashes);
+    buffer_close(&f.unquoted);
     return cli_finish(st, &err);
 }

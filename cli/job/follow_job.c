@@ -125,11 +125,10 @@ static enum status open_carried(struct following *g, struct error *err)
     struct ckpt *past = g->resumed ? g->resumed : g->f->hot->ckpt;
     if (g->j->is_server) return ST_OK;
     TRY(carried_create(&s->data, &g->carried_arena, &g->carried, err));
-    if (!g->j->leader) return ST_OK;
-    TRY(g->plan->checkpoint ? carried_read(g->carried, past, err)
-                            : hot_state_inherit(s, past, g->carried, err));
     carried_follow(g->carried);
-    return ST_OK;
+    if (!g->j->leader) return ST_OK;
+    return g->plan->checkpoint ? carried_read(g->carried, past, err)
+                               : hot_state_inherit(s, past, g->carried, err);
 }
 
 /* For a stage that awaits its first pass. */

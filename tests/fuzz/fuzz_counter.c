@@ -1,10 +1,13 @@
-/* Stored states of counters, and stored sets of rows: bytes that pass the check can be used, and
+/* Stored states of counters, snapshots and sets of rows: bytes that pass the check can be used, and
  * lead to states that pass it too. The bytes are tried for every kind of counter. */
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "data/feature/counters/key.h"
 #include "data/feature/counters/prior.h"
 #include "data/feature/counters/rows.h"
+#include "data/raw/join/counter_past.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/counter_kinds.h"
 
@@ -25,6 +28,9 @@ static void use_state(const struct counter_cfg *cfg, struct text state)
     struct counter_value value;
     struct buffer next = {0};
     FUZZ_CHECK(!isnan(counter_state_expiry(cfg, state)));
+    FUZZ_CHECK(counter_state_cut(&walk, cfg, state, (struct counter_cut){NOW, NOW}, &next,
+                                 NULL) == ST_OK);
+    buffer_clear(&next);
     counter_walk_begin(&walk, cfg, state, &event, 1);
     FUZZ_CHECK(counter_walk_value(&walk, NOW + 1, 0, &value, NULL) == ST_OK);
     read_value(&value);
@@ -71,12 +77,39 @@ static void use_bytes(const struct counter_cfg *cfg, struct text bytes)
         FUZZ_CHECK(counter_rows_run(&spec, bytes, NULL) == ST_OK);
 }
 
+static void use_snapshots(struct counter_cfg cfg, struct text bytes)
+{
+    const struct data_cfg data = {.counters = &cfg, .n_counters = 1};
+    const uint64_t part = KEY;
+    const struct erased_parts erased = {"user", &part, 1};
+    struct buffer kept = {0};
+    if (!counter_past_is_valid(&data, bytes)) return;
+    const struct counter_snapshots found = counter_past_find(bytes, &cfg);
+    for (const struct counter_snapshot *s = found.v; s < found.v + found.n; s++)
+        for (size_t i = 0; i < s->n; i++)
+            use_bytes(&cfg, counter_snapshot_find(s, s->keys[i]));
+    FUZZ_CHECK(counter_past_erase(&data, bytes, erased, &kept, NULL) == ST_OK);
+    FUZZ_CHECK(counter_past_is_valid(&data, (struct text){kept.text, kept.n}));
+    buffer_close(&kept);
+}
+
+/* The bytes also get a counter's definition, which a fuzzer could not guess. */
+static void use_as_snapshots(struct counter_cfg cfg, const uint8_t *data, size_t n)
+{
+    char *bytes = fuzz_text(data, n);
+    uint64_t definition = counter_definition(&cfg);
+    if (n >= sizeof definition) memcpy(bytes, &definition, sizeof definition);
+    use_snapshots(cfg, (struct text){bytes, n});
+    free(bytes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     char *aligned = fuzz_text(data, n);
     for (size_t kind = 0; kind < N_COUNTER_KINDS; kind++) {
         const struct counter_cfg cfg = counter_of_kind(kind);
         use_bytes(&cfg, (struct text){aligned, n});
+        use_as_snapshots(cfg, data, n);
     }
     free(aligned);
     return 0;

@@ -106,13 +106,18 @@ static void warn_of_remains(const struct erasure_model *m, const char *column)
                      data->joins[j].source.files.v[0], column);
 }
 
+bool erasure_has_table(const struct erasure_model *m, const char *column)
+{
+    for (size_t i = 0; i < m->schema->n_features; i++)
+        if (is_keyed_by(m->schema, i, column)) return true;
+    return false;
+}
+
 enum status erasure_check(const struct erasure_model *m, const char *column,
                           struct error *err)
 {
     const struct data_cfg *data = &m->settings->data;
-    bool keeps_any = false;
-    for (size_t i = 0; i < m->schema->n_features; i++)
-        keeps_any |= is_keyed_by(m->schema, i, column);
+    bool keeps_any = erasure_has_table(m, column);
     for (size_t i = 0; i < data->n_counters; i++)
         keeps_any |= is_grouped_by(&data->counters[i], column);
     if (keeps_any) {
@@ -238,27 +243,26 @@ static enum status erase_groups(struct erasing *g, struct stored_joins joins,
     return ST_OK;
 }
 
-static enum status list_erased_ids(struct erasing *g, struct carried *c, double until,
+/* The exports of a finished run may count any of its files, so no row of these ids is new yet. */
+static enum status list_erased_ids(struct erasing *g, struct carried *c,
                                    struct error *err)
 {
     const struct erasure *e = g->erasure;
     const struct erased_ids before = c->erased;
     uint64_t *own, *all;
-    double *times;
+    double *until;
     ARENA_ARRAY(&g->arena, own, e->n + 1);
     ARENA_ARRAY(&g->arena, all, before.n + e->n + 1);
-    ARENA_ARRAY(&g->arena, times, before.n + e->n + 1);
+    ARENA_ARRAY(&g->arena, until, before.n + e->n + 1);
     TRY(arena_status(&g->arena, "erased ids", err));
     for (size_t i = 0; i < e->n; i++)
         own[i] = all[i] = erased_id_fingerprint(e->column, e->hashes[i]);
     for (size_t i = 0; i < before.n; i++) all[e->n + i] = before.fingerprints[i];
     size_t n_own = erased_sort(own, e->n), n = erased_sort(all, before.n + e->n);
-    for (size_t i = 0, old = 0; i < n; i++) {
-        times[i] = erased_has(own, n_own, all[i]) ? until : -(double)INFINITY;
-        if (old < before.n && before.fingerprints[old] == all[i])
-            times[i] = fmax(times[i], before.until[old++]);
-    }
-    return carried_set_erased(c, (struct erased_ids){all, n, times}, err);
+    for (size_t i = 0; i < n; i++)
+        until[i] = erased_has(own, n_own, all[i]) ? (double)INFINITY
+                                                  : erased_until(&before, all[i]);
+    return carried_set_erased(c, (struct erased_ids){all, n, until}, err);
 }
 
 static enum status erase_snapshots(const struct erasing *g, struct carried *c,
@@ -275,15 +279,6 @@ static enum status erase_snapshots(const struct erasing *g, struct carried *c,
     return st;
 }
 
-/* A followed job's later rows are new. The exports of a finished run may count any of its files. */
-static double erased_until(const struct erasing *g)
-{
-    double until = NAN;
-    for (size_t i = 0; g->joins && i < g->model.settings->data.n_counters; i++)
-        until = fmax(until, counts_until(join_state_counts(g->joins), i));
-    return isnan(until) ? (double)INFINITY : until;
-}
-
 static enum status erase_from_counters(struct erasing *g, struct error *err)
 {
     const struct stored_joins joins = join_state_stored(g->ckpt);
@@ -293,10 +288,11 @@ static enum status erase_from_counters(struct erasing *g, struct error *err)
     TRY(carried_create(data, &g->arena, &c, err));
     TRY(carried_read(c, g->ckpt, err));
     if (joins.state.n) carried_follow(c);
-    if (joins.state.n && counters_read_earlier_rows(data)) TRY(erase_groups(g, joins, err));
+    if (joins.state.n && counters_read_earlier_rows(data))
+        TRY(erase_groups(g, joins, err));
     TRY(erase_snapshots(g, c, &c->before, err));
     TRY(erase_snapshots(g, c, &c->after, err));
-    TRY(list_erased_ids(g, c, erased_until(g), err));
+    TRY(list_erased_ids(g, c, err));
     for (size_t i = 0, n = carried_arrays(c, arrays); i < n; i++) set_array(g, arrays[i]);
     return ST_OK;
 }

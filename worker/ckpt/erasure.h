@@ -25,6 +25,8 @@ void erasure_model_close(struct erasure_model *m);
 
 /* The hash of an id that is spelt as in the log. */
 uint64_t erasure_hash(const struct erasure_model *m, struct text id);
+/* Whether some embedding table is keyed by the ids of this column. */
+bool erasure_has_table(const struct erasure_model *m, const char *column);
 /* ST_USAGE if the model keeps nothing under the ids of this column. Logs a warning for each place
  * in the model where they will remain. */
 enum status erasure_check(const struct erasure_model *m, const char *column,

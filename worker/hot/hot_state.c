@@ -159,7 +159,7 @@ static void add_snapshots(struct inheriting *g, const struct counter_cfg *cfg,
     buffer_add(&g->past, last.v[0].bytes.s, last.v[0].bytes.n);
 }
 
-/* An id that was erased from a finished run had no later rows than that run, so those are new. */
+/* The rows that are later than all of the earlier run's came after its erasures. */
 static enum status inherit_erasures(const struct inheriting *g, double latest,
                                     struct carried *into, struct error *err)
 {

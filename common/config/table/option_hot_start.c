@@ -87,7 +87,7 @@ static const struct option hot_start_rows[] = {
      .help = "Name patterns of further tables and tensors to load, in addition to those of "
              "`mode`."},
     {"exclude", OPTION_STRINGS, .def = "[]", AT(hot_start_cfg, exclude),
-     .help = "Name patterns of tables and tensors that are not loaded."},
+     .help = "Name patterns of tables, tensors and counters that are not loaded."},
     {"rename", OPTION_PAIRS, .def = "{}", AT(hot_start_cfg, rename),
      .help = "Renamed parts, written as {NEW: OLD}. The part NEW of this model is loaded from the "
              "part OLD of the checkpoint. Names are table/T, task/T, feature/F, or a prefix of "

@@ -1,6 +1,7 @@
 /* An array of another type or shape counts as absent, like any that a checkpoint lacks. */
 #include "common/store/ckpt/ckpt_erasure.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -43,10 +44,10 @@ struct erased_ids ckpt_erased_ids(struct ckpt *c)
 size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[2])
 {
     if (!ids.n) return 0;
-    out[0] = (struct named_array){
-        ERASED_IDS_ARRAY, DTYPE_U64, ids.n, 0, 0, (void *)ids.fingerprints};
-    out[1] =
-        (struct named_array){ERASED_UNTIL_ARRAY, DTYPE_F64, ids.n, 0, 0, (void *)ids.until};
+    out[0] = (struct named_array){ERASED_IDS_ARRAY,        DTYPE_U64, ids.n, 0, 0,
+                                  (void *)ids.fingerprints};
+    out[1] = (struct named_array){ERASED_UNTIL_ARRAY, DTYPE_F64, ids.n, 0, 0,
+                                  (void *)ids.until};
     return 2;
 }
 
@@ -75,10 +76,11 @@ bool erased_has(const uint64_t *sorted, size_t n, uint64_t hash)
     return n && bsearch(&hash, sorted, n, sizeof *sorted, ascending);
 }
 
-bool erased_covers(const struct erased_ids *ids, uint64_t fingerprint, double time)
+double erased_until(const struct erased_ids *ids, uint64_t fingerprint)
 {
-    const uint64_t *found = ids->n ? bsearch(&fingerprint, ids->fingerprints, ids->n,
-                                             sizeof fingerprint, ascending)
-                                   : NULL;
-    return found && !(ids->until && time > ids->until[found - ids->fingerprints]);
+    if (!ids->n) return NAN;
+    const uint64_t *found =
+        bsearch(&fingerprint, ids->fingerprints, ids->n, sizeof fingerprint, ascending);
+    if (!found) return NAN;
+    return ids->until ? ids->until[found - ids->fingerprints] : (double)INFINITY;
 }

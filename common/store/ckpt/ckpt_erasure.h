@@ -29,8 +29,8 @@ struct erased_ids {
 struct erased_ids ckpt_erased_ids(struct ckpt *c);
 /* Gives the arrays that store them, and returns their number. They have `until`. */
 size_t ckpt_erased_arrays(struct erased_ids ids, struct named_array out[2]);
-/* Whether a row of the id at this time is erased. One without a time, NaN, is. */
-bool erased_covers(const struct erased_ids *ids, uint64_t fingerprint, double time);
+/* The `until` of an id, or NaN if it is not erased. */
+double erased_until(const struct erased_ids *ids, uint64_t fingerprint);
 /* id_hash is hash_id() of the id's text. */
 uint64_t erased_id_fingerprint(const char *column, uint64_t id_hash);
 

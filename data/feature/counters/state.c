@@ -129,8 +129,10 @@ enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *
                               struct buffer *out, struct error *err)
 {
     struct counter_unfolded pending = counter_unfolded_begin(cfg, state);
-    struct counter_event *events = mem_array(head_of(state)->n_pending + 1, sizeof *events);
-    struct counter_addition add = {events, 0, counter_state_parts(cfg, state), cut.horizon};
+    struct counter_event *events =
+        mem_array(head_of(state)->n_pending + 1, sizeof *events);
+    struct counter_addition add = {events, 0, counter_state_parts(cfg, state),
+                                   cut.horizon};
     struct buffer folded = {0};
     while (events && counter_unfolded_next(&pending, &events[add.n]))
         add.n += events[add.n].time < cut.before;
@@ -138,7 +140,8 @@ enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *
     bool failed = !events || folded.failed || out->failed;
     enum status st = failed ? mem_error(err, "a counter's state", state.n) : ST_OK;
     if (st == ST_OK && add.n)
-        st = counter_state_add(w, cfg, (struct text){folded.text, folded.n}, &add, out, err);
+        st = counter_state_add(w, cfg, (struct text){folded.text, folded.n}, &add, out,
+                               err);
     buffer_close(&folded);
     mem_free(events);
     return st;

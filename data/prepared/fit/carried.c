@@ -34,9 +34,17 @@ double carried_latest(const struct data_cfg *data, struct text snapshots)
     return latest;
 }
 
-static bool is_erased(const void *erased, const char *column, uint64_t part, double time)
+static bool skips_rows_until(const struct carried *c, double until)
 {
-    return erased_covers(erased, erased_id_fingerprint(column, part), time);
+    return !isnan(until) && !(c->is_followed && isinf(until));
+}
+
+static bool is_skipped(const void *carried, const char *column, uint64_t part,
+                       double time)
+{
+    const struct carried *c = carried;
+    double until = erased_until(&c->erased, erased_id_fingerprint(column, part));
+    return skips_rows_until(c, until) && !(time > until);
 }
 
 static void renew_past(struct carried *c)
@@ -44,16 +52,17 @@ static void renew_past(struct carried *c)
     const struct text snapshots = c->before.snapshots;
     const struct erased_ids *e = &c->erased;
     struct counter_past *p = &c->past;
-    *p = (struct counter_past){.snapshots = snapshots, .until = -(double)INFINITY};
+    *p = (struct counter_past){snapshots, e->n ? is_skipped : NULL, c, -(double)INFINITY,
+                               0};
     if (!counters_read_earlier_rows(c->data)) return;
     p->until = fmax(p->until, carried_latest(c->data, snapshots));
     if (snapshots.n) p->hash = hash_bytes(snapshots.s, snapshots.n, 0) | 1;
-    if (!e->n) return;
-    p->skips = is_erased;
-    p->arg = e;
-    for (size_t i = 0; i < e->n; i++) p->until = fmax(p->until, e->until[i]);
-    p->hash = hash_bytes(e->fingerprints, e->n * sizeof *e->fingerprints, p->hash);
-    p->hash = hash_bytes(e->until, e->n * sizeof *e->until, p->hash) | 1;
+    for (size_t i = 0; i < e->n; i++) {
+        if (!skips_rows_until(c, e->until[i])) continue;
+        p->until = fmax(p->until, e->until[i]);
+        p->hash =
+            hash_bytes(&e->until[i], sizeof *e->until, p->hash ^ e->fingerprints[i]) | 1;
+    }
 }
 
 enum status carried_create(struct data_cfg *data, struct arena *arena,
@@ -103,7 +112,8 @@ enum status carried_set_erased(struct carried *c, struct erased_ids erased,
 
 void carried_follow(struct carried *c)
 {
-    if (!c->before.stored.n) c->data->counter_past = NULL;
+    c->is_followed = true;
+    renew_past(c);
 }
 
 /* ---- checkpoints ---- */

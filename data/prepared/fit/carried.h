@@ -20,6 +20,7 @@ struct carried {
     struct carried_states before; /* that a hot start has brought */
     struct carried_states after;  /* the training files; a followed job has none */
     struct erased_ids erased;
+    bool is_followed;
     struct counter_past past; /* of `before` and `erased` */
 };
 
@@ -39,8 +40,8 @@ enum status carried_set_states(struct carried *c, struct carried_states *states,
 enum status carried_set_erased(struct carried *c, struct erased_ids erased,
                                struct error *err) MUST_USE;
 
-/* A followed job erases ids from its own counts. So they need the erased ids only as long as they
- * need `before`, and this takes the past from them if that is absent. */
+/* Says that a followed job uses it. To such a job, every later row of an id that it has erased is
+ * new. So it skips rows only for the ids whose `until` is finite, which a hot start has brought. */
 void carried_follow(struct carried *c);
 
 /* Collective. Gives every member the leader's `before` and `erased`. */

@@ -39,9 +39,9 @@ struct text counter_earlier_runs(const struct data_cfg *data,
     if (data->eval_counters == EVAL_COUNTERS_CONTINUED ||
         lists_same_files(source, &data->train))
         return past->snapshots;
-    bool shares_files = data->train.files.n &&
-                        raw_common_files(source, &data->train, &n_shared, NULL) == ST_OK &&
-                        n_shared > 0;
+    bool shares_files =
+        data->train.files.n &&
+        raw_common_files(source, &data->train, &n_shared, NULL) == ST_OK && n_shared > 0;
     return shares_files ? past->snapshots : (struct text){0};
 }
 

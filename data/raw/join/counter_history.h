@@ -21,7 +21,7 @@ struct counter_history {
     size_t n;
     /* The team, and the files that are counted anyway. Its progress is told of no bytes. */
     const struct raw_assignment *counted;
-    bool whole_files; /* are read, and no ranges, so that none can be cut */
+    bool whole_files;             /* are read, and no ranges, so that none can be cut */
     const double *before;         /* as in struct counter_scan_spec */
     const struct text_cfg *where; /* the same, for the first source alone */
 };

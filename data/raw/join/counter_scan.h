@@ -26,11 +26,12 @@ struct counter_records {
     const struct counter_plan *plan;
     struct spool spool; /* family f has the bins from f * COUNTER_BINS on */
     struct counter_first_events
-        *first;    /* [plan->n] of the rows that this member has read */
+        *first; /* [plan->n] of the rows that this member has read */
     /* [plan->n_families] The times of those rows, and after counter_records_finish() of all
      * members' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
     struct time_span *spans;
-    struct counter_timeline *timeline; /* gets the events of those rows, unless it is NULL */
+    struct counter_timeline
+        *timeline; /* gets the events of those rows, unless it is NULL */
 };
 enum status counter_records_open(const struct counter_plan *plan,
                                  struct counter_records *out, struct error *err) MUST_USE;

@@ -143,7 +143,8 @@ static struct counter_merge_spec merge_of_family(struct counting *g,
                                                  const struct counter_rows_spec *rows)
 {
     return (struct counter_merge_spec){.rows = rows,
-                                       .snapshots = g->plan->families[g->family].snapshots,
+                                       .snapshots =
+                                           g->plan->families[g->family].snapshots,
                                        .records = &g->records,
                                        .family = g->family,
                                        .team = g->assignment->team,
@@ -410,8 +411,9 @@ enum status raw_counters_final_states(const struct raw_counters_states *spec,
                          .before = spec->before ? *spec->before : (double)INFINITY,
                          .horizon = INFINITY};
     if (!spec->n) return ST_OK;
-    enum status st = counter_plan_open(spec->data, spec->which, spec->n,
-                                       past ? past->snapshots : (struct text){0}, &plan, err);
+    enum status st =
+        counter_plan_open(spec->data, spec->which, spec->n,
+                          past ? past->snapshots : (struct text){0}, &plan, err);
     st = team_agree(spec->team, st == ST_OK ? open_counting(&g, err) : st, err);
     if (st == ST_OK) st = compute_states(&g, times, err);
     close_counting(&g);

@@ -13,7 +13,9 @@ export_as() { "$MTPS" export runs/m -o out --version "$1" --with-joins --with-co
 expect_exit 0 "an export" export_as 1
 keys list out/1 >before
 
-printf '\xef\xbb\xbfu8\r\n\r\n u9 \r\nu7\r\nnobody' >users.txt
+printf '\xef\xbb\xbf"u8"\r\n\r\n u9 \r\nu7\r\n"no""body"' >users.txt
+echo '"u7","2026"' >columns.txt
+expect_error 65 'columns.txt: expected one id between the quotes' "a line of several fields" "$MTPS" forget runs/m --ids user=columns.txt
 expect_exit 0 "forget" "$MTPS" forget runs/m --id user=u7 --ids user=users.txt --json
 same "counts the distinct ids, and their deep and wide rows" "4 6" "$(json ids <"$out") $(json rows <"$out")"
 expect_exit 0 "all checkpoints are valid" "$MTPS" ckpt verify runs/m
@@ -34,6 +36,8 @@ same "with the states of that export" "$(grep ^counter after)" "$(states version
 expect_error 78 "the base still has ids" "a delta must not build on the old export" export_as 3 --delta-from out/1
 expect_exit 0 "but on the new one" export_as 3 --delta-from out/2
 
+expect_exit 0 "an id that the model lacks" "$MTPS" forget runs/m --id "user='u1'"
+check "gets a warning" grep -q 'no embedding row for any of these ids' "$err"
 expect_exit 0 "a second erasure, of an item" "$MTPS" forget runs/m --id item=i5
 check "warns of its side table" grep -q 'the side table .*shops.csv is joined on item' "$err"
 check "and of the lists that have it" grep -q 'counter clicked lists values of item' "$err"
