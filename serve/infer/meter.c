@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "common/base/text/raw_text.h"
 #include "model/ops/op.h"
 
 enum {
@@ -12,9 +13,9 @@ enum {
     FEATURE_STEPS = 30,
     ITEM_FEATURE_STEPS = 300, /* with its cell of a side table and its embedding row */
     TEXT_STEPS = 30,
-    BYTE_STEPS = 2,       /* trimming and hashing */
-    SPLIT_BYTE_STEPS = 8, /* a list, a vector or an expression */
-    KEY_STEPS = 25,
+    BYTE_STEPS = 2, /* trimming and hashing */
+    EXPRESSION_BYTE_STEPS = 8,
+    KEY_STEPS = 30,
     DRAWN_FLOAT_STEPS = 16,
     /* A block of kind attention has a network of its own. This is that of the usual one. */
     ATTENDED_FLOAT_STEPS = 16
@@ -27,14 +28,32 @@ static size_t n_members(const struct model *model)
     return model->ensemble ? model_n_members(model) : 1;
 }
 
+static void price_split(struct column_steps *column, struct text separator)
+{
+    column->n_splits++;
+    if (separator.n) column->separator = separator.s[0];
+}
+
+static void price_expression(struct meter *m, const struct schema_expr *e,
+                             struct text split)
+{
+    for (size_t i = 0; i < e->n; i++) {
+        struct column_steps *column = &m->columns[e->inputs[i]];
+        struct text own = expr_column_split(e->expr, i);
+        column->per_byte += EXPRESSION_BYTE_STEPS;
+        if (own.s || split.s) price_split(column, own.s ? own : split);
+    }
+}
+
 static void price_columns(struct meter *m, const struct schema *s, size_t feature)
 {
     const struct feature_plan *p = &s->plan->features[feature];
-    bool is_split =
-        s->features[feature].multi || (p->store == STORE_NUMBER && p->width > 1);
-    if (p->from == FROM_COLUMN) m->per_byte[p->column] += is_split ? SPLIT_BYTE_STEPS : 1;
-    for (size_t i = 0; p->from == FROM_EXPR && i < p->expr.n; i++)
-        m->per_byte[p->expr.inputs[i]] += SPLIT_BYTE_STEPS;
+    const char *split = s->features[feature].cfg->split;
+    if (p->store == STORE_NUMBER && p->width > 1) split = ",";
+    const struct text separator = split ? raw_text_of(split) : (struct text){0};
+    if (p->from == FROM_COLUMN) m->columns[p->column].per_byte++;
+    if (p->from == FROM_COLUMN && split) price_split(&m->columns[p->column], separator);
+    if (p->from == FROM_EXPR) price_expression(m, &p->expr, separator);
     for (size_t i = 0; p->from == FROM_CROSS && i < 2; i++)
         price_columns(m, s, p->cross[i]);
 }
@@ -53,12 +72,11 @@ static void price_pooling_by_attention(struct meter *m, const struct model *mode
 {
     for (size_t i = 0; i < model->n_attention; i++) {
         const struct attention *a = &model->attention[i];
-        uint64_t products = 0;
-        for (size_t k = 0; k < a->mlp.n_layers; k++)
-            products += a->mlp.layers[k].in * a->mlp.layers[k].out;
-        m->keys[a->list.place].per_candidate +=
-            n_members(model) *
-            (KEY_STEPS + 2 * a->mlp.dim + products / PRODUCTS_PER_STEP);
+        uint64_t steps = KEY_STEPS + 2 * a->mlp.dim;
+        for (const struct net_layer *l = a->mlp.layers;
+             l < a->mlp.layers + a->mlp.n_layers; l++)
+            steps += l->out + l->in * l->out / PRODUCTS_PER_STEP;
+        m->keys[a->list.place].per_candidate += n_members(model) * steps;
     }
 }
 
@@ -87,14 +105,14 @@ enum status meter_open(struct meter *m, const struct mtps_model *model,
                        struct arena *arena, struct error *err)
 {
     const struct schema *s = model->schema;
-    ARENA_ARRAY(arena, m->per_byte, s->plan->n_columns + 1);
+    ARENA_ARRAY(arena, m->columns, s->plan->n_columns + 1);
     ARENA_ARRAY(arena, m->keys, s->n_ids + 1);
     TRY(arena_status(arena, "scorer", err));
     m->per_row = ROW_STEPS + FEATURE_STEPS * s->n_features +
                  model_n_params(model->model) / PRODUCTS_PER_STEP;
-    for (size_t i = 0; i < s->plan->n_columns; i++)
-        m->per_byte[i] =
-            i == model->catalogue.seen_column ? SPLIT_BYTE_STEPS : BYTE_STEPS;
+    for (size_t i = 0; i < s->plan->n_columns; i++) m->columns[i].per_byte = BYTE_STEPS;
+    for (size_t i = 0; i < model->named.ranking->n_terms; i++)
+        price_expression(m, &model->named.term_exprs[i], (struct text){0});
     for (size_t i = 0; i < s->n_features; i++) price_columns(m, s, i);
     price_keys(m, model);
     price_pooling_by_attention(m, model->model);
@@ -134,17 +152,26 @@ enum status meter_refuse(const struct meter *m, struct error *err)
     return error_hint(err, ST_DATA, "%s, or raise --max-work", parts[most].advice);
 }
 
+/* The ids of a typed list need no splitting. */
+static uint64_t steps_of_field(const struct raw_field *f,
+                               const struct column_steps *column)
+{
+    uint64_t steps = f->n * TEXT_STEPS;
+    for (const struct text *t = f->v; t < f->v + f->n; t++) {
+        steps += t->n * (f->typed ? 1 : column->per_byte);
+        if (column->n_splits && !f->typed)
+            steps += column->n_splits * expr_steps_to_split(*t, column->separator);
+    }
+    return steps;
+}
+
 enum status meter_add_fields(struct meter *m, const struct raw_field *fields,
                              const size_t *columns, size_t n, struct error *err)
 {
     uint64_t steps = 0;
-    for (size_t i = 0; m->limit && i < n; i++) {
-        const struct raw_field *f = &fields[columns[i]];
-        size_t bytes = 0;
-        for (size_t k = 0; k < f->n; k++) bytes += f->v[k].n;
-        /* The ids of a typed list need no splitting. */
-        steps += f->n * TEXT_STEPS + bytes * (f->typed ? 1 : m->per_byte[columns[i]]);
-    }
+    for (size_t i = 0; m->limit && i < n; i++)
+        if (fields[columns[i]].n)
+            steps += steps_of_field(&fields[columns[i]], &m->columns[columns[i]]);
     return meter_add(m, METER_VALUES, steps, err);
 }
 

@@ -21,13 +21,20 @@ struct key_steps {
     uint64_t if_unknown;    /* making the embedding row that the bundle lacks */
 };
 
+/* What the readers of a column do with its texts. */
+struct column_steps {
+    uint32_t per_byte;
+    uint32_t n_splits; /* readers that split it */
+    char separator;    /* the first byte of theirs */
+};
+
 struct meter {
     uint64_t limit; /* 0: nothing is counted */
     uint64_t total, parts[METER_PARTS];
     /* The steps of this model. */
-    uint64_t per_row;       /* of the forward pass */
-    uint64_t *per_byte;     /* [columns of the schema] of a value */
-    struct key_steps *keys; /* [n_ids] */
+    uint64_t per_row;             /* of the forward pass */
+    struct column_steps *columns; /* [columns of the schema] */
+    struct key_steps *keys;       /* [n_ids] */
 };
 
 /* The arrays are taken from the arena. */

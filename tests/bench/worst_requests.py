@@ -82,6 +82,7 @@ def ordinary_requests() -> Iterator[Request]:
         "nothing special": {},
         "a filter that no item passes": {"filter": 'price < 0 or author == "nobody"'},
         "a filter on a list": {"filter": 'tags == "t1" and tags == "t2" and price < 300'},
+        "a filter on several items of a list": {"filter": 'tags in ["x1", "x2", "x3"] or tags == "t1000"'},
         "a filter on a text": {"filter": 'contains(lower(title), "number 77777")'},
         "a filter with 400 ids": {"filter": "item in " + json.dumps([str(i * 997) for i in range(400)]), "top_k": 400},
         "a filter on a counter": {"filter": "trend > 100"},
@@ -92,6 +93,8 @@ def ordinary_requests() -> Iterator[Request]:
     }
     for name, members in lists.items():
         yield name, "recommend", {"user": 7} | members
+        if "filter" in members:  # another text, whose results the server has not kept
+            members["filter"] += " "
         yield f"{name}, for an unknown user", "recommend", {"user": "nobody"} | members
     yield "4,096 rows", "predict", {"context": {"user": 7}, "inputs": {"item": list(range(ROWS))}}
 
@@ -106,13 +109,17 @@ def costly_filters() -> Iterator[Request]:
         "printed numbers": repeated("hash(price/7*1e300)", "+") + " == 1",
         "printed fractions": repeated("hash(price/7)", "+") + " == 1",
         "times": repeated("date(price*1e6+1e9)", "+") + " < 0",
-        "lists": repeated('tags in ["x","y","z"]', " or "),
+        "lists": repeated('tags in ["t","y","z"]', " or "),
+        "a few lists": 'tags == "t" or tags == "|" or tags == "1" or tags == "2"',
+        "counted lists": 'n_items("' + "n|" * 1900 + '", "|") < price - 1e9',
+        "searches": repeated('contains(title,"ee ee")', " or "),
         "characters": repeated('substr(title,-2)=="x"', " or "),
         "a counter and many columns": "trend + c0 + c1 + c2 + c3 + c4 + c5 + price + brand + item < 0",
     }
     for name, text in filters.items():
         for user in (7, "nobody"):
             yield f"a filter of {name}, user {user}", "recommend", {"user": user, "filter": text}
+            text += " "
 
 
 def costly_lists() -> Iterator[Request]:
@@ -131,6 +138,7 @@ def costly_values() -> Iterator[Request]:
         "an id of 1 MB": {"user": "x" * 2**20},
         "an id of 1 MB with accents": {"user": "e\u0301" * 350_000},
         "a text of four million words": {"user": 7, "words": "a " * 4_000_000},
+        "a text of missing words": {"user": 7, "words": "nan " * 2_000_000},
         "a text of a million unknown words": {"user": 7, "words": " ".join(map(str, range(1_000_000)))},
         "a history of 240 unknown ids": {"user": 7, "history": [f"x{i}" for i in range(240)]},
         "a history of a million ids": {"user": 7, "history": list(range(990_000))},

@@ -104,6 +104,8 @@ enum status expr_eval_within(const struct expr *e, const struct value *columns,
                              struct value *out, struct error *err) MUST_USE;
 /* The steps of value_id_text() for this number. */
 uint64_t expr_steps_to_print(double x);
+/* The steps of splitting a list whose separator begins with this byte, or a vector. */
+uint64_t expr_steps_to_split(struct text t, char separator);
 
 /* The whole number as INT or WIDE. */
 struct value value_whole(__int128 i);

@@ -164,12 +164,10 @@ struct expr_cell *expr_text_stack(struct expr_scratch *s); /* [-1 .. EXPR_STACK)
 
 /* Fills `sorted` of each list of a finished expression. */
 bool expr_list_sort_all(struct expr *e, size_t n_lists) MUST_USE;
-/* These replace their first argument with the result. Any argument may be missing. */
-bool expr_list_in(const struct expr *e, const struct expr_list *list, struct expr_scratch *scratch,
-                  struct expr_cell *a) MUST_USE;
-bool expr_list_equal(const struct expr *e, const struct expr_instr *at, struct expr_scratch *scratch,
-                     struct expr_cell *args) MUST_USE;
-bool expr_list_has_item(const struct expr *e, struct expr_scratch *scratch, struct expr_cell *args) MUST_USE;
+/* Runs `in`, `not in`, has_item() or a comparison with a list, and replaces args[0] with the result.
+ * Any argument may be missing. The steps of splitting a list are added to `steps`, unless that is NULL. */
+bool expr_list_test(const struct expr *e, const struct expr_instr *at, struct expr_scratch *scratch,
+                    struct expr_steps *steps, struct expr_cell *args) MUST_USE;
 
 /* ---- work (expr_steps.c) ---- */
 

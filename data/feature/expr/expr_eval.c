@@ -372,12 +372,10 @@ static enum status load_column(const struct expr *e, const struct expr_instr *at
     return column_of_value(e, at, &in->values[at->arg], scratch, out, err);
 }
 
-static enum status take_steps(const struct expr *e, const struct expr_instr *at, const struct eval_inputs *in,
-                              const struct expr_cell *top, struct error *err)
+static enum status take_steps(struct expr_steps *steps, uint64_t n, struct error *err)
 {
-    in->steps->taken += expr_steps_of(e, at, in->values, top);
-    if (in->steps->taken <= in->steps->most) return ST_OK;
-    return error_set(err, ST_DATA, "the expression needs too much work");
+    steps->taken += n;
+    return steps->taken <= steps->most ? ST_OK : error_set(err, ST_DATA, "the expression needs too much work");
 }
 
 static enum status run(const struct expr *e, const struct eval_inputs *in,
@@ -391,7 +389,7 @@ static enum status run(const struct expr *e, const struct eval_inputs *in,
     for (uint32_t at = 0; at < e->n_code; at++) {
         const struct expr_instr *now = &e->code[at];
         uint32_t to;
-        if (UNLIKELY(in->steps != NULL)) TRY(take_steps(e, now, in, top, err));
+        if (UNLIKELY(in->steps != NULL)) TRY(take_steps(in->steps, expr_steps_of(e, now, in->values, top), err));
         switch ((enum expr_op)now->op) {
         case OP_COLUMN:
             if (!last_load || last_load->arg != now->arg || last_load->n_args != now->n_args)
@@ -404,16 +402,11 @@ static enum status run(const struct expr *e, const struct eval_inputs *in,
             break;
         case OP_IN:
         case OP_NOT_IN:
-            if (!expr_list_in(e, &e->lists[now->arg], scratch, top)) return mem_error(err, "a list", top->n);
-            if (now->op == OP_NOT_IN && top->kind != VALUE_MISSING) top->u.i = !top->u.i;
-            break;
         case OP_HAS_ITEM:
-            top -= 2;
-            if (!expr_list_has_item(e, scratch, top)) return mem_error(err, "a list", top->n);
-            break;
         case OP_ITEM_EQUALS:
         case OP_EQUALS_ITEM:
-            if (!expr_list_equal(e, now, scratch, --top)) return mem_error(err, "a list", top->n);
+            top -= now->n_args - 1;
+            if (!expr_list_test(e, now, scratch, in->steps, top)) return mem_error(err, "a list", 0);
             break;
         case OP_AND:
             top--;
@@ -460,5 +453,6 @@ enum status expr_eval_within(const struct expr *e, const struct value *columns,
                              struct expr_scratch *scratch, struct expr_steps *steps,
                              struct value *out, struct error *err)
 {
-    return run(e, &(struct eval_inputs){.values = columns, .steps = steps}, scratch, out, err);
+    TRY(run(e, &(struct eval_inputs){.values = columns, .steps = steps}, scratch, out, err));
+    return take_steps(steps, 0, err); /* the last instruction may have stopped inside a list */
 }

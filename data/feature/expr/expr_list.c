@@ -5,6 +5,11 @@
 #include "data/feature/expr/expr_code.h"
 #include "data/feature/values/values.h"
 
+enum {
+    FEW_IDS = 8,    /* are worth looking for in the text of a list */
+    LOOK_STEPS = 40 /* of such a look, and of comparing an item */
+};
+
 /* ---- constants ---- */
 
 static int compare_cells(const void *a, const void *b)
@@ -16,8 +21,11 @@ static int compare_cells(const void *a, const void *b)
 static struct expr_cell as_id(const struct expr *e, const struct expr_cell *c,
                               char room[2 * VALUES_ID])
 {
-    const struct value v = expr_cell_value(c);
-    struct text t = value_id_text(&v, room);
+    struct text t = {c->u.s, c->n};
+    if (c->kind != VALUE_STRING) {
+        const struct value v = expr_cell_value(c);
+        t = value_id_text(&v, room);
+    }
     if (values_normalized(e->values)) t = values_id_by(e->values, t, room + VALUES_ID);
     return expr_cell_string(t.s, t.n);
 }
@@ -46,24 +54,55 @@ bool expr_list_sort_all(struct expr *e, size_t n_lists)
     return true;
 }
 
-/* Numbers and ids, of which one is looked for. */
-struct wanted {
+/* A search for one of some numbers or ids. */
+struct search {
+    const struct expr *e;
+    struct expr_scratch *scratch;
+    struct expr_steps *steps; /* or NULL */
     const struct expr_cell *sorted;
     size_t n;
 };
 
-static bool is_wanted(struct wanted w, const struct expr_cell *c)
+static bool is_wanted(const struct search *s, const struct expr_cell *c)
 {
-    return bsearch(c, w.sorted, w.n, sizeof *c, compare_cells) != NULL;
+    return bsearch(c, s->sorted, s->n, sizeof *c, compare_cells) != NULL;
+}
+
+static bool is_wanted_id(const struct search *s, struct expr_cell c)
+{
+    char room[2 * VALUES_ID];
+    c = as_id(s->e, &c, room);
+    return is_wanted(s, &c);
 }
 
 /* ---- items ---- */
 
-static bool is_wanted_id(const struct expr *e, struct wanted w, struct expr_cell c)
+/* False once the evaluation has taken too many steps, after which its result does not count. */
+static bool take_steps(const struct search *s, uint64_t n)
 {
-    char room[2 * VALUES_ID];
-    c = as_id(e, &c, room);
-    return is_wanted(w, &c);
+    return !s->steps || (s->steps->taken += n) <= s->steps->most;
+}
+
+static bool has_any(struct text t, const char *bytes)
+{
+    for (; *bytes; bytes++)
+        if (memchr(t.s, *bytes, t.n)) return true;
+    return false;
+}
+
+/* A quick test, which spares splitting most lists. An item has the bytes of its id, unless it has
+ * an escape or a doubled quote, or is another spelling of a number or a time. */
+static bool may_have(const struct search *s, struct text list)
+{
+    if (s->n > FEW_IDS || !take_steps(s, s->n * (LOOK_STEPS + list.n))) return true;
+    if (has_any(list, "\\")) return true;
+    for (const struct expr_cell *c = s->sorted; c < s->sorted + s->n; c++) {
+        const struct text id = {c->u.s, c->n};
+        if (!id.n || memmem(list.s, list.n, id.s, id.n) || has_any(id, "'\""))
+            return true;
+        if (strchr("-0123456789", id.s[0]) && has_any(list, ".eE-")) return true;
+    }
+    return false;
 }
 
 static struct text without_weight(struct text item, const char *pair)
@@ -76,78 +115,92 @@ static struct text without_weight(struct text item, const char *pair)
 }
 
 /* *list becomes 1 if it has a wanted item, and otherwise 0. False when out of memory. */
-static bool find_item(const struct expr *e, struct expr_list_form form, struct wanted w,
-                      struct expr_scratch *scratch, struct expr_cell *list)
+static bool find_item(const struct search *s, struct expr_list_form form,
+                      struct expr_cell *list)
 {
-    const struct text t = {list->u.s, list->n};
     if (list->kind != VALUE_STRING) {
-        *list = expr_cell_int(list->kind != VALUE_MISSING && is_wanted_id(e, w, *list));
+        *list = expr_cell_int(list->kind != VALUE_MISSING && is_wanted_id(s, *list));
         return true;
     }
-    char *room = expr_text_take(scratch, t.n * (form.pair ? strlen(form.pair) : 1) + 1);
+    const struct text t = {list->u.s, list->n};
+    *list = expr_cell_int(0);
+    if (!may_have(s, t)) return true;
+    if (s->steps && !take_steps(s, expr_steps_to_split(t, form.split[0]))) return true;
+    char *room =
+        expr_text_take(s->scratch, t.n * (form.pair ? strlen(form.pair) : 1) + 1);
     if (!room) return false;
     struct values_items items =
         form.pair ? values_pairs(t, form.split, form.pair) : values_items(t, form.split);
-    bool is_found = false;
-    for (struct text item; !is_found && values_next(&items, room, &item);) {
+    for (struct text item; !list->u.i && values_next(&items, room, &item);) {
         if (form.pair) item = without_weight(item, form.pair);
-        is_found = is_wanted_id(e, w, expr_cell_string(item.s, item.n));
+        list->u.i = is_wanted_id(s, expr_cell_string(item.s, item.n));
+        if (!take_steps(s, s->n > FEW_IDS ? 2 * LOOK_STEPS : LOOK_STEPS)) break;
     }
-    *list = expr_cell_int(is_found);
     return true;
 }
 
 /* A list also equals its own text. */
-static bool find_item_or_whole(const struct expr *e, size_t column, struct wanted w,
-                               struct expr_scratch *scratch, struct expr_cell *list)
+static bool find_item_or_whole(const struct search *s, size_t column,
+                               struct expr_cell *list)
 {
-    if (list->kind != VALUE_STRING || !is_wanted_id(e, w, *list))
-        return find_item(e, e->columns[column].form, w, scratch, list);
+    if (list->kind != VALUE_STRING || !is_wanted_id(s, *list))
+        return find_item(s, s->e->columns[column].form, list);
     *list = expr_cell_int(1);
     return true;
 }
 
 /* ---- operations ---- */
 
-bool expr_list_in(const struct expr *e, const struct expr_list *list,
-                  struct expr_scratch *scratch, struct expr_cell *a)
+static bool test_in(struct search s, const struct expr_list *list, struct expr_cell *a)
 {
-    const struct wanted w = {list->sorted, list->n};
-    if (list->items_of) return find_item_or_whole(e, list->items_of - 1, w, scratch, a);
+    s.sorted = list->sorted;
+    s.n = list->n;
+    if (list->items_of) return find_item_or_whole(&s, list->items_of - 1, a);
     if (a->kind == VALUE_MISSING) return true;
-    *a =
-        expr_cell_int(a->kind == VALUE_STRING ? is_wanted_id(e, w, *a) : is_wanted(w, a));
+    *a = expr_cell_int(a->kind == VALUE_STRING ? is_wanted_id(&s, *a) : is_wanted(&s, a));
     return true;
 }
 
-bool expr_list_equal(const struct expr *e, const struct expr_instr *at,
-                     struct expr_scratch *scratch, struct expr_cell *args)
+static bool test_equal(struct search s, const struct expr_instr *at,
+                       struct expr_cell *args)
 {
     char room[2 * VALUES_ID];
     size_t side = at->op == OP_ITEM_EQUALS ? 0 : 1;
     const struct expr_cell value = args[1 - side];
     args[0] = value.kind == VALUE_MISSING ? value : args[side];
     if (value.kind == VALUE_MISSING) return true;
-    const struct expr_cell id = as_id(e, &value, room);
-    return find_item_or_whole(e, at->arg, (struct wanted){&id, 1}, scratch, args);
+    const struct expr_cell id = as_id(s.e, &value, room);
+    s.sorted = &id;
+    return find_item_or_whole(&s, at->arg, args);
 }
 
-bool expr_list_has_item(const struct expr *e, struct expr_scratch *scratch,
-                        struct expr_cell *args)
+static bool test_has_item(struct search s, struct expr_cell *args)
 {
     char room[2 * VALUES_ID];
     if (args[1].kind == VALUE_MISSING || args[2].kind == VALUE_MISSING) {
         args[0] = expr_cell_missing();
         return true;
     }
-    char *split = expr_text_take(scratch, args[1].n + 1);
+    char *split = expr_text_take(s.scratch, args[1].n + 1);
     if (!split) return false;
     memcpy(split, args[1].u.s, args[1].n);
     split[args[1].n] = '\0';
-    const struct expr_cell id = as_id(e, &args[2], room);
-    const struct wanted w = {&id, 1};
+    const struct expr_cell id = as_id(s.e, &args[2], room);
+    s.sorted = &id;
     if (*split || args[0].kind == VALUE_MISSING)
-        return find_item(e, (struct expr_list_form){split, NULL}, w, scratch, args);
-    args[0] = expr_cell_int(is_wanted_id(e, w, args[0])); /* nothing splits it */
+        return find_item(&s, (struct expr_list_form){split, NULL}, args);
+    args[0] = expr_cell_int(is_wanted_id(&s, args[0])); /* nothing splits it */
+    return true;
+}
+
+bool expr_list_test(const struct expr *e, const struct expr_instr *at,
+                    struct expr_scratch *scratch, struct expr_steps *steps,
+                    struct expr_cell *args)
+{
+    const struct search s = {e, scratch, steps, .n = 1};
+    if (at->op == OP_HAS_ITEM) return test_has_item(s, args);
+    if (at->op != OP_IN && at->op != OP_NOT_IN) return test_equal(s, at, args);
+    if (!test_in(s, &e->lists[at->arg], args)) return false;
+    if (at->op == OP_NOT_IN && args->kind != VALUE_MISSING) args->u.i = !args->u.i;
     return true;
 }

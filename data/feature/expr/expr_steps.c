@@ -3,16 +3,19 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "common/base/smaller.h"
 #include "data/feature/expr/expr_code.h"
+#include "data/feature/values/values.h"
 
 enum {
     PLAIN = 8,
     COLUMN = 30,
     FUNCTION = 60,
     TIME = 200,
+    ITEM = 80,       /* of a list */
     COMPARISON = 12, /* in a binary search */
-    COPIED_BYTE = 1, /* it is copied, compared or hashed */
-    PARSED_BYTE = 8, /* it is searched, counted or split */
+    COPIED_BYTE = 1, /* it is copied, compared, searched or hashed */
+    PARSED_BYTE = 8, /* it is parsed, counted or split */
     PRINTED_WHOLE = 40,
     PRINTED_FRACTION = 1500,
     PRINTED_EXTREME = 30000 /* up to 17 attempts with hundreds of digits */
@@ -22,6 +25,16 @@ uint64_t expr_steps_to_print(double x)
 {
     if (fabs(x) <= 0x1p53 && x == floor(x)) return PRINTED_WHOLE;
     return fabs(x) > 1e-30 && fabs(x) < 1e15 ? PRINTED_FRACTION : PRINTED_EXTREME;
+}
+
+/* Lists in brackets and vectors have other separators too. */
+uint64_t expr_steps_to_split(struct text t, char separator)
+{
+    size_t n_items = 1;
+    for (const char *c = t.s; c < t.s + t.n; c++)
+        n_items += *c == separator || *c == ',' || *c == ';' || *c == '|' || *c == '"' ||
+                   *c == '\'' || (unsigned char)*c <= ' ';
+    return n_items * ITEM + t.n * PARSED_BYTE;
 }
 
 /* Numbers among the arguments are turned into texts. */
@@ -39,10 +52,18 @@ static uint64_t steps_of_texts(const struct expr_cell *args, size_t n, uint64_t 
 
 static uint64_t steps_of_in(const struct expr_list *list, const struct expr_cell *a)
 {
-    uint64_t depth = 32 - (uint64_t)__builtin_clz(list->n), search = depth * COMPARISON;
-    if (list->items_of)
-        return search + steps_of_texts(a, 1, 2 * PARSED_BYTE + search / 2);
-    return search + (a->kind == VALUE_STRING ? steps_of_texts(a, 1, COPIED_BYTE) : PLAIN);
+    uint64_t search = (32 - (uint64_t)__builtin_clz(list->n)) * COMPARISON;
+    bool is_text = a->kind == VALUE_STRING || list->items_of;
+    return search + (is_text ? steps_of_texts(a, 1, COPIED_BYTE) : PLAIN);
+}
+
+/* item() goes through the list twice to count from its end. */
+static uint64_t steps_of_items(const struct expr_cell *args)
+{
+    if (args[0].kind != VALUE_STRING || args[1].kind != VALUE_STRING) return PLAIN;
+    const struct text list = {args[0].u.s, args[0].n};
+    return FUNCTION + PARSED_BYTE * args[1].n +
+           2 * expr_steps_to_split(list, args[1].n ? args[1].u.s[0] : ' ');
 }
 
 /* fmod() takes a turn for each bit by which the exponents differ. */
@@ -59,10 +80,10 @@ static uint64_t steps_of_function(enum expr_op op, const struct expr_cell *args,
 {
     if (op >= OP_HOUR)
         return TIME + steps_of_texts(args, args->kind == VALUE_STRING, PARSED_BYTE);
-    if (op == OP_CONCAT || op == OP_LOWER || op == OP_HASH)
-        return steps_of_texts(args, n, COPIED_BYTE);
-    if (op == OP_CONTAINS) return steps_of_texts(args, n, 2 * COPIED_BYTE);
-    if (op >= OP_N_ITEMS) return steps_of_texts(args, n, 2 * PARSED_BYTE);
+    if (op == OP_N_ITEMS || op == OP_ITEM) return steps_of_items(args);
+    if (op == OP_SUBSTR) return steps_of_texts(args, 1, PARSED_BYTE);
+    if (op == OP_LOWER && args->kind == VALUE_STRING) return FUNCTION + args->n * 3 / 2;
+    if (op > OP_ITEM) return steps_of_texts(args, n, COPIED_BYTE);
     if (args->kind == VALUE_STRING) return steps_of_texts(args, n, COPIED_BYTE);
     if (op == OP_MOD) return steps_of_modulo(args);
     return op >= OP_FLOOR && op <= OP_POW ? FUNCTION : PLAIN * (1 + n);
@@ -76,7 +97,8 @@ uint64_t expr_steps_of(const struct expr *e, const struct expr_instr *at,
         const struct value *v = &columns[at->arg];
         bool is_string = e->columns[at->arg].is_string;
         if (v->kind == VALUE_STRING)
-            return COLUMN + v->s.n * (is_string ? COPIED_BYTE : PARSED_BYTE);
+            return COLUMN +
+                   (is_string ? smaller(v->s.n, VALUES_ID) : v->s.n * PARSED_BYTE);
         return is_string && v->kind == VALUE_FLOAT ? expr_steps_to_print(v->f) : COLUMN;
     }
     if (op == OP_IN || op == OP_NOT_IN) return steps_of_in(&e->lists[at->arg], top);

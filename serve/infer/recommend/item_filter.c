@@ -7,7 +7,7 @@
 #include "common/base/smaller.h"
 
 enum {
-    COUNTER_STEPS = 500, /* for the meter: finding a state, and computing its value */
+    COUNTER_STEPS = 300, /* for the meter: finding a state, and computing its value */
     LOOKED_AT = 4096     /* items whose cells tell whether a column has lists */
 };
 
@@ -259,4 +259,12 @@ enum status item_filter_test(struct item_filter *f, struct row_parser *parser,
     }
     *passes = result & 1;
     return meter_add(&parser->meter, METER_FILTER, steps_of_result(result), err);
+}
+
+void item_filter_prefetch(const struct item_filter *f, struct items_ahead next)
+{
+    if (f->results && f->results[next.near]) return;
+    for (size_t i = 0, n = expr_n_columns(f->expr); i < n; i++)
+        for (size_t k = 0; k < f->inputs[i].n_columns; k++)
+            items_prefetch(f->items, next, f->inputs[i].columns[k]);
 }

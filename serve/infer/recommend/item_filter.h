@@ -40,6 +40,9 @@ void item_filter_close(struct item_filter *f);
 enum status item_filter_test(struct item_filter *f, struct row_parser *parser,
                              uint32_t item, bool *passes, struct error *err) MUST_USE;
 
+/* Asks memory for what testing these items will read. */
+void item_filter_prefetch(const struct item_filter *f, struct items_ahead next);
+
 /* Gives an error the names of the item's columns as its hint. It returns ST_USAGE. */
 enum status item_filter_hint_columns(const struct loaded_catalogue *c, struct error *err);
 

@@ -39,6 +39,20 @@ struct text items_value(const struct item_index *items, size_t item, size_t colu
     return is_there ? t : (struct text){NULL, 0};
 }
 
+void items_prefetch(const struct item_index *items, struct items_ahead next,
+                    size_t column)
+{
+    const struct item_cell *c = &items->model->catalogue.columns[column];
+    const struct side_table *t = items->model->catalogue.tables[c->table].table;
+    const uint32_t *rows = items->rows[c->table];
+    size_t width = t->is_narrow ? sizeof(uint32_t) : sizeof(uint64_t);
+    PREFETCH(&rows[next.far]);
+    if (rows[next.middle] != NO_ROW)
+        PREFETCH((const char *)t->offsets +
+                 (rows[next.middle] * t->stride + c->cell) * width);
+    PREFETCH(cell_of(items, next.near, c->table, c->cell).s);
+}
+
 struct mtps_value items_input(const struct item_index *items, size_t item, size_t cell)
 {
     struct text t = cell ? cell_of(items, item, 0, cell) : items_id(items, item);

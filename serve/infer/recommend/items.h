@@ -43,6 +43,14 @@ const char *items_warning(const struct item_index *items);
 struct text items_id(const struct item_index *items, size_t item);
 /* One of catalogue.columns. The s of a missing value is NULL. */
 struct text items_value(const struct item_index *items, size_t item, size_t column);
+/* items_value() waits for memory three times in a row. Whoever reads many items therefore tells
+ * which come later: each of these is ITEMS_AHEAD places after the one before. */
+enum { ITEMS_AHEAD = 6 };
+struct items_ahead {
+    uint32_t near, middle, far;
+};
+void items_prefetch(const struct item_index *items, struct items_ahead next,
+                    size_t column);
 /* The value that a request would send for one of the catalogue's own columns. */
 struct mtps_value items_input(const struct item_index *items, size_t item, size_t cell);
 /* The item with this id, or SET_NONE. */

@@ -18,6 +18,7 @@ enum {
     /* For the meter. */
     SCANNED_PER_STEP = 12, /* numbers of the items' vectors */
     HIT_STEPS = 100,
+    LIST_BYTE_STEPS = 60,
     SORTED_ITEM_STEPS = 50
 };
 
@@ -102,11 +103,29 @@ static enum status offer(struct job *j, uint32_t item)
     return j->keeps_order ? rules_count(rules, item, j->err) : ST_OK;
 }
 
+static uint32_t item_at(const struct job *j, size_t place)
+{
+    return j->r->user.is_known ? j->r->scan.hits[place].item : j->items->popular[place];
+}
+
+/* Offers the found or the popular items, of which there are n, until the round is full. */
+static enum status walk(struct job *j, size_t n, size_t wanted)
+{
+    const size_t step = ITEMS_AHEAD;
+    while (j->n < wanted && j->n_walked < n && j->r->rules.status == ST_OK) {
+        size_t at = j->n_walked++;
+        if (at + 3 * step < n)
+            rules_prefetch(&j->r->rules, (struct items_ahead){item_at(j, at + step),
+                                                              item_at(j, at + 2 * step),
+                                                              item_at(j, at + 3 * step)});
+        TRY(offer(j, item_at(j, at)));
+    }
+    return ST_OK;
+}
+
 static enum status retrieve_popular(struct job *j, size_t wanted)
 {
-    while (j->n < wanted && j->n_walked < j->items->n - j->items->n_unfit)
-        TRY(offer(j, j->items->popular[j->n_walked++]));
-    return ST_OK;
+    return walk(j, j->items->n - j->items->n_unfit, wanted);
 }
 
 /* Finds the best items that are still allowed, in r->scan. Each search of a request goes deeper
@@ -127,8 +146,8 @@ static enum status search(struct job *j, size_t wanted)
         TRY(meter_add(meter, METER_SEARCH, n * (SORTED_ITEM_STEPS + d), j->err));
         TRY(scan_all(j->items->index, r->user.vector, &r->scan, j->err));
     } else {
-        const struct scan_query q = {r->user.vector, j->depth, rules_allow, &r->rules,
-                                     NULL};
+        const struct scan_query q = {r->user.vector, j->depth, rules_allow_in_scan,
+                                     &r->rules, NULL};
         TRY(meter_add(meter, METER_SEARCH, n * (d + 16) / SCANNED_PER_STEP, j->err));
         TRY(scan_best(j->items->index, &q, &r->scan, j->err));
         TRY(meter_add(meter, METER_SEARCH, r->scan.n_rescored * (HIT_STEPS + d), j->err));
@@ -142,7 +161,7 @@ static enum status retrieve_nearest(struct job *j, size_t wanted)
 {
     while (j->n < wanted && j->r->rules.status == ST_OK) {
         if (j->n_walked < j->n_found)
-            TRY(offer(j, j->r->scan.hits[j->n_walked++].item));
+            TRY(walk(j, j->n_found, wanted));
         else if (j->n_found == j->depth)
             TRY(search(j, wanted));
         else
@@ -189,12 +208,30 @@ static enum status describe_candidates(const struct job *j, struct mtps_request 
     return ST_OK;
 }
 
+/* The ranker counts a candidate at a flat rate, which is enough for one round. Further rounds may
+ * read the lists and vectors of the whole catalogue, so these count by their bytes. */
+static enum status count_lists(const struct job *j)
+{
+    const struct mtps_model *m = j->s->model;
+    struct meter *meter = &j->s->parser.meter;
+    size_t bytes = 0;
+    for (size_t c = 0; meter->limit && c < m->schema->plan->n_columns; c++) {
+        if (!meter->columns[c].n_splits) continue;
+        size_t column =
+            loaded_catalogue_find(&m->catalogue, m->schema->plan->columns[c].name);
+        for (size_t i = 0; column != SIZE_MAX && i < j->n; i++)
+            bytes += items_value(j->items, round_of(j)[i].item, column).n;
+    }
+    return meter_add(meter, METER_MODEL, bytes * LIST_BYTE_STEPS, j->err);
+}
+
 static enum status run_ranker(const struct job *j, float *scores)
 {
     struct recommender *r = j->r;
     struct mtps_request q;
     char shown[160];
     size_t at;
+    if (j->n_earlier) TRY(count_lists(j));
     TRY(describe_candidates(j, &q));
     TRY(ARRAY_NEED(r->keys, r->max_keys, j->n, "candidates", j->err));
     const struct ranker_keys keys = {j->by, r->keys};

@@ -144,13 +144,31 @@ void rules_drop(struct item_rules *r, uint32_t item)
     if (item != SET_NONE) set_bit(r->dropped, item);
 }
 
-bool rules_allow(void *rules, uint32_t item)
+bool rules_allow(struct item_rules *r, uint32_t item)
 {
-    struct item_rules *r = rules;
     if (r->status != ST_OK || has_bit(r->dropped, item)) return false;
     if (passes_filter(r, item) && rules_have_room(r, item)) return true;
     set_bit(r->dropped, item);
     return false;
+}
+
+void rules_prefetch(const struct item_rules *r, struct items_ahead next)
+{
+    if (has_bit(r->dropped, next.near) && has_bit(r->dropped, next.middle)) return;
+    if (r->filter) item_filter_prefetch(r->filter, next);
+    for (const struct group_limit *l = r->limits; l < r->limits + r->n_limits; l++)
+        if (l->has_full_group) items_prefetch(r->items, next, l->column);
+}
+
+/* A scan asks about every item for as long as it has found too few. */
+bool rules_allow_in_scan(void *rules, uint32_t item)
+{
+    struct item_rules *r = rules;
+    if (item == r->last_scanned + 1 && r->items->n - item > (size_t)3 * ITEMS_AHEAD)
+        rules_prefetch(r, (struct items_ahead){item + ITEMS_AHEAD, item + 2 * ITEMS_AHEAD,
+                                               item + 3 * ITEMS_AHEAD});
+    r->last_scanned = item;
+    return rules_allow(r, item);
 }
 
 void rules_close(struct item_rules *r)

@@ -29,6 +29,7 @@ struct item_rules {
     struct item_filter *filter; /* of this request, or NULL */
     struct group_limit limits[MTPS_MAX_LIMITS];
     size_t n_limits;
+    uint32_t last_scanned; /* item */
     /* The first failure, of the filter or of the meter. After it, no item is allowed. */
     enum status status;
     struct error err;
@@ -41,8 +42,11 @@ enum status rules_begin(struct item_rules *r, const struct item_index *items,
                         struct row_parser *parser, const struct mtps_query *query,
                         struct error *err) MUST_USE;
 void rules_drop(struct item_rules *r, uint32_t item);
-/* The `accepts` of a scan. */
-bool rules_allow(void *rules, uint32_t item);
+bool rules_allow(struct item_rules *r, uint32_t item);
+/* The same as the `accepts` of a scan, which asks about items in their order. */
+bool rules_allow_in_scan(void *rules, uint32_t item);
+/* Tells which items rules_allow() will be asked about soon. */
+void rules_prefetch(const struct item_rules *r, struct items_ahead next);
 /* Whether the item's groups all have room. An item without a value is in no group. */
 bool rules_have_room(struct item_rules *r, uint32_t item);
 /* Counts an item that joins the list. */

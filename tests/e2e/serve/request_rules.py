@@ -68,8 +68,8 @@ def make_tables():
             "maker": f"m{draw.randrange(40)}",
             "tags": "|".join(f"t{k}" for k in draw.sample(range(14), draw.randrange(4))),
             "moods": " ".join(f"{k}:0.5" for k in draw.sample(range(14), 2)),
-            "places": json.dumps([f"p {k}" for k in draw.sample(range(14), draw.randrange(3))]),
-            "sizes": ";".join(map(str, draw.sample(range(14), 2))),
+            "places": json.dumps([f"\u00e9 {k}" for k in draw.sample(range(14), draw.randrange(3))]),
+            "sizes": ";".join(f"{k / 10}e1" if i % 2 else str(k) for k in draw.sample(range(14), 2)),
             "story": "S" * 2500,
         }
         for i in range(N_ITEMS)
@@ -130,8 +130,8 @@ def check_filters():
     check('lower(coalesce(tags, "t1")) not in ["t1"]', lambda row: row["tags"] and "t1" not in tags(row))
     check("moods == 1", lambda row: "1:0.5" in row["moods"].split())
     check("moods in [1, 12]", lambda row: {"1:0.5", "12:0.5"} & {*row["moods"].split()})
-    check('places == "p 1"', lambda row: "p 1" in json.loads(row["places"]))
-    check('has_item(sizes, ";", 1)', lambda row: "1" in row["sizes"].split(";"))
+    check('places == "\u00e9 1"', lambda row: "\u00e9 1" in json.loads(row["places"]))
+    check('has_item(sizes, ";", 12)', lambda row: 12 in map(float, row["sizes"].split(";")))
     whole = next(row["tags"] for row in ITEMS.values() if "|" in row["tags"])
     check(f'tags == "{whole}"', lambda row: row["tags"] == whole)
 
