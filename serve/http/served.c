@@ -247,8 +247,11 @@ void served_retire(struct served *v)
 static struct mtps_scorer *take_scorer(struct served *v, uint64_t max_steps, bool waits)
 {
     pthread_mutex_lock(&v->lock);
+    v->n_waiting += waits;
     while (waits && !v->n_idle) pthread_cond_wait(&v->back, &v->lock);
-    struct mtps_scorer *scorer = v->n_idle ? v->idle[--v->n_idle] : NULL;
+    v->n_waiting -= waits;
+    bool is_free = waits || v->n_idle > v->n_waiting; /* nobody overtakes those who wait */
+    struct mtps_scorer *scorer = is_free ? v->idle[--v->n_idle] : NULL;
     pthread_mutex_unlock(&v->lock);
     if (scorer) meter_start(&scorer->parser.meter, max_steps);
     return scorer;

@@ -54,6 +54,7 @@ struct served {
     pthread_cond_t back;
     struct mtps_scorer **idle; /* [n_scorers] */
     size_t n_idle, n_scorers;
+    size_t n_waiting; /* threads, for a scorer */
 };
 
 /* version 0: the one that the bundle names. Every scorer scores the rows of the warm-up

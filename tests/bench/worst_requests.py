@@ -117,9 +117,8 @@ def costly_filters() -> Iterator[Request]:
         "a counter and many columns": "trend + c0 + c1 + c2 + c3 + c4 + c5 + price + brand + item < 0",
     }
     for name, text in filters.items():
-        for user in (7, "nobody"):
-            yield f"a filter of {name}, user {user}", "recommend", {"user": user, "filter": text}
-            text += " "
+        for user, ending in ((7, ""), ("nobody", " ")):
+            yield f"a filter of {name}, user {user}", "recommend", {"user": user, "filter": text + ending}
 
 
 def costly_lists() -> Iterator[Request]:

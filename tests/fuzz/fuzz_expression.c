@@ -70,6 +70,28 @@ static void compile_as_score(const struct text_cfg *cfg)
     }
 }
 
+/* As the filter of a request: some columns hold lists, and one step less than it needs stops it. */
+static void run_as_filter(const struct text_cfg *cfg, const char *const *known, struct expr_scratch *scratch)
+{
+    static const struct expr_list_form forms[5] = {[1] = {",", ":"}, [4] = {" ", NULL}};
+    static const char *const texts[] = {"21", NULL, "a b:2,c", "[\"a\", 'b', 2.0]", "{\"a\": 1}"};
+    struct value columns[5], out;
+    struct expr *e;
+    struct error err;
+    if (expr_parse_with_lists(cfg, known, forms, 5, &e, &err) != ST_OK) return;
+    for (size_t row = 0; row < 5; row++) {
+        for (size_t i = 0; i < 5; i++) {
+            const char *t = texts[(i + row) % 5];
+            columns[i] = (struct value){.kind = t ? VALUE_STRING : VALUE_MISSING, .s = {t, t ? strlen(t) : 0}};
+        }
+        struct expr_steps steps = {.most = 1000000};
+        if (expr_eval_within(e, columns, scratch, &steps, &out, &err) != ST_OK) continue;
+        steps = (struct expr_steps){.most = steps.taken - 1};
+        FUZZ_CHECK(expr_eval_within(e, columns, scratch, &steps, &out, &err) == ST_DATA);
+    }
+    expr_destroy(e);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     static const char *const known[] = {"a", "b", "day", "item id", "tags"};
@@ -85,6 +107,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         expr_destroy(e);
     }
     compile_as_score(&cfg);
+    run_as_filter(&cfg, known, one);
     expr_scratch_destroy(one);
     expr_scratch_destroy(two);
     free(text);
