@@ -14,6 +14,7 @@ mtps_library(prepared
     pass/count.c pass/feed.c pass/one_pass.c pass/sample.c
     follow/file_rows.c follow/intake.c follow/known_files.c follow/log_file.c
     follow/census.c follow/pass_file.c follow/pass_maker.c follow/watch.c
+    follow/watch_order.c
     follow/joins/join_state.c follow/joins/patience.c follow/joins/waiting.c
     follow/joins/copies.c follow/joins/delivery.c follow/joins/event_log.c
     follow/joins/event_files.c follow/joins/event_plan.c follow/joins/event_watermark.c

@@ -1,12 +1,10 @@
 /* Keeps an entry for each name in the folder. A scan updates the entries and queues the complete
  * files; the folder is scanned again when the queue is empty. What was read is not kept in the
  * entries but in `known`, so a name that disappears takes no knowledge with it. */
-#include "data/prepared/follow/watch.h"
+#include "data/prepared/follow/watch_impl.h"
 
 #include <assert.h>
-#include <float.h>
 #include <math.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -18,10 +16,7 @@
 #include "common/base/notice.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
-#include "data/prepared/follow/joins/scan.h"
-#include "data/prepared/follow/known_files.h"
 #include "data/raw/io/source_input.h"
-#include "data/raw/listing/listing.h"
 
 enum {
     IDLE_PER_SCAN = 200, /* seconds without a scan, for each second that one takes */
@@ -32,52 +27,6 @@ enum {
     SETTLES_TO_KEEP_ORDER = 2, /* for which later files wait for an earlier one */
     LATE_S = 600,              /* a done file is late after so long without a change */
     ABANDONED_S = 3600,        /* and after so long no writer is expected to come back */
-    PAUSE_S = 300,             /* between two batches of a writer */
-    MOST_MERGED = 64           /* files in deliveries that become one */
-};
-
-struct entry {
-    struct listed_file listed; /* owns its path */
-    struct source_guard state;
-    uint64_t scan;                 /* the last one that has met it */
-    double first_seen, changed_at; /* by clock_seconds() */
-    bool pending;                  /* it may have rows to give */
-    bool renamed;                  /* it has been seen to arrive by a rename */
-    bool failed, warned;           /* in this state */
-    bool ever_failed, retries;
-    /* What it was when it was last given, and whether it was replaced before that could be read. */
-    struct log_file given;
-    bool is_replaced;
-    bool is_ranked;        /* the next three are set for this state */
-    bool continues;        /* a pass has its first rows */
-    double time;           /* of its first rows; NaN: unknown */
-    struct time_span bulk; /* of all its rows; NaN until bulk_of() has read them */
-};
-
-struct queued {
-    struct entry *e;
-    size_t place;    /* in the order of names, where numbers count by their value */
-    size_t delivery; /* the place of its delivery's first file */
-    double at;       /* when it will be complete; then the time of its delivery's rows */
-};
-
-struct watch {
-    const struct list_cfg *patterns;
-    const struct follow_cfg *cfg;
-    const struct data_cfg *data; /* or NULL */
-    struct storage_changes *changes;
-    _Atomic bool interrupted;
-    struct known_files known;
-    struct text_set resumed; /* the paths of watch_resume(), until they are queued */
-    struct text_set paths;
-    struct entry *entries; /* [paths.n], which only a scan moves */
-    struct queued *queue;  /* [head, n_queued) are still to be given */
-    size_t max_entries, head, n_queued, max_queued;
-    uint64_t scan, warned_in_scan;
-    bool thorough; /* this scan also checks the files that are not pending */
-    bool prompted, settling, has_done_files, is_unavailable, is_away, is_late;
-    double took[2]; /* the last scan that was not thorough, and the last one that was */
-    double now, next_scan, next_prompted_scan, next_thorough_scan, next_retry;
 };
 
 enum status watch_open(const struct list_cfg *patterns, const struct follow_cfg *cfg,
@@ -137,13 +86,6 @@ static bool may_warn(struct watch *w, struct entry *e)
     e->warned = true;
     if (may) w->warned_in_scan = w->scan;
     return may;
-}
-
-static struct log_file file_of(const struct entry *e)
-{
-    return (struct log_file){.path = e->listed.path,
-                             .bytes = e->state.bytes,
-                             .modified_ns = e->state.modified_ns};
 }
 
 /* Returns whether the file is there, and is as the entry knew it. At first sight, the size and
@@ -286,8 +228,7 @@ static bool lacks_done_file(const struct watch *w, const struct entry *e)
            (w->has_done_files && !e->listed.in_root);
 }
 
-/* The length of the path of the folder whose files are one delivery; 0 for a single file. */
-static size_t delivery_folder(const struct watch *w, const struct entry *e)
+size_t watch_delivery_folder(const struct watch *w, const struct entry *e)
 {
     const struct listed_file *f = &e->listed;
     if (f->in_root || !heeds_done_files(w)) return 0;
@@ -311,7 +252,7 @@ static double complete_at(const struct watch *w, const struct entry *e)
     bool has_done_file = heeds_done_files(w) && e->listed.done.exists;
     if (w->cfg->complete == COMPLETE_RENAME) return w->now;
     if (has_done_file && done_file_covers(&e->listed.done, &e->state)) return w->now;
-    bool at_once = e->renamed && !(has_done_file && delivery_folder(w, e));
+    bool at_once = e->renamed && !(has_done_file && watch_delivery_folder(w, e));
     double at = at_once ? w->now : e->changed_at + w->cfg->settle_s;
     if (at > w->now) return at;
     const struct file_progress p = storage_progress(e->listed.path);
@@ -362,9 +303,9 @@ static void find_deliveries(struct watch *w)
     for (size_t i = 0; i < w->n_queued; i++) w->queue[i].place = i;
     for (size_t i = 0, n; i < w->n_queued; i += n) {
         struct queued *q = &w->queue[i];
-        size_t folder = delivery_folder(w, q->e);
+        size_t folder = watch_delivery_folder(w, q->e);
         for (n = 1; folder && i + n < w->n_queued; n++)
-            if (delivery_folder(w, q[n].e) != folder ||
+            if (watch_delivery_folder(w, q[n].e) != folder ||
                 strncmp(q[n].e->listed.path, q->e->listed.path, folder) != 0)
                 break;
         time_delivery(w, q, n);
@@ -391,169 +332,6 @@ static void keep_complete(struct watch *w)
         w->settling = true;
     }
     w->n_queued = n;
-}
-
-/* ---- the order of a backlog ---- */
-
-/* The place in the queue after the last file of the delivery that has place i. */
-static size_t delivery_end(const struct watch *w, size_t i)
-{
-    assert(i < w->n_queued);
-    size_t delivery = w->queue[i].delivery;
-    while (i < w->n_queued && w->queue[i].delivery == delivery) i++;
-    return i;
-}
-
-/* Has a store begin to fetch the first bytes of the file at place i of the queue. */
-static void expect_head(const struct watch *w, size_t i)
-{
-    if (i < w->n_queued) source_expect(w->queue[i].e->listed.path, 0, SOURCE_PEEK);
-}
-
-/* Learns what orders a file in a backlog: whether it continues a file that has been read, or else
- * the time of its first rows. That opens the file, so it is done once for each state. */
-static void rank_entry(const struct watch *w, struct entry *e)
-{
-    struct log_file f = file_of(e), known;
-    if (e->is_ranked || w->interrupted) return;
-    e->is_ranked = true;
-    e->continues = w->known.n &&
-                   known_files_match(&w->known, &f, &known, NULL) == ST_OK &&
-                   known.next.row > 0;
-    e->time = e->continues || !w->data
-                  ? NAN
-                  : scan_file_times(w->data, f.path, ROWS_FOR_TIME).span.first;
-    e->bulk = (struct time_span){NAN, NAN};
-}
-
-static int by_name(const void *a, const void *b)
-{
-    const struct queued *x = a, *y = b;
-    return strverscmp(x->e->listed.path, y->e->listed.path);
-}
-
-static int by_time(const void *a, const void *b)
-{
-    const struct queued *x = a, *y = b;
-    if (x->at != y->at) return x->at < y->at ? -1 : 1;
-    return x->place < y->place ? -1 : x->place > y->place;
-}
-
-/* The length of its path up to and with "/part-", if it is a delivery of its own; else 0. */
-static size_t part_prefix(const struct watch *w, const struct entry *e)
-{
-    const char *name = strrchr(e->listed.path, '/');
-    if (!name || strncmp(name, "/part-", 6) != 0 || delivery_folder(w, e)) return 0;
-    return (size_t)(name - e->listed.path) + 6;
-}
-
-/* Spark and Flink name a file by its task and at random. So the batches that they have added to
- * one folder come in the order of writing, and only the files of each batch in that of names. */
-static void order_batches(struct watch *w)
-{
-    for (size_t i = 0, n; i < w->n_queued; i += n) {
-        struct queued *q = &w->queue[i];
-        size_t prefix = part_prefix(w, q->e);
-        for (n = 1; prefix && i + n < w->n_queued; n++)
-            if (part_prefix(w, q[n].e) != prefix ||
-                strncmp(q[n].e->listed.path, q->e->listed.path, prefix) != 0)
-                break;
-        for (size_t k = 0; k < n; k++) q[k].at = 1e-9 * (double)q[k].e->state.modified_ns;
-        qsort(q, n, sizeof *q, by_time);
-        for (size_t first = 0, k = 1; k <= n; k++) {
-            if (k < n && q[k].at - q[k - 1].at < PAUSE_S) continue;
-            qsort(q + first, k - first, sizeof *q, by_name);
-            first = k;
-        }
-    }
-}
-
-/* The rest of a resumed delivery comes first. Next is what continues an earlier file, since it
- * was written before its successor. A delivery without a time stays behind the one that precedes
- * it by name. */
-static void order_deliveries(struct watch *w)
-{
-    double time = -FLT_MAX;
-    if (!w->n_queued || delivery_end(w, 0) == w->n_queued) return;
-    for (size_t i = 0, end; i < w->n_queued;) {
-        double earliest = NAN;
-        bool continues = false;
-        end = delivery_end(w, i);
-        for (const struct queued *q = w->queue + i; q < w->queue + end; q++) {
-            expect_head(w, (size_t)(q - w->queue) + SOURCE_FILES_AHEAD);
-            rank_entry(w, q->e);
-            earliest = fmin(earliest, q->e->time);
-            continues |= q->e->continues;
-        }
-        if (!isnan(earliest)) time = earliest;
-        for (; i < end; i++) w->queue[i].at = continues ? -DBL_MAX : time;
-    }
-    for (struct queued *q = w->queue; q < w->queue + w->n_queued; q++) {
-        uint32_t place = text_set_find(&w->resumed, raw_text_of(q->e->listed.path));
-        if (place != SET_NONE) *q = (struct queued){q->e, place, SIZE_MAX, -INFINITY};
-    }
-    qsort(w->queue, w->n_queued, sizeof *w->queue, by_time);
-}
-
-/* The period of the delivery at place i of the queue, without late rows. */
-static struct time_span bulk_of(const struct watch *w, size_t i)
-{
-    struct time_span all = {NAN, NAN};
-    for (size_t end = delivery_end(w, i); i < end && !isnan(w->queue[i].e->time); i++) {
-        struct entry *e = w->queue[i].e;
-        if (isnan(e->bulk.first))
-            e->bulk = scan_file_times(w->data, e->listed.path, UINT64_MAX).bulk;
-        all = time_spans_join(all, e->bulk);
-    }
-    return all;
-}
-
-/* Counters are exact only among the rows of one delivery, so the next one takes in those that
- * other writers have made of the same period. Files that follow each other overlap too if they
- * have late rows, but not by half of their periods. */
-static void merge_overlapping(struct watch *w)
-{
-    struct queued *q = w->queue;
-    size_t end = delivery_end(w, w->head);
-    bool is_resumed = isinf(q[w->head].at);
-    if (is_resumed || end == w->n_queued || isnan(q[end].e->time)) return;
-    struct time_span period = bulk_of(w, w->head);
-    while (end < w->n_queued && q[end].at < period.last && !w->interrupted) {
-        size_t next_end = delivery_end(w, end);
-        if (next_end - w->head > MOST_MERGED) return;
-        const struct time_span next = bulk_of(w, end);
-        if (!time_spans_share_half(period, next)) return;
-        period = time_spans_join(period, next);
-        for (; end < next_end; end++) q[end].delivery = q[w->head].delivery;
-    }
-}
-
-/* Counters take in all files of a delivery before the first is read. A copy of one of them must
- * therefore come after the delivery, and is then recognised like any other. */
-static enum status postpone_copies(struct watch *w, struct error *err)
-{
-    struct known_files earlier = {0};
-    struct queued *q = w->queue + w->head, *end = w->queue + delivery_end(w, w->head);
-    enum status st = ST_OK;
-    if (q + 1 == end) return ST_OK;
-    while (st == ST_OK && q < end && !w->interrupted) {
-        struct log_file f = file_of(q->e), original;
-        bool is_copy;
-        f.id = q->place + 1;
-        f.complete = true;
-        bool is_readable =
-            known_files_recognise(&earlier, true, &f, &original, &is_copy, NULL) == ST_OK;
-        if (is_readable && is_copy) {
-            const struct queued copy = {q->e, q->place, SIZE_MAX - 1 - q->place, q->at};
-            memmove(q, q + 1, (size_t)(--end - q) * sizeof *q);
-            *end = copy;
-            continue;
-        }
-        if (is_readable) st = known_files_add(&earlier, &f, err);
-        q++;
-    }
-    known_files_close(&earlier);
-    return st;
 }
 
 /* ---- scanning ---- */
@@ -606,7 +384,7 @@ static enum status queue_pending(struct watch *w, struct error *err)
         TRY(ARRAY_NEED(w->queue, w->max_queued, w->n_queued + 1, "followed files", err));
         w->queue[w->n_queued++] = (struct queued){.e = e};
     }
-    if (w->n_queued) qsort(w->queue, w->n_queued, sizeof *w->queue, by_name);
+    if (w->n_queued) qsort(w->queue, w->n_queued, sizeof *w->queue, watch_by_name);
     return ST_OK;
 }
 
@@ -639,10 +417,10 @@ static enum status scan_folder(struct watch *w, struct error *err)
     check_replaced(w);
     /* Only now is it certain that no file is waiting to be recognised under a new name. */
     if (!w->n_queued) TRY(known_files_trim(&w->known, w->patterns, err));
-    order_batches(w);
+    watch_order_batches(w);
     find_deliveries(w);
     keep_complete(w);
-    order_deliveries(w);
+    watch_order_deliveries(w);
     if (w->n_queued) text_set_clear(&w->resumed);
     if (was_unavailable && !w->is_unavailable) notice_end(NOTICE_FOLDER_UNAVAILABLE);
     if (was_late && !w->is_late) notice_end(NOTICE_FILE_INCOMPLETE);
@@ -709,8 +487,8 @@ static enum status begin_delivery(struct watch *w, struct error *err)
                "%s has had no done file for an hour, and its folder is read without one",
                e->listed.path);
     if (!w->data || !counters_read_earlier_rows(w->data)) return ST_OK;
-    merge_overlapping(w);
-    return postpone_copies(w, err);
+    watch_merge_overlapping(w);
+    return watch_postpone_copies(w, err);
 }
 
 enum status watch_next(struct watch *w, struct arrival *out, struct error *err)
@@ -732,7 +510,7 @@ enum status watch_next(struct watch *w, struct arrival *out, struct error *err)
         bool continued = watch_delivery_continues(w);
         if (!continued) TRY(begin_delivery(w, err));
         struct entry *e = w->queue[w->head++].e;
-        expect_head(w, w->head + FILES_READ_AHEAD);
+        watch_expect_head(w, w->head + FILES_READ_AHEAD);
         if (refresh(w, e)) TRY(fill_arrival(w, e, out, err));
         /* The caller must hear that a delivery has ended, even if its last file gives nothing. */
         bool ends_empty = continued && !out->file.path && !watch_delivery_continues(w);
