@@ -172,7 +172,7 @@ void served_check_clients(const char *dir, const struct mtps_model *candidate,
 
 /* ---- scores ---- */
 
-/* Each of these costs a search of both catalogues. */
+/* Each of these costs up to two searches of both catalogues. */
 enum { MOST_RETRIEVALS = 4096 };
 
 /* The files are read once, for the candidate, so that the rows of both models pair up. */
@@ -213,37 +213,28 @@ static bool ask_served(struct comparing *c, const struct scored_block *b, size_t
     return mtps_score(c->scorer, c->request, 1, c->scores, NULL) == MTPS_OK;
 }
 
-/* A model and the user whom it is asked about, as a wide row. */
-struct asked {
-    struct mtps_scorer *scorer;
-    const struct mtps_value *user;
-};
-
-static bool is_listed(struct asked a, struct text item, size_t k, bool keeps_seen)
+static bool is_listed(struct mtps_scorer *scorer, const struct mtps_query *query,
+                      struct text item)
 {
-    const struct mtps_query query = {
-        .user = a.user, .top_k = k, .keeps_seen = keeps_seen};
     struct mtps_recommendations list;
-    if (mtps_recommend(a.scorer, &query, &list, NULL) != MTPS_OK) return false;
+    if (mtps_recommend(scorer, query, &list, NULL) != MTPS_OK) return false;
     for (size_t i = 0; i < list.n; i++)
         if (raw_text_equal((struct text){list.items[i].u.text, list.items[i].n}, item))
             return true;
     return false;
 }
 
-/* The newer model knows of more items that the user has seen. It must not lose for that when a user
- * returns to one, so a list that lacks the item only because it is seen is as good as the other. */
-static struct paired_row pair_hits(const struct comparing *c, struct text item)
+/* Whether a model recommends this item to the user of a wide row, which loses the item's columns.
+ * The two models know of different seen items, and one may have learnt this very row. So an item
+ * also counts if it is missing only because it is seen. */
+static bool recommends(struct mtps_scorer *scorer, const struct mtps_model *m,
+                       struct mtps_value *row, struct text item, size_t k)
 {
-    const struct asked own = {c->recommender, c->user}, other = {c->scorer, c->request};
-    size_t k = c->spec->settings->metrics.top_k.v[0];
-    bool keeps_seen = c->spec->is_learnt;
-    bool candidate = is_listed(own, item, k, keeps_seen);
-    bool served = is_listed(other, item, k, keeps_seen);
-    if (candidate != served && !keeps_seen &&
-        is_listed(served ? own : other, item, k, true))
-        candidate = served = true;
-    return (struct paired_row){1, 1, candidate, served};
+    struct mtps_query query = {.user = row, .top_k = k};
+    recommender_clear_item(m, row);
+    if (is_listed(scorer, &query, item)) return true;
+    query.keeps_seen = true;
+    return is_listed(scorer, &query, item);
 }
 
 /* It follows ask_served(). The last kept column is the item's. */
@@ -257,9 +248,10 @@ static void pair_lists(struct comparing *c, const struct scored_block *b, size_t
     item = values_id_by(&s->data.values, item, room);
     for (size_t i = 0; i < c->candidate->inputs.n_wide; i++)
         c->user[i] = i < b->n_values ? b->values[row * b->n_values + i] : mtps_text(NULL);
-    recommender_clear_item(c->candidate, c->user);
-    recommender_clear_item(c->served, c->request);
-    task->rows[task->n++] = pair_hits(c, item);
+    size_t k = s->metrics.top_k.v[0];
+    task->rows[task->n++] = (struct paired_row){
+        1, 1, recommends(c->recommender, c->candidate, c->user, item, k),
+        recommends(c->scorer, c->served, c->request, item, k)};
 }
 
 static enum status pair_block(void *comparing, const struct scored_block *b,

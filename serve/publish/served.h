@@ -44,8 +44,6 @@ struct served_comparison {
     uint64_t first_row;
     const struct counts
         *counts; /* as in score_rows_spec; NULL: counters start from zero */
-    bool
-        is_learnt; /* a model may have learnt the rows, so seen items stay in the lists */
     struct paired_scores *tasks; /* [n_tasks], zeroed; receives the result */
 };
 enum status served_compare(const char *dir, const char *candidate,

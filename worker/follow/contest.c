@@ -140,8 +140,7 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
 /* The rows on which the models are compared. */
 struct trial_rows {
     struct file_entries files;
-    const struct counts *counts; /* as in a served_comparison, like the next */
-    bool is_learnt;
+    const struct counts *counts; /* as in a served_comparison */
 };
 
 /* Counters that start from zero would favour a model from the log's first days. A new pass still
@@ -175,11 +174,8 @@ static enum status score_pass(struct follow_run *f, const struct version_tables 
     TRY(join_state_tables(f->stage->log.joins, true, &joined, err));
     struct settings settings = *f->settings;
     struct source_cfg source = settings.data.train;
-    struct served_comparison comparison = {.settings = &settings,
-                                           .source = &source,
-                                           .counts = rows.counts,
-                                           .is_learnt = rows.is_learnt,
-                                           .tasks = tasks};
+    struct served_comparison comparison = {
+        .settings = &settings, .source = &source, .counts = rows.counts, .tasks = tasks};
     settings.data = *joined;
     source.cache = NULL;
     source.files.n = 0;
@@ -309,8 +305,7 @@ static enum status compare_on_pass(struct follow_run *f, const struct follow_pas
 {
     struct error why;
     struct version_tables tables;
-    struct trial_rows rows = rows_of_pass(f, p);
-    rows.is_learnt = !r->is_fresh;
+    const struct trial_rows rows = rows_of_pass(f, p);
     TRY(allocate_round(f, r, arena, err));
     TRY(early_tables_current(f, arena, &tables, err));
     enum status st = score_pass(f, &tables, rows, arena, r->scores, &why);
@@ -401,7 +396,7 @@ static enum status judge_on_learnt(struct follow_run *f,
     size_t n_labels = 0;
     if (!e) return error_set(err, ST_NOINPUT, "the journal has no learnt pass");
     TRY(allocate_round(f, r, arena, err));
-    const struct trial_rows rows = {.files = e->record->pass.files, .is_learnt = true};
+    const struct trial_rows rows = {.files = e->record->pass.files};
     TRY(score_pass(f, tables, rows, arena, r->scores, err));
     for (size_t k = 0; k < f->settings->n_tasks; k++) n_labels += r->scores[k].n;
     if (!n_labels)
