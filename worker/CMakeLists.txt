@@ -6,7 +6,7 @@ mtps_library(worker
     ckpt/ckpt_import.c ckpt/dense.c ckpt/erasure.c ckpt/erasure_retrieval.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
     eval/evaluator.c eval/recall.c eval/top_items.c eval/importance.c eval/scorer.c eval/slices.c
-    eval/named_scores.c eval/row_cache.c eval/unseen_ids.c
+    eval/named_scores.c eval/row_cache.c eval/unseen_ids.c eval/known_users.c eval/recall_warnings.c
     guard/baseline.c guard/fitness.c guard/demand.c guard/ordinary.c guard/spelling.c
     guard/guard.c guard/profile.c guard/rules.c guard/sample.c guard/seen.c
     guard/pass_groups.c guard/periods.c guard/retrieval.c guard/review.c guard/series.c
@@ -18,7 +18,7 @@ mtps_library(worker
     hot/plan/hot_names.c hot/plan/hot_plan.c hot/plan/hot_plan_check.c hot/plan/hot_plan_gate.c
     hot/plan/hot_changes.c hot/plan/hot_plan_changes.c hot/plan/rates.c
     hot/plan/hot_blocks.c hot/plan/hot_plan_fields.c
-    publish/publisher.c publish/row_queue.c
+    publish/publisher.c publish/row_queue.c publish/served_recall.c
     report/curves.c report/pass_report.c report/prometheus.c report/model_file.c report/report.c report/report_health.c report/tensorboard.c
     report/wait_times.c
     session/data_warnings.c session/kernels.c session/session.c session/session_data.c session/session_retrieval.c

@@ -9,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "worker/eval/evaluator.h"
+#include "worker/eval/recall_warnings.h"
 #include "worker/loop.h"
 #include "worker/loss_warning.h"
 #include "worker/pause.h"
@@ -334,7 +335,10 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     TRY(validation_compare(r, &r->calibrated, err));
     if (!leads(r)) return ST_OK;
     const struct session *s = r->spec->session;
-    if (s->valid && !s->eval && r->valid_step == scored) loss_warn_held_out(s, s->valid, "data.valid", r->valid, scored);
+    if (s->valid && !s->eval && r->valid_step == scored) {
+        loss_warn_held_out(s, s->valid, "data.valid", r->valid, scored);
+        recall_warn(r->settings, r->valid, "data.valid");
+    }
     if (r->spec->publisher) TRY(publish_result(r, scored, err));
     *result = result_json(r);
     if (!*result) return mem_error(err, "result", 1024);

@@ -12,7 +12,9 @@
 #include "worker/calibrate/calibrator.h"
 #include "worker/early_stop.h"
 #include "worker/eval/evaluator.h"
+#include "worker/eval/recall_warnings.h"
 #include "worker/loss_warning.h"
+#include "worker/publish/served_recall.h"
 #include "worker/session/data_warnings.h"
 #include "worker/session/session_calibration.h"
 #include "worker/step/trainer.h"
@@ -78,6 +80,8 @@ enum status validation_measure(struct train_run *r, struct dataset *data,
     enum status st = health_create(session->model, &scorer.health, err);
     if (st == ST_OK && last) st = unseen_create(session, &scorer.unseen, err);
     if (st == ST_OK) st = evaluate(&scorer, r->results, err);
+    if (st == ST_OK && last && leads(r))
+        served_recall_measure(session, r->path, r->results);
     struct health *health = scorer.health;
     if (st == ST_OK && leads(r)) st = health_finalize(health, &found, err);
     if (st == ST_OK && leads(r))
@@ -86,6 +90,7 @@ enum status validation_measure(struct train_run *r, struct dataset *data,
     if (st == ST_OK && last && leads(r)) {
         unseen_warn(scorer.unseen, "data.eval");
         warn_results(r->settings, r->results, "data.eval");
+        recall_warn(r->settings, r->results, "data.eval");
         loss_warn_held_out(session, data, "data.eval", r->results, step);
     }
     unseen_destroy(scorer.unseen);

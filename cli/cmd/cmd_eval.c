@@ -12,9 +12,11 @@
 #include "worker/calibrate/calibrator.h"
 #include "worker/session/data_warnings.h"
 #include "worker/eval/evaluator.h"
+#include "worker/eval/recall_warnings.h"
 #include "worker/loss_warning.h"
 #include "worker/report/report.h"
 #include "worker/eval/slices.h"
+#include "worker/publish/served_recall.h"
 #include "worker/session/session_calibration.h"
 
 enum { MAX_COLUMNS = 64, MAX_FILES = 4096 };
@@ -138,7 +140,7 @@ static enum status print(const struct args *a, const struct job *j, uint64_t row
     return ST_OK;
 }
 
-static enum status measure(const struct args *a, struct job *j, const struct text_cfg *by,
+static enum status measure(const struct args *a, struct job *j, const char *path, const struct text_cfg *by,
                            struct error *err)
 {
     size_t n_results = j->settings->n_scores * (1 + model_n_members(j->session->model));
@@ -159,6 +161,8 @@ static enum status measure(const struct args *a, struct job *j, const struct tex
     if (st == ST_OK) st = unseen_create(j->session, &watched.unseen, err);
     if (st == ST_OK) st = evaluate(&watched, results, err);
     if (st == ST_OK && j->leader) {
+        if (a->on->use == SESSION_EVAL && !a->uncalibrated) served_recall_measure(j->session, path, results);
+        if (a->on->use != SESSION_TRAIN) recall_warn(j->settings, results, a->on->what);
         unseen_warn(watched.unseen, a->on->what);
         warn_results(j->settings, results, a->on->what);
         loss_warn_held_out(j->session, scorer.data, a->on->what, results, j->step);
@@ -205,7 +209,7 @@ static enum status run(const struct args *a, struct job *j, const char *path, st
     st = job_agree(j, st, "--by", err);
     if (st == ST_OK) st = scoring_open(j, &data, path, a->scoring.ckpt, err);
     if (st == ST_USAGE && as_column && strstr(err->text, "--by")) *err = syntax;
-    if (st == ST_OK && !j->is_server) st = measure(a, j, a->by ? &text : NULL, err);
+    if (st == ST_OK && !j->is_server) st = measure(a, j, path, a->by ? &text : NULL, err);
     expr_destroy(by);
     return st;
 }

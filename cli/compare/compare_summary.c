@@ -7,7 +7,8 @@ enum { MAX_TASKS = 256, MAX_METRICS = 256 };
 
 enum metric_better metric_better(const char *metric)
 {
-    static const char *const lower[] = {"logloss", "mae", "rmse", "mse", "loss"};
+    static const char *const lower[] = {"logloss", "mae", "rmse", "mse", "loss",
+        "unreachable", "unreachable.seen", "unknown_users"};
     if (!strcmp(metric, "pcoc")) return BETTER_NEAR_ONE;
     for (size_t i = 0; i < sizeof lower / sizeof *lower; i++)
         if (!strcmp(metric, lower[i])) return BETTER_LOWER;

@@ -1,7 +1,5 @@
 /* mtps recommend: the best items for each user of a file. A run is exported to a temporary
  * bundle first, so its lists are those that a server would give. */
-#include <errno.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +9,6 @@
 #include "cli/predict/from_bundle.h"
 #include "cli/recommend/list_file.h"
 #include "common/base/log.h"
-#include "common/base/os/file.h"
 #include "common/store/output.h"
 #include "serve/export/export.h"
 #include "serve/infer/recommend/sides.h"
@@ -130,38 +127,6 @@ static enum status check_retrieves(const struct settings *s, const char *path,
         "add a task with `retrieve`, or score given rows with 'mtps predict'");
 }
 
-/* The model stays open when its file is gone. */
-static enum status open_checkpoint(struct args *a, const struct settings *s,
-                                   const char *ckpt, struct error *err)
-{
-    char folder[PATH_MAX];
-    const char *tmp = getenv("TMPDIR");
-    snprintf(folder, sizeof folder, "%s/mtps-recommend-XXXXXX",
-             tmp && *tmp ? tmp : "/tmp");
-    if (!mkdtemp(folder)) {
-        error_set(err, ST_CANTCREATE, "%s: cannot create this folder: %s", folder,
-                  strerror(errno));
-        return error_hint(err, ST_CANTCREATE,
-                          "set TMPDIR to a folder with room for a bundle");
-    }
-    const struct export_spec spec = {.ckpt = ckpt,
-                                     .dir = folder,
-                                     .rows = SECTION_F32,
-                                     .with_joins = true,
-                                     .with_counters = s->data.n_counters > 0,
-                                     .without_eval = true,
-                                     .build = MTPS_BUILD_ID};
-    struct export_result result;
-    enum status st = export_bundle(&spec, &result, err);
-    if (st == ST_OK)
-        st = loaded_open_ranked(result.path,
-                                MTPS_SKIP_BIG_CHECKS | (a->mmap ? MTPS_MMAP : 0),
-                                &s->ranking, &a->file.model, err);
-    mem_free(result.path);
-    enum status removed = file_remove_tree(folder, st == ST_OK ? err : NULL);
-    return st == ST_OK ? removed : st;
-}
-
 static enum status open_bundle(struct args *a, struct settings **settings,
                                struct error *err)
 {
@@ -188,7 +153,8 @@ static enum status open_model(struct args *a, char **path, struct settings **set
     }
     TRY(st);
     TRY(check_retrieves(*settings, a->scoring.ckpt, err));
-    return open_checkpoint(a, *settings, *path, err);
+    const struct export_opening run = {*path, *settings, a->mmap, MTPS_BUILD_ID};
+    return export_open_for_tests(&run, &a->file.model, err);
 }
 
 /* ---- the lists ---- */
@@ -214,11 +180,10 @@ static enum status choose_kept(struct args *a, struct error *err)
 static void print_result(const struct args *a, const struct list_counts *c)
 {
     if (c->unknown_users)
-        log_line(
-            c->unknown_users == c->users ? LOG_WARN : LOG_INFO, "recommend",
-            "the model does not know %llu of the %llu users, so their candidates are the "
-            "most popular items",
-            (unsigned long long)c->unknown_users, (unsigned long long)c->users);
+        log_line(c->unknown_users == c->users ? LOG_WARN : LOG_INFO, "recommend",
+                 "the model does not know %llu of the %llu users, so they get the items "
+                 "that are popular lately",
+                 (unsigned long long)c->unknown_users, (unsigned long long)c->users);
     if (c->short_lists)
         log_line(
             LOG_WARN, "recommend",

@@ -2,7 +2,7 @@
 mtps_library(feature
   SOURCES
     feature.c feature_notes.c feature_uses.c
-    column_sources.c user_side.c
+    column_sources.c list_rules.c user_side.c
     fit.c fit_arrays.c fit_carry.c fit_values.c item_columns.c item_weights.c schema.c schema_text.c
     schema_compare.c schema_counters.c schema_links.c schema_training.c skew.c
     counters/held.c counters/cell.c counters/key.c counters/prior.c counters/reader.c counters/rows.c

@@ -3,6 +3,7 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
+#include "common/config/seen.h"
 #include "common/math/target.h"
 #include "data/feature/counters/key.h"
 #include "data/feature/schema_plan.h"
@@ -103,6 +104,7 @@ static void put_counters(struct buffer *w, const struct data_cfg *data)
 {
     for (size_t i = 0; i < data->n_counters; i++) {
         const struct counter_cfg *c = &data->counters[i];
+        if (seen_is_unhashed(data, c)) continue;
         buffer_printf(w, "counter gap=%.17g gives=%d", c->gap, (int)c->gives);
         put_text(w, "name", c->name);
         put_list(w, "of", &c->of);

@@ -60,6 +60,9 @@ struct metric_result {
         double coverage[MOST_TOP_K];
         struct metric_top popular[MOST_TOP_K];
         double popular_coverage[MOST_TOP_K];
+        struct metric_top lately[MOST_TOP_K];
+        struct metric_top served[MOST_TOP_K]; /* NaN until a bundle has given the lists */
+        double unreachable, seen, unknown;    /* shares of the targets */
     } retrieval;
     struct metric_named named[MOST_NAMED_SCORES]; /* [n_named] */
     size_t n_named;

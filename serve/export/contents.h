@@ -25,6 +25,7 @@ struct side_contents {
 struct catalogue_contents {
     size_t n, n_columns; /* without columns, there is none */
     uint32_t *counts;    /* [n] */
+    float *lately;       /* [n]; NULL for a checkpoint of release 0.4.0 */
     uint64_t *offsets;   /* [n * n_columns + 1] */
     struct buffer bytes;
     struct buffer member; /* of the header */

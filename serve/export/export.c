@@ -120,6 +120,7 @@ static enum status check_shared(const struct export *e, struct error *err)
 
 enum status export_describe(struct export *e, struct error *err)
 {
+    export_choose_seen(e);
     TRY(schema_build(e->settings, &e->columns, true, &e->schema, err));
     TRY(model_tables_make(e->settings, e->schema, &e->kinds, err));
     e->shape = (struct row_shape){

@@ -6,6 +6,8 @@
 
 #include "serve/infer/bundle.h"
 
+struct settings;
+
 struct export_spec {
     const char *ckpt; /* checkpoint or run directory */
     void (*warn)(void *, const char *); /* of checkpoints passed over and items left out, or NULL */
@@ -64,11 +66,21 @@ enum status export_bundle(const struct export_spec *spec, struct export_result *
  * be named by its address. */
 enum status export_to_bucket(const struct export_spec *spec, struct export_result *out,
                              struct error *err) MUST_USE;
+/* Opens a checkpoint as the model that tests its lists: with its side tables and counters, but without the rows of
+ * data.eval. The bundle is written into $TMPDIR, and is gone when this returns. */
+struct export_opening {
+    const char *ckpt;
+    const struct settings *settings; /* whose named scores the model borrows */
+    bool mmap;
+    const char *build;
+};
+struct mtps_model;
+enum status export_open_for_tests(const struct export_opening *spec, struct mtps_model **out,
+                                  struct error *err) MUST_USE;
 /* Compares the states of counters in a bundle with those that an export of the checkpoint would have now. */
 struct counters_compared {
     uint64_t states, different;
 };
-struct mtps_model;
 struct ckpt;
 enum status export_compare_counters(struct ckpt *ckpt, const struct mtps_model *m, struct counters_compared *out,
                                     struct error *err) MUST_USE;

@@ -1,4 +1,5 @@
 /* The model card's section about counters: what each one means, and who must compute it. */
+#include "common/config/seen.h"
 #include "data/feature/counters/reader.h"
 #include "serve/export/export_impl.h"
 
@@ -11,7 +12,10 @@ static void put_kind(struct buffer *b, const struct counter_cfg *c)
     if (c->kind == COUNTER_COUNT) {
         buffer_puts(b, of_count[c->gives]);
     } else if (c->kind == COUNTER_LIST) {
-        buffer_printf(b, "last %zu values of ", c->last);
+        if (counter_is_seen_items(c))
+            buffer_puts(b, "all values of ");
+        else
+            buffer_printf(b, "last %zu values of ", c->last);
         export_put_code(b, c->value.text);
     } else {
         buffer_puts(b, c->kind == COUNTER_SUM ? "sum of " : "mean of ");

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/config/config.h"
+#include "common/config/seen.h"
 #include "common/config/tree/flow.h"
 #include "data/prepared/retrieval/catalogue.h"
 #include "serve/export/export_impl.h"
@@ -88,33 +90,47 @@ static void choose_columns(struct export *e, const struct catalogue *from, size_
     buffer_puts(member, "],\n");
 }
 
-enum status export_take_catalogue(struct export *e, const struct catalogue *from,
+static enum status copy_catalogue(struct export *e, const struct catalogue *from,
                                   struct error *err)
 {
     struct catalogue_contents *c = &e->catalogue;
     size_t n_all, *which;
-    export_close_catalogue(e);
-    if (!from || !export_recommends(e)) return ST_OK;
     catalogue_columns(from, &n_all);
     if (ARENA_ARRAY(&c->arena, which, n_all))
         choose_columns(e, from, which, &c->n_columns);
     c->n = catalogue_size(from);
     ARENA_WITH(mem_array, &c->arena, c->counts, c->n);
+    ARENA_WITH(mem_array, &c->arena, c->lately, c->n);
     ARENA_WITH(mem_array, &c->arena, c->offsets, c->n * c->n_columns + 1);
     TRY(arena_status(&c->arena, "the catalogue", err));
+    TRY(catalogue_lately(from, c->lately, err));
     uint64_t *offset = c->offsets;
     *offset++ = 0;
     for (size_t i = 0; i < c->n; i++) {
         uint64_t count = catalogue_count(from, i);
         c->counts[i] = count < UINT32_MAX ? (uint32_t)count : UINT32_MAX;
         for (size_t k = 0; k < c->n_columns; k++) {
-            struct text t = k ? catalogue_cell(from, i, which[k]) : catalogue_id(from, i);
+            struct text t = catalogue_cell(from, i, which[k]);
             if (t.n) buffer_add(&c->bytes, t.s, t.n);
             *offset++ = c->bytes.n;
         }
     }
     if (!c->bytes.failed && !c->member.failed) return ST_OK;
     return mem_error(err, "the catalogue", c->bytes.n);
+}
+
+enum status export_take_catalogue(struct export *e, const struct catalogue *from,
+                                  struct error *err)
+{
+    struct catalogue *whole;
+    export_close_catalogue(e);
+    if (!from || !export_recommends(e)) return ST_OK;
+    if (!catalogue_rest(from, REST_BEFORE_EVAL)) return copy_catalogue(e, from, err);
+    TRY(catalogue_with_rests(
+        from, e->spec->without_eval ? REST_BEFORE_EVAL : REST_FROM_EVAL, &whole, err));
+    enum status st = copy_catalogue(e, whole, err);
+    catalogue_destroy(whole);
+    return st;
 }
 
 enum status export_read_catalogue(struct export *e, struct error *err)
@@ -124,17 +140,40 @@ enum status export_read_catalogue(struct export *e, struct error *err)
     if (!a || a->type != DTYPE_U8 || !export_recommends(e)) return ST_OK;
     TRY(catalogue_unpack((struct text){a->data, a->rows}, &from, err));
     enum status st = export_take_catalogue(e, from, err);
+    e->counters.split = catalogue_split_time(from);
+    if (catalogue_is_released((struct text){a->data, a->rows}))
+        e->catalogue.lately = NULL;
     catalogue_destroy(from);
     return st;
 }
 
 /* ---- seen items ---- */
 
+static void warn_of_held_out(const struct export *e, const char *seen)
+{
+    const struct data_cfg *data = &e->settings->data;
+    const struct counter_cfg *list = counter_named(data, seen);
+    bool holds_out = data->eval.files.n || data->valid.given;
+    char text[512];
+    if (!holds_out || !counter_is_untimed(list) || counter_is_seen_items(list)) return;
+    snprintf(text, sizeof text,
+             "the list %.200s has only the training rows, so the bundle will recommend "
+             "items that users have "
+             "seen in held-out rows; train without retrieve.seen to leave out those of "
+             "all rows",
+             seen);
+    e->spec->warn(NULL, text);
+}
+
 void export_warn_of_seen(const struct export *e)
 {
     const char *seen = export_recommends(e) ? e->settings->retrieve->seen.text : NULL;
     char text[512];
-    if (!seen || e->spec->with_counters || !e->spec->warn) return;
+    if (!seen || !e->spec->warn) return;
+    if (e->spec->with_counters) {
+        warn_of_held_out(e, seen);
+        return;
+    }
     snprintf(
         text, sizeof text,
         "the bundle lacks the users' histories (%.200s), so it will also recommend items "

@@ -7,6 +7,7 @@
 
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
+#include "common/config/seen.h"
 #include "common/config/tree/flow.h"
 #include "data/feature/counters/key.h"
 #include "data/feature/counters/reader.h"
@@ -37,7 +38,7 @@ static int owner_in_training(const struct export *e, const char *name)
 {
     for (size_t i = 0; i < e->columns.n; i++)
         if (!strcmp(e->columns.names[i], name)) return e->columns.owner[i];
-    return -1;
+    return COLUMN_OF_COUNTER; /* the seen items, of a job that an earlier release has begun */
 }
 
 /* The filter of a request may read a counter of the item, even if the model does not. */
@@ -125,6 +126,7 @@ enum status export_make_counters(struct export *e, struct error *err)
         warn_of_missing_states(e);
     if (!e->spec->with_counters) return counters_set_bundled(e->settings, false, err);
     c->before = INFINITY;
+    c->split = NAN;
     if (e->spec->counters_before) TRY(read_before(e, err));
     c->which = mem_array(most + 1, sizeof *c->which);
     c->v = mem_array(most + 1, sizeof(const struct counter_cfg *));
@@ -229,13 +231,28 @@ static bool shares_files(const struct source_cfg *a, const struct source_cfg *b)
     return b->files.n && raw_common_files(a, b, &n, NULL) == ST_OK && n > 0;
 }
 
+static bool is_split_by_time(const struct export *e, const struct data_cfg *data)
+{
+    for (size_t i = 0; !isnan(e->counters.split) && i < e->counters.n; i++) {
+        const char *time = e->counters.v[i]->time.text;
+        if (time && strcmp(time, seen_clock(data)->text) != 0) return false;
+    }
+    return !isnan(e->counters.split);
+}
+
 /* Counters take in all rows of a file, whatever `where` selects. If that is what holds the rows of
- * data.eval back from training, *out becomes the condition for the training and validation rows. */
+ * data.eval back from training, *before becomes the time that divides the two. Without such a time,
+ * *out becomes the condition for the training and validation rows. */
 static enum status find_earlier_rows(const struct export *e, const struct data_cfg *data,
-                                     struct text_cfg *out, struct error *err)
+                                     double *before, struct text_cfg *out,
+                                     struct error *err)
 {
     const struct source_cfg *valid = &data->valid.source;
     if (!e->spec->without_eval || !shares_files(&data->train, &data->eval)) return ST_OK;
+    if (is_split_by_time(e, data)) {
+        *before = fmin(*before, e->counters.split);
+        return ST_OK;
+    }
     *out = data->train.where;
     if (!out->text || !valid->where.text || !shares_files(&data->train, valid))
         return ST_OK;
@@ -256,7 +273,8 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
     if (continues && data->eval.files.n && !e->spec->without_eval)
         sources[n++] = &data->eval;
     struct text_cfg where = {0};
-    TRY(find_earlier_rows(e, data, &where, err));
+    double before = e->counters.before;
+    TRY(find_earlier_rows(e, data, &before, &where, err));
     size_t timed[MOST_COUNTERS], n_timed = 0;
     for (size_t i = 0; i < e->counters.n; i++)
         if (!counter_is_untimed(e->counters.v[i]))
@@ -266,7 +284,7 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
                                              .n = n_timed,
                                              .sources = sources,
                                              .n_sources = n,
-                                             .before = &e->counters.before,
+                                             .before = &before,
                                              .where = where.text ? &where : NULL,
                                              .take = list_final_state,
                                              .arg = &listing};

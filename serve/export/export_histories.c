@@ -1,17 +1,20 @@
 /* The states of lists without times. They are the model's histories, whatever kind of run has
  * made it. */
+#include "common/config/seen.h"
 #include "data/prepared/retrieval/histories.h"
 #include "serve/export/export_impl.h"
 
-static enum status list_groups(const struct counter_histories *c, uint64_t since,
-                               size_t counter, struct state_lists *out, struct error *err)
+static enum status list_groups(const struct export *e, const struct counter_histories *c,
+                               uint64_t since, size_t counter, struct state_lists *out,
+                               struct error *err)
 {
     struct buffer state = {0};
     enum status st = ST_OK;
     for (size_t i = 0; st == ST_OK && i < c->groups.n; i++) {
         if (c->v[i].turn < since) continue;
         buffer_clear(&state);
-        histories_state(c, i, &state);
+        histories_state(c, i, e->spec->without_eval, &state);
+        if (!state.n && !state.failed) continue;
         st = state.failed ? mem_error(err, "states of counters", state.n)
                           : state_lists_add(out, counter, c->groups.keys[i],
                                             (struct text){state.text, state.n}, err);
@@ -27,7 +30,7 @@ enum status export_add_histories(const struct export *e, const struct histories 
     for (size_t i = 0; i < e->counters.n; i++) {
         if (!counter_is_untimed(e->counters.v[i])) continue;
         const struct counter_histories *c = histories_named(h, e->counters.v[i]->name);
-        TRY(list_groups(c, only_changed ? c->changed_since : 0, i, out, err));
+        TRY(list_groups(e, c, only_changed ? c->changed_since : 0, i, out, err));
         for (size_t k = 0; only_changed && k < c->forgotten.n; k++)
             if (!histories_find(c, c->forgotten.keys[k])->n)
                 TRY(state_lists_add(out, i, c->forgotten.keys[k], (struct text){0}, err));
@@ -46,4 +49,13 @@ enum status export_read_histories(struct export *e, struct error *err)
     if (st == ST_OK) st = export_add_histories(e, &h, false, &e->counters.states, err);
     histories_close(&h);
     return st;
+}
+
+void export_choose_seen(struct export *e)
+{
+    const struct named_array *a =
+        e->ckpt ? ckpt_find_state(e->ckpt, HISTORIES_ARRAY) : NULL;
+    if (a && a->type == DTYPE_U8 &&
+        histories_are_released((struct text){a->data, a->rows}))
+        seen_use_longest_list(e->settings);
 }

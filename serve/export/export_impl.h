@@ -20,6 +20,7 @@ struct export_counters {
     const char *const *columns; /* [n_columns] that they read */
     size_t n_columns;
     double before;             /* spec.counters_before in seconds, or INFINITY */
+    double split;              /* catalogue_split_time() of a checkpoint, or NaN */
     struct state_lists states; /* of a checkpoint */
 };
 
@@ -107,6 +108,8 @@ enum status export_add_histories(const struct export *e, const struct histories 
                                  bool only_changed, struct state_lists *out,
                                  struct error *err) MUST_USE;
 enum status export_read_histories(struct export *e, struct error *err) MUST_USE;
+/* A checkpoint of release 0.4.0 keeps the list that it has taken for the seen items. */
+void export_choose_seen(struct export *e);
 /* Whether the model has a retrieval task, and the export is a bundle. */
 bool export_recommends(const struct export *e);
 /* Whether the side table belongs to that task's items. The bundle then has all its columns. */

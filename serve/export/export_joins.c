@@ -13,9 +13,7 @@ struct export_join {
     const char **names; /* [n] columns that scoring reads */
     const struct list_cfg **missing;
     size_t n;
-    bool has_key; /* its last column is the key, because the table lists the items */
-    struct raw_join *raw;    /* owns the table; NULL: it has not been read */
-    struct side_table table; /* that one, with the key as a cell if it is wanted */
+    struct raw_join *raw; /* owns the table; NULL: it has not been read */
 };
 
 /* Cells as they stand in the file: the library decides what is missing. */
@@ -55,8 +53,7 @@ static void add_item_tables(struct export *e)
         if (!needs_listing ||
             strcmp(e->settings->data.joins[j].key.text, r->item_column) != 0)
             continue;
-        add_name(&e->joins[j], r->item_column);
-        e->joins[j].has_key = true;
+        add_name(&e->joins[j], r->item_column); /* the ids, as the table spells them */
         needs_listing = false;
     }
 }
@@ -130,13 +127,11 @@ enum status export_read_join(struct export *e, const struct data_cfg *data, size
     if (!x->n) return ST_OK;
     bad_rows_init(&bad, data);
     struct raw_join_spec spec = {
-        cfg, x->names, x->missing, x->n - x->has_key, data->join_memory, used};
+        cfg, x->names, x->missing, x->n, data->join_memory, used};
     TRY(raw_join_create(&spec, &bad, &x->raw, err));
     TRY(bad_rows_check(&bad, true, err));
     if (!raw_join_rows(x->raw)) warn_empty_table(e, cfg);
-    x->table = *raw_join_table(x->raw);
-    x->table.n_cells += x->has_key;
-    e->sides[join].table = &x->table;
+    e->sides[join].table = raw_join_table(x->raw);
     return ST_OK;
 }
 

@@ -106,6 +106,7 @@ static enum status make_schema(struct mtps_model *m, struct error *err)
     if (st == ST_USAGE && bundle_text(m->bundle, "created_by", &by, NULL) == ST_OK)
         error_hint(err, st, "the bundle was written by mtps %s; open it with that version or a newer one", by);
     TRY(as_fault(m, st, err));
+    loaded_catalogue_choose_seen(m);
     struct raw_columns columns;
     TRY(loaded_columns(m, "columns", &columns, err));
     return as_fault(m, schema_build(m->settings, &columns, true, &m->schema, err), err);

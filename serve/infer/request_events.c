@@ -82,3 +82,12 @@ const struct counter_event *request_events_of(const struct request_events *e,
     *n = found ? found->n : 0;
     return found ? found->events : NULL;
 }
+
+void request_events_visit_from(const struct request_events *e, size_t counter,
+                               uint64_t key, double time, event_id_visitor *visit,
+                               void *arg)
+{
+    for (const struct added_event *a = e->added; a < e->added + e->n_added; a++)
+        if (a->group.counter == counter && a->group.key == key && a->event.known >= time)
+            visit(arg, a->event.id);
+}

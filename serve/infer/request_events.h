@@ -39,5 +39,11 @@ enum status request_events_group(struct request_events *e, struct error *err) MU
 /* The *n events of a group. */
 const struct counter_event *request_events_of(const struct request_events *e,
                                               size_t counter, uint64_t key, size_t *n);
+/* Visits the ids of a group's events that become known at this time or later, also those that the
+ * caller has removed from the group. */
+typedef void event_id_visitor(void *arg, struct text id);
+void request_events_visit_from(const struct request_events *e, size_t counter,
+                               uint64_t key, double time, event_id_visitor *visit,
+                               void *arg);
 
 #endif

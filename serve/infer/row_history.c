@@ -172,6 +172,15 @@ enum status row_history_count(struct row_history *h, const struct loaded_counter
     return ST_OK;
 }
 
+void row_history_visit_pending(const struct row_history *h,
+                               const struct loaded_counter *list, event_id_visitor *visit,
+                               void *arg)
+{
+    size_t i = (size_t)(list - h->model->history.counters);
+    request_events_visit_from(&h->events, i, h->remembered[i].key, time_of(h, list),
+                              visit, arg);
+}
+
 /* ---- a batch of rows ---- */
 
 enum status row_history_note_keys(struct row_history *h, struct counter_choice counters,

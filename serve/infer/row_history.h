@@ -61,6 +61,11 @@ void row_history_begin_counters(struct row_history *h, const struct raw_field *f
 /* The field is valid until the counter is asked for another row. */
 enum status row_history_count(struct row_history *h, const struct loaded_counter *counter,
                               struct raw_field *out, struct error *err) MUST_USE;
+/* Visits the ids of the request's events that a list did not have yet for the last row, as with a
+ * `delay`. */
+void row_history_visit_pending(const struct row_history *h,
+                               const struct loaded_counter *list, event_id_visitor *visit,
+                               void *arg);
 
 /* ---- a batch of rows ----
  *

@@ -32,18 +32,23 @@ static enum status erase_cells(const struct erasure *e, const struct settings *s
     return ST_OK;
 }
 
+static enum status erase_items(struct erasure *e, const struct settings *s,
+                               struct catalogue *c, struct error *err)
+{
+    size_t column = catalogue_column(c, e->column);
+    if (!column) return catalogue_remove(c, is_erased_item, e, err);
+    return column == SIZE_MAX ? ST_OK : erase_cells(e, s, c, column, err);
+}
+
 static enum status rewrite_catalogue(struct erasure e, const struct settings *s,
                                      struct text bytes, struct buffer *out,
                                      struct error *err)
 {
     struct catalogue *c;
     TRY(catalogue_unpack(bytes, &c, err));
-    size_t column = catalogue_column(c, e.column);
-    enum status st = ST_OK;
-    if (!column)
-        st = catalogue_remove(c, is_erased_item, &e, err);
-    else if (column != SIZE_MAX)
-        st = erase_cells(&e, s, c, column, err);
+    enum status st = erase_items(&e, s, c, err);
+    for (enum rest_kind k = 0; st == ST_OK && k < N_RESTS && catalogue_rest(c, k); k++)
+        st = erase_items(&e, s, catalogue_rest(c, k), err);
     catalogue_pack(c, out);
     catalogue_destroy(c);
     return st;

@@ -8,10 +8,11 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/smaller.h"
+#include "common/config/seen.h"
 #include "common/math/fmath.h"
 #include "common/math/gemm/gemm.h"
 #include "common/math/optim.h"
-#include "data/prepared/items/queries.h"
+#include "data/feature/list_rules.h"
 #include "worker/eval/top_items.h"
 
 #define WHAT "the metrics of retrieval"
@@ -19,7 +20,10 @@
 /* A metric of 1 as an integer. The sums hold 2^28 users. */
 static const double UNIT = 0x1p36;
 
-enum ranker { BY_MODEL, BY_POPULARITY, N_RANKERS };
+enum ranker { BY_MODEL, BY_POPULARITY, BY_LATELY, N_RANKERS };
+
+/* The kinds of targets that are counted. */
+enum target_kind { TARGET_UNREACHABLE, TARGET_SEEN, TARGET_OF_UNKNOWN, N_TARGET_KINDS };
 
 struct hits {
     double found, gain; /* recall and nDCG, each times the number of targets */
@@ -31,6 +35,7 @@ struct totals {
     struct {
         uint64_t recall, ndcg;
     } sums[N_RANKERS][MOST_TOP_K];
+    uint64_t shares[N_TARGET_KINDS];
 };
 
 struct recall_thread {
@@ -46,9 +51,12 @@ struct recall {
     struct queries queries;
     struct item_vectors items;
     float *packed, *users;
-    uint32_t *by_popularity; /* [n_items] places */
-    double *gains, *ideal;   /* [longest + 1] of each rank, and of all ranks before it */
-    struct hits *hits;       /* [n_queries, N_RANKERS, top_k.n] */
+    const struct row_choice *rows; /* or NULL */
+    bool *is_known;                /* [n_queries] */
+    uint32_t *orders[N_RANKERS];   /* [n_items] places; the model has none */
+    uint32_t *n_seen_targets;      /* [n_queries] */
+    double *gains, *ideal; /* [longest + 1] of each rank, and of all ranks before it */
+    struct hits *hits;     /* [n_queries, N_RANKERS, top_k.n] */
     struct recall_thread *threads;
     size_t n_threads;
     atomic_size_t next; /* query */
@@ -75,24 +83,62 @@ struct metric_result recall_unmeasured(uint64_t rows)
 
 /* ---- preparing ---- */
 
-static int compare_popularity(const void *a, const void *b, void *catalogue)
+static int compare_popularity(const void *a, const void *b, void *popularity)
 {
+    const uint64_t *keys = popularity;
     uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-    uint64_t of_x = catalogue_count(catalogue, x), of_y = catalogue_count(catalogue, y);
-    return of_x != of_y ? (of_x < of_y) - (of_x > of_y) : (x > y) - (x < y);
+    if (keys[x] != keys[y]) return keys[x] > keys[y] ? -1 : 1;
+    return (x > y) - (x < y);
+}
+
+static enum status order_items(struct recall *r, const struct catalogue *c,
+                               enum ranker ranker, struct error *err)
+{
+    size_t n = r->items.n;
+    float *lately;
+    uint64_t *keys;
+    ARENA_ARRAY(&r->arena, r->orders[ranker], n);
+    ARENA_ARRAY(&r->arena, lately, n);
+    ARENA_ARRAY(&r->arena, keys, n);
+    TRY(arena_status(&r->arena, WHAT, err));
+    if (ranker == BY_LATELY) TRY(catalogue_lately(c, lately, err));
+    for (uint32_t i = 0; i < n; i++) {
+        r->orders[ranker][i] = i;
+        keys[i] = list_popularity(lately[i], catalogue_count(c, i));
+    }
+    qsort_r(r->orders[ranker], n, sizeof(uint32_t), compare_popularity, keys);
+    return ST_OK;
+}
+
+/* The rows before data.eval that were not learnt; NULL if there are none, or if the lists are not for
+ * data.eval. */
+static const struct catalogue *earlier_rest(const struct scorer_spec *spec)
+{
+    const struct session *s = spec->session;
+    const struct catalogue *rest = catalogue_rest(s->catalogue, REST_BEFORE_EVAL);
+    return rest && catalogue_size(rest) && spec->data == s->eval ? rest : NULL;
+}
+
+static enum status order_lately(struct recall *r, struct error *err)
+{
+    struct catalogue *c = r->spec->session->catalogue;
+    if (!earlier_rest(r->spec)) return order_items(r, c, BY_LATELY, err);
+    TRY(catalogue_with_rests(c, REST_BEFORE_EVAL, &c, err));
+    enum status st = order_items(r, c, BY_LATELY, err);
+    catalogue_destroy(c);
+    return st;
 }
 
 static enum status make_tables(struct recall *r, struct error *err)
 {
-    size_t n = r->items.n;
-    ARENA_ARRAY(&r->arena, r->by_popularity, n);
+    TRY(order_items(r, r->spec->session->catalogue, BY_POPULARITY, err));
+    TRY(order_lately(r, err));
+    ARENA_ARRAY(&r->arena, r->is_known, r->queries.n);
+    ARENA_ARRAY(&r->arena, r->n_seen_targets, r->queries.n);
     ARENA_ARRAY(&r->arena, r->gains, r->longest + 1);
     ARENA_ARRAY(&r->arena, r->ideal, r->longest + 1);
     ARENA_ARRAY(&r->arena, r->hits, r->queries.n * N_RANKERS * r->top_k.n);
     TRY(arena_status(&r->arena, WHAT, err));
-    for (uint32_t i = 0; i < n; i++) r->by_popularity[i] = i;
-    qsort_r(r->by_popularity, n, sizeof *r->by_popularity, compare_popularity,
-            r->spec->session->catalogue);
     for (size_t rank = 0; rank < r->longest; rank++) {
         r->gains[rank] = 1 / fmath_log2((double)rank + 2);
         r->ideal[rank + 1] = r->ideal[rank] + r->gains[rank];
@@ -144,10 +190,10 @@ static enum status compute_vectors(struct recall *r, struct error *err)
     if (n_packed) r->items.packed = ARENA_WITH(mem_huge, &r->arena, r->packed, n_packed);
     ARENA_WITH(mem_array, &r->arena, r->users, r->queries.n * width);
     TRY(arena_status(&r->arena, WHAT, err));
-    const struct rows_of_side items = {r->spec->session->items->store, SIDE_ITEM};
+    const struct rows_of_side items = {r->spec->session->items->store, SIDE_ITEM, NULL};
     TRY(compute_side(r, items, vectors, bias, err));
     if (n_packed) threads_run(r->spec->threads, "retrieve", pack_items, r);
-    const struct rows_of_side users = {r->queries.store, SIDE_USER};
+    const struct rows_of_side users = {r->queries.store, SIDE_USER, r->is_known};
     TRY(compute_side(r, users, r->users, NULL, err));
     r->totals.not_finite = !optim_is_finite(n * width, vectors) ||
                            !optim_is_finite(n, bias) ||
@@ -185,14 +231,29 @@ static void note_list(const struct recall *r, struct recall_thread *t, size_t qu
         hits[i].gain *= q->n_targets / r->ideal[smaller(q->n_targets, r->top_k.v[i])];
 }
 
-static void list_popular(const struct recall *r, struct recall_thread *t,
-                         struct top_list *list)
+static void list_popular(const struct recall *r, const struct recall_thread *t,
+                         enum ranker ranker, struct top_list *list)
 {
-    for (size_t i = 0; i < list->n_excluded; i++) t->is_seen[list->excluded[i]] = true;
+    const uint32_t *order = r->orders[ranker];
     list->n = 0;
     for (size_t i = 0; i < r->items.n && list->n < r->longest; i++)
-        if (!t->is_seen[r->by_popularity[i]])
-            list->v[list->n++].place = r->by_popularity[i];
+        if (!t->is_seen[order[i]]) list->v[list->n++].place = order[i];
+}
+
+/* The list is the model's at first. */
+static void note_query(struct recall *r, struct recall_thread *t, size_t query,
+                       struct top_list *list)
+{
+    const struct query *q = &r->queries.v[query];
+    for (size_t i = 0; i < list->n_excluded; i++) t->is_seen[list->excluded[i]] = true;
+    for (size_t i = 0; i < q->n_known; i++)
+        r->n_seen_targets[query] += t->is_seen[r->queries.places[q->first + i]];
+    if (!r->is_known[query]) list_popular(r, t, BY_LATELY, list);
+    note_list(r, t, query, BY_MODEL, list);
+    for (enum ranker ranker = BY_POPULARITY; ranker < N_RANKERS; ranker++) {
+        list_popular(r, t, ranker, list);
+        note_list(r, t, query, ranker, list);
+    }
     for (size_t i = 0; i < list->n_excluded; i++) t->is_seen[list->excluded[i]] = false;
 }
 
@@ -207,11 +268,7 @@ static void rank_queries(void *recall, size_t thread)
         for (size_t q = 0; q < n; q++)
             lists[q].n_excluded = queries_seen(&r->queries, first + q, lists[q].excluded);
         top_items_find(&t->top, &r->items, r->users + first * r->items.width, n);
-        for (size_t q = 0; q < n; q++) {
-            note_list(r, t, first + q, BY_MODEL, &lists[q]);
-            list_popular(r, t, &lists[q]);
-            note_list(r, t, first + q, BY_POPULARITY, &lists[q]);
-        }
+        for (size_t q = 0; q < n; q++) note_query(r, t, first + q, &lists[q]);
     }
 }
 
@@ -234,6 +291,22 @@ static void add_user(struct recall *r, size_t user, const struct hits *sums,
         (float)(sums[BY_POPULARITY * n].found / targets)};
 }
 
+/* targets[n_users] are the numbers of each user's. */
+static void add_shares(struct recall *r, const double *targets)
+{
+    for (size_t i = 0; i < r->queries.n; i++) {
+        const struct query *q = &r->queries.v[i];
+        const double counts[N_TARGET_KINDS] = {
+            [TARGET_UNREACHABLE] =
+                (double)(q->n_targets - q->n_known + r->n_seen_targets[i]),
+            [TARGET_SEEN] = r->n_seen_targets[i],
+            [TARGET_OF_UNKNOWN] = r->is_known[i] ? 0 : q->n_targets};
+        for (size_t kind = 0; kind < N_TARGET_KINDS; kind++)
+            r->totals.shares[kind] +=
+                (uint64_t)(counts[kind] / targets[q->user] * UNIT + 0.5);
+    }
+}
+
 static enum status add_users(struct recall *r, struct error *err)
 {
     const struct queries *queries = &r->queries;
@@ -254,6 +327,7 @@ static enum status add_users(struct recall *r, struct error *err)
     }
     for (size_t user = 0; user < n_users; user++)
         add_user(r, user, sums + user * n, targets[user]);
+    add_shares(r, targets);
     r->totals.users = n_users;
     r->totals.rows = queries->n_rows;
     return ST_OK;
@@ -276,7 +350,8 @@ static enum status measure_share(struct recall *r, uint64_t one_in, struct error
                                       .histories = &s->histories,
                                       .user_side = s->tables->side[SIDE_USER],
                                       .part = one_in * r->spec->crew->worker,
-                                      .n_parts = one_in * r->spec->crew->n_workers};
+                                      .n_parts = one_in * r->spec->crew->n_workers,
+                                      .choice = r->rows};
     TRY(queries_open(&spec, &r->queries, err));
     TRY(make_tables(r, err));
     TRY(make_threads(r, err));
@@ -296,6 +371,8 @@ static enum status take_share(void *recall, size_t from, struct text bytes,
     r->totals.users += other->users;
     r->totals.rows += other->rows;
     r->totals.not_finite += other->not_finite;
+    for (size_t kind = 0; kind < N_TARGET_KINDS; kind++)
+        r->totals.shares[kind] += other->shares[kind];
     for (size_t ranker = 0; ranker < N_RANKERS; ranker++)
         for (size_t k = 0; k < r->top_k.n; k++) {
             r->totals.sums[ranker][k].recall += other->sums[ranker][k].recall;
@@ -305,12 +382,29 @@ static enum status take_share(void *recall, size_t from, struct text bytes,
     return ST_OK;
 }
 
+static double mean_over_users(const struct recall *r, uint64_t sum)
+{
+    if (!r->totals.users) return NAN;
+    return (double)sum / (UNIT * (double)r->totals.users);
+}
+
 static struct metric_top mean_of(const struct recall *r, enum ranker ranker, size_t i)
 {
-    double all = r->totals.users ? UNIT * (double)r->totals.users : (double)NAN;
     return (struct metric_top){.k = r->top_k.v[i],
-                               .ndcg = (double)r->totals.sums[ranker][i].ndcg / all,
-                               .recall = (double)r->totals.sums[ranker][i].recall / all};
+                               .ndcg = mean_over_users(r, r->totals.sums[ranker][i].ndcg),
+                               .recall =
+                                   mean_over_users(r, r->totals.sums[ranker][i].recall)};
+}
+
+static bool are_lists_served(const struct scorer_spec *spec)
+{
+    const struct settings *s = spec->session->spec.settings;
+    size_t n_own_counters = s->data.n_counters - (seen_items(&s->data) != NULL),
+           n_columns;
+    catalogue_columns(spec->session->catalogue, &n_columns);
+    bool counters_move = n_own_counters && seen_clock(&s->data);
+    bool cells_move = n_columns > 1 && earlier_rest(spec);
+    return !s->ranking.scores.n && !counters_move && !cells_move;
 }
 
 static double coverage_of(const struct recall *r, enum ranker ranker, size_t i)
@@ -326,10 +420,17 @@ static struct metric_result result_of(const struct recall *r)
 {
     struct metric_result m = recall_unmeasured(r->totals.rows);
     m.retrieval.users = r->totals.users;
+    m.retrieval.unreachable = mean_over_users(r, r->totals.shares[TARGET_UNREACHABLE]);
+    m.retrieval.seen = mean_over_users(r, r->totals.shares[TARGET_SEEN]);
+    m.retrieval.unknown = mean_over_users(r, r->totals.shares[TARGET_OF_UNKNOWN]);
     m.n_top = r->top_k.n;
     for (size_t i = 0; i < m.n_top; i++) {
         m.top[i] = mean_of(r, BY_MODEL, i);
         m.retrieval.popular[i] = mean_of(r, BY_POPULARITY, i);
+        m.retrieval.lately[i] = mean_of(r, BY_LATELY, i);
+        m.retrieval.served[i] = m.top[i];
+        if (!are_lists_served(r->spec))
+            m.retrieval.served[i].recall = m.retrieval.served[i].ndcg = NAN;
         m.retrieval.coverage[i] = coverage_of(r, BY_MODEL, i);
         m.retrieval.popular_coverage[i] = coverage_of(r, BY_POPULARITY, i);
     }
@@ -389,13 +490,14 @@ static enum status gather_users(const struct recall *r, const struct team *team,
     return st;
 }
 
-enum status recall_measure(const struct scorer_spec *spec, uint64_t one_in,
-                           struct metric_result *out, struct user_recalls *users,
-                           struct error *err)
+static enum status measure(const struct scorer_spec *spec, uint64_t one_in,
+                           const struct row_choice *rows, struct metric_result *out,
+                           struct user_recalls *users, struct error *err)
 {
     const struct session *s = spec->session;
     const struct team team = crew_team(spec->crew);
     struct recall r = {.spec = spec,
+                       .rows = rows,
                        .top_k = s->spec.settings->metrics.top_k,
                        .items = {.n = catalogue_size(s->catalogue),
                                  .width = model_retrieval_width(s->model)}};
@@ -408,4 +510,18 @@ enum status recall_measure(const struct scorer_spec *spec, uint64_t one_in,
     queries_close(&r.queries);
     arena_close(&r.arena);
     return st;
+}
+
+enum status recall_measure(const struct scorer_spec *spec, uint64_t one_in,
+                           struct metric_result *out, struct user_recalls *users,
+                           struct error *err)
+{
+    return measure(spec, one_in, NULL, out, users, err);
+}
+
+enum status recall_measure_rows(const struct scorer_spec *spec,
+                                const struct row_choice *rows, struct metric_result *out,
+                                struct error *err)
+{
+    return measure(spec, 1, rows, out, NULL, err);
 }

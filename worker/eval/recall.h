@@ -1,18 +1,23 @@
 /* The metrics of a retrieval task. Each query (data/prepared/items/queries.h) gets the best K items
- * of the whole catalogue that it has not seen, for each K of metrics.top_k.
+ * of the whole catalogue that it has not seen, for each K of metrics.top_k. The lists go by
+ * data/feature/list_rules.h, and are in the order of the retrieval task.
  *
  *   recall@K    the share of the query's targets that are among them
  *   ndcg@K      the sum of 1 / log2(1 + rank) over those targets, divided by its largest value
  *   coverage@K  the share of the catalogue that some query gets
  *
  * The first two are means over users, in which a user's queries count by their targets. A target
- * that the catalogue lacks, or that the query has seen, is a miss. "Most popular" is measured in
- * the same way, with the items in the order of their positive training rows.
+ * that the catalogue lacks, or that the query has seen, is *unreachable* and a miss. The most popular
+ * items of all training rows, and those that are popular lately, are measured in the same way.
+ *
+ * These lists are also the served ones, unless the model has named scores, or a bundle would have other
+ * counters or cells. worker/publish/served_recall.h measures those.
  *
  * The workers divide the users. The results have the same bits for any number of them. */
 #ifndef MTPS_WORKER_EVAL_RECALL_H
 #define MTPS_WORKER_EVAL_RECALL_H
 
+#include "data/prepared/items/queries.h"
 #include "model/metrics/metric.h"
 #include "worker/eval/scorer.h"
 
@@ -32,6 +37,11 @@ void user_recalls_close(struct user_recalls *u);
 enum status recall_measure(const struct scorer_spec *spec, uint64_t one_in,
                            struct metric_result *out, struct user_recalls *users,
                            struct error *err) MUST_USE;
+
+/* The same for all users, but only on some rows. */
+enum status recall_measure_rows(const struct scorer_spec *spec,
+                                const struct row_choice *rows, struct metric_result *out,
+                                struct error *err) MUST_USE;
 
 /* The result of a retrieval task without any metric. */
 struct metric_result recall_unmeasured(uint64_t rows);

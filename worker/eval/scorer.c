@@ -8,6 +8,7 @@
 #include "common/math/funnel.h"
 #include "data/feature/negatives.h"
 #include "data/prepared/read/store.h"
+#include "worker/eval/known_users.h"
 #include "worker/eval/row_cache.h"
 #include "worker/session/session_calibration.h"
 
@@ -259,6 +260,9 @@ static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *ta
         if (!h->batch) continue;
         *more = true;
         if (!client_is_local(s->spec->client)) TRY(pull(s, h, err));
+        if (s->spec->side_rows && s->spec->side_rows->is_known)
+            TRY(known_users_find(s->spec->session, h->batch, (const float *const *)h->rows,
+                                 s->spec->side_rows->is_known + h->block * SCORE_BLOCK, err));
         if (s->spec->unseen && s->spec->crew->worker == 0)
             unseen_add(s->spec->unseen, h->batch, (const float *const *)h->rows);
     }

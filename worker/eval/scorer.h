@@ -18,6 +18,7 @@ enum { SCORE_BLOCK = 1024 };
 struct rows_of_side {
     const struct store *store;
     enum model_side side;
+    bool *is_known; /* [rows] gets whether the model knows each user (known_users.h); or NULL */
 };
 
 struct scorer_spec {

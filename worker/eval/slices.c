@@ -6,6 +6,7 @@
 #include "common/base/mem.h"
 #include "worker/eval/evaluator.h"
 #include "worker/eval/named_scores.h"
+#include "worker/eval/recall.h"
 
 /* A bin of at most this many rows is sent whole to one worker. Sharing its sorting would
  * take longer, in rounds of messages, than the sorting itself. */
@@ -185,6 +186,29 @@ static enum status measure_small_bins(struct slicing *s, struct slice *slices, s
     return st;
 }
 
+struct slice_rows {
+    struct row_values *by;
+    const char *value;
+};
+
+static enum status is_in_slice(void *slice_rows, uint64_t row, bool *out, struct error *err)
+{
+    const struct slice_rows *slice = slice_rows;
+    struct text value;
+    TRY(row_values_text(slice->by, row, &value, err));
+    value.n = strnlen(value.s, value.n);
+    *out = strlen(slice->value) == value.n && !memcmp(slice->value, value.s, value.n);
+    return ST_OK;
+}
+
+static enum status measure_retrieval(const struct slicing *s, struct slice *slice, struct error *err)
+{
+    const struct settings *settings = s->spec->session->spec.settings;
+    const struct row_choice rows = {is_in_slice, &(struct slice_rows){s->by, slice->value}};
+    if (!settings->retrieve) return ST_OK;
+    return recall_measure_rows(s->spec, &rows, &slice->results[settings->n_ranking_tasks], err);
+}
+
 static enum status results(struct slicing *s, struct slice **out, size_t *n, struct error *err)
 {
     qsort(s->bins, s->n, sizeof *s->bins, by_value);
@@ -196,6 +220,7 @@ static enum status results(struct slicing *s, struct slice **out, size_t *n, str
         struct metric_result *results = (*out)[i].results;
         if (owner_of(s, i) == SIZE_MAX) TRY(metric_finalize(s->bins[i].metric, &s->team, results, err));
         evaluator_drop_meaningless(s->spec->session->spec.settings, results);
+        TRY(measure_retrieval(s, &(*out)[i], err));
     }
     return ST_OK;
 }

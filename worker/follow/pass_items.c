@@ -35,6 +35,33 @@ static enum status find_tables(struct follow_run *f, const struct follow_pass *p
     return ST_OK;
 }
 
+/* At the leader. No row of the catalogue is later than this, whatever its time says. */
+static double latest_believed(const struct follow_run *f, const struct follow_pass *p)
+{
+    const struct log_state *log = &f->stage->log;
+    const struct log_clock *clock = join_state_clock(log->joins);
+    if (!f->settings->data.time.text) return (double)current_step(f);
+    double now = log_clock_now(clock);
+    if (log->time.verdict != TIME_AHEAD) now = fmax(now, p->record->pass.latest);
+    return isnan(now) ? (double)INFINITY : now + log_clock_reach(clock);
+}
+
+static enum status add_items(struct follow_run *f, const struct follow_pass *p,
+                             struct error *err)
+{
+    struct catalogue *c = f->spec->session->catalogue;
+    const struct collection into = {.catalogue = c,
+                                    .step = current_step(f),
+                                    .times_by_step = !f->settings->data.time.text};
+    double latest = leads(&f->run) ? latest_believed(f, p) : 0;
+    TRY(crew_tell(f->spec->crew, &latest, sizeof latest, "the catalogue", err));
+    catalogue_drop_rests(c);
+    catalogue_limit_time(c, latest);
+    TRY(collect_pass(p->data, &into, err));
+    catalogue_limit_time(c, latest);
+    return ST_OK;
+}
+
 enum status pass_items_before(struct follow_run *f, const struct follow_pass *p,
                               struct error *err)
 {
@@ -47,8 +74,7 @@ enum status pass_items_before(struct follow_run *f, const struct follow_pass *p,
     TRY(crew_tell(f->spec->crew, &is_due, sizeof is_due, "the catalogue", err));
     if (is_due && f->settings->retrieve->catalogue == CATALOGUE_TABLE)
         TRY(session_join_items(s, tables, err));
-    const struct collection into = {.catalogue = s->catalogue, .step = current_step(f)};
-    TRY(collect_rows(p->data, &into, err));
+    TRY(add_items(f, p, err));
     if (is_due) TRY(session_join_items(s, tables, err));
     return team_agree(s->team, session_renew_items(s, err), err);
 }
@@ -97,7 +123,7 @@ enum status pass_items_after(struct follow_run *f, const struct follow_pass *p,
     struct session *s = f->spec->session;
     const struct collection into = {.histories = &s->histories};
     if (s->histories.n) {
-        TRY(collect_rows(p->data, &into, err));
+        TRY(collect_pass(p->data, &into, err));
         TRY(team_agree(s->team, limit_histories(f, err), err));
     }
     return s->catalogue ? remove_old_items(f, err) : ST_OK;

@@ -349,10 +349,21 @@ static void set_retrieval(json_t *object, const struct metric_result *m)
     for (size_t i = 0; i < m->n_top; i++)
         set_at_k(object, "coverage", m->top[i].k, r->coverage[i]);
     for (size_t i = 0; i < m->n_top; i++) {
+        set_at_k(object, "served.ndcg", m->top[i].k, r->served[i].ndcg);
+        set_at_k(object, "served.recall", m->top[i].k, r->served[i].recall);
+    }
+    for (size_t i = 0; i < m->n_top; i++) {
+        set_at_k(object, "lately.ndcg", m->top[i].k, r->lately[i].ndcg);
+        set_at_k(object, "lately.recall", m->top[i].k, r->lately[i].recall);
+    }
+    for (size_t i = 0; i < m->n_top; i++) {
         set_at_k(object, "popular.ndcg", m->top[i].k, r->popular[i].ndcg);
         set_at_k(object, "popular.recall", m->top[i].k, r->popular[i].recall);
         set_at_k(object, "popular.coverage", m->top[i].k, r->popular_coverage[i]);
     }
+    set_number(object, "unreachable", r->unreachable);
+    set_number(object, "unreachable.seen", r->seen);
+    set_number(object, "unknown_users", r->unknown);
     json_object_set_new(object, "users", json_integer((json_int_t)r->users));
 }
 

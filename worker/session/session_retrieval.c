@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "common/base/log.h"
+#include "common/config/seen.h"
 #include "data/feature/user_side.h"
 #include "data/prepared/items/collect.h"
 #include "data/prepared/items/item_rows.h"
@@ -60,6 +61,7 @@ static enum status inherit(struct session *s, struct error *err)
     enum status st = ST_OK;
     if (histories.n)
         st = histories_merge(&s->histories, histories, HISTORIES_OWN_TURNS, err);
+    histories_end_holding(&s->histories);
     if (st == ST_OK && catalogue.n && s->catalogue) st = inherit_items(s, catalogue, err);
     return st == ST_OK ? st : error_wrap(err, st, "%s", ckpt_path(s->hot));
 }
@@ -127,6 +129,19 @@ static enum status check_catalogue(const struct session *s, struct error *err)
                       r->item_column);
 }
 
+/* A run of one pass opens data.eval last, unless the seen items or the catalogue need its rows. */
+static enum status read_log(struct session *s, struct error *err)
+{
+    const struct data_cfg *data = &s->spec.settings->data;
+    const struct collection into = {.catalogue = s->catalogue,
+                                    .histories = &s->histories};
+    bool reads_held_out = s->catalogue && (seen_items(data) || seen_clock(data));
+    if (s->catalogue && !seen_clock(data)) catalogue_limit_time(s->catalogue, -INFINITY);
+    if (!reads_held_out) return collect_log(s->train, NULL, NULL, &into, err);
+    TRY(session_open_eval(s, err));
+    return collect_log(s->train, s->valid, s->eval, &into, err);
+}
+
 /* The rows count only for items that a table has named before. Those of the log are joined once
  * they are known. */
 static enum status collect(struct session *s, struct error *err)
@@ -134,8 +149,7 @@ static enum status collect(struct session *s, struct error *err)
     const struct settings *settings = s->spec.settings;
     bool is_table = s->catalogue && settings->retrieve->catalogue == CATALOGUE_TABLE;
     if (is_table) TRY(session_join_items(s, &settings->data, err));
-    const struct collection into = {s->catalogue, &s->histories, 0};
-    TRY(collect_rows(s->train, &into, err));
+    TRY(read_log(s, err));
     if (!is_table) TRY(session_join_items(s, &settings->data, err));
     return s->catalogue ? check_catalogue(s, err) : ST_OK;
 }
@@ -171,6 +185,9 @@ enum status session_open_retrieval(struct session *s, struct ckpt *ckpt,
     if (st == ST_OK) st = ckpt ? load(s, ckpt, err) : begin(s, err);
     TRY(team_agree(s->team, st, err));
     if (!ckpt && !session_follows(s)) TRY(collect(s, err));
+    /* An export would have the side tables as they are now, so that is what evaluation measures. */
+    if (ckpt && s->spec.uses == SESSION_EVAL)
+        TRY(session_join_items(s, &settings->data, err));
     return team_agree(s->team, session_renew_items(s, err), err);
 }
 

@@ -57,9 +57,6 @@ void guess_retrieval_data(struct guess *g, struct buffer *b)
     if (r->order) {
         text_comment(b, 4, "The user's latest items before each row.");
         write_counter(g, "history", guess_print(g, "last: %d", RECENT_ITEMS), b);
-        text_comment(
-            b, 4, "The items that evaluation and recommendations leave out for a user.");
-        write_counter(g, "seen", "last: 1000, others: 1", b);
     } else {
         text_comment(
             b, 4,
@@ -124,9 +121,10 @@ static void write_task(struct guess *g, struct buffer *b)
     text_comment(b, 6,
                  "The history alone describes the user, so new users need no training.");
     text_entry(b, "      user_side: {of: [", guess_free_name(g, "history"), "]}\n");
-    text_comment(b, 6, "Write `none` if users come back to the same items.");
-    text_entry(b, "      seen: ", guess_free_name(g, r->order ? "seen" : "history"),
-               "\n");
+    text_comment(
+        b, 6,
+        "Lists leave out the items of a user's earlier rows. Add `seen: none` if "
+        "users come back to the same items.");
     text_comment(b, 6,
                  "More negatives raise the recall, and take longer. A lower temperature "
                  "makes the lists more personal, and needs more rows.");
@@ -143,10 +141,10 @@ static void write_train(const struct guess *g, struct buffer *b)
     buffer_printf(b, "  batch_size: %zu\n  epochs: %s\n  schedule: {decay: cosine}\n",
                   p->batch_size, p->epochs);
     buffer_puts(b, "\n");
-    text_comment(
-        b, 0,
-        "The length of the measured lists. recall@20 should end above popular.recall@20, "
-        "which is that of the most popular items.");
+    text_comment(b, 0,
+                 "The length of the measured lists. served.recall@20 should end above "
+                 "lately.recall@20, "
+                 "which is that of the items that are popular lately.");
     buffer_puts(b, "metrics: {top_k: [20]}\n");
 }
 

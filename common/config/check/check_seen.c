@@ -1,18 +1,65 @@
-/* Finds the list counter of retrieve.seen, or adds one. Afterwards the key has that counter's name,
- * or NULL if nothing counts as seen. */
+/* Finds the list counter of retrieve.seen, or adds the seen items. Afterwards the key has that
+ * counter's name, or NULL if nothing counts as seen. */
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/seen.h"
 
 #define ADDED_NAME "seen_items"
 
-enum { ADDED_LENGTH = 1000 };
-
-/* The items of a session are not all that a user has seen. */
-static bool lists_items(const struct counter_cfg *c, const struct retrieve_cfg *r)
+const struct counter_cfg *seen_items(const struct data_cfg *data)
 {
-    return c->kind == COUNTER_LIST && c->gap == 0 &&
-           !strcmp(c->value.text, r->item_column);
+    if (!data->n_counters) return NULL;
+    const struct counter_cfg *last = &data->counters[data->n_counters - 1];
+    return counter_is_seen_items(last) ? last : NULL;
+}
+
+const struct text_cfg *seen_clock(const struct data_cfg *data)
+{
+    if (data->time.text) return &data->time;
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (data->counters[i].time.text) return &data->counters[i].time;
+    return NULL;
+}
+
+/* The items of a session are not all that a user has seen, so a list with `gap` does not count. */
+static const struct counter_cfg *longest_list(const struct data_cfg *data,
+                                              const char *item_column)
+{
+    const struct counter_cfg *best = NULL;
+    for (size_t i = 0; i < data->n_counters; i++) {
+        const struct counter_cfg *c = &data->counters[i];
+        if (c->kind != COUNTER_LIST || c->gap > 0 || counter_is_seen_items(c)) continue;
+        bool is_users = c->of.n == 1 && !strcmp(c->of.v[0], data->user.text);
+        bool lists_items = !strcmp(c->value.text, item_column);
+        if (is_users && lists_items && (!best || c->last > best->last)) best = c;
+    }
+    return best;
+}
+
+const struct counter_cfg *seen_longest_list(const struct data_cfg *data)
+{
+    const struct counter_cfg *seen = seen_items(data);
+    return seen ? longest_list(data, seen->value.text) : NULL;
+}
+
+bool seen_is_unhashed(const struct data_cfg *data, const struct counter_cfg *c)
+{
+    return counter_is_seen_items(c) && seen_longest_list(data);
+}
+
+void seen_use_longest_list(struct settings *s)
+{
+    const struct counter_cfg *list = seen_longest_list(&s->data);
+    if (!list) return;
+    s->tasks[s->n_ranking_tasks].retrieve.seen.text = list->name;
+    s->data.n_counters--;
+}
+
+bool counter_has_histories(const struct settings *s, const struct counter_cfg *c)
+{
+    const char *seen = s->retrieve ? s->retrieve->seen.text : NULL;
+    return counter_is_untimed(c) || (seen && !strcmp(seen, c->name));
 }
 
 static enum status check_named(const struct data_cfg *data, const struct retrieve_cfg *r,
@@ -27,51 +74,43 @@ static enum status check_named(const struct data_cfg *data, const struct retriev
                       r->item_column);
 }
 
-/* The longest list of the user's items, or NULL. */
-static const struct counter_cfg *find_fitting(const struct data_cfg *data,
-                                              const struct retrieve_cfg *r)
-{
-    const struct counter_cfg *best = NULL;
-    for (size_t i = 0; i < data->n_counters; i++) {
-        const struct counter_cfg *c = &data->counters[i];
-        bool is_users = c->of.n == 1 && !strcmp(c->of.v[0], data->user.text);
-        if (is_users && lists_items(c, r) && (!best || c->last > best->last)) best = c;
-    }
-    return best;
-}
-
-static enum status add_counter(struct settings *s, struct retrieve_cfg *r,
-                               struct error *err)
+/* Appends a list without times of the user's items, and makes it retrieve.seen. */
+static enum status add_list(struct settings *s, struct retrieve_cfg *r, size_t last,
+                            struct error *err)
 {
     struct data_cfg *data = &s->data;
-    const struct counter_cfg *taken = counter_named(data, ADDED_NAME);
-    if (taken) {
-        config_fail(err, taken->at,
-                    "data.counters: the name '" ADDED_NAME
-                    "' is needed for retrieve.seen");
-        return error_hint(err, ST_USAGE, "choose another name, or set retrieve.seen");
-    }
+    const char *name = ADDED_NAME;
+    while (name && counter_named(data, name)) name = arena_printf(s->arena, "%s_", name);
     struct counter_cfg *all = arena_take(s->arena, data->n_counters + 1, sizeof *all);
-    if (!all) return config_no_memory(err);
+    if (!name || !all) return config_no_memory(err);
     for (size_t i = 0; i < data->n_counters; i++) all[i] = data->counters[i];
     all[data->n_counters++] =
-        (struct counter_cfg){.name = ADDED_NAME,
+        (struct counter_cfg){.name = name,
                              .of = {&data->user.text, 1, data->user.at},
                              .value = {r->item_column, r->at},
-                             .last = ADDED_LENGTH,
-                             .others = ADDED_LENGTH,
+                             .last = last,
+                             .others = last,
                              .prior_from_log = true,
                              .kind = COUNTER_LIST,
                              .at = r->at};
     data->counters = all;
-    r->seen.text = ADDED_NAME;
+    r->seen.text = name;
     return ST_OK;
 }
 
-bool counter_has_histories(const struct settings *s, const struct counter_cfg *c)
+/* A feature may read the list that release 0.4.0 has added. It must not get the held-out rows that
+ * the seen items have, so it keeps a list of its own. */
+static bool reads_released_list(const struct settings *s, const struct retrieve_cfg *r)
 {
-    const char *seen = s->retrieve ? s->retrieve->seen.text : NULL;
-    return counter_is_untimed(c) || (seen && !strcmp(seen, c->name));
+    if (counter_named(&s->data, ADDED_NAME) || longest_list(&s->data, r->item_column))
+        return false;
+    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features;
+         f++) {
+        if (f->column && !strcmp(f->column, ADDED_NAME)) return true;
+        for (size_t i = 0; !f->column && i < f->names.n; i++)
+            if (!strcmp(f->names.v[i], ADDED_NAME)) return true;
+    }
+    return false;
 }
 
 enum status check_seen(struct settings *s, struct error *err)
@@ -84,8 +123,6 @@ enum status check_seen(struct settings *s, struct error *err)
     }
     if (r->seen.text) return check_named(&s->data, r, err);
     if (!s->data.user.text) return ST_OK;
-    const struct counter_cfg *fitting = find_fitting(&s->data, r);
-    if (!fitting) return add_counter(s, r, err);
-    r->seen.text = fitting->name;
-    return ST_OK;
+    if (reads_released_list(s, r)) TRY(add_list(s, r, SEEN_ITEMS_RELEASED_LAST, err));
+    return add_list(s, r, SEEN_ITEMS_LAST, err);
 }

@@ -71,10 +71,10 @@ static const struct option rows[] = {
          "has an entry for it."},
     {"seen", OPTION_TEXT, AT(retrieve_cfg, seen), NEW,
      .shapes = SHAPES_DATA | SHAPES_MODEL,
-     .def_text = "the longest list of the items of data.user, or else one that is added",
+     .def_text = "the items of all rows of data.user",
      .help =
          "The list counter with the items that evaluation and recommendations leave out "
-         "for a user, or `none`. The added list is named seen_items, has no times, and "
-         "holds the user's last 1,000 items (docs/counters.md)."},
+         "for a user, or `none`. By default mtps adds the list seen_items, which does "
+         "not depend on the rows that training selects (docs/retrieval.md)."},
 };
 const struct option_group option_retrieve = {ROWS(rows)};

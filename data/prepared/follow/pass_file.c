@@ -13,6 +13,8 @@
 
 /* Precedes the census. A file without one begins with the hash of the rules. */
 static const uint64_t CENSUS_MARK = 0x31737573636e6563;
+/* Precedes the rows that are left out, if there are any. */
+static const uint64_t LEFT_OUT_MARK = 0x3174756f7466656c;
 
 void pass_file_path(const char *run_dir, uint64_t pass, char out[PATH_MAX])
 {
@@ -105,6 +107,10 @@ enum status pass_file_write(const char *path, const struct pass_contents *c,
     struct segment_writer *w = c->segment;
     struct buffer tail = {0};
     count_selected(c->report, w->rows);
+    if (c->left_out.n) {
+        pack_u64(&tail, LEFT_OUT_MARK);
+        pack_text(&tail, c->left_out.s, c->left_out.n);
+    }
     pack_u64(&tail, CENSUS_MARK);
     census_pack(c->census, &tail);
     pack_u64(&tail, hash_rules(c->layout->schema));
@@ -119,24 +125,30 @@ enum status pass_file_write(const char *path, const struct pass_contents *c,
 
 /* ---- reading ---- */
 
-/* Skips the mark if the tail has one. */
-static bool has_census(struct unpacker *tail)
+/* Skips the mark if it comes next. */
+static bool has_mark(struct unpacker *tail, uint64_t mark)
 {
     struct unpacker rest = *tail;
-    if (unpack_u64(&rest) != CENSUS_MARK) return false;
+    if (unpack_u64(&rest) != mark) return false;
     *tail = rest;
     return true;
 }
 
+static struct text unpack_left_out(struct unpacker *tail)
+{
+    return has_mark(tail, LEFT_OUT_MARK) ? unpack_text(tail) : (struct text){0};
+}
+
 /* Makes the bytes of a pass file the data set's only segment. Its tail holds, in this order: the
- * census if there is one, the hash of the rules that it was prepared by, the kept columns, and
+ * rows that are left out and the census if there are any, the hash of the rules that it was prepared by, the kept columns, and
  * the report. */
 static enum status add_segment(struct dataset *d, struct text bytes,
                                struct segment_reader *r, struct error *err)
 {
     TRY(segment_reader_open(r, NULL, bytes, err));
     struct unpacker tail = {r->report.s, r->report.n, false};
-    if (has_census(&tail)) census_unpack(&tail);
+    d->left_out = unpack_left_out(&tail);
+    if (has_mark(&tail, CENSUS_MARK)) census_unpack(&tail);
     if (unpack_u64(&tail) != hash_rules(d->spec.schema))
         return error_set(err, ST_MISMATCH, "it was prepared for other features or tasks");
     struct text kept = unpack_text(&tail);
@@ -215,7 +227,8 @@ enum status pass_file_census(const struct dataset *pass, struct buffer *memory,
     enum status st = segment_reader_open(&r, NULL, pass->segments[0].memory, err);
     struct unpacker u = {r.report.s, r.report.n, false};
     buffer_clear(memory);
-    if (st == ST_OK && has_census(&u))
+    unpack_left_out(&u);
+    if (st == ST_OK && has_mark(&u, CENSUS_MARK))
         pack(memory, u.at, u.left);
     else if (st == ST_OK)
         st = take_census(pass, memory, err);

@@ -3,7 +3,8 @@
  * kept until no checkpoint needs it, so the raw files may be deleted.
  *
  * It is a segment (data/prepared/cache/segment.h) of selected rows, whose report begins
- * with its census, a hash of the rules that made it, and its kept columns. */
+ * with its census, a hash of the rules that made it, and its kept columns. With a retrieval task,
+ * the rows that are not selected come before these, because their users have seen those items too. */
 #ifndef MTPS_DATA_PREPARED_FOLLOW_PASS_FILE_H
 #define MTPS_DATA_PREPARED_FOLLOW_PASS_FILE_H
 
@@ -26,7 +27,8 @@ struct pass_contents {
     /* Its counts of values are those of the selected rows. The others are those of the accepted
      * rows, and are replaced. */
     struct parse_report *report;
-    bool is_read_soon; /* false: the file need not stay in the page cache */
+    bool is_read_soon;    /* false: the file need not stay in the page cache */
+    struct text left_out; /* slices, as slice_pack() appends them */
 };
 /* Adds a page to the segment of a pass, which will probably have about so many bytes. */
 enum status pass_file_add(struct segment_writer *segment, const struct page *page,

@@ -11,9 +11,11 @@
 #include "common/base/log.h"
 #include "common/base/notice.h"
 #include "common/base/os/file.h"
+#include "common/config/seen.h"
 #include "common/store/journal.h"
 #include "data/prepared/follow/file_rows.h"
 #include "data/prepared/follow/pass_file.h"
+#include "data/prepared/pass/feed.h"
 #include "data/prepared/rows/filter.h"
 #include "data/raw/convert/raw_convert.h"
 #include "data/raw/io/source_guard.h"
@@ -50,7 +52,7 @@ struct pass_maker {
     struct open_pass open;
     struct segment_writer segment;
     size_t last_bytes; /* of the pass before it */
-    struct buffer scratch;
+    struct buffer scratch, left_out;
     struct census_taker census;
     struct parse_report report;
     struct file_entries files;
@@ -116,6 +118,7 @@ void pass_maker_destroy(struct pass_maker *m)
     file_rows_memory_close(&m->memory);
     segment_writer_close(&m->segment);
     buffer_close(&m->scratch);
+    buffer_close(&m->left_out);
     mem_free(m->files.v);
     arena_close(&m->paths);
     mem_free(m);
@@ -278,6 +281,23 @@ static enum status add_slice(struct pass_maker *m, const struct page_slice *s,
     return ST_OK;
 }
 
+/* Notes the rows that are not among kept[n_kept], for the seen items. */
+static enum status add_left_out(struct pass_maker *m, const struct page_rows *rows,
+                                const uint32_t *kept, size_t n_kept, struct error *err)
+{
+    uint32_t others[PAGE_ROWS];
+    struct page_slice s = {rows->page, others, 0, 0, others};
+    if (!seen_items(&m->spec.settings->data)) return ST_OK;
+    for (size_t row = rows->first, i = 0; row < rows->end; row++) {
+        if (i < n_kept && kept[i] == row)
+            i++;
+        else
+            others[s.n++] = (uint32_t)row;
+    }
+    if (s.n) slice_pack(&s, &m->writer, &m->left_out);
+    return packed_status(&m->left_out, "the rows of a pass", err);
+}
+
 /* Adds those of the rows that `where` selects and the sampling of negatives keeps. The census
  * sees them without that sampling. It comes last, when copying has brought the page into the cache. */
 static enum status add_selected(struct pass_maker *m, const struct page_rows *rows,
@@ -300,6 +320,7 @@ static enum status add_selected(struct pass_maker *m, const struct page_rows *ro
     m->open.selected += n_kept;
     assert(m->open.selected <= m->open.accepted);
     if (n_kept) TRY(add_slice(m, &sampled, selected, err));
+    TRY(add_left_out(m, rows, kept, n_kept, err));
     return census_add(&m->census, &s, err);
 }
 
@@ -373,7 +394,7 @@ static enum status add_rows(struct pass_maker *m, struct log_file *f, uint64_t m
 {
     const struct open_pass before = m->open;
     size_t pages_before = segment_writer_n_pages(&m->segment),
-           counted_before = m->census.n;
+           counted_before = m->census.n, left_out_before = m->left_out.n;
     struct log_file after = *f;
     struct parse_report report = {0}, selected = {0};
     enum status st = open_file(m, f, is_new ? f->bytes : UINT64_MAX, err);
@@ -391,6 +412,7 @@ static enum status add_rows(struct pass_maker *m, struct log_file *f, uint64_t m
     m->open = before;
     segment_writer_truncate(&m->segment, pages_before);
     m->census.n = counted_before;
+    m->left_out.n = left_out_before;
     return st;
 }
 
@@ -437,6 +459,7 @@ static enum status clear_pass(struct pass_maker *m, struct error *err)
     segment_writer_close(&m->segment);
     m->segment = (struct segment_writer){0};
     m->census.n = 0;
+    buffer_clear(&m->left_out);
     m->files.n = 0;
     arena_close(&m->paths);
     if (!m->can_parse) return ST_OK;
@@ -448,9 +471,13 @@ static enum status write_pass(struct pass_maker *m, uint64_t pass, bool is_read_
                               struct error *err)
 {
     char path[PATH_MAX];
-    const struct pass_contents contents = {&m->layout,  {m->kept.text, m->kept.n},
-                                           &m->segment, &m->census,
-                                           &m->report,  is_read_soon};
+    const struct pass_contents contents = {&m->layout,
+                                           {m->kept.text, m->kept.n},
+                                           &m->segment,
+                                           &m->census,
+                                           &m->report,
+                                           is_read_soon,
+                                           {m->left_out.text, m->left_out.n}};
     pass_file_path(m->spec.settings->run_dir, pass, path);
     TRY(pass_file_write(path, &contents, err));
     m->last_bytes = m->segment.bytes.n;

@@ -1,4 +1,4 @@
-/* Fills a catalogue and histories from training rows and side tables. */
+/* Fills a catalogue and histories from the rows of a log and from side tables. */
 #ifndef MTPS_DATA_PREPARED_ITEMS_COLLECT_H
 #define MTPS_DATA_PREPARED_ITEMS_COLLECT_H
 
@@ -11,11 +11,20 @@ struct collection {
     struct catalogue *catalogue; /* either may be NULL */
     struct histories *histories;
     uint64_t step; /* that the items of these rows get */
+    bool
+        times_by_step; /* it stands for the rows' times, in a followed log that has none */
 };
 
-/* Collective. Adds the selected rows of a data set, so no held-out row. Each worker reads a share,
- * and all get the same result. With one_pass, this parses the whole source. */
-enum status collect_rows(const struct dataset *train, const struct collection *into,
+/* Both functions are collective. Each worker reads a share, and all get the same result. */
+
+/* Adds the rows of a finished log; valid and eval may be NULL. The rows that training selects go into
+ * the catalogue and into all histories. Any others go only into the seen items, and with times into
+ * the catalogue's rests. With one_pass, this parses the whole source. */
+enum status collect_log(const struct dataset *train, const struct dataset *valid,
+                        const struct dataset *eval, const struct collection *into,
+                        struct error *err) MUST_USE;
+/* Adds the rows of a pass. Those that it has left out go only into the seen items. */
+enum status collect_pass(const struct dataset *pass, const struct collection *into,
                          struct error *err) MUST_USE;
 
 /* Gives the items the cells of their side tables, whose files `data` names. With `catalogue:

@@ -1,130 +1,93 @@
-/* A worker makes a small catalogue and small histories of each *share* of consecutive rows. All
- * workers then merge all shares in the order of the rows, which gives what one reader would. */
+/* Each worker reads some shares of the rows (collect_share.h). All workers then merge all shares in
+ * the order of the rows, which gives what one reader would. */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/partition.h"
-#include "data/feature/values/values.h"
 #include "data/prepared/items/collect.h"
+#include "data/prepared/items/collect_share.h"
 #include "data/prepared/pass/feed.h"
 #include "data/prepared/read/cursor.h"
-#include "data/prepared/rows/kept_counter.h"
+#include "data/raw/raw.h"
 
 #define WHAT "collecting the catalogue"
 
-enum { MOST_CODES = 2 * PAGE_ROWS + 1 };
+/* What is known of data.eval while a data set is read. */
+struct eval_rows {
+    const struct source_cfg
+        *source;       /* if it has the very files of data.train; else NULL */
+    bool is_apart;     /* none of its files is among those */
+    double first_time; /* INFINITY if it has none */
+};
 
 struct collector {
     const struct dataset *d;
-    const struct layout *layout;
     const struct collection *into;
-    const char **names;            /* [n_columns] of the catalogue, that the rows have */
-    size_t *columns, n_columns;    /* of a page */
-    struct kept_counter *counters; /* [into->histories->n] */
-    uint64_t turn;                 /* of these rows in the histories */
-    /* The share at work. */
-    struct catalogue *catalogue;
-    struct histories histories;
-    /* By the code of an id in the page at work. */
-    uint32_t places[MOST_CODES], last_rows[MOST_CODES];
-    struct buffer shares; /* each as its position, its catalogue and its histories */
-    struct arena arena;
+    struct share_maker maker;
+    /* The filters that give roles to the rows, in the order in which they are applied. */
+    struct giver {
+        struct filter filter;
+        enum row_role role;
+    } givers[3];
+    size_t n_givers;
+    enum row_role unselected, roles[PAGE_ROWS];
+    uint64_t turn;        /* of these rows in the histories */
+    struct buffer shares; /* as share_end() appends them */
+    struct page page;
 };
 
-static size_t n_counters(const struct collector *c)
+static enum status add_giver(struct collector *c, const struct source_cfg *source,
+                             enum use use, struct error *err)
 {
-    return c->into->histories ? c->into->histories->n : 0;
+    static const enum row_role roles[] = {
+        [USE_TRAIN] = ROW_LEARNT, [USE_VALID] = ROW_VALID, [USE_EVAL] = ROW_EVAL};
+    assert(use != USE_INPUT);
+    struct giver *g = &c->givers[c->n_givers++];
+    g->role = roles[use];
+    return filter_open(&c->d->inputs.layout, source, use, &g->filter, err);
 }
 
-static enum status find_columns(struct collector *c, struct error *err)
+/* A pass has no source, so its filter selects all rows. */
+static enum status open_givers(struct collector *c, const struct eval_rows *eval,
+                               struct error *err)
 {
-    size_t n;
-    const char *const *names = catalogue_columns(c->into->catalogue, &n);
-    ARENA_ARRAY(&c->arena, c->names, n);
-    ARENA_ARRAY(&c->arena, c->columns, n);
-    TRY(arena_status(&c->arena, WHAT, err));
-    for (size_t k = 0; k < n; k++) {
-        size_t kept = layout_kept(c->layout, names[k]);
-        if (kept == SIZE_MAX && !k)
-            return error_set(err, ST_USAGE,
-                             "retrieve.item: column \"%s\" is not in the data", names[k]);
-        if (kept == SIZE_MAX || !c->layout->kept[kept].stays) continue;
-        c->names[c->n_columns] = names[k];
-        c->columns[c->n_columns++] = c->layout->texts + kept;
-    }
-    return ST_OK;
+    const struct dataset_spec *spec = &c->d->spec;
+    const struct valid_cfg *valid = &spec->schema->settings->data.valid;
+    bool is_training = spec->source && spec->use == USE_TRAIN;
+    c->unselected = eval->source || eval->is_apart ? ROW_LEFT_OUT : ROW_UNUSED;
+    if (spec->use == USE_EVAL) c->unselected = ROW_OF_EVAL_FILES;
+    if (spec->use == USE_VALID) c->unselected = ROW_UNUSED;
+    if (is_training && eval->source) TRY(add_giver(c, eval->source, USE_EVAL, err));
+    if (is_training && valid->given && !valid->source.files.n)
+        TRY(add_giver(c, spec->source, USE_VALID, err));
+    return add_giver(c, spec->source, spec->use, err);
 }
 
-static enum status open_collector(struct collector *c, struct error *err)
+static enum status open_collector(struct collector *c, const struct eval_rows *eval,
+                                  struct error *err)
 {
-    if (c->into->catalogue) TRY(find_columns(c, err));
     if (c->into->histories) c->turn = histories_next_turn(c->into->histories);
-    ARENA_ARRAY(&c->arena, c->counters, n_counters(c));
-    TRY(arena_status(&c->arena, WHAT, err));
-    for (size_t i = 0; i < n_counters(c); i++)
-        TRY(kept_counter_open(c->layout, c->into->histories->v[i].cfg, true,
-                              &c->counters[i], err));
-    return ST_OK;
-}
-
-static void drop_share(struct collector *c)
-{
-    catalogue_destroy(c->catalogue);
-    c->catalogue = NULL;
-    histories_close(&c->histories);
+    TRY(open_givers(c, eval, err));
+    TRY(page_open(&c->d->inputs.layout, &c->page, err));
+    TRY(share_maker_open(&c->maker, c->d, c->into, eval->first_time, err));
+    return c->maker.collects_rests ? catalogue_make_rests(c->into->catalogue, err)
+                                   : ST_OK;
 }
 
 static void close_collector(struct collector *c)
 {
-    drop_share(c);
-    for (size_t i = 0; c->counters && i < n_counters(c); i++)
-        kept_counter_close(&c->counters[i]);
+    share_maker_close(&c->maker);
+    for (size_t i = 0; i < c->n_givers; i++) filter_close(&c->givers[i].filter);
+    page_close(&c->page);
     buffer_close(&c->shares);
-    arena_close(&c->arena);
 }
 
-/* ---- the rows of a share ---- */
+/* ---- the roles of rows ---- */
 
-/* Notes the item of each id in the slice, and counts its positive rows. */
-static enum status count_items(struct collector *c, const struct page_slice *s,
-                               struct error *err)
+static void give_all(struct collector *c, enum row_role role)
 {
-    const struct settings *settings = c->layout->schema->settings;
-    const struct column *ids = &s->page->columns[c->columns[0]];
-    const struct column *labels =
-        &s->page->columns[c->layout->labels + settings->n_ranking_tasks];
-    memset(c->places, 0xff, ids->n_values * sizeof *c->places);
-    for (const uint32_t *row = s->rows; row < s->rows + s->n; row++) {
-        char room[VALUES_ID];
-        uint32_t code = column_code(ids, *row);
-        const struct text id = column_text(ids, code);
-        if (!id.n) continue;
-        if (c->places[code] == SET_NONE)
-            TRY(catalogue_add(c->catalogue,
-                              values_id_by(&settings->data.values, id, room),
-                              &c->places[code], err));
-        catalogue_add_count(c->catalogue, c->places[code],
-                            column_number(labels, *row) > 0);
-        c->last_rows[code] = *row;
-    }
-    return ST_OK;
-}
-
-static enum status add_items(struct collector *c, const struct page_slice *s,
-                             struct error *err)
-{
-    const struct column *ids = &s->page->columns[c->columns[0]];
-    TRY(count_items(c, s, err));
-    for (const uint32_t *row = s->rows; c->n_columns > 1 && row < s->rows + s->n; row++) {
-        uint32_t code = column_code(ids, *row);
-        if (c->places[code] == SET_NONE || c->last_rows[code] != *row) continue;
-        for (size_t k = 1; k < c->n_columns; k++) {
-            const struct column *cells = &s->page->columns[c->columns[k]];
-            TRY(catalogue_set_cell(c->catalogue, c->places[code], k,
-                                   column_text(cells, column_code(cells, *row)), err));
-        }
-    }
-    return ST_OK;
+    for (size_t row = 0; row < PAGE_ROWS; row++) c->roles[row] = role;
 }
 
 static enum status add_slice(void *collector, const struct page_slice *s,
@@ -132,44 +95,28 @@ static enum status add_slice(void *collector, const struct page_slice *s,
 {
     struct collector *c = collector;
     TRY(dataset_check_stop(&c->d->spec, err));
-    if (c->catalogue) TRY(add_items(c, s, err));
-    for (size_t i = 0; i < n_counters(c); i++)
-        for (size_t r = 0; r < s->n; r++) {
-            struct counter_row row;
-            TRY(kept_counter_read(&c->counters[i], s->page, s->rows[r], &row, err));
-            if (row.event.id.n) TRY(histories_add(&c->histories.v[i], &row, err));
-        }
-    return ST_OK;
+    give_all(c, c->unselected);
+    for (struct giver *g = c->givers; g < c->givers + c->n_givers; g++) {
+        struct page_slice selected;
+        TRY(filter_page(&g->filter, s->page, s->first_row, &selected, err));
+        for (size_t i = 0; i < selected.n; i++) c->roles[selected.rows[i]] = g->role;
+    }
+    return share_add(&c->maker, s, c->roles, err);
 }
 
-static enum status begin_share(struct collector *c, struct error *err)
+static enum status add_seen_only(void *collector, const struct page_slice *s,
+                                 struct error *err)
 {
-    drop_share(c);
-    if (c->into->catalogue)
-        TRY(catalogue_create(c->names, c->n_columns, &c->catalogue, err));
-    return histories_open(c->layout->schema->settings, &c->histories, err);
-}
-
-static enum status end_share(struct collector *c, uint64_t position, struct error *err)
-{
-    struct buffer items = {0}, lists = {0};
-    if (c->catalogue) catalogue_pack(c->catalogue, &items);
-    histories_pack(&c->histories, &lists);
-    drop_share(c);
-    pack_u64(&c->shares, position);
-    pack_text(&c->shares, items.text, items.n);
-    pack_text(&c->shares, lists.text, lists.n);
-    c->shares.failed |= items.failed || lists.failed;
-    buffer_close(&items);
-    buffer_close(&lists);
-    return packed_status(&c->shares, WHAT, err);
+    struct collector *c = collector;
+    give_all(c, ROW_SEEN_ONLY);
+    return share_add(&c->maker, s, c->roles, err);
 }
 
 /* ---- merging the shares ---- */
 
 struct packed_share {
     uint64_t position;
-    struct text catalogue, histories;
+    struct text parts[SHARE_PARTS];
 };
 
 static int compare_positions(const void *a, const void *b)
@@ -178,21 +125,36 @@ static int compare_positions(const void *a, const void *b)
     return (x->position > y->position) - (x->position < y->position);
 }
 
+static enum status merge_items(struct catalogue *to, struct text bytes, uint64_t step,
+                               struct error *err)
+{
+    const struct catalogue_merging how = {.adds_items = true, .step = step};
+    struct catalogue *share;
+    TRY(catalogue_unpack(bytes, &share, err));
+    enum status st = catalogue_merge(to, share, how, err);
+    catalogue_destroy(share);
+    return st;
+}
+
+/* NULL if there is none. */
+static struct catalogue *catalogue_of(const struct collector *c, size_t part)
+{
+    struct catalogue *whole = c->into->catalogue;
+    return !whole || part == SHARE_CATALOGUE
+               ? whole
+               : catalogue_rest(whole, (enum rest_kind)part);
+}
+
 static enum status merge_share(const struct collector *c, const struct packed_share *s,
                                struct error *err)
 {
     const struct collection *into = c->into;
     if (into->histories)
-        TRY(histories_merge(into->histories, s->histories, c->turn, err));
-    if (!into->catalogue) return ST_OK;
-    const struct catalogue_merging how = {
-        .adds_items = c->layout->schema->settings->retrieve->catalogue == CATALOGUE_LOG,
-        .step = into->step};
-    struct catalogue *share;
-    TRY(catalogue_unpack(s->catalogue, &share, err));
-    enum status st = catalogue_merge(into->catalogue, share, how, err);
-    catalogue_destroy(share);
-    return st;
+        TRY(histories_merge(into->histories, s->parts[SHARE_HISTORIES], c->turn, err));
+    for (size_t k = 0; k <= SHARE_CATALOGUE; k++)
+        if (s->parts[k].n)
+            TRY(merge_items(catalogue_of(c, k), s->parts[k], into->step, err));
+    return ST_OK;
 }
 
 static enum status merge_in_order(const struct collector *c, struct error *err)
@@ -204,8 +166,7 @@ static enum status merge_in_order(const struct collector *c, struct error *err)
         st = ARRAY_NEED(v, capacity, n + 1, WHAT, err);
         if (st != ST_OK) break;
         v[n].position = unpack_u64(&u);
-        v[n].catalogue = unpack_text(&u);
-        v[n].histories = unpack_text(&u);
+        for (size_t k = 0; k < SHARE_PARTS; k++) v[n].parts[k] = unpack_text(&u);
     }
     if (n) qsort(v, n, sizeof *v, compare_positions);
     for (size_t i = 0; st == ST_OK && i < n; i++) st = merge_share(c, &v[i], err);
@@ -226,69 +187,192 @@ static enum status merge_shares(struct collector *c, enum status st, struct erro
 
 /* ---- where the rows come from ---- */
 
+/* Makes one share of slices that slice_pack() has appended. */
+static enum status read_packed(struct collector *c, struct text slices, uint64_t position,
+                               take_slice *take, struct error *err)
+{
+    if (!slices.n) return ST_OK;
+    TRY(share_begin(&c->maker, err));
+    for (struct unpacker u = {slices.s, slices.n, false}; u.left;) {
+        struct page_slice slice = {.page = &c->page};
+        if (!page_view(&c->page, slice_unpack(&u, &slice)))
+            return error_set(err, ST_INTERNAL, "a new page of rows cannot be read back");
+        TRY(take(c, &slice, err));
+    }
+    return share_end(&c->maker, position, &c->shares, err);
+}
+
 static enum status read_prepared(struct collector *c, struct error *err)
 {
     const struct team *team = c->d->spec.team;
-    const struct range own =
-        partition_part(dataset_rows(c->d), team_self(team), team_size(team));
+    uint64_t n = dataset_rows_all(c->d);
+    const struct range own = partition_part(n, team_self(team), team_size(team));
     struct cursor *cursor;
+    if (!team_self(team) && c->into->histories)
+        TRY(read_packed(c, c->d->left_out, n, add_seen_only, err));
     if (own.first == own.end) return ST_OK;
-    TRY(begin_share(c, err));
+    TRY(share_begin(&c->maker, err));
     TRY(cursor_open(c->d, &cursor, err));
-    enum status st = cursor_walk(cursor, NULL, own.first, own.end, add_slice, c, err);
+    enum status st = cursor_walk_all(cursor, own.first, own.end, add_slice, c, err);
     cursor_close(cursor);
-    return st == ST_OK ? end_share(c, own.first, err) : st;
+    return st == ST_OK ? share_end(&c->maker, own.first, &c->shares, err) : st;
 }
 
 static enum status read_parts(struct collector *c, const struct pass *pass,
-                              struct page *page, struct error *err)
+                              struct error *err)
 {
-    for (const struct pass_part *p = pass->parts; p < pass->parts + pass->n_parts; p++) {
-        if (!p->slices.n) continue;
-        TRY(begin_share(c, err));
-        for (struct unpacker u = unpacker_of(&p->slices); u.left;) {
-            struct page_slice slice = {.page = page};
-            if (!page_view(page, slice_unpack(&u, &slice)))
-                return error_set(err, ST_INTERNAL,
-                                 "a new page of rows cannot be read back");
-            TRY(add_slice(c, &slice, err));
-        }
-        TRY(end_share(c, p->position, err));
-    }
+    for (const struct pass_part *p = pass->parts; p < pass->parts + pass->n_parts; p++)
+        TRY(read_packed(c, (struct text){p->slices.text, p->slices.n}, p->position,
+                        add_slice, err));
     return ST_OK;
 }
 
-/* The rows come as they will in training, so the same ones are held out. */
+/* The rows have the numbers that they will have in training, so the same ones are held out. */
 static enum status collect_one_pass(struct collector *c, struct error *err)
 {
-    const struct settings *s = c->layout->schema->settings;
+    const struct settings *s = c->d->spec.schema->settings;
     const struct team *team = c->d->spec.team;
-    const struct feed_spec spec = {c->d, s->seed, s->train.lanes, s->train.batch_size,
-                                   .is_quiet = true};
+    const struct feed_spec spec = {
+        c->d,           s->seed, s->train.lanes, s->train.batch_size, .is_quiet = true,
+        .has_all = true};
     struct feed *feed = NULL;
-    struct page page = {0};
-    enum status st = page_open(c->layout, &page, err);
-    if (st == ST_OK) st = feed_one_pass(&spec, &(struct pass_position){0}, &feed, err);
+    enum status st = feed_one_pass(&spec, &(struct pass_position){0}, &feed, err);
     st = team_agree(team, st, err);
     for (struct pass pass = {0}; st == ST_OK && feed && !pass.is_last;) {
         st = team_agree(team, feed->read(feed, err), err);
         if (st == ST_OK) st = feed->finish(feed, &pass, err);
-        if (st == ST_OK) st = merge_shares(c, read_parts(c, &pass, &page, err), err);
+        if (st == ST_OK) st = merge_shares(c, read_parts(c, &pass, err), err);
     }
     if (feed) feed->close(feed);
-    page_close(&page);
     return st;
 }
 
-enum status collect_rows(const struct dataset *train, const struct collection *into,
-                         struct error *err)
+/* ---- one data set ---- */
+
+static enum status read_all(struct collector *c, struct error *err)
 {
-    struct collector c = {.d = train, .layout = &train->inputs.layout, .into = into};
-    enum status st = team_agree(train->spec.team, open_collector(&c, err), err);
-    if (st == ST_OK && train->spec.one_pass)
-        st = collect_one_pass(&c, err);
-    else if (st == ST_OK)
-        st = merge_shares(&c, read_prepared(&c, err), err);
+    if (c->d->spec.one_pass) return collect_one_pass(c, err);
+    return merge_shares(c, read_prepared(c, err), err);
+}
+
+/* A hot start or another source may have brought some of these rows already. So the latest rows so
+ * far are set aside, and are united with the new ones. */
+static enum status read_once(struct collector *c, struct error *err)
+{
+    struct latest_rows earlier[SHARE_CATALOGUE + 1] = {0};
+    for (size_t k = 0; k <= SHARE_CATALOGUE; k++) {
+        if (!catalogue_of(c, k)) continue;
+        earlier[k] = *catalogue_latest(catalogue_of(c, k));
+        *catalogue_latest(catalogue_of(c, k)) = (struct latest_rows){0};
+    }
+    enum status st = read_all(c, err), united = ST_OK;
+    for (size_t k = 0; k <= SHARE_CATALOGUE; k++) {
+        if (st == ST_OK && united == ST_OK && catalogue_of(c, k))
+            united =
+                latest_rows_unite(catalogue_latest(catalogue_of(c, k)), &earlier[k], err);
+        latest_rows_close(&earlier[k]);
+    }
+    return st == ST_OK ? team_agree(c->d->spec.team, united, err) : st;
+}
+
+static enum status collect(const struct dataset *d, const struct eval_rows *eval,
+                           const struct collection *into, struct error *err)
+{
+    struct collector c = {.d = d, .into = into};
+    enum status st = team_agree(d->spec.team, open_collector(&c, eval, err), err);
+    if (st == ST_OK) st = d->spec.source ? read_once(&c, err) : read_all(&c, err);
     close_collector(&c);
     return st;
+}
+
+enum status collect_pass(const struct dataset *pass, const struct collection *into,
+                         struct error *err)
+{
+    return collect(pass, &(struct eval_rows){.first_time = INFINITY}, into, err);
+}
+
+/* ---- a finished log ---- */
+
+struct first_time {
+    struct row_expr time;
+    double first;
+};
+
+static enum status note_times(void *first_time, const struct page_slice *s,
+                              UNUSED struct error *err)
+{
+    struct first_time *t = first_time;
+    row_expr_begin(&t->time, s->page);
+    for (size_t i = 0; i < s->n; i++)
+        t->first = fmin(t->first, row_expr_time(&t->time, s->rows[i]));
+    return ST_OK;
+}
+
+static void fold_time(void *first_time, void *earliest)
+{
+    *(double *)earliest =
+        fmin(*(double *)earliest, ((struct first_time *)first_time)->first);
+}
+
+static enum status find_first_time(const struct dataset *d, double *out,
+                                   struct error *err)
+{
+    const struct team *team = d->spec.team;
+    const struct range own =
+        partition_part(dataset_rows(d), team_self(team), team_size(team));
+    struct first_time t = {.first = INFINITY};
+    struct cursor *cursor = NULL;
+    enum status st = row_expr_open_time(&d->inputs.layout, &t.time, err);
+    if (st == ST_OK) st = cursor_open(d, &cursor, err);
+    if (st == ST_OK && t.time.expr)
+        st = cursor_walk(cursor, NULL, own.first, own.end, note_times, &t, err);
+    cursor_close(cursor);
+    row_expr_close(&t.time);
+    TRY(team_agree(team, st, err));
+    *out = INFINITY;
+    return team_fold(team, out, sizeof *out, fold_time, &t, err);
+}
+
+/* Only the leader lists files. */
+static enum status find_apart(const struct dataset *train, const struct dataset *eval,
+                              bool *out, struct error *err)
+{
+    const struct team *team = train->spec.team;
+    struct buffer message = {0};
+    size_t n_common = 0;
+    enum status st = ST_OK;
+    if (!team_self(team))
+        st = raw_common_files(train->spec.source, eval->spec.source, &n_common, err);
+    TRY(team_agree(team, st, err));
+    pack_u64(&message, n_common);
+    st = team_tell(team, &message, err);
+    struct unpacker u = unpacker_of(&message);
+    *out = !unpack_u64(&u);
+    buffer_close(&message);
+    return st;
+}
+
+static enum status describe_eval(const struct dataset *train, const struct dataset *eval,
+                                 struct eval_rows *out, struct error *err)
+{
+    *out = (struct eval_rows){.first_time = INFINITY};
+    if (!eval) return ST_OK;
+    if (layout_shares_filters(train->spec.source, eval->spec.source))
+        out->source = eval->spec.source;
+    else
+        TRY(find_apart(train, eval, &out->is_apart, err));
+    return find_first_time(eval, &out->first_time, err);
+}
+
+enum status collect_log(const struct dataset *train, const struct dataset *valid,
+                        const struct dataset *eval, const struct collection *into,
+                        struct error *err)
+{
+    struct eval_rows rows;
+    TRY(describe_eval(train, eval, &rows, err));
+    TRY(collect(train, &rows, into, err));
+    if (into->catalogue) catalogue_set_eval_time(into->catalogue, rows.first_time);
+    if (valid && valid->spec.source != train->spec.source)
+        TRY(collect(valid, &rows, into, err));
+    return eval && !rows.source ? collect(eval, &rows, into, err) : ST_OK;
 }

@@ -1,4 +1,5 @@
-/* Goes through the rows twice: to find the queries, and to store the first row of each. */
+/* Goes through the rows three times: to find the queries, to store the first row of each, and to find
+ * what their users have seen in these rows. */
 #include "data/prepared/items/queries.h"
 
 #include <stdlib.h>
@@ -24,7 +25,9 @@ struct finder {
     struct kept_counter seen_reader;
     size_t user_column; /* of a page, or SIZE_MAX */
     size_t list; /* the feature that reads the timed list of seen items, or SIZE_MAX */
-    struct key_set identities;
+    struct row_expr time; /* given only if the earlier rows count as seen */
+    struct filter filter;
+    struct key_set identities, groups;
     struct target *targets;
     size_t max_queries, max_targets, n_listed, max_listed;
     size_t n_stored;
@@ -104,6 +107,7 @@ static enum status list_seen(struct finder *f, const struct page *p, size_t row,
 
 struct asking {
     uint64_t user, group, identity;
+    double moment;
 };
 
 static enum status add_query(struct finder *f, const struct page_slice *s, size_t i,
@@ -115,12 +119,19 @@ static enum status add_query(struct finder *f, const struct page_slice *s, size_
     if (!query || user == SET_NONE) return mem_error(err, WHAT, q->n * sizeof *q->v);
     *query = (struct query){.user = user,
                             .listed = f->n_listed,
-                            .seen = f->seen ? histories_find(f->seen, a->group) : NULL,
+                            .group = a->group,
+                            .moment = a->moment,
                             .row = s->first_row + s->offsets[i]};
-    if (f->list != SIZE_MAX) TRY(list_seen(f, s->page, s->rows[i], query, err));
-    size_t n_seen = query->n_listed + (query->seen ? query->seen->n : 0);
-    if (n_seen > q->most_seen) q->most_seen = n_seen;
-    return ST_OK;
+    if (key_set_add(&f->groups, a->group) == SET_NONE)
+        return mem_error(err, WHAT, f->groups.n * sizeof a->group);
+    return f->list == SIZE_MAX ? ST_OK : list_seen(f, s->page, s->rows[i], query, err);
+}
+
+static double moment_of(struct finder *f, size_t row)
+{
+    double time = row_expr_time(&f->time, row);
+    if (!isnan(time)) return time;
+    return f->spec->data->spec.use == USE_VALID ? MOMENT_VALID : MOMENT_EVAL;
 }
 
 static enum status read_asking(struct finder *f, const struct page *p, size_t row,
@@ -130,7 +141,10 @@ static enum status read_asking(struct finder *f, const struct page *p, size_t ro
     if (f->seen) TRY(kept_counter_read(&f->seen_reader, p, row, &seen, err));
     uint64_t user = hash_user(f, p, row), inputs = hash_user_side(f, p, row);
     if (!user) user = seen.key ? seen.key : inputs;
-    *out = (struct asking){user, seen.key, hash_pair(hash_pair(user, seen.key), inputs)};
+    double moment = moment_of(f, row);
+    uint64_t identity = hash_pair(hash_pair(user, seen.key), inputs);
+    if (seen.key) identity = hash_bytes(&moment, sizeof moment, identity);
+    *out = (struct asking){user, seen.key, identity, moment};
     return ST_OK;
 }
 
@@ -145,9 +159,14 @@ static enum status find_in_slice(void *finder, const struct page_slice *s,
         &columns[f->layout->labels + schema->settings->n_ranking_tasks];
     const struct column *items =
         &columns[layout_column(f->layout, schema->plan->ids[pool->id])];
+    const struct row_choice *choice = f->spec->choice;
+    row_expr_begin(&f->time, s->page);
     for (size_t i = 0; i < s->n; i++) {
         struct asking a;
-        if (!(column_number(labels, s->rows[i]) > 0)) continue;
+        bool counts = column_number(labels, s->rows[i]) > 0;
+        if (counts && choice)
+            TRY(choice->chooses(choice->arg, s->first_row + s->offsets[i], &counts, err));
+        if (!counts) continue;
         TRY(read_asking(f, s->page, s->rows[i], &a, err));
         if (hash_mix(a.user) % f->spec->n_parts != f->spec->part) continue;
         uint32_t query = key_set_add(&f->identities, a.identity);
@@ -217,6 +236,55 @@ static enum status walk(struct finder *f, take_slice *take, struct error *err)
     return st;
 }
 
+/* ---- what they have seen ---- */
+
+static enum status sight_slice(void *finder, const struct page_slice *s,
+                               struct error *err)
+{
+    struct finder *f = finder;
+    struct page_slice selected;
+    TRY(filter_page(&f->filter, s->page, s->first_row, &selected, err));
+    row_expr_begin(&f->time, s->page);
+    for (size_t i = 0, next = 0; i < s->n; i++) {
+        struct counter_row row;
+        bool is_selected = next < selected.n && selected.rows[next] == s->rows[i];
+        next += is_selected;
+        TRY(kept_counter_read(&f->seen_reader, s->page, s->rows[i], &row, err));
+        if (!row.event.id.n || key_set_find(&f->groups, row.key) == SET_NONE) continue;
+        const struct sighting sighting = {
+            row.key, row_expr_time(&f->time, s->rows[i]),
+            catalogue_find(f->spec->catalogue, row.event.id)};
+        TRY(seen_places_add(&f->out->seen, sighting, is_selected, err));
+    }
+    return ST_OK;
+}
+
+/* A sample of one pass holds only selected rows. */
+static enum status sight_rows(struct finder *f, struct error *err)
+{
+    const struct dataset *d = f->spec->data;
+    struct cursor *cursor;
+    TRY(filter_open(f->layout, d->spec.one_pass ? NULL : d->spec.source, d->spec.use,
+                    &f->filter, err));
+    TRY(cursor_open(d, &cursor, err));
+    enum status st = cursor_walk_all(cursor, 0, dataset_rows_all(d), sight_slice, f, err);
+    cursor_close(cursor);
+    seen_places_sort(&f->out->seen);
+    return st;
+}
+
+static enum status find_seen(struct finder *f, struct error *err)
+{
+    struct queries *q = f->out;
+    if (f->seen && counter_is_untimed(f->seen->cfg)) TRY(sight_rows(f, err));
+    for (const struct query *query = q->v; query < q->v + q->n; query++) {
+        size_t n =
+            query->n_listed + seen_places_most(&q->seen, query->group, query->moment);
+        if (n > q->most_seen) q->most_seen = n;
+    }
+    return ST_OK;
+}
+
 /* ---- the whole ---- */
 
 /* Of the features that read the list, the one that keeps most of it. */
@@ -238,11 +306,9 @@ static size_t find_list(const struct schema *s, const struct counter_cfg *seen)
 
 static enum status open_seen(struct finder *f, struct error *err)
 {
-    const struct text_set *ids = &f->seen->ids;
-    uint32_t *places = f->out->seen_places = mem_array(ids->n, sizeof *places);
-    if (!places) return mem_error(err, WHAT, ids->n * sizeof *places);
-    for (size_t code = 0; code < ids->n; code++)
-        places[code] = catalogue_find(f->spec->catalogue, text_set_get(ids, code));
+    TRY(seen_places_open(f->seen, f->spec->catalogue, &f->out->seen, err));
+    if (counter_is_untimed(f->seen->cfg))
+        TRY(row_expr_open_time(f->layout, &f->time, err));
     f->list = find_list(f->layout->schema, f->seen->cfg);
     return kept_counter_open(f->layout, f->seen->cfg, false, &f->seen_reader, err);
 }
@@ -261,7 +327,8 @@ static enum status find(struct finder *f, struct error *err)
     TRY(record_open(schema, f->spec->fit, 1, &q->record, err));
     TRY(store_create(&q->record, 1, &q->store, err));
     TRY(store_begin(q->store, q->n, err));
-    return walk(f, store_slice, err);
+    TRY(walk(f, store_slice, err));
+    return find_seen(f, err);
 }
 
 enum status queries_open(const struct queries_spec *spec, struct queries *out,
@@ -272,7 +339,10 @@ enum status queries_open(const struct queries_spec *spec, struct queries *out,
     *out = (struct queries){0};
     enum status st = find(&f, err);
     kept_counter_close(&f.seen_reader);
+    row_expr_close(&f.time);
+    filter_close(&f.filter);
     key_set_close(&f.identities);
+    key_set_close(&f.groups);
     mem_free(f.targets);
     return st;
 }
@@ -285,7 +355,7 @@ void queries_close(struct queries *q)
     mem_free(q->v);
     mem_free(q->places);
     mem_free(q->listed);
-    mem_free(q->seen_places);
+    seen_places_close(&q->seen);
     *q = (struct queries){0};
 }
 
@@ -294,9 +364,5 @@ size_t queries_seen(const struct queries *q, size_t i, uint32_t *out)
     const struct query *query = &q->v[i];
     size_t n = query->n_listed;
     if (n) memcpy(out, q->listed + query->listed, n * sizeof *out);
-    for (size_t j = 0; query->seen && j < query->seen->n; j++) {
-        out[n] = q->seen_places[query->seen->codes[j]];
-        n += out[n] != SET_NONE;
-    }
-    return n;
+    return n + seen_places_of(&q->seen, query->group, query->moment, out + n);
 }

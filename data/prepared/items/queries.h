@@ -1,5 +1,6 @@
 /* The held-out rows of a retrieval task as *queries*. The positive rows of one user that have the
- * same values on the user's side are one query, and their distinct items are its *targets*.
+ * same values on the user's side and have seen the same items are one query, and their distinct items
+ * are its *targets*.
  *
  * The user of a row is its data.user, or else its group of retrieve.seen. A row without either is
  * a user together with the rows that have the same values on the user's side. */
@@ -8,7 +9,13 @@
 
 #include "data/prepared/dataset.h"
 #include "data/prepared/items/item_rows.h"
-#include "data/prepared/retrieval/histories.h"
+#include "data/prepared/items/seen_places.h"
+
+/* Tells whether a selected row, by its number in the data set, is measured. */
+struct row_choice {
+    enum status (*chooses)(void *arg, uint64_t row, bool *out, struct error *err);
+    void *arg;
+};
 
 /* All is borrowed. */
 struct queries_spec {
@@ -20,6 +27,7 @@ struct queries_spec {
     const bool *user_side; /* [n_features] */
     /* The users are divided by their hash into n_parts, and only one part is read. */
     uint64_t part, n_parts;
+    const struct row_choice *choice; /* NULL: all rows are */
 };
 
 struct query {
@@ -27,9 +35,10 @@ struct query {
     uint32_t n_targets;    /* also those that the catalogue lacks */
     size_t first, n_known; /* the places of the others in `places`, ascending */
     size_t listed,
-        n_listed; /* in `listed`: the items of the row's own list of retrieve.seen */
-    const struct group_history *seen; /* or NULL */
-    uint64_t row;                     /* the number of its first row */
+        n_listed;   /* in `listed`: the items of the row's own list of retrieve.seen */
+    uint64_t group; /* of retrieve.seen */
+    double moment;  /* as in histories.h */
+    uint64_t row;   /* the number of its first row */
 };
 
 struct queries {
@@ -40,8 +49,8 @@ struct queries {
     struct record record;
     struct store *store; /* row i is the first row of query i */
     uint32_t *places, *listed;
-    uint32_t *seen_places; /* of the ids of the histories, by their code */
-    size_t most_seen;      /* of queries_seen() */
+    struct seen_places seen;
+    size_t most_seen; /* of queries_seen() */
 };
 
 /* Not collective. Close the result also after a failure. */
@@ -50,8 +59,8 @@ enum status queries_open(const struct queries_spec *spec, struct queries *out,
 void queries_close(struct queries *q);
 
 /* Writes the places of the items that query i has seen, in any order and perhaps repeated, and
- * returns their number. They are those of its group's training rows. If the list has times and a
- * feature reads it, the row's own value of it counts too. Thread-safe. */
+ * returns their number. If retrieve.seen names a list with times, they are those of the group's
+ * training rows, and of the row's own value if a feature reads it. Thread-safe. */
 size_t queries_seen(const struct queries *q, size_t i, uint32_t *out);
 
 #endif

@@ -49,6 +49,7 @@ struct feed_spec {
     uint64_t seed;
     size_t n_lanes, batch_size;
     bool is_quiet; /* another feed of these rows reports the bad ones */
+    bool has_all;  /* of one pass: it also gives the rows that are not selected */
 };
 
 /* The prepared rows in the order of the files, epoch after epoch. A pass is

@@ -124,6 +124,20 @@ enum status cursor_walk_segment(struct cursor *c, size_t segment, take_slice *ta
     return ST_OK;
 }
 
+enum status cursor_walk_all(struct cursor *c, uint64_t first, uint64_t end,
+                            take_slice *take, void *arg, struct error *err)
+{
+    uint32_t rows[PAGE_ROWS];
+    for (uint64_t row = first; row < end;) {
+        TRY(cursor_seek(c, row, err));
+        struct page_slice s = {&c->page, rows, 0, c->first_row, rows};
+        for (; row < end && row - c->first_row < c->page.n_rows; row++)
+            rows[s.n++] = (uint32_t)(row - c->first_row);
+        TRY(take(arg, &s, err));
+    }
+    return ST_OK;
+}
+
 /* ---- blocks ---- */
 
 void block_order_allocate(const struct dataset *d, struct arena *arena,

@@ -31,6 +31,10 @@ typedef enum status take_slice(void *arg, const struct page_slice *s, struct err
 enum status cursor_walk_segment(struct cursor *c, size_t segment, take_slice *take,
                                 void *arg, struct error *err) MUST_USE;
 
+/* Visits the accepted rows [first, end), whether they are selected or not. */
+enum status cursor_walk_all(struct cursor *c, uint64_t first, uint64_t end,
+                            take_slice *take, void *arg, struct error *err) MUST_USE;
+
 /* A sequence of all selected rows, in which the blocks are permuted. */
 struct block_order {
     uint32_t *blocks; /* [n_blocks] */

@@ -2,13 +2,15 @@
 #include "data/prepared/retrieval/catalogue.h"
 
 #include <assert.h>
+#include <math.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/text/raw_text.h"
 #include "data/prepared/rows/packed.h"
 
 #define WHAT "the catalogue"
 
-enum { FORMAT = 1 };
+enum { RELEASED_FORMAT = 1, FORMAT = 2 };
 
 struct item {
     uint64_t count, step;
@@ -21,8 +23,14 @@ struct catalogue {
     size_t n_columns;
     struct text_set ids, texts;
     struct item *items;
-    uint32_t *cells; /* [ids.n, n_columns] index in `texts`, or TEXT_MISSING */
-    size_t max_items, max_cells;
+    double *times; /* [ids.n] of the rows that the cells come from */
+    /* [ids.n, n_columns] index in `texts`, or TEXT_MISSING. The first is missing unless the files
+     * spell the id in another way. */
+    uint32_t *cells;
+    size_t max_items, max_times, max_cells;
+    struct latest_rows latest;
+    struct catalogue *rests[N_RESTS]; /* both or none */
+    double eval_time;                 /* INFINITY: there is no data.eval */
 };
 
 enum status catalogue_create(const char *const *columns, size_t n, struct catalogue **out,
@@ -32,6 +40,7 @@ enum status catalogue_create(const char *const *columns, size_t n, struct catalo
     struct catalogue *c = mem_zeroed(1, sizeof *c);
     if (!c) return mem_error(err, WHAT, sizeof *c);
     c->n_columns = n;
+    c->eval_time = INFINITY;
     ARENA_ARRAY(&c->arena, c->columns, n);
     for (size_t k = 0; c->columns && k < n; k++)
         c->columns[k] = arena_strdup(&c->arena, columns[k]);
@@ -48,7 +57,10 @@ void catalogue_destroy(struct catalogue *c)
     if (!c) return;
     text_set_close(&c->ids);
     text_set_close(&c->texts);
+    catalogue_drop_rests(c);
+    latest_rows_close(&c->latest);
     mem_free(c->items);
+    mem_free(c->times);
     mem_free(c->cells);
     arena_close(&c->arena);
     mem_free(c);
@@ -86,8 +98,8 @@ struct text catalogue_id(const struct catalogue *c, size_t place)
 
 struct text catalogue_cell(const struct catalogue *c, size_t place, size_t column)
 {
-    if (!column) return catalogue_id(c, place);
     uint32_t code = c->cells[place * c->n_columns + column];
+    if (code == TEXT_MISSING && !column) return catalogue_id(c, place);
     if (code == TEXT_MISSING) return (struct text){NULL, 0};
     const struct text cell = text_set_get(&c->texts, code);
     return cell.n ? cell : (struct text){"", 0};
@@ -108,7 +120,53 @@ uint64_t catalogue_step(const struct catalogue *c, size_t place)
     return catalogue_has_rows(c, place) ? c->items[place].step : 0;
 }
 
+double catalogue_split_time(const struct catalogue *c)
+{
+    for (size_t i = 0; i < catalogue_size(c); i++)
+        if (c->times[i] >= c->eval_time) return NAN;
+    return isfinite(c->eval_time) ? c->eval_time : (double)NAN;
+}
+
+enum status catalogue_lately(const struct catalogue *c, float *weights, struct error *err)
+{
+    return latest_rows_weigh(&c->latest, catalogue_size(c), weights, err);
+}
+
 /* ---- changing ---- */
+
+struct latest_rows *catalogue_latest(struct catalogue *c)
+{
+    return &c->latest;
+}
+
+struct catalogue *catalogue_rest(const struct catalogue *c, enum rest_kind kind)
+{
+    return c->rests[kind];
+}
+
+enum status catalogue_make_rests(struct catalogue *c, struct error *err)
+{
+    enum status st = ST_OK;
+    for (size_t k = 0; st == ST_OK && k < N_RESTS; k++)
+        if (!c->rests[k])
+            st = catalogue_create(c->columns, c->n_columns, &c->rests[k], err);
+    if (st != ST_OK) catalogue_drop_rests(c);
+    return st;
+}
+
+void catalogue_drop_rests(struct catalogue *c)
+{
+    for (size_t k = 0; k < N_RESTS; k++) {
+        catalogue_destroy(c->rests[k]);
+        c->rests[k] = NULL;
+    }
+    c->eval_time = INFINITY;
+}
+
+void catalogue_set_eval_time(struct catalogue *c, double time)
+{
+    c->eval_time = time;
+}
 
 enum status catalogue_add(struct catalogue *c, struct text id, uint32_t *place,
                           struct error *err)
@@ -116,11 +174,13 @@ enum status catalogue_add(struct catalogue *c, struct text id, uint32_t *place,
     assert(id.n > 0);
     size_t n = c->ids.n;
     TRY(ARRAY_NEED(c->items, c->max_items, n + 1, WHAT, err));
+    TRY(ARRAY_NEED(c->times, c->max_times, n + 1, WHAT, err));
     TRY(ARRAY_NEED(c->cells, c->max_cells, (n + 1) * c->n_columns, WHAT, err));
     *place = text_set_add(&c->ids, id);
     if (*place == SET_NONE) return mem_error(err, WHAT, c->ids.n_bytes);
     if (*place < n) return ST_OK;
     c->items[n] = (struct item){0};
+    c->times[n] = -INFINITY;
     for (size_t k = 0; k < c->n_columns; k++)
         c->cells[n * c->n_columns + k] = TEXT_MISSING;
     return ST_OK;
@@ -140,30 +200,80 @@ void catalogue_add_count(struct catalogue *c, size_t place, uint64_t n)
     c->items[place].count += n;
 }
 
+bool catalogue_take_time(struct catalogue *c, size_t place, double time)
+{
+    if (time < c->times[place]) return false;
+    c->times[place] = time;
+    return true;
+}
+
+void catalogue_limit_time(struct catalogue *c, double time)
+{
+    for (size_t i = 0; i < catalogue_size(c); i++) c->times[i] = fmin(c->times[i], time);
+    latest_rows_limit_time(&c->latest, time);
+}
+
 enum status catalogue_set_cell(struct catalogue *c, size_t place, size_t column,
                                struct text cell, struct error *err)
 {
-    assert(column > 0 && column < c->n_columns);
+    assert(column < c->n_columns);
+    if (!column && raw_text_equal(cell, catalogue_id(c, place))) cell.s = NULL;
     uint32_t code = cell.s ? text_set_add(&c->texts, cell) : TEXT_MISSING;
     if (cell.s && code == SET_NONE) return mem_error(err, WHAT, c->texts.n_bytes);
     c->cells[place * c->n_columns + column] = code;
     return ST_OK;
 }
 
-/* columns[to->n_columns] are those of `from`, or SIZE_MAX. */
-static enum status merge_item(struct catalogue *to, const struct catalogue *from,
-                              size_t i, const size_t *columns,
-                              struct catalogue_merging how, struct error *err)
+struct merging {
+    struct catalogue *to;
+    const struct catalogue *from;
+    struct catalogue_merging how;
+    catalogue_leaves *leaves; /* the items that are ignored, or NULL */
+    void *arg;
+    size_t *columns;  /* [to->n_columns] those of `from`, or SIZE_MAX */
+    uint32_t *places; /* [size of from] in `to`, or SET_NONE */
+    struct arena arena;
+};
+
+/* An id keeps the spelling with which it came first. */
+static enum status merge_item(struct merging *m, size_t i, struct error *err)
 {
+    struct catalogue *to = m->to;
+    const struct catalogue *from = m->from;
     uint32_t place = catalogue_find(to, catalogue_id(from, i));
-    if (place == SET_NONE && !how.adds_items) return ST_OK;
-    if (place == SET_NONE) TRY(catalogue_add(to, catalogue_id(from, i), &place, err));
+    if (place == SET_NONE && !m->how.adds_items) return ST_OK;
+    if (place == SET_NONE) {
+        TRY(catalogue_add(to, catalogue_id(from, i), &place, err));
+        TRY(catalogue_set_cell(to, place, 0, catalogue_cell(from, i, 0), err));
+    }
+    m->places[i] = place;
     to->items[place].count += from->items[i].count;
-    to->items[place].step = how.keeps_steps ? from->items[i].step : how.step;
+    to->items[place].step = m->how.keeps_steps ? from->items[i].step : m->how.step;
+    if (!catalogue_take_time(to, place, from->times[i])) return ST_OK;
     for (size_t k = 1; k < to->n_columns; k++)
-        if (columns[k] != SIZE_MAX)
-            TRY(catalogue_set_cell(to, place, k, catalogue_cell(from, i, columns[k]),
+        if (m->columns[k] != SIZE_MAX)
+            TRY(catalogue_set_cell(to, place, k, catalogue_cell(from, i, m->columns[k]),
                                    err));
+    return ST_OK;
+}
+
+static enum status merge_all(struct merging *m, struct error *err)
+{
+    const struct catalogue *from = m->from;
+    ARENA_ARRAY(&m->arena, m->columns, m->to->n_columns);
+    ARENA_WITH(mem_array, &m->arena, m->places, catalogue_size(from));
+    TRY(arena_status(&m->arena, WHAT, err));
+    for (size_t k = 0; k < m->to->n_columns; k++)
+        m->columns[k] = catalogue_column(from, m->to->columns[k]);
+    for (size_t i = 0; i < catalogue_size(from); i++) {
+        m->places[i] = SET_NONE;
+        if (!m->leaves || !m->leaves(m->arg, from, i)) TRY(merge_item(m, i, err));
+    }
+    for (size_t i = 0; i < from->latest.n; i++) {
+        struct latest_entry entry = from->latest.v[i];
+        entry.place = m->places[entry.place];
+        if (entry.place != SET_NONE) TRY(latest_rows_add(&m->to->latest, entry, err));
+    }
     return ST_OK;
 }
 
@@ -171,15 +281,10 @@ static enum status merge_except(struct catalogue *to, const struct catalogue *fr
                                 struct catalogue_merging how, catalogue_leaves *leaves,
                                 void *arg, struct error *err)
 {
-    size_t *columns = mem_array(to->n_columns, sizeof *columns);
-    if (!columns) return mem_error(err, WHAT, to->n_columns * sizeof *columns);
-    for (size_t k = 0; k < to->n_columns; k++)
-        columns[k] = catalogue_column(from, to->columns[k]);
-    enum status st = ST_OK;
-    for (size_t i = 0; st == ST_OK && i < catalogue_size(from); i++)
-        if (!leaves || !leaves(arg, from, i))
-            st = merge_item(to, from, i, columns, how, err);
-    mem_free(columns);
+    struct merging m = {.to = to, .from = from, .how = how, .leaves = leaves, .arg = arg};
+    enum status st = merge_all(&m, err);
+    latest_rows_sort(&to->latest);
+    arena_close(&m.arena);
     return st;
 }
 
@@ -187,6 +292,34 @@ enum status catalogue_merge(struct catalogue *to, const struct catalogue *from,
                             struct catalogue_merging how, struct error *err)
 {
     return merge_except(to, from, how, NULL, NULL, err);
+}
+
+/* A rest may have rows that have been learnt, or that the other rest has too. */
+static enum status take_rest(struct catalogue *to, const struct catalogue *rest,
+                             struct error *err)
+{
+    struct latest_rows learnt = to->latest;
+    to->latest = (struct latest_rows){0};
+    enum status st = catalogue_merge(to, rest, (struct catalogue_merging){0}, err);
+    if (st == ST_OK) st = latest_rows_unite(&to->latest, &learnt, err);
+    latest_rows_close(&learnt);
+    return st;
+}
+
+enum status catalogue_with_rests(const struct catalogue *c, enum rest_kind last,
+                                 struct catalogue **out, struct error *err)
+{
+    const struct catalogue_merging whole = {.adds_items = true, .keeps_steps = true};
+    struct catalogue *copy;
+    TRY(catalogue_create(c->columns, c->n_columns, &copy, err));
+    enum status st = catalogue_merge(copy, c, whole, err);
+    for (size_t k = 0; st == ST_OK && k <= last && c->rests[k]; k++)
+        st = take_rest(copy, c->rests[k], err);
+    if (st == ST_OK)
+        *out = copy;
+    else
+        catalogue_destroy(copy);
+    return st;
 }
 
 /* A copy also frees the texts that no item has any more. */
@@ -205,6 +338,9 @@ enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void
         const struct catalogue old = *c;
         *c = *kept;
         *kept = old;
+        c->eval_time = old.eval_time;
+        memcpy(c->rests, old.rests, sizeof c->rests);
+        memset(kept->rests, 0, sizeof kept->rests);
     }
     catalogue_destroy(kept);
     return st;
@@ -213,10 +349,34 @@ enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void
 /* ---- as bytes ----
  *
  * FORMAT, the number of columns and their names, the number of items, struct item[items], the
- * lengths of all cells item by item (TEXT_MISSING for a missing one), and their texts. */
+ * lengths of all cells item by item (TEXT_MISSING for a missing one), and their texts. The
+ * first cell is the id, and RELEASED_FORMAT ends here. FORMAT goes on with the items' times, the
+ * number of ids that are spelt in another way and each as its place and its text, the latest rows,
+ * the time of data.eval, the number of rests, and those. */
+
+static void pack_spellings(const struct catalogue *c, struct buffer *out)
+{
+    uint64_t n = 0;
+    for (size_t i = 0; i < catalogue_size(c); i++)
+        n += c->cells[i * c->n_columns] != TEXT_MISSING;
+    pack_u64(out, n);
+    for (size_t i = 0; i < catalogue_size(c); i++) {
+        if (c->cells[i * c->n_columns] == TEXT_MISSING) continue;
+        const struct text spelling = catalogue_cell(c, i, 0);
+        pack_u64(out, i);
+        pack_text(out, spelling.s, spelling.n);
+    }
+}
+
+static struct text packed_cell(const struct catalogue *c, size_t i)
+{
+    size_t place = i / c->n_columns, column = i % c->n_columns;
+    return column ? catalogue_cell(c, place, column) : catalogue_id(c, place);
+}
 
 void catalogue_pack(const struct catalogue *c, struct buffer *out)
 {
+    assert(c->latest.n_sorted == c->latest.n);
     size_t n = catalogue_size(c), bytes = 0;
     pack_u64(out, FORMAT);
     pack_u64(out, c->n_columns);
@@ -225,16 +385,22 @@ void catalogue_pack(const struct catalogue *c, struct buffer *out)
     pack(out, c->items, n * sizeof *c->items);
     uint32_t *lengths = pack_space(out, n * c->n_columns * sizeof *lengths);
     for (size_t i = 0; lengths && i < n * c->n_columns; i++) {
-        const struct text cell = catalogue_cell(c, i / c->n_columns, i % c->n_columns);
+        const struct text cell = packed_cell(c, i);
         lengths[i] = cell.s ? (uint32_t)cell.n : TEXT_MISSING;
         bytes += cell.n;
     }
     pack_u64(out, bytes);
     char *to = pack_space(out, bytes);
     for (size_t i = 0; lengths && to && i < n * c->n_columns; i++) {
-        const struct text cell = catalogue_cell(c, i / c->n_columns, i % c->n_columns);
+        const struct text cell = packed_cell(c, i);
         if (cell.s) to = mempcpy(to, cell.s, cell.n);
     }
+    pack(out, c->times, n * sizeof *c->times);
+    pack_spellings(c, out);
+    pack_text(out, (const char *)c->latest.v, c->latest.n * sizeof *c->latest.v);
+    pack(out, &c->eval_time, sizeof c->eval_time);
+    pack_u64(out, c->rests[0] ? N_RESTS : 0);
+    for (size_t k = 0; k < N_RESTS && c->rests[k]; k++) catalogue_pack(c->rests[k], out);
 }
 
 static enum status damaged(struct error *err)
@@ -245,8 +411,8 @@ static enum status damaged(struct error *err)
 static enum status unpack_columns(struct unpacker *u, struct catalogue **out,
                                   struct error *err)
 {
-    uint64_t format = unpack_u64(u), n = unpack_u64(u);
-    if (format != FORMAT || !n || n > u->left / sizeof(uint64_t)) return damaged(err);
+    uint64_t n = unpack_u64(u);
+    if (!n || n > u->left / sizeof(uint64_t)) return damaged(err);
     const char **names = mem_array(n, sizeof *names);
     if (!names) return mem_error(err, WHAT, n * sizeof *names);
     for (size_t k = 0; k < n; k++) names[k] = unpack_string(u);
@@ -280,7 +446,7 @@ static enum status unpack_items(struct unpacker *u, struct catalogue *c,
     const struct item *items = unpack(u, n, sizeof *items);
     const uint32_t *lengths = unpack(u, n, c->n_columns * sizeof *lengths);
     struct text texts = unpack_text(u);
-    if (u->bad || u->left) return damaged(err);
+    if (u->bad) return damaged(err);
     for (size_t i = 0; i < n; i++) {
         TRY(unpack_item(c, lengths + i * c->n_columns, &texts, err));
         c->items[i] = items[i];
@@ -288,16 +454,83 @@ static enum status unpack_items(struct unpacker *u, struct catalogue *c,
     return texts.n ? damaged(err) : ST_OK;
 }
 
+static enum status unpack_times(struct unpacker *u, struct catalogue *c,
+                                struct error *err)
+{
+    const double *times = unpack(u, catalogue_size(c), sizeof *times);
+    if (u->bad) return damaged(err);
+    for (size_t i = 0; i < catalogue_size(c); i++) {
+        if (isnan(times[i])) return damaged(err);
+        c->times[i] = times[i];
+    }
+    return ST_OK;
+}
+
+static enum status unpack_spellings(struct unpacker *u, struct catalogue *c,
+                                    struct error *err)
+{
+    for (uint64_t n = unpack_u64(u); n > 0; n--) {
+        uint64_t place = unpack_u64(u);
+        const struct text spelling = unpack_text(u);
+        if (u->bad || place >= catalogue_size(c) || !spelling.n) return damaged(err);
+        TRY(catalogue_set_cell(c, place, 0, spelling, err));
+    }
+    return ST_OK;
+}
+
+static enum status unpack_latest(struct unpacker *u, struct catalogue *c,
+                                 struct error *err)
+{
+    const struct text bytes = unpack_text(u);
+    const struct latest_entry *entries = (const void *)bytes.s;
+    if (u->bad || bytes.n % sizeof *entries) return damaged(err);
+    for (size_t i = 0; i < bytes.n / sizeof *entries; i++) {
+        if (entries[i].place >= catalogue_size(c)) return damaged(err);
+        TRY(latest_rows_add(&c->latest, entries[i], err));
+    }
+    latest_rows_sort(&c->latest);
+    return ST_OK;
+}
+
+/* The caller destroys *c also after a failure. */
+static enum status unpack_one(struct unpacker *u, struct catalogue **c, uint64_t *n_rests,
+                              struct error *err)
+{
+    uint64_t format = unpack_u64(u);
+    *n_rests = 0;
+    if (format != FORMAT && format != RELEASED_FORMAT) return damaged(err);
+    TRY(unpack_columns(u, c, err));
+    assert(*c);
+    TRY(unpack_items(u, *c, err));
+    if (format == RELEASED_FORMAT) return ST_OK;
+    TRY(unpack_times(u, *c, err));
+    TRY(unpack_spellings(u, *c, err));
+    TRY(unpack_latest(u, *c, err));
+    const double *eval_time = unpack(u, 1, sizeof *eval_time);
+    if (!eval_time || isnan(*eval_time)) return damaged(err);
+    (*c)->eval_time = *eval_time;
+    *n_rests = unpack_u64(u);
+    return !*n_rests || *n_rests == N_RESTS ? ST_OK : damaged(err);
+}
+
 enum status catalogue_unpack(struct text bytes, struct catalogue **out, struct error *err)
 {
     struct unpacker u = {bytes.s, bytes.n, false};
     struct catalogue *c = NULL;
-    TRY(unpack_columns(&u, &c, err));
-    assert(c);
-    enum status st = unpack_items(&u, c, err);
+    uint64_t n_rests, n_nested = 0;
+    enum status st = unpack_one(&u, &c, &n_rests, err);
+    for (size_t k = 0; st == ST_OK && !n_nested && k < n_rests; k++)
+        st = unpack_one(&u, &c->rests[k], &n_nested, err);
+    if (st == ST_OK && (n_nested || u.bad || u.left)) st = damaged(err);
     if (st == ST_OK)
         *out = c;
     else
         catalogue_destroy(c);
     return st;
+}
+
+bool catalogue_is_released(struct text bytes)
+{
+    struct unpacker u = {bytes.s, bytes.n, false};
+    return unpack_u64(&u) == RELEASED_FORMAT;
 }

@@ -3,7 +3,12 @@
  * An item has its id, the number of its positive training rows, and a *cell* for each of the
  * item's columns (data/feature/item_columns.h). Cells are the texts of the files, so they fit any
  * features, and a checkpoint needs no data to give the vectors of its items. A cell of the log
- * comes from the item's last training row, and one of a side table from that table.
+ * comes from the item's latest training row, by time and then by the order of the files. A cell of
+ * a side table comes from that table.
+ *
+ * A catalogue of a log with times also has two *rests*: catalogues of the rows that were not learnt.
+ * They have later cells and latest rows for its items. Training does not look at them, the lists for
+ * data.eval know the first, and a bundle knows both.
  *
  * An item's *place* follows the order in which the items came, in the training rows or in the side
  * table. So it does not depend on workers or threads.
@@ -16,9 +21,16 @@
 #include "common/base/containers/sets.h"
 #include "common/base/status.h"
 #include "common/base/text/text.h"
+#include "data/prepared/retrieval/latest_rows.h"
 
 /* The array of a checkpoint, of type DTYPE_U8, that has the bytes of catalogue_pack(). */
 #define CATALOGUE_ARRAY "catalogue"
+
+enum rest_kind {
+    REST_BEFORE_EVAL, /* validation rows, and other rows before the first of data.eval */
+    REST_FROM_EVAL,
+    N_RESTS
+};
 
 struct catalogue;
 /* An empty one. The names are copied, and the first is the column of the id. */
@@ -38,15 +50,30 @@ uint32_t catalogue_find(const struct catalogue *c, struct text id);
 /* The id as a feature hashes it, which is never empty. Texts are valid until the catalogue
  * changes. */
 struct text catalogue_id(const struct catalogue *c, size_t place);
-/* The s of a missing cell is NULL. */
+/* The s of a missing cell is NULL. The first cell is the id as the files spell it. */
 struct text catalogue_cell(const struct catalogue *c, size_t place, size_t column);
 uint64_t catalogue_count(const struct catalogue *c, size_t place);
 /* False for an item of catalogue_list() until rows of it, positive or not, are merged. */
 bool catalogue_has_rows(const struct catalogue *c, size_t place);
 /* The step of catalogue_merge() in which the item last had a row. */
 uint64_t catalogue_step(const struct catalogue *c, size_t place);
+/* The time that divides all learnt rows from those of data.eval, or NaN if there is none. */
+double catalogue_split_time(const struct catalogue *c);
+/* Fills weights[size] as latest_rows_weigh() does. All are 0 for a log without times. */
+enum status catalogue_lately(const struct catalogue *c, float *weights,
+                             struct error *err) MUST_USE;
 
 /* ---- changing ---- */
+
+/* They are sorted, and whoever changes them leaves them so. */
+struct latest_rows *catalogue_latest(struct catalogue *c);
+/* NULL if it has none. */
+struct catalogue *catalogue_rest(const struct catalogue *c, enum rest_kind kind);
+/* Gives it both rests, unless it has them. */
+enum status catalogue_make_rests(struct catalogue *c, struct error *err) MUST_USE;
+void catalogue_drop_rests(struct catalogue *c);
+/* Notes the time of the first row of data.eval. */
+void catalogue_set_eval_time(struct catalogue *c, double time);
 
 /* Gives the place of an item. A new one has no cell but its id. */
 enum status catalogue_add(struct catalogue *c, struct text id, uint32_t *place,
@@ -55,7 +82,13 @@ enum status catalogue_add(struct catalogue *c, struct text id, uint32_t *place,
 enum status catalogue_list(struct catalogue *c, struct text id, uint32_t *place,
                            struct error *err) MUST_USE;
 void catalogue_add_count(struct catalogue *c, size_t place, uint64_t n);
-/* The column is not the first, and the text does not lie in this catalogue. */
+/* Whether a row of this time replaces the item's cells, which then have its time. A row without a
+ * time has -INFINITY. */
+bool catalogue_take_time(struct catalogue *c, size_t place, double time);
+/* Gives this time to all later rows, so that a wrong time does not freeze an item for ever. With
+ * -INFINITY, the catalogue forgets all times. */
+void catalogue_limit_time(struct catalogue *c, double time);
+/* The text does not lie in this catalogue. */
 enum status catalogue_set_cell(struct catalogue *c, size_t place, size_t column,
                                struct text cell, struct error *err) MUST_USE;
 
@@ -64,11 +97,16 @@ struct catalogue_merging {
     bool keeps_steps;
     uint64_t step; /* otherwise, that of all items of `from` */
 };
-/* Adds the counts of later rows, and takes their cells. Columns are matched by name. */
+/* Adds the counts of later rows, and their latest rows. It takes their cells unless `to` has
+ * later ones. Columns are matched by name, and the rests of `from` are ignored. */
 enum status catalogue_merge(struct catalogue *to, const struct catalogue *from,
                             struct catalogue_merging how, struct error *err) MUST_USE;
 
-/* Removes the items for which `leaves` is true. The others keep their order. */
+/* Makes a copy that has also taken in the rests up to this one, as far as they have the same items. */
+enum status catalogue_with_rests(const struct catalogue *c, enum rest_kind last,
+                                 struct catalogue **out, struct error *err) MUST_USE;
+
+/* Removes the items for which `leaves` is true, but not from the rests. The others keep their order. */
 typedef bool catalogue_leaves(void *arg, const struct catalogue *c, size_t place);
 enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void *arg,
                              struct error *err) MUST_USE;
@@ -77,6 +115,8 @@ enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void
 
 /* Equal catalogues give equal bytes, which have nothing of removed items or replaced cells. */
 void catalogue_pack(const struct catalogue *c, struct buffer *out);
+/* Whether release 0.4.0 has packed it, which kept no latest rows. */
+bool catalogue_is_released(struct text bytes);
 /* Copies bytes that are aligned to 8. ST_DATA if they are damaged. */
 enum status catalogue_unpack(struct text bytes, struct catalogue **out,
                              struct error *err) MUST_USE;

@@ -1,4 +1,5 @@
-/* A history is short, so a repeated id is found by going through it. */
+/* Most histories are short, so a repeated id is found by going through them. Only long lists of seen
+ * items have an index. */
 #include "data/prepared/retrieval/histories.h"
 
 #include <assert.h>
@@ -7,19 +8,22 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/config/config.h"
+#include "common/config/seen.h"
 #include "data/feature/counters/key.h"
 #include "data/feature/feature.h"
 #include "data/prepared/rows/packed.h"
 
 #define WHAT "the histories of a list counter"
 
-enum { FORMAT = 1, LEAST_CAPACITY = 16, GROUP_BYTES = 128 };
+enum { RELEASED_FORMAT = 1, FORMAT = 2 };
+enum { LEAST_CAPACITY = 16, GROUP_BYTES = 128, INDEXED_LENGTH = 256 };
 
 enum status histories_open(const struct settings *s, struct histories *out,
                            struct error *err)
 {
     const struct data_cfg *data = &s->data;
-    *out = (struct histories){.v = mem_zeroed(data->n_counters, sizeof *out->v)};
+    *out = (struct histories){.v = mem_zeroed(data->n_counters, sizeof *out->v),
+                              .longest_list = seen_longest_list(data)};
     if (!out->v) return mem_error(err, WHAT, data->n_counters * sizeof *out->v);
     for (size_t i = 0; i < data->n_counters; i++)
         if (counter_has_histories(s, &data->counters[i]))
@@ -29,7 +33,12 @@ enum status histories_open(const struct settings *s, struct histories *out,
 
 static void close_counter(struct counter_histories *c)
 {
-    for (size_t i = 0; i < c->groups.n; i++) mem_free(c->v[i].codes);
+    for (size_t i = 0; i < c->groups.n; i++) {
+        mem_free(c->v[i].codes);
+        mem_free(c->v[i].moments);
+    }
+    key_set_close(&c->pairs);
+    mem_free(c->pair_places);
     text_set_close(&c->ids);
     key_set_close(&c->groups);
     key_set_close(&c->forgotten);
@@ -63,12 +72,18 @@ const struct group_history *histories_find(const struct counter_histories *c,
     return i == SET_NONE ? &empty : &c->v[i];
 }
 
-void histories_state(const struct counter_histories *c, size_t i, struct buffer *out)
+void histories_state(const struct counter_histories *c, size_t i, bool before_eval,
+                     struct buffer *out)
 {
     const struct group_history *g = &c->v[i];
-    counter_list_begin(c->cfg, c->parts + i * c->cfg->of.n, g->n, out);
+    double moment = before_eval ? g->tested : (double)INFINITY;
+    size_t n = 0;
+    for (size_t j = 0; j < g->n; j++) n += histories_has_seen(g, j, moment);
+    if (!n) return;
+    counter_list_begin(c->cfg, c->parts + i * c->cfg->of.n, n, out);
     for (size_t j = 0; j < g->n; j++)
-        counter_items_add(out, text_set_get(&c->ids, g->codes[j]));
+        if (histories_has_seen(g, j, moment))
+            counter_items_add(out, text_set_get(&c->ids, g->codes[j]));
     counter_list_end(out);
 }
 
@@ -99,26 +114,17 @@ static enum status add_group(struct counter_histories *c, uint64_t key,
     if (i == SET_NONE) return mem_error(err, WHAT, n * sizeof key);
     *out = &c->v[i];
     if (i < n) return ST_OK;
-    c->v[i] = (struct group_history){0};
+    c->v[i] = (struct group_history){.tested = INFINITY};
     memcpy(c->parts + i * n_parts, parts, n_parts * sizeof *parts);
     return ST_OK;
 }
 
-/* Makes an id the group's latest. */
-static enum status append(struct group_history *g, uint32_t code, size_t last,
-                          struct error *err)
+static enum status push(struct group_history *g, uint32_t code, struct error *err)
 {
-    size_t leaving = 0;
-    while (leaving < g->n && g->codes[leaving] != code) leaving++;
-    if (leaving == g->n && g->n == last) leaving = 0;
-    if (leaving < g->n) {
-        g->n--;
-        memmove(g->codes + leaving, g->codes + leaving + 1,
-                (g->n - leaving) * sizeof code);
-    }
     if (g->n == g->capacity) {
         uint32_t capacity = g->n ? 2 * g->n : LEAST_CAPACITY;
-        if (!ARRAY_RESIZE(g->codes, capacity))
+        if (!ARRAY_RESIZE(g->codes, capacity) ||
+            (g->moments && !ARRAY_RESIZE(g->moments, capacity)))
             return mem_error(err, WHAT, capacity * sizeof code);
         g->capacity = capacity;
     }
@@ -126,15 +132,119 @@ static enum status append(struct group_history *g, uint32_t code, size_t last,
     return ST_OK;
 }
 
-enum status histories_add(struct counter_histories *c, const struct counter_row *row,
+/* The place of an id in the list, or its length. */
+static size_t search(const struct group_history *g, uint32_t code)
+{
+    size_t j = 0;
+    while (j < g->n && g->codes[j] != code) j++;
+    return j;
+}
+
+/* Makes an id the group's latest. */
+static enum status append(struct group_history *g, uint32_t code, size_t last,
                           struct error *err)
 {
-    assert(row->key && row->event.id.n);
+    size_t leaving = search(g, code);
+    if (leaving == g->n && g->n == last) leaving = 0;
+    if (leaving < g->n) {
+        g->n--;
+        memmove(g->codes + leaving, g->codes + leaving + 1,
+                (g->n - leaving) * sizeof code);
+    }
+    return push(g, code, err);
+}
+
+static uint64_t pair_of(const struct counter_histories *c, const struct group_history *g,
+                        uint32_t code)
+{
+    return hash_mix((uint64_t)(g - c->v + 1) << 32 | code);
+}
+
+static size_t find_seen(const struct counter_histories *c, const struct group_history *g,
+                        uint32_t code)
+{
+    if (g->n < INDEXED_LENGTH) return search(g, code);
+    uint32_t pair = key_set_find(&c->pairs, pair_of(c, g, code));
+    return pair == SET_NONE ? g->n : c->pair_places[pair];
+}
+
+/* Follows each push. A list that has just become long enters the index whole. */
+static enum status index_seen(struct counter_histories *c, const struct group_history *g,
+                              struct error *err)
+{
+    if (g->n < INDEXED_LENGTH) return ST_OK;
+    for (uint32_t j = g->n == INDEXED_LENGTH ? 0 : g->n - 1; j < g->n; j++) {
+        TRY(ARRAY_NEED(c->pair_places, c->max_pair_places, c->pairs.n + 1, WHAT, err));
+        uint32_t pair = key_set_add(&c->pairs, pair_of(c, g, g->codes[j]));
+        if (pair == SET_NONE) return mem_error(err, WHAT, c->pairs.n * sizeof(uint64_t));
+        c->pair_places[pair] = j;
+    }
+    return ST_OK;
+}
+
+static double moment_of(const struct group_history *g, size_t j)
+{
+    return g->moments ? g->moments[j] : MOMENT_LEARNT;
+}
+
+static enum status set_moment(struct group_history *g, size_t j, double moment,
+                              struct error *err)
+{
+    if (!g->moments && moment == MOMENT_LEARNT) return ST_OK;
+    if (!g->moments) {
+        g->moments = mem_array(g->capacity, sizeof *g->moments);
+        if (!g->moments) return mem_error(err, WHAT, g->capacity * sizeof *g->moments);
+        for (size_t i = 0; i < g->n; i++) g->moments[i] = MOMENT_LEARNT;
+    }
+    g->moments[j] = moment;
+    return ST_OK;
+}
+
+/* A row that no source selects comes before those of data.eval, as a validation row does. */
+static double earlier_moment(double a, double b)
+{
+    bool is_seen_before_eval = fmin(a, b) == MOMENT_EVAL && fmax(a, b) == MOMENT_LEFT_OUT;
+    return is_seen_before_eval ? MOMENT_VALID : fmin(a, b);
+}
+
+/* A seen item stays in its place, and keeps its earliest moment. */
+static enum status add_code(struct counter_histories *c, struct group_history *g,
+                            uint32_t code, double moment, struct error *err)
+{
+    if (!counter_is_seen_items(c->cfg)) return append(g, code, c->cfg->last, err);
+    size_t j = find_seen(c, g, code);
+    if (j < g->n) return set_moment(g, j, earlier_moment(moment, moment_of(g, j)), err);
+    TRY(push(g, code, err));
+    TRY(index_seen(c, g, err));
+    return set_moment(g, j, moment, err);
+}
+
+enum status histories_add_seen(struct counter_histories *c, const struct counter_row *row,
+                               double moment, bool is_tested, struct error *err)
+{
+    assert(row->key && row->event.id.n && !isnan(moment));
     struct group_history *g;
     uint32_t code;
     TRY(add_id(c, row->event.id, &code, err));
     TRY(add_group(c, row->key, row->parts, &g, err));
-    return append(g, code, c->cfg->last, err);
+    if (is_tested) g->tested = fmin(g->tested, moment);
+    return add_code(c, g, code, moment, err);
+}
+
+enum status histories_add(struct counter_histories *c, const struct counter_row *row,
+                          struct error *err)
+{
+    return histories_add_seen(c, row, MOMENT_LEARNT, false, err);
+}
+
+void histories_end_holding(struct histories *h)
+{
+    for (struct counter_histories *c = h->v; c < h->v + h->n; c++)
+        for (struct group_history *g = c->v; g < c->v + c->groups.n; g++) {
+            g->tested = INFINITY;
+            for (size_t j = 0; g->moments && j < g->n; j++)
+                if (g->moments[j] >= MOMENT_VALID) g->moments[j] = MOMENT_UNUSED;
+        }
 }
 
 static enum status copy_group(struct counter_histories *to,
@@ -148,8 +258,9 @@ static enum status copy_group(struct counter_histories *to,
                                         .parts = from->parts + i * from->cfg->of.n,
                                         .event.id =
                                             text_set_get(&from->ids, g->codes[j])};
-        TRY(histories_add(to, &row, err));
+        TRY(histories_add_seen(to, &row, moment_of(g, j), false, err));
         to->v[to->groups.n - 1].turn = g->turn;
+        to->v[to->groups.n - 1].tested = g->tested;
     }
     return ST_OK;
 }
@@ -239,7 +350,9 @@ void histories_restart_changes(struct histories *h)
  *
  * FORMAT, and then for each counter its definition and the length of the rest: the number of ids,
  * each id, and each group as a struct packed_group, the parts of its key and its codes. The ids
- * are numbered in the order in which the groups have them. */
+ * are numbered in the order in which the groups have them. Except in RELEASED_FORMAT, a group then
+ * has its number of moments, which is 0 or that of its codes, and if there are any, `tested` and
+ * those moments. */
 
 struct packed_group {
     uint64_t key, turn, n;
@@ -262,6 +375,18 @@ static void pack_ids(const struct counter_histories *c, uint32_t *numbers,
     if (!out->failed) memcpy(out->text + count_at, &n, sizeof n);
 }
 
+static void pack_moments(const struct group_history *g, struct buffer *out)
+{
+    bool has_any = g->tested < (double)INFINITY;
+    for (size_t j = 0; g->moments && j < g->n; j++)
+        has_any |= g->moments[j] > MOMENT_LEARNT;
+    pack_u64(out, has_any ? g->n : 0);
+    if (!has_any) return;
+    pack(out, &g->tested, sizeof g->tested);
+    double *moments = pack_space(out, g->n * sizeof *moments);
+    for (size_t j = 0; moments && j < g->n; j++) moments[j] = moment_of(g, j);
+}
+
 static void pack_counter(const struct counter_histories *c, struct buffer *out)
 {
     uint32_t *numbers = mem_zeroed(c->ids.n, sizeof *numbers);
@@ -275,6 +400,7 @@ static void pack_counter(const struct counter_histories *c, struct buffer *out)
         pack(out, c->parts + i * n_parts, n_parts * sizeof *c->parts);
         uint32_t *codes = pack_space(out, g->n * sizeof *codes);
         for (size_t j = 0; codes && j < g->n; j++) codes[j] = numbers[g->codes[j]] - 1;
+        pack_moments(g, out);
     }
     mem_free(numbers);
 }
@@ -302,8 +428,28 @@ struct merging {
     struct counter_histories *to;
     struct unpacker bytes;
     uint64_t turn, n_ids;
+    bool is_released;
     uint32_t *codes; /* [n_ids] in `to` */
 };
+
+/* Gives `tested` and then the group's n moments, or NULL if it has none. */
+static const double *unpack_moments(struct merging *m, uint64_t n)
+{
+    uint64_t n_moments = m->is_released ? 0 : unpack_u64(&m->bytes);
+    if (!n_moments) return NULL;
+    const double *v = n_moments == n ? unpack(&m->bytes, n + 1, sizeof *v) : NULL;
+    m->bytes.bad |= !v;
+    for (size_t j = 0; v && j <= n; j++) m->bytes.bad |= isnan(v[j]);
+    return v;
+}
+
+/* A key begins with its counter's name, and the packed one may be that of the longest list. */
+static uint64_t key_in(const struct counter_cfg *cfg, const uint64_t *parts)
+{
+    uint64_t key = counter_key_begin(cfg->name);
+    for (size_t k = 0; k < cfg->of.n; k++) key = counter_key_add_part(key, parts[k]);
+    return key;
+}
 
 static enum status merge_history(struct merging *m, struct error *err)
 {
@@ -312,12 +458,17 @@ static enum status merge_history(struct merging *m, struct error *err)
     const uint64_t *parts = unpack(&m->bytes, cfg->of.n, sizeof *parts);
     const uint32_t *codes = head ? unpack(&m->bytes, head->n, sizeof *codes) : NULL;
     if (!codes || !head->key || !head->n || head->n > cfg->last) return damaged(err);
+    const double *moments = unpack_moments(m, head->n);
+    if (m->bytes.bad) return damaged(err);
     struct group_history *g;
-    TRY(add_group(m->to, head->key, parts, &g, err));
+    TRY(add_group(m->to, m->is_released ? key_in(cfg, parts) : head->key, parts, &g,
+                  err));
     g->turn = m->turn == HISTORIES_OWN_TURNS ? head->turn : m->turn;
+    if (moments) g->tested = fmin(g->tested, moments[0]);
     for (size_t j = 0; j < head->n; j++) {
         if (codes[j] >= m->n_ids) return damaged(err);
-        TRY(append(g, m->codes[codes[j]], cfg->last, err));
+        TRY(add_code(m->to, g, m->codes[codes[j]],
+                     moments ? moments[j + 1] : MOMENT_LEARNT, err));
     }
     return ST_OK;
 }
@@ -336,22 +487,38 @@ static enum status merge_counter(struct merging *m, struct error *err)
     return ST_OK;
 }
 
+bool histories_are_released(struct text bytes)
+{
+    struct unpacker u = {bytes.s, bytes.n, false};
+    return unpack_u64(&u) == RELEASED_FORMAT;
+}
+
+static bool takes(const struct histories *h, const struct counter_cfg *cfg,
+                  uint64_t definition, bool is_released)
+{
+    if (is_released && counter_is_seen_items(cfg) && h->longest_list)
+        cfg = h->longest_list;
+    return counter_definition(cfg) == definition;
+}
+
 enum status histories_merge(struct histories *h, struct text bytes, uint64_t turn,
                             struct error *err)
 {
     struct unpacker u = {bytes.s, bytes.n, false};
-    if (unpack_u64(&u) != FORMAT) return damaged(err);
+    bool is_released = histories_are_released(bytes);
+    if (unpack_u64(&u) != FORMAT && !is_released) return damaged(err);
     while (u.left) {
         uint64_t definition = unpack_u64(&u);
         const struct text packed = unpack_text(&u);
         if (u.bad) return damaged(err);
-        size_t i = 0;
-        while (i < h->n && counter_definition(h->v[i].cfg) != definition) i++;
-        if (i == h->n) continue;
-        struct merging m = {&h->v[i], {packed.s, packed.n, false}, .turn = turn};
-        enum status st = merge_counter(&m, err);
-        mem_free(m.codes);
-        TRY(st);
+        for (struct counter_histories *c = h->v; c < h->v + h->n; c++) {
+            if (!takes(h, c->cfg, definition, is_released)) continue;
+            struct merging m = {
+                c, {packed.s, packed.n, false}, .turn = turn, .is_released = is_released};
+            enum status st = merge_counter(&m, err);
+            mem_free(m.codes);
+            TRY(st);
+        }
     }
     return ST_OK;
 }

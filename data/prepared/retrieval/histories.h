@@ -6,9 +6,15 @@
  * no order that keeps held-out rows apart, so it is made afterwards, from the rows that training
  * has selected. A prepared row holds only a *reference* in its place, and a batch gets the ids.
  *
+ * The seen items (common/config/seen.h) come from all rows instead, and have no limit. Each has the
+ * *moment* since which it is seen, so that a held-out row sees neither itself nor its future.
+ * Reading a row twice changes nothing.
+ *
  * Every worker has all histories. Any number of threads may read them while nobody changes them. */
 #ifndef MTPS_DATA_PREPARED_RETRIEVAL_HISTORIES_H
 #define MTPS_DATA_PREPARED_RETRIEVAL_HISTORIES_H
+
+#include <math.h>
 
 #include "common/base/containers/sets.h"
 #include "data/feature/counters/reader.h"
@@ -16,8 +22,19 @@
 /* The array of a checkpoint, of type DTYPE_U8, that has the bytes of histories_pack(). */
 #define HISTORIES_ARRAY "histories"
 
+/* The moment of a row that has been learnt is before all times, since a bundle of the model knows
+ * that row. The moment of any other row is its time, or else one of the last four. */
+#define MOMENT_LEARNT (-(double)INFINITY)
+#define MOMENT_VALID 1e300
+#define MOMENT_EVAL 2e300
+/* The items of these two are seen at all moments, except by the row itself if it is evaluated later. */
+#define MOMENT_LEFT_OUT 3e300            /* no source selects it */
+#define MOMENT_UNUSED ((double)INFINITY) /* training has not, but data.eval may */
+
 struct group_history {
     uint32_t *codes; /* [n] of its ids, the oldest first */
+    double *moments; /* [n] of seen items; NULL if all are MOMENT_LEARNT */
+    double tested; /* the earliest moment of the group's rows in data.eval, or INFINITY */
     uint32_t n, capacity;
     uint64_t turn; /* of the histories_merge() that has last changed it */
 };
@@ -34,6 +51,10 @@ struct counter_histories {
     struct group_history *v; /* [groups.n] */
     uint64_t *parts;         /* [groups.n, cfg->of.n] of their keys (counters/key.h) */
     size_t max_keys, max_groups, max_parts;
+    /* Of the long lists of seen items: each pair of a group and a code, and its place in the list. */
+    struct key_set pairs;
+    uint32_t *pair_places;
+    size_t max_pair_places;
     /* Since histories_restart_changes(), the groups with at least this turn have changed, and
      * these have been removed. Before the first call the turn is 0, and none is listed. */
     uint64_t changed_since;
@@ -43,6 +64,7 @@ struct counter_histories {
 struct histories {
     struct counter_histories *v; /* [n] in the order of data.counters */
     size_t n;
+    const struct counter_cfg *longest_list; /* seen_longest_list() */
 };
 
 /* Makes empty ones for each counter of counter_has_histories(). The settings are borrowed. Close them also after a failure. */
@@ -58,14 +80,28 @@ const struct counter_histories *histories_named(const struct histories *h,
 /* An unknown group has an empty history. */
 const struct group_history *histories_find(const struct counter_histories *c,
                                            uint64_t group);
-/* Appends the state that a bundle has for the i-th group (data/feature/counters/state.h). */
-void histories_state(const struct counter_histories *c, size_t i, struct buffer *out);
+/* Whether a row with this moment has seen the group's j-th id. */
+static inline bool histories_has_seen(const struct group_history *g, size_t j,
+                                      double moment)
+{
+    return !g->moments || g->moments[j] < moment || g->moments[j] >= MOMENT_LEFT_OUT;
+}
+/* Appends the state that a bundle has for the i-th group (data/feature/counters/state.h), or nothing
+ * if it is empty. With `before_eval`, it has what the group's first row in data.eval has seen. */
+void histories_state(const struct counter_histories *c, size_t i, bool before_eval,
+                     struct buffer *out);
 
 /* ---- changing ---- */
 
 /* Adds the event of a row, which is the latest so far. */
 enum status histories_add(struct counter_histories *c, const struct counter_row *row,
                           struct error *err) MUST_USE;
+
+/* The same for the seen items. is_tested: the row is one of data.eval. */
+enum status histories_add_seen(struct counter_histories *c, const struct counter_row *row,
+                               double moment, bool is_tested, struct error *err) MUST_USE;
+/* For a hot start, to which the earlier run's held-out rows are rows like any other. */
+void histories_end_holding(struct histories *h);
 
 /* Removes the groups and the ids for which a function is true. Either may be NULL. */
 struct histories_removal {
@@ -90,6 +126,8 @@ void histories_restart_changes(struct histories *h);
 
 /* Equal histories give equal bytes, which have only the ids that some group holds. */
 void histories_pack(const struct histories *h, struct buffer *out);
+/* Whether release 0.4.0 has packed them. Its seen items are only those of the longest list. */
+bool histories_are_released(struct text bytes);
 /* As the turn of histories_merge(): the groups keep the packed ones. */
 #define HISTORIES_OWN_TURNS UINT64_MAX
 /* Adds the packed histories of later rows, aligned to 8. Those of a counter whose definition has

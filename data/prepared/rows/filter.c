@@ -1,9 +1,12 @@
 /* Evaluates expressions on the rows of a page, and selects rows by them. */
 #include "data/prepared/rows/filter.h"
 
+#include <math.h>
 #include <stdio.h>
 
 #include "common/base/hash.h"
+#include "common/config/seen.h"
+#include "data/feature/counters/key.h"
 #include "data/feature/negatives.h"
 #include "data/feature/values/values.h"
 
@@ -115,6 +118,26 @@ enum status row_expr_text(struct row_expr *e, size_t row, struct text *out,
     TRY(evaluate(e, row, &v, err));
     if (v.kind != VALUE_MISSING) *out = value_id_text(&v, e->text);
     return ST_OK;
+}
+
+enum status row_expr_open_time(const struct layout *l, struct row_expr *out,
+                               struct error *err)
+{
+    const struct text_cfg *time = seen_clock(&l->schema->settings->data);
+    *out = (struct row_expr){0};
+    enum status st = time ? row_expr_open(l, time, "data.time", out, err) : ST_OK;
+    if (st != ST_USAGE) return st;
+    row_expr_close(out);
+    return ST_OK;
+}
+
+double row_expr_time(struct row_expr *e, size_t row)
+{
+    struct value v;
+    struct error ignored;
+    double time;
+    if (!e->expr || evaluate(e, row, &v, &ignored) != ST_OK) return NAN;
+    return counter_time(e->values, &v, &time, &ignored) == ST_OK ? time : (double)NAN;
 }
 
 /* ---- filters ---- */

@@ -40,6 +40,14 @@ void row_expr_begin(struct row_expr *e, const struct page *p);
 enum status row_expr_text(struct row_expr *e, size_t row, struct text *out,
                           struct error *err) MUST_USE;
 
+/* Opens the time that orders the log (seen_clock()). It is not given if there is none, or if the rows
+ * lack its columns. */
+enum status row_expr_open_time(const struct layout *l, struct row_expr *out,
+                               struct error *err) MUST_USE;
+/* Gives a row's value as a time in seconds. It is NaN if the expression is not given, or if its value
+ * is no time. */
+double row_expr_time(struct row_expr *e, size_t row);
+
 /* Selects the rows of one use of a source. */
 struct filter {
     struct row_expr where, valid, by;

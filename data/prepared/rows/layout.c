@@ -6,6 +6,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/text/nearest.h"
 #include "common/config/config.h"
+#include "common/config/seen.h"
 #include "data/feature/column_sources.h"
 #include "data/feature/counters/reader.h"
 #include "data/feature/item_columns.h"
@@ -48,7 +49,7 @@ static enum status add_filter(struct choice *c, const struct text_cfg *text,
     return st;
 }
 
-static bool same_files(const struct source_cfg *a, const struct source_cfg *b)
+bool layout_shares_filters(const struct source_cfg *a, const struct source_cfg *b)
 {
     if (!a->files.n || a->files.n != b->files.n) return false;
     for (size_t i = 0; i < a->files.n; i++)
@@ -62,12 +63,13 @@ static enum status add_filters(struct choice *c, const struct data_cfg *d,
     const struct source_cfg *all[] = {&d->train, &d->eval, &d->valid.source};
     TRY(add_filter(c, &source->where, err));
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
-        if (all[i] == source || !same_files(source, all[i])) continue;
+        if (all[i] == source || !layout_shares_filters(source, all[i])) continue;
         /* A mistake in another source's filter is reported when that source is opened. */
         if (add_filter(c, &all[i]->where, NULL) == ST_NOMEM)
             return mem_error(err, "kept columns", 0);
     }
-    if (!same_files(source, &d->train) || !d->valid.given || d->valid.source.files.n)
+    if (!layout_shares_filters(source, &d->train) || !d->valid.given ||
+        d->valid.source.files.n)
         return ST_OK;
     TRY(add_filter(c, &d->valid.where, err));
     return add_filter(c, &d->valid.by, err);
@@ -161,6 +163,21 @@ static enum status add_checked(struct choice *c, const struct schema *s,
     return st;
 }
 
+/* A mistake in the time is reported by whatever cannot do without it. */
+static enum status add_clock(struct choice *c, const struct data_cfg *data,
+                             struct error *err)
+{
+    const struct text_cfg *time = seen_clock(data);
+    struct expr *e;
+    enum status st =
+        time ? expr_parse(time, c->columns.names, c->columns.n, &e, NULL) : ST_USAGE;
+    if (st != ST_OK) return st == ST_NOMEM ? mem_error(err, "kept columns", 0) : ST_OK;
+    for (size_t i = 0; st == ST_OK && i < expr_n_columns(e); i++)
+        st = add_staying(c, expr_column(e, i), err);
+    expr_destroy(e);
+    return st;
+}
+
 static enum status add_retrieval(struct choice *c, const struct schema *s,
                                  struct error *err)
 {
@@ -171,6 +188,7 @@ static enum status add_retrieval(struct choice *c, const struct schema *s,
             TRY(add_history(c, data, i, err));
     if (!s->settings->retrieve) return ST_OK;
     TRY(add_checked(c, s, err));
+    TRY(add_clock(c, data, err));
     return add_items(c, s, err);
 }
 

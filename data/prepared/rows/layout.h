@@ -50,7 +50,9 @@ struct keep_request {
 enum status layout_choose_kept(const struct schema *s, const struct source_cfg *source,
                                const struct keep_request *keep, struct buffer *out,
                                struct error *err) MUST_USE;
-/* The same without those inputs, for a followed log, which has the schema's columns. */
+/* Whether two sources name the same files, so that the rows of each can be selected by both. */
+bool layout_shares_filters(const struct source_cfg *a, const struct source_cfg *b);
+/* The same as layout_choose_kept() without those inputs, for a followed log, which has the schema's columns. */
 enum status layout_choose_among(const struct schema *s, const struct source_cfg *source,
                                 const struct keep_request *keep, struct buffer *out,
                                 struct error *err) MUST_USE;

@@ -108,7 +108,8 @@ static enum status start_reading(struct passes *p, const struct dataset *d,
                                  const struct record *record, struct error *err)
 {
     const struct stream_spec *spec = p->spec;
-    const struct feed_spec feed = {d, spec->seed, spec->n_lanes, spec->batch_size, false};
+    const struct feed_spec feed = {d, spec->seed, spec->n_lanes, spec->batch_size,
+                                   .is_quiet = false};
     TRY(dealer_create(d, spec, &p->dealer, err));
     bool has_all_lanes = spec->lane_end - spec->lane_first == spec->n_lanes;
     p->rows_stay = spec->position && team_size(p->team) == 1 && has_all_lanes;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/smaller.h"
+#include "data/feature/list_rules.h"
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
 
@@ -23,7 +24,7 @@ static struct text cell_of(const struct item_index *items, size_t item, size_t t
 struct text items_id(const struct item_index *items, size_t item)
 {
     const struct loaded_catalogue *c = &items->model->catalogue;
-    if (items->rows[0][item] != NO_ROW) return cell_of(items, item, 0, 0);
+    if (!c->listing_table) return cell_of(items, item, 0, 0);
     return cell_of(items, item, c->listing_table,
                    c->tables[c->listing_table].table->n_cells - 1);
 }
@@ -217,28 +218,39 @@ static enum status embed(struct item_index *items, struct mtps_scorer *s,
 
 /* ---- popular items ---- */
 
-static int ascending(const void *a, const void *b)
+struct popular_item {
+    uint64_t key;
+    uint32_t item;
+};
+
+static int most_popular_first(const void *a, const void *b)
 {
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
+    const struct popular_item *x = a, *y = b;
+    if (x->key != y->key) return x->key > y->key ? -1 : 1;
+    return (x->item > y->item) - (x->item < y->item);
 }
 
-static enum status sort_by_count(struct item_index *items, struct error *err)
+static uint64_t popularity_of(const struct item_index *items, size_t item)
+{
+    const struct loaded_catalogue *c = &items->model->catalogue;
+    uint32_t row = items->rows[0][item];
+    if (row == NO_ROW) return 0;
+    return list_popularity(c->lately ? c->lately[row] : 0, c->counts[row]);
+}
+
+static enum status sort_by_popularity(struct item_index *items, struct error *err)
 {
     size_t n = 0;
     ARENA_WITH(mem_array, &items->arena, items->popular, items->n);
     TRY(arena_status(&items->arena, "popular items", err));
-    uint64_t *order = mem_array(items->n, sizeof *order);
+    struct popular_item *order = mem_array(items->n, sizeof *order);
     if (!order) return mem_error(err, "popular items", items->n * sizeof *order);
-    for (size_t i = 0; i < items->n; i++) {
-        uint32_t row = items->rows[0][i];
-        uint32_t count = row == NO_ROW ? 0 : items->model->catalogue.counts[row];
+    for (uint32_t i = 0; i < items->n; i++)
         if (!isnan(items->biases[i]))
-            order[n++] = (uint64_t)(UINT32_MAX - count) << 32 | i;
-    }
+            order[n++] = (struct popular_item){popularity_of(items, i), i};
     items->n_unfit = items->n - n;
-    qsort(order, n, sizeof *order, ascending);
-    for (size_t i = 0; i < n; i++) items->popular[i] = (uint32_t)order[i];
+    qsort(order, n, sizeof *order, most_popular_first);
+    for (size_t i = 0; i < n; i++) items->popular[i] = order[i].item;
     mem_free(order);
     return ST_OK;
 }
@@ -253,7 +265,7 @@ static enum status create(struct mtps_scorer *s, struct item_index **out,
     items->model = s->model;
     enum status st = list_items(items, err);
     if (st == ST_OK) st = embed(items, s, err);
-    if (st == ST_OK) st = sort_by_count(items, err);
+    if (st == ST_OK) st = sort_by_popularity(items, err);
     if (st == ST_OK && *items->unfit.text)
         error_wrap(&items->unfit, ST_DATA,
                    "%zu of the %zu items have an invalid value and are never recommended",

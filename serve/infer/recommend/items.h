@@ -23,7 +23,7 @@ struct item_index {
     /* An item with a value that does not fit its feature is never recommended. */
     size_t n_unfit;
     struct error unfit; /* says so, and what is wrong with the first of them */
-    uint32_t *popular;  /* [n - n_unfit] by falling count */
+    uint32_t *popular;  /* [n - n_unfit] the most popular lately first */
     float *vectors;     /* [n, model_retrieval_width()] */
     float *biases;      /* [n]; NaN for an unfit item */
     struct scan_index *index;

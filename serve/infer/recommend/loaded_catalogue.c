@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "common/config/seen.h"
 #include "data/feature/schema_index.h"
 #include "serve/infer/loaded_impl.h"
 #include "serve/infer/recommend/items.h"
@@ -32,6 +33,11 @@ static enum status open_sections(struct mtps_model *m, size_t n_cells, struct er
                        counts->rows * n_cells + 1, 0, &offsets, err));
     TRY(lookup_section(b, CATALOGUE_MEMBER, "bytes", SECTION_U8, SIZE_MAX, 0, &bytes,
                        err));
+    const struct bundle_section *lately = bundle_find(b, CATALOGUE_MEMBER "/lately");
+    if (lately)
+        TRY(lookup_section(b, CATALOGUE_MEMBER, "lately", SECTION_F32, counts->rows, 0,
+                           &lately, err));
+    m->catalogue.lately = lately ? lately->data : NULL;
     m->catalogue.counts = counts->data;
     m->catalogue.cells = (struct side_table){.n_rows = counts->rows,
                                              .n_cells = n_cells,
@@ -113,11 +119,25 @@ static enum status find_tables(struct mtps_model *m, struct error *err)
 
 /* ---- seen items ---- */
 
+void loaded_catalogue_choose_seen(struct mtps_model *m)
+{
+    const struct counter_cfg *seen = seen_items(&m->settings->data);
+    const struct node *names = node_get(m->bundle->header, COUNTERS_MEMBER);
+    if (!seen) return;
+    for (size_t i = 0; names && names->kind == NODE_LIST && i < names->n; i++) {
+        const struct node *name = names->items[i];
+        if (name->kind == NODE_SCALAR && !strcmp(name->text, seen->name)) return;
+    }
+    seen_use_longest_list(m->settings);
+}
+
 static enum status find_seen(struct mtps_model *m, struct error *err)
 {
     struct loaded_catalogue *c = &m->catalogue;
     const char *name = m->settings->retrieve->seen.text;
+    const struct counter_cfg *longest = seen_longest_list(&m->settings->data);
     if (!name) return ST_OK;
+    if (longest) c->longest_column = schema_column_of(m, longest->name);
     c->seen_column = schema_column_of(m, name);
     if (c->seen_column != SIZE_MAX || !loaded_history_counter(&m->history, name))
         return ST_OK;
@@ -130,7 +150,7 @@ static enum status find_seen(struct mtps_model *m, struct error *err)
 enum status loaded_catalogue_open(struct mtps_model *m, struct error *err)
 {
     struct loaded_catalogue *c = &m->catalogue;
-    c->seen_column = c->unscored_column = SIZE_MAX;
+    c->seen_column = c->longest_column = c->unscored_column = SIZE_MAX;
     if (!node_get(m->bundle->header, CATALOGUE_MEMBER)) return ST_OK;
     if (!m->settings->retrieve)
         return loaded_fault(m, err, "header: catalogue: the model has no retrieval task");

@@ -2,6 +2,7 @@
  * (docs/internals/bundle-format.md). It has the catalogue of training as a table of texts:
  *
  *   catalogue/counts   [n]          the positive training rows of each item
+ *   catalogue/lately   [n]          the weight of its latest rows; release 0.4.0 wrote none
  *   catalogue/offsets  [n * c + 1]  as in a side table, for the c columns of the header
  *   catalogue/bytes    [bytes]
  *
@@ -39,6 +40,8 @@ struct loaded_catalogue {
     bool is_there;
     struct side_table cells; /* without keys */
     const uint32_t *counts;
+    const float *
+        lately; /* or NULL, and then the bundle keeps its release's rules for unknown users */
     size_t
         *places; /* [cells.n_cells] in a wide row; SIZE_MAX: the model does not read it */
     size_t id_column; /* among the schema's */
@@ -56,6 +59,9 @@ struct loaded_catalogue {
     /* The schema's column with the items that the user has seen; SIZE_MAX if a request can
      * neither send it nor get it from the bundle. */
     size_t seen_column;
+    /* That of the longest list of the user's items, which a request may send with newer ones than
+     * the bundle has; or SIZE_MAX. */
+    size_t longest_column;
     size_t unscored_column; /* the same if only recommending reads it; else SIZE_MAX */
 
     /* The first scorer that recommends makes the items (items.h) under this lock. */
@@ -64,6 +70,9 @@ struct loaded_catalogue {
 };
 
 struct mtps_model;
+/* Comes before the schema is made. A bundle without states of the seen items takes the longest list
+ * of the user's items for them. */
+void loaded_catalogue_choose_seen(struct mtps_model *m);
 /* The first step comes after loaded_open_sources(). It may add a column to m->schema. */
 enum status loaded_catalogue_open(struct mtps_model *m, struct error *err) MUST_USE;
 /* The second comes once the model's inputs have their places. */

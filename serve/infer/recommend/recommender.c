@@ -293,6 +293,9 @@ static size_t candidates_of_round(const struct job *j)
 {
     const struct mtps_query *q = j->query;
     size_t n = q->n_candidates ? q->n_candidates : MTPS_DEFAULT_CANDIDATES;
+    /* The tasks know nothing of an unknown user, so they only order what is popular lately. */
+    bool is_popular = !j->r->user.is_known && j->s->model->catalogue.lately;
+    if (is_popular && !q->n_candidates) n = q->top_k;
     if (n < q->top_k || j->keeps_order) n = q->top_k;
     return smaller(n, j->items->n);
 }

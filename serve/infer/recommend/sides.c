@@ -84,6 +84,8 @@ enum status sides_part(const struct mtps_model *m, enum model_side side,
     TRY(choose_side(m, side, arena, &c, err));
     if (side == SIDE_USER && m->catalogue.seen_column != SIZE_MAX)
         c.columns[m->catalogue.seen_column] = true;
+    if (side == SIDE_USER && m->catalogue.longest_column != SIZE_MAX)
+        c.columns[m->catalogue.longest_column] = true;
     /* The towers of a match are computed together. */
     if (!m->settings->retrieve) memset(c.features, 1, m->schema->n_features);
     if (!m->settings->retrieve) memset(c.columns, 1, m->schema->plan->n_columns);

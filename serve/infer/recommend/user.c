@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "data/feature/list_rules.h"
 #include "model/assemble/tables.h"
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/scorer.h"
@@ -13,6 +14,11 @@ static enum status open_user(struct asking_user *u, const struct mtps_model *m,
     ARENA_ARRAY(&u->arena, u->row, m->inputs.n_wide);
     ARENA_ARRAY(&u->arena, u->id_row, m->inputs.n_wide);
     ARENA_ARRAY(&u->arena, u->vector, sides_width(m));
+    size_t widest = 1;
+    for (size_t t = 0; t < m->kinds->n; t++)
+        if (m->kinds->dim[t] > widest) widest = m->kinds->dim[t];
+    ARENA_ARRAY(&u->arena, u->stored_row, widest);
+    ARENA_ARRAY(&u->arena, u->initial_row, widest);
     enum status st = sides_part(m, SIDE_USER, &u->arena, &u->part, err);
     if (st != ST_OK) user_close(u);
     return st;
@@ -27,27 +33,37 @@ void user_close(struct asking_user *u)
 
 /* ---- the vector ---- */
 
-/* Whether the feature tells one user from another, which the hour or the country does not. */
-static bool is_personal(const struct mtps_model *m, size_t feature)
+/* The errors of rows that are not stored in f32, as shares of their largest value. */
+static const float ROUNDING[SECTION_TYPES] = {
+    [SECTION_F16] = 0x1p-9F, [SECTION_I8] = 0x1p-7F};
+
+/* A feature that only a cross reads has no table, and so no unknown id. */
+static bool has_learnt_id(struct asking_user *u, const struct mtps_model *m,
+                          size_t feature, const struct chunk_ids *ids)
 {
-    const struct schema_feature *f = &m->schema->features[feature];
-    const struct feature_plan *p = &m->schema->plan->features[feature];
-    const char *user = m->settings->data.user.text;
-    if (!m->kinds->side[SIDE_USER][feature] || f->kind != FEATURE_ID) return false;
-    if (f->multi || !user) return true;
-    return p->from == FROM_COLUMN &&
-           !strcmp(m->schema->plan->columns[p->column].name, user);
+    size_t t = model_tables_of(m->kinds, m->schema, feature);
+    for (size_t k = 0; k < ids->n; k++) {
+        if (loaded_is_unknown_id(m, feature, ids->keys[k])) continue;
+        if (!m->catalogue.lately || t == SIZE_MAX) return true;
+        const struct lookup *table = &m->tables.v[t];
+        size_t place;
+        lookup_places(&(struct lookup_request){table, &ids->keys[k], 1, &place}, 1);
+        const float *row = lookup_row(table, ids->keys[k], place, u->stored_row);
+        const float *initial = lookup_row(table, ids->keys[k], SIZE_MAX, u->initial_row);
+        if (list_is_learnt(row, initial, table->dim, ROUNDING[table->type])) return true;
+    }
+    return false;
 }
 
 /* The chunk has the user's row alone. */
-static bool is_known(const struct mtps_model *m, const struct chunk *chunk)
+static bool is_known(struct asking_user *u, const struct mtps_model *m,
+                     const struct chunk *chunk)
 {
     bool has_personal = false;
     for (size_t i = 0; i < m->schema->n_features; i++) {
-        if (!is_personal(m, i)) continue;
-        const struct chunk_ids *ids = &chunk->ids[m->schema->features[i].place];
-        for (size_t k = 0; k < ids->n; k++)
-            if (!loaded_is_unknown_id(m, i, ids->keys[k])) return true;
+        if (!m->kinds->side[SIDE_USER][i] || !list_is_personal(m->schema, i)) continue;
+        if (has_learnt_id(u, m, i, &chunk->ids[m->schema->features[i].place]))
+            return true;
         has_personal = true;
     }
     return !has_personal;
@@ -62,7 +78,7 @@ enum status user_read(struct asking_user *u, struct mtps_scorer *s,
     if (values) memcpy(u->row, values, n_values * sizeof *values);
     enum status st = row_parser_add(&s->parser, u->row, &u->part, &s->chunk, err);
     if (st != ST_OK) return error_wrap(err, st, "user");
-    u->is_known = !m->settings->retrieve || is_known(m, &s->chunk);
+    u->is_known = !m->settings->retrieve || is_known(u, m, &s->chunk);
     return sides_run_chunk(s, SIDE_USER, u->vector, err);
 }
 
@@ -79,10 +95,9 @@ static enum status drop_joined(struct asking_user *u, struct text list, const ch
     return ST_OK;
 }
 
-enum status user_drop_seen(struct asking_user *u, const struct mtps_scorer *s,
-                           struct item_rules *rules, struct error *err)
+static enum status drop_listed(struct asking_user *u, const struct mtps_scorer *s,
+                               size_t column, struct item_rules *rules, struct error *err)
 {
-    size_t column = s->model->catalogue.seen_column;
     if (column == SIZE_MAX) return ST_OK;
     const struct raw_field *seen = &s->parser.fields[column];
     const char *split = s->model->inputs.columns[column].joint;
@@ -91,6 +106,24 @@ enum status user_drop_seen(struct asking_user *u, const struct mtps_scorer *s,
     for (size_t i = 0; i < seen->n; i++)
         rules_drop(rules, items_find(rules->items, seen->v[i]));
     return ST_OK;
+}
+
+static void drop_id(void *item_rules, struct text id)
+{
+    struct item_rules *rules = item_rules;
+    rules_drop(rules, items_find(rules->items, id));
+}
+
+enum status user_drop_seen(struct asking_user *u, const struct mtps_scorer *s,
+                           struct item_rules *rules, struct error *err)
+{
+    const struct loaded_catalogue *c = &s->model->catalogue;
+    const struct loaded_counter *seen =
+        c->seen_column == SIZE_MAX ? NULL
+                                   : s->model->inputs.columns[c->seen_column].counter;
+    if (seen) row_history_visit_pending(&s->parser.history, seen, drop_id, rules);
+    TRY(drop_listed(u, s, c->longest_column, rules, err));
+    return drop_listed(u, s, c->seen_column, rules, err);
 }
 
 enum status user_drop_ids(struct asking_user *u, struct mtps_scorer *s,

@@ -11,12 +11,12 @@ struct asking_user {
     /* Of the last request: */
     struct mtps_value *row; /* [n_wide] */
     float *vector;          /* [sides_width()] */
-    /* Whether the user's id, or an id in one of the user's lists, has an embedding row. It is
-     * also true if the user's side reads no such feature. */
+    /* As data/feature/list_rules.h defines it. */
     bool is_known;
     /* Private. */
     struct row_part part;
-    struct mtps_value *id_row; /* [n_wide] only an item's id is ever set */
+    struct mtps_value *id_row;       /* [n_wide] only an item's id is ever set */
+    float *stored_row, *initial_row; /* room for an embedding row */
     char *unquoted;
     size_t max_unquoted;
     struct arena arena;

@@ -9,7 +9,8 @@
 
 mkdir files
 for hour in 0 1 2 3 4 5 6 7; do oracle log "$hour" 1500 "$((hour / 2 * 20))" "$hour" >"files/$hour.csv"; done
-oracle log 9 1500 >test.csv
+oracle log 9 1500 | awk -F, -v OFS=, 'NR > 1 { $6 = 1700100000 } 1' >test.csv
+export HAS_TIME=1
 options=()
 go_on() { # RUN [OPTION...]
     "$MTPS" train -c job.yaml --follow --run-dir "$1" --set "data.train=$1.log" --set follow.stop_when_idle=0 \
@@ -54,7 +55,7 @@ printf '1\n2\n' >items.txt
 expect_exit 0 "erased items" "$MTPS" forget published --ids item=items.txt
 same "  are served no more" "$(items_of files/*.csv | grep -vxFf items.txt | checksum)" "$(listed served | checksum)"
 expect_exit 0 "an erased user" "$MTPS" forget published --id user=7
-check "  loses the history" grep -qE 'states of counters: 1\b' "$out" "$err"
+check "  loses the history and the seen items" grep -qE 'states of counters: 2\b' "$out" "$err"
 
 # ---- the check of versions
 options=(--set publish.with_counters=true --publish served --set 'tables.default.optimizer={sgd: {lr: 0}}')

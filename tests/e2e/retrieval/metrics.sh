@@ -28,22 +28,35 @@ expect_exit 0 "a catalogue from a side table" train table "${table[@]}"
 expect_exit 0 "  has its items and no others" equals_numpy table train.csv test.csv items.csv
 
 # ---- held-out rows
-head -n 1 train.csv | tee kept.csv >held.csv
+head -n 1 train.csv | tee kept.csv left_out.csv >held.csv
 tail -n +2 test.csv | cat train.csv - >all.csv
-awk -F, 'NR > 1 && $5 != 9 { print >>($5 == 0 || $2 >= 1000 ? "held.csv" : "kept.csv") }' all.csv
+awk -F, 'NR > 1 { print >>($5 == 9 ? "left_out.csv" : $5 == 0 || $2 >= 1000 ? "held.csv" : "kept.csv") }' all.csv
 split=(--set 'data.train={files: all.csv, where: "part != 9"}' --set 'data.valid.where=part == 0 or item >= 1000')
 on=(--on valid)
+export LEFT_OUT=left_out.csv
 expect_exit 0 "validation rows in the training file" train split "${split[@]}"
 expect_exit 0 "  are in no history, count or catalogue" equals_numpy split kept.csv held.csv
 expect_exit 0 "one pass" train one_pass "${split[@]}" --set train.epochs=1 --set data.one_pass=true --set data.shuffle=false
-on=(held.csv)
 expect_exit 0 "  leaves them out too" equals_numpy one_pass kept.csv held.csv
+expect_exit 0 "rows that training has left out" train some --set 'data.train={files: all.csv, where: "part != 9"}'
+awk -F, 'NR == 1 || $5 != 9' all.csv >others.csv
+on=(--set 'data.eval={files: all.csv, where: "part == 9"}')
+expect_exit 0 "  can test it later" equals_numpy some others.csv left_out.csv
+unset LEFT_OUT
+oracle log 4 1000 >later.csv
+on=(later.csv)
 expect_exit 0 "a hot start" train hot --set data.train=test.csv --set 'hot_start={from: plain, mode: all}'
-expect_exit 0 "  adds its rows to the catalogue and the histories" equals_numpy hot all.csv held.csv
+expect_exit 0 "  adds its rows to the catalogue and the histories" equals_numpy hot all.csv later.csv
+
+metrics plain test.csv --by 'part < 3' >slices.json
+awk -F, 'NR == 1 || $5 < 3' test.csv >slice.csv
+slice() { "$python" -c 'import json, sys; print(json.dumps({"eval": json.load(sys.stdin)["by"]["1"]}))' <slices.json | oracle metrics "$@"; }
+expect_exit 0 "eval --by has the metrics of each value's rows" slice plain train.csv slice.csv
 
 # ---- layouts
 sides=("${table[@]}" --set 'features=[{names: [user, item, author, genre]}, {name: visited, table: item}]'
-    --set 'tasks.next.retrieve.item_side={of: [item, author, genre], layers: [16]}' --set data.eval=test.csv)
+    --set 'tasks.next.retrieve.item_side={of: [item, author, genre], layers: [16]}' --set data.eval=test.csv
+    --set data.time=time)
 result() { digest "$1" && sed -n '/"eval"/,$p' "$1/result.json"; }
 expect_exit 0 "items with features of the log and of a table" train one "${sides[@]}"
 expect_exit 0 "on three threads" train three "${sides[@]}" --set cluster.threads=3

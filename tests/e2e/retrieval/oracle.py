@@ -3,6 +3,9 @@
 usage: oracle.py log SEED ROWS [FIRST_ITEM [HOUR]]     prints a log
        oracle.py items FIRST END                       prints a side table
        oracle.py metrics RUN TRAIN TEST [ITEMS]        compares `mtps eval --json` on stdin with its own
+
+$LEFT_OUT may name a file with the rows of the log that neither training nor validation has selected.
+$HAS_TIME says that the run has data.time. The test rows must then be of one time.
 """
 
 import collections
@@ -48,7 +51,7 @@ def embeddings(run, table):
     return {i: np.array(rest, dtype=float) for i, _, _, *rest in (line.split(",") for line in lines)}
 
 
-def measure(scores, catalogue, wanted, seen, prefix):
+def measure(scores, catalogue, wanted, seen):
     """`scores` gives a user's score of each item."""
     found = {}
     for k in TOP_K:
@@ -60,17 +63,43 @@ def measure(scores, catalogue, wanted, seen, prefix):
             recalls.append(hits.sum() / len(items))
             gains.append(gain[hits].sum() / gain[: len(items)].sum())
             listed |= set(best)
-        found[f"{prefix}recall@{k}"], found[f"{prefix}ndcg@{k}"] = np.mean(recalls), np.mean(gains)
-        found[f"{prefix}coverage@{k}"] = len(listed) / len(catalogue)
+        found[f"recall@{k}"], found[f"ndcg@{k}"] = np.mean(recalls), np.mean(gains)
+        found[f"coverage@{k}"] = len(listed) / len(catalogue)
     return found
+
+
+def weigh_lately(train, catalogue):
+    """As docs/internals/retrieval.md defines it."""
+    rows = sorted((int(row["time"]), catalogue.index(row["item"])) for row in train if row["liked"] == "1")
+    times, places = np.array(rows).T
+    older, until = np.searchsorted(times, times), np.searchsorted(times, times, side="right")
+
+    def weights(half_life):
+        return 0.5 ** ((len(rows) - until) / half_life)
+
+    def score(half_life):
+        total, each = 0, weights(half_life)
+        for i in np.flatnonzero(until > len(rows) / 2):
+            known = np.searchsorted(until, older[i] - 64, side="right")
+            shares = np.bincount(places[:known], each[:known], len(catalogue)) / each[:known].sum()
+            total += 2 * shares[places[i]] - shares @ shares
+        return total
+
+    best = max((32 << i for i in range(20) if 32 << i <= 2 * len(rows)), key=score)
+    return np.bincount(places, weights(best) + 1e-6, len(catalogue))
 
 
 def expected_metrics(run, train, test, table):
     catalogue = list(dict.fromkeys(row["item"] for row in table or train))
     counts = collections.Counter(row["item"] for row in train if row["liked"] == "1")
-    seen, wanted = collections.defaultdict(list), collections.defaultdict(set)
+    visited, seen, wanted = collections.defaultdict(list), collections.defaultdict(set), collections.defaultdict(set)
     for row in train:
-        seen[row["user"]] = [*(i for i in seen[row["user"]] if i != row["item"]), row["item"]][-LAST:]
+        visited[row["user"]] = [*(i for i in visited[row["user"]] if i != row["item"]), row["item"]][-LAST:]
+        seen[row["user"]].add(row["item"])
+    held_out = {(row["user"], row["item"]) for row in test}
+    for row in read(os.environ["LEFT_OUT"]) if os.environ.get("LEFT_OUT") else []:
+        if (row["user"], row["item"]) not in held_out:
+            seen[row["user"]].add(row["item"])
     for row in test:
         if row["liked"] == "1":
             wanted[row["user"]].add(row["item"])
@@ -79,13 +108,26 @@ def expected_metrics(run, train, test, table):
     bias = np.array([biases[i][0] for i in catalogue])
 
     def by_model(user):
-        vector = users[user] + np.mean([items[i] for i in seen[user]], axis=0)
+        vector = users[user] + np.mean([items[i] for i in visited[user]], axis=0)
         return vectors @ vector / np.linalg.norm(vector) / 0.1 + bias
 
     popularity = np.array([counts[i] for i in catalogue])
+    own = measure(by_model, catalogue, wanted, seen)
+    popular = measure(lambda _: popularity, catalogue, wanted, seen)
+    lately = weigh_lately(train, catalogue) if os.environ.get("HAS_TIME") else popularity
+    latest = measure(lambda _: lately, catalogue, wanted, seen)
+
+    def share(is_counted):
+        return np.mean([np.mean([is_counted(user, item) for item in items]) for user, items in wanted.items()])
+
     return {
-        **measure(by_model, catalogue, wanted, seen, ""),
-        **measure(lambda _: popularity, catalogue, wanted, seen, "popular."),
+        **own,
+        **{f"served.{name}": value for name, value in own.items() if "coverage" not in name},
+        **{f"popular.{name}": value for name, value in popular.items()},
+        **{f"lately.{name}": value for name, value in latest.items() if "coverage" not in name},
+        "unreachable": share(lambda user, item: item in seen[user] or item not in catalogue),
+        "unreachable.seen": share(lambda user, item: item in seen[user] and item in catalogue),
+        "unknown_users": 0,
         "users": len(wanted),
         "rows": sum(row["liked"] == "1" for row in test),
     }

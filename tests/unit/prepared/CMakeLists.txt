@@ -16,5 +16,6 @@ add_test(NAME unit.plain_rows_without_avx512 COMMAND test_unit_plain_rows WORKIN
 mtps_test_properties(unit.plain_rows_without_avx512 LABELS unit ${rooms})
 set_tests_properties(unit.plain_rows_without_avx512 PROPERTIES ENVIRONMENT GLIBC_TUNABLES=glibc.cpu.hwcaps=-AVX512F)
 mtps_test(unit negatives_pool LINK mtps::prepared m SOURCES data_sample.c)
+mtps_test(unit latest_rows LINK mtps::prepared m SOURCES data_sample.c)
 mtps_test(unit patience LINK mtps::prepared)
 mtps_test(unit watch LINK mtps::prepared)

@@ -11,6 +11,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/os/file.h"
+#include "common/config/seen.h"
 #include "common/store/ckpt/ckpt.h"
 #include "data/feature/counters/key.h"
 #include "data/prepared/follow/pass_file.h"
@@ -59,7 +60,8 @@ static uint64_t hash_note(const struct data_cfg *data, const struct pass_note *n
     uint64_t h = hash_bytes(text, strlen(text),
                             hash_bytes(&note->time, sizeof note->time, note->lineage));
     for (size_t i = 0; i < data->n_counters; i++)
-        h = hash_pair(h, counter_definition(&data->counters[i]));
+        if (!seen_is_unhashed(data, &data->counters[i]))
+            h = hash_pair(h, counter_definition(&data->counters[i]));
     return hash_bytes(changes.n ? changes.s : "", changes.n, h);
 }
 

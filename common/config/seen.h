@@ -1,0 +1,38 @@
+/* Which items a user has *seen*. Unless retrieve.seen names a list, the settings get one more
+ * counter, the *seen items*. It has every item of every row of a user, whatever training selects
+ * and whatever the features read. */
+#ifndef MTPS_COMMON_CONFIG_SEEN_H
+#define MTPS_COMMON_CONFIG_SEEN_H
+
+#include "common/config/settings.h"
+
+/* The `last` of the seen items. No configuration can have it, and no user reaches it. */
+enum { SEEN_ITEMS_LAST = INT32_MAX };
+
+static inline bool counter_is_seen_items(const struct counter_cfg *c)
+{
+    return c->last == SEEN_ITEMS_LAST;
+}
+
+/* That counter, or NULL. */
+const struct counter_cfg *seen_items(const struct data_cfg *data);
+
+/* The time that orders the rows of the log: data.time, or else that of the first counter with
+ * times. NULL if there is none. */
+const struct text_cfg *seen_clock(const struct data_cfg *data);
+
+/* ---- models of release 0.4.0 ----
+ *
+ * That release took the longest list of the user's items for the seen items. Only if there was none
+ * did it add the counter, with this `last`. */
+enum { SEEN_ITEMS_RELEASED_LAST = 1000 };
+
+/* That list, or NULL. It is also NULL if the settings have no seen items. */
+const struct counter_cfg *seen_longest_list(const struct data_cfg *data);
+/* Whether that release would not have had this counter. The hashes that a run must keep in order to
+ * resume leave it out. */
+bool seen_is_unhashed(const struct data_cfg *data, const struct counter_cfg *c);
+/* For a model that has no states of the seen items: the longest list takes their place. */
+void seen_use_longest_list(struct settings *s);
+
+#endif

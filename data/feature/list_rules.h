@@ -1,0 +1,28 @@
+/* The rules of a user's list. Evaluation and the guard search the model of a running job
+ * (worker/eval/recall.h), and everything else searches a bundle (serve/infer/recommend). Both go by
+ * these:
+ *
+ *   - The items are those of the catalogue, or those that the current table of items has.
+ *   - The items that the user has seen are left out (common/config/seen.h).
+ *   - A user is *unknown* if the user's side reads personal features, and none of the user's ids in
+ *     them has been learnt. Such a user's candidates are the items that are popular lately.
+ *   - The first named score orders the candidates, or else the retrieval task does. Only a bundle
+ *     can rank, so evaluation asks one for such lists (worker/publish/served_recall.h). */
+#ifndef MTPS_DATA_FEATURE_LIST_RULES_H
+#define MTPS_DATA_FEATURE_LIST_RULES_H
+
+#include "data/feature/schema.h"
+
+/* Whether a feature tells one user from another, which the hour or the country does not. */
+bool list_is_personal(const struct schema *s, size_t feature);
+
+/* Whether an embedding row has left its initial values. A row is made for every id that training
+ * meets, also if the id only occurs in rows from which nothing is learnt. `rounding` is the error of
+ * a stored row, as a share of its largest value. */
+bool list_is_learnt(const float *row, const float *initial, size_t dim, float rounding);
+
+/* The items are ordered by this key, the largest first, and then by their places. `lately` is the
+ * weight of an item's latest rows, and `count` the number of all. */
+uint64_t list_popularity(float lately, uint64_t count);
+
+#endif

@@ -1,0 +1,246 @@
+#include "data/prepared/items/collect_share.h"
+
+#include "common/config/seen.h"
+#include "data/feature/values/values.h"
+#include "data/prepared/dataset_impl.h"
+
+#define WHAT "collecting the catalogue"
+
+enum { MOST_CODES = 2 * PAGE_ROWS + 1 };
+
+static size_t n_counters(const struct share_maker *m)
+{
+    return m->into->histories ? m->into->histories->n : 0;
+}
+
+static enum status find_columns(struct share_maker *m, struct error *err)
+{
+    size_t n;
+    const char *const *names = catalogue_columns(m->into->catalogue, &n);
+    ARENA_ARRAY(&m->arena, m->names, n);
+    ARENA_ARRAY(&m->arena, m->columns, n);
+    TRY(arena_status(&m->arena, WHAT, err));
+    for (size_t k = 0; k < n; k++) {
+        size_t kept = layout_kept(m->layout, names[k]);
+        if (kept == SIZE_MAX && !k)
+            return error_set(err, ST_USAGE,
+                             "retrieve.item: column \"%s\" is not in the data", names[k]);
+        if (kept == SIZE_MAX || !m->layout->kept[kept].stays) continue;
+        m->names[m->n_columns] = names[k];
+        m->columns[m->n_columns++] = m->layout->texts + kept;
+    }
+    return ST_OK;
+}
+
+enum status share_maker_open(struct share_maker *m, const struct dataset *d,
+                             const struct collection *into, double eval_time,
+                             struct error *err)
+{
+    const struct layout *l = &d->inputs.layout;
+    *m = (struct share_maker){.layout = l, .into = into, .eval_time = eval_time};
+    if (into->catalogue) TRY(find_columns(m, err));
+    if (l->schema->settings->retrieve) TRY(row_expr_open_time(l, &m->time, err));
+    m->collects_rests = d->spec.source && into->catalogue && m->time.expr;
+    ARENA_ARRAY(&m->arena, m->counters, n_counters(m));
+    TRY(arena_status(&m->arena, WHAT, err));
+    for (size_t i = 0; i < n_counters(m); i++) {
+        const struct counter_cfg *cfg = into->histories->v[i].cfg;
+        if (d->spec.use != USE_TRAIN && !counter_is_seen_items(cfg)) continue;
+        TRY(kept_counter_open(l, cfg, true, &m->counters[i], err));
+    }
+    return ST_OK;
+}
+
+static void drop_share(struct share_maker *m)
+{
+    for (size_t k = 0; k <= SHARE_CATALOGUE; k++) {
+        catalogue_destroy(m->catalogues[k]);
+        m->catalogues[k] = NULL;
+    }
+    histories_close(&m->histories);
+}
+
+void share_maker_close(struct share_maker *m)
+{
+    drop_share(m);
+    for (size_t i = 0; m->counters && i < n_counters(m); i++)
+        kept_counter_close(&m->counters[i]);
+    row_expr_close(&m->time);
+    arena_close(&m->arena);
+}
+
+enum status share_begin(struct share_maker *m, struct error *err)
+{
+    drop_share(m);
+    for (size_t k = 0; m->into->catalogue && k <= SHARE_CATALOGUE; k++)
+        if (k == SHARE_CATALOGUE || m->collects_rests)
+            TRY(catalogue_create(m->names, m->n_columns, &m->catalogues[k], err));
+    return histories_open(m->layout->schema->settings, &m->histories, err);
+}
+
+/* ---- the items ---- */
+
+/* The rows of one slice, on their way into a catalogue. */
+struct item_slice {
+    const struct share_maker *maker;
+    const struct page *page;
+    struct catalogue *to;
+    /* By the code of an id in the page: */
+    bool is_met[MOST_CODES];
+    uint32_t places[MOST_CODES];      /* SET_NONE: it is no item */
+    uint32_t latest_rows[MOST_CODES]; /* whose cells the item gets; or SET_NONE */
+};
+
+/* With `catalogue: table`, the table has named all items before. */
+static enum status meet_item(struct item_slice *s, uint32_t code, struct error *err)
+{
+    const struct share_maker *m = s->maker;
+    const struct settings *settings = m->layout->schema->settings;
+    const struct text spelling = column_text(&s->page->columns[m->columns[0]], code);
+    char room[VALUES_ID];
+    s->is_met[code] = true;
+    s->places[code] = s->latest_rows[code] = SET_NONE;
+    if (!spelling.n) return ST_OK;
+    const struct text id = values_id_by(&settings->data.values, spelling, room);
+    bool is_table = settings->retrieve->catalogue == CATALOGUE_TABLE;
+    if (is_table && catalogue_find(m->into->catalogue, id) == SET_NONE) return ST_OK;
+    size_t n = catalogue_size(s->to);
+    TRY(catalogue_add(s->to, id, &s->places[code], err));
+    return s->places[code] < n ? ST_OK : catalogue_set_cell(s->to, n, 0, spelling, err);
+}
+
+static enum status count_row(struct item_slice *s, uint32_t row, double time,
+                             struct error *err)
+{
+    const struct layout *l = s->maker->layout;
+    const struct column *labels =
+        &s->page->columns[l->labels + l->schema->settings->n_ranking_tasks];
+    uint32_t code = column_code(&s->page->columns[s->maker->columns[0]], row);
+    if (!s->is_met[code]) TRY(meet_item(s, code, err));
+    uint32_t place = s->places[code];
+    if (place == SET_NONE) return ST_OK;
+    if (catalogue_take_time(s->to, place, time)) s->latest_rows[code] = row;
+    if (!(column_number(labels, row) > 0)) return ST_OK;
+    catalogue_add_count(s->to, place, 1);
+    return latest_rows_add(catalogue_latest(s->to), (struct latest_entry){time, place, 1},
+                           err);
+}
+
+/* Two spellings of one id have two codes, so the rows are taken in their order. */
+static enum status take_cells(const struct item_slice *s, uint32_t row, double time,
+                              struct error *err)
+{
+    const struct share_maker *m = s->maker;
+    uint32_t code = column_code(&s->page->columns[m->columns[0]], row);
+    if (!s->is_met[code] || s->latest_rows[code] != row) return ST_OK;
+    if (!catalogue_take_time(s->to, s->places[code], time)) return ST_OK;
+    for (size_t k = 1; k < m->n_columns; k++) {
+        const struct column *cells = &s->page->columns[m->columns[k]];
+        TRY(catalogue_set_cell(s->to, s->places[code], k,
+                               column_text(cells, column_code(cells, row)), err));
+    }
+    return ST_OK;
+}
+
+/* The rows of a slice, and what is known of each row of their page. */
+struct timed_slice {
+    const struct page_slice *slice;
+    const enum row_role *roles;
+    double times[PAGE_ROWS]; /* NaN: it has none */
+};
+
+static double item_time(const struct share_maker *m, double time)
+{
+    if (m->into->times_by_step) return (double)m->into->step;
+    return isnan(time) ? -(double)INFINITY : time;
+}
+
+/* The catalogue that a row goes into. */
+static size_t part_of(const struct share_maker *m, enum row_role role, double time)
+{
+    if (role == ROW_SEEN_ONLY) return SHARE_HISTORIES;
+    if (role == ROW_LEARNT) return SHARE_CATALOGUE;
+    if (role == ROW_EVAL || role == ROW_OF_EVAL_FILES) return REST_FROM_EVAL;
+    return role == ROW_VALID || time < m->eval_time ? REST_BEFORE_EVAL : REST_FROM_EVAL;
+}
+
+static enum status add_items(struct share_maker *m, const struct timed_slice *t,
+                             size_t part, struct error *err)
+{
+    const struct page_slice *rows = t->slice;
+    struct item_slice s = {.maker = m, .page = rows->page, .to = m->catalogues[part]};
+    for (const uint32_t *row = rows->rows; row < rows->rows + rows->n; row++)
+        if (part_of(m, t->roles[*row], t->times[*row]) == part)
+            TRY(count_row(&s, *row, item_time(m, t->times[*row]), err));
+    for (size_t i = 0; m->n_columns > 1 && i < rows->n; i++)
+        TRY(take_cells(&s, rows->rows[i], item_time(m, t->times[rows->rows[i]]), err));
+    return ST_OK;
+}
+
+/* ---- the histories ---- */
+
+static double moment_of(enum row_role role, double time)
+{
+    static const double without_time[] = {[ROW_VALID] = MOMENT_VALID,
+                                          [ROW_EVAL] = MOMENT_EVAL,
+                                          [ROW_LEFT_OUT] = MOMENT_LEFT_OUT,
+                                          [ROW_UNUSED] = MOMENT_UNUSED,
+                                          [ROW_OF_EVAL_FILES] = MOMENT_EVAL};
+    if (role == ROW_LEARNT || role == ROW_SEEN_ONLY) return MOMENT_LEARNT;
+    return isnan(time) ? without_time[role] : time;
+}
+
+static enum status add_events(struct share_maker *m, const struct timed_slice *t,
+                              size_t counter, struct error *err)
+{
+    const struct page_slice *s = t->slice;
+    struct counter_histories *to = &m->histories.v[counter];
+    for (const uint32_t *row = s->rows; row < s->rows + s->n; row++) {
+        enum row_role role = t->roles[*row];
+        struct counter_row event;
+        if (role != ROW_LEARNT && !counter_is_seen_items(to->cfg)) continue;
+        TRY(kept_counter_read(&m->counters[counter], s->page, *row, &event, err));
+        if (!event.event.id.n) continue;
+        TRY(histories_add_seen(to, &event, moment_of(role, t->times[*row]),
+                               role == ROW_EVAL, err));
+    }
+    return ST_OK;
+}
+
+/* ---- a share ---- */
+
+enum status share_add(struct share_maker *m, const struct page_slice *s,
+                      const enum row_role *roles, struct error *err)
+{
+    struct timed_slice t = {.slice = s, .roles = roles};
+    row_expr_begin(&m->time, s->page);
+    for (size_t i = 0; i < s->n; i++)
+        t.times[s->rows[i]] = row_expr_time(&m->time, s->rows[i]);
+    for (size_t k = 0; k <= SHARE_CATALOGUE; k++)
+        if (m->catalogues[k]) TRY(add_items(m, &t, k, err));
+    for (size_t i = 0; i < n_counters(m); i++) TRY(add_events(m, &t, i, err));
+    return ST_OK;
+}
+
+static void pack_items(struct catalogue *c, struct buffer *out)
+{
+    if (!c) return;
+    latest_rows_sort(catalogue_latest(c));
+    catalogue_pack(c, out);
+}
+
+enum status share_end(struct share_maker *m, uint64_t position, struct buffer *out,
+                      struct error *err)
+{
+    struct buffer parts[SHARE_PARTS] = {0};
+    for (size_t k = 0; k <= SHARE_CATALOGUE; k++) pack_items(m->catalogues[k], &parts[k]);
+    histories_pack(&m->histories, &parts[SHARE_HISTORIES]);
+    drop_share(m);
+    pack_u64(out, position);
+    for (struct buffer *part = parts; part < parts + SHARE_PARTS; part++) {
+        pack_text(out, part->text, part->n);
+        out->failed |= part->failed;
+        buffer_close(part);
+    }
+    return packed_status(out, WHAT, err);
+}

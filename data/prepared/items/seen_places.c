@@ -1,0 +1,100 @@
+#include "data/prepared/items/seen_places.h"
+
+#include <stdlib.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/hash.h"
+
+#define WHAT "the seen items"
+
+enum status seen_places_open(const struct counter_histories *h, const struct catalogue *c,
+                             struct seen_places *out, struct error *err)
+{
+    *out = (struct seen_places){.histories = h,
+                                .by_code = mem_array(h->ids.n, sizeof *out->by_code)};
+    if (!out->by_code) return mem_error(err, WHAT, h->ids.n * sizeof *out->by_code);
+    for (size_t code = 0; code < h->ids.n; code++)
+        out->by_code[code] = catalogue_find(c, text_set_get(&h->ids, code));
+    return ST_OK;
+}
+
+void seen_places_close(struct seen_places *s)
+{
+    mem_free(s->by_code);
+    mem_free(s->earlier);
+    key_set_close(&s->evaluated);
+    *s = (struct seen_places){0};
+}
+
+enum status seen_places_add(struct seen_places *s, struct sighting row, bool is_selected,
+                            struct error *err)
+{
+    if (row.place == SET_NONE) return ST_OK;
+    if (!isnan(row.time)) {
+        TRY(ARRAY_NEED(s->earlier, s->max_earlier, s->n_earlier + 1, WHAT, err));
+        s->earlier[s->n_earlier++] = row;
+    } else if (is_selected &&
+               key_set_add(&s->evaluated, hash_pair(row.group, row.place)) == SET_NONE) {
+        return mem_error(err, WHAT, s->evaluated.n * sizeof(uint64_t));
+    }
+    return ST_OK;
+}
+
+static int compare_sightings(const void *a, const void *b)
+{
+    const struct sighting *x = a, *y = b;
+    if (x->group != y->group) return x->group < y->group ? -1 : 1;
+    return (x->time > y->time) - (x->time < y->time);
+}
+
+void seen_places_sort(struct seen_places *s)
+{
+    if (s->n_earlier)
+        qsort(s->earlier, s->n_earlier, sizeof *s->earlier, compare_sightings);
+}
+
+/* The number of sightings that come before this group and time. */
+static size_t count_before(const struct seen_places *s, uint64_t group, double time)
+{
+    const struct sighting bound = {.group = group, .time = time};
+    size_t low = 0, high = s->n_earlier;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (compare_sightings(&s->earlier[middle], &bound) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+size_t seen_places_most(const struct seen_places *s, uint64_t group, double moment)
+{
+    if (!s->histories) return 0;
+    size_t n_earlier = count_before(s, group, moment) - count_before(s, group, -INFINITY);
+    return histories_find(s->histories, group)->n + n_earlier;
+}
+
+/* A row that training had left out may be the very row that is evaluated now. */
+static bool is_evaluated(const struct seen_places *s, uint64_t group, uint32_t place)
+{
+    return key_set_find(&s->evaluated, hash_pair(group, place)) != SET_NONE;
+}
+
+size_t seen_places_of(const struct seen_places *s, uint64_t group, double moment,
+                      uint32_t *out)
+{
+    size_t n = 0;
+    if (!s->histories) return 0;
+    const struct group_history *g = histories_find(s->histories, group);
+    for (size_t j = 0; j < g->n; j++) {
+        uint32_t place = s->by_code[g->codes[j]];
+        if (place == SET_NONE || !histories_has_seen(g, j, moment)) continue;
+        bool is_left_out = g->moments && g->moments[j] >= MOMENT_LEFT_OUT;
+        if (!is_left_out || !is_evaluated(s, group, place)) out[n++] = place;
+    }
+    size_t end = count_before(s, group, moment);
+    for (size_t i = count_before(s, group, -INFINITY); i < end; i++)
+        out[n++] = s->earlier[i].place;
+    return n;
+}

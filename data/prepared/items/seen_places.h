@@ -1,0 +1,42 @@
+/* What the queries of an evaluation have seen, as places in the catalogue: the histories of
+ * retrieve.seen, and the earlier ones of the evaluated rows. A request would bring those as events. */
+#ifndef MTPS_DATA_PREPARED_ITEMS_SEEN_PLACES_H
+#define MTPS_DATA_PREPARED_ITEMS_SEEN_PLACES_H
+
+#include "data/prepared/retrieval/catalogue.h"
+#include "data/prepared/retrieval/histories.h"
+
+/* An item of an evaluated row. */
+struct sighting {
+    uint64_t group;
+    double time; /* NaN: the row has none */
+    uint32_t place;
+};
+
+/* A zeroed struct has seen nothing. */
+struct seen_places {
+    const struct counter_histories *histories;
+    uint32_t *by_code;        /* the place of each id of the histories, or SET_NONE */
+    struct sighting *earlier; /* [n_earlier] by group and time */
+    size_t n_earlier, max_earlier;
+    struct key_set evaluated; /* pairs of a group and a place */
+};
+
+/* The histories are borrowed. Close the result also after a failure. */
+enum status seen_places_open(const struct counter_histories *h, const struct catalogue *c,
+                             struct seen_places *out, struct error *err) MUST_USE;
+void seen_places_close(struct seen_places *s);
+
+/* Adds a row of the evaluated files. seen_places_sort() follows the last one. */
+enum status seen_places_add(struct seen_places *s, struct sighting row, bool is_selected,
+                            struct error *err) MUST_USE;
+void seen_places_sort(struct seen_places *s);
+
+/* Writes the places that a row of this group and this moment (histories.h) has seen, in any order and
+ * perhaps repeated, and returns their number. Both functions are thread-safe. */
+size_t seen_places_of(const struct seen_places *s, uint64_t group, double moment,
+                      uint32_t *out);
+/* At least that number. */
+size_t seen_places_most(const struct seen_places *s, uint64_t group, double moment);
+
+#endif

@@ -1,0 +1,49 @@
+/* The latest positive rows of a log, which tell what is *popular lately*.
+ *
+ * The rows of one item and one time are one entry. About LATEST_ENTRIES are kept, and those of one
+ * time stay or leave together. So the result does not depend on the order in which rows are added,
+ * or on how they were divided. */
+#ifndef MTPS_DATA_PREPARED_RETRIEVAL_LATEST_ROWS_H
+#define MTPS_DATA_PREPARED_RETRIEVAL_LATEST_ROWS_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+
+enum { LATEST_ENTRIES = 1 << 16 };
+
+struct latest_entry {
+    double time;
+    uint32_t place,
+        rows; /* the item's place in the catalogue, and its rows at this time */
+};
+
+/* A zeroed struct is empty. */
+struct latest_rows {
+    struct latest_entry *v;
+    size_t n, capacity;
+    size_t n_sorted; /* the first ones, which are distinct and the newest first */
+};
+void latest_rows_close(struct latest_rows *l);
+
+/* An entry without a finite time is ignored. */
+enum status latest_rows_add(struct latest_rows *l, struct latest_entry entry,
+                            struct error *err) MUST_USE;
+/* Sorts all entries and drops the old ones. The functions below need sorted entries, and leave them
+ * sorted. */
+void latest_rows_sort(struct latest_rows *l);
+
+/* Adds the entries of another reading of the log. A row that both have counts once. */
+enum status latest_rows_unite(struct latest_rows *l, const struct latest_rows *other,
+                              struct error *err) MUST_USE;
+/* Gives this time to all later entries. -INFINITY removes all. */
+void latest_rows_limit_time(struct latest_rows *l, double time);
+
+/* Fills weights[n_items] with each item's rows, of which newer ones weigh more. The weight halves
+ * every so many rows. That half-life is the one that would have forecast the newest rows best, so it
+ * is minutes on a news site and months where tastes last. */
+enum status latest_rows_weigh(const struct latest_rows *l, size_t n_items, float *weights,
+                              struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,238 @@
+#include "serve/score/list_requests.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/hash.h"
+#include "common/config/seen.h"
+#include "data/feature/counters/key.h"
+#include "data/feature/values/values.h"
+#include "serve/infer/recommend/recommender.h"
+#include "serve/score/score_rows.h"
+
+#define WHAT "the requests of the evaluation"
+
+struct reading {
+    const struct list_recall_spec *spec;
+    struct list_requests *out;
+    /* The columns that are kept: the item's, those of the time, and then any others. */
+    const char **kept;
+    size_t n_kept, user;   /* SIZE_MAX: there is no such column */
+    size_t *event_columns; /* [mtps_n_event_inputs] among the kept ones, or SIZE_MAX */
+    struct expr *time;     /* NULL: the rows give no events */
+    struct expr_scratch *scratch;
+    struct mtps_value *request; /* [n_wide] */
+    uint64_t n_rows;
+    struct arena arena;
+};
+
+uint64_t list_item_key(const struct mtps_model *m, struct text id)
+{
+    char room[VALUES_ID];
+    id = values_id_by(&m->settings->data.values, id, room);
+    return hash_id(id.s, id.n);
+}
+
+/* ---- the columns ---- */
+
+static const char *user_column(const struct mtps_model *m)
+{
+    if (m->settings->data.user.text) return m->settings->data.user.text;
+    if (m->history.user == SIZE_MAX) return NULL;
+    return m->schema->plan->columns[m->history.user].name;
+}
+
+/* The lists of a user may have a finer time than data.time, which may be that of the session. */
+static const struct text_cfg *clock_of_events(const struct mtps_model *m)
+{
+    for (size_t i = 0; i < m->history.n_counters; i++) {
+        const struct loaded_counter *c = &m->history.counters[i];
+        if (c->takes_events && c->cfg->kind == COUNTER_LIST && c->cfg->time.text)
+            return &c->cfg->time;
+    }
+    return seen_clock(&m->settings->data);
+}
+
+/* A row does not tell when its late label came, so the columns of event logs are not sent. */
+static bool is_sent_in_events(const struct mtps_model *m, const char *name)
+{
+    const struct raw_columns *log = &m->history.log_columns;
+    for (size_t i = 0; i < log->n; i++)
+        if (!strcmp(log->names[i], name))
+            return log->owner[i] < 0 ||
+                   !m->settings->data.joins[log->owner[i]].events.given;
+    return !m->history.events.n_logs;
+}
+
+static size_t keep(struct reading *r, const char *column)
+{
+    r->kept[r->n_kept] = column;
+    return r->n_kept++;
+}
+
+static enum status choose_columns(struct reading *r, struct error *err)
+{
+    const struct mtps_model *m = r->spec->model;
+    const struct text_cfg *clock = clock_of_events(m);
+    const struct raw_columns *log = &m->history.log_columns;
+    size_t n_inputs = mtps_n_event_inputs(m);
+    if (clock && n_inputs && user_column(m)) {
+        TRY(expr_parse(clock, log->n ? log->names : NULL, log->n, &r->time, err));
+        TRY(expr_scratch_create(&r->scratch, err));
+    }
+    size_t n_time = r->time ? expr_n_columns(r->time) : 0;
+    ARENA_ARRAY(&r->arena, r->kept, n_time + n_inputs + 2);
+    ARENA_ARRAY(&r->arena, r->event_columns, n_inputs);
+    ARENA_ARRAY(&r->arena, r->request, m->inputs.n_wide);
+    TRY(arena_status(&r->arena, WHAT, err));
+    keep(r, m->settings->retrieve->item_column);
+    for (size_t i = 0; i < n_time; i++) keep(r, expr_column(r->time, i));
+    r->user = user_column(m) ? keep(r, user_column(m)) : SIZE_MAX;
+    for (size_t i = 0; r->time && i < n_inputs; i++) {
+        const char *name = mtps_event_input(m, i)->name;
+        r->event_columns[i] = is_sent_in_events(m, name) ? keep(r, name) : SIZE_MAX;
+    }
+    return ST_OK;
+}
+
+/* ---- values ---- */
+
+static uint64_t hash_values(const struct mtps_value *v, size_t n)
+{
+    uint64_t h = n;
+    for (size_t i = 0; i < n; i++) {
+        h = hash_pair(h, v[i].kind);
+        if (v[i].kind == MTPS_TEXT) h = hash_bytes(v[i].u.text, v[i].n, h);
+        if (v[i].kind == MTPS_LIST) h = hash_pair(h, hash_values(v[i].u.list, v[i].n));
+    }
+    return h;
+}
+
+/* The rows of files have only texts and lists of them. The arena notes a lack of memory. */
+static struct mtps_value *copy_values(struct arena *arena, const struct mtps_value *v,
+                                      size_t n)
+{
+    struct mtps_value *copy = arena_take(arena, n + 1, sizeof *copy);
+    for (size_t i = 0; copy && i < n; i++) {
+        copy[i] = v[i];
+        if (v[i].kind == MTPS_TEXT)
+            copy[i].u.text = arena_strndup(arena, v[i].u.text, v[i].n);
+        if (v[i].kind == MTPS_LIST)
+            copy[i].u.list = copy_values(arena, v[i].u.list, v[i].n);
+    }
+    return copy;
+}
+
+static const struct mtps_value *copy_event(const struct reading *r,
+                                           const struct text *kept)
+{
+    size_t n = mtps_n_event_inputs(r->spec->model);
+    struct arena *arena = &r->out->arena;
+    struct mtps_value *event = arena_take(arena, n, sizeof *event);
+    for (size_t i = 0; event && i < n; i++) {
+        if (r->event_columns[i] == SIZE_MAX) continue;
+        const struct text t = kept[r->event_columns[i]];
+        if (t.s)
+            event[i] = (struct mtps_value){MTPS_TEXT, t.n,
+                                           .u.text = arena_strndup(arena, t.s, t.n)};
+    }
+    return event;
+}
+
+static double time_of(const struct reading *r, const struct text *kept)
+{
+    struct value v;
+    struct error ignored;
+    double time = NAN;
+    if (!r->time || expr_eval(r->time, kept + 1, r->scratch, &v, &ignored) != ST_OK ||
+        counter_time(&r->spec->settings->data.values, &v, &time, &ignored) != ST_OK)
+        return INFINITY;
+    return isnan(time) ? (double)INFINITY : time;
+}
+
+/* ---- rows ---- */
+
+static enum status add_row(struct reading *r, const struct scored_block *b, size_t i,
+                           struct error *err)
+{
+    const struct mtps_model *m = r->spec->model;
+    const struct text *kept = b->kept + i * r->n_kept;
+    bool is_positive = b->labels[(i + 1) * m->settings->n_tasks - 1] > 0;
+    bool has_user = r->user != SIZE_MAX && kept[r->user].s;
+    struct logged_row row = {.time = has_user ? time_of(r, kept) : (double)INFINITY,
+                             .number = r->n_rows++};
+    if (!is_positive && isinf(row.time)) return ST_OK;
+    memcpy(r->request, b->values + i * b->n_values, b->n_values * sizeof *r->request);
+    recommender_clear_item(m, r->request);
+    row.request_hash = is_positive ? hash_values(r->request, m->inputs.n_wide) : 0;
+    row.user = has_user ? list_item_key(m, kept[r->user]) : row.request_hash;
+    if (hash_mix(row.user) % r->spec->one_in) return ST_OK;
+    if (isfinite(row.time)) row.event = copy_event(r, kept);
+    if (is_positive)
+        row.request = copy_values(&r->out->arena, r->request, m->inputs.n_wide);
+    if (is_positive && kept[0].s) row.item = list_item_key(m, kept[0]);
+    TRY(arena_status(&r->out->arena, WHAT, err));
+    TRY(ARRAY_NEED(r->out->v, r->out->capacity, r->out->n + 1, WHAT, err));
+    r->out->v[r->out->n++] = row;
+    return ST_OK;
+}
+
+static enum status add_block(void *reading, const struct scored_block *b,
+                             struct error *err)
+{
+    struct reading *r = reading;
+    for (size_t i = 0; i < b->n; i++) TRY(add_row(r, b, i, err));
+    return r->spec->goes_on(r->spec->arg, err);
+}
+
+static int compare_rows(const void *a, const void *b)
+{
+    const struct logged_row *x = a, *y = b;
+    if (x->user != y->user) return x->user < y->user ? -1 : 1;
+    if (x->time != y->time) return x->time < y->time ? -1 : 1;
+    if (x->request_hash != y->request_hash)
+        return x->request_hash < y->request_hash ? -1 : 1;
+    if (x->item != y->item) return x->item < y->item ? -1 : 1;
+    return (x->number > y->number) - (x->number < y->number);
+}
+
+static enum status read_rows(struct reading *r, struct error *err)
+{
+    struct bad_rows bad;
+    uint64_t n_rows;
+    TRY(choose_columns(r, err));
+    const struct score_rows_spec rows = {.settings = r->spec->settings,
+                                         .source = r->spec->source,
+                                         .n_threads = r->spec->n_threads,
+                                         .as_requests = true,
+                                         .keep = r->kept,
+                                         .n_keep = r->n_kept,
+                                         .keep_option = "the events of requests",
+                                         .model = r->spec->model,
+                                         .values = true,
+                                         .take = add_block,
+                                         .arg = r};
+    TRY(score_rows(&rows, &bad, &n_rows, err));
+    if (r->out->n) qsort(r->out->v, r->out->n, sizeof *r->out->v, compare_rows);
+    return ST_OK;
+}
+
+enum status list_requests_read(const struct list_recall_spec *spec,
+                               struct list_requests *out, struct error *err)
+{
+    struct reading r = {.spec = spec, .out = out};
+    *out = (struct list_requests){0};
+    enum status st = read_rows(&r, err);
+    expr_destroy(r.time);
+    expr_scratch_destroy(r.scratch);
+    arena_close(&r.arena);
+    return st;
+}
+
+void list_requests_close(struct list_requests *r)
+{
+    mem_free(r->v);
+    arena_close(&r->arena);
+}

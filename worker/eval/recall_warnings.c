@@ -1,0 +1,55 @@
+#include "worker/eval/recall_warnings.h"
+
+#include <math.h>
+
+#include "common/base/log.h"
+
+static const double MOST_SEEN = 0.2, MOST_NEW = 0.5; /* shares of the targets */
+static const double LEAST_KEPT = 0.97; /* share of the recall that ranking must keep */
+
+static void warn_of_targets(const struct settings *s, const struct metric_retrieval *r,
+                            const char *what)
+{
+    const char *task = s->tasks[s->n_ranking_tasks].name;
+    if (r->seen > MOST_SEEN)
+        log_line(
+            LOG_WARN, "eval",
+            "%s: %.0f %% of the targets are items that their users have seen, and no "
+            "list "
+            "has those; if users come back to items, set tasks.%s.retrieve.seen: none",
+            what, 100 * r->seen, task);
+    if (r->unreachable - r->seen > MOST_NEW)
+        log_line(
+            LOG_WARN, "eval",
+            "%s: %.0f %% of the targets are not in the catalogue, so no list has them; "
+            "train on newer rows, or use --follow if items are short-lived",
+            what, 100 * (r->unreachable - r->seen));
+}
+
+void recall_warn(const struct settings *s, const struct metric_result *results,
+                 const char *what)
+{
+    if (!s->retrieve || !results[s->n_ranking_tasks].retrieval.users) return;
+    const struct metric_result *m = &results[s->n_ranking_tasks];
+    const struct metric_retrieval *r = &m->retrieval;
+    size_t k = m->top[0].k;
+    double alone = m->top[0].recall, served = r->served[0].recall;
+    double feed = isnan(served) ? alone : served;
+    bool is_lately_better = r->lately[0].recall > r->popular[0].recall;
+    double simple = is_lately_better ? r->lately[0].recall : r->popular[0].recall;
+    warn_of_targets(s, r, what);
+    if (s->ranking.scores.n && served < LEAST_KEPT * alone)
+        log_line(
+            LOG_WARN, "eval",
+            "%s: ranking by the score %s lowers the recall at %zu from %.4f to %.4f; let "
+            "that score read the task %s too, or rank fewer candidates",
+            what, s->ranking.scores.key[0], k, alone, served,
+            s->tasks[s->n_ranking_tasks].name);
+    if (feed < simple)
+        log_line(
+            LOG_WARN, "eval",
+            "%s: the feed loses to the list of %s: its recall at %zu is %.4f, against "
+            "%.4f; docs/retrieval.md says what helps",
+            what, is_lately_better ? "what is popular lately" : "the most popular items",
+            k, feed, simple);
+}

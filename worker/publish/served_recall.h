@@ -1,0 +1,15 @@
+/* Measures the lists that :recommend would give, where evaluation's own search cannot make them: a
+ * named score ranks the candidates, or counters have the states of a bundle. The checkpoint is
+ * exported to a temporary bundle, which is mapped, so the model need not fit into memory. */
+#ifndef MTPS_WORKER_PUBLISH_SERVED_RECALL_H
+#define MTPS_WORKER_PUBLISH_SERVED_RECALL_H
+
+#include "model/metrics/metric.h"
+#include "worker/session/session.h"
+
+/* For the leader, after evaluate() of session->eval. It fills in the `served` metrics that the
+ * results lack. If that is not possible, it warns and leaves them out. */
+void served_recall_measure(const struct session *session, const char *ckpt,
+                           struct metric_result *results);
+
+#endif
