@@ -5,7 +5,7 @@ mtps_library(prepared
     rows/filter.c rows/layout.c rows/page_read.c rows/page_write.c rows/parser.c rows/report.c
     rows/kept_counter.c rows/runs.c
     retrieval/catalogue.c retrieval/histories.c retrieval/latest_rows.c retrieval/others.c
-    items/collect_rows.c items/collect_share.c items/collect_tables.c items/item_rows.c items/queries.c
+    items/collect_rows.c items/collect_share.c items/earlier_rows.c items/collect_tables.c items/item_rows.c items/queries.c
     items/seen_places.c
     cache/cache_file.c cache/catalog.c cache/contents.c cache/inputs.c cache/prepare.c cache/segment.c
     read/builder.c read/cursor.c read/dataset_stats.c read/distinct.c read/gathering.c read/kept.c

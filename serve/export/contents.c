@@ -97,6 +97,9 @@ static enum status plan_catalogue(struct bundle_plan *p,
     if (c->lately)
         TRY(bundle_plan_put(p, CATALOGUE_MEMBER "/lately", SECTION_F32, c->n, 0,
                             c->lately, err));
+    if (c->n_erased)
+        TRY(bundle_plan_put(p, CATALOGUE_MEMBER "/erased", SECTION_U64, c->n_erased, 0,
+                            c->erased, err));
     TRY(bundle_plan_put(p, CATALOGUE_MEMBER "/offsets", SECTION_U64,
                         c->n * c->n_columns + 1, 0, c->offsets, err));
     return bundle_plan_put(p, CATALOGUE_MEMBER "/bytes", SECTION_U8, c->bytes.n, 0,

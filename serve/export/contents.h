@@ -27,6 +27,8 @@ struct catalogue_contents {
     uint32_t *counts;    /* [n] */
     float *lately;       /* [n]; NULL for a checkpoint of release 0.4.0 */
     uint64_t *offsets;   /* [n * n_columns + 1] */
+    uint64_t *erased;    /* [n_erased] */
+    size_t n_erased;
     struct buffer bytes;
     struct buffer member; /* of the header */
     struct arena arena;

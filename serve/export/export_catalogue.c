@@ -90,6 +90,17 @@ static void choose_columns(struct export *e, const struct catalogue *from, size_
     buffer_puts(member, "],\n");
 }
 
+/* The bundle takes its items from the side table, which may still list these. */
+static void copy_erased(struct export *e, const struct catalogue *from)
+{
+    struct catalogue_contents *c = &e->catalogue;
+    const struct key_set *erased = catalogue_erased(from);
+    if (e->settings->retrieve->catalogue != CATALOGUE_TABLE || !erased->n) return;
+    if (!ARENA_WITH(mem_array, &c->arena, c->erased, erased->n)) return;
+    memcpy(c->erased, erased->keys, erased->n * sizeof *c->erased);
+    c->n_erased = erased->n;
+}
+
 static enum status copy_catalogue(struct export *e, const struct catalogue *from,
                                   struct error *err)
 {
@@ -98,6 +109,7 @@ static enum status copy_catalogue(struct export *e, const struct catalogue *from
     catalogue_columns(from, &n_all);
     if (ARENA_ARRAY(&c->arena, which, n_all))
         choose_columns(e, from, which, &c->n_columns);
+    copy_erased(e, from);
     c->n = catalogue_size(from);
     ARENA_WITH(mem_array, &c->arena, c->counts, c->n);
     ARENA_WITH(mem_array, &c->arena, c->lately, c->n);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/hash.h"
+#include "data/feature/values/side_table.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/retrieval/catalogue.h"
 #include "data/prepared/retrieval/histories.h"
@@ -47,6 +48,9 @@ static enum status rewrite_catalogue(struct erasure e, const struct settings *s,
     struct catalogue *c;
     TRY(catalogue_unpack(bytes, &c, err));
     enum status st = erase_items(&e, s, c, err);
+    bool are_items = catalogue_column(c, e.column) == 0;
+    for (size_t i = 0; st == ST_OK && are_items && i < e.n; i++)
+        st = catalogue_add_erased(c, side_table_erased_mark(e.hashes[i]), err);
     for (enum rest_kind k = 0; st == ST_OK && k < N_RESTS && catalogue_rest(c, k); k++)
         st = erase_items(&e, s, catalogue_rest(c, k), err);
     catalogue_pack(c, out);

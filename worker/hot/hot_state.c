@@ -7,10 +7,12 @@
 
 #include "common/base/log.h"
 #include "common/config/config.h"
+#include "common/config/seen.h"
 #include "data/feature/counters/key.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/fit/lists.h"
 #include "data/prepared/follow/joins/join_state.h"
+#include "data/prepared/retrieval/catalogue.h"
 #include "worker/hot/plan/hot_names.h"
 
 struct inheriting {
@@ -159,11 +161,37 @@ static void add_snapshots(struct inheriting *g, const struct counter_cfg *cfg,
     buffer_add(&g->past, last.v[0].bytes.s, last.v[0].bytes.n);
 }
 
+static double latest_item_time(const struct catalogue *c)
+{
+    double latest = -(double)INFINITY;
+    for (size_t i = 0; c && i < catalogue_size(c); i++)
+        latest = fmax(latest, catalogue_time(c, i));
+    return latest;
+}
+
+/* Raises *latest to the time of the latest row that the catalogue knows. */
+static enum status find_latest_row(const struct inheriting *g, double *latest,
+                                   struct error *err)
+{
+    const struct named_array *a = ckpt_find_state(g->ckpt, CATALOGUE_ARRAY);
+    struct catalogue *c;
+    if (!a || a->type != DTYPE_U8 || !seen_clock(&g->then->data)) return ST_OK;
+    TRY(catalogue_unpack((struct text){a->data, a->rows}, &c, err));
+    double time = latest_item_time(c);
+    for (enum rest_kind k = 0; k < N_RESTS; k++)
+        time = fmax(time, latest_item_time(catalogue_rest(c, k)));
+    if (isfinite(time)) *latest = fmax(*latest, time);
+    catalogue_destroy(c);
+    return ST_OK;
+}
+
 /* The rows that are later than all of the earlier run's came after its erasures. */
 static enum status inherit_erasures(const struct inheriting *g, double latest,
                                     struct carried *into, struct error *err)
 {
     struct erased_ids erased = g->old->erased;
+    if (!erased.n) return ST_OK;
+    TRY(find_latest_row(g, &latest, err));
     double *until = arena_take(g->then->arena, erased.n + 1, sizeof *until);
     if (!until) return mem_error(err, "erased ids", erased.n);
     for (size_t i = 0; i < erased.n; i++)
@@ -198,8 +226,7 @@ enum status hot_state_inherit(const struct settings *s, struct ckpt *ckpt,
     struct inheriting g = {.now = s, .ckpt = ckpt};
     if (!ckpt) return ST_OK;
     TRY(ckpt_read_state(ckpt, err));
-    if (!counters_read_earlier_rows(&s->data))
-        return carried_set_erased(into, ckpt_erased_ids(ckpt), err);
+    if (!counters_read_earlier_rows(&s->data) && !ckpt_erased_ids(ckpt).n) return ST_OK;
     enum status st = inherit(&g, into, err);
     buffer_close(&g.after);
     buffer_close(&g.past);
@@ -255,6 +282,36 @@ static struct hot_note describe_counter(const struct hot_plan *p, const struct s
     return describe_snapshots(p, s->spec.carried, cfg);
 }
 
+static struct hot_note describe_histories(const struct hot_plan *p,
+                                          const struct session *s, size_t i)
+{
+    const struct counter_cfg *cfg = s->histories.v[i].cfg;
+    size_t n = s->inherited.n_groups[i];
+    if (n)
+        return loaded(arena_printf(p->arena, "%zu %s", n,
+                                   counter_is_seen_items(cfg) ? "users" : "lists"));
+    return restarted("the checkpoint has none with this definition", true);
+}
+
+static struct hot_note describe_catalogue(const struct hot_plan *p,
+                                          const struct session *s)
+{
+    const struct inherited_items *taken = &s->inherited;
+    if (!p->then->retrieve)
+        return restarted("the checkpoint has no retrieval task", true);
+    if (strcmp(p->then->retrieve->item_column, p->settings->retrieve->item_column) != 0)
+        return restarted("another column names the items", true);
+    if (!taken->n_lacking)
+        return loaded(arena_printf(p->arena, "%zu items", taken->n_items));
+    struct hot_note note = loaded(arena_printf(
+        p->arena,
+        "%zu items, but %zu of them lack the new column %s until they have a row in the "
+        "training files; a side table would give it to all",
+        taken->n_items, taken->n_lacking, taken->new_column));
+    note.warns = true;
+    return note;
+}
+
 static void add_note(struct hot_state_notes *to, const char *name, struct hot_note note)
 {
     note.name = name;
@@ -277,8 +334,23 @@ enum status hot_state_describe(const struct hot_plan *plan, const struct session
             add_note(out, arena_printf(plan->arena, "counter/%s", cfg->name),
                      describe_counter(plan, s, cfg));
     }
+    for (size_t i = 0; i < s->histories.n; i++) {
+        const struct counter_cfg *cfg = s->histories.v[i].cfg;
+        if (!counter_is_untimed(cfg)) continue;
+        const char *name = counter_is_seen_items(cfg)
+                               ? "seen items"
+                               : arena_printf(plan->arena, "counter/%s", cfg->name);
+        add_note(out, name, describe_histories(plan, s, i));
+    }
+    if (s->catalogue) add_note(out, "catalogue", describe_catalogue(plan, s));
     if (c->erased.n)
         add_note(out, "erasures",
                  loaded(arena_printf(plan->arena, "%zu ids", c->erased.n)));
+    else if (ckpt_last_erasure(plan->ckpt).mark && !s->continues_job)
+        add_note(
+            out, "erasures",
+            restarted("the checkpoint is from a release that did not list the erased "
+                      "ids; run `mtps forget` on the new run too",
+                      true));
     return arena_status(plan->arena, "the plan of the hot start", err);
 }

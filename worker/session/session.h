@@ -36,6 +36,14 @@ struct session_spec {
 
 enum { SESSION_DIGEST = 2 * DATASET_DIGEST };
 
+/* What a hot start has brought of the catalogue and the histories (inheritance.h). */
+struct inherited_items {
+    const size_t *n_groups; /* [histories.n] */
+    size_t n_items;
+    const char *new_column; /* the first column of the log that those items did not have; or NULL */
+    size_t n_lacking;       /* of those items, which no row has given the new columns */
+};
+
 struct session {
     struct session_spec spec;
     struct team workers;
@@ -62,6 +70,7 @@ struct session {
     struct rates *rates; /* of a hot start, or NULL: everything learns plainly */
     struct ckpt *hot;  /* borrowed: the checkpoint that training starts hot from, or NULL */
     bool continues_job; /* that checkpoint is the followed job's own, so its counts go on */
+    struct inherited_items inherited;
     struct hot_changes *changes; /* of features and tasks since that checkpoint, or NULL */
 };
 

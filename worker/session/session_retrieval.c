@@ -1,13 +1,12 @@
 /* Only the leader reads side tables, and then tells the others the catalogue. */
 #include "worker/session/session_retrieval.h"
 
-#include <assert.h>
-
 #include "common/base/log.h"
 #include "common/config/seen.h"
 #include "data/feature/user_side.h"
 #include "data/prepared/items/collect.h"
 #include "data/prepared/items/item_rows.h"
+#include "worker/session/inheritance.h"
 
 static struct text stored_bytes(struct ckpt *ckpt, const char *name)
 {
@@ -39,36 +38,10 @@ static enum status load(struct session *s, struct ckpt *ckpt, struct error *err)
 
 /* ---- of a new model ---- */
 
-/* The earlier items are of no use if another column now names an item. */
-static enum status inherit_items(struct session *s, struct text bytes, struct error *err)
+static enum status begin(struct session *s, struct inheritance *earlier,
+                         struct error *err)
 {
-    const struct catalogue_merging how = {.adds_items = true, .keeps_steps = true};
-    struct catalogue *earlier;
-    assert(s->spec.settings->retrieve); /* or there would be no catalogue */
-    TRY(catalogue_unpack(bytes, &earlier, err));
-    bool has_same_ids =
-        !catalogue_column(earlier, s->spec.settings->retrieve->item_column);
-    enum status st =
-        has_same_ids ? catalogue_merge(s->catalogue, earlier, how, err) : ST_OK;
-    catalogue_destroy(earlier);
-    return st;
-}
-
-static enum status inherit(struct session *s, struct error *err)
-{
-    const struct text histories = stored_bytes(s->hot, HISTORIES_ARRAY);
-    const struct text catalogue = stored_bytes(s->hot, CATALOGUE_ARRAY);
-    enum status st = ST_OK;
-    if (histories.n)
-        st = histories_merge(&s->histories, histories, HISTORIES_OWN_TURNS, err);
-    histories_end_holding(&s->histories);
-    if (st == ST_OK && catalogue.n && s->catalogue) st = inherit_items(s, catalogue, err);
-    return st == ST_OK ? st : error_wrap(err, st, "%s", ckpt_path(s->hot));
-}
-
-static enum status begin(struct session *s, struct error *err)
-{
-    if (!s->spec.settings->retrieve) return inherit(s, err);
+    if (!s->spec.settings->retrieve) return inheritance_take(s, earlier, err);
     struct item_columns columns;
     enum status st = item_columns_find(s->schema, &columns, err);
     if (st == ST_OK)
@@ -77,7 +50,7 @@ static enum status begin(struct session *s, struct error *err)
         st = user_side_check(&columns, s->schema, s->tables->side[SIDE_USER], err);
     if (st == ST_OK) st = catalogue_create(columns.names, columns.n, &s->catalogue, err);
     item_columns_close(&columns);
-    return st == ST_OK ? inherit(s, err) : st;
+    return st == ST_OK ? inheritance_take(s, earlier, err) : st;
 }
 
 static enum status read_tables(struct session *s, const struct data_cfg *data,
@@ -130,11 +103,13 @@ static enum status check_catalogue(const struct session *s, struct error *err)
 }
 
 /* A run of one pass opens data.eval last, unless the seen items or the catalogue need its rows. */
-static enum status read_log(struct session *s, struct error *err)
+static enum status read_log(struct session *s, struct inheritance *earlier,
+                            struct error *err)
 {
     const struct data_cfg *data = &s->spec.settings->data;
     const struct collection into = {.catalogue = s->catalogue,
-                                    .histories = &s->histories};
+                                    .histories = &s->histories,
+                                    .earlier = inheritance_rows(earlier)};
     bool reads_held_out = s->catalogue && (seen_items(data) || seen_clock(data));
     if (s->catalogue && !seen_clock(data)) catalogue_limit_time(s->catalogue, -INFINITY);
     if (!reads_held_out) return collect_log(s->train, NULL, NULL, &into, err);
@@ -144,12 +119,14 @@ static enum status read_log(struct session *s, struct error *err)
 
 /* The rows count only for items that a table has named before. Those of the log are joined once
  * they are known. */
-static enum status collect(struct session *s, struct error *err)
+static enum status collect(struct session *s, struct inheritance *earlier,
+                           struct error *err)
 {
     const struct settings *settings = s->spec.settings;
     bool is_table = s->catalogue && settings->retrieve->catalogue == CATALOGUE_TABLE;
     if (is_table) TRY(session_join_items(s, &settings->data, err));
-    TRY(read_log(s, err));
+    TRY(read_log(s, earlier, err));
+    TRY(inheritance_settle(s, earlier, err));
     if (!is_table) TRY(session_join_items(s, &settings->data, err));
     return s->catalogue ? check_catalogue(s, err) : ST_OK;
 }
@@ -182,9 +159,12 @@ enum status session_open_retrieval(struct session *s, struct ckpt *ckpt,
     if (!has_any) return ST_OK;
     enum status st = histories_open(settings, &s->histories, err);
     fit_set_histories(s->fit, &s->histories);
-    if (st == ST_OK) st = ckpt ? load(s, ckpt, err) : begin(s, err);
-    TRY(team_agree(s->team, st, err));
-    if (!ckpt && !session_follows(s)) TRY(collect(s, err));
+    struct inheritance earlier = {0};
+    if (st == ST_OK) st = ckpt ? load(s, ckpt, err) : begin(s, &earlier, err);
+    st = team_agree(s->team, st, err);
+    if (st == ST_OK && !ckpt && !session_follows(s)) st = collect(s, &earlier, err);
+    inheritance_close(&earlier);
+    TRY(st);
     /* An export would have the side tables as they are now, so that is what evaluation measures. */
     if (ckpt && s->spec.uses == SESSION_EVAL)
         TRY(session_join_items(s, &settings->data, err));

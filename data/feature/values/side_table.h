@@ -40,6 +40,13 @@ static inline uint64_t side_table_hash(struct text key)
     return hash_id(key.s, key.n);
 }
 
+/* Names an erased item by its side_table_hash(), without being the key of anything. Checkpoints and
+ * bundles store it. */
+static inline uint64_t side_table_erased_mark(uint64_t hash)
+{
+    return hash_pair(hash, hash);
+}
+
 /* The hash of a key's columns up to column k, given the hash of those before it. */
 static inline uint64_t side_table_hash_next(uint64_t before, size_t k, struct text column)
 {

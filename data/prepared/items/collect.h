@@ -4,6 +4,7 @@
 
 #include "data/feature/item_columns.h"
 #include "data/prepared/dataset.h"
+#include "data/prepared/items/earlier_rows.h"
 #include "data/prepared/retrieval/catalogue.h"
 #include "data/prepared/retrieval/histories.h"
 
@@ -13,9 +14,12 @@ struct collection {
     uint64_t step; /* that the items of these rows get */
     bool
         times_by_step; /* it stands for the rows' times, in a followed log that has none */
+    bool takes_all;    /* the rows that training leaves out go into the catalogue too */
+    struct earlier_rows *earlier; /* is told of the positive rows; or NULL */
 };
 
-/* Both functions are collective. Each worker reads a share, and all get the same result. */
+/* Both functions are collective. Each worker reads a share, and all get the same result. The old rows
+ * of erased ids (data.counter_past) go nowhere. */
 
 /* Adds the rows of a finished log; valid and eval may be NULL. The rows that training selects go into
  * the catalogue and into all histories. Any others go only into the seen items, and with times into

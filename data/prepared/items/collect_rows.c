@@ -58,6 +58,7 @@ static enum status open_givers(struct collector *c, const struct eval_rows *eval
     c->unselected = eval->source || eval->is_apart ? ROW_LEFT_OUT : ROW_UNUSED;
     if (spec->use == USE_EVAL) c->unselected = ROW_OF_EVAL_FILES;
     if (spec->use == USE_VALID) c->unselected = ROW_UNUSED;
+    if (c->into->takes_all) c->unselected = ROW_LEARNT;
     if (is_training && eval->source) TRY(add_giver(c, eval->source, USE_EVAL, err));
     if (is_training && valid->given && !valid->source.files.n)
         TRY(add_giver(c, spec->source, USE_VALID, err));

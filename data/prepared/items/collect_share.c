@@ -1,7 +1,9 @@
 #include "data/prepared/items/collect_share.h"
 
+#include "common/base/hash.h"
 #include "common/config/seen.h"
 #include "data/feature/values/values.h"
+#include "data/raw/join/counter_past.h"
 #include "data/prepared/dataset_impl.h"
 
 #define WHAT "collecting the catalogue"
@@ -78,13 +80,33 @@ enum status share_begin(struct share_maker *m, struct error *err)
     return histories_open(m->layout->schema->settings, &m->histories, err);
 }
 
+/* ---- erased ids ---- */
+
+static const struct data_cfg *data_of(const struct share_maker *m)
+{
+    return &m->layout->schema->settings->data;
+}
+
+/* Whether a row of this time has an erased value in the column. */
+static bool is_erased(const struct share_maker *m, const char *column, struct text value,
+                      double time)
+{
+    const struct counter_past *past = data_of(m)->counter_past;
+    char room[VALUES_ID];
+    if (!past || !past->skips || !value.n) return false;
+    const struct text id = values_id_by(&data_of(m)->values, value, room);
+    return past->skips(past->arg, column, hash_id(id.s, id.n), time);
+}
+
 /* ---- the items ---- */
 
 /* The rows of one slice, on their way into a catalogue. */
 struct item_slice {
-    const struct share_maker *maker;
+    struct share_maker *maker;
     const struct page *page;
     struct catalogue *to;
+    size_t part;         /* of the share, that `to` is */
+    const double *times; /* [PAGE_ROWS] as the rows have them, or NaN */
     /* By the code of an id in the page: */
     bool is_met[MOST_CODES];
     uint32_t places[MOST_CODES];      /* SET_NONE: it is no item */
@@ -109,19 +131,38 @@ static enum status meet_item(struct item_slice *s, uint32_t code, struct error *
     return s->places[code] < n ? ST_OK : catalogue_set_cell(s->to, n, 0, spelling, err);
 }
 
+static enum status tell_earlier(const struct item_slice *s, uint32_t row, uint32_t place,
+                                struct error *err)
+{
+    struct share_maker *m = s->maker;
+    struct earlier_rows *earlier = m->into->earlier;
+    struct counter_row event = {0};
+    for (size_t i = 0; earlier->seen && i < n_counters(m); i++)
+        if (counter_is_seen_items(m->into->histories->v[i].cfg))
+            TRY(kept_counter_read(&m->counters[i], s->page, row, &event, err));
+    const struct positive_row positive = {catalogue_id(s->to, place), s->times[row],
+                                          event.key, s->part};
+    earlier_rows_note(earlier, &positive);
+    return ST_OK;
+}
+
 static enum status count_row(struct item_slice *s, uint32_t row, double time,
                              struct error *err)
 {
     const struct layout *l = s->maker->layout;
     const struct column *labels =
         &s->page->columns[l->labels + l->schema->settings->n_ranking_tasks];
-    uint32_t code = column_code(&s->page->columns[s->maker->columns[0]], row);
+    const struct column *ids = &s->page->columns[s->maker->columns[0]];
+    uint32_t code = column_code(ids, row);
+    if (is_erased(s->maker, s->maker->names[0], column_text(ids, code), s->times[row]))
+        return ST_OK;
     if (!s->is_met[code]) TRY(meet_item(s, code, err));
     uint32_t place = s->places[code];
     if (place == SET_NONE) return ST_OK;
     if (catalogue_take_time(s->to, place, time)) s->latest_rows[code] = row;
     if (!(column_number(labels, row) > 0)) return ST_OK;
     catalogue_add_count(s->to, place, 1);
+    if (s->maker->into->earlier) TRY(tell_earlier(s, row, place, err));
     return latest_rows_add(catalogue_latest(s->to), (struct latest_entry){time, place, 1},
                            err);
 }
@@ -136,8 +177,9 @@ static enum status take_cells(const struct item_slice *s, uint32_t row, double t
     if (!catalogue_take_time(s->to, s->places[code], time)) return ST_OK;
     for (size_t k = 1; k < m->n_columns; k++) {
         const struct column *cells = &s->page->columns[m->columns[k]];
-        TRY(catalogue_set_cell(s->to, s->places[code], k,
-                               column_text(cells, column_code(cells, row)), err));
+        struct text cell = column_text(cells, column_code(cells, row));
+        if (is_erased(m, m->names[k], cell, s->times[row])) cell = (struct text){NULL, 0};
+        TRY(catalogue_set_cell(s->to, s->places[code], k, cell, err));
     }
     return ST_OK;
 }
@@ -168,7 +210,11 @@ static enum status add_items(struct share_maker *m, const struct timed_slice *t,
                              size_t part, struct error *err)
 {
     const struct page_slice *rows = t->slice;
-    struct item_slice s = {.maker = m, .page = rows->page, .to = m->catalogues[part]};
+    struct item_slice s = {.maker = m,
+                           .page = rows->page,
+                           .to = m->catalogues[part],
+                           .part = part,
+                           .times = t->times};
     for (const uint32_t *row = rows->rows; row < rows->rows + rows->n; row++)
         if (part_of(m, t->roles[*row], t->times[*row]) == part)
             TRY(count_row(&s, *row, item_time(m, t->times[*row]), err));
@@ -201,6 +247,10 @@ static enum status add_events(struct share_maker *m, const struct timed_slice *t
         if (role != ROW_LEARNT && !counter_is_seen_items(to->cfg)) continue;
         TRY(kept_counter_read(&m->counters[counter], s->page, *row, &event, err));
         if (!event.event.id.n) continue;
+        double time = t->times[*row];
+        if (counter_past_skips(data_of(m)->counter_past, to->cfg, event.parts, time) ||
+            is_erased(m, to->cfg->value.text, event.event.id, time))
+            continue;
         TRY(histories_add_seen(to, &event, moment_of(role, t->times[*row]),
                                role == ROW_EVAL, err));
     }

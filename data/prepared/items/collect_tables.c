@@ -55,7 +55,10 @@ static enum status take_items(struct item_table *t, struct catalogue *c,
         char room[VALUES_ID];
         uint32_t place;
         const struct text id = side_key(t->values, raw_join_key(t->rows, row), room);
-        if (id.n) TRY(catalogue_list(c, id, &place, err));
+        if (!id.n) continue;
+        uint64_t mark = side_table_erased_mark(side_table_hash(id));
+        if (key_set_find(catalogue_erased(c), mark) == SET_NONE)
+            TRY(catalogue_list(c, id, &place, err));
     }
     return ST_OK;
 }

@@ -29,6 +29,7 @@ struct catalogue {
     uint32_t *cells;
     size_t max_items, max_times, max_cells;
     struct latest_rows latest;
+    struct key_set erased;
     struct catalogue *rests[N_RESTS]; /* both or none */
     double eval_time;                 /* INFINITY: there is no data.eval */
 };
@@ -59,6 +60,7 @@ void catalogue_destroy(struct catalogue *c)
     text_set_close(&c->texts);
     catalogue_drop_rests(c);
     latest_rows_close(&c->latest);
+    key_set_close(&c->erased);
     mem_free(c->items);
     mem_free(c->times);
     mem_free(c->cells);
@@ -110,6 +112,11 @@ uint64_t catalogue_count(const struct catalogue *c, size_t place)
     return c->items[place].count;
 }
 
+double catalogue_time(const struct catalogue *c, size_t place)
+{
+    return c->times[place];
+}
+
 bool catalogue_has_rows(const struct catalogue *c, size_t place)
 {
     return c->items[place].step != NO_ROW_YET;
@@ -132,7 +139,18 @@ enum status catalogue_lately(const struct catalogue *c, float *weights, struct e
     return latest_rows_weigh(&c->latest, catalogue_size(c), weights, err);
 }
 
+const struct key_set *catalogue_erased(const struct catalogue *c)
+{
+    return &c->erased;
+}
+
 /* ---- changing ---- */
+
+enum status catalogue_add_erased(struct catalogue *c, uint64_t mark, struct error *err)
+{
+    if (key_set_add(&c->erased, mark) != SET_NONE) return ST_OK;
+    return mem_error(err, WHAT, c->erased.n * sizeof mark);
+}
 
 struct latest_rows *catalogue_latest(struct catalogue *c)
 {
@@ -198,6 +216,12 @@ enum status catalogue_list(struct catalogue *c, struct text id, uint32_t *place,
 void catalogue_add_count(struct catalogue *c, size_t place, uint64_t n)
 {
     c->items[place].count += n;
+}
+
+void catalogue_subtract_count(struct catalogue *c, size_t place, uint64_t n)
+{
+    assert(n <= c->items[place].count);
+    c->items[place].count -= n;
 }
 
 bool catalogue_take_time(struct catalogue *c, size_t place, double time)
@@ -269,6 +293,8 @@ static enum status merge_all(struct merging *m, struct error *err)
         m->places[i] = SET_NONE;
         if (!m->leaves || !m->leaves(m->arg, from, i)) TRY(merge_item(m, i, err));
     }
+    for (size_t i = 0; i < from->erased.n; i++)
+        TRY(catalogue_add_erased(m->to, from->erased.keys[i], err));
     for (size_t i = 0; i < from->latest.n; i++) {
         struct latest_entry entry = from->latest.v[i];
         entry.place = m->places[entry.place];
@@ -352,7 +378,7 @@ enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void
  * lengths of all cells item by item (TEXT_MISSING for a missing one), and their texts. The
  * first cell is the id, and RELEASED_FORMAT ends here. FORMAT goes on with the items' times, the
  * number of ids that are spelt in another way and each as its place and its text, the latest rows,
- * the time of data.eval, the number of rests, and those. */
+ * the number of erased items and their marks, the time of data.eval, the number of rests, and those. */
 
 static void pack_spellings(const struct catalogue *c, struct buffer *out)
 {
@@ -398,6 +424,8 @@ void catalogue_pack(const struct catalogue *c, struct buffer *out)
     pack(out, c->times, n * sizeof *c->times);
     pack_spellings(c, out);
     pack_text(out, (const char *)c->latest.v, c->latest.n * sizeof *c->latest.v);
+    pack_u64(out, c->erased.n);
+    pack(out, c->erased.keys, c->erased.n * sizeof *c->erased.keys);
     pack(out, &c->eval_time, sizeof c->eval_time);
     pack_u64(out, c->rests[0] ? N_RESTS : 0);
     for (size_t k = 0; k < N_RESTS && c->rests[k]; k++) catalogue_pack(c->rests[k], out);
@@ -492,6 +520,16 @@ static enum status unpack_latest(struct unpacker *u, struct catalogue *c,
     return ST_OK;
 }
 
+static enum status unpack_erased(struct unpacker *u, struct catalogue *c,
+                                 struct error *err)
+{
+    uint64_t n = unpack_u64(u);
+    const uint64_t *marks = unpack(u, n, sizeof *marks);
+    if (u->bad) return damaged(err);
+    for (size_t i = 0; i < n; i++) TRY(catalogue_add_erased(c, marks[i], err));
+    return ST_OK;
+}
+
 /* The caller destroys *c also after a failure. */
 static enum status unpack_one(struct unpacker *u, struct catalogue **c, uint64_t *n_rests,
                               struct error *err)
@@ -506,6 +544,7 @@ static enum status unpack_one(struct unpacker *u, struct catalogue **c, uint64_t
     TRY(unpack_times(u, *c, err));
     TRY(unpack_spellings(u, *c, err));
     TRY(unpack_latest(u, *c, err));
+    TRY(unpack_erased(u, *c, err));
     const double *eval_time = unpack(u, 1, sizeof *eval_time);
     if (!eval_time || isnan(*eval_time)) return damaged(err);
     (*c)->eval_time = *eval_time;

@@ -53,6 +53,8 @@ struct text catalogue_id(const struct catalogue *c, size_t place);
 /* The s of a missing cell is NULL. The first cell is the id as the files spell it. */
 struct text catalogue_cell(const struct catalogue *c, size_t place, size_t column);
 uint64_t catalogue_count(const struct catalogue *c, size_t place);
+/* The time of the row that the item's cells come from, or -INFINITY. */
+double catalogue_time(const struct catalogue *c, size_t place);
 /* False for an item of catalogue_list() until rows of it, positive or not, are merged. */
 bool catalogue_has_rows(const struct catalogue *c, size_t place);
 /* The step of catalogue_merge() in which the item last had a row. */
@@ -63,7 +65,14 @@ double catalogue_split_time(const struct catalogue *c);
 enum status catalogue_lately(const struct catalogue *c, float *weights,
                              struct error *err) MUST_USE;
 
+/* The side_table_erased_mark() of each item that `mtps forget` has erased, in the order of erasing.
+ * A side table does not bring these back. A merge hands them on. */
+const struct key_set *catalogue_erased(const struct catalogue *c);
+
 /* ---- changing ---- */
+
+enum status catalogue_add_erased(struct catalogue *c, uint64_t mark,
+                                 struct error *err) MUST_USE;
 
 /* They are sorted, and whoever changes them leaves them so. */
 struct latest_rows *catalogue_latest(struct catalogue *c);
@@ -82,6 +91,8 @@ enum status catalogue_add(struct catalogue *c, struct text id, uint32_t *place,
 enum status catalogue_list(struct catalogue *c, struct text id, uint32_t *place,
                            struct error *err) MUST_USE;
 void catalogue_add_count(struct catalogue *c, size_t place, uint64_t n);
+/* The item has at least n. */
+void catalogue_subtract_count(struct catalogue *c, size_t place, uint64_t n);
 /* Whether a row of this time replaces the item's cells, which then have its time. A row without a
  * time has -INFINITY. */
 bool catalogue_take_time(struct catalogue *c, size_t place, double time);

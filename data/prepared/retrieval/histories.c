@@ -187,6 +187,15 @@ static double moment_of(const struct group_history *g, size_t j)
     return g->moments ? g->moments[j] : MOMENT_LEARNT;
 }
 
+bool histories_have_learnt(const struct counter_histories *c, uint64_t group,
+                           struct text id)
+{
+    const struct group_history *g = histories_find(c, group);
+    uint32_t code = text_set_find(&c->ids, id);
+    size_t j = code == SET_NONE ? g->n : find_seen(c, g, code);
+    return j < g->n && moment_of(g, j) == MOMENT_LEARNT;
+}
+
 static enum status set_moment(struct group_history *g, size_t j, double moment,
                               struct error *err)
 {

@@ -86,6 +86,9 @@ static inline bool histories_has_seen(const struct group_history *g, size_t j,
 {
     return !g->moments || g->moments[j] < moment || g->moments[j] >= MOMENT_LEFT_OUT;
 }
+/* For the seen items: whether a row of this group and id has been learnt. */
+bool histories_have_learnt(const struct counter_histories *c, uint64_t group,
+                           struct text id);
 /* Appends the state that a bundle has for the i-th group (data/feature/counters/state.h), or nothing
  * if it is empty. With `before_eval`, it has what the group's first row in data.eval has seen. */
 void histories_state(const struct counter_histories *c, size_t i, bool before_eval,

@@ -75,6 +75,17 @@ enum status latest_rows_add(struct latest_rows *l, struct latest_entry entry,
     return ST_OK;
 }
 
+bool latest_rows_have(const struct latest_rows *l, double time, uint32_t place)
+{
+    const struct latest_entry key = {.time = time, .place = place};
+    return l->n && bsearch(&key, l->v, l->n, sizeof key, newest_first);
+}
+
+bool latest_rows_reach(const struct latest_rows *l, double time)
+{
+    return l->n < LATEST_ENTRIES || time >= l->v[l->n - 1].time;
+}
+
 enum status latest_rows_unite(struct latest_rows *l, const struct latest_rows *other,
                               struct error *err)
 {

@@ -6,6 +6,7 @@
 #ifndef MTPS_DATA_PREPARED_RETRIEVAL_LATEST_ROWS_H
 #define MTPS_DATA_PREPARED_RETRIEVAL_LATEST_ROWS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -33,6 +34,11 @@ enum status latest_rows_add(struct latest_rows *l, struct latest_entry entry,
 /* Sorts all entries and drops the old ones. The functions below need sorted entries, and leave them
  * sorted. */
 void latest_rows_sort(struct latest_rows *l);
+
+/* Whether it has rows of this item and time. */
+bool latest_rows_have(const struct latest_rows *l, double time, uint32_t place);
+/* Whether it has all rows of this time, because it has dropped only older ones. */
+bool latest_rows_reach(const struct latest_rows *l, double time);
 
 /* Adds the entries of another reading of the log. A row that both have counts once. */
 enum status latest_rows_unite(struct latest_rows *l, const struct latest_rows *other,

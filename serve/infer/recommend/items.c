@@ -112,6 +112,27 @@ static enum status add_item(struct item_index *items, struct text id, uint32_t o
     return ST_OK;
 }
 
+/* Adds the keys of the table of items, but for the erased ones. */
+static enum status add_listed(struct item_index *items, const struct side_table *listing,
+                              struct error *err)
+{
+    const struct loaded_catalogue *c = &items->model->catalogue;
+    struct key_set erased = {0};
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < c->n_erased; i++)
+        if (key_set_add(&erased, c->erased[i]) == SET_NONE)
+            st = mem_error(err, "items", c->n_erased * sizeof *c->erased);
+    for (size_t row = 0; st == ST_OK && row < listing->n_rows; row++) {
+        const struct text id = side_table_cell(listing, row, listing->n_cells - 1);
+        bool is_erased =
+            erased.n && id.n &&
+            key_set_find(&erased, side_table_erased_mark(key_of(items, id))) != SET_NONE;
+        if (!is_erased) st = add_item(items, id, NO_ROW, err);
+    }
+    key_set_close(&erased);
+    return st;
+}
+
 static enum status list_items(struct item_index *items, struct error *err)
 {
     const struct loaded_catalogue *c = &items->model->catalogue;
@@ -126,9 +147,7 @@ static enum status list_items(struct item_index *items, struct error *err)
     TRY(arena_status(&items->arena, "items", err));
     for (uint32_t row = 0; row < c->cells.n_rows; row++)
         TRY(add_item(items, side_table_cell(&c->cells, row, 0), row, err));
-    for (size_t row = 0; row < n_listed; row++)
-        TRY(add_item(items, side_table_cell(listing, row, listing->n_cells - 1), NO_ROW,
-                     err));
+    if (c->listing_table) TRY(add_listed(items, listing, err));
     /* The key of a table is a column of an earlier one. */
     for (size_t t = 1; t < c->n_tables; t++)
         for (size_t i = 0; t != c->listing_table && i < items->n; i++)

@@ -39,6 +39,13 @@ static enum status open_sections(struct mtps_model *m, size_t n_cells, struct er
                            &lately, err));
     m->catalogue.lately = lately ? lately->data : NULL;
     m->catalogue.counts = counts->data;
+    const struct bundle_section *erased = bundle_find(b, CATALOGUE_MEMBER "/erased");
+    if (erased) {
+        TRY(lookup_section(b, CATALOGUE_MEMBER, "erased", SECTION_U64, SIZE_MAX, 0,
+                           &erased, err));
+        m->catalogue.erased = erased->data;
+        m->catalogue.n_erased = erased->rows;
+    }
     m->catalogue.cells = (struct side_table){.n_rows = counts->rows,
                                              .n_cells = n_cells,
                                              .stride = n_cells,

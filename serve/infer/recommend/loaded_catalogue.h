@@ -3,6 +3,7 @@
  *
  *   catalogue/counts   [n]          the positive training rows of each item
  *   catalogue/lately   [n]          the weight of its latest rows; release 0.4.0 wrote none
+ *   catalogue/erased   [e]          side_table_erased_mark() of the keys that are no items; optional
  *   catalogue/offsets  [n * c + 1]  as in a side table, for the c columns of the header
  *   catalogue/bytes    [bytes]
  *
@@ -40,6 +41,8 @@ struct loaded_catalogue {
     bool is_there;
     struct side_table cells; /* without keys */
     const uint32_t *counts;
+    const uint64_t *erased; /* [n_erased] */
+    size_t n_erased;
     const float *
         lately; /* or NULL, and then the bundle keeps its release's rules for unknown users */
     size_t

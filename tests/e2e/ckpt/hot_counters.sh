@@ -67,6 +67,12 @@ expect_exit 0 "a followed job goes on from a finished run" hot f3 d2 new "${foll
 served f3
 expect_exit 0 "also if its folder has the earlier days" hot f123 d2 whole "${follow[@]}"
 served f123
+mkdir growing
+cp day1.csv growing
+expect_exit 0 "(it stops after the first of them)" hot stopped d2 growing "${follow[@]}"
+cp day[23].csv growing
+expect_exit 0 "and resumes" hot stopped d2 growing "${follow[@]}"
+same "to the same bits" "$(digest f123)" "$(digest stopped)"
 expect_exit 0 "(two followed days)" train f12 first "${follow[@]}"
 expect_exit 0 "a finished run goes on from a followed job" hot after f12 day3.csv
 values after day3.csv

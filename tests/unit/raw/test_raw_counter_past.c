@@ -23,6 +23,7 @@ static const char *const names[N_COUNTER_KINDS] = {"a", "b", "c", "d", "e",
                                                    "f", "g", "h", "i"};
 static const size_t which[N_COUNTER_KINDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8};
 static struct counter_past past;
+static struct text_cfg where; /* for add_snapshots() */
 
 /* Four rows have each time, and the counters' periods are stretched to several of those. */
 static void set_up(struct raw_sample *s)
@@ -44,6 +45,7 @@ static void set_up(struct raw_sample *s)
     s->data.cache = s->dir.path;
     s->data.counter_past = &past;
     past = (struct counter_past){0};
+    where.text = NULL;
 }
 
 static void write_rows(struct raw_sample *s, size_t first, size_t end)
@@ -79,6 +81,7 @@ static void add_snapshots(struct raw_sample *s, size_t first, size_t end,
                                              .sources = &source,
                                              .n_sources = 1,
                                              .most_pending = most_pending,
+                                             .where = where.text ? &where : NULL,
                                              .take = list_group,
                                              .arg = groups};
     write_rows(s, first, end);
@@ -176,6 +179,36 @@ static void test_files_may_be_cut_among_rows_of_one_time(void **state)
     }
 }
 
+static void expect_same_states(const struct buffer *a, const struct buffer *b)
+{
+    for (const struct counter_cfg *c = counters; c < counters + N_COUNTER_KINDS; c++) {
+        const struct counter_snapshot x =
+            counter_past_find((struct text){a->text, a->n}, c).v[0];
+        const struct counter_snapshot y =
+            counter_past_find((struct text){b->text, b->n}, c).v[0];
+        assert_int_equal(x.bytes.n, y.bytes.n);
+        assert_memory_equal(x.keys, y.keys,
+                            x.bytes.n - (size_t)((const char *)x.keys - x.bytes.s));
+    }
+}
+
+/* The earlier run has counted a file of three days, of which `where` now selects the second. */
+static void test_rows_that_are_held_back_leave_the_states(void **state)
+{
+    struct raw_sample *s = *state;
+    struct buffer two_days = {0}, earlier = {0}, selected = {0};
+    set_up(s);
+    add_snapshots(s, 0, (size_t)2 * DAY, 0, &two_days);
+    add_snapshots(s, 0, ROWS, ALL_PENDING, &earlier);
+    go_on_from(&earlier);
+    where.text = "t >= 1650844800 + 30 * 250 and t < 1650844800 + 60 * 250";
+    add_snapshots(s, 0, ROWS, 0, &selected);
+    expect_same_states(&two_days, &selected);
+    buffer_close(&two_days);
+    buffer_close(&earlier);
+    buffer_close(&selected);
+}
+
 static void test_cut_snapshots_are_not_valid(void **state)
 {
     struct raw_sample *s = *state;
@@ -195,6 +228,7 @@ int main(void)
         TEST(test_each_day_goes_on_from_the_last),
         TEST(test_folded_rows_are_served_by_the_snapshot_before),
         TEST(test_files_may_be_cut_among_rows_of_one_time),
+        TEST(test_rows_that_are_held_back_leave_the_states),
         TEST(test_cut_snapshots_are_not_valid)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

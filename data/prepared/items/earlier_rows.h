@@ -1,0 +1,38 @@
+/* The positive rows that the catalogue of a hot start has counted already. Collecting counts all rows
+ * and notes those that are repeated, which are subtracted at the end. So an item's count is at least
+ * that of either run, even where rows are mistaken for each other. */
+#ifndef MTPS_DATA_PREPARED_ITEMS_EARLIER_ROWS_H
+#define MTPS_DATA_PREPARED_ITEMS_EARLIER_ROWS_H
+
+#include "common/base/team.h"
+#include "data/prepared/retrieval/catalogue.h"
+#include "data/prepared/retrieval/histories.h"
+
+/* Set the first three members, and zero the rest. */
+struct earlier_rows {
+    struct catalogue *catalogue; /* the earlier run's; borrowed, like the next */
+    /* These tell about rows without times. With the earlier run's seen items, a row is repeated if its
+     * user and item have been learnt. */
+    const struct counter_histories *seen;
+    bool repeats_all;
+    struct repeated_rows {
+        uint64_t in[N_RESTS + 1]; /* by `part` */
+    } * repeated; /* for each item of `catalogue`, among the rows of this worker */
+};
+/* Close it also after a failure. */
+enum status earlier_rows_open(struct earlier_rows *e, struct error *err) MUST_USE;
+void earlier_rows_close(struct earlier_rows *e);
+
+struct positive_row {
+    struct text item; /* as catalogue_id() spells it */
+    double time;      /* or NaN */
+    uint64_t user;    /* its group in the seen items; it is read only if e->seen is set */
+    size_t part; /* the kind of the rest that it goes to, or N_RESTS if it is learnt */
+};
+void earlier_rows_note(struct earlier_rows *e, const struct positive_row *row);
+
+/* Collective. Corrects the counts of a catalogue that has been given the earlier one and the rows. */
+enum status earlier_rows_subtract(struct earlier_rows *e, struct catalogue *from,
+                                  const struct team *team, struct error *err) MUST_USE;
+
+#endif

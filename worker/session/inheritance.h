@@ -1,0 +1,33 @@
+/* What a hot start takes of the earlier run's catalogue and histories (docs/hot-start-rules.md). */
+#ifndef MTPS_WORKER_SESSION_INHERITANCE_H
+#define MTPS_WORKER_SESSION_INHERITANCE_H
+
+#include "data/prepared/items/earlier_rows.h"
+#include "worker/session/session.h"
+
+/* It lives while the session collects its rows. A zeroed struct is that of a cold start. */
+struct inheritance {
+    struct earlier_rows
+        rows; /* whose catalogue is owned here, and NULL if none goes on */
+    struct settings *settings;  /* the earlier run's */
+    struct histories histories; /* and its seen items, if `rows` needs them */
+};
+
+/* Fills the session's catalogue and histories, which are empty, from s->hot, and s->inherited.
+ * Close the result also after a failure. */
+enum status inheritance_take(struct session *s, struct inheritance *out,
+                             struct error *err) MUST_USE;
+void inheritance_close(struct inheritance *h);
+
+/* For struct collection. */
+static inline struct earlier_rows *inheritance_rows(struct inheritance *h)
+{
+    return h->rows.catalogue ? &h->rows : NULL;
+}
+
+/* Collective, after the rows have been collected. Counts once those that both runs have read, and
+ * gives the earlier items the columns that are new. */
+enum status inheritance_settle(struct session *s, struct inheritance *h,
+                               struct error *err) MUST_USE;
+
+#endif
