@@ -4,9 +4,11 @@ import collections
 import re
 
 import observe
+from setup import LIST_LENGTH
 from traffic import N_USERS
 
 UNLEARNT = ("set aside", "rolled back")
+STRANGER = 10**9  # a user without rows
 
 
 class Evidence:
@@ -15,9 +17,11 @@ class Evidence:
         self.looks, self.first_look = job.looks, job.first_look
         self.traces = observe.traces(job)
         self.user_counts = observe.user_counts(job) if world.setup.unseen else {}
-        self.lists = observe.lists(job, range(N_USERS)) if world.setup.retrieves else None
         self.versions = {number: observe.version(job, number) for number in job.versions()}
         self.passes = job.passes()
+        self.offers, self.served_lists = {}, None  # all items that a model may recommend, and the default lists
+        if world.setup.retrieves:
+            self._ask_for_lists(job)
         # A program from before the series of notices is judged by its warnings alone.
         self.has_notices = any(name.startswith("notices_total/") for look in self.looks for name in look.metrics)
         self._passes_of_path = collections.defaultdict(list)
@@ -25,6 +29,15 @@ class Evidence:
             p["look"] = self._look_of_pass(p["pass"])
             for path in set(p["files"]):
                 self._passes_of_path[path].append(p)
+
+    def _ask_for_lists(self, job):
+        """The served version is asked only if it has learnt all that the checkpoint has."""
+        users, models = [*range(N_USERS), STRANGER], ["run"]
+        learnt = [p for p in self.passes if p["outcome"] not in UNLEARNT]
+        if learnt and learnt[-1].get("version") == max(self.versions, default=0):
+            models.append("served")
+            self.served_lists = observe.lists(job, "served", users, "--top-k", str(LIST_LENGTH))
+        self.offers = {model: observe.lists(job, model, users, "--by", "next", "--top-k", "10000") for model in models}
 
     def _look_of_pass(self, number):
         """The first look by which the job reported the pass."""

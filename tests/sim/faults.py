@@ -10,7 +10,7 @@ import signal
 
 from clock import DAY, HOUR, YEAR
 from setup import CALM
-from traffic import COLUMNS, N_ITEMS, N_USERS
+from traffic import COLUMNS, N_USERS
 from writers import Logrotate, Spark, SparkStream, encode
 
 ALL = []
@@ -244,7 +244,7 @@ def side_broken(w, rng):
     w.disk.remove(w.side.name)
     lines = w.side.new_lines()
     if how != "missing":
-        w.side.write(lines[: N_ITEMS // 3] if how == "cut off" else lines + lines[:1], done=how != "cut off")
+        w.side.write(lines[: len(lines) // 3] if how == "cut off" else lines + lines[:1], done=how != "cut off")
     yield end
     w.tell("the side table is repaired")
     w.side.rewrite()
@@ -261,7 +261,7 @@ def side_marker_first(w, rng):
     w.disk.remove(w.side.name)
     w.disk.replace("items/_SUCCESS", "", mtime=written)
     w.clock.advance(1)
-    w.side.write(lines[: N_ITEMS // w.side.N_PARTS], done=False, mtime=written - 5)
+    w.side.write(lines[: len(lines) // w.side.N_PARTS], done=False, mtime=written - 5)
     yield end
     w.tell("rsync copies the other parts")
     w.side.write(lines, done=False, mtime=written - 5)
@@ -319,7 +319,7 @@ def events_with_wrong_time(w, rng):
         for chunk in w.traffic.between(tick - 1, tick):
             chunk.labels_may_be_unknown = chunk.labels_may_be_missed = True
     else:
-        w.events.extra[tick] = [(w.setup.end_of(tick) + error + i, N_USERS, N_ITEMS) for i in range(2)]
+        w.events.extra[tick] = [(w.setup.end_of(tick) + error + i, N_USERS, w.setup.n_items) for i in range(2)]
     yield tick
     w.tell(f"{'all' if are_all else 'two'} likes are dated {error / HOUR:+.0f} h")
 
@@ -485,7 +485,7 @@ def flood(w, rng):
         enlarge(w, tick, 260, w.setup.parts)
         for row in spoil(w.traffic.chunks[tick], "a flood"):
             if rng.random() < 0.35:
-                row.item, row.click = 1, int(rng.random() < 0.8)
+                row.item, row.click = w.setup.first_item(tick) | 1, int(rng.random() < 0.8)
     yield first
     raise_alarm(w, "a flood", first, end)
 

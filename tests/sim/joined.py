@@ -4,7 +4,6 @@ import math
 
 import plain
 from clock import HOUR
-from traffic import N_ITEMS
 
 
 class EventLog:
@@ -71,14 +70,14 @@ class SideTable:
 
     def new_lines(self, inverted=False):
         self.edition += 1
-        return [f"{item},{'ba'[item % 2 ^ inverted]},{self.edition}\n" for item in range(N_ITEMS)]
+        return [f"{item},{'ba'[item % 2 ^ inverted]},{self.edition}\n" for item in range(self.world.setup.n_items)]
 
     def write(self, lines, done, mtime=None):
         head = "item,grade,edition\n"
         if not self.is_folder:
             self.disk.replace(self.name, head + "".join(lines))
             return
-        size = N_ITEMS // self.N_PARTS
+        size = self.world.setup.n_items // self.N_PARTS
         for i in range(0, len(lines), size):
             self.disk.replace(f"items/part-{i // size}-e{self.edition}.csv", head + "".join(lines[i : i + size]), mtime)
         if done:

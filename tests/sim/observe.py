@@ -10,8 +10,8 @@ import os
 import struct
 from typing import NamedTuple
 
-from setup import COUNTER_UNIT, ROW_UNIT
-from traffic import N_ITEMS, N_SLOTS, N_USERS, click_rate
+from setup import COUNTER_UNIT, N_ALIVE, ROW_UNIT
+from traffic import N_SLOTS, N_USERS, click_rate
 
 
 class Trace(NamedTuple):
@@ -49,24 +49,24 @@ def user_counts(job):
     return {int(key): int(count) for key, count, *_ in _table(job, "user")}
 
 
-def lists(job, users):
-    """All items that the checkpoint recommends to each user. None if it gives no lists."""
+def lists(job, model, users, *options):
+    """What the checkpoint or a version recommends to each user, the best first. None if it gives no lists."""
     name = f"asked.{job.world.setup.format}"
     lines = ["user", *users] if name.endswith(".csv") else [json.dumps({"user": user}) for user in users]
     with open(os.path.join(job.root, name), "w") as file:
         file.writelines(f"{line}\n" for line in lines)
-    text = job.ask("recommend", "run", "-i", name, "--by", "next", "--top-k", "10000")
+    text = job.ask("recommend", model, "-i", name, *options)
     if text is None:
         return None
-    found = {user: set() for user in users}
+    found = {user: [] for user in users}
     for line in csv.DictReader(text.splitlines()):
-        found[int(line["user"])].add(line["item"])
+        found[int(line["user"])].append(int(line["item"]))
     return found
 
 
 class Version(NamedTuple):
     inputs: frozenset  # a server refuses a request with any other
-    loss: float  # of the task click, expected on healthy traffic
+    loss: float  # of the task click, expected on healthy traffic of the first tick's items
     editions: tuple  # of each row of its side table
 
 
@@ -76,7 +76,7 @@ class _Value(ctypes.Structure):
 
 _MTPS_INTEGER = 2
 _PROBES = [
-    {"user": 7 * i % N_USERS, "item": i // 2, "hint": i % 2, "slot": i // 4 % N_SLOTS} for i in range(2 * N_ITEMS)
+    {"user": 7 * i % N_USERS, "item": i // 2, "hint": i % 2, "slot": i // 4 % N_SLOTS} for i in range(2 * N_ALIVE)
 ]
 
 

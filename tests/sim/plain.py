@@ -1,4 +1,4 @@
-"""The plain model: labels, counters and eviction, computed the slow and obvious way from the true log."""
+"""The plain model: labels, counters, eviction and lists, computed the slow and obvious way from the true log."""
 
 import collections
 import itertools
@@ -16,9 +16,22 @@ def liked_rows(traffic):
     return {number: min(likes) for number, likes in own.items() if likes}
 
 
-def unseen_items(rows, user):
-    """The items of these rows that the user has in none of them."""
-    return {str(r.item) for r in rows} - {str(r.item) for r in rows if r.user == user}
+def unseen_items(catalogue, rows, user):
+    """The items that the user has in none of these rows."""
+    return catalogue - {r.item for r in rows if r.user == user}
+
+
+def is_popular_lately(items, rows, catalogue):
+    """Whether these are the most clicked items if a click's weight halves every so many later clicks."""
+    clicks = sorted((r for r in rows if r.click), key=lambda r: -r.time)
+    for half_life in (2**k for k in range(len(clicks).bit_length() + 1)):
+        weights = collections.Counter()
+        for later, row in enumerate(clicks):
+            weights[row.item] += 0.5 ** (later / half_life)
+        # Clicks of one second have no order.
+        if all(1.01 * weights[item] >= weights[other] for item in items for other in catalogue - set(items)):
+            return True
+    return False
 
 
 def silences(traffic, heartbeats):

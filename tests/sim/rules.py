@@ -2,7 +2,7 @@
 
 1. Every sound row is learnt exactly once, or a warning and a metric say why not.
 2. Its labels and counters are those of a plain join over the true log, or are reported as unknown.
-   The catalogue and the seen items of a retrieval task are those of the learnt rows.
+   The catalogue, the seen items and the served lists of a retrieval task are those of the learnt rows.
 3. No served version is clearly worse than the one before, or refuses a request that worked, without a
    warning or a rollback.
 4. When the faults end, the job catches up by itself.
@@ -18,10 +18,9 @@ import signal
 from typing import NamedTuple
 
 import plain
-from evidence import UNLEARNT, about_pass, about_paths, assign
+from evidence import STRANGER, UNLEARNT, about_pass, about_paths, assign
 from faults import LASTING_CHANGE
-from setup import CALM, COUNTERS, MAX_COUNTER, WAIT
-from traffic import N_ITEMS
+from setup import CALM, COUNTERS, LIST_LENGTH, MAX_COUNTER, WAIT
 
 # A model that has learnt nothing has a loss of 0.67, and the best has 0.44. One pass of the log shows
 # a difference of this size at about three standard deviations.
@@ -33,6 +32,7 @@ MAX_FALSE_ALARMS = 4  # in one seed; more mean that the guard has not recovered
 
 _GUARD_KINDS = ("pass_set_aside", "pass_suspect", "model_held")
 _HELD_KINDS = ("model_held", "version_held", "other_job_served")
+_CANDIDATES = 200  # that a request ranks by default
 _OPEN_PASS = 0  # the rows that wait for follow.min_rows at the end
 _REPEAT_RULES = ("duplicate", "seen_rows")
 
@@ -314,15 +314,20 @@ class _Judge:
         sessions = sorted((n + 1 for at, n in values.items() if at < row.time), reverse=True)
         return expected < value <= expected + len(earlier) + sum(sessions[: len(earlier)])
 
+    def eviction_clock(self):
+        """The end of the log, the error of an id's age, and whether old ids must be gone."""
+        s = self.setup
+        # Where a pass spans many ticks, its ids count as seen at its end.
+        knows_when = self.w.writer.keeps_files and s.min_rows == 1 and not self.w.restarts
+        knows_when &= not s.outage  # The clock of the log follows a jump only hours later.
+        return s.end_of(s.n_ticks - 1), 2 * s.period, knows_when  # It moves by whole deliveries.
+
     def eviction_follows_the_log(self):
         s = self.setup
         if not s.unseen:
             return
         counts, (sure, doubtful) = self.e.user_counts, self.rows_by_user()
-        end, slack = s.end_of(s.n_ticks - 1), 2 * s.period  # The clock of the log moves by whole deliveries.
-        # Where a pass spans many ticks, its ids count as seen at its end.
-        knows_when = self.w.writer.keeps_files and s.min_rows == 1 and not self.w.restarts
-        knows_when &= not s.outage  # The clock of the log follows a jump only hours later.
+        end, slack, knows_when = self.eviction_clock()
         lost, kept = [], []
         for user, rows in sure.items():
             times = sorted(row.time for row, _ in rows if row.number in self.e.traces)
@@ -337,17 +342,62 @@ class _Judge:
             self.breach(2, "not evicted", f"{len(kept)} users have long been away but stay, such as {kept[0]}")
 
     def lists_follow_the_log(self):
-        """The catalogue and the seen items are those of the rows that the model has learnt."""
         rows = [row for row in self.w.traffic.rows if row.number in self.e.traces]
-        if not self.setup.retrieves or not rows:
+        for model, offers in self.e.offers.items() if rows else ():
+            if offers is None:
+                self.breach(2, "no lists", f"{model} recommends nothing")
+                continue
+            catalogue = set(offers[STRANGER])
+            self.check_catalogue(model, catalogue, rows)
+            self.check_seen_items(model, catalogue, offers, rows)
+            if model == "served":
+                self.check_served_lists(catalogue, offers, rows)
+
+    def check_seen_items(self, model, catalogue, offers, rows):
+        """A negative that the sampling has dropped leaves no trace, but was seen if its pass is learnt."""
+        sure, possible = list(rows), list(rows)
+        for chunk in self.chunks if self.setup.keep < 1 else ():
+            counts = self.is_counted(chunk)
+            sure += chunk.rows if counts and self.learnt(chunk) and chunk.tick not in self.open_ticks() else ()
+            possible += chunk.rows if counts is not False else ()
+        for user, items in offers.items():
+            odd = set(items) - plain.unseen_items(catalogue, sure, user)
+            odd |= plain.unseen_items(catalogue, possible, user) - set(items)
+            if odd or len(set(items)) < len(items):
+                self.breach(2, "wrong list", f"what {model} offers user {user} is wrong in {sorted(odd)[:5]}")
+
+    def check_catalogue(self, model, catalogue, rows):
+        """An item is there from its first learnt row on, until it has had none for evict.unseen."""
+        s, (end, slack, knows_when) = self.setup, self.eviction_clock()
+        alive = possible = {r.item for r in rows}
+        if s.unseen:
+            sure, doubtful = self.rows_by_user()
+            timed = [r for found in sure.values() for r, _ in found if r.number in self.e.traces]
+            alive = {r.item for r in timed if end - r.time < s.unseen - slack}
+            if knows_when:
+                recent = {r.item for r in timed if end - r.time <= 1.1 * s.unseen + 2 * slack}
+                possible = possible & (recent | {r.item for found in doubtful.values() for r in found})
+        if alive - catalogue:
+            self.breach(2, "item missing", f"{model} lacks the items {sorted(alive - catalogue)[:5]}")
+        if catalogue - possible:
+            self.breach(2, "dead item", f"{model} offers the items {sorted(catalogue - possible)[:5]}")
+
+    def check_served_lists(self, catalogue, offers, rows):
+        """The default score puts the newest items first. A user is known from the first click on."""
+        lists = self.e.served_lists
+        if lists is None:
+            self.breach(2, "no lists", "the served version answers no request for its default lists")
             return
-        if self.e.lists is None:
-            self.breach(2, "no lists", "the checkpoint recommends nothing")
-            return
-        wrong = [user for user, items in self.e.lists.items() if items != plain.unseen_items(rows, user)]
-        if wrong:
-            odd = sorted(self.e.lists[wrong[0]] ^ plain.unseen_items(rows, wrong[0]))[:5]
-            self.breach(2, "wrong list", f"{len(wrong)} users get wrong lists; that of {wrong[0]} differs in {odd}")
+        known = {r.user for r in rows if r.click} if len(catalogue) <= _CANDIDATES else set()
+        for user, items in lists.items():
+            unseen = set(offers[user])
+            choice = unseen if user in known else unseen & set(items)
+            if items != sorted(choice, reverse=True)[:LIST_LENGTH] or len(items) < min(LIST_LENGTH, len(unseen)):
+                self.breach(2, "wrong served list", f"user {user} gets {items}")
+        # An item that has left the catalogue loses its clicks, and a wrong time is corrected.
+        are_times_plain = self.setup.has_time and not self.setup.unseen and all(r.time == r.true_time for r in rows)
+        if are_times_plain and not plain.is_popular_lately(lists[STRANGER], rows, catalogue):
+            self.breach(2, "not popular lately", f"a user without rows gets {lists[STRANGER]}")
 
     # ---- rule 3 ----
 
@@ -371,7 +421,7 @@ class _Judge:
     def served_tables_are_whole(self):
         for number, version in self.e.versions.items():
             editions = version.editions if version else ()
-            if editions and (len(editions) != N_ITEMS or set(editions) - self.w.side.whole):
+            if editions and (len(editions) != self.setup.n_items or set(editions) - self.w.side.whole):
                 self.breach(3, "broken table served", f"version {number} has a side table that was not whole")
 
     def check_rollback(self, number, restored):

@@ -4,12 +4,13 @@ The log is written in ticks, usually of an hour. Faults end CALM ticks before th
 """
 
 import calendar
-import random
 from dataclasses import dataclass
 
 from clock import DAY, HOUR, MINUTE
 
 CALM = 6
+N_ALIVE = 30  # items at any time
+LIST_LENGTH = 5  # that a client asks for
 WAIT = 10 * MINUTE  # for a like
 SESSION_GAP = 45 * MINUTE
 DELAY, WINDOW, HALF_LIFE = 20 * MINUTE, 4 * HOUR, 3 * HOUR
@@ -64,6 +65,18 @@ class Setup:
     guard: str
     checkpoint_passes: int
     retrieves: bool = False
+    births: int = 0  # items that are born in each tick, while as many die
+    relaunch: int | None = None  # the tick in which all items are replaced at once
+
+    def first_item(self, tick):
+        """The oldest of the items that are alive. None of them outlives an outage."""
+        turns = [self.relaunch, self.outage and self.outage[0]] if self.births else []
+        return self.births * tick + N_ALIVE * sum(turn is not None and tick >= turn for turn in turns)
+
+    @property
+    def n_items(self):
+        """All that are ever alive."""
+        return self.first_item(self.n_ticks - 1) + N_ALIVE
 
     def time_of(self, tick):
         """When the tick begins."""
@@ -113,7 +126,10 @@ def draw(rng):
     )
     if s.counter and chance(0.6):
         s.counter = rng.choice(["clicks", "window", "decay", "rate", *["likes", "likes"] * s.events])
-    s.retrieves = random.Random(repr(s)).random() < 0.15  # It changes none of the later draws.
+    s.retrieves = chance(0.2)
+    if chance(0.7 if s.retrieves else 0.3):
+        s.births = rng.choice([3, 6])
+        s.relaunch = rng.randrange(3, n_ticks) if chance(0.3) else None
     return s
 
 
@@ -153,6 +169,8 @@ def configuration(s, folders, complete):
         tasks["next"] = {"label": "click", "retrieve": {"item": "what", "user_side": {"of": "who"}, "negatives": 8}}
     if s.unseen:
         tables["user"] = {"evict": {"unseen": s.unseen}}
+    if s.unseen and s.retrieves:
+        tables["what"]["evict"] = {"unseen": s.unseen}
     if s.keep < 1:
         data["negatives"] = {"keep": s.keep}
     return {
@@ -163,8 +181,9 @@ def configuration(s, folders, complete):
         "tables": tables,
         "tasks": tasks,
         "model": model,
+        "ranking": {"scores": {"newest": "item + 0 * next"} if s.retrieves else {}},  # an order that needs no model
         "train": {"batch_size": 64, "lanes": 2},
-        "guard": {"passes": s.guard, "ignore": ["trace", *["next"] * s.retrieves]},  # Users choose their items by chance.
+        "guard": {"passes": s.guard, "ignore": ["trace"]},
         "follow": {
             "publish": "served",
             "complete": complete,

@@ -18,27 +18,65 @@ import faults
 import rules
 import run
 import setup
-from evidence import Evidence
+from evidence import STRANGER, Evidence
 from world import World
 
 
 def is_plain(s):
-    has_all = s.events and s.side and s.counter == "rows" and s.unseen
     is_simple = s.keep == s.min_rows == s.parts == 1 and s.pass_rows > 1000 and not s.outage and not s.cron
-    return has_all and is_simple and s.writer == "flink" and s.n_ticks < 24
+    return is_simple and s.writer == "flink" and s.n_ticks < 24
+
+
+def play(is_wanted):
+    """The world and the evidence of the first such seed, without its faults."""
+    setups = (setup.draw(random.Random(f"{n} setup")) for n in itertools.count())
+    seed = next(n for n, s in enumerate(setups) if is_plain(s) and is_wanted(s))
+    with tempfile.TemporaryDirectory() as root:
+        world = World(seed, os.path.realpath(root), run.find_program(BUILD), [f.name for f in faults.ALL])
+        try:
+            world.play()
+            return world, Evidence(world)
+        finally:
+            world.job.close()
+
+
+class Lists(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.world, cls.sound = play(lambda s: s.retrieves and s.births == 6 and s.has_time and not s.unseen)
+
+    def setUp(self):
+        self.e = copy.deepcopy(self.sound)
+
+    def kinds(self):
+        return {breach.kind for breach in rules.judge(self.world, self.e).breaches}
+
+    def test_sound_lists_pass(self):
+        self.assertEqual(self.kinds(), set())
+
+    def test_a_seen_item_is_found(self):
+        row = next(r for r in self.world.traffic.rows if r.user in self.e.served_lists)
+        self.e.offers["run"][row.user].append(row.item)
+        self.assertEqual(self.kinds(), {"wrong list"})
+
+    def test_an_item_without_rows_is_found(self):
+        for items in self.e.offers["run"].values():
+            items.append(self.world.setup.n_items)
+        self.assertEqual(self.kinds(), {"dead item"})
+
+    def test_a_list_in_another_order_is_found(self):
+        self.e.served_lists[0].reverse()
+        self.assertEqual(self.kinds(), {"wrong served list"})
+
+    def test_old_items_for_a_stranger_are_found(self):
+        self.e.served_lists[STRANGER] = [21, 19, 17, 15, 13]
+        self.assertEqual(self.kinds(), {"not popular lately"})
 
 
 class Rules(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        seed = next(n for n in itertools.count() if is_plain(setup.draw(random.Random(f"{n} setup"))))
-        with tempfile.TemporaryDirectory() as root:
-            cls.world = World(seed, os.path.realpath(root), run.find_program(BUILD), [f.name for f in faults.ALL])
-            try:
-                cls.world.play()
-                cls.sound = Evidence(cls.world)
-            finally:
-                cls.world.job.close()
+        cls.world, cls.sound = play(lambda s: s.events and s.side and s.counter == "rows" and s.unseen)
 
     def setUp(self):
         self.e = copy.deepcopy(self.sound)

@@ -5,9 +5,9 @@ import time
 from dataclasses import dataclass, field
 
 from clock import HOUR
-from setup import WAIT
+from setup import N_ALIVE, WAIT
 
-N_USERS, N_ITEMS, N_SLOTS = 150, 30, 4
+N_USERS, N_SLOTS = 150, 4
 COLUMNS = ("row", "user", "item", "hint", "slot", "time", "click")
 _ROWS_AT_PEAK = 220  # in a tick
 
@@ -83,7 +83,7 @@ class Traffic:
             mood = 0.92 + 0.12 * self._busyness(tick) + 0.05 * self._is_weekend(tick)
         rows = []
         for at in sorted(begin + int(random() * period) for _ in range(n)):
-            number, item = len(self.rows), int(random() * N_ITEMS)
+            number, item = len(self.rows), self.setup.first_item(tick) + int(random() * N_ALIVE)
             user = int(random() * N_USERS) if random() < 0.95 else N_USERS + number  # some never return
             click = int(random() < mood * click_rate(item))
             rows.append(Row(number, user, item, int(random() * 2), int(random() * N_SLOTS), at, click, at))
