@@ -288,7 +288,7 @@ static void add_user(struct recall *r, size_t user, const struct hits *sums,
         }
     r->by_user[user] = (struct user_recall){
         r->queries.users.keys[user], (float)(sums[BY_MODEL * n].found / targets),
-        (float)(sums[BY_POPULARITY * n].found / targets)};
+        (float)(sums[BY_POPULARITY * n].found / targets), NAN};
 }
 
 /* targets[n_users] are the numbers of each user's. */
@@ -305,6 +305,23 @@ static void add_shares(struct recall *r, const double *targets)
             r->totals.shares[kind] +=
                 (uint64_t)(counts[kind] / targets[q->user] * UNIT + 0.5);
     }
+}
+
+static enum status add_known_users(struct recall *r, struct error *err)
+{
+    const struct queries *queries = &r->queries;
+    double *found, *targets;
+    ARENA_ARRAY(&r->arena, found, queries->users.n);
+    ARENA_ARRAY(&r->arena, targets, queries->users.n);
+    TRY(arena_status(&r->arena, WHAT, err));
+    for (size_t q = 0; q < queries->n; q++) {
+        size_t user = queries->v[q].user;
+        if (!r->is_known[q]) continue;
+        found[user] += r->hits[(q * N_RANKERS + BY_MODEL) * r->top_k.n].found;
+        targets[user] += queries->v[q].n_targets;
+        r->by_user[user].when_known = (float)(found[user] / targets[user]);
+    }
+    return ST_OK;
 }
 
 static enum status add_users(struct recall *r, struct error *err)
@@ -330,7 +347,7 @@ static enum status add_users(struct recall *r, struct error *err)
     add_shares(r, targets);
     r->totals.users = n_users;
     r->totals.rows = queries->n_rows;
-    return ST_OK;
+    return add_known_users(r, err);
 }
 
 static void take_best_ranks(const struct recall *r, const uint32_t *other)

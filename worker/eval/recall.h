@@ -26,6 +26,7 @@ struct user_recalls {
     struct user_recall {
         uint64_t user; /* a hash, by which they are sorted */
         float model, popular;
+        float when_known; /* `model` on the queries in which the user is known, or NaN */
     } * v;
     size_t n, capacity;
     bool is_finite; /* all vectors and biases are */

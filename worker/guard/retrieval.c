@@ -2,6 +2,7 @@
 #include "worker/guard/retrieval.h"
 
 #include <assert.h>
+#include <math.h>
 
 enum { MOST_ROWS = 4096 }; /* positive ones, on average */
 
@@ -36,8 +37,13 @@ enum status retrieval_check_after(struct retrieval_check *c,
 
 struct point retrieval_check_point(const struct retrieval_check *c)
 {
-    return (struct point){.value = c->before.n ? (float)c->metrics.top[0].recall : 0,
-                          .n = (float)c->before.n};
+    double sum = 0, n = 0;
+    for (size_t i = 0; i < c->before.n; i++) {
+        if (isnan(c->before.v[i].when_known)) continue;
+        sum += (double)c->before.v[i].when_known;
+        n++;
+    }
+    return (struct point){.value = n > 0 ? (float)(sum / n) : 0, .n = (float)n};
 }
 
 void retrieval_check_evidence(const struct retrieval_check *c, struct task_evidence *out)

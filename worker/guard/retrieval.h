@@ -26,7 +26,8 @@ enum status retrieval_check_after(struct retrieval_check *c,
                                   const struct scorer_spec *spec,
                                   struct error *err) MUST_USE;
 
-/* The mean recall before the pass, whose precision is that of `n` users. */
+/* The mean recall before the pass, whose precision is that of `n` users. Only known users count,
+ * since a wave of new ones says nothing against a pass. */
 struct point retrieval_check_point(const struct retrieval_check *c);
 void retrieval_check_evidence(const struct retrieval_check *c, struct task_evidence *out);
 

@@ -67,6 +67,15 @@ hour 14 1060 0 'video = videos + int(draw() * 60)'
 expect_exit 0 "other videos come into demand" follow
 same "  and only videos that do not match their viewers are set aside" 15 "$(outcomes 'set aside')"
 
+# ---- a wave of viewers who have no history
+log=wave
+history=(--set 'data.counters=[{name: watched, of: viewer, value: video, last: 5}]' --set 'metrics.top_k=[12]'
+    --set 'features=[{name: video}, {name: watched, table: video}]' --set tasks.next.retrieve.user_side.of=watched)
+for h in 0 1 2 3 4 5 6 7 8; do hour $h 1000 0; done
+hour 9 1000 0 'viewer = 1000 + i'
+expect_exit 0 "an hour of viewers who come only once" follow "${history[@]}"
+same "  is learnt" none "$(outcomes 'set aside')"
+
 # ---- another named score
 log=scores
 scored() { follow --publish scores.out --set "ranking.scores={feed: $1}"; }
