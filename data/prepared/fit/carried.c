@@ -1,6 +1,7 @@
 /* An array of states is a mark and the snapshots, so that it exists even if there are none. */
 #include "data/prepared/fit/carried.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <math.h>
@@ -176,6 +177,7 @@ static enum status take_shared(struct carried *c, const struct buffer *packed,
     struct erased_ids erased = {.n = unpack_u64(&u)};
     erased.fingerprints = unpack(&u, erased.n, sizeof *erased.fingerprints);
     erased.until = unpack(&u, erased.n, sizeof *erased.until);
+    assert(erased.fingerprints && erased.until);
     if (snapshots.n) TRY(carried_set_states(c, &c->before, snapshots, err));
     return carried_set_erased(c, erased, err);
 }
