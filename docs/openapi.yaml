@@ -700,7 +700,7 @@ components:
               retrieved_by:
                 type: string
                 enum: [model, popularity]
-                description: A user whom the model does not know gets the most popular items as candidates.
+                description: A user whom the model does not know gets the items that are popular lately.
               items:
                 type: array
                 items:

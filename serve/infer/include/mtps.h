@@ -378,8 +378,9 @@ struct mtps_recommendations {
     const float *scores;            /* [n][mtps_n_scores] */
     size_t by;                      /* the place of the score that has ordered them */
     size_t n_candidates;            /* that were retrieved */
-    /* The model does not know the user, so the candidates are the most popular items. A list by the
-     * retrieval task then keeps the order of their popularity. */
+    /* The model does not know the user, so the candidates are the items that are popular lately:
+     * top_k of them, unless the query sets n_candidates. A list by the retrieval task
+     * then keeps the order of their popularity. */
     int is_popular;
 };
 
