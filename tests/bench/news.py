@@ -36,14 +36,18 @@ def is_listed(model, target, earlier):
     return str(target[ITEM]) in {item["id"] for item in found}
 
 
+def mean(hits):
+    return pd.Series(hits, dtype=float).mean()
+
+
 def measure(versions, clicks, before, readers):
     chosen = clicks.session_id.drop_duplicates().sample(frac=1, random_state=0)[:N_SESSIONS]
     sessions = [rows.to_dict("records")[-20:] for _, rows in clicks[clicks.session_id.isin(chosen)].groupby("session_id")]
     firsts = clicks[~clicks.user_id.isin(readers)].drop_duplicates("user_id")
     with mtps_infer.Model(versions, check_all=False) as model:
         return {
-            "last clicks of sessions": pd.Series([is_listed(model, rows[-1], rows[:-1]) for rows in sessions]).mean(),
-            "first clicks of unknown readers": pd.Series([is_listed(model, row, []) for row in firsts.to_dict("records")]).mean(),
+            "last clicks of sessions": mean([is_listed(model, rows[-1], rows[:-1]) for rows in sessions]),
+            "first clicks of unknown readers": mean([is_listed(model, row, []) for row in firsts.to_dict("records")]),
             "those in the last hour's top 20": firsts[ITEM].isin(before[ITEM].value_counts().index[:20]).mean(),
         }
 
