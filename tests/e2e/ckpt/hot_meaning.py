@@ -278,6 +278,8 @@ def fault_of(number, old, new, says, checkpoints):
             return "the old model fails: " + log
     today = {"data.train": "new.csv", "train.epochs": 1}
     start = {"hot_start.from": "runs/" + checkpoints[key], "hot_start.mode": "all"}
+    # The three files are samples of one period, and the evaluated one is counted from zero.
+    start["hot_start.exclude"] = ["counter/*"]
     code, log, hot = train(f"hot{number}", old, new, today, start)
     if says == "refused":
         return None if code == 78 else f"exit code {code} instead of a refusal"
