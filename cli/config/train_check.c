@@ -1,5 +1,8 @@
 #include "cli/config/train_check.h"
 
+#include "common/base/log.h"
+#include "common/base/os/file.h"
+#include "common/config/config.h"
 #include "common/math/optim.h"
 #include "data/feature/user_side.h"
 #include "data/raw/raw.h"
@@ -57,8 +60,8 @@ static enum status check_table_memory(const struct settings *s,
 }
 
 /* A plan without a checkpoint checks the patterns against the new model. */
-static enum status check_hot_start(const struct settings *s, const struct model_trial *t,
-                                   struct error *err)
+static enum status check_hot_patterns(const struct settings *s,
+                                      const struct model_trial *t, struct error *err)
 {
     if (!s->hot_start.given) return ST_OK;
     struct hot_model m = {.tables = t->tables->name,
@@ -90,7 +93,7 @@ static enum status check_model(const struct schema *schema,
     TRY(check_items(schema, t->tables, err));
     TRY(check_table_memory(s, t->tables, err));
     if (!t->model) return ST_OK;
-    TRY(check_hot_start(s, t, err));
+    TRY(check_hot_patterns(s, t, err));
     return may_publish(s) ? version_writer_try(s, columns, t->model, err) : ST_OK;
 }
 
@@ -123,11 +126,31 @@ static enum status check_training(const struct settings *s, struct error *err)
     return st;
 }
 
+/* --follow is often given only to `train`. Signs of it are these keys, and a source that is not just
+ * a list of files. */
+static bool may_follow(const struct settings *s)
+{
+    const struct list_cfg *files = &s->data.train.files;
+    if (config_given(s, "follow") || config_given(s, "guard")) return true;
+    for (size_t i = 0; i < files->n; i++)
+        if (!file_exists(files->v[i]) || file_is_dir(files->v[i])) return true;
+    return false;
+}
+
+static enum status check_kind_of_job(const struct settings *s, struct error *err)
+{
+    if (s->follow.enabled) return stage_check_settings(s, err);
+    enum status st = train_check_finished_log(s, err);
+    if (st == ST_OK || !s->data.train.files.n || !may_follow(s)) return st;
+    log_line(LOG_WARN, "config",
+             "%s, so only 'mtps train --follow' takes this configuration", err->text);
+    return ST_OK;
+}
+
 enum status train_check(const struct settings *s, char **unread, struct error *err)
 {
     TRY(schema_check(s, unread, err));
-    TRY(s->follow.enabled ? stage_check_settings(s, err)
-                          : train_check_finished_log(s, err));
+    TRY(check_kind_of_job(s, err));
     if (s->pretrain.settings) {
         enum status st = check_training(s->pretrain.settings, err);
         if (st != ST_OK) return error_wrap(err, st, "pretrain");

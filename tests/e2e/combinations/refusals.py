@@ -60,6 +60,8 @@ def refusal(folder, *words):
     if not 0 <= done.returncode <= 78:
         raise Broken(f"mtps {words[0]} ends with {done.returncode}: {done.stderr[-300:]}")
     lines = [line for line in done.stderr.splitlines() if line.startswith("error: ")]
+    if "only 'mtps train --follow' takes" in done.stderr:
+        return 64, "it needs --follow"
     return done.returncode, " ".join(lines)
 
 

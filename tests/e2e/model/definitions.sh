@@ -78,7 +78,11 @@ checks 'two blocks have a tensor' "that too" \
     --set 'model.blocks=[{name: x, cross: {prefix: same}, of: "*"}, {name: hidden, cross: {prefix: same}}]'
 checks "it needs a sequence, but 'user' is the vector" "a sequence of a single id" \
     --set 'model.blocks=[{name: x, sequence: {max_len: 5}, of: user}, {name: hidden, pool: {by: mean}}]'
-checks 'calibration needs data.valid or --follow' "a calibration without rows" --set data.valid=null --set 'calibration={}'
+expect_error 64 'calibration needs data.valid or --follow' "config check finds a calibration without rows" \
+    "$MTPS" config check graph.yaml --set data.valid=null --set 'calibration={}'
+expect_exit 0 "unless the job looks like one that follows a log" \
+    "$MTPS" config check graph.yaml --set data.valid=null --set 'calibration={}' --set follow.min_rows=10
+check "  which it then says" grep -q "only 'mtps train --follow' takes" "$err"
 expect_exit 0 "which a followed job has" "$MTPS" config check graph.yaml --follow --set data.valid=null --set 'calibration={}'
 levels=(--set 'model.blocks=[{name: x, mlp: {out: 3}, of: user}, {name: hidden, add: {}, of: [x, level]}]')
 expect_exit 0 "a one_hot feature may have the levels that a block needs" "$MTPS" config check graph.yaml "${levels[@]}" \
