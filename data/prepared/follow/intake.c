@@ -31,7 +31,7 @@ struct intake {
     /* The thread's own. */
     struct joiner *joiner;
     struct pass_maker *maker;
-    struct watch *watch;
+    struct log_watch *watch;
     struct log_file file; /* that is being read, if it has a path */
     struct log_file
         grown;      /* all of it, if it has a path: only a beginning is being read */

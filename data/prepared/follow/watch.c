@@ -30,11 +30,11 @@ enum {
 };
 
 enum status watch_open(const struct list_cfg *patterns, const struct follow_cfg *cfg,
-                       struct watch **out, struct error *err)
+                       struct log_watch **out, struct error *err)
 {
-    struct watch *w = mem_zeroed(1, sizeof *w);
+    struct log_watch *w = mem_zeroed(1, sizeof *w);
     if (!w) return mem_error(err, "the followed folder", sizeof *w);
-    *w = (struct watch){.patterns = patterns, .cfg = cfg};
+    *w = (struct log_watch){.patterns = patterns, .cfg = cfg};
     enum status st = storage_changes_open(cfg->poll_s, &w->changes, err);
     if (st == ST_OK)
         *out = w;
@@ -43,7 +43,7 @@ enum status watch_open(const struct list_cfg *patterns, const struct follow_cfg 
     return st;
 }
 
-void watch_close(struct watch *w)
+void watch_close(struct log_watch *w)
 {
     if (!w) return;
     if (w->is_unavailable) notice_end(NOTICE_FOLDER_UNAVAILABLE);
@@ -58,12 +58,13 @@ void watch_close(struct watch *w)
     mem_free(w);
 }
 
-void watch_order_by_time(struct watch *w, const struct data_cfg *data)
+void watch_order_by_time(struct log_watch *w, const struct data_cfg *data)
 {
     w->data = data;
 }
 
-enum status watch_resume(struct watch *w, struct delivery_files files, struct error *err)
+enum status watch_resume(struct log_watch *w, struct delivery_files files,
+                         struct error *err)
 {
     for (size_t i = 0; i < files.n; i++)
         if (text_set_add(&w->resumed, raw_text_of(files.v[i].path)) == SET_NONE)
@@ -71,7 +72,7 @@ enum status watch_resume(struct watch *w, struct delivery_files files, struct er
     return ST_OK;
 }
 
-enum status watch_note(struct watch *w, const struct log_file *f, struct error *err)
+enum status watch_note(struct log_watch *w, const struct log_file *f, struct error *err)
 {
     return known_files_add(&w->known, f, err);
 }
@@ -80,7 +81,7 @@ enum status watch_note(struct watch *w, const struct log_file *f, struct error *
 
 /* Whether to warn of this file now, which it notes. A file gets one warning in each of its
  * states, and a scan gives one, so that what befalls a thousand files at once is said once. */
-static bool may_warn(struct watch *w, struct entry *e)
+static bool may_warn(struct log_watch *w, struct entry *e)
 {
     bool may = !e->warned && w->warned_in_scan != w->scan;
     e->warned = true;
@@ -90,7 +91,7 @@ static bool may_warn(struct watch *w, struct entry *e)
 
 /* Returns whether the file is there, and is as the entry knew it. At first sight, the size and
  * time with which a name was read are believed, so that a start need not open every file. */
-static bool refresh(struct watch *w, struct entry *e)
+static bool refresh(struct log_watch *w, struct entry *e)
 {
     struct storage_info info;
     const struct source_guard *s = &info.state;
@@ -116,7 +117,7 @@ static bool refresh(struct watch *w, struct entry *e)
 static enum status note_listed(void *watch, const struct listed_file *f,
                                struct error *err)
 {
-    struct watch *w = watch;
+    struct log_watch *w = watch;
     size_t i = text_set_find(&w->paths, raw_text_of(f->path));
     bool is_new = i == SET_NONE;
     if (is_new) {
@@ -150,7 +151,7 @@ static enum status note_listed(void *watch, const struct listed_file *f,
 }
 
 /* Whether some file of the folder begins with the contents of `old`. */
-static bool is_continued(const struct watch *w, const struct log_file *old)
+static bool is_continued(const struct log_watch *w, const struct log_file *old)
 {
     for (const struct entry *e = w->entries; e < w->entries + w->paths.n; e++) {
         const struct log_file f = file_of(e);
@@ -164,7 +165,7 @@ static bool is_continued(const struct watch *w, const struct log_file *old)
 
 /* Rows may wait for their events while the log is rotated. That is worth a warning only if no
  * file has them now. */
-static void check_replaced(struct watch *w)
+static void check_replaced(struct log_watch *w)
 {
     for (struct entry *e = w->entries; e < w->entries + w->paths.n; e++) {
         if (e->is_replaced && !is_continued(w, &e->given))
@@ -176,7 +177,7 @@ static void check_replaced(struct watch *w)
 
 /* Whether a file that has vanished seems to be there under another name. Renaming and compressing
  * keep a file's time. */
-static bool has_other_name(const struct watch *w, const struct entry *gone)
+static bool has_other_name(const struct log_watch *w, const struct entry *gone)
 {
     for (const struct entry *e = w->entries; e < w->entries + w->paths.n; e++)
         if (e->scan == w->scan && e->state.modified_ns == gone->state.modified_ns)
@@ -186,7 +187,7 @@ static bool has_other_name(const struct watch *w, const struct entry *gone)
 
 /* Removes the entries that this scan has not met, and warns if rows are lost with them. The set
  * of paths is built anew; it keeps its memory, so adding to it cannot fail. */
-static void drop_vanished(struct watch *w)
+static void drop_vanished(struct log_watch *w)
 {
     size_t n = w->paths.n, n_vanished = 0;
     for (struct entry *e = w->entries; e < w->entries + n; e++) {
@@ -214,21 +215,21 @@ static void drop_vanished(struct watch *w)
 
 /* ---- when a file is complete ---- */
 
-static bool heeds_done_files(const struct watch *w)
+static bool heeds_done_files(const struct log_watch *w)
 {
     return w->cfg->complete == COMPLETE_AUTO || w->cfg->complete == COMPLETE_DONE_FILE;
 }
 
 /* Whether a done file is expected for the file and is not there. With `auto`, one is expected in
  * subfolders once any done file has been seen. A table's log takes its place. */
-static bool lacks_done_file(const struct watch *w, const struct entry *e)
+static bool lacks_done_file(const struct log_watch *w, const struct entry *e)
 {
     if (e->listed.done.exists || e->listed.table || !heeds_done_files(w)) return false;
     return w->cfg->complete == COMPLETE_DONE_FILE ||
            (w->has_done_files && !e->listed.in_root);
 }
 
-size_t watch_delivery_folder(const struct watch *w, const struct entry *e)
+size_t watch_delivery_folder(const struct log_watch *w, const struct entry *e)
 {
     const struct listed_file *f = &e->listed;
     if (f->in_root || !heeds_done_files(w)) return 0;
@@ -238,7 +239,7 @@ size_t watch_delivery_folder(const struct watch *w, const struct entry *e)
 
 /* Seconds since it was written. If its time lies ahead or may come from another place, since it was
  * seen to change. */
-static double age_of(const struct watch *w, const struct entry *e)
+static double age_of(const struct log_watch *w, const struct entry *e)
 {
     if (storage_has_writers_times(e->listed.path)) return w->now - e->changed_at;
     return fmax(clock_unix_seconds() - 1e-9 * (double)e->state.modified_ns,
@@ -247,7 +248,7 @@ static double age_of(const struct watch *w, const struct entry *e)
 
 /* When the file will be complete if nothing changes; infinity if that takes a change. One that
  * has come after its done file must settle even if it was renamed, since others may follow. */
-static double complete_at(const struct watch *w, const struct entry *e)
+static double complete_at(const struct log_watch *w, const struct entry *e)
 {
     bool has_done_file = heeds_done_files(w) && e->listed.done.exists;
     if (w->cfg->complete == COMPLETE_RENAME) return w->now;
@@ -264,7 +265,7 @@ static double complete_at(const struct watch *w, const struct entry *e)
 
 /* Some writers never leave a done file, so `auto` takes an abandoned folder without one. A job
  * that is about to stop cannot wait to see whether the file is late. */
-static bool awaits_done_file(struct watch *w, const struct queued *q, size_t n)
+static bool awaits_done_file(struct log_watch *w, const struct queued *q, size_t n)
 {
     double age = INFINITY;
     if (!lacks_done_file(w, q->e)) return false;
@@ -282,7 +283,7 @@ static bool awaits_done_file(struct watch *w, const struct queued *q, size_t n)
 
 /* Sets the times at which the n files of one delivery are complete. They wait for each other,
  * but not for a file that never comes to rest. */
-static void time_delivery(struct watch *w, struct queued *q, size_t n)
+static void time_delivery(struct log_watch *w, struct queued *q, size_t n)
 {
     assert(n > 0);
     bool waits = awaits_done_file(w, q, n);
@@ -298,7 +299,7 @@ static void time_delivery(struct watch *w, struct queued *q, size_t n)
 
 /* Divides the queue into deliveries, which are neighbours with the same folder, and times
  * each. */
-static void find_deliveries(struct watch *w)
+static void find_deliveries(struct log_watch *w)
 {
     for (size_t i = 0; i < w->n_queued; i++) w->queue[i].place = i;
     for (size_t i = 0, n; i < w->n_queued; i += n) {
@@ -314,7 +315,7 @@ static void find_deliveries(struct watch *w)
 
 /* Keeps the complete files in the queue. Those after a file that has only just appeared wait
  * for it, so that files which arrive together keep their order. */
-static void keep_complete(struct watch *w)
+static void keep_complete(struct log_watch *w)
 {
     size_t n = 0;
     double blocked_until = 0;
@@ -338,7 +339,7 @@ static void keep_complete(struct watch *w)
 
 static void note_unavailable(void *watch, const struct error *why)
 {
-    struct watch *w = watch;
+    struct log_watch *w = watch;
     w->is_unavailable = true;
     notice_begin(NOTICE_FOLDER_UNAVAILABLE, "%s; the job waits for this folder",
                  why->text);
@@ -346,7 +347,7 @@ static void note_unavailable(void *watch, const struct error *why)
 
 /* Listing is budgeted by the time that passes, since on a network most of it is waiting. The
  * shorter of two scans counts, so that one hiccup does not cause a long pause. */
-static enum status list_files(struct watch *w, struct error *err)
+static enum status list_files(struct log_watch *w, struct error *err)
 {
     const struct listing l = {.followed = true,
                               .done_files = &w->cfg->done_files,
@@ -370,7 +371,7 @@ static enum status list_files(struct watch *w, struct error *err)
 
 /* Queues the files that may have rows to give, in the order of their names. Empty files and those
  * with temporary names are left out. */
-static enum status queue_pending(struct watch *w, struct error *err)
+static enum status queue_pending(struct log_watch *w, struct error *err)
 {
     for (struct entry *e = w->entries; e < w->entries + w->paths.n; e++) {
         e->pending |= e->retries && w->now >= w->next_retry;
@@ -390,7 +391,7 @@ static enum status queue_pending(struct watch *w, struct error *err)
 
 /* Warns if the folder has lost all its files. An empty mount point looks like a folder that its
  * owner has emptied, so this is said once and is no lasting state. */
-static void check_mounted(struct watch *w)
+static void check_mounted(struct log_watch *w)
 {
     const char *last = w->known.n ? w->known.v[w->known.n - 1].path : NULL;
     bool is_empty = !w->is_unavailable && last &&
@@ -405,7 +406,7 @@ static void check_mounted(struct watch *w)
 
 /* Lists the folder, and fills the queue with the complete files in the order of reading. The
  * queue must be empty, because it points into the entries, which move. */
-static enum status scan_folder(struct watch *w, struct error *err)
+static enum status scan_folder(struct log_watch *w, struct error *err)
 {
     bool was_unavailable = w->is_unavailable, was_late = w->is_late;
     assert(w->head == 0 && w->n_queued == 0);
@@ -445,7 +446,7 @@ static void say_recognised(struct arrival *a, const struct log_file *known)
 /* Fills the arrival of a file. One that continues a known file gives the rows that are new, and
  * no others. One without new rows is given as renamed if it has a new name, and otherwise not at
  * all, which leaves the arrival without a path. */
-static enum status fill_arrival(struct watch *w, struct entry *e, struct arrival *out,
+static enum status fill_arrival(struct log_watch *w, struct entry *e, struct arrival *out,
                                 struct error *err)
 {
     struct log_file *f = &out->file, known;
@@ -479,7 +480,7 @@ static enum status fill_arrival(struct watch *w, struct entry *e, struct arrival
 
 /* With counters, the files of the delivery at the head of the queue are settled before the first
  * is given. */
-static enum status begin_delivery(struct watch *w, struct error *err)
+static enum status begin_delivery(struct log_watch *w, struct error *err)
 {
     const struct entry *e = w->queue[w->head].e;
     if (lacks_done_file(w, e))
@@ -491,7 +492,7 @@ static enum status begin_delivery(struct watch *w, struct error *err)
     return watch_postpone_copies(w, err);
 }
 
-enum status watch_next(struct watch *w, struct arrival *out, struct error *err)
+enum status watch_next(struct log_watch *w, struct arrival *out, struct error *err)
 {
     *out = (struct arrival){0};
     for (bool scanned = false; !out->file.path;) {
@@ -521,18 +522,18 @@ enum status watch_next(struct watch *w, struct arrival *out, struct error *err)
 }
 
 /* Whether place i of the queue belongs to the delivery of the file that was given last. */
-static bool is_in_delivery(const struct watch *w, size_t i)
+static bool is_in_delivery(const struct log_watch *w, size_t i)
 {
     return w->head && i < w->n_queued &&
            w->queue[i].delivery == w->queue[w->head - 1].delivery;
 }
 
-bool watch_delivery_continues(const struct watch *w)
+bool watch_delivery_continues(const struct log_watch *w)
 {
     return is_in_delivery(w, w->head);
 }
 
-struct log_file watch_peek(const struct watch *w, size_t i)
+struct log_file watch_peek(const struct log_watch *w, size_t i)
 {
     if (!is_in_delivery(w, w->head + i)) return (struct log_file){0};
     struct log_file f = file_of(w->queue[w->head + i].e), known;
@@ -540,7 +541,7 @@ struct log_file watch_peek(const struct watch *w, size_t i)
     return f;
 }
 
-bool watch_is_overwritten(const struct watch *w)
+bool watch_is_overwritten(const struct log_watch *w)
 {
     assert(w->head > 0);
     const struct listed_file *f = &w->queue[w->head - 1].e->listed;
@@ -550,7 +551,7 @@ bool watch_is_overwritten(const struct watch *w)
     return log_file_check(&earlier, NULL) != ST_OK;
 }
 
-bool watch_fail(struct watch *w, bool retry)
+bool watch_fail(struct log_watch *w, bool retry)
 {
     assert(w->head > 0);
     struct entry *e = w->queue[w->head - 1].e;
@@ -566,7 +567,7 @@ bool watch_fail(struct watch *w, bool retry)
     return is_news;
 }
 
-struct backlog watch_backlog(const struct watch *w)
+struct backlog watch_backlog(const struct log_watch *w)
 {
     struct backlog b = {
         .files = w->n_queued - w->head, .settling = w->settling, .away = w->is_away};
@@ -575,7 +576,7 @@ struct backlog watch_backlog(const struct watch *w)
 }
 
 /* A burst of changes must not keep the job scanning. */
-void watch_sleep(struct watch *w, double seconds)
+void watch_sleep(struct log_watch *w, double seconds)
 {
     double now = clock_seconds(), end = fmin(now + seconds, w->next_scan);
     if (w->prompted || w->head < w->n_queued) return;
@@ -584,7 +585,7 @@ void watch_sleep(struct watch *w, double seconds)
     if (w->prompted && early > 0) usleep((useconds_t)(1e6 * fmin(early, 0.5)));
 }
 
-void watch_interrupt(struct watch *w)
+void watch_interrupt(struct log_watch *w)
 {
     w->interrupted = true;
     storage_changes_interrupt(w->changes);

@@ -9,18 +9,18 @@
 #include "common/config/settings.h"
 #include "data/prepared/follow/log_file.h"
 
-struct watch;
+struct log_watch;
 /* The arguments are borrowed. Deliveries come in the order of their names. */
 enum status watch_open(const struct list_cfg *patterns, const struct follow_cfg *cfg,
-                       struct watch **out, struct error *err) MUST_USE;
-void watch_close(struct watch *w);
+                       struct log_watch **out, struct error *err) MUST_USE;
+void watch_close(struct log_watch *w);
 /* Lets deliveries that wait together come in the order of their rows' times, where `data` says
  * what these are. With counters, those that overlap in time become one delivery. */
-void watch_order_by_time(struct watch *w, const struct data_cfg *data);
+void watch_order_by_time(struct log_watch *w, const struct data_cfg *data);
 
 /* Names the delivery in which an earlier job has stopped. Its unread files then come first, as
  * one delivery and in this order, as they would have without the stop. */
-enum status watch_resume(struct watch *w, struct delivery_files files,
+enum status watch_resume(struct log_watch *w, struct delivery_files files,
                          struct error *err) MUST_USE;
 
 struct arrival {
@@ -37,21 +37,22 @@ struct arrival {
     struct error why;
 };
 /* Gives the next file without waiting. It is not given again unless it changes. */
-enum status watch_next(struct watch *w, struct arrival *out, struct error *err) MUST_USE;
+enum status watch_next(struct log_watch *w, struct arrival *out,
+                       struct error *err) MUST_USE;
 /* Whether the delivery of the last file has more files. */
-bool watch_delivery_continues(const struct watch *w);
+bool watch_delivery_continues(const struct log_watch *w);
 /* The path and `next` of the i-th of those files. The path is NULL after the last. */
-struct log_file watch_peek(const struct watch *w, size_t i);
+struct log_file watch_peek(const struct log_watch *w, size_t i);
 /* Whether the last file lies in a subfolder whose earlier files were deleted or replaced. */
-bool watch_is_overwritten(const struct watch *w);
+bool watch_is_overwritten(const struct log_watch *w);
 
 /* Records how far a file has been read, by this job or by an earlier one. */
-enum status watch_note(struct watch *w, const struct log_file *f,
+enum status watch_note(struct log_watch *w, const struct log_file *f,
                        struct error *err) MUST_USE;
 /* The last file could not be read. It is given again when it changes, and with `retry`
  * also after a minute, or before any newer file. Returns whether to warn: not if it has failed
  * before in the same state, or has changed meanwhile, which the watch looks into. */
-bool watch_fail(struct watch *w, bool retry);
+bool watch_fail(struct log_watch *w, bool retry);
 
 struct backlog {
     size_t files;  /* complete, and not given yet */
@@ -59,11 +60,11 @@ struct backlog {
     bool settling; /* some other file is about to be complete */
     bool away;     /* a folder cannot be listed, or has become empty as if not mounted */
 };
-struct backlog watch_backlog(const struct watch *w);
+struct backlog watch_backlog(const struct log_watch *w);
 
 /* Sleeps until watch_next() may have a file, but at most so long. */
-void watch_sleep(struct watch *w, double seconds);
+void watch_sleep(struct log_watch *w, double seconds);
 /* Ends the current sleep and all later ones. Any thread may call it. */
-void watch_interrupt(struct watch *w);
+void watch_interrupt(struct log_watch *w);
 
 #endif

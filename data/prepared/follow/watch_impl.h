@@ -33,7 +33,7 @@ struct queued {
     double at;       /* when it will be complete; then the time of its delivery's rows */
 };
 
-struct watch {
+struct log_watch {
     const struct list_cfg *patterns;
     const struct follow_cfg *cfg;
     const struct data_cfg *data; /* or NULL */
@@ -60,26 +60,26 @@ static inline struct log_file file_of(const struct entry *e)
 }
 
 /* The length of the path of the folder whose files are one delivery; 0 for a single file. */
-size_t watch_delivery_folder(const struct watch *w, const struct entry *e);
+size_t watch_delivery_folder(const struct log_watch *w, const struct entry *e);
 
 /* ---- watch_order.c ---- */
 
 /* Has a store begin to fetch the first bytes of the file at place i of the queue. */
-void watch_expect_head(const struct watch *w, size_t i);
+void watch_expect_head(const struct log_watch *w, size_t i);
 int watch_by_name(const void *a, const void *b);
 /* Spark and Flink name a file by its task and at random. So the batches that they have added to
  * one folder come in the order of writing, and only the files of each batch in that of names. */
-void watch_order_batches(struct watch *w);
+void watch_order_batches(struct log_watch *w);
 /* The rest of a resumed delivery comes first. Next is what continues an earlier file, since it
  * was written before its successor. A delivery without a time stays behind the one that precedes
  * it by name. */
-void watch_order_deliveries(struct watch *w);
+void watch_order_deliveries(struct log_watch *w);
 /* Counters are exact only among the rows of one delivery, so the next one takes in those that
  * other writers have made of the same period. Files that follow each other overlap too if they
  * have late rows, but not by half of their periods. */
-void watch_merge_overlapping(struct watch *w);
+void watch_merge_overlapping(struct log_watch *w);
 /* Counters take in all files of a delivery before the first is read. A copy of one of them must
  * therefore come after the delivery, and is then recognised like any other. */
-enum status watch_postpone_copies(struct watch *w, struct error *err) MUST_USE;
+enum status watch_postpone_copies(struct log_watch *w, struct error *err) MUST_USE;
 
 #endif

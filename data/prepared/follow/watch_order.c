@@ -17,7 +17,7 @@ enum {
 };
 
 /* The place in the queue after the last file of the delivery that has place i. */
-static size_t delivery_end(const struct watch *w, size_t i)
+static size_t delivery_end(const struct log_watch *w, size_t i)
 {
     assert(i < w->n_queued);
     size_t delivery = w->queue[i].delivery;
@@ -25,14 +25,14 @@ static size_t delivery_end(const struct watch *w, size_t i)
     return i;
 }
 
-void watch_expect_head(const struct watch *w, size_t i)
+void watch_expect_head(const struct log_watch *w, size_t i)
 {
     if (i < w->n_queued) source_expect(w->queue[i].e->listed.path, 0, SOURCE_PEEK);
 }
 
 /* Learns what orders a file in a backlog: whether it continues a file that has been read, or else
  * the time of its first rows. That opens the file, so it is done once for each state. */
-static void rank_entry(const struct watch *w, struct entry *e)
+static void rank_entry(const struct log_watch *w, struct entry *e)
 {
     struct log_file f = file_of(e), known;
     if (e->is_ranked || w->interrupted) return;
@@ -60,14 +60,14 @@ static int by_time(const void *a, const void *b)
 }
 
 /* The length of its path up to and with "/part-", if it is a delivery of its own; else 0. */
-static size_t part_prefix(const struct watch *w, const struct entry *e)
+static size_t part_prefix(const struct log_watch *w, const struct entry *e)
 {
     const char *name = strrchr(e->listed.path, '/');
     if (!name || strncmp(name, "/part-", 6) != 0 || watch_delivery_folder(w, e)) return 0;
     return (size_t)(name - e->listed.path) + 6;
 }
 
-void watch_order_batches(struct watch *w)
+void watch_order_batches(struct log_watch *w)
 {
     for (size_t i = 0, n; i < w->n_queued; i += n) {
         struct queued *q = &w->queue[i];
@@ -86,7 +86,7 @@ void watch_order_batches(struct watch *w)
     }
 }
 
-void watch_order_deliveries(struct watch *w)
+void watch_order_deliveries(struct log_watch *w)
 {
     double time = -FLT_MAX;
     if (!w->n_queued || delivery_end(w, 0) == w->n_queued) return;
@@ -111,7 +111,7 @@ void watch_order_deliveries(struct watch *w)
 }
 
 /* The period of the delivery at place i of the queue, without late rows. */
-static struct time_span bulk_of(const struct watch *w, size_t i)
+static struct time_span bulk_of(const struct log_watch *w, size_t i)
 {
     struct time_span all = {NAN, NAN};
     for (size_t end = delivery_end(w, i); i < end && !isnan(w->queue[i].e->time); i++) {
@@ -123,7 +123,7 @@ static struct time_span bulk_of(const struct watch *w, size_t i)
     return all;
 }
 
-void watch_merge_overlapping(struct watch *w)
+void watch_merge_overlapping(struct log_watch *w)
 {
     struct queued *q = w->queue;
     size_t end = delivery_end(w, w->head);
@@ -140,7 +140,7 @@ void watch_merge_overlapping(struct watch *w)
     }
 }
 
-enum status watch_postpone_copies(struct watch *w, struct error *err)
+enum status watch_postpone_copies(struct log_watch *w, struct error *err)
 {
     struct known_files earlier = {0};
     struct queued *q = w->queue + w->head, *end = w->queue + delivery_end(w, w->head);

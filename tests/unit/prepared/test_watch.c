@@ -31,7 +31,7 @@ struct fixture {
     const char *pattern, *done_file;
     struct list_cfg patterns;
     struct follow_cfg cfg;
-    struct watch *watch;
+    struct log_watch *watch;
 };
 
 static int set_up(void **state)

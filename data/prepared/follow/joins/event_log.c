@@ -42,7 +42,7 @@ const struct join_cfg *event_log_cfg(const struct event_log *l)
     return l->cfg;
 }
 
-struct watch *event_log_watch(const struct event_log *l)
+struct log_watch *event_log_watch(const struct event_log *l)
 {
     return l->watch;
 }

@@ -26,7 +26,7 @@ void event_log_close(struct event_log *l);
 enum status event_log_poll(struct event_log *l, struct error *err) MUST_USE;
 const struct join_cfg *event_log_cfg(const struct event_log *l);
 /* For sleeping until there may be a new file. */
-struct watch *event_log_watch(const struct event_log *l);
+struct log_watch *event_log_watch(const struct event_log *l);
 /* Gives a file that has the log's columns, or NULL; valid until the next call on the log. ST_USAGE
  * if the only files so far lack a column that the configuration names. */
 enum status event_log_sample(const struct event_log *l, const char **path,

@@ -28,7 +28,7 @@ struct event_log {
     const struct join_cfg *cfg;
     size_t join;
     const struct ledger *ledger;
-    struct watch *watch;
+    struct log_watch *watch;
     bool has_polled;
     struct pending_file *pending; /* in the order in which they were read */
     size_t n_pending, max_pending;

@@ -24,7 +24,7 @@ struct joiner_spec {
     const struct journal_record
         *last_wait;           /* of the journal, or NULL; read only on opening */
     const char *replayed_run; /* whose copies may be used, or NULL */
-    struct watch *watch;      /* of the log; NULL if all passes are recorded */
+    struct log_watch *watch;  /* of the log; NULL if all passes are recorded */
     size_t threads;
     const _Atomic bool *cancelled; /* once it is set, calls give ST_STOPPED */
     /* Is told when only new files of side tables or events, or time, can let the joiner go on.
