@@ -421,7 +421,9 @@ static bool are_lists_served(const struct scorer_spec *spec)
     catalogue_columns(spec->session->catalogue, &n_columns);
     bool counters_move = n_own_counters && seen_clock(&s->data);
     bool cells_move = n_columns > 1 && earlier_rest(spec);
-    return !s->ranking.scores.n && !counters_move && !cells_move;
+    bool has_unfit_items =
+        spec->session->items->n_bad_cells > 0; /* which a server leaves out */
+    return !s->ranking.scores.n && !counters_move && !cells_move && !has_unfit_items;
 }
 
 static double coverage_of(const struct recall *r, enum ranker ranker, size_t i)

@@ -20,6 +20,8 @@ struct pass_report {
     uint64_t version; /* the last one that was reported */
     bool is_news;     /* no earlier start has reported the pass at hand */
     struct buffer text;
+    uint64_t
+        n_lost; /* passes in a row in which the feed has lost to what is popular lately */
 };
 
 enum status pass_report_open(struct report *report, struct prometheus *prometheus,
@@ -71,6 +73,7 @@ static void set_tasks(const struct pass_report *r, const struct review *review)
         if (m->retrieval.users) {
             prometheus_set(p, PROM_RECALL, task, m->top[0].recall);
             prometheus_set(p, PROM_POPULAR_RECALL, task, m->retrieval.popular[0].recall);
+            prometheus_set(p, PROM_LATELY_RECALL, task, m->retrieval.lately[0].recall);
         }
         prometheus_set(p, PROM_LABEL_MEAN, task, m->label_mean);
     }
@@ -237,12 +240,31 @@ static void log_metrics(struct pass_report *r, const struct pass_summary *p)
         if (isfinite(m->pcoc)) buffer_printf(b, " pcoc %.2f", m->pcoc);
         if (isfinite(m->gauc)) buffer_printf(b, " gauc %.4f", m->gauc);
         if (m->retrieval.users)
-            buffer_printf(b, " recall@%zu %.4f popular %.4f", m->top[0].k,
-                          m->top[0].recall, m->retrieval.popular[0].recall);
+            buffer_printf(b, " recall@%zu %.4f popular %.4f lately %.4f", m->top[0].k,
+                          m->top[0].recall, m->retrieval.popular[0].recall,
+                          m->retrieval.lately[0].recall);
     }
     if (!p->replayed) buffer_printf(b, "  lag %s", duration_text(lag_of(p), lag));
     if (p->version && !p->replayed) buffer_printf(b, "  version %" PRIu64, p->version);
     if (!b->failed) log_line(LOG_INFO, "metrics", "%s", b->text);
+}
+
+/* A young model loses for some passes, and so may any model by chance. With a named score, the pass's
+ * recall is not that of the feed. */
+static void warn_of_losing(struct pass_report *r, const struct pass_summary *p)
+{
+    enum { PATIENCE = 12 };
+    const struct settings *s = r->settings;
+    if (!s->retrieve || s->ranking.scores.n) return;
+    const struct metric_result *m = &p->review->metrics[s->n_ranking_tasks];
+    if (!m->retrieval.users) return;
+    r->n_lost = m->top[0].recall < m->retrieval.lately[0].recall ? r->n_lost + 1 : 0;
+    if (r->n_lost == PATIENCE)
+        log_line(LOG_WARN, "metrics",
+                 "pass %" PRIu64
+                 ": the feed loses to the list of what is popular lately, as in the %d "
+                 "passes before; docs/retrieval.md says what helps",
+                 p->pass, PATIENCE - 1);
 }
 
 /* ---- passes ---- */
@@ -268,6 +290,7 @@ void pass_report_add(struct pass_report *r, const struct pass_summary *p)
     if (!p->verdict->aside) {
         log_metrics(r, p);
         log_review(r, p);
+        warn_of_losing(r, p);
     }
     update_metrics(r, p);
     prometheus_write(r->prometheus);

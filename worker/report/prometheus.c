@@ -43,6 +43,7 @@ static const struct {
     [PROM_MAE] = {"mae", "task", HELD_OUT},
     [PROM_RECALL] = {"recall", "task", HELD_OUT},
     [PROM_POPULAR_RECALL] = {"popular_recall", "task", HELD_OUT},
+    [PROM_LATELY_RECALL] = {"lately_recall", "task", HELD_OUT},
     [PROM_RMSE] = {"rmse", "task", HELD_OUT},
     [PROM_LABEL_MEAN] = {"label_mean", "task", HELD_OUT},
     [PROM_WITHHELD] = {"task_withheld", "task",

@@ -32,6 +32,7 @@ enum prometheus_family {
     PROM_MAE,
     PROM_RECALL,
     PROM_POPULAR_RECALL,
+    PROM_LATELY_RECALL,
     PROM_RMSE,
     PROM_LABEL_MEAN,
     PROM_WITHHELD,

@@ -59,6 +59,9 @@ knows_the_log untimed.bundle
 
 # ---- warnings
 warns() { check "  $1" grep -qE " W .*$2" "$err"; }
+expect_exit 0 "a followed job that learns next to nothing" train idle "${follow[@]}" --set follow.pass_rows=150 \
+    --set 'tables.default.optimizer={sgd: {lr: 1e-4}}' --set tasks.next.retrieve.seen=none
+warns "says that it loses" "pass [0-9]+: the feed loses to the list of what is popular lately"
 split=(--set "data.train={files: log.csv, where: \"time < $last_hour\"}" --set "data.eval={files: log.csv, where: \"time >= $last_hour\"}")
 expect_exit 0 "users who come back to their items" train repeated "${split[@]}"
 warns "are a reason to say that targets are seen" "% of the targets are items that their users have seen"
