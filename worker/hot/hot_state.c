@@ -92,7 +92,7 @@ static enum status read_job(struct inheriting *g, struct error *err)
     return st;
 }
 
-/* ---- a finished run of an earlier release ---- */
+/* ---- a finished run whose checkpoint has no states ---- */
 
 static enum status count_old_files(struct inheriting *g, struct raw_columns *columns,
                                    struct error *err)

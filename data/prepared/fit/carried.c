@@ -214,14 +214,24 @@ struct counting_files {
     struct buffer *groups;        /* [data->n_counters] of this member */
     struct snapshot_times *times; /* [spec->n] */
     struct buffer gathered;
+    uint64_t most_bytes; /* that the leader gathers */
+    uint64_t own_bytes;  /* of this member's groups, whether they are kept or not */
+    uint64_t all_bytes;
 };
 
 static enum status list_group(void *arg, size_t counter, uint64_t key, struct text state,
                               struct error *err)
 {
-    struct buffer *groups = &((struct counting_files *)arg)->groups[counter];
-    counter_groups_add(groups, key, state);
-    return packed_status(groups, "the states of counters", err);
+    struct counting_files *g = arg;
+    g->own_bytes += sizeof key + state.n;
+    if (g->own_bytes > g->most_bytes) return ST_OK;
+    counter_groups_add(&g->groups[counter], key, state);
+    return packed_status(&g->groups[counter], "the states of counters", err);
+}
+
+static void add_own_bytes(void *counting, void *sum)
+{
+    *(uint64_t *)sum += ((const struct counting_files *)counting)->own_bytes;
 }
 
 static enum status tell_progress(void *arg, double bytes, uint64_t rows,
@@ -254,6 +264,8 @@ static enum status count_files(struct counting_files *g, struct buffer *out,
                                              .progress = tell_progress,
                                              .arg = g};
     TRY(raw_counters_final_states(&spec, g->times, err));
+    TRY(team_fold(spec.team, &g->all_bytes, sizeof g->all_bytes, add_own_bytes, g, err));
+    if (g->all_bytes > g->most_bytes) return ST_OK;
     for (size_t i = 0; i < spec.n; i++) {
         struct buffer *own = &g->groups[spec.which[i]];
         buffer_clear(&g->gathered);
@@ -267,11 +279,14 @@ static enum status count_files(struct counting_files *g, struct buffer *out,
     return ST_OK;
 }
 
-enum status carried_count(const struct raw_counters_states *spec, struct buffer *out,
-                          struct error *err)
+/* Sets *bytes to the size of the states, and appends nothing if that exceeds `most_bytes`. */
+static enum status count_up_to(const struct raw_counters_states *spec,
+                               uint64_t most_bytes, struct buffer *out, uint64_t *bytes,
+                               struct error *err)
 {
     size_t n = spec->data->n_counters;
     struct counting_files g = {.spec = spec,
+                               .most_bytes = most_bytes,
                                .groups = mem_zeroed(n + 1, sizeof *g.groups),
                                .times = mem_zeroed(n + 1, sizeof *g.times)};
     enum status st = g.groups && g.times ? ST_OK : mem_error(err, "counters", n);
@@ -281,7 +296,15 @@ enum status carried_count(const struct raw_counters_states *spec, struct buffer 
     mem_free(g.groups);
     mem_free(g.times);
     buffer_close(&g.gathered);
+    *bytes = g.all_bytes;
     return st;
+}
+
+enum status carried_count(const struct raw_counters_states *spec, struct buffer *out,
+                          struct error *err)
+{
+    uint64_t bytes;
+    return count_up_to(spec, UINT64_MAX, out, &bytes, err);
 }
 
 /* ---- the cache ---- */
@@ -338,7 +361,17 @@ enum status carried_finish(struct carried *c, const struct raw_counters_states *
     TRY(team_fold(spec->team, &is_known, sizeof is_known, add_own_answer, c, err));
     if (is_known) return ST_OK;
     struct buffer snapshots = {0};
-    enum status st = carried_count(spec, &snapshots, err);
+    uint64_t bytes;
+    enum status st = count_up_to(spec, c->data->join_memory, &snapshots, &bytes, err);
+    if (st == ST_OK && bytes > c->data->join_memory) {
+        if (leads)
+            log_line(LOG_INFO, "prepare",
+                     "the states of the counters take %.1f MiB, which is more than "
+                     "data.join_memory, so checkpoints leave them out; a hot start from "
+                     "this run will count them from its training files",
+                     (double)bytes / (1 << 20));
+        return ST_OK;
+    }
     const struct text all = {snapshots.text, snapshots.n};
     if (st == ST_OK)
         st = team_agree(spec->team,

@@ -57,8 +57,9 @@ bool carried_is_computed(const struct raw_columns *columns,
 enum status carried_count(const struct raw_counters_states *spec, struct buffer *out,
                           struct error *err) MUST_USE;
 
-/* Collective. Sets the leader's `after` in this way, unless it has one. The result is kept in
- * data.cache under the digest of the training data, if that is not NULL. */
+/* Collective. Sets the leader's `after` in this way, unless it has one or the states exceed
+ * data.join_memory. The result is kept in data.cache under the digest of the training data, if that
+ * is not NULL. */
 enum status carried_finish(struct carried *c, const struct raw_counters_states *spec,
                            const char *digest, struct error *err) MUST_USE;
 
