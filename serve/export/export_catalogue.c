@@ -131,15 +131,36 @@ static enum status copy_catalogue(struct export *e, const struct catalogue *from
     return mem_error(err, "the catalogue", c->bytes.n);
 }
 
+/* A rest cannot be divided, so one with a row after --counters-before is left out whole. */
+static bool takes_rest(const struct export *e, const struct catalogue *from,
+                       enum rest_kind kind)
+{
+    const struct catalogue *rest = catalogue_rest(from, kind);
+    if (!rest || (kind == REST_FROM_EVAL && e->spec->without_eval)) return false;
+    return !e->spec->counters_before || catalogue_last_time(rest) < e->counters.before;
+}
+
+static void warn_of_learnt_rows(const struct export *e, const struct catalogue *from)
+{
+    if (e->spec->counters_before && e->spec->warn &&
+        catalogue_last_time(from) >= e->counters.before)
+        e->spec->warn(NULL,
+                      "--counters-before: the model has learnt later rows, and these "
+                      "still count for the seen items and the popular items; to test "
+                      "recommendations, give a time after the training rows");
+}
+
 enum status export_take_catalogue(struct export *e, const struct catalogue *from,
                                   struct error *err)
 {
     struct catalogue *whole;
     export_close_catalogue(e);
     if (!from || !export_recommends(e)) return ST_OK;
-    if (!catalogue_rest(from, REST_BEFORE_EVAL)) return copy_catalogue(e, from, err);
-    TRY(catalogue_with_rests(
-        from, e->spec->without_eval ? REST_BEFORE_EVAL : REST_FROM_EVAL, &whole, err));
+    warn_of_learnt_rows(e, from);
+    if (!takes_rest(e, from, REST_BEFORE_EVAL)) return copy_catalogue(e, from, err);
+    bool takes_both = takes_rest(e, from, REST_FROM_EVAL);
+    TRY(catalogue_with_rests(from, takes_both ? REST_FROM_EVAL : REST_BEFORE_EVAL, &whole,
+                             err));
     enum status st = copy_catalogue(e, whole, err);
     catalogue_destroy(whole);
     return st;

@@ -13,7 +13,8 @@ static enum status list_groups(const struct export *e, const struct counter_hist
     for (size_t i = 0; st == ST_OK && i < c->groups.n; i++) {
         if (c->v[i].turn < since) continue;
         buffer_clear(&state);
-        histories_state(c, i, e->spec->without_eval, &state);
+        double tested = e->spec->without_eval ? c->v[i].tested : (double)INFINITY;
+        histories_state(c, i, fmin(tested, e->counters.before), &state);
         if (!state.n && !state.failed) continue;
         st = state.failed ? mem_error(err, "states of counters", state.n)
                           : state_lists_add(out, counter, c->groups.keys[i],

@@ -54,7 +54,7 @@ static void use_history(const struct counter_histories *c, size_t group)
     size_t n = others_count(&others, g, row);
     for (size_t j = 0; j <= LAST; j++) FUZZ_CHECK((keys[j] != row.own) == (j < n));
     struct buffer state = {0};
-    histories_state(c, group, group % 2, &state);
+    histories_state(c, group, group % 2 ? c->v[group].tested : (double)INFINITY, &state);
     buffer_close(&state);
 }
 

@@ -161,14 +161,6 @@ static void add_snapshots(struct inheriting *g, const struct counter_cfg *cfg,
     buffer_add(&g->past, last.v[0].bytes.s, last.v[0].bytes.n);
 }
 
-static double latest_item_time(const struct catalogue *c)
-{
-    double latest = -(double)INFINITY;
-    for (size_t i = 0; c && i < catalogue_size(c); i++)
-        latest = fmax(latest, catalogue_time(c, i));
-    return latest;
-}
-
 /* Raises *latest to the time of the latest row that the catalogue knows. */
 static enum status find_latest_row(const struct inheriting *g, double *latest,
                                    struct error *err)
@@ -177,9 +169,9 @@ static enum status find_latest_row(const struct inheriting *g, double *latest,
     struct catalogue *c;
     if (!a || a->type != DTYPE_U8 || !seen_clock(&g->then->data)) return ST_OK;
     TRY(catalogue_unpack((struct text){a->data, a->rows}, &c, err));
-    double time = latest_item_time(c);
+    double time = catalogue_last_time(c);
     for (enum rest_kind k = 0; k < N_RESTS; k++)
-        time = fmax(time, latest_item_time(catalogue_rest(c, k)));
+        time = fmax(time, catalogue_last_time(catalogue_rest(c, k)));
     if (isfinite(time)) *latest = fmax(*latest, time);
     catalogue_destroy(c);
     return ST_OK;
@@ -287,10 +279,18 @@ static struct hot_note describe_histories(const struct hot_plan *p,
 {
     const struct counter_cfg *cfg = s->histories.v[i].cfg;
     size_t n = s->inherited.n_groups[i];
-    if (n)
-        return loaded(arena_printf(p->arena, "%zu %s", n,
-                                   counter_is_seen_items(cfg) ? "users" : "lists"));
-    return restarted("the checkpoint has none with this definition", true);
+    const struct counter_cfg *list = s->inherited.seen_list;
+    if (!n) return restarted("the checkpoint has none with this definition", true);
+    if (!counter_is_seen_items(cfg))
+        return loaded(arena_printf(p->arena, "%zu lists", n));
+    if (!list) return loaded(arena_printf(p->arena, "%zu users", n));
+    struct hot_note note = loaded(arena_printf(
+        p->arena,
+        "%zu users, but release 0.4.0 kept only the items of their list %s; to get all, "
+        "add the earlier files to data.train once, and leave their rows out with `where`",
+        n, list->name));
+    note.warns = true;
+    return note;
 }
 
 static struct hot_note describe_catalogue(const struct hot_plan *p,

@@ -107,6 +107,8 @@ static enum status take(struct session *s, struct inheritance *h, struct error *
     for (size_t i = 0; n_groups && i < s->histories.n; i++)
         n_groups[i] = s->histories.v[i].groups.n;
     s->inherited.n_groups = n_groups;
+    if (histories.n && histories_are_released(histories))
+        s->inherited.seen_list = s->histories.longest_list;
     if (catalogue.n && s->catalogue) TRY(take_items(s, catalogue, h, err));
     return arena_status(s->schema->arena, "the earlier catalogue", err);
 }

@@ -127,10 +127,16 @@ uint64_t catalogue_step(const struct catalogue *c, size_t place)
     return catalogue_has_rows(c, place) ? c->items[place].step : 0;
 }
 
+double catalogue_last_time(const struct catalogue *c)
+{
+    double last = -(double)INFINITY;
+    for (size_t i = 0; c && i < catalogue_size(c); i++) last = fmax(last, c->times[i]);
+    return last;
+}
+
 double catalogue_split_time(const struct catalogue *c)
 {
-    for (size_t i = 0; i < catalogue_size(c); i++)
-        if (c->times[i] >= c->eval_time) return NAN;
+    if (catalogue_last_time(c) >= c->eval_time) return NAN;
     return isfinite(c->eval_time) ? c->eval_time : (double)NAN;
 }
 

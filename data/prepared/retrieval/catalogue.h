@@ -59,6 +59,8 @@ double catalogue_time(const struct catalogue *c, size_t place);
 bool catalogue_has_rows(const struct catalogue *c, size_t place);
 /* The step of catalogue_merge() in which the item last had a row. */
 uint64_t catalogue_step(const struct catalogue *c, size_t place);
+/* The latest of these times. It is -INFINITY if there is none, or if `c` is NULL. */
+double catalogue_last_time(const struct catalogue *c);
 /* The time that divides all learnt rows from those of data.eval, or NaN if there is none. */
 double catalogue_split_time(const struct catalogue *c);
 /* Fills weights[size] as latest_rows_weigh() does. All are 0 for a log without times. */

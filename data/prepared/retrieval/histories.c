@@ -72,11 +72,10 @@ const struct group_history *histories_find(const struct counter_histories *c,
     return i == SET_NONE ? &empty : &c->v[i];
 }
 
-void histories_state(const struct counter_histories *c, size_t i, bool before_eval,
+void histories_state(const struct counter_histories *c, size_t i, double moment,
                      struct buffer *out)
 {
     const struct group_history *g = &c->v[i];
-    double moment = before_eval ? g->tested : (double)INFINITY;
     size_t n = 0;
     for (size_t j = 0; j < g->n; j++) n += histories_has_seen(g, j, moment);
     if (!n) return;

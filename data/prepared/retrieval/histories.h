@@ -90,8 +90,8 @@ static inline bool histories_has_seen(const struct group_history *g, size_t j,
 bool histories_have_learnt(const struct counter_histories *c, uint64_t group,
                            struct text id);
 /* Appends the state that a bundle has for the i-th group (data/feature/counters/state.h), or nothing
- * if it is empty. With `before_eval`, it has what the group's first row in data.eval has seen. */
-void histories_state(const struct counter_histories *c, size_t i, bool before_eval,
+ * if it is empty. It has what a row of this moment has seen, which is everything for INFINITY. */
+void histories_state(const struct counter_histories *c, size_t i, double moment,
                      struct buffer *out);
 
 /* ---- changing ---- */

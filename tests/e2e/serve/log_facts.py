@@ -43,12 +43,16 @@ def listed(model, user, k, **options):
     return [item["id"] for item in model.recommend(user, k, **options)]
 
 
-def check_seen(model):
+def check_seen(model, before=float("inf")):
     """Each user gets exactly the items that none of the user's rows has."""
-    rows, items = draw_rows(), set(listed(model, "nobody", 1000))
+    rows, items = [row for row in draw_rows() if row[2] < before], set(listed(model, "nobody", 1000))
     assert len(items) > 150
     for user in (f"u{i}" for i in range(1, N_USERS)):
         assert set(listed(model, user, 1000)) == items - {row[1] for row in rows if row[0] == user}, user
+
+
+def check_seen_before_cut(model):
+    check_seen(model, before=START + 3600 * (HOURS - 1) + 1800)
 
 
 def check_lately(model):
