@@ -9,6 +9,7 @@
 #include "common/base/os/launcher.h"
 #include "common/base/text/nearest.h"
 #include "common/math/bf16/bf16.h"
+#include "data/feature/ranking/ranking.h"
 #include "model/assemble/describe.h"
 
 enum status cli_subcommand(const char *command, const char *name, const char *const *known, size_t n,
@@ -67,6 +68,7 @@ enum status cli_settings(const struct common_args *args, struct settings **out, 
     TRY(settings_load(args->config, args->sets, args->n_sets, &s, err));
     enum status st = settings_check_paths(s, err);
     if (st == ST_OK) st = assemble_check(s, err);
+    if (st == ST_OK) st = ranking_warn_of_lists(s, err);
     if (st != ST_OK) {
         settings_destroy(s);
         return st;

@@ -172,17 +172,29 @@ static void warn(UNUSED void *arg, const char *text)
     log_line(LOG_WARN, "data", "%s", text);
 }
 
+static bool is_of_side_table(const struct mtps_model *m, const char *column)
+{
+    const struct schema_plan *p = m->schema->plan;
+    for (size_t c = 0; c < p->n_columns; c++)
+        if (p->columns[c].owner >= 0 && !strcmp(p->columns[c].name, column)) return true;
+    return false;
+}
+
 /* The user's side needs its columns, but those that only ranking reads may be absent. */
 static void warn_of_context(const struct listing *l)
 {
     const struct mtps_model *m = l->spec->model;
-    for (size_t i = 0; i < m->inputs.first_time; i++)
-        if (!l->has_value[i] && !m->catalogue.is_item_input[i])
-            log_line(LOG_WARN, "data",
-                     "--input has no column '%s', so it is missing when the items are "
-                     "ranked; add it "
-                     "to the file, or to retrieve.columns if it belongs to the item",
-                     m->inputs.v[i].name);
+    for (size_t i = 0; i < m->inputs.first_time; i++) {
+        if (l->has_value[i] || m->catalogue.is_item_input[i]) continue;
+        const char *name = m->inputs.v[i].name;
+        log_line(
+            LOG_WARN, "data",
+            "--input has no column '%s', so it is missing when the items are ranked; %s",
+            name,
+            is_of_side_table(m, name)
+                ? "export the bundle with --with-joins to include its side table"
+                : "add it to the file, or to retrieve.columns if it belongs to the item");
+    }
 }
 
 /* An empty list shows what is wrong with the query before any user is read. */

@@ -210,6 +210,14 @@ static enum status plan_key(struct raw *r, const struct raw_columns *known, bool
 {
     const struct join_cfg *cfg = &r->data->joins[j];
     int owner = owner_of(r, known, sparse, name);
+    if (owner < -1 && counter_named(r->data, name)) {
+        config_fail(
+            err, cfg->key.at,
+            "join key '%s' is a counter, and counters are computed after the joins",
+            name);
+        return error_hint(err, ST_USAGE,
+                          "join on a column of the main rows or of an earlier join");
+    }
     if (owner >= (int)j || owner < -1 || is_event_log(r, owner)) {
         config_fail(err, cfg->key.at,
                     "join key '%s' is not a column of the main rows or of an earlier join%s%s",

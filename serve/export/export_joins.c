@@ -58,6 +58,30 @@ static void add_item_tables(struct export *e)
     }
 }
 
+/* Training has measured lists with these columns, and a request for a list seldom has them. */
+static void warn_of_left_out(const struct export *e, size_t join)
+{
+    const struct join_cfg *cfg = &e->settings->data.joins[join];
+    if (!export_recommends(e) || !e->spec->warn || cfg->events.given ||
+        export_is_item_table(e, join))
+        return;
+    for (size_t i = 0; i < e->columns.n; i++) {
+        const char *name = e->columns.names[i];
+        if (e->columns.owner[i] != (int)join || !export_model_reads(e, name) ||
+            export_is_item_column(e, name))
+            continue;
+        char text[1024];
+        snprintf(text, sizeof text,
+                 "the bundle lacks the side table joined on %.255s, so recommendations "
+                 "miss its columns, such as "
+                 "%.255s, unless requests send them; %s to include the table",
+                 cfg->key.text, name,
+                 e->ckpt ? "add --with-joins" : "set publish.with_joins: true");
+        e->spec->warn(NULL, text);
+        return;
+    }
+}
+
 enum status export_make_joins(struct export *e, struct error *err)
 {
     const struct schema_plan *p = e->schema->plan;
@@ -74,7 +98,10 @@ enum status export_make_joins(struct export *e, struct error *err)
         if (!x->names || !x->missing) return mem_error(err, "side tables", most);
     }
     add_item_tables(e);
-    if (!e->spec->with_joins) return ST_OK;
+    if (!e->spec->with_joins) {
+        for (size_t j = 0; j < n; j++) warn_of_left_out(e, j);
+        return ST_OK;
+    }
     for (size_t c = 0; c < p->n_columns; c++)
         if (e->used[c] && p->columns[c].owner >= 0) add_name(&e->joins[p->columns[c].owner], p->columns[c].name);
     for (size_t c = 0; c < e->ranking->n_columns; c++) {

@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "common/base/log.h"
+#include "data/feature/ranking/ranking.h"
 
 static const double MOST_SEEN = 0.2, MOST_NEW = 0.5; /* shares of the targets */
 static const double LEAST_KEPT = 0.97; /* share of the recall that ranking must keep */
@@ -26,6 +27,27 @@ static void warn_of_targets(const struct settings *s, const struct metric_retrie
             what, 100 * (r->unreachable - r->seen));
 }
 
+static bool default_score_reads_retrieval(const struct settings *s)
+{
+    struct ranking *r;
+    if (ranking_create(s, NULL, 0, &r, NULL) != ST_OK) return false;
+    bool reads = ranking_uses_task(r, 0, s->n_ranking_tasks);
+    ranking_destroy(r);
+    return reads;
+}
+
+static void warn_of_ranking(const struct settings *s, size_t k, double alone,
+                            double served, const char *what)
+{
+    bool reads = default_score_reads_retrieval(s);
+    log_line(LOG_WARN, "eval",
+             "%s: ranking by the score %s lowers the recall at %zu from %.4f to %.4f; "
+             "%s the task %s %s, or rank fewer candidates",
+             what, s->ranking.scores.key[0], k, alone, served,
+             reads ? "give" : "let that score read", s->tasks[s->n_ranking_tasks].name,
+             reads ? "more weight in that score" : "too");
+}
+
 void recall_warn(const struct settings *s, const struct metric_result *results,
                  const char *what)
 {
@@ -39,12 +61,7 @@ void recall_warn(const struct settings *s, const struct metric_result *results,
     double simple = is_lately_better ? r->lately[0].recall : r->popular[0].recall;
     warn_of_targets(s, r, what);
     if (s->ranking.scores.n && served < LEAST_KEPT * alone)
-        log_line(
-            LOG_WARN, "eval",
-            "%s: ranking by the score %s lowers the recall at %zu from %.4f to %.4f; let "
-            "that score read the task %s too, or rank fewer candidates",
-            what, s->ranking.scores.key[0], k, alone, served,
-            s->tasks[s->n_ranking_tasks].name);
+        warn_of_ranking(s, k, alone, served, what);
     if (feed < simple)
         log_line(
             LOG_WARN, "eval",

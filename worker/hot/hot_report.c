@@ -224,10 +224,17 @@ static void warn_each_epoch(const struct hot_plan *p)
     }
 }
 
+static const char *verb_of(const struct hot_note *n)
+{
+    return !strcmp(n->name, "erasures") || !strcmp(n->name, "seen items") ? "are" : "is";
+}
+
 static void warn_of_notes(const struct hot_note *notes, size_t n_notes)
 {
     for (const struct hot_note *n = notes; n_notes--; n++)
-        if (n->warns) log_line(LOG_WARN, "hot", "hot start: %s is %s: %s", n->name, n->action, n->reason);
+        if (n->warns)
+            log_line(LOG_WARN, "hot", "hot start: %s %s %s: %s", n->name, verb_of(n),
+                     n->action, n->reason);
 }
 
 enum status hot_report_run(const struct hot_start *h, const struct hot_coverage *coverage,

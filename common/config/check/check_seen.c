@@ -62,11 +62,45 @@ bool counter_has_histories(const struct settings *s, const struct counter_cfg *c
     return counter_is_untimed(c) || (seen && !strcmp(seen, c->name));
 }
 
-static enum status check_named(const struct data_cfg *data, const struct retrieve_cfg *r,
+/* An expression that mentions the item's column may give its ids. */
+static bool may_list_items(const struct counter_cfg *c, const struct retrieve_cfg *r)
+{
+    const char *value = c->value.text;
+    return !strcmp(value, r->item_column) ||
+           (strpbrk(value, "(`") && strstr(value, r->item_column));
+}
+
+static bool is_of_item(const struct retrieve_cfg *r, const char *column)
+{
+    for (size_t i = 0; i < r->columns.n; i++)
+        if (!strcmp(r->columns.v[i], column)) return true;
+    return !strcmp(r->item_column, column);
+}
+
+static enum status warn_of_meaning(struct settings *s, const struct retrieve_cfg *r,
+                                   const struct counter_cfg *c, struct error *err)
+{
+    if (!may_list_items(c, r))
+        TRY(config_warn(s, err, r->seen.at,
+                        "retrieve.seen: the list %s has values of %s, but they are taken "
+                        "for ids of items; name a list with value: %s",
+                        c->name, c->value.text, r->item_column));
+    for (size_t i = 0; i < c->of.n; i++)
+        if (is_of_item(r, c->of.v[i]))
+            return config_warn(
+                s, err, r->seen.at,
+                "retrieve.seen: the list %s is grouped by %s, which belongs to "
+                "the item, so it does not tell what a user has seen; name a "
+                "list whose 'of' is the user",
+                c->name, c->of.v[i]);
+    return ST_OK;
+}
+
+static enum status check_named(struct settings *s, const struct retrieve_cfg *r,
                                struct error *err)
 {
-    const struct counter_cfg *c = counter_named(data, r->seen.text);
-    if (c && c->kind == COUNTER_LIST && c->gap == 0) return ST_OK;
+    const struct counter_cfg *c = counter_named(&s->data, r->seen.text);
+    if (c && c->kind == COUNTER_LIST && c->gap == 0) return warn_of_meaning(s, r, c, err);
     config_fail(err, r->seen.at, "retrieve.seen: '%s' %s", r->seen.text,
                 c ? "must be a list without 'gap'" : "is not in data.counters");
     return error_hint(err, ST_USAGE,
@@ -121,7 +155,7 @@ enum status check_seen(struct settings *s, struct error *err)
         r->seen.text = NULL;
         return ST_OK;
     }
-    if (r->seen.text) return check_named(&s->data, r, err);
+    if (r->seen.text) return check_named(s, r, err);
     if (!s->data.user.text) return ST_OK;
     if (reads_released_list(s, r)) TRY(add_list(s, r, SEEN_ITEMS_RELEASED_LAST, err));
     return add_list(s, r, SEEN_ITEMS_LAST, err);

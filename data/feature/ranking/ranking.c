@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/text/nearest.h"
+#include "common/config/config.h"
 
 struct part {
     size_t begin, end; /* its instructions */
@@ -409,4 +410,41 @@ bool ranking_uses_task(const struct ranking *r, size_t score, size_t task)
 bool ranking_uses_param(const struct ranking *r, size_t score, size_t param)
 {
     return uses(&r->programs[score], RANKING_PARAM, param);
+}
+
+/* ---- lists in place of numbers ---- */
+
+/* A list of one value, such as the last price, may well be a number. */
+static bool is_no_number(const struct settings *s, const char *column)
+{
+    const struct counter_cfg *c = counter_named(&s->data, column);
+    if (!c || c->kind != COUNTER_LIST) return false;
+    return c->last > 1 ||
+           (s->retrieve && !strcmp(c->value.text, s->retrieve->item_column));
+}
+
+static enum status warn_of_term(struct settings *s, const struct ranking_term *t,
+                                struct error *err)
+{
+    for (size_t i = 0; i < expr_n_columns(t->expr); i++) {
+        const char *column = expr_column(t->expr, i);
+        if (!expr_column_is_number(t->expr, i) || !is_no_number(s, column)) continue;
+        TRY(config_warn(
+            s, err, s->ranking.expr[t->score].at,
+            "ranking.scores.%s reads the list counter %s as a number, so requests "
+            "will fail; use a counter without 'last', such as a count or a mean",
+            s->ranking.scores.key[t->score], column));
+    }
+    return ST_OK;
+}
+
+enum status ranking_warn_of_lists(struct settings *s, struct error *err)
+{
+    struct ranking *r;
+    enum status st = ranking_create(s, NULL, 0, &r, NULL);
+    if (st != ST_OK) return st == ST_NOMEM ? no_memory(err) : ST_OK;
+    for (size_t t = 0; st == ST_OK && t < r->n_terms; t++)
+        st = warn_of_term(s, &r->terms[t], err);
+    ranking_destroy(r);
+    return st;
 }

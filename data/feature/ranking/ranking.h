@@ -53,6 +53,10 @@ enum status ranking_create_numeric(const struct settings *s, struct ranking **ou
                                    struct error *err) MUST_USE;
 void ranking_destroy(struct ranking *r);
 
+/* Adds a warning to the settings for each list counter that a score reads as a number. It leaves
+ * other mistakes to ranking_create(), and fails only for lack of memory. */
+enum status ranking_warn_of_lists(struct settings *s, struct error *err) MUST_USE;
+
 bool ranking_uses_task(const struct ranking *r, size_t score, size_t task);
 bool ranking_uses_param(const struct ranking *r, size_t score, size_t param);
 

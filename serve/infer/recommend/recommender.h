@@ -1,6 +1,6 @@
 /* Makes one user's list. It works in rounds, each of which
  *
- *   1. retrieves the best candidates that the rules allow, or the most popular ones,
+ *   1. retrieves the best candidates that the rules allow, or those that are popular lately,
  *   2. scores them, and
  *   3. takes them in the order of the chosen score, as far as the limits leave room.
  *

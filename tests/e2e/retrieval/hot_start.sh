@@ -75,7 +75,7 @@ expect_exit 0 "without the earlier files" hot lacking d2 day3.csv "${shelves[@]}
 n_old=$(awk -F, 'NR > 1 { last[$2] = $4 } END { for (i in last) n += last[i] < 3; print n }' log.csv)
 check "a warning counts the items that lack it" has_warning "catalogue is loaded.* $n_old of them lack the new column shelf"
 expect_exit 0 "other users" hot other d2 day3.csv --set data.user=day --set 'features=[{names: [day, item]}]'
-check "restart the seen items, with a warning" has_warning 'seen items is restarted'
+check "restart the seen items, with a warning" has_warning 'seen items are restarted'
 
 # ---- erasures
 expect_exit 0 "a user is erased" "$MTPS" forget d2 --id user=u3

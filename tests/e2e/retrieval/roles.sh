@@ -61,6 +61,43 @@ refuses "a counter of a column of its table" "{name: x, column: of_maker}" maker
 refuses "one of retrieve.columns" "{name: x, column: price}" price
 expect_error 64 "depends on the column 'price'" "config check says so too" "$MTPS" config check job.yaml
 
+write "{name: x, column: slot}" x "" topic
+warned() { # OPTION...: the warnings of the configuration, which config check and train must share
+    "$MTPS" config check job.yaml "$@" 2>&1 | grep '^warning: ' >checked || true
+    "$MTPS" train -c job.yaml --run-dir "warned$RANDOM$RANDOM" --set train.max_steps=1 "$@" >log 2>&1 || echo failed
+    grep '^warning: ' log | cmp -s - checked || echo differs
+    sed -n 's/.*reads the list counter \([a-z]*\) as a number.*/number:\1/p
+            s/.*the list [a-z]* has values of \([a-z]*\),.*/value:\1/p
+            s/.*the list [a-z]* is grouped by \([a-z]*\),.*/of:\1/p' checked | xargs echo warned
+}
+same "a score that adds a list gets a warning" "warned number:makers" "$(warned --set 'ranking.scores.feed=next + makers')"
+same "one that asks for a list, or adds a count, does not" warned \
+    "$(warned --set 'ranking.scores.feed=next + is_missing(makers) + if(makers, 1, 0) + times_seen')"
+seen_list() { warned --set tasks.next.retrieve.seen=had --set "data.counters=[{name: had, last: 3, $1}]"; }
+same "seen items that are no items get a warning" "warned value:maker" "$(seen_list "of: user, value: maker")"
+same "and so do those of an item" "warned of:item" "$(seen_list "of: item, value: item")"
+same "but not those of a user in a slot" warned "$(seen_list "of: [user, slot], value: item")"
+
+awk 'BEGIN { print "item,slot,boost"; for (i = 0; i < 216; i++) for (s = 0; s < 6; s++) print "i" i "," s "," (i + s) % 5 }' >boosts.csv
+printf 'item,times_seen,maker\ni1,0,m1\n' >by_count.csv
+write "{name: x, column: maker}" "" x ""
+expect_error 64 "join key 'times_seen' is a counter" "a counter is no key of a side table" \
+    "$MTPS" config check job.yaml --set 'data.joins=[{files: by_count.csv, key: [item, times_seen]}]'
+
+# ---- a side table that belongs neither to the user nor to the item
+write "{name: x, column: maker}" "" x ""
+printf 'user,slot\nu1,2\n' >asking.csv
+lacks() { ! grep -q -e "$1" "$err"; }
+expect_exit 0 "a score reads a table of items and slots" "$MTPS" train -c job.yaml --run-dir boosted --set data.counters=[] \
+    --set 'data.joins=[{files: items.csv, key: item}, {files: boosts.csv, key: [item, slot]}]' --set 'ranking.scores.feed=next + boost'
+expect_exit 0 "an export without it" "$MTPS" export boosted -o bare --with-counters
+check "  warns" grep -q "lacks the side table .* such as boost, .* add --with-joins" "$err"
+check "  but not of the item's table" lacks maker
+expect_exit 0 "its lists" "$MTPS" recommend bare -i asking.csv
+check "  come with the same advice" grep -q "no column 'boost'.*--with-joins" "$err"
+expect_exit 0 "an export with it" "$MTPS" export boosted -o whole --with-counters --with-joins
+check "  does not warn" lacks "side table"
+
 # ---- what the rows show
 n_runs=0
 found() { # OPTION...: the columns that get a warning, each with its kind

@@ -72,7 +72,10 @@ warns "are a reason to say that targets are seen" "% of the targets are items th
 warns "and that the feed loses" "loses to the list of what is popular lately"
 expect_exit 0 "a score that turns the list upside down" train upside_down "${split[@]}" --set train.epochs=8 \
     --set 'tables.default.optimizer={adam: {lr: 0.05}}' --set ranking.scores.feed=-next --set tasks.next.retrieve.seen=none
-warns "is named" "ranking by the score feed lowers the recall"
+warns "is named" "ranking by the score feed lowers the recall .*; give the task next more weight"
+expect_exit 0 "a score without the retrieval task" train by_price "${split[@]}" --set train.epochs=8 \
+    --set 'tables.default.optimizer={adam: {lr: 0.05}}' --set ranking.scores.feed=-price --set tasks.next.retrieve.seen=none
+warns "should read it" "lowers the recall .*; let that score read the task next too"
 expect_exit 0 "test rows of new items" train early "${split[@]}" --set "data.train.where=time < $((last_hour - 3600))"
 warns "cannot be in any list" "% of the targets are not in the catalogue"
 expect_exit 0 "a list of seen items without times" exported own "${split[@]}" --set tasks.next.retrieve.seen=recent \
