@@ -8,6 +8,8 @@
 #include "common/base/containers/array.h"
 
 enum { PERIOD_BITS = 64 };
+/* A model is of no use until it has learnt a new catalogue, so that must not wait long. */
+enum { TURNOVER_PATIENCE = 2 };
 
 /* The history of one measurement. */
 struct track {
@@ -60,6 +62,14 @@ struct finding baseline_check(const struct baseline *base, const struct reading 
     struct reading dated = *r;
     dated.point = point_now(base, r);
     return t ? rule_check(&dated, &t->usual, n_tasks) : (struct finding){0};
+}
+
+const struct series *baseline_history(const struct baseline *base,
+                                      const struct reading *r)
+{
+    static const struct series none;
+    const struct track *t = find_track(base, r->rule, r->subject);
+    return t ? &t->usual : &none;
 }
 
 /* Checks reading i against the usual values of its track. It also gives the track, which is made
@@ -148,6 +158,8 @@ static struct finding excuse_explained(struct track *t, const struct reading *r,
 
 static bool is_lasting(const struct track *t, const struct reading *r, size_t patience)
 {
+    if (r->replacement == REPLACED_AT_ONCE && patience > TURNOVER_PATIENCE)
+        patience = TURNOVER_PATIENCE;
     bool has_outlasted_patience = patience && t->run >= patience;
     return t->approved || (has_outlasted_patience && rule_may_last(r));
 }
@@ -244,6 +256,8 @@ static void add_sound_pass(struct baseline *base, const struct readings *r, bool
     for (const struct reading *own = r->v; own < r->v + r->n; own++) {
         struct track *t = find_track(base, own->rule, own->subject);
         assert(t); /* check_reading() has made it */
+        /* A turnover joins the usual values, so that the next one is known to be ordinary. */
+        if (own->replacement == REPLACED_AT_ONCE) *t = (struct track){.usual = t->usual};
         if (!t->direction)
             series_add(&t->usual, point_now(base, own));
         else if (own->rule == RULE_KNOWN || rule_needs_model(own->rule))

@@ -6,7 +6,7 @@
  *
  *   - All passes of `patience` periods in a row (periods.h) break the rule in the same
  *     direction, and a healthy log could do so (rule_may_last()). For new ids, one pass of each
- *     period is enough.
+ *     period is enough, and two periods are if they are REPLACED_AT_ONCE.
  *   - The user has accepted such a pass, and the next one is like it.
  *
  * A zeroed struct is an empty baseline. */
@@ -55,6 +55,9 @@ void baseline_begin_period(struct baseline *base);
 /* What a reading of the next pass would break, unless it is explained. */
 struct finding baseline_check(const struct baseline *base, const struct reading *r,
                               size_t n_tasks);
+/* The values that the reading had in the sound passes. It may have none. */
+const struct series *baseline_history(const struct baseline *base,
+                                      const struct reading *r);
 /* Judges the next pass, and adds it. With patience 0, only the user accepts a change. */
 enum status baseline_judge(struct baseline *base, uint64_t pass, const struct readings *r,
                            size_t patience, struct verdict *out,

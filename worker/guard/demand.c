@@ -51,13 +51,12 @@ static double concentration(const struct demand *d)
     return (count_pairs(d, d) - n) / (n * (n - 1));
 }
 
-bool demand_has_moved(const struct demand *before, const struct demand *now)
+bool demand_has_own_favourites(const struct demand *a, const struct demand *b)
 {
-    struct demand a = *before, b = *now;
-    if (a.n < 2 || b.n < 2) return false;
-    sort_items(&a);
-    sort_items(&b);
-    double chance = fmax(concentration(&a), concentration(&b));
-    double expected = chance * (double)a.n * (double)b.n;
-    return count_pairs(&a, &b) + 3 * sqrt(expected) < LEAST_KEPT * expected;
+    struct demand own = *a, other = *b;
+    if (own.n < 2 || other.n < 2) return false;
+    sort_items(&own);
+    sort_items(&other);
+    double expected = concentration(&own) * (double)own.n * (double)other.n;
+    return count_pairs(&own, &other) + 3 * sqrt(expected) < LEAST_KEPT * expected;
 }

@@ -21,8 +21,9 @@ void demand_add(struct demand *d, uint64_t item);
 /* Adds the rows that `more` has kept. */
 void demand_add_all(struct demand *d, const struct demand *more);
 
-/* Whether two rows, one from each, clearly have the same item much less often than two rows from
- * one of them. That does not depend on the numbers of rows. */
-bool demand_has_moved(const struct demand *before, const struct demand *now);
+/* Whether the rows of `a` favour items that those of `b` do not: two rows, one from each, clearly
+ * have the same item much less often than two rows of `a`. That does not depend on the numbers of
+ * rows. Rows whose items are drawn evenly from a catalogue favour none of it. */
+bool demand_has_own_favourites(const struct demand *a, const struct demand *b);
 
 #endif

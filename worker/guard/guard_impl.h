@@ -49,7 +49,7 @@ enum status guard_score_sample(struct guard *g, float *logits,
                                struct error *err) MUST_USE;
 size_t guard_collect_rows(struct guard *g, size_t task);
 void guard_conclude(struct guard *g);
-/* Sets `gap` and `is_explained` of the readings, and returns the verdict's new_ids. */
+/* Sets `gap`, `replacement` and `is_explained` of the readings, and returns the verdict's new_ids. */
 struct text_list guard_explain_readings(struct guard *g, const struct pass_files *files,
                                         uint32_t gap, struct readings *all);
 

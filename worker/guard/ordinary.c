@@ -1,13 +1,24 @@
 /* Finds the ordinary changes of a log that explain a reading: a gap, new users or items, and a demand
- * that has moved on. None of them spoils a pass, and the model catches up only by learning it. */
+ * that has moved on. None of them spoils a pass, and the model catches up only by learning it.
+ * Ids that a fault has replaced by random or hashed ones look much the same, and are told apart here. */
+#include <math.h>
 #include <string.h>
 
+#include "data/feature/item_columns.h"
 #include "worker/guard/guard_impl.h"
 
 /* After so many missing periods, the model is out of date. */
 enum { LONG_GAP = 2 };
 /* A new spelling leaves less than this of the usual share of known ids. */
 static const double LEAST_KNOWN = 0.1;
+/* A complete turnover leaves less than this of them. Hashed ids hit some known ones by chance. */
+static const double LEFT_BY_TURNOVER = 0.25;
+/* Random ids leave less than this of the rows with known ids, and of the pairs with the same id. */
+static const double LEFT_BY_RANDOM = 0.5;
+/* When a hit fades, two rows have the same item at least this often, relative to earlier passes. */
+static const double LEFT_BY_FADING = 0.7;
+/* The usual size of a pass is the largest of so many, since one may have only late rows. */
+enum { RECENT_PASSES = 3 };
 
 static bool is_listed(struct text_list names, const char *name)
 {
@@ -26,9 +37,9 @@ static enum spelling spelling_of(const struct guard *g, const struct pass_files 
     return files->spelling(files->arg, s->plan->columns[plan->column].name);
 }
 
-/* Whether the unusually many unknown ids of a reading are those of new users or items. */
-static bool are_just_new(struct guard *g, const struct pass_files *files,
-                         const struct reading *r, double usual)
+/* Whether the unusually many unknown ids of a reading are written like new users or items. */
+static bool look_new(struct guard *g, const struct pass_files *files,
+                     const struct reading *r, double usual)
 {
     if (profile_is_swapped(g->profile, g->seen, r->feature)) return false;
     enum spelling spelling = spelling_of(g, files, r->feature);
@@ -36,30 +47,101 @@ static bool are_just_new(struct guard *g, const struct pass_files *files,
     return r->gap >= LONG_GAP || (double)r->point.value >= LEAST_KNOWN * usual;
 }
 
-/* The raw files may be gone in a replay, so the journal says what they have shown. */
-static struct text_list explain_new_ids(struct guard *g, const struct pass_files *files,
-                                        struct readings *all)
+/* The lowest share of pairs with the same id that earlier passes had. A small pass may have none by
+ * chance, so each counts with the most that it allows. */
+static double fewest_pairs(const struct series *history)
 {
-    struct text_list names = {g->new_ids, 0};
+    double lowest = 1, all_alike = 0, all = 0;
+    for (const struct point *p = history->points; p < history->points + history->n; p++) {
+        double alike = (double)p->value * (double)p->n;
+        lowest = fmin(lowest, (alike + 2 * sqrt(alike) + 3) / (double)p->n);
+        all_alike += alike;
+        all += (double)p->n;
+    }
+    return all > 0 ? fmin(lowest, all_alike / all) : 0;
+}
+
+/* Whether two rows have the same id of a feature clearly less than `factor` times as often as in
+ * any earlier pass. */
+static bool is_flat(const struct guard *g, const struct readings *all, size_t feature,
+                    double factor)
+{
+    for (const struct reading *r = all->v; r < all->v + all->n; r++) {
+        if (r->rule != RULE_PAIRS || r->feature != feature) continue;
+        double pairs = (double)r->point.n;
+        double limit = factor * pairs * fewest_pairs(baseline_history(&g->baseline, r));
+        return (double)r->point.value * pairs + 3 * sqrt(limit) < limit;
+    }
+    return false;
+}
+
+static double usual_rows(const struct series *history)
+{
+    double rows = 0;
+    for (size_t i = 1; i <= RECENT_PASSES && i <= history->n; i++)
+        rows = fmax(rows, (double)history->points[history->n - i].rows);
+    return rows;
+}
+
+/* Newcomers who join the known ids replace nothing, however many they are. After a gap, anything
+ * may have changed. */
+static enum replacement replacement_of(const struct guard *g, const struct readings *all,
+                                       const struct reading *r, double usual)
+{
+    const struct series *history = baseline_history(&g->baseline, r);
+    double rows_left = r->known_rows / (usual * usual_rows(history));
+    if (r->gap >= LONG_GAP || rows_left >= LEFT_BY_RANDOM) return REPLACED_NOT;
+    if (is_flat(g, all, r->feature, LEFT_BY_RANDOM)) return REPLACED_AT_RANDOM;
+    double few = LEFT_BY_TURNOVER * usual;
+    bool is_complete = (double)r->point.value < few && rows_left < LEFT_BY_TURNOVER;
+    bool is_first = series_range(history, 0, history->n).low >= few;
+    return is_complete && is_first ? REPLACED_AT_ONCE : REPLACED_NOT;
+}
+
+/* The features of a pass that have unusually many unknown ids. */
+struct unknown_ids {
+    struct text_list look_new;
+    size_t n, n_explained;
+};
+
+/* The raw files may be gone in a replay, so the journal says what they have shown. */
+static struct unknown_ids explain_new_ids(struct guard *g, const struct pass_files *files,
+                                          struct readings *all)
+{
+    struct unknown_ids found = {.look_new = {g->new_ids, 0}};
     for (struct reading *r = all->v; r < all->v + all->n; r++) {
         if (r->rule != RULE_KNOWN) continue;
         const struct finding f = baseline_check(&g->baseline, r, all->n_tasks);
         if (!f.direction) continue;
-        r->is_explained = files->spelling ? are_just_new(g, files, r, f.usual)
-                                          : is_listed(files->new_ids, r->name);
-        if (r->is_explained) names.v[names.n++] = r->name;
+        found.n++;
+        bool looks_new = files->spelling ? look_new(g, files, r, f.usual)
+                                         : is_listed(files->new_ids, r->name);
+        if (!looks_new) continue;
+        found.look_new.v[found.look_new.n++] = r->name;
+        r->replacement = replacement_of(g, all, r, f.usual);
+        r->is_explained = r->replacement == REPLACED_NOT;
+        found.n_explained += r->is_explained;
     }
-    return names;
+    return found;
+}
+
+/* Random items also make the earlier favourites fade, but they leave none in their place. */
+static bool has_demand_moved(const struct guard *g, const struct readings *all)
+{
+    const struct demand *now = profile_demand(g->profile);
+    if (demand_has_own_favourites(now, &g->demand)) return true;
+    return demand_has_own_favourites(&g->demand, now) &&
+           !is_flat(g, all, item_feature(g->spec.session->schema), LEFT_BY_FADING);
 }
 
 struct text_list guard_explain_readings(struct guard *g, const struct pass_files *files,
                                         uint32_t gap, struct readings *all)
 {
     for (size_t i = 0; i < all->n; i++) all->v[i].gap = gap;
-    const struct text_list new_ids = explain_new_ids(g, files, all);
-    bool is_outdated = gap >= LONG_GAP || new_ids.n ||
-                       demand_has_moved(&g->demand, profile_demand(g->profile));
+    const struct unknown_ids ids = explain_new_ids(g, files, all);
+    /* An excuse ends the model's usual level, which a pass with faulty ids must not do. */
+    bool has_moved_on = ids.n ? ids.n_explained == ids.n : has_demand_moved(g, all);
     for (struct reading *r = all->v; r < all->v + all->n; r++)
-        if (rule_needs_model(r->rule)) r->is_explained = is_outdated;
-    return new_ids;
+        if (rule_needs_model(r->rule)) r->is_explained = gap >= LONG_GAP || has_moved_on;
+    return ids.look_new;
 }

@@ -16,7 +16,7 @@
 
 enum { LEAST_ROWS = 20 }; /* for a correlation */
 /* The most readings of the whole pass, of one feature, and of one task. */
-enum { PASS_READINGS = 3, FEATURE_READINGS = 4, TASK_READINGS = 6 };
+enum { PASS_READINGS = 3, FEATURE_READINGS = 5, TASK_READINGS = 6 };
 
 /* Sums over numbers x with weights w. */
 struct tally {
@@ -428,8 +428,27 @@ static void read_known(struct profile *p, struct reading r, const struct seen *s
     for (const uint64_t *id = p->distinct.keys; id < p->distinct.keys + p->distinct.n;
          id++)
         if (*id != NO_VALUE) tally_add(&known, seen_has_id(seen, r.subject, *id), 1);
+    for (size_t i = 0; i < p->n; i++) {
+        uint64_t id = p->distinct.keys[p->codes[i]];
+        if (id != NO_VALUE && seen_has_id(seen, r.subject, id))
+            r.known_rows += p->rows / (double)p->n;
+    }
     /* A lone new id is usually a new date. */
     if (known.w > 1 && seen->tables.n_passes) add_mean(p, r, RULE_KNOWN, known);
+}
+
+/* Takes the reading of how often two rows have the same id. */
+static void read_pairs(struct profile *p, struct reading r)
+{
+    double rows = 0, alike = 0;
+    memset(p->bins, 0, p->distinct.n * sizeof *p->bins);
+    for (size_t i = 0; i < p->n; i++) {
+        if (p->distinct.keys[p->codes[i]] == NO_VALUE) continue;
+        alike += p->bins[p->codes[i]].n++;
+        rows++;
+    }
+    double pairs = rows * (rows - 1) / 2;
+    if (pairs > 0) add_reading(p, r, RULE_PAIRS, alike / pairs, pairs);
 }
 
 /* Takes the readings of one feature: how often it has a value, how often another than its most
@@ -491,6 +510,7 @@ static enum status read_feature(struct profile *p, size_t feature,
                               .feature = feature};
     TRY(find_codes(p, f->values, err));
     if (!f->is_number) read_known(p, r, seen);
+    if (!f->is_number) read_pairs(p, r);
     read_values(p, f, r);
     return look_for_leak(p, f, r.name, err);
 }

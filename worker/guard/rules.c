@@ -26,6 +26,7 @@ static const struct {
 } rules[N_RULES] = {
     [RULE_SEEN] = {"seen_rows", 0, SERIES_SHARE},
     [RULE_KNOWN] = {"unknown_ids", 1, SERIES_SHARE},
+    [RULE_PAIRS] = {"shared_ids", 14, SERIES_SHARE},
     [RULE_FILLED] = {"empty_feature", 2, SERIES_SHARE},
     [RULE_VARIED] = {"constant_feature", 3, SERIES_SHARE},
     [RULE_FLOOD] = {"id_flood", 10, SERIES_SHARE},
@@ -295,6 +296,20 @@ static void explain_factor(const char *what, const struct reading *r, struct fin
              decimals, factor, f.direction > 0 ? "larger" : "smaller");
 }
 
+static void explain_unknown(const struct reading *r, struct finding f, char *out,
+                            size_t size)
+{
+    static const char *const causes[] = {
+        [REPLACED_NOT] = "their spelling may have changed",
+        [REPLACED_AT_RANDOM] = "few rows share an id, so they may be random",
+        [REPLACED_AT_ONCE] = "they may have been hashed or renumbered",
+    };
+    snprintf(out, size,
+             "%.3g%% of the ids of feature %s are new, but %.3g%% is usual; %s",
+             100 * (1 - (double)r->point.value), r->name, 100 * (1 - f.usual),
+             causes[r->replacement]);
+}
+
 void rule_explain(const struct reading *r, struct finding f, char *out, size_t size)
 {
     double value = (double)r->point.value;
@@ -305,10 +320,7 @@ void rule_explain(const struct reading *r, struct finding f, char *out, size_t s
                  100 * value);
         return;
     case RULE_KNOWN:
-        snprintf(out, size,
-                 "%.3g%% of the ids of feature %s are new, but %.3g%% is usual; their "
-                 "spelling may have changed",
-                 100 * (1 - value), r->name, 100 * (1 - f.usual));
+        explain_unknown(r, f, out, size);
         return;
     case RULE_FILLED:
         explain_share("feature ", r, "has a value in", "of the rows", f.usual, out, size);

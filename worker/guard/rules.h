@@ -11,8 +11,9 @@
 /* Causes come before their effects, because a verdict names the first broken rule. For
  * example, ids in another spelling also find nothing in a side table. */
 enum rule {
-    RULE_SEEN,     /* the share of an overlap that is not certain (seen.h) */
-    RULE_KNOWN,    /* the share of a feature's distinct ids that earlier passes had */
+    RULE_SEEN,  /* the share of an overlap that is not certain (seen.h) */
+    RULE_KNOWN, /* the share of a feature's distinct ids that earlier passes had */
+    RULE_PAIRS, /* the share of the pairs of rows with the same id; never broken itself */
     RULE_FILLED,   /* the share of the rows where a feature has a value */
     RULE_VARIED,   /* the share of its values that differ from the most frequent one */
     RULE_FLOOD,    /* the share of the rows that have its most frequent id */
@@ -34,6 +35,13 @@ static inline bool rule_needs_model(enum rule rule)
     return rule == RULE_SIGNAL || rule == RULE_RECALL;
 }
 
+/* What has become of a feature's usual ids, if the new ones are spelt like them. */
+enum replacement {
+    REPLACED_NOT,
+    REPLACED_AT_RANDOM, /* by ids that rows share far less often */
+    REPLACED_AT_ONCE /* by hashed ids or a new catalogue, which only time tells apart */
+};
+
 /* One measurement of a pass. For RULE_LEAK, point.variance counts the features that the pass had
  * enough rows to examine. */
 struct reading {
@@ -47,7 +55,9 @@ struct reading {
      * expected, or NULL. */
     const char *culprit;
     bool has_many_ids; /* RULE_LEAK: a small pass could not have examined that feature */
-    size_t feature;    /* RULE_KNOWN: its index */
+    size_t feature;    /* RULE_KNOWN, RULE_PAIRS: its index */
+    double known_rows; /* RULE_KNOWN: the rows of the pass that have a known id */
+    enum replacement replacement; /* RULE_KNOWN */
     uint32_t
         gap; /* periods that are missing before the pass, in which any level drifts */
     bool is_explained; /* by an ordinary change of the log, so it breaks no rule */

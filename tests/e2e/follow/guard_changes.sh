@@ -57,6 +57,36 @@ mv ids gone
 expect_exit 0 "a replay without the files" "$MTPS" train -c ids.run/config.yaml --run-dir again --replay ids.run
 same "  has the same bits" "$(digest ids.run)" "$(digest again)"
 
+# ---- ids that a fault has replaced, in the usual spelling
+for config in ranking.yaml retrieval.yaml; do
+    log=replaced_${config%.yaml}
+    for h in {0..21}; do hour $h 1000 100; done
+    for h in 8 9 10; do hour $h 1000 100 'video = 1000 + int(draw() * 200)'; done
+    for h in 12 13; do hour $h 1000 100 'viewer = int(draw() * 9000)'; done
+    hour 15 1000 100 'video = 1000 + video * 7919 % 8999'
+    hour 17 1000 100 'viewer += 5000'
+    hour 19 1000 100 'viewer = 1000 + i'
+    tail -n +2 "$log/119.csv" >newcomers
+    hour 19 1000 100
+    cat newcomers >>"$log/119.csv"
+    expect_exit 0 "random, hashed and shifted ids with $config" follow
+    same "  are set aside, but not a crowd that joins the usual viewers" "9 10 11 13 14 16 18" "$(outcomes 'set aside')"
+    check "  and random ones are called so" grep -q 'pass 9 .* feature video .* may be random' "$err"
+    for h in 22 23 24; do hour $h 4000 100; done
+    expect_exit 0 "  then a new catalogue" follow
+    same "  is learnt once a second hour has it" 23 "$(outcomes accepted)"
+    for h in {25..36}; do hour $h 4000 100; done
+    hour 37 5000 100
+    expect_exit 0 "  and the next one" follow
+    same "  is learnt at once" "9 10 11 13 14 16 18" "$(outcomes 'set aside')"
+done
+
+log=known config=retrieval.yaml
+for h in {0..9}; do hour $h 1000 0 'if (i % 6 == 0) video = 1000 + int(draw() * 200)'; done
+hour 8 1000 0 'video = 1000 + int(draw() * 200)'
+expect_exit 0 "videos that are drawn at random from the known ones" follow
+same "  are set aside" 9 "$(outcomes 'set aside')"
+
 # ---- a demand that moves on
 log=demand config=retrieval.yaml
 # A few views go to any video, so that all ids are known.

@@ -33,9 +33,9 @@ static void test_the_same_demand_has_not_moved_at_any_size(void **state)
         double n_items = pow(10, (double)(1 + seed % 6));
         const struct demand day = draw_demand(seed, 5000, 0, n_items);
         const struct demand night = draw_demand(99, seed < 12 ? 300 : 2000, 0, n_items);
-        assert_false(demand_has_moved(&day, &night));
-        assert_false(demand_has_moved(&night, &day));
-        assert_false(demand_has_moved(&(struct demand){0}, &day));
+        assert_false(demand_has_own_favourites(&day, &night));
+        assert_false(demand_has_own_favourites(&night, &day));
+        assert_false(demand_has_own_favourites(&(struct demand){0}, &day));
     }
 }
 
@@ -44,10 +44,22 @@ static void test_other_items_or_one_hit_move_the_demand(void **state)
     (void)state;
     const struct demand before = draw_demand(1, 2000, 0, 200);
     struct demand now = draw_demand(2, 2000, 100, 200);
-    assert_true(demand_has_moved(&before, &now));
+    assert_true(demand_has_own_favourites(&now, &before));
     now = draw_demand(2, 800, 0, 200);
     for (int i = 0; i < 1200; i++) demand_add(&now, 777);
-    assert_true(demand_has_moved(&before, &now));
+    assert_true(demand_has_own_favourites(&now, &before));
+}
+
+static void test_random_items_are_no_new_favourites(void **state)
+{
+    (void)state;
+    const struct demand before = draw_demand(1, 2000, 0, 200);
+    struct demand now = {0};
+    struct rng r = rng_make(2, RNG_TEST, 0);
+    for (size_t i = 0; i < 2000; i++)
+        demand_add(&now, (uint64_t)(500 * rng_uniform(&r, i, 0)));
+    assert_false(demand_has_own_favourites(&now, &before));
+    assert_true(demand_has_own_favourites(&before, &now));
 }
 
 static uint32_t gap_before(struct periods *p, double hour, double hours, double rows)
@@ -132,6 +144,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_same_demand_has_not_moved_at_any_size),
         cmocka_unit_test(test_other_items_or_one_hit_move_the_demand),
+        cmocka_unit_test(test_random_items_are_no_new_favourites),
         cmocka_unit_test(test_silent_and_nearly_empty_periods_are_a_gap),
         cmocka_unit_test(test_an_outdated_model_may_take_several_passes_to_catch_up),
         cmocka_unit_test(test_late_rows_do_not_make_one_period_of_two_hours),
