@@ -77,6 +77,20 @@ static void use_bytes(const struct counter_cfg *cfg, struct text bytes)
         FUZZ_CHECK(counter_rows_run(&spec, bytes, NULL) == ST_OK);
 }
 
+static void use_marks(const struct counter_cfg *cfg, const struct counter_snapshot *s)
+{
+    struct buffer own = {0};
+    struct counter_marks marks;
+    FUZZ_CHECK(counter_marks_unite(&own, s->marks.columns, s, &marks, NULL) == ST_OK);
+    for (size_t i = 0; i < s->n; i++) {
+        struct counter_kept kept = counter_kept_begin(cfg, s, s->keys[i], marks.columns);
+        struct counter_mark mark;
+        for (struct counter_event e; counter_kept_next(&kept, &e, &mark);)
+            FUZZ_CHECK(mark.event == counter_event_fingerprint(s->keys[i], &e));
+    }
+    buffer_close(&own);
+}
+
 static void use_snapshots(struct counter_cfg cfg, struct text bytes)
 {
     const struct data_cfg data = {.counters = &cfg, .n_counters = 1};
@@ -88,6 +102,7 @@ static void use_snapshots(struct counter_cfg cfg, struct text bytes)
     for (const struct counter_snapshot *s = found.v; s < found.v + found.n; s++)
         for (size_t i = 0; i < s->n; i++)
             use_bytes(&cfg, counter_snapshot_find(s, s->keys[i]));
+    for (size_t k = 0; k < found.n; k++) use_marks(&cfg, &found.v[k]);
     FUZZ_CHECK(counter_past_erase(&data, bytes, erased, &kept, NULL) == ST_OK);
     FUZZ_CHECK(counter_past_is_valid(&data, (struct text){kept.text, kept.n}));
     buffer_close(&kept);

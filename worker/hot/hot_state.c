@@ -68,12 +68,13 @@ static enum status list_group(void *groups, uint64_t key, struct text state,
 static enum status add_counts(struct inheriting *g, const struct counts *counts, size_t i,
                               struct error *err)
 {
-    const struct snapshot_times times = {NAN, NAN, counts_until(counts, i), NAN};
+    const struct snapshot_times times = {NAN, NAN, counts_until(counts, i), NAN, 0, 0};
     struct buffer groups = {0};
     enum status st = counts_visit(counts, i, false, list_group, &groups, err);
     if (st == ST_OK)
         st = counter_past_add(&g->then->data.counters[i], times,
-                              (struct text){groups.text, groups.n}, &g->after, err);
+                              (struct text){groups.text, groups.n},
+                              (struct counter_marks){0}, &g->after, err);
     buffer_close(&groups);
     return st;
 }
@@ -247,13 +248,25 @@ static struct hot_note describe_snapshots(const struct hot_plan *p,
     if (!before.n) return restarted("the checkpoint has no states of it", true);
     const struct counter_snapshot *s = &before.v[before.n - 1];
     struct hot_note note = loaded(arena_printf(p->arena, "%zu states", s->n));
-    note.warns = after.n && counter_snapshot_is_cut_at(s, after.v[0].times.first);
+    const struct snapshot_times *own = &after.v[0].times;
+    note.warns =
+        after.n && (counter_snapshot_is_cut_at(s, own->first) ||
+                    counter_snapshot_has_other_rows_at(s, own->first, own->first_row));
     if (note.warns)
         note.reason = arena_printf(
             p->arena,
             "%zu states, but the files begin with rows that are older than those; such "
             "rows are taken as counted, and their own values may lack the rows before "
             "these files",
+            s->n);
+    if (note.warns || !after.n) return note;
+    note.warns = counter_snapshot_is_vague_at(s, after.v[0].marks.columns, own->first);
+    if (note.warns)
+        note.reason = arena_printf(
+            p->arena,
+            "%zu states, but their rows cannot be recognised, so a row with the same "
+            "group, time and value as one of those may be taken as counted; train on "
+            "later files, or keep the earlier run's columns",
             s->n);
     return note;
 }

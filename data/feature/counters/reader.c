@@ -10,6 +10,7 @@
 #include "common/base/text/raw_text.h"
 #include "common/config/late_event.h"
 #include "data/feature/counters/key.h"
+#include "data/feature/counters/past.h"
 #include "data/feature/values/values.h"
 
 #define NO_TERM SIZE_MAX
@@ -45,6 +46,7 @@ struct counter_reader {
     size_t n_terms, max_terms;
     const char **columns;
     size_t n_columns, max_columns;
+    size_t *fingerprinted, n_fingerprinted; /* among the columns */
 };
 
 void counter_reader_destroy(struct counter_reader *r)
@@ -253,6 +255,37 @@ static enum status add_counter(struct counter_reader *r,
     return st == ST_OK ? st : error_wrap(err, st, "data.counters, %s", cfg->name);
 }
 
+static bool is_of_files(const struct raw_columns *known, const char *name)
+{
+    for (size_t i = 0; known->owner && i < known->n; i++)
+        if (!strcmp(known->names[i], name))
+            return known->owner[i] == -1 || known->owner[i] == COLUMN_OF_PATH;
+    return false;
+}
+
+static enum status add_fingerprinted(struct counter_reader *r,
+                                     const struct counter_reader_spec *spec,
+                                     struct error *err)
+{
+    const struct counter_past *past = r->data->counter_past;
+    struct text names = {0};
+    size_t n = 0;
+    if (past && !spec->events_optional && !spec->ignores_time) names = past->columns;
+    if (spec->fingerprinted) names = *spec->fingerprinted;
+    for (size_t at = 0; at < names.n; at += strlen(names.s + at) + 1, n++)
+        if (!is_of_files(spec->known, names.s + at)) return ST_OK;
+    ARENA_ARRAY(&r->arena, r->fingerprinted, n + 1);
+    TRY(arena_status(&r->arena, "counters", err));
+    for (size_t at = 0; at < names.n; at += strlen(names.s + at) + 1)
+        TRY(add_column(r, names.s + at, &r->fingerprinted[r->n_fingerprinted++], err));
+    return ST_OK;
+}
+
+bool counter_reader_has_fingerprints(const struct counter_reader *r)
+{
+    return r->n_fingerprinted > 0;
+}
+
 enum status counter_reader_create(const struct counter_reader_spec *spec,
                                   struct counter_reader **out, struct error *err)
 {
@@ -263,6 +296,7 @@ enum status counter_reader_create(const struct counter_reader_spec *spec,
     ARENA_ARRAY(&r->arena, r->counters, r->n + 1);
     enum status st = arena_status(&r->arena, "counters", err);
     for (size_t i = 0; st == ST_OK && i < r->n; i++) st = add_counter(r, spec, i, err);
+    if (st == ST_OK && r->n) st = add_fingerprinted(r, spec, err);
     if (st == ST_OK)
         *out = r;
     else
@@ -290,6 +324,7 @@ struct counter_reading {
     uint64_t row;                /* counts from 1 */
     const struct raw_field *fields;
     const double *happened;
+    uint64_t fingerprint; /* 0 until it is needed */
 };
 
 void counter_reading_destroy(struct counter_reading *x)
@@ -324,6 +359,7 @@ void counter_reading_begin(struct counter_reading *x, const struct raw_field *fi
                            const double *happened)
 {
     x->row++;
+    x->fingerprint = 0;
     x->fields = fields;
     x->happened = happened;
 }
@@ -535,11 +571,31 @@ static enum status read_aligned(struct counter_reading *x, const struct read_cou
     return ST_OK;
 }
 
+/* Values are spelt as ids, so that a copy of the row in another format has the same fingerprint. */
+static uint64_t fingerprint_of_row(struct counter_reading *x)
+{
+    const struct counter_reader *r = x->reader;
+    uint64_t h = 0;
+    if (x->fingerprint || !r->n_fingerprinted) return x->fingerprint;
+    for (size_t k = 0; k < r->n_fingerprinted; k++) {
+        const struct raw_field *f = &x->fields[r->fingerprinted[k]];
+        h = hash_pair(h, k);
+        for (size_t i = 0; i < f->n; i++) {
+            char canonical[VALUES_ID];
+            if (!f->v[i].n) continue;
+            const struct text id = values_id_by(&r->data->values, f->v[i], canonical);
+            h = hash_bytes(id.s, id.n, h);
+        }
+    }
+    return x->fingerprint = h | 1;
+}
+
 enum status counter_read_event(struct counter_reading *x, size_t i,
                                struct counter_row *row, struct error *err)
 {
     const struct read_counter *c = &x->reader->counters[i];
     if (!row->key || c->lacks_events) return ST_OK;
+    row->fingerprint = fingerprint_of_row(x);
     if (c->where != NO_TERM) {
         TRY(evaluate(x, c, c->where, err));
         if (!x->results[c->where].is_present) return ST_OK;

@@ -21,6 +21,10 @@ struct counter_reader_spec {
     bool events_optional;
     /* All rows then have the time COUNTER_UNTIMED, as they do for a list without times. */
     bool ignores_time;
+    /* The columns whose values make the *fingerprint* of a row, each name with its zero. Rows have
+     * none if this is empty, or if they lack one of them. NULL: those of data->counter_past, for
+     * a reader of events with their times. */
+    const struct text *fingerprinted;
 };
 
 struct counter_reader;
@@ -32,6 +36,8 @@ void counter_reader_destroy(struct counter_reader *r);
 
 /* The columns that the counters read, each once. */
 const char *const *counter_reader_columns(const struct counter_reader *r, size_t *n);
+
+bool counter_reader_has_fingerprints(const struct counter_reader *r);
 
 /* Counter i is the i-th of the spec. These tell whether it reads one of the reader's columns: in
  * `of`, in `time`, or for its event. */
@@ -61,7 +67,8 @@ struct counter_row {
     uint64_t key; /* 0: the row lacks its time or a value of `of`, and has no value */
     const uint64_t *parts; /* [of.n] of the key */
     struct counter_event
-        event; /* `time` is the row's; `known` is NaN if it gives no event */
+        event;            /* `time` is the row's; `known` is NaN if it gives no event */
+    uint64_t fingerprint; /* comes with the event; 0: it has none */
 };
 /* These return ST_DATA for a bad row. The first reads the key and the time, and leaves no event.
  * The second adds the event to such a row. */

@@ -97,16 +97,41 @@ void counter_record_add(struct counter_family family, const struct counter_row *
     }
 }
 
+void counter_record_add_fingerprint(struct buffer *set, size_t at, uint64_t fingerprint)
+{
+    buffer_add(set, &fingerprint, sizeof fingerprint);
+    if (set->failed) return;
+    struct counter_record *r = (void *)(set->text + at);
+    r->size += sizeof fingerprint;
+}
+
+struct counter_row counter_record_row_of(struct counter_family family, size_t i,
+                                         const struct counter_record *r)
+{
+    const struct stored_event *stored = events_of(family, r);
+    struct counter_row row = {
+        .key = r->key,
+        .parts = counter_record_parts(r),
+        .event = {r->time, stored[i].known, stored[i].number, {NULL, 0}}};
+    const char *id = (const char *)(stored + family.n), *end = (const char *)r + r->size;
+    for (size_t k = 0; k < family.n; k++) {
+        if (!is_list(family, k)) continue;
+        if (k == i) {
+            row.event.number = 1 + (double)stored[i].rank;
+            row.event.id = (struct text){id, stored[i].id_length};
+        }
+        id += stored[k].id_length;
+    }
+    /* The zeros after the ids are fewer than the bytes of a fingerprint. */
+    if ((size_t)(end - id) >= sizeof row.fingerprint)
+        memcpy(&row.fingerprint, end - sizeof row.fingerprint, sizeof row.fingerprint);
+    return row;
+}
+
 struct counter_row counter_record_row(const struct counter_cfg *cfg,
                                       const struct counter_record *r)
 {
-    const struct stored_event *stored = events_of((struct counter_family){&cfg, 1}, r);
-    struct counter_event e = {r->time, stored->known, stored->number, {NULL, 0}};
-    if (cfg->kind == COUNTER_LIST) {
-        e.number = 1 + (double)stored->rank;
-        e.id = (struct text){(const char *)(stored + 1), stored->id_length};
-    }
-    return (struct counter_row){r->key, counter_record_parts(r), e};
+    return counter_record_row_of((struct counter_family){&cfg, 1}, 0, r);
 }
 
 static bool is_record_valid(struct counter_family family, const struct counter_record *r)

@@ -40,6 +40,12 @@ static inline const uint64_t *counter_record_parts(const struct counter_record *
 void counter_record_add(struct counter_family family, const struct counter_row *rows,
                         uint64_t tag, struct buffer *set);
 
+/* Adds the fingerprint of its row to the last record of a set, which begins at this byte. */
+void counter_record_add_fingerprint(struct buffer *set, size_t at, uint64_t fingerprint);
+
+/* The row of a record for counter i, but with the key of the first. It points into the record. */
+struct counter_row counter_record_row_of(struct counter_family family, size_t i,
+                                         const struct counter_record *r);
 /* The row of a record, for a family of one counter. It points into the record. */
 struct counter_row counter_record_row(const struct counter_cfg *cfg,
                                       const struct counter_record *r);

@@ -2,9 +2,11 @@
 #include "data/prepared/fit/carried.h"
 
 #include <assert.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <math.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -17,9 +19,9 @@
 #define BEFORE_ARRAY "counters_before"
 #define AFTER_ARRAY "counters_after"
 
-static const uint64_t STATES_MARK = 0x3174736170; /* "past1" */
+static const uint64_t STATES_MARK = 0x3274736170; /* "past2" */
 
-/* At 16 bytes each, and the ids of lists. */
+/* At 32 bytes each with their marks, and the ids of lists. */
 enum { MOST_PENDING_EVENTS = 1 << 21 };
 
 /* ---- the past ---- */
@@ -53,8 +55,9 @@ static void renew_past(struct carried *c)
     const struct text snapshots = c->before.snapshots;
     const struct erased_ids *e = &c->erased;
     struct counter_past *p = &c->past;
-    *p = (struct counter_past){snapshots, e->n ? is_skipped : NULL, c, -(double)INFINITY,
-                               0};
+    *p = (struct counter_past){snapshots, e->n ? is_skipped : NULL,
+                               c,         -(double)INFINITY,
+                               0,         counter_past_columns(snapshots)};
     if (!counters_read_earlier_rows(c->data)) return;
     p->until = fmax(p->until, carried_latest(c->data, snapshots));
     if (snapshots.n) p->hash = hash_bytes(snapshots.s, snapshots.n, 0) | 1;
@@ -199,6 +202,134 @@ enum status carried_share(struct carried *c, const struct team *team, struct err
     return st;
 }
 
+/* ---- the columns that tell rows apart ---- */
+
+static const struct settings *settings_of(const struct data_cfg *data)
+{
+    return (const void *)((const char *)data - offsetof(struct settings, data));
+}
+
+/* Every training file has the columns that training reads, while others may come and go. */
+struct column_choice {
+    struct raw_columns all;
+    bool *is_chosen; /* [all.n] */
+};
+
+static bool is_of_files(const struct raw_columns *all, size_t i)
+{
+    return all->owner[i] == -1 || all->owner[i] == COLUMN_OF_PATH;
+}
+
+/* Returns whether the files have the column. */
+static bool choose_column(struct column_choice *c, const char *name)
+{
+    for (size_t i = 0; name && i < c->all.n; i++)
+        if (is_of_files(&c->all, i) && !strcmp(c->all.names[i], name))
+            return c->is_chosen[i] = true;
+    return false;
+}
+
+/* Whoever evaluates an expression reports its faults. */
+static enum status choose_inputs(struct column_choice *c, const struct text_cfg *text,
+                                 struct error *err)
+{
+    struct expr *e = NULL;
+    if (!text->text) return ST_OK;
+    enum status st = expr_parse(text, c->all.names, c->all.n, &e, err);
+    for (size_t i = 0; st == ST_OK && i < expr_n_columns(e); i++)
+        choose_column(c, expr_column(e, i));
+    expr_destroy(e);
+    return st == ST_USAGE ? ST_OK : st;
+}
+
+static bool fits_any(const struct list_cfg *patterns, const char *name)
+{
+    for (size_t i = 0; i < patterns->n; i++)
+        if (!fnmatch(patterns->v[i], name, FNM_NOESCAPE)) return true;
+    return false;
+}
+
+/* A copy of a file may round measurements differently, and lists take long to read. */
+static enum status choose_of_feature(struct column_choice *c, const struct feature_cfg *f,
+                                     struct error *err)
+{
+    if (f->kind == FEATURE_DENSE || f->bucketize || f->split || f->cross.n) return ST_OK;
+    if (f->expr.text) return choose_inputs(c, &f->expr, err);
+    choose_column(c, f->column);
+    for (size_t i = 0; !f->column && i < c->all.n; i++)
+        if (fits_any(&f->names, c->all.names[i]) &&
+            !fits_any(&f->except, c->all.names[i]))
+            choose_column(c, c->all.names[i]);
+    return ST_OK;
+}
+
+static enum status choose_of_counter(struct column_choice *c,
+                                     const struct counter_cfg *cfg, struct error *err)
+{
+    for (size_t k = 0; k < cfg->of.n; k++)
+        TRY(choose_inputs(
+            c, &(struct text_cfg){cfg->of.v[k], cfg->of.at, cfg->time.values}, err));
+    TRY(choose_inputs(c, &cfg->time, err));
+    TRY(choose_inputs(c, &cfg->where, err));
+    return choose_inputs(c, &cfg->value, err);
+}
+
+static enum status choose_columns(struct column_choice *c,
+                                  const struct raw_counters_states *spec,
+                                  struct error *err)
+{
+    const struct settings *s = settings_of(spec->data);
+    choose_column(c, s->data.user.text);
+    if (s->retrieve) choose_column(c, s->retrieve->item_column);
+    TRY(choose_inputs(c, &s->data.time, err));
+    for (size_t i = 0; i < spec->n; i++)
+        TRY(choose_of_counter(c, &s->data.counters[spec->which[i]], err));
+    for (size_t i = 0; i < s->n_features; i++)
+        TRY(choose_of_feature(c, &s->features[i], err));
+    for (size_t i = 0; i < s->n_tasks; i++)
+        TRY(choose_inputs(c, &s->tasks[i].label, err));
+    return ST_OK;
+}
+
+static bool has_all(struct column_choice *c, struct text names)
+{
+    bool has = names.n > 0;
+    for (size_t at = 0; has && at < names.n; at += strlen(names.s + at) + 1)
+        has = choose_column(c, names.s + at);
+    memset(c->is_chosen, 0, c->all.n * sizeof *c->is_chosen);
+    return has;
+}
+
+/* The columns of the earlier run stay while the files have them, so that its marks stay valid. */
+static enum status list_columns(const struct raw_counters_states *spec,
+                                struct buffer *out, struct error *err)
+{
+    const struct counter_past *past = spec->data->counter_past;
+    struct column_choice c = {0};
+    TRY(raw_columns_read(spec->data, &spec->data->train, &c.all, err));
+    c.is_chosen = mem_zeroed(c.all.n + 1, sizeof *c.is_chosen);
+    enum status st = c.is_chosen ? ST_OK : mem_error(err, "counters", c.all.n);
+    if (st == ST_OK && past && has_all(&c, past->columns))
+        buffer_add(out, past->columns.s, past->columns.n);
+    else if (st == ST_OK)
+        st = choose_columns(&c, spec, err);
+    for (size_t i = 0; st == ST_OK && i < c.all.n; i++)
+        if (c.is_chosen[i]) buffer_add(out, c.all.names[i], strlen(c.all.names[i]) + 1);
+    mem_free(c.is_chosen);
+    raw_columns_close(&c.all);
+    return st == ST_OK ? packed_status(out, "counters", err) : st;
+}
+
+/* Collective. */
+static enum status find_columns(const struct raw_counters_states *spec,
+                                struct buffer *out, struct error *err)
+{
+    enum status st =
+        spec->n && !team_self(spec->team) ? list_columns(spec, out, err) : ST_OK;
+    TRY(team_agree(spec->team, st, err));
+    return team_tell(spec->team, out, err);
+}
+
 /* ---- counting the training files ---- */
 
 bool carried_is_computed(const struct raw_columns *columns, const struct counter_cfg *cfg)
@@ -212,8 +343,10 @@ bool carried_is_computed(const struct raw_columns *columns, const struct counter
 struct counting_files {
     const struct raw_counters_states *spec;
     struct buffer *groups;        /* [data->n_counters] of this member */
+    struct buffer *marks;         /* the same */
     struct snapshot_times *times; /* [spec->n] */
-    struct buffer gathered;
+    struct text columns;          /* of the marks */
+    struct buffer gathered, gathered_marks;
     uint64_t most_bytes; /* that the leader gathers */
     uint64_t own_bytes;  /* of this member's groups, whether they are kept or not */
     uint64_t all_bytes;
@@ -227,6 +360,16 @@ static enum status list_group(void *arg, size_t counter, uint64_t key, struct te
     if (g->own_bytes > g->most_bytes) return ST_OK;
     counter_groups_add(&g->groups[counter], key, state);
     return packed_status(&g->groups[counter], "the states of counters", err);
+}
+
+static enum status list_mark(void *arg, size_t counter, struct counter_mark mark,
+                             struct error *err)
+{
+    struct counting_files *g = arg;
+    g->own_bytes += sizeof mark;
+    if (g->own_bytes > g->most_bytes) return ST_OK;
+    buffer_add(&g->marks[counter], &mark, sizeof mark);
+    return packed_status(&g->marks[counter], "the states of counters", err);
 }
 
 static void add_own_bytes(void *counting, void *sum)
@@ -248,6 +391,67 @@ static enum status gather_groups(void *gathered, UNUSED size_t from, struct text
     return packed_status(gathered, "the states of counters", err);
 }
 
+static size_t count_kept(const struct counter_cfg *cfg, const struct counter_snapshot *s,
+                         double until)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < s->n; i++) {
+        struct counter_kept kept =
+            counter_kept_begin(cfg, s, s->keys[i], (struct text){0});
+        struct counter_mark mark;
+        for (struct counter_event e; counter_kept_next(&kept, &e, &mark);)
+            n += e.time <= until;
+    }
+    return n;
+}
+
+/* Rows are read again in bulk. A few repeats among many late rows may be rows that look alike. */
+static void warn_of_few_repeats(const struct counter_cfg *cfg,
+                                const struct counter_snapshot *before,
+                                const struct counter_snapshot *after, size_t n_repeated)
+{
+    if (!n_repeated || n_repeated == before->marks.n) return;
+    double until = before->times.latest;
+    if (count_kept(cfg, after, until) <= count_kept(cfg, before, until) + n_repeated)
+        return;
+    log_line(
+        LOG_WARN, "hot",
+        "hot start: counter/%s takes %zu of the late rows as repeats, because each "
+        "equals "
+        "a row of the earlier run in its time, ids and labels; if they are other rows, "
+        "give the log a finer time",
+        cfg->name, n_repeated);
+}
+
+static enum status add_snapshot(struct counting_files *g, size_t i, struct buffer *out,
+                                struct error *err)
+{
+    const struct counter_past *past = g->spec->data->counter_past;
+    const struct counter_cfg *cfg = &g->spec->data->counters[g->spec->which[i]];
+    const struct counter_snapshots earlier =
+        counter_past_find(past ? past->snapshots : (struct text){0}, cfg);
+    const struct text groups = {g->gathered.text, g->gathered.n};
+    struct counter_marks marks;
+    const struct counter_snapshot *last = earlier.n ? &earlier.v[earlier.n - 1] : NULL;
+    size_t n_own = g->gathered_marks.n / sizeof *marks.v, begin = out->n;
+    TRY(counter_marks_unite(&g->gathered_marks, g->columns, last, &marks, err));
+    TRY(counter_past_add(cfg, g->times[i], groups, marks, out, err));
+    if (!last || !counter_snapshot_has_columns(last, g->columns)) return ST_OK;
+    const struct counter_snapshots made =
+        counter_past_find((struct text){out->text + begin, out->n - begin}, cfg);
+    warn_of_few_repeats(cfg, last, made.v, n_own + last->marks.n - marks.n);
+    return ST_OK;
+}
+
+static enum status move_to_leader(const struct team *team, struct buffer *own,
+                                  struct buffer *all, struct error *err)
+{
+    buffer_clear(all);
+    TRY(team_gather(team, own, gather_groups, all, err));
+    buffer_close(own);
+    return ST_OK;
+}
+
 static enum status count_files(struct counting_files *g, struct buffer *out,
                                struct error *err)
 {
@@ -261,19 +465,17 @@ static enum status count_files(struct counting_files *g, struct buffer *out,
                                              .team = asked->team,
                                              .most_pending = MOST_PENDING_EVENTS,
                                              .take = list_group,
+                                             .take_mark = list_mark,
+                                             .columns = g->columns,
                                              .progress = tell_progress,
                                              .arg = g};
     TRY(raw_counters_final_states(&spec, g->times, err));
     TRY(team_fold(spec.team, &g->all_bytes, sizeof g->all_bytes, add_own_bytes, g, err));
     if (g->all_bytes > g->most_bytes) return ST_OK;
     for (size_t i = 0; i < spec.n; i++) {
-        struct buffer *own = &g->groups[spec.which[i]];
-        buffer_clear(&g->gathered);
-        TRY(team_gather(spec.team, own, gather_groups, &g->gathered, err));
-        buffer_close(own);
-        const struct text groups = {g->gathered.text, g->gathered.n};
-        enum status st = counter_past_add(&spec.data->counters[spec.which[i]],
-                                          g->times[i], groups, out, err);
+        TRY(move_to_leader(spec.team, &g->groups[spec.which[i]], &g->gathered, err));
+        TRY(move_to_leader(spec.team, &g->marks[spec.which[i]], &g->gathered_marks, err));
+        enum status st = team_self(spec.team) ? ST_OK : add_snapshot(g, i, out, err);
         TRY(team_agree(spec.team, st, err));
     }
     return ST_OK;
@@ -281,19 +483,25 @@ static enum status count_files(struct counting_files *g, struct buffer *out,
 
 /* Sets *bytes to the size of the states, and appends nothing if that exceeds `most_bytes`. */
 static enum status count_up_to(const struct raw_counters_states *spec,
-                               uint64_t most_bytes, struct buffer *out, uint64_t *bytes,
-                               struct error *err)
+                               const struct buffer *columns, uint64_t most_bytes,
+                               struct buffer *out, uint64_t *bytes, struct error *err)
 {
     size_t n = spec->data->n_counters;
     struct counting_files g = {.spec = spec,
                                .most_bytes = most_bytes,
+                               .columns = {columns->text, columns->n},
+                               .marks = mem_zeroed(n + 1, sizeof *g.marks),
                                .groups = mem_zeroed(n + 1, sizeof *g.groups),
                                .times = mem_zeroed(n + 1, sizeof *g.times)};
-    enum status st = g.groups && g.times ? ST_OK : mem_error(err, "counters", n);
+    enum status st =
+        g.groups && g.marks && g.times ? ST_OK : mem_error(err, "counters", n);
     st = team_agree(spec->team, st, err);
     if (st == ST_OK) st = count_files(&g, out, err);
     for (size_t i = 0; g.groups && i < n; i++) buffer_close(&g.groups[i]);
+    for (size_t i = 0; g.marks && i < n; i++) buffer_close(&g.marks[i]);
     mem_free(g.groups);
+    mem_free(g.marks);
+    buffer_close(&g.gathered_marks);
     mem_free(g.times);
     buffer_close(&g.gathered);
     *bytes = g.all_bytes;
@@ -304,15 +512,21 @@ enum status carried_count(const struct raw_counters_states *spec, struct buffer 
                           struct error *err)
 {
     uint64_t bytes;
-    return count_up_to(spec, UINT64_MAX, out, &bytes, err);
+    struct buffer columns = {0};
+    enum status st = find_columns(spec, &columns, err);
+    if (st == ST_OK) st = count_up_to(spec, &columns, UINT64_MAX, out, &bytes, err);
+    buffer_close(&columns);
+    return st;
 }
 
 /* ---- the cache ---- */
 
 static void name_in_cache(const struct carried *c, const struct raw_counters_states *spec,
-                          const char *digest, char out[PATH_MAX])
+                          const struct buffer *columns, const char *digest,
+                          char out[PATH_MAX])
 {
     uint64_t h = hash_pair(c->past.hash, hash_pair(STATES_MARK, MOST_PENDING_EVENTS));
+    if (columns->n) h = hash_bytes(columns->text, columns->n, h);
     for (size_t i = 0; i < spec->n; i++)
         h = hash_pair(h, counter_definition(&c->data->counters[spec->which[i]]));
     snprintf(out, PATH_MAX, "%s/%016" PRIx64 "%016" PRIx64 ".states", c->data->cache,
@@ -351,18 +565,20 @@ static void add_own_answer(void *carried, void *is_known)
     *(bool *)is_known |= ((const struct carried *)carried)->after.stored.n > 0;
 }
 
-enum status carried_finish(struct carried *c, const struct raw_counters_states *spec,
-                           const char *digest, struct error *err)
+static enum status finish_with(struct carried *c, const struct raw_counters_states *spec,
+                               const struct buffer *columns, const char *digest,
+                               struct error *err)
 {
     bool leads = !team_self(spec->team), is_known = false;
     char path[PATH_MAX] = "";
-    if (leads && digest && spec->n) name_in_cache(c, spec, digest, path);
-    if (*path && !c->after.stored.n) recall(c, path);
+    if (leads && digest && spec->n) name_in_cache(c, spec, columns, digest, path);
+    if (*path) recall(c, path);
     TRY(team_fold(spec->team, &is_known, sizeof is_known, add_own_answer, c, err));
     if (is_known) return ST_OK;
     struct buffer snapshots = {0};
     uint64_t bytes;
-    enum status st = count_up_to(spec, c->data->join_memory, &snapshots, &bytes, err);
+    enum status st =
+        count_up_to(spec, columns, c->data->join_memory, &snapshots, &bytes, err);
     if (st == ST_OK && bytes > c->data->join_memory) {
         if (leads)
             log_line(LOG_INFO, "prepare",
@@ -378,5 +594,18 @@ enum status carried_finish(struct carried *c, const struct raw_counters_states *
                         leads ? carried_set_states(c, &c->after, all, err) : ST_OK, err);
     if (st == ST_OK && *path) remember(path, &snapshots);
     buffer_close(&snapshots);
+    return st;
+}
+
+enum status carried_finish(struct carried *c, const struct raw_counters_states *spec,
+                           const char *digest, struct error *err)
+{
+    bool is_known = false;
+    TRY(team_fold(spec->team, &is_known, sizeof is_known, add_own_answer, c, err));
+    if (is_known) return ST_OK;
+    struct buffer columns = {0};
+    enum status st = find_columns(spec, &columns, err);
+    if (st == ST_OK) st = finish_with(c, spec, &columns, digest, err);
+    buffer_close(&columns);
     return st;
 }

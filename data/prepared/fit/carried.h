@@ -53,7 +53,8 @@ bool carried_is_computed(const struct raw_columns *columns,
                          const struct counter_cfg *cfg);
 
 /* Collective. Appends to the leader's `out` a snapshot of each of the spec's counters after the rows
- * of data.train. Only `data`, `which`, `n`, `team`, `progress` and `arg` of the spec are read. */
+ * of data.train. Only `data`, `which`, `n`, `team`, `progress` and `arg` of the spec are read.
+ * `data` is the member of a struct settings, whose features and tasks say what tells rows apart. */
 enum status carried_count(const struct raw_counters_states *spec, struct buffer *out,
                           struct error *err) MUST_USE;
 

@@ -68,7 +68,7 @@ void counts_destroy(struct counts *c)
     group_log_close(&c->current.groups);
     buffer_close(&c->saved);
     for (size_t i = 0; c->earlier && i < c->data->n_counters; i++)
-        key_set_close(&c->earlier[i].fingerprints);
+        key_set_close(&c->earlier[i].identities);
     buffer_close(&c->new_rows);
     key_set_close(&c->moments);
     mem_free(c->values);
@@ -160,7 +160,10 @@ static struct counter_family family_of(const struct counter_cfg *const *cfg)
 void counts_add_row(const struct counter_cfg *cfg, const struct counter_row *row,
                     uint64_t tag, struct buffer *set)
 {
+    size_t at = set->n;
     counter_record_add(family_of(&cfg), row, tag, set);
+    /* Also if it is 0: a job that resumes without its past must have changes of the same size. */
+    counter_record_add_fingerprint(set, at, row->fingerprint);
 }
 
 /* One call of counter_rows_run(). */

@@ -44,8 +44,9 @@ struct counted_value {
 
 /* The pending events of the snapshot that a counter has gone on from, once they are needed. */
 struct earlier_events {
-    uint32_t era; /* as in struct counter_times */
-    struct key_set fingerprints;
+    uint32_t era;   /* as in struct counter_times */
+    bool has_marks; /* the identities are for rows with fingerprints */
+    struct key_set identities;
 };
 
 struct counts {

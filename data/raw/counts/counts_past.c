@@ -59,6 +59,17 @@ static double earliest_time(struct text set)
     return time;
 }
 
+/* As snapshot_times.first_row. */
+static uint64_t first_row_at(const struct counter_cfg *cfg, struct text set, double time)
+{
+    uint64_t row = UINT64_MAX;
+    for (size_t at = 0; at < set.n; at += record_at(set, at)->size) {
+        const struct counter_row read = counter_record_row(cfg, record_at(set, at));
+        if (read.event.time == time && read.fingerprint < row) row = read.fingerprint;
+    }
+    return row;
+}
+
 static enum status put_states(struct counting x, const struct counter_snapshot *s,
                               double horizon, struct error *err)
 {
@@ -80,6 +91,16 @@ static enum status put_states(struct counting x, const struct counter_snapshot *
     return st;
 }
 
+/* The columns of the fingerprints that the events of a set have. The files may lack some. */
+static struct text columns_of(const struct counts *c, struct counting x, struct text set)
+{
+    for (size_t at = 0; at < set.n; at += record_at(set, at)->size) {
+        const struct counter_row row = counter_record_row(x.cfg, record_at(set, at));
+        if (!isnan(row.event.known) && !row.fingerprint) return (struct text){0};
+    }
+    return c->data->counter_past->columns;
+}
+
 static enum status adopt(const struct counts *c, struct counting x,
                          const struct counter_snapshots *found, struct text set,
                          struct error *err)
@@ -90,12 +111,22 @@ static enum status adopt(const struct counts *c, struct counting x,
     x.layer->times[x.counter].era = (uint32_t)era;
     bool is_committed = x.layer == &c->committed;
     if (is_committed && era < found->n &&
-        counter_snapshot_is_cut_at(&found->v[era], begin))
+        (counter_snapshot_is_cut_at(&found->v[era], begin) ||
+         counter_snapshot_has_other_rows_at(&found->v[era], begin,
+                                            first_row_at(x.cfg, set, begin))))
         log_line(
             LOG_WARN, "hot",
             "hot start: counter/%s is restarted: the log begins with rows that the "
             "earlier run has counted, so it is counted again from there; follow only "
             "later files to keep the states",
+            x.cfg->name);
+    if (is_committed && era &&
+        counter_snapshot_is_vague_at(&found->v[era - 1], columns_of(c, x, set), begin))
+        log_line(
+            LOG_WARN, "hot",
+            "hot start: counter/%s cannot recognise the rows of the earlier run, so a "
+            "row with the same group, time and value as one of those is taken as "
+            "counted; follow only later files, or keep that run's columns",
             x.cfg->name);
     return era ? put_states(x, &found->v[era - 1], begin, err) : ST_OK;
 }
@@ -103,44 +134,54 @@ static enum status adopt(const struct counts *c, struct counting x,
 /* ---- all deliveries ---- */
 
 static enum status list_events(const struct counter_cfg *cfg,
-                               const struct counter_snapshot *s, struct key_set *out,
-                               struct error *err)
+                               const struct counter_snapshot *s, struct text columns,
+                               struct key_set *out, struct error *err)
 {
     for (size_t i = 0; i < s->n; i++) {
-        if (is_prior(cfg, s->keys[i])) continue;
-        struct counter_unfolded events =
-            counter_unfolded_begin(cfg, counter_snapshot_state(s, i));
-        for (struct counter_event e; counter_unfolded_next(&events, &e);)
-            if (key_set_add(out, counter_event_fingerprint(s->keys[i], &e)) == SET_NONE)
+        struct counter_kept kept = counter_kept_begin(cfg, s, s->keys[i], columns);
+        struct counter_mark mark;
+        for (struct counter_event e; counter_kept_next(&kept, &e, &mark);)
+            if (key_set_add(out, counter_mark_identity(mark)) == SET_NONE)
                 return mem_error(err, "the earlier states of counters", out->n);
     }
     return ST_OK;
 }
 
 static enum status find_events(struct counts *c, struct counting x,
-                               const struct counter_snapshots *found, struct error *err)
+                               const struct counter_snapshots *found, struct text set,
+                               struct error *err)
 {
     struct earlier_events *events = &c->earlier[x.counter];
     uint32_t era = x.layer->times[x.counter].era;
     if (era > found->n) era = 0;
-    if (events->era == era) return ST_OK;
+    const struct text columns = columns_of(c, x, set);
+    if (events->era == era && events->has_marks == (columns.n > 0)) return ST_OK;
+    events->has_marks = columns.n > 0;
     events->era = 0;
-    key_set_clear(&events->fingerprints);
-    if (era) TRY(list_events(x.cfg, &found->v[era - 1], &events->fingerprints, err));
+    key_set_clear(&events->identities);
+    if (era)
+        TRY(list_events(x.cfg, &found->v[era - 1], columns, &events->identities, err));
     events->era = era;
     return ST_OK;
+}
+
+static bool is_known(const struct key_set *identities, const struct counter_row *row)
+{
+    uint64_t event = counter_event_fingerprint(row->key, &row->event);
+    const struct counter_mark marked = {event, row->fingerprint}, unmarked = {event, 0};
+    return key_set_find(identities, counter_mark_identity(marked)) != SET_NONE ||
+           key_set_find(identities, counter_mark_identity(unmarked)) != SET_NONE;
 }
 
 static enum status drop_known_events(struct counts *c, struct counting x,
                                      struct text *set, struct error *err)
 {
-    const struct key_set *known = &c->earlier[x.counter].fingerprints;
+    const struct key_set *known = &c->earlier[x.counter].identities;
     buffer_clear(&c->new_rows);
     for (size_t at = 0; at < set->n; at += record_at(*set, at)->size) {
         const struct counter_record *r = record_at(*set, at);
         struct counter_row row = counter_record_row(x.cfg, r);
-        uint64_t fingerprint = counter_event_fingerprint(r->key, &row.event);
-        if (key_set_find(known, fingerprint) != SET_NONE ||
+        if (is_known(known, &row) ||
             counter_past_skips(c->data->counter_past, x.cfg, row.parts, r->time))
             row.event.known = NAN;
         counts_add_row(x.cfg, &row, r->tag, &c->new_rows);
@@ -157,6 +198,6 @@ enum status counts_join_past(struct counts *c, struct counting x, struct text *s
     if (is_beyond(past, times)) return ST_OK;
     const struct counter_snapshots found = counter_past_find(past->snapshots, x.cfg);
     if (isnan(times->folded)) TRY(adopt(c, x, &found, *set, err));
-    TRY(find_events(c, x, &found, err));
+    TRY(find_events(c, x, &found, *set, err));
     return drop_known_events(c, x, set, err);
 }

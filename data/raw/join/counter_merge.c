@@ -22,8 +22,8 @@ struct merged_group {
 
 /* The pending events of one era. */
 struct pending_events {
-    struct key_set fingerprints;
-    uint32_t *unrepeated; /* [fingerprints.n] how many of these no row has repeated */
+    struct key_set identities;
+    uint32_t *unrepeated; /* [identities.n] how many of these no row has repeated */
     size_t capacity;
 };
 
@@ -41,8 +41,9 @@ struct counter_merge {
     struct buffer parts; /* [keys.n][of.n] */
     struct pending_events pending[MOST_ERAS];
     uint64_t n_repeated;
-    struct spool eras; /* a bin for each */
-    size_t era;        /* that is being run */
+    struct counter_first_events *unseen; /* gets the events that are new; or NULL */
+    struct spool eras;                   /* a bin for each */
+    size_t era;                          /* that is being run */
 
     struct buffer room, record, state;
     struct counter_walk walk;
@@ -84,7 +85,7 @@ void counter_merge_destroy(struct counter_merge *m)
 {
     if (!m) return;
     for (size_t e = 0; e < MOST_ERAS; e++) {
-        key_set_close(&m->pending[e].fingerprints);
+        key_set_close(&m->pending[e].identities);
         mem_free(m->pending[e].unrepeated);
     }
     mem_free(m->has_rows);
@@ -162,14 +163,23 @@ static enum status visit_bin(struct counter_merge *m, size_t bin, record_visitor
     return ST_OK;
 }
 
-static enum status note_pending(struct counter_merge *m, struct pending_events *p,
-                                uint64_t key, struct text state, struct error *err)
+static struct counter_kept kept_in_era(const struct counter_merge *m, size_t era,
+                                       uint64_t key)
 {
-    struct counter_unfolded events = counter_unfolded_begin(m->cfg, state);
-    for (struct counter_event e; counter_unfolded_next(&events, &e);) {
-        size_t n = p->fingerprints.n;
+    return counter_kept_begin(m->cfg, &m->spec->snapshots.v[era - 1], key,
+                              m->spec->records->columns);
+}
+
+static enum status note_pending(struct counter_merge *m, size_t era, uint64_t key,
+                                struct error *err)
+{
+    struct pending_events *p = &m->pending[era];
+    struct counter_kept kept = kept_in_era(m, era, key);
+    struct counter_mark mark;
+    for (struct counter_event e; counter_kept_next(&kept, &e, &mark);) {
+        size_t n = p->identities.n;
         TRY(ARRAY_NEED(p->unrepeated, p->capacity, n + 1, "counters", err));
-        uint32_t i = key_set_add(&p->fingerprints, counter_event_fingerprint(key, &e));
+        uint32_t i = key_set_add(&p->identities, counter_mark_identity(mark));
         if (i == SET_NONE) return no_memory(err);
         p->unrepeated[i] = i == n ? 1 : p->unrepeated[i] + 1;
     }
@@ -185,19 +195,28 @@ static enum status add_group(struct counter_merge *m, const struct counter_row *
     if (m->parts.failed) return no_memory(err);
     size_t place = counter_snapshot_place(newest(m), row->key);
     if (place != SIZE_MAX) m->has_rows[place] = true;
-    for (size_t e = 1; e < m->n_eras; e++)
-        TRY(note_pending(m, &m->pending[e], row->key, m->groups[i].states[e], err));
+    for (size_t e = 1; e < m->n_eras; e++) TRY(note_pending(m, e, row->key, err));
     return ST_OK;
 }
 
 /* Takes one such event off those that are unrepeated. False if there is none. */
-static bool take_pending(struct pending_events *p, uint64_t key,
-                         const struct counter_event *e)
+static bool take_pending(struct pending_events *p, struct counter_mark mark)
 {
-    uint32_t i = key_set_find(&p->fingerprints, counter_event_fingerprint(key, e));
+    uint32_t i = key_set_find(&p->identities, counter_mark_identity(mark));
     if (i == SET_NONE || !p->unrepeated[i]) return false;
     p->unrepeated[i]--;
     return true;
+}
+
+static bool take_repeated(struct counter_merge *m, size_t era,
+                          const struct counter_row *row)
+{
+    uint64_t event = counter_event_fingerprint(row->key, &row->event);
+    struct pending_events *p = &m->pending[era];
+    if (row->fingerprint &&
+        take_pending(p, (struct counter_mark){event, row->fingerprint}))
+        return true;
+    return !m->are_distinct && take_pending(p, (struct counter_mark){event, 0});
 }
 
 static enum status note_row(struct counter_merge *m, const struct counter_row *row,
@@ -210,10 +229,14 @@ static enum status note_row(struct counter_merge *m, const struct counter_row *r
     if (isnan(row->event.known)) return ST_OK;
     if (tag == COUNTER_WITHHELD)
         m->groups[i].withheld = fmin(m->groups[i].withheld, row->event.time);
-    for (size_t e = 1; !m->are_distinct && e < m->n_eras; e++) {
-        bool is_repeated = take_pending(&m->pending[e], row->key, &row->event);
-        m->n_repeated += is_repeated && e == m->n_eras - 1;
-    }
+    bool is_repeated = false; /* in the last era */
+    for (size_t e = 1; e < m->n_eras; e++) is_repeated = take_repeated(m, e, row);
+    m->n_repeated += is_repeated;
+    bool is_new =
+        !is_repeated && tag != COUNTER_WITHHELD &&
+        era_at(m, &m->groups[i], row->event.known) == era_at(m, &m->groups[i], INFINITY);
+    if (m->unseen && is_new)
+        counter_first_events_add(m->unseen, row->event.time, row->event.number);
     return ST_OK;
 }
 
@@ -221,7 +244,7 @@ static enum status survey_bin(struct counter_merge *m, size_t bin, struct error 
 {
     key_set_clear(&m->keys);
     buffer_clear(&m->parts);
-    for (size_t e = 0; e < m->n_eras; e++) key_set_clear(&m->pending[e].fingerprints);
+    for (size_t e = 0; e < m->n_eras; e++) key_set_clear(&m->pending[e].identities);
     return visit_bin(m, bin, note_row, err);
 }
 
@@ -262,9 +285,9 @@ static enum status add_unrepeated(struct counter_merge *m, size_t i, size_t era,
     struct merged_group *g = &m->groups[i];
     const uint64_t *parts = (const void *)m->parts.text;
     struct counter_row row = {.key = m->keys.keys[i], .parts = parts + i * m->cfg->of.n};
-    struct counter_unfolded events = counter_unfolded_begin(m->cfg, g->states[era]);
-    while (counter_unfolded_next(&events, &row.event)) {
-        if (!take_pending(&m->pending[era], row.key, &row.event)) continue;
+    struct counter_kept kept = kept_in_era(m, era, row.key);
+    for (struct counter_mark mark; counter_kept_next(&kept, &row.event, &mark);) {
+        if (!take_pending(&m->pending[era], mark)) continue;
         if (row.event.time >= m->spec->before) continue;
         g->has_events = true;
         TRY(add_to_era(m, era, &row, COUNTER_NO_TAG, err));
@@ -362,7 +385,28 @@ enum status counter_merge_finish(struct counter_merge *m, struct error *err)
     return ST_OK;
 }
 
-/* ---- rows that only look alike ---- */
+/* ---- before the bins are run ---- */
+
+static enum status survey_bins(struct counter_merge *m, struct error *err)
+{
+    for (size_t bin = 0; bin < COUNTER_BINS; bin++)
+        TRY(survey_bin(m, m->spec->family * COUNTER_BINS + bin, err));
+    return ST_OK;
+}
+
+enum status counter_merge_new_events(const struct counter_merge_spec *spec,
+                                     bool are_distinct, struct counter_first_events *out,
+                                     struct error *err)
+{
+    struct counter_merge *m;
+    enum status st = counter_merge_create(spec, are_distinct, &m, err);
+    if (st == ST_OK) {
+        m->unseen = out;
+        st = survey_bins(m, err);
+    }
+    counter_merge_destroy(m);
+    return st;
+}
 
 static uint64_t count_latest_events(const struct counter_merge *m)
 {
@@ -384,8 +428,8 @@ static void add_repeated(void *arg, void *total)
 }
 
 /* A log is often cut into files within one second or date, and then rows on both sides look alike.
- * Rows that begin at the snapshot's latest time repeat either all of its rows of that time, or
- * none. */
+ * Without marks, rows that begin at the snapshot's latest time are taken to repeat either all of its
+ * rows of that time, or none. */
 enum status counter_merge_are_distinct(const struct counter_merge_spec *spec, bool *out,
                                        struct error *err)
 {
@@ -395,8 +439,7 @@ enum status counter_merge_are_distinct(const struct counter_merge_spec *spec, bo
     struct counter_merge *m;
     uint64_t n_repeated = 0;
     enum status st = counter_merge_create(spec, false, &m, err);
-    for (size_t bin = 0; st == ST_OK && bin < COUNTER_BINS; bin++)
-        st = survey_bin(m, spec->family * COUNTER_BINS + bin, err);
+    if (st == ST_OK) st = survey_bins(m, err);
     st = team_agree(spec->team, st, err);
     if (st == ST_OK)
         st = team_fold(spec->team, &n_repeated, sizeof n_repeated, add_repeated, m, err);

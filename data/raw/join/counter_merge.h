@@ -22,9 +22,14 @@ struct counter_merge_spec {
 };
 
 /* Collective, and comes before any member sends values. Tells whether the rows repeat none of the
- * snapshots' events, although some look alike. */
+ * snapshots' events without a mark, although some look alike. */
 enum status counter_merge_are_distinct(const struct counter_merge_spec *spec, bool *out,
                                        struct error *err) MUST_USE;
+
+/* Adds the events of this member's groups that the newest snapshot has not counted. */
+enum status counter_merge_new_events(const struct counter_merge_spec *spec,
+                                     bool are_distinct, struct counter_first_events *out,
+                                     struct error *err) MUST_USE;
 
 struct counter_merge;
 /* The spec is borrowed. Destroy the result also after a failure. */

@@ -1,4 +1,5 @@
-/* A snapshot is a struct stored_snapshot, the keys, the ends of the states, and the states. */
+/* A snapshot is a struct stored_snapshot, the keys, the ends of the states, the states, the marks, and
+ * the names of their columns with zeros up to a multiple of 8 bytes. */
 #include "data/raw/join/counter_past.h"
 
 #include <math.h>
@@ -9,11 +10,14 @@
 #include "common/base/containers/sets.h"
 #include "common/base/hash.h"
 #include "data/feature/counters/key.h"
+#include "data/feature/counters/prior.h"
 
 struct stored_snapshot {
     uint64_t definition;
     uint64_t n, state_bytes;
     struct snapshot_times times;
+    uint64_t n_marks, column_bytes;
+    double unmarked;
 };
 
 /* In a list of groups, its state follows it. */
@@ -27,6 +31,24 @@ static int compare_u64(const void *a, const void *b)
 {
     uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
     return (x > y) - (x < y);
+}
+
+static int compare_marks(const void *a, const void *b)
+{
+    const struct counter_mark *x = a, *y = b;
+    int order = compare_u64(&x->event, &y->event);
+    return order ? order : compare_u64(&x->row, &y->row);
+}
+
+static size_t padding_of(size_t bytes)
+{
+    return -bytes % sizeof(uint64_t);
+}
+
+bool counter_snapshot_has_columns(const struct counter_snapshot *s, struct text columns)
+{
+    return columns.n && columns.n == s->marks.columns.n &&
+           !memcmp(columns.s, s->marks.columns.s, columns.n);
 }
 
 bool counter_past_skips(const struct counter_past *past, const struct counter_cfg *cfg,
@@ -50,8 +72,22 @@ static bool take_snapshot(struct text *rest, struct counter_snapshot *out)
     if (s->state_bytes % sizeof(uint64_t)) return false;
     const uint64_t *keys = (const void *)(s + 1);
     size_t size = sizeof *s + s->n * GROUP_BYTES + s->state_bytes;
-    *out = (struct counter_snapshot){s->definition, s->times,    s->n,
-                                     keys,          keys + s->n, {rest->s, size}};
+    if (s->n_marks > (rest->n - size) / sizeof(struct counter_mark)) return false;
+    struct counter_marks marks = {.v = (const void *)(rest->s + size), .n = s->n_marks};
+    size += marks.n * sizeof *marks.v;
+    marks.columns = (struct text){rest->s + size, s->column_bytes};
+    if (marks.columns.n > (rest->n - size) / sizeof(uint64_t) * sizeof(uint64_t))
+        return false;
+    if (marks.columns.n && marks.columns.s[marks.columns.n - 1]) return false;
+    size += marks.columns.n + padding_of(marks.columns.n);
+    *out = (struct counter_snapshot){.definition = s->definition,
+                                     .times = s->times,
+                                     .n = s->n,
+                                     .keys = keys,
+                                     .ends = keys + s->n,
+                                     .bytes = {rest->s, size},
+                                     .marks = marks,
+                                     .unmarked = s->unmarked};
     *rest = (struct text){rest->s + size, rest->n - size};
     return true;
 }
@@ -59,7 +95,8 @@ static bool take_snapshot(struct text *rest, struct counter_snapshot *out)
 static bool are_states_valid(const struct counter_cfg *cfg,
                              const struct counter_snapshot *s)
 {
-    uint64_t bytes = s->bytes.n - sizeof(struct stored_snapshot) - s->n * GROUP_BYTES;
+    uint64_t bytes =
+        ((const struct stored_snapshot *)(const void *)s->bytes.s)->state_bytes;
     for (size_t i = 0; i < s->n; i++) {
         if (i && s->keys[i] <= s->keys[i - 1]) return false;
         if (s->ends[i] <= (i ? s->ends[i - 1] : 0) || s->ends[i] > bytes) return false;
@@ -92,6 +129,13 @@ struct counter_snapshots counter_past_find(struct text past,
     return found;
 }
 
+struct text counter_past_columns(struct text past)
+{
+    struct text columns = {0};
+    for (struct counter_snapshot s; take_snapshot(&past, &s);) columns = s.marks.columns;
+    return columns;
+}
+
 size_t counter_snapshot_place(const struct counter_snapshot *s, uint64_t key)
 {
     const uint64_t *found = bsearch(&key, s->keys, s->n, sizeof key, compare_u64);
@@ -117,6 +161,16 @@ bool counter_snapshot_is_cut_at(const struct counter_snapshot *s, double time)
     return time <= s->times.folded && time != s->times.first && time != s->times.origin;
 }
 
+bool counter_snapshot_has_other_rows_at(const struct counter_snapshot *s, double time,
+                                        uint64_t row)
+{
+    const struct snapshot_times *t = &s->times;
+    if (time > fmax(t->folded, s->unmarked) || (time != t->first && time != t->origin))
+        return false;
+    bool is_first = time == t->first && row == t->first_row;
+    return !is_first && !(time == t->origin && row == t->origin_row);
+}
+
 uint64_t counter_event_fingerprint(uint64_t key, const struct counter_event *e)
 {
     const double numbers[] = {e->known, e->number};
@@ -124,7 +178,93 @@ uint64_t counter_event_fingerprint(uint64_t key, const struct counter_event *e)
     return e->id.n ? hash_bytes(e->id.s, e->id.n, h) : h;
 }
 
+bool counter_snapshot_is_vague_at(const struct counter_snapshot *s, struct text columns,
+                                  double time)
+{
+    if (s->marks.n && !counter_snapshot_has_columns(s, columns))
+        return time <= s->times.latest;
+    return time <= s->unmarked && time != s->times.first && time != s->times.origin;
+}
+
+uint64_t counter_mark_identity(struct counter_mark mark)
+{
+    return mark.row ? hash_pair(mark.event, mark.row) : mark.event;
+}
+
+static struct counter_kept kept_of_state(const struct counter_cfg *cfg, uint64_t key,
+                                         struct text state, struct counter_marks marks)
+{
+    if (counter_learns_prior(cfg) && key == counter_prior_key(cfg)) state.n = 0;
+    return (struct counter_kept){.events = counter_unfolded_begin(cfg, state),
+                                 .key = key,
+                                 .marks = marks,
+                                 .at = SIZE_MAX};
+}
+
+struct counter_kept counter_kept_begin(const struct counter_cfg *cfg,
+                                       const struct counter_snapshot *s, uint64_t key,
+                                       struct text columns)
+{
+    return kept_of_state(
+        cfg, key, counter_snapshot_find(s, key),
+        counter_snapshot_has_columns(s, columns) ? s->marks : (struct counter_marks){0});
+}
+
+static size_t first_mark_from(struct counter_marks marks, uint64_t event)
+{
+    size_t low = 0;
+    for (size_t high = marks.n; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (marks.v[middle].event < event)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* Equal events follow each other, and so do their marks. */
+bool counter_kept_next(struct counter_kept *k, struct counter_event *event,
+                       struct counter_mark *mark)
+{
+    if (!counter_unfolded_next(&k->events, event)) return false;
+    *mark = (struct counter_mark){counter_event_fingerprint(k->key, event), 0};
+    if (k->at == SIZE_MAX || mark->event != k->previous)
+        k->at = first_mark_from(k->marks, mark->event);
+    k->previous = mark->event;
+    if (k->at < k->marks.n && k->marks.v[k->at].event == mark->event)
+        *mark = k->marks.v[k->at++];
+    return true;
+}
+
 /* ---- writing ---- */
+
+static struct counter_marks sort_marks(struct buffer *marks, struct text columns)
+{
+    size_t n = marks->n / sizeof(struct counter_mark);
+    if (n) qsort(marks->text, n, sizeof(struct counter_mark), compare_marks);
+    return (struct counter_marks){(const void *)marks->text, n, columns};
+}
+
+enum status counter_marks_unite(struct buffer *marks, struct text columns,
+                                const struct counter_snapshot *earlier,
+                                struct counter_marks *out, struct error *err)
+{
+    *out = sort_marks(marks, columns);
+    if (!earlier || !counter_snapshot_has_columns(earlier, columns)) return ST_OK;
+    for (size_t i = 0, at = 0; i < earlier->marks.n; i++) {
+        const struct counter_mark *own = (const void *)marks->text;
+        const struct counter_mark *old = &earlier->marks.v[i];
+        while (at < out->n && compare_marks(&own[at], old) < 0) at++;
+        if (at < out->n && !compare_marks(&own[at], old))
+            at++;
+        else
+            buffer_add(marks, old, sizeof *old);
+    }
+    if (marks->failed) return mem_error(err, "states of counters", marks->n);
+    *out = sort_marks(marks, columns);
+    return ST_OK;
+}
 
 void counter_groups_add(struct buffer *groups, uint64_t key, struct text state)
 {
@@ -157,11 +297,33 @@ static enum status sort_groups(struct text list, struct sorted_groups *out,
     return ST_OK;
 }
 
+/* Lists the marks of pending events, and returns the time of the latest that has none. */
+static double choose_marks(const struct counter_cfg *cfg,
+                           const struct sorted_groups *groups, struct counter_marks marks,
+                           struct buffer *out)
+{
+    double unmarked = -(double)INFINITY;
+    for (size_t i = 0; i < groups->n; i++) {
+        struct counter_kept kept =
+            kept_of_state(cfg, groups->v[i].key, groups->v[i].state, marks);
+        struct counter_mark mark;
+        for (struct counter_event e; counter_kept_next(&kept, &e, &mark);)
+            if (mark.row)
+                buffer_add(out, &mark, sizeof mark);
+            else
+                unmarked = fmax(unmarked, e.time);
+    }
+    return unmarked;
+}
+
 static void put_snapshot(struct stored_snapshot head, const struct sorted_groups *groups,
-                         struct buffer *out)
+                         struct counter_marks marks, struct buffer *out)
 {
     const struct sorted_group *v = groups->v;
+    const uint64_t zeros = 0;
     head.n = groups->n;
+    head.n_marks = marks.n;
+    head.column_bytes = marks.columns.n;
     head.times.folded = -(double)INFINITY;
     for (size_t i = 0; i < head.n; i++) {
         head.state_bytes += v[i].state.n;
@@ -174,16 +336,24 @@ static void put_snapshot(struct stored_snapshot head, const struct sorted_groups
         buffer_add(out, &end, sizeof end);
     }
     for (size_t i = 0; i < head.n; i++) buffer_add(out, v[i].state.s, v[i].state.n);
+    if (marks.n) buffer_add(out, marks.v, marks.n * sizeof *marks.v);
+    if (marks.columns.n) buffer_add(out, marks.columns.s, marks.columns.n);
+    buffer_add(out, &zeros, padding_of(marks.columns.n));
 }
 
 enum status counter_past_add(const struct counter_cfg *cfg, struct snapshot_times times,
-                             struct text groups, struct buffer *past, struct error *err)
+                             struct text groups, struct counter_marks marks,
+                             struct buffer *past, struct error *err)
 {
-    const struct stored_snapshot head = {.definition = counter_definition(cfg),
-                                         .times = times};
+    struct buffer chosen = {0};
+    struct stored_snapshot head = {.definition = counter_definition(cfg), .times = times};
     struct sorted_groups sorted = {0};
     enum status st = sort_groups(groups, &sorted, err);
-    if (st == ST_OK) put_snapshot(head, &sorted, past);
+    if (st == ST_OK) head.unmarked = choose_marks(cfg, &sorted, marks, &chosen);
+    if (chosen.failed) st = mem_error(err, "states of counters", chosen.n);
+    if (st == ST_OK)
+        put_snapshot(head, &sorted, sort_marks(&chosen, marks.columns), past);
+    buffer_close(&chosen);
     mem_free(sorted.v);
     TRY(st);
     return past->failed ? mem_error(err, "states of counters", past->n) : ST_OK;
@@ -229,10 +399,10 @@ static enum status erase_from(const struct erasing *g, const struct counter_snap
         if (!is_erased(g, s->keys[i], state))
             counter_groups_add(&kept, s->keys[i], state);
     }
-    enum status st = kept.failed
-                         ? mem_error(err, "states of counters", kept.n)
-                         : counter_past_add(g->cfg, s->times,
-                                            (struct text){kept.text, kept.n}, out, err);
+    enum status st =
+        kept.failed ? mem_error(err, "states of counters", kept.n)
+                    : counter_past_add(g->cfg, s->times, (struct text){kept.text, kept.n},
+                                       s->marks, out, err);
     buffer_close(&kept);
     return st;
 }

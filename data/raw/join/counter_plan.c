@@ -28,7 +28,8 @@ enum status counter_plan_open(const struct data_cfg *data, const size_t *which, 
                               struct error *err)
 {
     bool *is_placed;
-    *out = (struct counter_plan){.data = data, .dir = temporary_dir(data)};
+    *out = (struct counter_plan){
+        .data = data, .dir = temporary_dir(data), .columns = counter_past_columns(past)};
     ARENA_ARRAY(&out->arena, out->counters, n + 1);
     ARENA_ARRAY(&out->arena, out->which, n + 1);
     ARENA_ARRAY(&out->arena, out->asked, n + 1);

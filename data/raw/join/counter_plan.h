@@ -24,7 +24,8 @@ struct counter_plan {
     size_t *asked;                       /* [n] and among those that were asked for */
     struct planned_family *families;
     size_t n_families;
-    const char *dir; /* for temporary files */
+    const char *dir;     /* for temporary files */
+    struct text columns; /* of the rows' fingerprints; at first those of the past */
 };
 /* which[n] are indices into data->counters, which go on from the snapshots in `past`. Close the
  * plan even if this fails. */

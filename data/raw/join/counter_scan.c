@@ -40,31 +40,44 @@ enum status counter_records_open(const struct counter_plan *plan,
         .plan = plan,
         .spool = {.memory = counter_memory(plan, MEMORY_OF_RECORDS), .dir = plan->dir},
         .first = mem_zeroed(plan->n + 1, sizeof *out->first),
+        .first_rows = mem_zeroed(plan->n_families + 1, sizeof *out->first_rows),
         .spans = mem_array(plan->n_families + 1, sizeof *out->spans)};
-    if (!out->first || !out->spans)
+    if (!out->first || !out->spans || !out->first_rows)
         return mem_error(err, "counters", plan->n * sizeof *out->first);
     for (size_t f = 0; f < plan->n_families; f++)
         out->spans[f] = (struct time_span){INFINITY, -(double)INFINITY};
     return ST_OK;
 }
 
-static void widen(struct time_span *span, struct time_span by)
+/* Some rows of one family. */
+struct extent {
+    struct time_span span;
+    uint64_t first_row;
+};
+
+static void widen(struct time_span *span, uint64_t *first_row, struct extent by)
 {
-    if (by.first < span->first) span->first = by.first;
-    if (by.last > span->last) span->last = by.last;
+    if (by.span.first < span->first ||
+        (by.span.first == span->first && by.first_row < *first_row))
+        *first_row = by.first_row;
+    if (by.span.first < span->first) span->first = by.span.first;
+    if (by.span.last > span->last) span->last = by.span.last;
 }
 
-static void add_span(void *own, void *all)
+static void add_extent(void *own, void *state)
 {
-    widen(all, *(const struct time_span *)own);
+    struct extent *all = state;
+    widen(&all->span, &all->first_row, *(const struct extent *)own);
 }
 
 enum status counter_records_finish(struct counter_records *r, const struct team *team,
                                    struct error *err)
 {
     for (size_t f = 0; f < r->plan->n_families; f++) {
-        struct time_span own = r->spans[f];
-        TRY(team_fold(team, &r->spans[f], sizeof own, add_span, &own, err));
+        struct extent own = {r->spans[f], r->first_rows[f]}, all = own;
+        TRY(team_fold(team, &all, sizeof all, add_extent, &own, err));
+        r->spans[f] = all.span;
+        r->first_rows[f] = all.first_row;
     }
     return ST_OK;
 }
@@ -75,6 +88,8 @@ void counter_records_close(struct counter_records *r)
         counter_first_events_close(&r->first[i]);
     mem_free(r->first);
     mem_free(r->spans);
+    mem_free(r->first_rows);
+    r->first_rows = NULL;
     r->first = NULL;
     r->spans = NULL;
     spool_close(&r->spool);
@@ -132,7 +147,8 @@ static enum status send_records(struct scan *s, uint64_t tag, bool is_repeated,
         if (!rows->key || (tag == COUNTER_WITHHELD && !f->snapshots.n)) continue;
         if (s->spec->before && time >= *s->spec->before) continue;
         if (tag != COUNTER_WITHHELD)
-            widen(&records->spans[k], (struct time_span){time, time});
+            widen(&records->spans[k], &records->first_rows[k],
+                  (struct extent){{time, time}, rows->fingerprint});
         size_t n_events = choose_events(s, f, tag, is_repeated);
         if (!n_events && (tag == COUNTER_NO_TAG || tag == COUNTER_WITHHELD)) continue;
         if (records->timeline) counter_timeline_add(records->timeline, time, n_events);
@@ -140,7 +156,10 @@ static enum status send_records(struct scan *s, uint64_t tag, bool is_repeated,
         struct buffer *out =
             record_exchange_to(&s->exchange, counter_owner(rows->key, n_members));
         buffer_add(out, &bin, sizeof bin);
+        size_t at = out->n;
         counter_record_add(f->family, rows, tag, out);
+        if (n_events && rows->fingerprint)
+            counter_record_add_fingerprint(out, at, rows->fingerprint);
         TRY(record_exchange_sent(&s->exchange, err));
     }
     return ST_OK;
@@ -254,9 +273,11 @@ static enum status parse_counters(struct scan *s, struct error *err)
     struct raw_columns known;
     TRY(raw_columns_read(s->plan->data, s->spec->source, &known, err));
     const struct counter_reader_spec spec = {
-        s->plan->data, s->plan->which,           s->plan->n,
-        &known,        s->spec->events_optional, false};
+        s->plan->data, s->plan->which,   s->plan->n, &known, s->spec->events_optional,
+        false,         &s->plan->columns};
     enum status st = counter_reader_create(&spec, &s->reader, err);
+    if (st == ST_OK && counter_reader_has_fingerprints(s->reader))
+        s->records->columns = s->plan->columns;
     if (st == ST_OK && s->spec->where)
         st = expr_parse(s->spec->where, known.names, known.n, &s->where, err);
     raw_columns_close(&known);

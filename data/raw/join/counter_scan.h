@@ -30,8 +30,10 @@ struct counter_records {
     /* [plan->n_families] The times of those rows, and after counter_records_finish() of all
      * members' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
     struct time_span *spans;
+    uint64_t *first_rows; /* [plan->n_families] as in struct snapshot_times */
     struct counter_timeline
-        *timeline; /* gets the events of those rows, unless it is NULL */
+        *timeline;       /* gets the events of those rows, unless it is NULL */
+    struct text columns; /* those of the plan, once a source has had them all */
 };
 enum status counter_records_open(const struct counter_plan *plan,
                                  struct counter_records *out, struct error *err) MUST_USE;

@@ -14,6 +14,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "data/feature/counters/key.h"
 #include "data/raw/join/counter_history.h"
 #include "data/raw/join/counter_merge.h"
 #include "data/raw/join/counter_pieces.h"
@@ -77,16 +78,44 @@ static enum status merge_prior(void *arg, UNUSED size_t from, struct text state,
     return ST_OK;
 }
 
-static void add_earlier_prior(const struct counting *g, const struct planned_family *f,
+/* Collective. Gives the leader the events of all members. */
+static enum status gather_events(const struct team *team,
+                                 struct counter_first_events *first, struct error *err)
+{
+    struct buffer state = {0};
+    enum status st = team_agree(team, counter_first_events_save(first, &state, err), err);
+    counter_first_events_close(first);
+    if (st == ST_OK) st = team_gather(team, &state, merge_prior, first, err);
+    buffer_close(&state);
+    return st;
+}
+
+/* Collective. Appends the prior of the newest snapshot, with the rows that it lacks. A followed job
+ * forgets groups, so a row may not be new although no state has it. */
+static enum status extend_prior(const struct counting *g,
+                                const struct counter_merge_spec *merge,
+                                struct buffer *out, struct error *err)
+{
+    const struct counter_snapshot *s = &merge->snapshots.v[merge->snapshots.n - 1];
+    uint64_t key = counter_prior_key(merge->rows->family.counters[0]);
+    bool are_distinct = g->are_distinct[g->family];
+    struct counter_first_events all = {0};
+    enum status st = ST_OK;
+    if (are_distinct || !isnan(s->times.origin))
+        st = counter_merge_new_events(merge, are_distinct, &all, err);
+    st = team_agree(merge->team, st, err);
+    if (st == ST_OK) st = gather_events(merge->team, &all, err);
+    counter_first_events_merge(&all, counter_snapshot_find(s, key));
+    if (st == ST_OK)
+        st = team_agree(merge->team, counter_first_events_save(&all, out, err), err);
+    counter_first_events_close(&all);
+    return st;
+}
+
+static void add_earlier_prior(const struct counting *g, struct text state,
                               struct counter_first_events *first)
 {
-    const struct counter_snapshot *s = &f->snapshots.v[f->snapshots.n - 1];
-    const struct text state =
-        counter_snapshot_find(s, counter_prior_key(f->family.counters[0]));
-    if (g->are_distinct[g->family])
-        counter_first_events_merge(first, state);
-    else
-        counter_first_events_unite(first, state);
+    counter_first_events_unite(first, state);
     counter_first_events_cut(first, g->before);
     if (g->states && g->states->where)
         counter_first_events_cut(first,
@@ -94,16 +123,17 @@ static void add_earlier_prior(const struct counting *g, const struct planned_fam
 }
 
 /* Collective. Counter i is of the current family. */
-static enum status find_prior(struct counting *g, size_t i, struct error *err)
+static enum status find_prior(struct counting *g, const struct counter_merge_spec *merge,
+                              size_t i, struct error *err)
 {
     const struct team *team = g->assignment->team;
-    const struct planned_family *f = &g->plan->families[g->family];
     struct counter_first_events *first = &g->records.first[i];
     struct buffer *state = &g->prior_bytes[i];
-    TRY(team_agree(team, counter_first_events_save(first, state, err), err));
-    counter_first_events_close(first);
-    TRY(team_gather(team, state, merge_prior, first, err));
-    if (f->snapshots.n) add_earlier_prior(g, f, first);
+    TRY(gather_events(team, first, err));
+    if (merge->snapshots.n) {
+        TRY(extend_prior(g, merge, state, err));
+        add_earlier_prior(g, (struct text){state->text, state->n}, first);
+    }
     buffer_clear(state);
     TRY(team_agree(team, counter_first_events_save(first, state, err), err));
     TRY(team_tell(team, state, err));
@@ -162,9 +192,48 @@ static enum status end_scans(struct counting *g, struct error *err)
         if (f->snapshots.n)
             TRY(counter_merge_are_distinct(&merge, &g->are_distinct[g->family], err));
         for (size_t i = f->first; i < f->first + f->family.n; i++)
-            if (counter_learns_prior(g->plan->counters[i])) TRY(find_prior(g, i, err));
+            if (counter_learns_prior(g->plan->counters[i]))
+                TRY(find_prior(g, &merge, i, err));
     }
     return ST_OK;
+}
+
+static enum status give_marks(const struct counting *g, const struct counter_record *r,
+                              struct error *err)
+{
+    const struct planned_family *f = &g->plan->families[g->family];
+    for (size_t i = 0; i < f->family.n; i++) {
+        const struct counter_cfg *cfg = f->family.counters[i];
+        const struct counter_row row = counter_record_row_of(f->family, i, r);
+        if (!row.fingerprint || isnan(row.event.known) || row.event.known < g->horizon)
+            continue;
+        uint64_t key = counter_key_begin(cfg->name);
+        for (size_t k = 0; k < cfg->of.n; k++)
+            key = counter_key_add_part(key, row.parts[k]);
+        const struct counter_mark mark = {counter_event_fingerprint(key, &row.event),
+                                          row.fingerprint};
+        TRY(g->states->take_mark(g->states->arg, g->plan->which[f->first + i], mark,
+                                 err));
+    }
+    return ST_OK;
+}
+
+static enum status mark_bin(const struct counting *g, size_t bin, struct error *err)
+{
+    const struct spool *spool = &g->records.spool;
+    struct buffer room = {0};
+    enum status st = ST_OK;
+    for (size_t chunk = 0; st == ST_OK && chunk < spool_n_chunks(spool, bin); chunk++) {
+        struct text set;
+        st = spool_read_chunk(spool, bin, chunk, &room, &set, err);
+        for (size_t at = 0; st == ST_OK && at < set.n;) {
+            const struct counter_record *r = (const void *)(set.s + at);
+            st = give_marks(g, r, err);
+            at += r->size;
+        }
+    }
+    buffer_close(&room);
+    return st;
 }
 
 /* `merge` is NULL if the family has no snapshots. */
@@ -175,6 +244,7 @@ static enum status run_bins(struct counting *g, const struct counter_rows_spec *
     uint64_t memory = counter_memory(g->plan, MEMORY_OF_PIECES);
     for (size_t i = 0; i < COUNTER_BINS; i++) {
         size_t bin = g->family * COUNTER_BINS + i;
+        if (g->states && g->states->take_mark) TRY(mark_bin(g, bin, err));
         TRY(merge ? counter_merge_run(merge, bin, err)
                   : counter_pieces_run(rows, &g->records.spool, bin, memory, err));
         if (a->progress) TRY(a->progress(a->arg, 0, 0, err));
@@ -372,11 +442,13 @@ static struct snapshot_times times_of_family(const struct counting *g, size_t fa
 {
     const struct counter_snapshots *earlier = &g->plan->families[family].snapshots;
     const struct time_span own = g->records.spans[family];
-    struct snapshot_times t = {NAN, NAN, NAN, NAN};
+    struct snapshot_times t = {NAN, NAN, NAN, NAN, 0, 0};
+    uint64_t row = g->records.first_rows[family];
     if (own.first <= own.last)
-        t = (struct snapshot_times){own.first, own.first, own.last, NAN};
+        t = (struct snapshot_times){own.first, own.first, own.last, NAN, row, row};
     if (!earlier->n) return t;
     const struct snapshot_times *then = &earlier->v[earlier->n - 1].times;
+    if (!(t.origin < then->origin)) t.origin_row = then->origin_row;
     t.origin = isnan(then->origin) ? then->origin : fmin(t.origin, then->origin);
     bool is_held_back = g->states->where || then->latest >= g->before;
     if (!is_held_back) t.latest = fmax(t.latest, then->latest);
@@ -414,6 +486,7 @@ enum status raw_counters_final_states(const struct raw_counters_states *spec,
     enum status st =
         counter_plan_open(spec->data, spec->which, spec->n,
                           past ? past->snapshots : (struct text){0}, &plan, err);
+    if (spec->take_mark) plan.columns = spec->columns;
     st = team_agree(spec->team, st == ST_OK ? open_counting(&g, err) : st, err);
     if (st == ST_OK) st = compute_states(&g, times, err);
     close_counting(&g);

@@ -69,6 +69,11 @@ struct raw_counters_states {
      * data->counters. The state is valid during the call. */
     enum status (*take)(void *arg, size_t counter, uint64_t key, struct text state,
                         struct error *err);
+    /* Takes the marks of the events that may be pending, each at one member, with fingerprints of
+     * `columns`. NULL: none are made. */
+    enum status (*take_mark)(void *arg, size_t counter, struct counter_mark mark,
+                             struct error *err);
+    struct text columns;
     /* As in struct raw_assignment, but it is told of no bytes; or NULL. */
     enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
     void *arg;
@@ -76,6 +81,7 @@ struct raw_counters_states {
 /* Works out the states after all rows of the sources, and times[spec->n] but for their `folded`.
  * Collective. */
 enum status raw_counters_final_states(const struct raw_counters_states *spec,
-                                      struct snapshot_times *times, struct error *err) MUST_USE;
+                                      struct snapshot_times *times,
+                                      struct error *err) MUST_USE;
 
 #endif

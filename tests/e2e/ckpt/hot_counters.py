@@ -3,7 +3,8 @@
 usage: hot_counters.py write | compare KIND.NAME.kept.csv...
 
 KIND says what the rows of the file may see: `all` of the log, the log without the first two days
-of the `erased` user, or what is `earlier` than the middle of the second day.
+of the `erased` user, what is `earlier` than the middle of the second day, or a `coarse` log with
+three dates, whose three parts each have rows of all dates.
 """
 
 import json
@@ -43,21 +44,42 @@ def make_log():
     return log, asked.assign(row=len(log) + asked.index)
 
 
+def make_coarse_log():
+    """Rows differ in their user, video or page. No counter reads the page."""
+    log, asked = make_log()
+    log["t"] = T0 + (log.day - 1) * DAY
+    log["page"] = log.groupby(["t", "user", "video"]).cumcount()
+    log["part"] = np.random.default_rng(6).integers(1, 4, len(log))
+    return log, asked.assign(page=0)
+
+
+def write_coarse(job):
+    log, asked = make_coarse_log()
+    for part, rows in log.groupby("part"):
+        rows.to_csv(f"part{part}.csv", index=False)
+    log[(log.part > 1) | (log.user < 9)].iloc[::-1, ::-1].to_csv("mixed.csv", index=False)
+    log[log.part == 3].drop(columns="page").to_csv("pageless.csv", index=False)
+    pd.concat([log[log.part == 3], log[log.part == 1][:3]]).to_csv("alike.csv", index=False)
+    asked.to_csv("ask.csv", index=False)
+    write_json("coarse.json", job | {"features": [*job["features"], {"name": "page"}]})
+
+
 def write():
     log, asked = make_log()
     for day, rows in log.groupby("day"):
         rows.to_csv(f"day{day}.csv", index=False)
     log.to_csv("days.csv", index=False)
-    asked.to_csv("ask.csv", index=False)
     job = config(COUNTERS, "day1.csv")
     job["train"]["batch_size"] = 128
-    write_json("job.json", job | {"cluster": {"threads": 1}})
+    job["cluster"] = {"threads": 1}
+    write_json("job.json", job)
+    write_coarse(job)
     Path("kept.txt").write_text(",".join(["row", *COUNTERS]), encoding="utf-8")
     Path("cut.txt").write_text(str(CUT), encoding="utf-8")
 
 
 def expected_values(kind):
-    log, asked = make_log()
+    log, asked = make_coarse_log() if kind == "coarse" else make_log()
     if kind == "earlier":
         log = log[log.t < CUT]
     whole = pd.concat([log, asked], ignore_index=True)
@@ -86,7 +108,7 @@ def compare(path, expected):
 def main(command, *paths):
     if command == "write":
         write()
-    for kind in ("all", "erased", "earlier") if paths else ():
+    for kind in ("all", "erased", "earlier", "coarse") if paths else ():
         expected = expected_values(kind)
         own = [path for path in paths if Path(path).name.startswith(kind + ".")]
         assert own, f"no file is of the kind {kind}"

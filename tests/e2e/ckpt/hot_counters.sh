@@ -15,7 +15,7 @@ served() {
     "$MTPS" export "$1" -o "$1.bundle" --with-counters -q "${@:3}" >/dev/null &&
         "$MTPS" predict --bundle "$1.bundle" -i ask.csv --keep "$counters" -o "${2:-all}.$1.bundle.kept.csv" -q
 }
-has_warning() { grep -E '^warning:| W w[0-9]+ ' "$err" | grep -qE "$1"; }
+has_warning() { grep -E '^warning:| W w[0-9]+ ' "$err" | grep -E "$1" >/dev/null; } # -q could break the pipe
 no_warning() { ! has_warning "$1"; }
 
 # ---- a file for each day, which is gone on the next
@@ -94,6 +94,32 @@ served ff
 expect_exit 0 "or counts its folder again" hot ff123 f12 whole "${follow[@]}"
 check "with a warning" has_warning 'counter/seen is restarted'
 served ff123
+
+# ---- dates for times, and files that each have rows of all dates
+coarse() { "$MTPS" train -c coarse.json --run-dir "$1" --set "data.train.files=[$3]" --set "hot_start={from: $2, mode: all}" "${@:4}"; }
+expect_exit 0 "the first part" "$MTPS" train -c coarse.json --run-dir p1 --set data.train.files=part1.csv
+expect_exit 0 "the second part" coarse p2 p1 part2.csv
+expect_exit 0 "the third part" coarse p3 p2 part3.csv
+check "warns of no counter" no_warning counter/
+served p3 coarse
+"$MTPS" predict --ckpt p3 -i part3.csv --keep "$counters" -o coarse.p3.kept.csv -q
+expect_exit 0 "on two workers" ranks 3 "$MTPS" train -c coarse.json --run-dir p3-team \
+    --set 'hot_start={from: p2, mode: all}' --set data.train.files=part3.csv --set data.cache=team-cache
+same "has the same bits" "$(digest p3)" "$(digest p3-team)"
+expect_exit 0 "old and new rows in another order, with other features" hot mixed p2 mixed.csv
+served mixed coarse
+mkdir parts
+cp mixed.csv parts
+expect_exit 0 "and in a followed job" coarse followed-parts p2 parts "${follow[@]}"
+served followed-parts coarse
+expect_exit 0 "files without a column that tells rows apart" hot pageless p2 pageless.csv
+check "get a warning" has_warning 'counter/seen .* same group, time and value'
+expect_exit 0 "a few equal rows among late ones" coarse alike p2 alike.csv
+check "get one too" has_warning 'counter/seen takes 3 of the late rows as repeats'
+mkdir pageless-parts
+cp pageless.csv pageless-parts
+expect_exit 0 "in a followed job" hot followed-pageless p2 pageless-parts "${follow[@]}"
+check "too" has_warning 'counter/seen.* same group, time and value'
 
 # ---- counters that do not go on
 sed 's/"gap": 300/"gap": 400/; s/since_click/since_tap/g' job.json >changed.json

@@ -24,6 +24,7 @@ static const char *const names[N_COUNTER_KINDS] = {"a", "b", "c", "d", "e",
 static const size_t which[N_COUNTER_KINDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8};
 static struct counter_past past;
 static struct text_cfg where; /* for add_snapshots() */
+static struct text columns;   /* the same; empty: no marks */
 
 /* Four rows have each time, and the counters' periods are stretched to several of those. */
 static void set_up(struct raw_sample *s)
@@ -46,15 +47,16 @@ static void set_up(struct raw_sample *s)
     s->data.counter_past = &past;
     past = (struct counter_past){0};
     where.text = NULL;
+    columns = (struct text){"row", sizeof "row"};
 }
 
 static void write_rows(struct raw_sample *s, size_t first, size_t end)
 {
     const struct rng rng = rng_make(7, RNG_TEST, 0);
     struct buffer text = {0};
-    buffer_puts(&text, "user,tab,t,x\n");
+    buffer_puts(&text, "row,user,tab,t,x\n");
     for (size_t i = first; i < end; i++)
-        buffer_printf(&text, "%d,%d,%zu,%d\n", (int)(rng_u64(&rng, i, 0) % 3),
+        buffer_printf(&text, "%zu,%d,%d,%zu,%d\n", i, (int)(rng_u64(&rng, i, 0) % 3),
                       (int)(rng_u64(&rng, i, 1) % 2), EPOCH + i / 4 * 250,
                       (int)(rng_u64(&rng, i, 2) % 3));
     raw_sample_file(s, "log.in", text.text);
@@ -68,11 +70,18 @@ static enum status list_group(void *groups, size_t counter, uint64_t key,
     return ST_OK;
 }
 
+static enum status list_mark(void *lists, size_t counter, struct counter_mark mark,
+                             UNUSED struct error *err)
+{
+    buffer_add((struct buffer *)lists + N_COUNTER_KINDS + counter, &mark, sizeof mark);
+    return ST_OK;
+}
+
 /* Appends the snapshots after these rows and the current past. */
 static void add_snapshots(struct raw_sample *s, size_t first, size_t end,
                           uint64_t most_pending, struct buffer *out)
 {
-    struct buffer groups[N_COUNTER_KINDS] = {0};
+    struct buffer groups[2 * N_COUNTER_KINDS] = {0}; /* and then the marks */
     struct snapshot_times times[N_COUNTER_KINDS];
     const struct source_cfg *source = s->source;
     const struct raw_counters_states spec = {.data = &s->data,
@@ -83,13 +92,23 @@ static void add_snapshots(struct raw_sample *s, size_t first, size_t end,
                                              .most_pending = most_pending,
                                              .where = where.text ? &where : NULL,
                                              .take = list_group,
+                                             .take_mark = list_mark,
+                                             .columns = columns,
                                              .arg = groups};
     write_rows(s, first, end);
     assert_int_equal(raw_counters_final_states(&spec, times, &s->err), ST_OK);
     for (size_t i = 0; i < N_COUNTER_KINDS; i++) {
         const struct text listed = {groups[i].text, groups[i].n};
-        assert_int_equal(counter_past_add(&counters[i], times[i], listed, out, NULL),
+        const struct counter_snapshots earlier =
+            counter_past_find(past.snapshots, &counters[i]);
+        struct counter_marks marks;
+        assert_int_equal(counter_marks_unite(&groups[N_COUNTER_KINDS + i], columns,
+                                             earlier.n ? &earlier.v[earlier.n - 1] : NULL,
+                                             &marks, NULL),
                          ST_OK);
+        assert_int_equal(
+            counter_past_add(&counters[i], times[i], listed, marks, out, NULL), ST_OK);
+        buffer_close(&groups[N_COUNTER_KINDS + i]);
         buffer_close(&groups[i]);
     }
     assert_true(counter_past_is_valid(&s->data, (struct text){out->text, out->n}));
@@ -171,12 +190,30 @@ static void test_files_may_be_cut_among_rows_of_one_time(void **state)
     for (size_t cut = DAY + 3; cut < DAY + 40; cut += 4) {
         struct buffer first = {0};
         set_up(s);
+        if (cut / 4 % 2) columns.n = 0;
         add_snapshots(s, 0, cut, ALL_PENDING, &first);
         go_on_from(&first);
         expect_whole_log(s, cut, cut);
         expect_whole_log(s, cut - 3, cut - 3); /* all rows of that time come again */
+        if (columns.n) expect_whole_log(s, cut - 1, cut - 1);
         buffer_close(&first);
     }
+}
+
+static void test_other_rows_of_the_first_time_are_noticed(void **state)
+{
+    struct raw_sample *s = *state;
+    const size_t ranges[][2] = {{0, DAY}, {0, ROWS}, {0, 2}, {2, 4}};
+    struct buffer made[4] = {0};
+    struct counter_snapshot v[4];
+    set_up(s);
+    for (size_t i = 0; i < 4; i++) {
+        add_snapshots(s, ranges[i][0], ranges[i][1], 1, &made[i]);
+        v[i] = counter_past_find((struct text){made[i].text, made[i].n}, counters).v[0];
+    }
+    assert_false(counter_snapshot_has_other_rows_at(&v[0], EPOCH, v[1].times.first_row));
+    assert_true(counter_snapshot_has_other_rows_at(&v[2], EPOCH, v[3].times.first_row));
+    for (size_t i = 0; i < 4; i++) buffer_close(&made[i]);
 }
 
 static void expect_same_states(const struct buffer *a, const struct buffer *b)
@@ -198,6 +235,7 @@ static void test_rows_that_are_held_back_leave_the_states(void **state)
     struct raw_sample *s = *state;
     struct buffer two_days = {0}, earlier = {0}, selected = {0};
     set_up(s);
+    columns.n = 0;
     add_snapshots(s, 0, (size_t)2 * DAY, 0, &two_days);
     add_snapshots(s, 0, ROWS, ALL_PENDING, &earlier);
     go_on_from(&earlier);
@@ -228,6 +266,7 @@ int main(void)
         TEST(test_each_day_goes_on_from_the_last),
         TEST(test_folded_rows_are_served_by_the_snapshot_before),
         TEST(test_files_may_be_cut_among_rows_of_one_time),
+        TEST(test_other_rows_of_the_first_time_are_noticed),
         TEST(test_rows_that_are_held_back_leave_the_states),
         TEST(test_cut_snapshots_are_not_valid)};
     return cmocka_run_group_tests(tests, NULL, NULL);
