@@ -111,7 +111,7 @@ static enum status count_old_files(struct inheriting *g, struct raw_columns *col
         if (is_wanted(g->now, &data->counters[i]) &&
             carried_is_computed(columns, &data->counters[i]))
             which[spec.n++] = i;
-    return carried_count(&spec, &g->after, err);
+    return carried_count(g->then, &spec, &g->after, err);
 }
 
 static enum status read_old_files(struct inheriting *g, struct error *err)

@@ -294,8 +294,8 @@ static enum status count_states(struct session *s, struct error *err)
                    err));
     for (size_t i = 0; i < data->n_counters; i++)
         if (session_keeps_states(s, &data->counters[i])) which[spec.n++] = i;
-    return carried_finish(c, &spec, data->one_pass ? NULL : dataset_digest(s->train),
-                          err);
+    return carried_finish(c, s->spec.settings, &spec,
+                          data->one_pass ? NULL : dataset_digest(s->train), err);
 }
 
 static bool has_valid_files(const struct session *s)

@@ -55,14 +55,16 @@ bool carried_is_computed(const struct raw_columns *columns,
 /* Collective. Appends to the leader's `out` a snapshot of each of the spec's counters after the rows
  * of data.train. Only `data`, `which`, `n`, `team`, `progress` and `arg` of the spec are read.
  * `data` is the member of a struct settings, whose features and tasks say what tells rows apart. */
-enum status carried_count(const struct raw_counters_states *spec, struct buffer *out,
+enum status carried_count(const struct settings *s,
+                          const struct raw_counters_states *spec, struct buffer *out,
                           struct error *err) MUST_USE;
 
 /* Collective. Sets the leader's `after` in this way, unless it has one or the states exceed
  * data.join_memory. The result is kept in data.cache under the digest of the training data, if that
  * is not NULL. */
-enum status carried_finish(struct carried *c, const struct raw_counters_states *spec,
-                           const char *digest, struct error *err) MUST_USE;
+enum status carried_finish(struct carried *c, const struct settings *s,
+                           const struct raw_counters_states *spec, const char *digest,
+                           struct error *err) MUST_USE;
 
 /* The time of the latest row that the snapshots of these counters hold, or NaN. */
 double carried_latest(const struct data_cfg *data, struct text snapshots);
