@@ -433,7 +433,8 @@ static void hint_at_choice(const struct parser *p, const char *value, struct err
     for (size_t i = 0; i < p->n_rows; i++) {
         const struct cli_option *row = p->rows[i];
         if (!row->help || row->type != CLI_CHOICE) continue;
-        for (const char *c = row->choices ? row->choices : row->value; *c; c += *c == '|') {
+        for (const char *c = row->choices ? row->choices : row->value; *c;
+             c += *c == '|') {
             size_t n = strcspn(c, "|");
             if (n == strlen(value) && !strncmp(c, value, n)) {
                 error_hint(err, ST_USAGE, "did you mean '--%s %s'?", row->name, value);
@@ -464,12 +465,14 @@ static enum status explain(struct parser *p, int argc, char **argv, char *messag
     size_t n_known = 0;
     for (size_t i = 0; i < p->n_rows; i++) {
         if (p->rows[i]->help) known[n_known++] = p->rows[i]->name;
-        takes_set |= p->rows[i]->read == read_set; /* a command's own --set takes only some keys */
+        takes_set |=
+            p->rows[i]->read == read_set; /* a command's own --set takes only some keys */
     }
     bool is_unknown = !strncmp(message, "unrec", 5);
     const char *value = value_of(word, argc, argv);
     const char *place = starts_train ? " after 'train'" : "";
-    if (is_unknown && takes_set && hint_at_key(word, value, place, p->shared.err)) return st;
+    if (is_unknown && takes_set && hint_at_key(word, value, place, p->shared.err))
+        return st;
     const char *nearest = nearest_word(word, known, n_known);
     if (nearest && strcmp(nearest, word) != 0)
         error_hint(p->shared.err, st, "did you mean '--%s'?", nearest);

@@ -31,7 +31,7 @@ struct train_run {
     double last_commit_s, last_valid_s, started_s, train_s, reported_s;
     uint64_t reported_rows;
     size_t failed_saves, skipped_in_row;
-    struct skip_cause skip_cause; /* of the steps that were skipped in a row */
+    struct skip_cause skip_cause;  /* of the steps that were skipped in a row */
     struct metric_result *results; /* of the last evaluation: evaluator.h */
     struct metric_result *valid;   /* [n_scores] on data.valid, at valid_step */
     uint64_t valid_step;

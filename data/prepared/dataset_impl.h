@@ -31,7 +31,8 @@ struct dataset {
     uint64_t *before; /* [n_blocks + 1] selected rows in earlier blocks */
     /* Of a pass of a followed log: its bytes, unless they are lent. */
     struct buffer sample;
-    struct text left_out; /* of such a pass: the rows that it has not selected (pass_file.h) */
+    struct text
+        left_out; /* of such a pass: the rows that it has not selected (pass_file.h) */
     /* With one_pass: the segments' bytes, and the raw bytes that they stand for. */
     struct arena sampled;
     double sample_bytes;

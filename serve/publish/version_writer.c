@@ -151,9 +151,8 @@ enum status version_writer_list_counters(const struct version_writer *w,
     const struct export *model = &w->model;
     if (!model->counters.n) return ST_OK;
     assert(all || source.counts);
-    TRY(source.counts
-            ? export_states_of_counts(model, source.counts, !all, out, err)
-            : export_states_of_files(model, source.data, out, err));
+    TRY(source.counts ? export_states_of_counts(model, source.counts, !all, out, err)
+                      : export_states_of_files(model, source.data, out, err));
     TRY(export_add_histories(model, source.histories, !all, out, err));
     if (source.counts) counts_restart_changes(source.counts);
     histories_restart_changes(source.histories);

@@ -57,7 +57,8 @@ enum status events_index(struct events *e, struct time_span period,
 struct time_span events_rows_in(const struct events_cfg *cfg, struct time_span gap);
 
 /* What reading would refuse in the log's header and expressions. A log without a readable file passes. */
-enum status events_check(struct events *e, struct bad_rows *bad, struct error *err) MUST_USE;
+enum status events_check(struct events *e, struct bad_rows *bad,
+                         struct error *err) MUST_USE;
 
 /* Reads an event log that is finished into an empty table, and indexes it. */
 enum status events_read_finished(struct events *e, struct bad_rows *bad,

@@ -40,7 +40,7 @@ def draw_log(rng):
         item = (newest - int(150 * rng.random() ** 2)) // 4 * 4 + (user if rng.random() < 0.8 else step) % 4
         clicks = rng.random() < 0.7 and (user % 15 or step >= N_ROWS - N_TEST)
         row = (START + step // 3 * 60, step, f"u{user}", f"{item}.0", user % 4, step % 2, int(bool(clicks)), int(item % 3 == 0))
-        rows.append(dict(zip(COLUMNS, map(str, row))))
+        rows.append(dict(zip(COLUMNS, map(str, row), strict=True)))
     return rows
 
 
