@@ -84,7 +84,7 @@ struct transport {
     bool share;                   /* big messages may go through shared memory */
     uint64_t n_shared;            /* messages sent that way */
     struct transport_peer *peers; /* [size] */
-    double deadline;
+    _Atomic double deadline; /* the progress thread reads it without the mutex */
     _Atomic uint64_t counter; /* of transport_progress */
     uint64_t events;          /* messages sent and received */
     /* A clock that stands still while this process is stopped: no step of it is
