@@ -188,7 +188,7 @@ enum status meter_add_unknown_keys(struct meter *m, const struct chunk *c,
                                    struct error *err)
 {
     uint64_t steps = 0, width = model_layer1_width(c->model->model);
-    /* Such a row may also be projected through layer 1. */
+    /* The embedding row that stands in for an unknown id may also be projected through layer 1. */
     for (size_t i = 0; m->limit && i < c->model->schema->n_ids; i++)
         steps += (c->ids[i].n - c->ids[i].off[c->n_rows - 1]) *
                  (ITEM_FEATURE_STEPS + width + m->keys[i].if_unknown * (1 + width / 64));

@@ -10,8 +10,8 @@ struct planned_family {
     struct counter_family family;
     size_t first; /* its counters are the plan's from this one on */
     size_t n_lists;
-    struct counter_snapshots
-        snapshots; /* a counter that has any is a family of its own */
+    /* The states that a hot start has brought. A counter with such states is alone in its family. */
+    struct counter_snapshots snapshots;
 };
 
 /* The plan's counters are those that were asked for, in the order of their families. */

@@ -32,8 +32,9 @@ struct counter_records {
     struct time_span *spans;
     uint64_t *first_rows; /* [plan->n_families] as in struct snapshot_times */
     struct counter_timeline
-        *timeline;       /* gets the events of those rows, unless it is NULL */
-    struct text columns; /* those of the plan, once a source has had them all */
+        *timeline; /* gets the events of those rows, unless it is NULL */
+    /* The columns of the rows' fingerprints. It is empty until a source has had all of them. */
+    struct text columns;
 };
 enum status counter_records_open(const struct counter_plan *plan,
                                  struct counter_records *out, struct error *err) MUST_USE;
