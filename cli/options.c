@@ -290,8 +290,8 @@ static const struct {
       .help = "override one configuration key; may be repeated"}},
     {WITH_CONFIG,
      {"run-dir", 0, "DIR", AS_KEY("run_dir"),
-      .help = "run directory, which holds checkpoints, metrics and logs (default: "
-              "runs/NAME)"}},
+      .help =
+          "run directory, which holds checkpoints, metrics and logs (default: runs/NAME)"}},
     {WITH_CONFIG, {"seed", 0, "N", AS_CUSTOM(read_seed), .help = "random seed"}},
     {WITH_LOG,
      {"quiet", 'q', AS_CUSTOM(read_quiet), .help = "log only warnings and errors"}},

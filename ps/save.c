@@ -409,8 +409,7 @@ enum status server_save_end(struct server *s, struct wire_file **files, size_t *
     if (!save)
         return error_set(
             err, ST_PEER,
-            "this server was asked to finish a checkpoint, but is not writing "
-            "one");
+            "this server was asked to finish a checkpoint, but is not writing one");
     background_join(&save->thread);
     enum status st = save->status;
     if (st != ST_OK && err) *err = save->err;

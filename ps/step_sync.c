@@ -29,8 +29,7 @@ enum status step_sync_check(const struct server *s, size_t worker,
     if (s->n_here && push != s->pushing)
         return error_set(
             err, ST_PEER,
-            "worker %zu disagrees with the other workers on whether step %llu pushes "
-            "gradients",
+            "worker %zu disagrees with the other workers on whether step %llu pushes gradients",
             worker, (unsigned long long)m->step);
     if (m->n_tables != s->spec.n_tables || m->n_dense != s->n_dense)
         return error_set(err, ST_PEER,

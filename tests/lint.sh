@@ -5,9 +5,9 @@
 #   tests/lint.sh FILE...      only these
 #   tests/lint.sh --deep ...   lets clang-tidy follow ten times as many paths through a function
 #
-# C: clang-tidy (.clang-tidy lists the checks) and clang-format. Shell: shellcheck. Python: ruff,
-# and mypy outside tests/. Older files are not linted, even after a rename. `clang-format -i FILE`
-# fixes the format. Exit code 1: findings. 77: no findings, but a check was skipped.
+# C: clang-tidy (.clang-tidy lists the checks), clang-format and tests/lint/scraps.py. Shell: shellcheck.
+# Python: ruff, and mypy outside tests/. Older files are not linted, even after a rename.
+# `clang-format -i FILE` fixes the format. Exit code 1: findings. 77: no findings, but a check was skipped.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -108,6 +108,7 @@ if ! command -v clang-tidy >/dev/null || [ ! -f "$build/compile_commands.json" ]
 elif ! tidy "${c[@]}"; then
     verdict=1
 fi
+check tests/lint/scraps.py -- "${c[@]}"
 check shellcheck -x -s bash -S warning -P . -- "${scripts[@]}"
 check ruff check --quiet --isolated --no-cache --line-length 120 --select F,E7,E9,B,PLE,PLW -- "${python[@]}"
 check mypy --no-error-summary --disallow-untyped-defs --ignore-missing-imports --follow-imports silent \

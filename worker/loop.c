@@ -144,9 +144,8 @@ static enum status say_messages(const struct train_run *r, struct error *err)
     TRY(crew_gather(c, &own, sizeof own, "message sizes", add_largest, &largest, err));
     if (leads(r))
         log_line(LOG_INFO, "job",
-                 "a worker sends up to %.3g MiB per step; a server buffers the messages "
-                 "of %zu "
-                 "workers, up to %.3g MiB",
+                 "a worker sends up to %.3g MiB per step; "
+                 "a server buffers the messages of %zu workers, up to %.3g MiB",
                  (double)largest / 0x1p20, c->n_workers,
                  (double)largest * (double)c->n_workers / 0x1p20);
     return ST_OK;

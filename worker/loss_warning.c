@@ -203,8 +203,7 @@ static void warn(struct warning *w, size_t task, const char *metric, double loss
     }
     log_line(
         LOG_WARN, "train",
-        "%s: task %s: %s %.4g is no better than that of a constant prediction (%.4g): "
-        "%s",
+        "%s: task %s: %s %.4g is no better than that of a constant prediction (%.4g): %s",
         w->what, w->settings->tasks[task].name, metric, loss, constant, w->cause);
 }
 

@@ -20,10 +20,10 @@ static bool blame_example(const struct model_task *task, const struct batch *b, 
     double loss = loss_formula_value(task->formula, task->loss, logit, label, &slope);
     if (isfinite(loss) && isfinite(slope)) return false;
     out->task = task->name;
-    snprintf(out->text, sizeof out->text,
-             "tasks.%.100s.loss_expression has no finite %s for the label %g and the "
-             "logit %.3g",
-             task->name, isfinite(loss) ? "derivative" : "value", label, logit);
+    snprintf(
+        out->text, sizeof out->text,
+        "tasks.%.100s.loss_expression has no finite %s for the label %g and the logit %.3g",
+        task->name, isfinite(loss) ? "derivative" : "value", label, logit);
     return true;
 }
 

@@ -41,9 +41,8 @@ static enum status watch(struct train_run *r, double *value, struct error *err)
     if (isfinite(*value)) {
         if (*names && leads(r) && !r->said_undefined)
             log_line(LOG_WARN, "train",
-                     "early stopping: %s of %s is not defined on data.valid, so it is "
-                     "left out of "
-                     "the mean over tasks",
+                     "early stopping: %s of %s is not defined on data.valid, "
+                     "so it is left out of the mean over tasks",
                      s->train.early_stop_metric, names);
         r->said_undefined = true;
         return ST_OK;
@@ -170,10 +169,10 @@ enum status validation_load_best(struct train_run *r, uint64_t *step, struct err
     if (!r->state.has_best || r->state.best_step == r->state.step) return ST_OK;
     if (leads(r)) TRY(load_best_or_last(r, step, err));
     if (leads(r) && !*step)
-        log_line(LOG_WARN, "train",
-                 "no step improved on the model that the hot start began with, so that "
-                 "model is the result; "
-                 "check the new data's labels and the learning rates");
+        log_line(
+            LOG_WARN, "train",
+            "no step improved on the model that the hot start began with, so that "
+            "model is the result; check the new data's labels and the learning rates");
     return crew_tell(r->spec->crew, step, sizeof *step,
                      "the best checkpoint to be loaded", err);
 }

@@ -339,8 +339,7 @@ static void warn_of_pretraining(const char *run_dir)
     if (file_is_dir(folder))
         log_line(
             LOG_WARN, "forget",
-            "%s/pretrain is a run of its own, and keeps the ids until you erase them "
-            "there too",
+            "%s/pretrain is a run of its own, and keeps the ids until you erase them there too",
             run_dir);
 }
 

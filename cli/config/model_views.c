@@ -105,8 +105,8 @@ static enum status print_table(struct view *v, struct error *err)
     printf("dense parameters of all blocks: %s%zu\n",
            v->counts.is_open ? "at least " : "", v->counts.total);
     if (v->counts.is_open)
-        puts("The data decide the levels of one_hot features. Each is counted with one "
-             "level.");
+        puts(
+            "The data decide the levels of one_hot features. Each is counted with one level.");
     return ST_OK;
 }
 

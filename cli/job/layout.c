@@ -188,11 +188,11 @@ static void log_hosts(const struct job *j)
                      launcher_kind() == LAUNCHER_SRUN ? "srun --cpu-bind=none"
                                                       : "mpirun --bind-to none");
         else if (busy < j->resources[r].cores)
-            log_line(LOG_WARN, "job",
-                     "%s: %u of %u cores are idle; start a worker and a server on each "
-                     "host",
-                     transport_host(j->net, r), j->resources[r].cores - busy,
-                     j->resources[r].cores);
+            log_line(
+                LOG_WARN, "job",
+                "%s: %u of %u cores are idle; start a worker and a server on each host",
+                transport_host(j->net, r), j->resources[r].cores - busy,
+                j->resources[r].cores);
     }
     if (hosts > MAX_LOGGED_HOSTS)
         log_line(LOG_INFO, "job", "and %zu more hosts", hosts - MAX_LOGGED_HOSTS);

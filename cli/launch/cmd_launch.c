@@ -162,8 +162,7 @@ static void probe_hosts(struct launch *l)
     for (size_t i = 0; i < l->hosts.n; i++)
         if (!l->hosts.v[i].reachable)
             log_line(LOG_WARN, "launch",
-                     "%s does not answer; the job runs without this "
-                     "host",
+                     "%s does not answer; the job runs without this host",
                      l->hosts.v[i].name);
 }
 

@@ -21,8 +21,8 @@ static const struct cli_option options[] = {
     {"findings", AS_FLAG(findings),
      .help = "list: leave out the passes that were learnt as usual"},
     {"last", 0, "PASS", AS_WHOLE(last, 1, INT64_MAX),
-     .help = "rollback: the last pass to drop; later ones are learnt again (default: the "
-             "newest)"},
+     .help =
+         "rollback: the last pass to drop; later ones are learnt again (default: the newest)"},
     {"queue", AS_FLAG(request.queues),
      .help = "only leave the request for the job, for example if the model does not fit "
              "on this host"},

@@ -180,8 +180,7 @@ static enum status warn_not_utf8(struct score_file *f, struct error *err)
     if (not_utf8 && f->output)
         log_line(LOG_WARN, "predict",
                  "some --keep values are not valid UTF-8, so their invalid bytes were "
-                 "replaced by "
-                 "U+FFFD; csv and tsv output keep them unchanged");
+                 "replaced by U+FFFD; csv and tsv output keep them unchanged");
     return ST_OK;
 }
 

@@ -81,8 +81,8 @@ static const struct cli_option options[] = {
      .help = "task or named score to rank by (default: the first named score, otherwise "
              "the retrieval task)"},
     {"candidates", 0, "N", AS_WHOLE(file.query.n_candidates, 1, MAX_TOP_K),
-     .help = "number of items that are retrieved and ranked (default: 200, and at least "
-             "--top-k)"},
+     .help =
+         "number of items that are retrieved and ranked (default: 200, and at least --top-k)"},
     {"filter", 0, "EXPR", AS_TEXT(file.query.filter),
      .help = "recommend only items for whose columns this expression is true"},
     {"max-per", 0, "COL=N", AS_CUSTOM(read_limit),
@@ -93,8 +93,8 @@ static const struct cli_option options[] = {
     {"keep", 'e', "COL,...", AS_NAMES(keep, n_keep, "columns for --keep"),
      .help = "input columns that begin each line (default: that of data.user)"},
     {"escape-formulas", AS_FLAG(file.escape_formulas),
-     .help = "for spreadsheets: put an apostrophe before text that could be read as a "
-             "formula"},
+     .help =
+         "for spreadsheets: put an apostrophe before text that could be read as a formula"},
     {"output", 'o', "FILE", AS_TEXT(file.path),
      .help = "file to write (default: standard output)"},
     {"format", 'f', "csv|tsv|jsonl", AS_CHOICE(file.format),
@@ -187,8 +187,7 @@ static void print_result(const struct args *a, const struct list_counts *c)
     if (c->short_lists)
         log_line(
             LOG_WARN, "recommend",
-            "%llu of the %llu lists have fewer than %zu items, because no other item is "
-            "allowed",
+            "%llu of the %llu lists have fewer than %zu items, because no other item is allowed",
             (unsigned long long)c->short_lists, (unsigned long long)c->users,
             a->file.query.top_k);
     if (output_is_stdout(a->file.path)) return;

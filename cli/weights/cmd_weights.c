@@ -73,8 +73,8 @@ static const struct cli_option options[] = {
     {"trials", 0, "N", AS_WHOLE(goal.trials, LEAST_TRIALS, MOST_TRIALS),
      .help = "number of sets of weights to try (default: 1000)"},
     {"output", 'o', "DIR", AS_TEXT(out),
-     .help = "folder for the stored scores and the picture (default: weights in the run "
-             "directory)"},
+     .help = "folder for the stored scores and the picture (default: "
+             "weights in the run directory)"},
     {"out", AS_ALIAS, .help = ""},
     {0}};
 

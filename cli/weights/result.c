@@ -263,6 +263,5 @@ void result_explain_infeasible(const struct search *s, struct error *err)
         err, ST_DATA, "%s",
         met_without_margin
             ? "use more validation rows, or accept the risk with --margin 0"
-            : "loosen --require, whose bound is a change from the baseline, or widen "
-              "--range");
+            : "loosen --require, whose bound is a change from the baseline, or widen --range");
 }

@@ -98,8 +98,7 @@ enum status settings_unknown_name(const struct list_cfg *list, const char *key,
     const char *near = nearest_word(entry, names, n);
     if (near) return error_hint(err, ST_USAGE, "did you mean '%s'?", near);
     return error_hint(err, ST_USAGE,
-                      "use feature names, or patterns that match at least one "
-                      "feature");
+                      "use feature names, or patterns that match at least one feature");
 }
 
 static enum status add_named(struct arena *a, const struct feature_cfg *f,

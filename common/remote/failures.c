@@ -77,9 +77,8 @@ static const char *where_keys_are(enum address_store store)
     case ADDRESS_RCLONE:
         return "check the remote with 'rclone config'";
     default:
-        return "check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, and "
-               "the "
-               "rights of those keys";
+        return "check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, "
+               "and the rights of those keys";
     }
 }
 

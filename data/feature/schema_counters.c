@@ -70,11 +70,11 @@ static enum status check_list_feature(const struct schema *s, size_t feature,
     if (p->from == FROM_COLUMN && takes_list) return ST_OK;
     for (size_t i = 0; i < n; i++) {
         if (!schema_column_is_list(s, columns[i])) continue;
-        config_fail(err, f->cfg->at,
-                    "feature %s: the counter %s is a list of ids, so it can only be the "
-                    "column of "
-                    "an id feature, without `bucketize`, `weight_split` or `missing`",
-                    f->name, s->plan->columns[columns[i]].name);
+        config_fail(
+            err, f->cfg->at,
+            "feature %s: the counter %s is a list of ids, so it can only be the "
+            "column of an id feature, without `bucketize`, `weight_split` or `missing`",
+            f->name, s->plan->columns[columns[i]].name);
         return error_hint(
             err, ST_USAGE,
             "to leave ids out, give the counter a `where`; for a number, add a counter "

@@ -106,10 +106,10 @@ static void find_cause(const struct source_cfg *source, const struct file_start 
                                   "delimiter: \"%s\" next to `files`",
                  other, other);
     else if (titles > source->skip_lines)
-        snprintf(out, size,
-                 "the file's first line looks like a title: set skip_lines: %zu next to "
-                 "`files`",
-                 titles);
+        snprintf(
+            out, size,
+            "the file's first line looks like a title: set skip_lines: %zu next to `files`",
+            titles);
 }
 
 static void list_names(const char *path, const struct raw_columns *c, char *out,

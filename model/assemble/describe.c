@@ -104,9 +104,8 @@ static enum status check_members(const struct settings *s, const struct graph *g
     bool is_default;
     if (s->model.members <= 1 || !graph_has_vectors(g)) return ST_OK;
     config_fail(err, config_origin(s, "model.members", &is_default),
-                "model.members: block '%s' (match) gives vectors, and those of several "
-                "members have "
-                "no mean",
+                "model.members: block '%s' (match) gives vectors, "
+                "and those of several members have no mean",
                 graph_first(g, &block_match)->stem);
     return error_hint(err, ST_USAGE, "set model.members: 1");
 }
@@ -121,11 +120,11 @@ static enum status check_balance(const struct settings *s, const struct graph *g
     for (size_t i = g->n_features; i < g->n_blocks; i++) {
         const struct block *b = g->blocks[i];
         if (!(b->kind->flags & BLOCK_COUPLES_TASKS)) continue;
-        config_fail(err, config_origin(s, "model.balance", &is_default),
-                    "model.balance: %s needs each task's own gradient, but through block "
-                    "'%s' (%s) "
-                    "a task's gradient also flows into the blocks of other tasks",
-                    kind == BALANCE_MGDA ? "mgda" : "pcgrad", b->stem, b->kind->name);
+        config_fail(
+            err, config_origin(s, "model.balance", &is_default),
+            "model.balance: %s needs each task's own gradient, but through block "
+            "'%s' (%s) a task's gradient also flows into the blocks of other tasks",
+            kind == BALANCE_MGDA ? "mgda" : "pcgrad", b->stem, b->kind->name);
         return error_hint(err, ST_USAGE,
                           "use fixed, uncertainty or dwa, which work with every model");
     }

@@ -72,8 +72,7 @@ static enum status find_meetings(struct plan *p)
     if (sharing_mark_meetings(p) || !model_has_surgery(p->m)) return ST_OK;
     return error_set(p->err, ST_USAGE,
                      "model.balance: %s needs a layer that the tasks share (a bottom "
-                     "network, a gate or experts), "
-                     "but this model has none",
+                     "network, a gate or experts), but this model has none",
                      p->m->cfg.balance.kind == BALANCE_MGDA ? "mgda" : "pcgrad");
 }
 

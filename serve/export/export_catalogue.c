@@ -190,10 +190,9 @@ static void warn_of_held_out(const struct export *e, const char *seen)
     char text[512];
     if (!holds_out || !counter_is_untimed(list) || counter_is_seen_items(list)) return;
     snprintf(text, sizeof text,
-             "the list %.200s has only the training rows, so the bundle will recommend "
-             "items that users have "
-             "seen in held-out rows; train without retrieve.seen to leave out those of "
-             "all rows",
+             "the list %.200s has only the training rows, "
+             "so the bundle will recommend items that users have seen in held-out rows; "
+             "train without retrieve.seen to leave out those of all rows",
              seen);
     e->spec->warn(NULL, text);
 }

@@ -80,8 +80,7 @@ static enum status measure(struct bench *b, uint64_t steps, uint64_t known,
     }
     uint64_t rows = server_rows(b->server, 0);
     printf("{\"ids\": \"%s\", \"rows\": %llu, \"bytes_per_row\": %.0f, \"ns_per_key\": "
-           "%.1f, "
-           "\"slowest_step_ms\": %.1f}\n",
+           "%.1f, \"slowest_step_ms\": %.1f}\n",
            known ? "known" : "new", (unsigned long long)rows,
            (double)server_bytes(b->server) / (double)rows,
            1e9 * total / (double)(steps * STEP_KEYS), 1e3 * slowest);

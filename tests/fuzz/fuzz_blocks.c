@@ -6,10 +6,9 @@
 #include "tests/fuzz/fuzz.h"
 
 static const char head[] =
-    "{name: f, data: {train: {files: [a.csv]}}, tasks: {click: {label: c}, buy: {label: "
-    "b}}, "
-    "features: [{names: [user, item]}, {name: seen, split: \" \", max_len: 4}, "
-    "{name: price, kind: dense}, {name: page, kind: one_hot}], model: ";
+    "{name: f, data: {train: {files: [a.csv]}}, tasks: {click: {label: c}, buy: "
+    "{label: b}}, features: [{names: [user, item]}, {name: seen, split: \" \", max_len: "
+    "4}, {name: price, kind: dense}, {name: page, kind: one_hot}], model: ";
 
 static void check_block(const struct graph *g, size_t index)
 {

@@ -453,14 +453,13 @@ static void test_ranking_runs_nodes_of_one_side_ahead(void **state)
     const bool projected[N_FEATURES] = {false};
     struct fixture f;
     struct infer_split *split;
-    open_fixture(&f,
-                 "[{name: s, sequence: {max_len: 67}, of: liked}, {name: t, "
-                 "self_attention: {}, of: s}, "
-                 "{name: v, pool: {by: mean}, of: t}, {name: e, mlp: {layers: [40]}, of: "
-                 "[item, kind], count: 2}, "
-                 "{name: m, mixture: {experts: [e]}, of: [item, kind]}, {name: z, mlp: "
-                 "{layers: [3], out: 1}, of: [v, m]}]",
-                 1, GOLDEN_ROWS);
+    open_fixture(
+        &f,
+        "[{name: s, sequence: {max_len: 67}, of: liked}, {name: t, self_attention: "
+        "{}, of: s}, {name: v, pool: {by: mean}, of: t}, {name: e, mlp: {layers: "
+        "[40]}, of: [item, kind], count: 2}, {name: m, mixture: {experts: [e]}, "
+        "of: [item, kind]}, {name: z, mlp: {layers: [3], out: 1}, of: [v, m]}]",
+        1, GOLDEN_ROWS);
     const struct scorer s = open_scorer(&f);
     const struct infer_split_spec spec = {.role = roles, .projected = projected};
     assert_int_equal(infer_split_create(s.infer, &spec, &split, NULL), ST_OK);
@@ -487,8 +486,7 @@ static void test_wrong_blocks_are_named(void **state)
         {"sequence: {append: item}, of: [items, kinds]",
          "`append` must be [6], but it is [4]"},
         {"sequence: {max_len: 65536}, of: [liked, liked, liked, liked, liked, liked, "
-         "liked, liked, liked, liked, "
-         "liked, liked, liked, liked, liked, liked, liked]",
+         "liked, liked, liked, liked, liked, liked, liked, liked, liked, liked, liked]",
          "has more than 4194304 numbers"},
         {"attention: {target: item, heads: 2}, of: items", "`heads` needs `score: dot`"},
         {"attention: {target: s}, of: items",

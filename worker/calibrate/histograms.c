@@ -134,9 +134,9 @@ enum status evidence_read(struct evidence *e, struct text bytes, size_t n_tasks,
                 (!i || by_place(&e->bins[i - 1], &e->bins[i]) < 0);
     e->n = valid ? n : 0;
     if (valid) return ST_OK;
-    error_set(err, ST_NOINPUT,
-              "the calibration's histograms in the checkpoint are damaged, or of a later "
-              "release");
+    error_set(
+        err, ST_NOINPUT,
+        "the calibration's histograms in the checkpoint are damaged, or of a later release");
     return error_hint(err, ST_NOINPUT, "use the release that wrote the checkpoint");
 }
 

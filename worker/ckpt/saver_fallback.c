@@ -58,9 +58,8 @@ enum status saver_check_fallback(const struct ckpt *damaged, struct ckpt *older,
     bool same_data = !strcmp(a->data_digest, b->data_digest);
     if (same_settings && same_data && same_statistics(damaged, older)) return ST_OK;
     error_set(err, ST_MISMATCH,
-              "checkpoint %s is damaged, and the older %s cannot replace it: it was "
-              "trained with "
-              "other settings or data",
+              "checkpoint %s is damaged, and the older %s cannot replace it: "
+              "it was trained with other settings or data",
               ckpt_path(damaged), ckpt_path(older));
     return error_hint(err, ST_MISMATCH,
                       "restore the damaged checkpoint from a backup, or remove it");

@@ -15,8 +15,7 @@ static void warn_of_targets(const struct settings *s, const struct metric_retrie
     if (r->seen > MOST_SEEN)
         log_line(
             LOG_WARN, "eval",
-            "%s: %.0f %% of the targets are items that their users have seen, and no "
-            "list "
+            "%s: %.0f %% of the targets are items that their users have seen, and no list "
             "has those; if users come back to items, set tasks.%s.retrieve.seen: none",
             what, 100 * r->seen, task);
     if (r->unreachable - r->seen > MOST_NEW)

@@ -111,21 +111,19 @@ void unseen_warn(const struct unseen *u, const char *what)
         if (c->total < MIN_IDS || c->known >= one_percent) continue;
         const char *limit = limit_of(u->session, i);
         if (limit) {
-            log_line(
-                LOG_WARN, "data",
-                "%s: feature %s: only %llu of %llu ids have a trained embedding; either "
-                "%s "
-                "keeps too few of them, or the ids are formatted differently than in the "
-                "training files",
-                what, schema->features[i].name, (unsigned long long)c->known,
-                (unsigned long long)c->total, limit);
+            log_line(LOG_WARN, "data",
+                     "%s: feature %s: only %llu of %llu ids have a trained embedding; "
+                     "either %s keeps too few of them, "
+                     "or the ids are formatted differently than in the training files",
+                     what, schema->features[i].name, (unsigned long long)c->known,
+                     (unsigned long long)c->total, limit);
             continue;
         }
-        log_line(LOG_WARN, "data",
-                 "%s: feature %s: only %llu of %llu ids were seen in training; check "
-                 "with `mtps "
-                 "data head` that they are formatted as in the training files",
-                 what, schema->features[i].name, (unsigned long long)c->known,
-                 (unsigned long long)c->total);
+        log_line(
+            LOG_WARN, "data",
+            "%s: feature %s: only %llu of %llu ids were seen in training; "
+            "check with `mtps data head` that they are formatted as in the training files",
+            what, schema->features[i].name, (unsigned long long)c->known,
+            (unsigned long long)c->total);
     }
 }

@@ -294,9 +294,9 @@ bool task_is_fit(struct task_record *r, const struct task_evidence *e,
     else if (r->state == TASK_HELD && !e->skill.rows)
         snprintf(why, size, "has no labels that could show its recovery");
     else if (is_unproven_leap(r, e, allowed))
-        snprintf(why, size,
-                 "has changed its scores far more than usual, which the next pass must "
-                 "confirm");
+        snprintf(
+            why, size,
+            "has changed its scores far more than usual, which the next pass must confirm");
     else
         fit = pass_did_no_harm(e, allowed, why, size) &&
               (r->state == TASK_TRUSTED ||

@@ -46,17 +46,16 @@ static void warn_funnel(const struct fit *fit, const struct settings *settings)
         const struct funnel_rows *f = fit_funnel(fit, steps->v[i]);
         if (f->violations)
             log_line(LOG_WARN, "data",
-                     "model.funnel: %llu training rows have %s without %s, which must "
-                     "come first; "
-                     "they are treated as negatives of %s",
+                     "model.funnel: %llu training rows have %s without %s, "
+                     "which must come first; they are treated as negatives of %s",
                      (unsigned long long)f->violations, name, before, name);
         if (f->ended && f->unlabelled == f->ended)
-            log_line(LOG_WARN, "data",
-                     "model.funnel: all training rows without %s have an empty %s label, "
-                     "so that task "
-                     "ignores them; to count them as negatives, write label: "
-                     "\"coalesce(COLUMN, 0)\"",
-                     before, name);
+            log_line(
+                LOG_WARN, "data",
+                "model.funnel: all training rows without %s have an empty %s label, "
+                "so that task ignores them; to count them as negatives, write label: "
+                "\"coalesce(COLUMN, 0)\"",
+                before, name);
     }
 }
 
@@ -127,9 +126,8 @@ void warn_results(const struct settings *s, const struct metric_result *results,
         if (r->rows && r->positives > 0 && r->positives < (double)r->rows) continue;
         if (r->rows)
             log_line(LOG_WARN, "data",
-                     "%s: task %s: all %llu labels are %d; check that `label: %s` "
-                     "matches the values "
-                     "in these files",
+                     "%s: task %s: all %llu labels are %d; check that `label: "
+                     "%s` matches the values in these files",
                      what, t->name, (unsigned long long)r->rows, r->positives > 0,
                      t->label.text);
         else

@@ -165,8 +165,7 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
     /* Metrics of nothing would look like a success. */
     return error_set(
         err, ST_DATA,
-        "%s: no row is left to %s after filtering and splitting (the files have "
-        "%llu rows)",
+        "%s: no row is left to %s after filtering and splitting (the files have %llu rows)",
         use_name(s, use), use == USE_TRAIN ? "train on" : "evaluate on",
         (unsigned long long)dataset_report(*out)->summary.rows);
 }

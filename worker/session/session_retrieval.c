@@ -142,10 +142,10 @@ enum status session_renew_items(struct session *s, struct error *err)
     TRY(item_rows_create(s->catalogue, s->schema, s->fit, s->tables->side[SIDE_ITEM],
                          &s->items, err));
     if (s->items->n_bad_cells > n_bad && !team_self(s->team))
-        log_line(LOG_WARN, "data",
-                 "%zu values in the catalogue cannot be parsed and count as missing; the "
-                 "first: %s",
-                 s->items->n_bad_cells, s->items->first_bad.text);
+        log_line(
+            LOG_WARN, "data",
+            "%zu values in the catalogue cannot be parsed and count as missing; the first: %s",
+            s->items->n_bad_cells, s->items->first_bad.text);
     return ST_OK;
 }
 

@@ -126,9 +126,8 @@ enum status rebalance_move(struct client *c, const struct crew *crew,
     uint8_t moved = 1;
     if (crew->worker == 0) {
         log_line(LOG_INFO, "job",
-                 "rebalancing embedding rows between servers: the busiest server goes "
-                 "from %.2f to "
-                 "%.2f times the mean load",
+                 "rebalancing embedding rows between servers: "
+                 "the busiest server goes from %.2f to %.2f times the mean load",
                  r->before, r->after);
         TRY(client_move(c, r->boundaries, CHUNK_BYTES, err));
     }

@@ -26,8 +26,7 @@ static const struct {
     {"dlrm", "deepfm",
      "the dot-product interactions are replaced by a factorization machine"},
     {"fibinet", "deepfm",
-     "the SENet field weights and bilinear interactions are replaced by a factorization "
-     "machine"},
+     "the SENet field weights and bilinear interactions are replaced by a factorization machine"},
     {"autoint", "dnn", "the self-attention over fields is replaced by an MLP"},
     {"dssm", "two_tower", NULL},
     {"dssm_v2", "two_tower", NULL},

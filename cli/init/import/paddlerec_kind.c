@@ -39,8 +39,7 @@ static const struct {
     {"flen", KIND_DEEPFM,
      "the field-wise interactions are replaced by a factorization machine"},
     {"fibinet", KIND_DEEPFM,
-     "the SENet field weights and bilinear interactions are replaced by a factorization "
-     "machine"},
+     "the SENet field weights and bilinear interactions are replaced by a factorization machine"},
     {"autofis", KIND_DEEPFM,
      "the selection of interactions is omitted: all pairs are kept"},
     {"wide_deep", KIND_WIDE_DEEP, NULL},

@@ -53,12 +53,10 @@ static const struct reader_layout layouts[] = {
     {"btag_size", ",",
      "seen_action*50 seen_category*50 seen_brand*50 mask*50 match_mask*50 user cms_segid "
      "cms_group_id gender age_level pvalue_level shopping_level occupation user_class "
-     "adgroup "
-     "category campaign customer brand price pid click",
+     "adgroup category campaign customer brand price pid click",
      "click",
      "  - {names: [user, cms_segid, cms_group_id, gender, age_level, pvalue_level,\n"
-     "             shopping_level, occupation, user_class, adgroup, campaign, customer, "
-     "pid]}\n"
+     "             shopping_level, occupation, user_class, adgroup, campaign, customer, pid]}\n"
      "  - {name: category, table: categories}\n"
      "  - {name: brand, table: brands}\n"
      "  - {name: price, kind: dense, default: mean, transform: [log1p, "

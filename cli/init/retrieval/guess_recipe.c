@@ -143,8 +143,7 @@ static void write_train(const struct guess *g, struct buffer *b)
     buffer_puts(b, "\n");
     text_comment(b, 0,
                  "The length of the measured lists. served.recall@20 should end above "
-                 "lately.recall@20, "
-                 "which is that of the items that are popular lately.");
+                 "lately.recall@20, which is that of the items that are popular lately.");
     buffer_puts(b, "metrics: {top_k: [20]}\n");
 }
 

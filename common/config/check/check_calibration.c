@@ -38,10 +38,10 @@ static enum status check_whole_funnel(const struct settings *s, struct error *er
     const struct list_cfg *tasks = &s->calibration.tasks, *steps = &s->model.funnel;
     for (size_t i = 1; i < steps->n; i++) {
         if (is_listed(tasks, steps->v[i]) == is_listed(tasks, steps->v[0])) continue;
-        config_fail(err, tasks->at,
-                    "calibration.tasks: the list has only one of the funnel's steps '%s' "
-                    "and '%s'",
-                    steps->v[0], steps->v[i]);
+        config_fail(
+            err, tasks->at,
+            "calibration.tasks: the list has only one of the funnel's steps '%s' and '%s'",
+            steps->v[0], steps->v[i]);
         return error_hint(err, ST_USAGE, "list all steps of model.funnel, or none");
     }
     return ST_OK;

@@ -75,8 +75,7 @@ enum status command_split(struct arena *a, const char *text, struct origin at,
                 s.bad);
     return error_hint(err, ST_USAGE,
                       "quote it if it is part of an argument, or run a shell explicitly: "
-                      "[sh, -c, 'zcat \"$1\" "
-                      "| sort', sh, \"{file}\"]");
+                      "[sh, -c, 'zcat \"$1\" | sort', sh, \"{file}\"]");
 }
 
 /* ---- {file} ---- */
@@ -143,11 +142,12 @@ enum status command_check(const struct source_cfg *source, const char *name,
         config_fail(err, command->at,
                     "%s: command: " PLACEHOLDER " cannot be embedded in '%.*s'", name,
                     MAX_SHOWN, text);
-        return error_hint(err, ST_USAGE,
-                          "write " PLACEHOLDER
-                          " as an argument of its own, or as in --input=" PLACEHOLDER
-                          "; pass it to a shell script as "
-                          "$1: [sh, -c, 'zcat \"$1\" | sort', sh, \"" PLACEHOLDER "\"]");
+        return error_hint(
+            err, ST_USAGE,
+            "write " PLACEHOLDER
+            " as an argument of its own, or as in --input=" PLACEHOLDER
+            "; pass it to a shell script as $1: [sh, -c, 'zcat \"$1\" | sort', sh, \"" PLACEHOLDER
+            "\"]");
     }
     if (source_command_takes_file(source) || source_is_command(source)) return ST_OK;
     config_fail(err, command->at,

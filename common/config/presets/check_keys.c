@@ -34,8 +34,7 @@ static enum status check_own(const struct settings *s, struct error *err)
                     "and model.experts.shared are both 0",
                     s->tasks[k].name);
         return error_hint(err, ST_USAGE,
-                          "set model.experts.shared or model.experts.own to at "
-                          "least 1");
+                          "set model.experts.shared or model.experts.own to at least 1");
     }
     return ST_OK;
 }
@@ -94,9 +93,9 @@ static enum status empty_expert(const struct settings *s, struct error *err)
 {
     bool is_default;
     struct origin at = config_origin(s, "model.experts.layers", &is_default);
-    config_fail(err, at,
-                "model.experts.layers: the list is empty, but an expert needs at least "
-                "one layer");
+    config_fail(
+        err, at,
+        "model.experts.layers: the list is empty, but an expert needs at least one layer");
     return error_hint(err, ST_USAGE,
                       "for example experts: {layers: [64]}; for a model without experts "
                       "use type share_bottom");

@@ -46,9 +46,8 @@ static enum status check_target(const struct preset_features *f, const bool *onl
     for (size_t i = 0; i < f->n; i++) {
         if (!only[i] || strcmp(f->names[i], f->targets[list]) != 0) continue;
         error_set(err, ST_USAGE,
-                  "model.wide.only: feature %s is used only by the wide part, but the "
-                  "attention "
-                  "pooling of %s needs it as its target",
+                  "model.wide.only: feature %s is used only by the wide part, "
+                  "but the attention pooling of %s needs it as its target",
                   f->names[i], f->names[list]);
         return error_hint(err, ST_USAGE, "remove the feature from model.wide.only");
     }

@@ -7,9 +7,9 @@ static const struct option calibration_rows[] = {
      .help = "The tasks to calibrate. []: all tasks with the loss bce."},
     {"by", OPTION_TEXT, .def_text = "one map for all rows", AT(calibration_cfg, by),
      .unhashed = UNHASHED_ALWAYS,
-     .help = "The name of a feature whose values are calibrated separately, such as a "
-             "page or a country. It must be a single id, a one_hot or a bucketized "
-             "feature."},
+     .help =
+         "The name of a feature whose values are calibrated separately, such as a page "
+         "or a country. It must be a single id, a one_hot or a bucketized feature."},
     {"min_rows", OPTION_COUNT, .def = "1000", .min = 1, .max = 1e12, .unit = "rows",
      AT(calibration_cfg, min_rows), .unhashed = UNHASHED_ALWAYS,
      .help = "A segment with fewer labelled rows uses the map of all rows. With "

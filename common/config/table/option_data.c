@@ -18,14 +18,11 @@ static const char *const slot_orders[] = {"name_first", "value_first", NULL};
 static const struct option reading_rows[] = {
     {"format", OPTION_ENUM, .def = "csv", .names = formats, AT(source_cfg, format),
      .help =
-         "File format (docs/data.md). csv and tsv follow RFC 4180. slot is Paddle's "
-         "sparse "
-         "format; see data.slot. jsonl has one JSON object per line, and nested fields "
-         "become columns named outer.inner. libsvm, libffm, vw and aliccp are the "
-         "formats of "
-         "those tools and data sets. Compression (gz, zst, lz4, xz, bz2) is detected "
-         "from "
-         "the content."},
+         "File format (docs/data.md). csv and tsv follow RFC 4180. "
+         "slot is Paddle's sparse format; see data.slot. jsonl has one JSON "
+         "object per line, and nested fields become columns named outer.inner. "
+         "libsvm, libffm, vw and aliccp are the formats of those tools and data sets. "
+         "Compression (gz, zst, lz4, xz, bz2) is detected from the content."},
     {"columns", OPTION_STRINGS, .def_text = "from the header line",
      AT(source_cfg, columns), .flags = OPTION_NOT_EMPTY | OPTION_RANGES,
      .help = "Column names or ranges (C1..26) in file order, for files without a header "
@@ -33,9 +30,8 @@ static const struct option reading_rows[] = {
              "the features."},
     {"header", OPTION_BOOL, .def_text = "true, or false when `columns` is given",
      AT(source_cfg, header),
-     .help = "Whether the first line after skip_lines contains the column names. If "
-             "`columns` is "
-             "also set, that line is skipped."},
+     .help = "Whether the first line after skip_lines contains the column names. "
+             "If `columns` is also set, that line is skipped."},
     {"delimiter", OPTION_STRING, .def_text = "a comma for csv, a tab for tsv",
      AT(source_cfg, delimiter), .flags = OPTION_NOT_EMPTY,
      .help = "Field delimiter: one or more characters."},
@@ -45,22 +41,19 @@ static const struct option reading_rows[] = {
      .help = "Removes leading and trailing whitespace from every value."},
     {"encoding", OPTION_ENUM, .def = "utf-8", .names = encodings,
      AT(source_cfg, encoding),
-     .help = "Character encoding. UTF-16 with a byte order mark is detected regardless "
-             "of this "
-             "key. CSV files from Excel are usually cp1252 in western locales and gbk in "
-             "China."},
+     .help =
+         "Character encoding. UTF-16 with a byte order mark is detected regardless of this "
+         "key. CSV files from Excel are usually cp1252 in western locales and gbk in China."},
     {"quotes", OPTION_ENUM, .def = "double", .names = quote_styles,
      AT(source_cfg, quotes), .unhashed = "double",
-     .help = "Quoting in csv and tsv. double: a value may be enclosed in double quotes. "
-             "none: a "
-             "quote is an ordinary character, as in Hive and MySQL exports and in most "
-             "logs."},
+     .help =
+         "Quoting in csv and tsv. double: a value may be enclosed in double quotes. none: "
+         "a quote is an ordinary character, as in Hive and MySQL exports and in most logs."},
     {"backslash", OPTION_BOOL, .def = "false", AT(source_cfg, backslash),
      .unhashed = "false",
-     .help = "Enables backslash escapes in csv and tsv, as written by Spark and MySQL. A "
-             "backslash escapes a quote, a delimiter, a newline or a backslash; \\t is a "
-             "tab and "
-             "\\n a newline."},
+     .help = "Enables backslash escapes in csv and tsv, as written by Spark and MySQL. "
+             "A backslash escapes a quote, a delimiter, a newline or a backslash; "
+             "\\t is a tab and \\n a newline."},
     {"short_rows", OPTION_BOOL, .def = "false", AT(source_cfg, short_rows),
      .unhashed = "false",
      .help =
@@ -72,27 +65,25 @@ static const struct option reading_rows[] = {
              "empty row. Otherwise such a line is an example without values or labels, "
              "for which `predict` writes a line."},
     {"missing", OPTION_STRINGS, .def = "[\"\"]", AT(source_cfg, missing),
-     .help = "Strings that count as a missing value. They are compared exactly, after "
-             "`trim`. \"NA\" "
-             "is not missing by default, because it is a real value in some data."},
+     .help =
+         "Strings that count as a missing value. They are compared exactly, after `trim`. "
+         "\"NA\" is not missing by default, because it is a real value in some data."},
     {"command", OPTION_STRINGS, .def_text = "files are read directly",
      AT(source_cfg, command), .flags = OPTION_COMMAND, .unhashed = "",
-     .help = "A command whose standard output is read as the data, given as a list of "
-             "arguments: "
-             "[psql, -c, \"copy log to stdout csv header\"]. If an argument is "
-             "\"{file}\", the "
-             "command runs once for each file, with the file name in that place. A "
-             "single string "
-             "is split into arguments by shell quoting rules, but no shell runs it "
-             "(docs/data.md)."},
+     .help =
+         "A command whose standard output is read as the data, "
+         "given as a list of arguments: [psql, -c, \"copy log to stdout csv header\"]. "
+         "If an argument is \"{file}\", the command runs once for each file, "
+         "with the file name in that place. A single string is split into arguments "
+         "by shell quoting rules, but no shell runs it (docs/data.md)."},
 };
 static const struct option_group reading = {ROWS(reading_rows)};
 
 static const struct option item_rows[] = {
     {"of", OPTION_STRING, AT(items_cfg, of), .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
-     .help = "The list column to explode into one row per item. This column and the "
-             "lists named in "
-             "`in` are dropped; all other columns are repeated on each new row."},
+     .help =
+         "The list column to explode into one row per item. This column and the lists "
+         "named in `in` are dropped; all other columns are repeated on each new row."},
     {"split", OPTION_STRING, .def = "\" \"", AT(items_cfg, split),
      .flags = OPTION_NOT_EMPTY, .help = "Separator between the items of these lists."},
     {"name", OPTION_STRING, AT(items_cfg, name),
@@ -113,8 +104,7 @@ static const struct option tally_rows[] = {
     {"smooth", OPTION_REAL, .def = "20", .max = 1e12, .unit = "rows",
      AT(items_cfg, smooth),
      .help = "Smoothing of the `in` rates: each key gets this many pseudo-rows with the "
-             "overall "
-             "rate, so rare keys stay close to that rate."},
+             "overall rate, so rare keys stay close to that rate."},
 };
 static const struct option_group tally = {ROWS(tally_rows), .shared = &items};
 
@@ -125,15 +115,13 @@ static const struct option source_rows[] = {
          "Files, directories, or patterns with * and ?, read in name order. Paths are "
          "relative to the current directory. \"-\" is standard input."},
     {"where", OPTION_TEXT, .def_text = "every row", AT(source_cfg, where),
-     .help = "Filter: only rows for which this expression is true are used. A missing "
-             "result counts "
-             "as false."},
+     .help = "Filter: only rows for which this expression is true are used. "
+             "A missing result counts as false."},
     {"items", OPTION_GROUP, .group = &items, AT(source_cfg, items),
      FLAG(source_cfg, items.given), .def_text = "rows are used unchanged",
      .unhashed = "not given",
-     .help = "Explodes a list column into one row per item (docs/pretraining.md). With "
-             "this key, any "
-             "unreadable row is an error."},
+     .help = "Explodes a list column into one row per item (docs/pretraining.md). "
+             "With this key, any unreadable row is an error."},
 };
 const struct option_group option_source = {ROWS(source_rows), .shared = &reading,
                                            .shared_inherits = true,
@@ -142,17 +130,14 @@ const struct option_group option_source = {ROWS(source_rows), .shared = &reading
 static const struct option valid_rows[] = {
     {"fraction", OPTION_SHARE, .min = 0, .max = 0.9, AT(valid_cfg, fraction),
      .def_text = "none", .flags = OPTION_ABOVE_MIN,
-     .help = "Fraction of the training rows that is held out for validation, chosen by a "
-             "hash of "
-             "`by`."},
+     .help = "Fraction of the training rows that is held out for validation, "
+             "chosen by a hash of `by`."},
     {"by", OPTION_TEXT, .def_text = "the row number", AT(valid_cfg, by),
      .help = "Column or expression to split by. Rows with the same value, such as all "
-             "rows of "
-             "one user, are either all training rows or all validation rows."},
+             "rows of one user, are either all training rows or all validation rows."},
     {"where", OPTION_TEXT, .def_text = "no condition", AT(valid_cfg, where),
-     .help = "Holds out the training rows for which this expression is true. With "
-             "`files`, it "
-             "filters the rows of those files instead."},
+     .help = "Holds out the training rows for which this expression is true. "
+             "With `files`, it filters the rows of those files instead."},
     {"files", OPTION_STRINGS, .def_text = "a part of the training rows",
      AT(valid_cfg, source.files), .flags = OPTION_NOT_EMPTY,
      .help = "Separate validation files, used instead of a part of the training rows."},
@@ -180,8 +165,8 @@ static const struct option events_rows[] = {
      .help = "Timestamp of an event: a column of the event log, or an expression."},
     {"early", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(join_cfg, events.early), .unhashed = UNHASHED_ALWAYS,
-     .help = "An event may be this much earlier than its row, to allow for clocks that "
-             "differ."},
+     .help =
+         "An event may be this much earlier than its row, to allow for clocks that differ."},
     {"delay", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(join_cfg, events.delay), .flags = OPTION_RESUMABLE, .shapes = SHAPES_TRAINING,
      .unhashed = UNHASHED_ALWAYS,
@@ -208,8 +193,8 @@ static const struct option join_rows[] = {
          "the side table must have. Keys in the side table must be unique. In a row "
          "without a match, the side table's columns are missing."},
     {"where", OPTION_TEXT, .def_text = "every row", AT(join_cfg, source.where),
-     .help = "Filter: only the side table's rows for which this expression is true are "
-             "kept."},
+     .help =
+         "Filter: only the side table's rows for which this expression is true are kept."},
     {"as_of", OPTION_TEXT, .def_text = "the table has one row for each key",
      AT(join_cfg, as_of), .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help =
@@ -219,10 +204,9 @@ static const struct option join_rows[] = {
     {"items", OPTION_GROUP, .group = &tally, AT(join_cfg, source.items),
      FLAG(join_cfg, source.items.given), .def_text = "rows are used unchanged",
      .unhashed = "not given",
-     .help = "Builds the side table by exploding a list column and aggregating by key: "
-             "how often "
-             "each key occurs, and how often its item is also in other lists "
-             "(docs/joins.md)."},
+     .help =
+         "Builds the side table by exploding a list column and aggregating by key: how often "
+         "each key occurs, and how often its item is also in other lists (docs/joins.md)."},
     {"events", OPTION_GROUP, .group = &events, FLAG(join_cfg, events.given),
      .def_text = "an ordinary side table", .unhashed = UNHASHED_ALWAYS,
      .help = "Makes the side table a log of events, such as likes, that provide labels "
@@ -247,26 +231,23 @@ static const struct option counter_rows[] = {
          "column is used; this is how scoring requests supply the counter."},
     {"of", OPTION_STRINGS, AT(counter_cfg, of),
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY | OPTION_RANGES,
-     .help = "Columns or expressions to group by. For example, [user_id, date] counts a "
-             "user's "
-             "earlier rows on the same day."},
+     .help =
+         "Columns or expressions to group by. "
+         "For example, [user_id, date] counts a user's earlier rows on the same day."},
     {"time", OPTION_TEXT, AT(counter_cfg, time), .def_text = "as data.time",
-     .help = "Timestamp of a row: a column or an expression (docs/values.md). Only rows "
-             "with an "
-             "earlier timestamp are counted."},
+     .help = "Timestamp of a row: a column or an expression (docs/values.md). "
+             "Only rows with an earlier timestamp are counted."},
     {"gap", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(counter_cfg, gap),
      .help = "Session timeout, such as 30 min: the count restarts when a group has had "
-             "no row for "
-             "longer than this. 0: it never restarts."},
+             "no row for longer than this. 0: it never restarts."},
     {"gives", OPTION_ENUM, .def = "rows", .names = counter_outputs,
      AT(counter_cfg, gives),
      .help =
-         "Value of the counter. rows: the number of earlier rows in the group. "
-         "seconds: the time "
-         "since the group's previous row, or missing if there is none. session: a "
-         "name for the rows between two gaps, which is the time of the first of them in "
-         "milliseconds."},
+         "Value of the counter. rows: the number of earlier rows in the group. seconds: "
+         "the time since the group's previous row, or missing if there is none. "
+         "session: a name for the rows between two gaps, "
+         "which is the time of the first of them in milliseconds."},
     {"where", OPTION_TEXT, .def_text = "every row", AT(counter_cfg, where), SINCE_0_4,
      .help = "Only the earlier rows for which this expression is true count. It may read "
              "labels and late events, such as `is_like`."},
@@ -322,20 +303,17 @@ static const struct option slot_rows[] = {
     {"separator", OPTION_STRING, .def = "\" \"", AT(slot_cfg, separator),
      .flags = OPTION_NOT_EMPTY, .help = "Separator between the items of a row."},
     {"fixed", OPTION_STRINGS, .def = "[]", AT(slot_cfg, fixed), .flags = OPTION_RANGES,
-     .help = "Names of the positional values that precede the slots in each row, for "
-             "example [id, "
-             "click]."},
+     .help = "Names of the positional values that precede the slots in each row, "
+             "for example [id, click]."},
 };
 static const struct option_group slot = {ROWS(slot_rows)};
 
 static const struct option bad_rows_rows[] = {
     {"max", OPTION_COUNT_OR_SHARE, .def = "0.1%", .max = 1e15, AT(data_cfg, bad_rows_max),
      FLAG(data_cfg, bad_rows_is_share),
-     .help = "Maximum number of unreadable rows, as a count or a percentage. Such rows "
-             "are skipped "
-             "and counted, and the first ten are logged. Above the limit the run ends "
-             "with exit code "
-             "65."},
+     .help = "Maximum number of unreadable rows, as a count or a percentage. "
+             "Such rows are skipped and counted, and the first ten are logged. "
+             "Above the limit the run ends with exit code 65."},
 };
 static const struct option_group bad_rows = {ROWS(bad_rows_rows)};
 
@@ -363,24 +341,21 @@ static const struct option data_rows[] = {
          "holds for `eval`."},
     {"eval", OPTION_GROUP, .group = &option_source, AT(data_cfg, eval),
      .flags = OPTION_SOURCE | OPTION_RESUMABLE, .def_text = "no evaluation",
-     .help = "The test data for the final metrics. It never influences training: early "
-             "stopping "
-             "uses data.valid."},
+     .help = "The test data for the final metrics. It never influences training: "
+             "early stopping uses data.valid."},
     {"valid", OPTION_GROUP, .group = &valid, AT(data_cfg, valid),
      FLAG(data_cfg, valid.given), .flags = OPTION_SOURCE | OPTION_REPLACED,
      .def_text = "no validation",
-     .help = "The validation data, used for early stopping and for choosing the best "
-             "checkpoint. "
-             "Give a `fraction` of the training rows, a `where` condition on them, or "
-             "separate "
-             "`files`. Validation rows are not trained on."},
+     .help =
+         "The validation data, used for early stopping and for choosing the best checkpoint. "
+         "Give a `fraction` of the training rows, a `where` condition on them, "
+         "or separate `files`. Validation rows are not trained on."},
     {"joins", OPTION_LIST, .group = &join, AT(data_cfg, joins), N_AT(data_cfg, n_joins),
      .flags = OPTION_JOIN, .def_text = "none",
-     .help = "Side tables that are left-joined to every row by a key column "
-             "(docs/joins.md). With "
-             "`include`, entries are merged if they have the same `files`; entries with "
-             "`items` also "
-             "need the same `key` and `items.of`."},
+     .help =
+         "Side tables that are left-joined to every row by a key column (docs/joins.md). "
+         "With `include`, entries are merged if they have the same `files`; "
+         "entries with `items` also need the same `key` and `items.of`."},
     {"counters", OPTION_LIST, .group = &counter, AT(data_cfg, counters),
      N_AT(data_cfg, n_counters), .def_text = "none",
      .help = "Columns that are computed from the earlier rows of a group: counts, sums, "
@@ -400,11 +375,9 @@ static const struct option data_rows[] = {
      .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "as_written",
      .help =
          "How values are interpreted in files, side tables, requests and expressions "
-         "(docs/values.md). normalized: different spellings of a value are equal, so "
-         "1005, "
+         "(docs/values.md). normalized: different spellings of a value are equal, so 1005, "
          "1005.0 and 1.005e3 are one id, True equals 1, and NaN and NULL are missing. "
-         "as_written: values are compared byte for byte. Changing this key requires "
-         "retraining."},
+         "as_written: values are compared byte for byte. Changing this key requires retraining."},
     {"hex_ids", OPTION_BOOL, .def = "false", .def_v2 = "true",
      AT(data_cfg, values.hex_ids), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .unhashed = "false",
@@ -422,18 +395,16 @@ static const struct option data_rows[] = {
     {"decimal", OPTION_ENUM, .def = "open", .names = decimals,
      AT(data_cfg, values.decimal), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .unhashed = "open",
-     .help = "Decimal separator for ambiguous numbers, with values: normalized. point: "
-             "1,234 is read as 1234. comma: it is read as 1.234. open (undecided): it is "
-             "rejected."},
+     .help =
+         "Decimal separator for ambiguous numbers, with values: normalized. point: 1,234 "
+         "is read as 1234. comma: it is read as 1.234. open (undecided): it is rejected."},
     {"dates", OPTION_ENUM, .def = "open", .names = date_orders,
      AT(data_cfg, values.dates), .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "open",
      .help = "Order of day and month in ambiguous dates such as 05/01/2026, with values: "
-             "normalized. "
-             "open (undecided): such dates are rejected."},
+             "normalized. open (undecided): such dates are rejected."},
     {"slot", OPTION_GROUP, .group = &slot, AT(data_cfg, slot),
-     .help = "Settings of format: slot. An absent slot is an empty list. Slots that no "
-             "feature "
-             "uses are ignored."},
+     .help = "Settings of format: slot. An absent slot is an empty list. "
+             "Slots that no feature uses are ignored."},
     {"group", OPTION_TEXT, .def_text = "no per-user metrics", AT(data_cfg, group),
      .flags = OPTION_COLUMNS,
      .help = "Groups the rows for GAUC and other per-group metrics: a column such as the "
@@ -456,10 +427,9 @@ static const struct option data_rows[] = {
          "features reuse it (docs/cache.md)."},
     {"verify", OPTION_BOOL, .def = "false", AT(data_cfg, verify), OPERATIONAL,
      .unhashed = "false",
-     .help = "Reads all input files in full at every start to detect changes. Otherwise "
-             "a known file "
-             "is recognised by its size, its modification time and a sample of its bytes "
-             "(docs/cache.md)."},
+     .help = "Reads all input files in full at every start to detect changes. "
+             "Otherwise a known file is recognised by its size, "
+             "its modification time and a sample of its bytes (docs/cache.md)."},
     {"join_memory", OPTION_BYTES, .def = "1 GiB", .min = 1, UP_TO_ANY, .unit = "bytes",
      AT(data_cfg, join_memory),
      .help = "Memory limit for side tables. Counters may use the same amount, and use "
@@ -472,16 +442,13 @@ static const struct option data_rows[] = {
     {"shuffle", OPTION_BOOL, .def = "true", AT(data_cfg, shuffle), .unhashed = "true",
      .help =
          "Shuffles the training rows. With false, every epoch reads them in file order, "
-         "which suits logs that are sorted by time (docs/models.md). The rows of "
-         "`pretrain` "
-         "are always shuffled."},
+         "which suits logs that are sorted by time (docs/models.md). "
+         "The rows of `pretrain` are always shuffled."},
     {"shuffle_window", OPTION_COUNT, .def = "65536", .min = 1, .max = 1e9, .unit = "rows",
      AT(data_cfg, shuffle_window),
      .help = "Size of the shuffle buffer. Blocks of 4,096 rows are first shuffled over "
-             "the whole "
-             "epoch, and then the rows within each buffer. With shuffle: false, it is "
-             "the number "
-             "of rows that are read at once."},
+             "the whole epoch, and then the rows within each buffer. With shuffle: "
+             "false, it is the number of rows that are read at once."},
     {"one_pass", OPTION_BOOL, .def = "false", AT(data_cfg, one_pass),
      .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "false",
      .help = "Trains on each row once while the files are parsed. Training starts at "

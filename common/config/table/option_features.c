@@ -28,10 +28,9 @@ static const struct option pool_rows[] = {
     {"sqrtn", OPTION_NOTHING, .value = POOL_SQRTN,
      .help = "The sum of the embeddings, divided by the square root of their number."},
     {"attention", OPTION_GROUP, .group = &attention, .value = POOL_ATTENTION,
-     .help = "A weighted sum, as in DIN: a small network computes each weight from the "
-             "embedding "
-             "and the target's embedding. Model type lr has no embeddings and uses the "
-             "plain sum."},
+     .help = "A weighted sum, as in DIN: a small network computes each "
+             "weight from the embedding and the target's embedding. "
+             "Model type lr has no embeddings and uses the plain sum."},
 };
 static const struct option_group pool = {ROWS(pool_rows)};
 
@@ -45,10 +44,8 @@ static const struct option feature_rows[] = {
      .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
      .help =
          "Defines several features with the same settings. An entry may be a range "
-         "(feat0..17) or a pattern (user_*) over the input columns, including joined "
-         "ones. A "
-         "pattern skips columns that a label, `present`, `row_weight` or another feature "
-         "reads."},
+         "(feat0..17) or a pattern (user_*) over the input columns, including joined ones. "
+         "A pattern skips columns that a label, `present`, `row_weight` or another feature reads."},
     {"except", OPTION_STRINGS, .def_text = "none", AT(feature_cfg, except),
      .flags = OPTION_RANGES,
      .help = "Names, ranges or patterns to exclude from `names`."},
@@ -64,8 +61,8 @@ static const struct option feature_rows[] = {
              "(docs/expressions.md)."},
     {"cross", OPTION_STRINGS, .def_text = "a column", AT(feature_cfg, cross), .kinds = ID,
      .flags = OPTION_NOT_EMPTY | OPTION_RANGES,
-     .help = "Makes a feature cross of two id features: each pair of their values is one "
-             "id."},
+     .help =
+         "Makes a feature cross of two id features: each pair of their values is one id."},
     {"bucketize", OPTION_COUNT, .min = 2, .max = 65536, .unit = "buckets",
      .def_text = "no buckets", AT(feature_cfg, bucketize), .kinds = ID,
      .help =
@@ -89,9 +86,8 @@ static const struct option feature_rows[] = {
      .help = "Maximum number of list items that are used. 0: no limit."},
     {"pool", OPTION_CHOICE, .def = "sum", .group = &pool, AT(feature_cfg, pool),
      N_AT(feature_cfg, attention), .kinds = ID,
-     .help = "How the embeddings of a list are pooled into one vector. An empty list "
-             "gives the "
-             "zero vector."},
+     .help = "How the embeddings of a list are pooled into one vector. "
+             "An empty list gives the zero vector."},
     {"table", OPTION_STRING, .def_text = "the feature's name", AT(feature_cfg, table),
      .kinds = ID, .flags = OPTION_NOT_EMPTY | OPTION_IDENTIFIER,
      .help = "Name of the embedding table. Features that name the same table share their "
@@ -102,25 +98,21 @@ static const struct option feature_rows[] = {
          "Embedding dimension. Shorthand for tables.TABLE.dim of the feature's table."},
     {"key", OPTION_ENUM, .def_text = "hash; uint64 for values of slots",
      .names = key_kinds, AT(feature_cfg, key), .kinds = ID,
-     .help = "How an id becomes the key of an embedding row. hash: a 64-bit hash of its "
-             "text. "
-             "uint64: the id itself, which must be an integer from 0 to 2^64 - 1."},
+     .help =
+         "How an id becomes the key of an embedding row. hash: a 64-bit hash of its text. "
+         "uint64: the id itself, which must be an integer from 0 to 2^64 - 1."},
     {"width", OPTION_COUNT, .def = "1", .min = 1, .max = 65536, .unit = "numbers",
      AT(feature_cfg, width), .kinds = DENSE,
      .help = "Length of a vector, such as a content embedding. Its column contains an "
-             "array or a "
-             "list of exactly this many numbers (docs/values.md)."},
+             "array or a list of exactly this many numbers (docs/values.md)."},
     {"transform", OPTION_TRANSFORMS, .def = "[]", .kinds = DENSE,
-     .help = "Transforms, applied in order: log1p, standardize, minmax, {clip: [low, "
-             "high]}. The "
-             "statistics of standardize and minmax are fitted on the training rows and "
-             "stored in "
-             "the checkpoint."},
+     .help = "Transforms, applied in order: log1p, standardize, minmax, {clip: "
+             "[low, high]}. The statistics of standardize and minmax are fitted on the "
+             "training rows and stored in the checkpoint."},
     {"default", OPTION_REAL, .def = "0", .word = "mean", AT(feature_cfg, default_value),
      FLAG(feature_cfg, default_mean), .kinds = DENSE,
-     .help = "Replaces a missing value before the transforms: a number, or `mean` for "
-             "the mean "
-             "of the training rows."},
+     .help = "Replaces a missing value before the transforms: "
+             "a number, or `mean` for the mean of the training rows."},
     {"max_levels", OPTION_COUNT, .def = "1000", .min = 1, .max = 65536, .unit = "values",
      AT(feature_cfg, max_levels), .kinds = ONE_HOT,
      .help = "Maximum number of one-hot inputs. The most frequent values get them."},
@@ -132,9 +124,8 @@ static const struct option feature_rows[] = {
          "it (docs/ranking.md). Its kind must be one_hot or dense."},
     {"missing", OPTION_STRINGS, .def_text = "the source's `missing`",
      AT(feature_cfg, missing), FLAG(feature_cfg, has_missing),
-     .help = "Strings that count as a missing value of this feature. They replace the "
-             "source's "
-             "`missing`."},
+     .help = "Strings that count as a missing value of this feature. "
+             "They replace the source's `missing`."},
 };
 const struct option_group option_feature = {ROWS(feature_rows), ELEMENT(feature_cfg),
                                             .max_elements = 65536};
@@ -223,18 +214,16 @@ static const struct option sparse_optimizer_rows[] = {
      .help = "AdaGrad, with one accumulator per weight."},
     {"rowwise_adagrad", OPTION_GROUP, .group = &sparse_adagrad,
      .value = OPT_ROWWISE_ADAGRAD,
-     .help = "AdaGrad with one accumulator per embedding row, which sums the row's mean "
-             "squared "
-             "gradient."},
+     .help = "AdaGrad with one accumulator per embedding row, "
+             "which sums the row's mean squared gradient."},
     {"adam", OPTION_GROUP, .group = &sparse_adam, .value = OPT_ADAM,
-     .help = "Lazy Adam: an embedding row is updated only in steps whose batch contains "
-             "its id."},
+     .help =
+         "Lazy Adam: an embedding row is updated only in steps whose batch contains its id."},
     {"ftrl", OPTION_GROUP, .group = &sparse_ftrl, .value = OPT_FTRL,
-     .help = "FTRL-Proximal: like AdaGrad, but l1 keeps weights with small gradients at "
-             "exactly "
-             "0. mtps averages gradients over the batch. To reuse beta, l1 and l2 from a "
-             "program "
-             "that sums them, divide these by train.batch_size."},
+     .help =
+         "FTRL-Proximal: like AdaGrad, but l1 keeps weights with small gradients "
+         "at exactly 0. mtps averages gradients over the batch. To reuse beta, "
+         "l1 and l2 from a program that sums them, divide these by train.batch_size."},
 };
 const struct option_group option_sparse_optimizer = {ROWS(sparse_optimizer_rows)};
 
@@ -266,42 +255,35 @@ static const struct option admit_rows[] = {
     {"min_count", OPTION_COUNT, .def = "1", .min = 1, .max = 4294967295.0,
      .unit = "occurrences", AT(table_cfg, admit.min_count),
      .help = "An id gets an embedding row once training has seen it this many times. "
-             "Until then "
-             "it uses the row's initial values and is not trained."},
+             "Until then it uses the row's initial values and is not trained."},
 };
 static const struct option_group admit = {ROWS(admit_rows)};
 
 static const struct option evict_rows[] = {
     {"unseen_days", OPTION_COUNT, .def = "0", .max = 366, .unit = "days",
      AT(table_cfg, evict.unseen_days),
-     .help = "A hot start deletes the embedding rows and admission counts of ids that "
-             "were not "
-             "seen in this many days. Each hot start counts as one day. 0: nothing is "
-             "deleted."},
+     .help =
+         "A hot start deletes the embedding rows and admission counts of ids that were not "
+         "seen in this many days. Each hot start counts as one day. 0: nothing is deleted."},
     {"unseen", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(table_cfg, evict.unseen), .flags = OPTION_RESUMABLE, .unhashed = UNHASHED_ALWAYS,
      .help =
          "With --follow, deletes the embedding rows and admission counts of ids that "
-         "have not occurred for this long, such as 30 d. The time is that of the rows "
-         "if data.time is set, and otherwise that of the journal. 0: nothing is "
-         "deleted."},
+         "have not occurred for this long, such as 30 d. The time is that of the rows if "
+         "data.time is set, and otherwise that of the journal. 0: nothing is deleted."},
     {"max_rows", OPTION_COUNT, .def = "0", .max = 1e12, .unit = "rows",
      AT(table_cfg, evict.max_rows), .unhashed = "0",
      .help =
          "Maximum number of embedding rows on all servers together. Above it the least "
          "recently used rows are evicted, 5 % at a time; an id that returns starts from "
-         "its "
-         "initial values. The limit is divided evenly among 1,024 hash buckets, and it "
-         "also "
-         "limits the ids that await admission. 0: no limit (docs/tables.md)."},
+         "its initial values. The limit is divided evenly among 1,024 hash buckets, "
+         "and it also limits the ids that await admission. 0: no limit (docs/tables.md)."},
     {"each_epoch", OPTION_BOOL, .def = "false", AT(table_cfg, evict.each_epoch),
      .unhashed = "false",
      .help = "Reinitialises the embeddings at the start of every epoch after the first. "
-             "The dense "
-             "layers keep their weights, so they can train for several epochs without "
-             "overfitting "
-             "on rare ids. train.schedule does "
-             "not apply to such a table (docs/models.md)."},
+             "The dense layers keep their weights, "
+             "so they can train for several epochs without overfitting on rare ids. "
+             "train.schedule does not apply to such a table (docs/models.md)."},
 };
 static const struct option_group evict = {ROWS(evict_rows)};
 
@@ -312,26 +294,21 @@ static const struct option table_rows[] = {
     {"dtype", OPTION_ENUM, .def = "f32", .names = row_dtypes, AT(table_cfg, dtype),
      .unhashed = "f32",
      .help = "Storage type of the embeddings on the servers. bf16 halves their memory; "
-             "it has 8 "
-             "significant bits and uses stochastic rounding, so small updates count on "
-             "average. "
-             "Optimiser state, checkpoints and the weights of the wide part stay f32 "
-             "(docs/tables.md)."},
+             "it has 8 significant bits and uses stochastic rounding, "
+             "so small updates count on average. Optimiser state, "
+             "checkpoints and the weights of the wide part stay f32 (docs/tables.md)."},
     {"init", OPTION_CHOICE, .def = "{normal: 1e-4}", .group = &init,
      AT(table_cfg, init.kind), N_AT(table_cfg, init),
-     .help = "Initialiser of the embeddings. The values depend only on the seed, the "
-             "table, the "
-             "id and the index within the row."},
+     .help = "Initialiser of the embeddings. The values depend only on the seed, "
+             "the table, the id and the index within the row."},
     {"optimizer", OPTION_CHOICE, .def = "adagrad", .group = &option_sparse_optimizer,
      AT(table_cfg, optimizer.kind), N_AT(table_cfg, optimizer), .shapes = SHAPES_TRAINING,
      .help = "Optimiser of the embeddings."},
     {"l2", OPTION_REAL, .def = "0", .min = 0, .max = 1e3, AT(table_cfg, l2),
      .shapes = SHAPES_TRAINING,
-     .help =
-         "L2 regularisation of the embedding rows that a batch uses. Each update adds l2 "
-         "* "
-         "weight to the gradient of such a row once, however often its id occurs. The "
-         "reported loss excludes this term."},
+     .help = "L2 regularisation of the embedding rows that a batch uses. "
+             "Each update adds l2 * weight to the gradient of such a row once, "
+             "however often its id occurs. The reported loss excludes this term."},
     {"admit", OPTION_GROUP, .group = &admit, .shapes = SHAPES_TRAINING,
      .help = "Admission: which ids get an embedding row (docs/tables.md)."},
     {"evict", OPTION_GROUP, .group = &evict, .shapes = SHAPES_TRAINING,

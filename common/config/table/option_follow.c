@@ -16,11 +16,11 @@ static const struct option follow_rows[] = {
          "Same as --publish, but comparisons and replays ignore it in a file."},
     {"complete", OPTION_ENUM, .def = "auto", .names = completions,
      AT(follow_cfg, complete), .unhashed = UNHASHED_ALWAYS,
-     .help = "When a file counts as complete. done_file: when its folder, or one above "
-             "it, contains one of follow.done_files. rename: as soon as it has its name. "
-             "unchanged: when it has not changed for follow.settle. auto: unchanged, but "
-             "files in subfolders wait up to an hour for a done file once any has been "
-             "seen."},
+     .help =
+         "When a file counts as complete. done_file: when its folder, or one above it, "
+         "contains one of follow.done_files. rename: as soon as it has its name. "
+         "unchanged: when it has not changed for follow.settle. auto: unchanged, "
+         "but files in subfolders wait up to an hour for a done file once any has been seen."},
     {"done_files", OPTION_STRINGS, .def = "[_SUCCESS]", AT(follow_cfg, done_files),
      .unhashed = UNHASHED_ALWAYS,
      .help = "Names of the files that mark a folder as complete."},

@@ -83,19 +83,17 @@ static const struct option block_rows[] = {
     {"of", OPTION_STRINGS, AT(block_cfg, of), .def_text = "the entry before it",
      .flags = OPTION_NOT_EMPTY, .since = "0.4.0",
      .help =
-         "Inputs: earlier blocks, features, ranges (a0..17) and patterns with * and ?. A "
-         "pattern gives features in order of name. `KIND: [INPUTS]` is short for `KIND: "
-         "{}, "
-         "of: [INPUTS]`."},
+         "Inputs: earlier blocks, features, ranges (a0..17) and patterns with * and ?. "
+         "A pattern gives features in order of name. "
+         "`KIND: [INPUTS]` is short for `KIND: {}, of: [INPUTS]`."},
     {"except", OPTION_STRINGS, AT(block_cfg, except), .def_text = "none",
      .since = "0.4.0",
      .help = "Features that the patterns in `of` leave out: names, ranges or patterns."},
     {"for", OPTION_STRINGS, AT(block_cfg, tasks), FLAG(block_cfg, for_all_tasks),
      .word = "tasks", .def_text = "one block, which all tasks share",
      .flags = OPTION_NOT_EMPTY, .since = "0.4.0",
-     .help = "Makes a block NAME/TASK for each of these tasks, or for all `tasks`. Its "
-             "inputs are "
-             "the task's own blocks, where there are such."},
+     .help = "Makes a block NAME/TASK for each of these tasks, or for all `tasks`. "
+             "Its inputs are the task's own blocks, where there are such."},
     {"count", OPTION_COUNT, .min = 1, .max = 4096, .unit = "blocks", AT(block_cfg, count),
      .def_text = "one block", .since = "0.4.0",
      .help =
@@ -169,9 +167,8 @@ static const struct option cross_rows[] = {
      AT(model_cfg, cross_layers), .help = "Number of stacked cross layers. 0: none."},
     {"rank", OPTION_COUNT, .def = "0", .min = 0, .max = 65536, .unit = "units",
      AT(model_cfg, cross_rank),
-     .help = "Rank of each layer's low-rank factorisation. 0: a full matrix. A rank of a "
-             "quarter "
-             "of the input width halves the computation."},
+     .help = "Rank of each layer's low-rank factorisation. 0: a full matrix. "
+             "A rank of a quarter of the input width halves the computation."},
 };
 static const struct option_group cross = {ROWS(cross_rows)};
 static const struct option dwa_rows[] = {
@@ -193,12 +190,10 @@ static const struct option balance_rows[] = {
      .help = "Dynamic weight average: a task whose loss falls slowly gets more weight."},
     {"pcgrad", OPTION_NOTHING, .value = BALANCE_PCGRAD,
      .help = "PCGrad: removes the conflicting components of the tasks' gradients at the "
-             "shared "
-             "representation."},
+             "shared representation."},
     {"mgda", OPTION_NOTHING, .value = BALANCE_MGDA,
      .help = "MGDA: uses the minimum-norm weighted mean of the tasks' gradients at the "
-             "shared "
-             "representation."},
+             "shared representation."},
 };
 static const struct option_group balance = {ROWS(balance_rows)};
 
@@ -206,11 +201,9 @@ static const struct option side_mlp_rows[] = {
     {"layers", OPTION_SIZES, .min = 1, .max = 65536, .unit = "units",
      .def_text = "none; required by the model types that use it", AT(mlp_cfg, layers),
      FLAG(mlp_cfg, given),
-     .help = "Layer widths of this tower. The last layer is linear and gives the output "
-             "vector; "
-             "it must have the same width in both towers. Each task has its own last "
-             "layer and "
-             "shares the others."},
+     .help = "Layer widths of this tower. The last layer is linear and gives "
+             "the output vector; it must have the same width in both towers. "
+             "Each task has its own last layer and shares the others."},
     BETWEEN_LAYERS("layer but the last"),
 };
 static const struct option_group side_mlp = {ROWS(side_mlp_rows)};
@@ -220,8 +213,7 @@ static const struct option side_rows[] = {
      .def_text = "none; required by the model types that use it", AT(side_cfg, features),
      .flags = OPTION_NOT_EMPTY,
      .help = "Features of this tower: names, ranges (a0..17), or patterns with * and ?. "
-             "Every "
-             "feature must belong to exactly one tower."},
+             "Every feature must belong to exactly one tower."},
 };
 static const struct option_group side = {ROWS(side_rows), .shared = &side_mlp,
                                          .shared_offset = offsetof(struct side_cfg, mlp)};
@@ -229,8 +221,7 @@ static const struct option aitm_rows[] = {
     {"constraint", OPTION_REAL, .def = "0.6", .min = 0, .max = 1e6,
      AT(model_cfg, aitm_constraint),
      .help = "Weight of AITM's calibration loss, which penalises a funnel step whose "
-             "probability "
-             "exceeds that of the previous step."},
+             "probability exceeds that of the previous step."},
     {"stop_gradient", OPTION_BOOL, .def = "false", AT(model_cfg, aitm_stop_gradient),
      .help =
          "Stops gradients from flowing back through the information that a funnel step "
@@ -247,8 +238,7 @@ static const struct option wide_rows[] = {
      AT(model_cfg, wide_only), FLAG(model_cfg, has_wide_only),
      .models = FOR(MODEL_WIDE_DEEP),
      .help =
-         "The wide features that the deep part does not read. All other wide features "
-         "also "
+         "The wide features that the deep part does not read. All other wide features also "
          "get embeddings in the deep part. With [] the deep part reads every feature."},
     {"optimizer", OPTION_CHOICE, .def = "ftrl", .group = &option_sparse_optimizer,
      AT(model_cfg, wide_optimizer.kind), N_AT(model_cfg, wide_optimizer),
@@ -263,29 +253,24 @@ static const struct option model_rows[] = {
      .flags = OPTION_REQUIRED,
      .help =
          "Model architecture (docs/models.md). lr: logistic regression. fm: "
-         "factorisation "
-         "machine. dnn: a separate network for each task. wide_deep: dnn plus a linear "
-         "model "
-         "of selected features. deepfm: fm and dnn on shared embeddings. share_bottom: a "
-         "shared network and a tower for each task. omoe, mmoe: shared experts with one "
-         "gate, or with a gate for each task. cgc, ple: task-specific and shared experts "
-         "on "
-         "one level, or on several. two_tower: the cosine of a user vector and an item "
-         "vector. esmm, aitm: a tower for each step of `funnel`; esmm multiplies the "
-         "steps' "
-         "conditional probabilities, and aitm passes information from each step to the "
-         "next. blocks: the graph in `blocks`; the type may then be left out. "
-         "Keys that the type does not use are validated and then ignored, so one file "
-         "can "
-         "serve several types; training logs them."},
+         "factorisation machine. dnn: a separate network for each task. wide_deep: "
+         "dnn plus a linear model of selected features. deepfm: fm and dnn on shared embeddings. "
+         "share_bottom: a shared network and a tower for each task. omoe, mmoe: "
+         "shared experts with one gate, or with a gate for each task. cgc, ple: "
+         "task-specific and shared experts on one level, or on several. two_tower: "
+         "the cosine of a user vector and an item vector. esmm, aitm: a tower for each "
+         "step of `funnel`; esmm multiplies the steps' conditional probabilities, and aitm "
+         "passes information from each step to the next. blocks: the graph in `blocks`; "
+         "the type may then be left out. Keys that the type does not use are validated "
+         "and then ignored, so one file can serve several types; training logs them."},
     {"blocks", OPTION_LIST, .group = &option_block, AT(model_cfg, blocks),
      N_AT(model_cfg, n_blocks), .def_text = "none; required by the type blocks",
      .since = "0.4.0",
-     .help = "The model as a graph of named blocks. Each entry has one more key, its "
-             "kind, whose "
-             "value is a mapping of that kind's options (docs/block-kinds.md). With "
-             "another type, "
-             "the `of` of its bottom, experts, gates and towers can read these blocks."},
+     .help =
+         "The model as a graph of named blocks. Each entry has one more key, its kind, "
+         "whose value is a mapping of that kind's options (docs/block-kinds.md). "
+         "With another type, the `of` of its bottom, experts, "
+         "gates and towers can read these blocks."},
     {"output", OPTION_STRINGS, AT(model_cfg, output), .models = BLOCKS,
      .flags = OPTION_NOT_EMPTY,
      .def_text = "a tower for each task, over the last entry of `blocks`",
@@ -295,14 +280,13 @@ static const struct option model_rows[] = {
          "there are such."},
     {"bottom", OPTION_GROUP, .group = &mlp, AT(model_cfg, bottom), .models = BOTTOM,
      .help =
-         "The shared bottom network of share_bottom, esmm and aitm, or each task's own "
-         "network in dnn, wide_deep and deepfm. With no layers the towers read the "
-         "inputs "
-         "directly, and dnn is linear. It is optional for esmm and aitm."},
+         "The shared bottom network of share_bottom, esmm and aitm, or each task's "
+         "own network in dnn, wide_deep and deepfm. With no layers the towers read the "
+         "inputs directly, and dnn is linear. It is optional for esmm and aitm."},
     {"wide", OPTION_GROUP, .group = &wide, .models = WIDE | BLOCKS,
-     .help = "The linear part, which is added to each task's logit. It covers selected "
-             "features "
-             "in wide_deep, and all features in fm and deepfm."},
+     .help =
+         "The linear part, which is added to each task's logit. "
+         "It covers selected features in wide_deep, and all features in fm and deepfm."},
     {"experts", OPTION_GROUP, .group = &experts, .models = EXPERTS,
      .help = "The expert networks: their number, layers and levels."},
     {"gates", OPTION_GROUP, .group = &gates, AT(model_cfg, gates), .models = EXPERTS,
@@ -310,23 +294,19 @@ static const struct option model_rows[] = {
     {"towers", OPTION_GROUP, .group = &mlp, AT(model_cfg, towers),
      .models = TOWERS | BLOCKS,
      .help = "The task towers, which lead from the shared layers to each task's output. "
-             "In aitm "
-             "each tower needs at least one layer, and the towers of the funnel must end "
-             "with "
-             "the same width."},
+             "In aitm each tower needs at least one layer, "
+             "and the towers of the funnel must end with the same width."},
     {"bias_tower", OPTION_GROUP, .group = &bias_tower, AT(model_cfg, bias_tower),
      .help = "A small network for each task over the features with `training_only`. Its "
              "output is added to the task's logit in training, and left out in scoring."},
     {"cross", OPTION_GROUP, .group = &cross, .models = DEEP,
-     .help = "DCN-v2 cross layers, applied to the inputs before all other layers. Each "
-             "tower of "
-             "two_tower has its own."},
+     .help = "DCN-v2 cross layers, applied to the inputs before all other layers. "
+             "Each tower of two_tower has its own."},
     {"balance", OPTION_CHOICE, .def = "fixed", .group = &balance,
      AT(model_cfg, balance.kind), N_AT(model_cfg, balance),
-     .help = "Method that balances the tasks' losses. Every method also applies "
-             "tasks.TASK.weight. pcgrad and mgda need shared layers: share_bottom, omoe, "
-             "mmoe, "
-             "cgc or ple."},
+     .help =
+         "Method that balances the tasks' losses. Every method also applies tasks.TASK.weight. "
+         "pcgrad and mgda need shared layers: share_bottom, omoe, mmoe, cgc or ple."},
     {"user", OPTION_GROUP, .group = &side, AT(model_cfg, user), .models = TWO_TOWER,
      .help = "The user tower of two_tower."},
     {"item", OPTION_GROUP, .group = &side, AT(model_cfg, item), .models = TWO_TOWER,
@@ -336,22 +316,18 @@ static const struct option model_rows[] = {
      .help = "Temperature of two_tower: the logit is cosine / temperature + bias."},
     {"members", OPTION_COUNT, .def = "1", .min = 1, .max = 64, .unit = "models",
      AT(model_cfg, members), .models = ~TWO_TOWER, .unhashed = "1",
-     .help = "Size of an ensemble. The members have different initial values, train on "
-             "the same "
-             "batches in one run, and their scores are averaged. Embeddings and dense "
-             "parameters "
-             "grow by this factor."},
+     .help = "Size of an ensemble. The members have different initial values, "
+             "train on the same batches in one run, and their scores are averaged. "
+             "Embeddings and dense parameters grow by this factor."},
     {"funnel", OPTION_STRINGS,
      .def_text = "none; required by the model types that use it", AT(model_cfg, funnel),
      .flags = OPTION_NOT_EMPTY, .shapes = SHAPES_DATA | SHAPES_MODEL,
-     .help = "Two or more bce tasks in the order in which they can happen, such as "
-             "[click, buy]. "
-             "A step is positive only if all earlier steps are, and it has no label if "
-             "one of "
-             "their labels is missing. Predictions and metrics also include each step's "
-             "conditional probability, such as \"buy|click\". Works with every model "
-             "type; esmm "
-             "and aitm require it."},
+     .help =
+         "Two or more bce tasks in the order in which they can happen, "
+         "such as [click, buy]. A step is positive only if all earlier steps are, "
+         "and it has no label if one of their labels is missing. "
+         "Predictions and metrics also include each step's conditional probability, "
+         "such as \"buy|click\". Works with every model type; esmm and aitm require it."},
     {"aitm", OPTION_GROUP, .group = &aitm, .models = FOR(MODEL_AITM),
      .help = "Settings of aitm."},
 };
@@ -361,15 +337,13 @@ static const struct option task_rows[] = {
     {"label", OPTION_TEXT, AT(task_cfg, label), .flags = OPTION_REQUIRED,
      .shapes = SHAPES_DATA,
      .help =
-         "The label: a column or an expression. Labels of a bce task are between 0 "
-         "and 1. A "
-         "row with a missing label is skipped for this task only. A task with "
-         "`retrieve` learns from the rows whose label is above 0, and from all rows if "
-         "it has no `label`."},
+         "The label: a column or an expression. Labels of a bce task are between 0 and 1. "
+         "A row with a missing label is skipped for this task only. A task with `retrieve` "
+         "learns from the rows whose label is above 0, and from all rows if it has no `label`."},
     {"present", OPTION_TEXT, .def_text = "every row that has a label",
      AT(task_cfg, present), .shapes = SHAPES_DATA,
-     .help = "Condition under which the label is valid. Other rows are skipped for this "
-             "task."},
+     .help =
+         "Condition under which the label is valid. Other rows are skipped for this task."},
     {"weight", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, AT(task_cfg, weight),
      .shapes = SHAPES_TRAINING, .help = "Weight of the task's loss."},
     {"row_weight", OPTION_TEXT, .def_text = "1", AT(task_cfg, row_weight),
@@ -380,9 +354,8 @@ static const struct option task_rows[] = {
          "Loss function. bce: binary cross-entropy; predicts a probability. mse, huber: "
          "regression. The next three predict a watch time from labels of at least 0. "
          "weighted_logistic: each row is a positive with weight `label` and a negative "
-         "with "
-         "weight 1, so the odds estimate the mean time. completion: bce on the watched "
-         "fraction of `duration`, capped at 1. log_mse: mse on log(1 + label). "
+         "with weight 1, so the odds estimate the mean time. completion: bce on the "
+         "watched fraction of `duration`, capped at 1. log_mse: mse on log(1 + label). "
          "softmax: the loss of a task with `retrieve`, and its default."},
     {"loss_expression", OPTION_TEXT, .def_text = "the formula of `loss`",
      AT(task_cfg, loss_expression), .shapes = SHAPES_TRAINING, .since = "0.4.0",
@@ -393,11 +366,10 @@ static const struct option task_rows[] = {
          "prediction, which labels are valid and which metrics are reported."},
     {"duration", OPTION_TEXT, .def_text = "none; required by loss: completion",
      AT(task_cfg, duration),
-     .help = "Length of the watched item, in the label's unit: a column or an "
-             "expression. Only "
-             "for loss: completion. A row whose duration is missing or not above 0 is "
-             "skipped "
-             "for this task, and its prediction is 0."},
+     .help =
+         "Length of the watched item, in the label's unit: a column or an expression. "
+         "Only for loss: completion. A row whose duration is missing or not above 0 "
+         "is skipped for this task, and its prediction is 0."},
     {"huber_delta", OPTION_REAL, .def = "1", .min = 0, .max = 1e6,
      AT(task_cfg, huber_delta), .flags = OPTION_ABOVE_MIN, .shapes = SHAPES_MODEL,
      .help =

@@ -4,13 +4,12 @@
 static const struct option pretrain_rows[] = {
     {"data", OPTION_GROUP, .group = &option_source, AT(pretrain_cfg, data),
      .flags = OPTION_REQUIRED | OPTION_SOURCE,
-     .help = "The pretraining data. Side tables are joined to it, except those that are "
-             "built "
-             "from the same files."},
+     .help = "The pretraining data. Side tables are joined to it, "
+             "except those that are built from the same files."},
     {"labels", OPTION_PAIRS, AT(pretrain_cfg, labels), .flags = OPTION_REQUIRED,
-     .help = "The pretraining labels. Each entry is NAME: a column or an expression, "
-             "with values "
-             "from 0 to 1. The names are independent of the names in `tasks`."},
+     .help =
+         "The pretraining labels. Each entry is NAME: a column or an expression, "
+         "with values from 0 to 1. The names are independent of the names in `tasks`."},
     {"features", OPTION_STRINGS, AT(pretrain_cfg, features),
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
      .help =

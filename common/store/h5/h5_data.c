@@ -170,9 +170,8 @@ static enum status check_storage(struct h5_data *d, const hsize_t *size, int ran
     H5Pclose(creation);
     if (expected == 0 && !empty)
         return h5_fail(d->file, ST_NOINPUT, err,
-                       "dataset %s: unsupported storage layout; expected contiguous, or "
-                       "chunked with "
-                       "only the Fletcher32 filter",
+                       "dataset %s: unsupported storage layout; "
+                       "expected contiguous, or chunked with only the Fletcher32 filter",
                        d->name);
     uint64_t stored = H5Dget_storage_size(d->id);
     if (!empty && (stored != expected || stored > d->file->bytes))

@@ -248,8 +248,7 @@ static enum status add_counter(struct counter_reader *r,
     if (st == ST_USAGE)
         error_hint(
             err, st,
-            "alternatively, provide the counter's values as a column named %s in the "
-            "data",
+            "alternatively, provide the counter's values as a column named %s in the data",
             cfg->name);
     if (st == ST_OK) st = check_owners(r, spec->known, i, err);
     return st == ST_OK ? st : error_wrap(err, st, "data.counters, %s", cfg->name);

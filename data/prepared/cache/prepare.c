@@ -301,8 +301,7 @@ static enum status take_outcomes(struct preparation *p, bool parsing, struct err
         else if (parsing && !team_self(p->spec->team))
             log_line(
                 LOG_INFO, "prepare",
-                "worker %llu cannot parse its share of the files, so the leader does: "
-                "%.*s",
+                "worker %llu cannot parse its share of the files, so the leader does: %.*s",
                 (unsigned long long)o->owner, (int)report.n, report.s);
     }
     return ST_OK;

@@ -286,10 +286,9 @@ static void warn_of_few_repeats(const struct counter_cfg *cfg,
     if (count_kept(cfg, after, until) <= count_kept(cfg, before, until) + n_repeated)
         return;
     log_line(LOG_WARN, "hot",
-             "hot start: counter/%s takes %zu of the late rows as repeats, because each "
-             "equals a row of the earlier run in its time, ids and labels; if they are "
-             "other rows, "
-             "give the log a finer time",
+             "hot start: counter/%s takes %zu of the late rows as repeats, "
+             "because each equals a row of the earlier run in its time, ids and labels; "
+             "if they are other rows, give the log a finer time",
              cfg->name, n_repeated);
 }
 

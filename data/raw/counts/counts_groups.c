@@ -99,10 +99,10 @@ static void report_full(struct counts *c)
 {
     if (clock_seconds() < c->said_full + NOTICES_APART_S) return;
     c->said_full = clock_seconds();
-    notice(NOTICE_COUNTERS_FULL,
-           "the counters have more groups than fit into data.join_memory, so those seen "
-           "least "
-           "recently start again from zero; set a `gap` or `window`, or raise the limit");
+    notice(
+        NOTICE_COUNTERS_FULL,
+        "the counters have more groups than fit into data.join_memory, so those seen least "
+        "recently start again from zero; set a `gap` or `window`, or raise the limit");
 }
 
 static enum status forget_oldest(struct counts *c, struct error *err)

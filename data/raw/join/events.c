@@ -387,10 +387,10 @@ static enum status check_memory(struct events_reader *r, struct error *err)
     const struct events *e = r->e;
     size_t bytes = e->n * EVENT_BYTES + e->cell_bytes + r->cells.n;
     if (bytes <= e->limit && e->n < UINT32_MAX) return ST_OK;
-    error_set(err, ST_NOMEM,
-              "%s: the event log needs more than data.join_memory, %llu bytes, after %zu "
-              "events",
-              raw_reader_file(r->rows), (unsigned long long)e->limit, e->n);
+    error_set(
+        err, ST_NOMEM,
+        "%s: the event log needs more than data.join_memory, %llu bytes, after %zu events",
+        raw_reader_file(r->rows), (unsigned long long)e->limit, e->n);
     return error_hint(err, ST_NOMEM,
                       "raise data.join_memory, or select fewer events with `where`");
 }

@@ -201,10 +201,10 @@ static void warn_of_hidden_object(struct object_node *node, const struct answer 
 {
     const size_t n = strlen(a->address) - (a->address[strlen(a->address) - 1] == '/');
     if (!node->is_reported)
-        notice(NOTICE_FILE_SKIPPED,
-               "%.*s/%.*s is left out, because a folder has the same name; rename the "
-               "object",
-               (int)n, a->address, (int)path.n, path.s);
+        notice(
+            NOTICE_FILE_SKIPPED,
+            "%.*s/%.*s is left out, because a folder has the same name; rename the object",
+            (int)n, a->address, (int)path.n, path.s);
     node->is_reported = true;
 }
 
@@ -357,9 +357,8 @@ static void warn_of_hidden_folder(const char *address)
             ST_OK &&
         below.n)
         notice(NOTICE_FILE_SKIPPED,
-               "%s is an object, so the folder with the same name is left out; a final "
-               "slash "
-               "names the folder",
+               "%s is an object, so the folder with the same name is left out; "
+               "a final slash names the folder",
                address);
     remote_set_patience(outer);
     remote_listing_close(&below);

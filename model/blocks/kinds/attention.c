@@ -22,22 +22,21 @@ struct attention_options {
 
 static const struct option rows[] = {
     {"target", INPUTS_AT(attention_options, target), .flags = OPTION_REQUIRED,
-     .help = "Features or blocks that form the target side by side. If it is not as wide "
-             "as an item, the "
-             "linear layer NAME/target makes it so."},
+     .help =
+         "Features or blocks that form the target side by side. "
+         "If it is not as wide as an item, the linear layer NAME/target makes it so."},
     {"score", OPTION_ENUM, .def = "network", AT(attention_options, score),
      .names = (const char *const[]){"network", "dot", NULL},
      .help = "The weight of an item e for the target q. network: an MLP of [e, q, e - q, "
-             "e q] without "
-             "softmax, as in DIN. dot: the softmax of scaled dot products."},
+             "e q] without softmax, as in DIN. dot: the softmax of scaled dot products."},
     {"layers", OPTION_SIZES, .def = "[36]", .min = 1, .max = 65536, .unit = "units",
      AT(attention_options, layers), .help = "Hidden layer widths of the network."},
     {"activation", OPTION_ENUM, .def = "relu", AT(attention_options, activation),
      .names = option_activations, .help = "Activation of the network."},
     {"heads", OPTION_COUNT, .def = "1", .min = 1, .max = 1024, .unit = "heads",
      AT(attention_options, heads),
-     .help = "Number of equal parts of an item that have dot products and weights of "
-             "their own."},
+     .help =
+         "Number of equal parts of an item that have dot products and weights of their own."},
 };
 static const struct option_group options = {ROWS(rows),
                                             .size = sizeof(struct attention_options)};
@@ -274,8 +273,8 @@ static enum status plan(struct plan *p, const struct block *b)
 const struct block_kind block_attention = {
     .name = "attention",
     .help = "The sum of a sequence's items, each weighted by how well it fits a target. "
-            "An empty sequence "
-            "gives zeros. The network's tensors are NAME/layerI/w and NAME/layerI/b.",
+            "An empty sequence gives zeros. "
+            "The network's tensors are NAME/layerI/w and NAME/layerI/b.",
     .example = "{name: interest, attention: {target: item}, of: watched}",
     .options = &options,
     .min_inputs = 1,

@@ -79,8 +79,7 @@ static enum status plan(struct plan *p, const struct block *b)
 const struct block_kind block_bilinear = {
     .name = "bilinear",
     .help = "The sum over the heads of a_h W_h b_h, for two inputs a and b. The value "
-            "has width 1, so it can "
-            "be a term of a logit. Its tensors are NAME/headH/w.",
+            "has width 1, so it can be a term of a logit. Its tensors are NAME/headH/w.",
     .example = "{name: fused, bilinear: {heads: 2}, of: [user_id, video_id]}",
     .options = &options,
     .min_inputs = 2,

@@ -161,10 +161,9 @@ static enum status plan(struct plan *p, const struct block *b)
 const struct block_kind block_cross = {
     .name = "cross",
     .help =
-        "Cross layers of DCN-v2 over the inputs side by side: x' = x0 * (x W + b) + "
-        "x. The "
-        "value has the fields of the inputs. W has a tensor NAME/layerI/w/FROM/TO for "
-        "each pair of fields; a name that is taken gets .2 at its end.",
+        "Cross layers of DCN-v2 over the inputs side by side: x' = x0 * (x W + b) + x. "
+        "The value has the fields of the inputs. W has a tensor NAME/layerI/w/FROM/TO "
+        "for each pair of fields; a name that is taken gets .2 at its end.",
     .example = "{name: crossed, cross: {layers: 2, rank: 32}, of: \"*\"}",
     .options = &options,
     .flags = BLOCK_JOINS,

@@ -38,11 +38,10 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_mixture = {
     .name = "mixture",
-    .help = "A mixture of experts. A gate of dense layers reads the inputs and gives "
-            "each expert a "
-            "weight by a softmax; the value is the weighted sum of the experts. The "
-            "gate's tensors "
-            "are named like those of an mlp.",
+    .help =
+        "A mixture of experts. A gate of dense layers reads the inputs and gives each "
+        "expert a weight by a softmax; the value is the weighted sum of the experts. "
+        "The gate's tensors are named like those of an mlp.",
     .example = "{name: mixed, mixture: {experts: [expert]}, of: x, for: tasks}",
     .options = &options,
     .flags = BLOCK_JOINS,

@@ -15,18 +15,16 @@ struct mlp_options {
 static const struct option rows[] = {
     {"out", WIDTH_AT(mlp_options, out),
      .def_text = "none: the last hidden layer is the value",
-     .help = "Width of a last layer without activation, norm or dropout: a number, or "
-             "`like NAME` "
-             "for the width and the fields of a block or feature."},
+     .help = "Width of a last layer without activation, norm or dropout: a number, "
+             "or `like NAME` for the width and the fields of a block or feature."},
     {"last", OPTION_ENUM, .def = "linear", AT(mlp_options, last),
      .names = (const char *const[]){"linear", "sigmoid", NULL},
      .help = "Function of the layer `out`."},
     {"init", OPTION_ENUM, .def = "glorot", AT(mlp_options, init),
      .names = (const char *const[]){"glorot", "zero", "one", "identity", NULL},
-     .help = "First weights of the layer `out`. With zero, a new residual block adds "
-             "nothing and "
-             "a new sigmoid gives 0.5. With one, its bias is 1 as well, so a new factor "
-             "changes nothing. "
+     .help = "First weights of the layer `out`. "
+             "With zero, a new residual block adds nothing and a new sigmoid gives 0.5. "
+             "With one, its bias is 1 as well, so a new factor changes nothing. "
              "With identity, it copies its input, which must be as wide."},
 };
 static const struct option_group options = {ROWS(rows), .shared = &option_stack,
@@ -103,8 +101,7 @@ const struct block_kind block_mlp = {
     .name = "mlp",
     .help =
         "Dense layers over the inputs side by side. Its tensors are NAME/layerI/w and "
-        "NAME/layerI/b; the first layer has a tensor NAME/layer0/w/FEATURE for each "
-        "feature.",
+        "NAME/layerI/b; the first layer has a tensor NAME/layer0/w/FEATURE for each feature.",
     .example = "{name: hidden, mlp: {layers: [128, 64]}, of: \"*\"}",
     .options = &options,
     .flags = BLOCK_JOINS,

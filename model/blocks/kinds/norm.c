@@ -13,9 +13,8 @@ struct norm_options {
 static const struct option rows[] = {
     {"per", OPTION_ENUM, .def = "vector", AT(norm_options, per),
      .names = (const char *const[]){"vector", "field", NULL},
-     .help = "What is normalised: the whole vector, or each field by itself. A field of "
-             "width 1 would "
-             "become a constant, so it passes unchanged."},
+     .help = "What is normalised: the whole vector, or each field by itself. "
+             "A field of width 1 would become a constant, so it passes unchanged."},
 };
 static const struct option_group options = {ROWS(rows),
                                             .size = sizeof(struct norm_options)};
@@ -168,11 +167,10 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_norm = {
     .name = "norm",
-    .help = "Layer normalisation of the inputs side by side, with a learned gain and "
-            "bias. The value keeps "
-            "their fields. Its tensors are NAME/gain/FIELD and NAME/bias/FIELD, without "
-            "FIELD if the input "
-            "is one block with one field.",
+    .help =
+        "Layer normalisation of the inputs side by side, with a learned gain and bias. "
+        "The value keeps their fields. Its tensors are NAME/gain/FIELD and "
+        "NAME/bias/FIELD, without FIELD if the input is one block with one field.",
     .example = "{name: normal, norm: {per: field}, of: \"*\"}",
     .options = &options,
     .flags = BLOCK_JOINS,

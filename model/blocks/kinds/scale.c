@@ -18,9 +18,8 @@ static const struct option rows[] = {
     {"factor", OPTION_REAL, .def = "1", .min = 0, .max = 1e30, .flags = OPTION_ABOVE_MIN,
      AT(scale_options, factor), .help = "What the vector is multiplied by."},
     {"normalize", OPTION_BOOL, .def = "false", AT(scale_options, normalize),
-     .help = "Divides by the vector's length first, so that the value has the length "
-             "`factor`. "
-             "Zeros stay zeros."},
+     .help = "Divides by the vector's length first, "
+             "so that the value has the length `factor`. Zeros stay zeros."},
 };
 static const struct option_group options = {ROWS(rows),
                                             .size = sizeof(struct scale_options)};
@@ -147,8 +146,7 @@ static enum status plan(struct plan *p, const struct block *b)
 const struct block_kind block_scale = {
     .name = "scale",
     .help = "The input times a constant, or brought to a constant length. Several inputs "
-            "of one "
-            "width are added up first. The value has the fields of the first.",
+            "of one width are added up first. The value has the fields of the first.",
     .example = "{name: direction, scale: {normalize: true, factor: 0.7}, of: watched}",
     .options = &options,
     .shape = shape,

@@ -26,9 +26,8 @@ static const struct option rows[] = {
      .help = "Activation of the feed-forward part."},
     {"norm", OPTION_ENUM, .def = "after", AT(self_attention_options, layer.norm),
      .names = (const char *const[]){"after", "before", NULL},
-     .help = "Where the layer norms stand: after each residual sum, as in BST, or before "
-             "attention and "
-             "the feed-forward part, as in SASRec."},
+     .help = "Where the layer norms stand: after each residual sum, as in BST, "
+             "or before attention and the feed-forward part, as in SASRec."},
     {"causal", OPTION_BOOL, .def = "false", AT(self_attention_options, layer.causal),
      .help = "Lets an item attend only to itself and to older items."},
     {"positions", OPTION_BOOL, .def = "true", AT(self_attention_options, positions),
@@ -166,10 +165,10 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_self_attention = {
     .name = "self_attention",
-    .help = "Transformer layers over a sequence, which give a sequence of the same "
-            "shape. Its tensors are "
-            "NAME/positions, NAME/layerI/{query,key,value,out,hidden,back}/{w,b} and "
-            "NAME/layerI/{norm0,norm1}/{gain,bias}.",
+    .help =
+        "Transformer layers over a sequence, which give a sequence of the same shape. "
+        "Its tensors are NAME/positions, NAME/layerI/{query,key,value,out,hidden,back}/{w,b} "
+        "and NAME/layerI/{norm0,norm1}/{gain,bias}.",
     .example = "{name: encoded, self_attention: {heads: 2}, of: watched}",
     .options = &options,
     .min_inputs = 1,

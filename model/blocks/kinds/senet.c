@@ -90,11 +90,9 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_senet = {
     .name = "senet",
-    .help = "The inputs side by side, each field multiplied by one weight. The weights "
-            "are 2 sigmoid of two "
-            "dense layers over the means of all fields, with a relu between them. The "
-            "tensors are named "
-            "like those of an mlp.",
+    .help = "The inputs side by side, each field multiplied by one weight. "
+            "The weights are 2 sigmoid of two dense layers over the means of all fields, "
+            "with a relu between them. The tensors are named like those of an mlp.",
     .example = "{name: weighted, senet: {}, of: \"*\"}",
     .options = &options,
     .flags = BLOCK_JOINS,

@@ -20,8 +20,8 @@ struct transfer_options {
 static const struct option rows[] = {
     {"constraint", OPTION_REAL, .def = "0.6", .min = 0, .max = 1e6,
      AT(transfer_options, constraint),
-     .help = "Weight of the loss on a step whose probability exceeds that of the step "
-             "before."},
+     .help =
+         "Weight of the loss on a step whose probability exceeds that of the step before."},
     {"stop_gradient", OPTION_BOOL, .def = "false", AT(transfer_options, stop_gradient),
      .help = "Stops gradients from flowing back through what a step hands on."},
 };
@@ -225,10 +225,8 @@ static enum status plan(struct plan *p, const struct block *b)
 const struct block_kind block_transfer = {
     .name = "transfer",
     .help = "Each later step of model.funnel mixes its input, by attention, with what "
-            "the step "
-            "before hands on (AITM). The steps' inputs must have one width. The input of "
-            "any other "
-            "task passes through.",
+            "the step before hands on (AITM). The steps' inputs must have one width. "
+            "The input of any other task passes through.",
     .example = "{name: informed, transfer: {}, of: hidden, for: tasks}",
     .options = &options,
     .max_inputs = 1,

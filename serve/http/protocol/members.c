@@ -24,9 +24,9 @@ enum ask_status members_find(const struct request_form *form, const struct ask_b
     struct jsonin r;
     struct text key;
     if (body->json != body->n)
-        return ask_bad(err,
-                       "binary tensor data after the JSON is accepted only by the /infer "
-                       "endpoint");
+        return ask_bad(
+            err,
+            "binary tensor data after the JSON is accepted only by the /infer endpoint");
     jsonin_open(&r, body->bytes, body->n);
     jsonin_object(&r);
     while (jsonin_key(&r, &key)) {

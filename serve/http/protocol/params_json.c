@@ -102,10 +102,11 @@ enum ask_status params_json_read_member(struct ask *a, struct text key, struct j
                                         struct error *err)
 {
     if (!has_prefix(key))
-        return ask_bad(err,
-                       "parameters: %.*s: a parameter of a named score is written as "
-                       "\"" PREFIX "NAME\": NUMBER",
-                       (int)key.n, key.s);
+        return ask_bad(
+            err,
+            "parameters: %.*s: a parameter of a named score is written as \"" PREFIX
+            "NAME\": NUMBER",
+            (int)key.n, key.s);
     return read_param(a, (struct text){key.s + PREFIX_BYTES, key.n - PREFIX_BYTES}, r,
                       err);
 }

@@ -31,8 +31,7 @@ static const struct member_spelling list_members[] = {
     {"max_per", MAX_PER}, {"keep_seen", KEEP_SEEN},   {0}};
 static const struct request_form list_form = {
     list_members, "a request to recommend",
-    "user, context, events, top_k, candidates, by, params, filter, exclude, max_per and "
-    "keep_seen"};
+    "user, context, events, top_k, candidates, by, params, filter, exclude, max_per and keep_seen"};
 
 static const struct member_spelling vector_members[] = {
     {"user", USER}, {"context", CONTEXT}, {"events", EVENTS}, {0}};

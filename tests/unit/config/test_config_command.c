@@ -47,9 +47,8 @@ static void no_shell_reads_it(void **state)
         char text[256], message[256];
         snprintf(text, sizeof text, "data: {command: \"%s\"}\n" REST, texts[i]);
         snprintf(message, sizeof message,
-                 "c.yaml:1:18: data.command: '%c' is shell syntax, but the command is "
-                 "not run by "
-                 "a shell",
+                 "c.yaml:1:18: data.command: '%c' is shell syntax, "
+                 "but the command is not run by a shell",
                  texts[i][strcspn(texts[i], "|<;$`&")]);
         config_refused(text, NULL, message, "[sh, -c, ");
     }

@@ -128,10 +128,9 @@ static void names_and_groups_are_merged_alike(void **state)
     check((struct layers){DATA "features: [{name: u1}]",
                           "features: [{names: [u1..3], except: u2, dim: 3}]", NULL,
                           DATA "features: [{names: [u1, u3], dim: 3}]"});
-    check((struct layers){DATA FEATURES, "features: [{names: [u, v*], except: v1}]",
-                          "features.v*.table=v",
-                          DATA "features: [{name: u}, "
-                               "{names: [v*], except: v1, table: v}]"});
+    check((struct layers){
+        DATA FEATURES, "features: [{names: [u, v*], except: v1}]", "features.v*.table=v",
+        DATA "features: [{name: u}, {names: [v*], except: v1, table: v}]"});
 }
 
 static void the_last_dim_of_a_table_wins(void **state)
@@ -154,11 +153,11 @@ static void one_file_may_join_a_log_twice(void **state)
     (void)state;
 #define LIKES "{files: e, key: k, where: like, events: {wait: 1 h, flag: liked}}"
 #define BUYS "{files: e, key: k, where: buy, events: {wait: 1 h, flag: bought}}"
-    check((struct layers){FEATURES
-                          "data: {train: a, time: t, joins: [{files: s, key: k}]}",
-                          "data: {joins: [" LIKES ", " BUYS "]}", NULL,
-                          FEATURES "data: {train: a, time: t, "
-                                   "joins: [{files: s, key: k}, " LIKES ", " BUYS "]}"});
+    check((struct layers){
+        FEATURES "data: {train: a, time: t, joins: [{files: s, key: k}]}",
+        "data: {joins: [" LIKES ", " BUYS "]}", NULL,
+        FEATURES "data: {train: a, time: t, joins: [{files: s, key: k}, " LIKES ", " BUYS
+                 "]}"});
 }
 
 static void set_reaches_names_with_dots(void **state)

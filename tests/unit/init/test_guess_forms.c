@@ -132,8 +132,7 @@ static void test_json(void **state)
     for (int i = 0; i < 400; i++)
         guess_line(f,
                    "{\"click\": %d, \"likes\": {\"t%d\": 0.5, \"t%d\": 1}, \"size\": "
-                   "{\"w\": %d, "
-                   "\"h\": %d}%s}",
+                   "{\"w\": %d, \"h\": %d}%s}",
                    guess_click(i), i % 20, 20 + i % 9, i % 3, i % 5,
                    i % 4 ? "" : ", \"coupon\": \"a\"");
     guess_good(f, "click");

@@ -189,8 +189,8 @@ static void files_that_begin_alike_are_different(void **state)
     shell("cd logs && seq 99999 >c && (seq 99998 && echo x && seq 9) >d && "
           "(seq 5 99999 && echo 999999) >e");
     assert_gives(f, "c@0 d@0 e@0 ");
-    shell("cd logs && mkdir d=1 d=2 && echo x >d=1/a && echo x >d=2/a && touch -d @1 "
-          "d=1/a");
+    shell(
+        "cd logs && mkdir d=1 d=2 && echo x >d=1/a && echo x >d=2/a && touch -d @1 d=1/a");
     assert_gives(f, "d=1/a@0 d=2/a@0 ");
 }
 
@@ -238,8 +238,8 @@ static void a_done_file_that_came_first_completes_nothing(void **state)
     f->cfg.complete = COMPLETE_AUTO;
     shell("mkdir logs/1 && touch logs/1/_SUCCESS");
     assert_gives(f, "");
-    shell("sleep 0.02 && cd logs/1 && echo a >.a && touch -d @1 .a && mv .a a && echo b "
-          ">b");
+    shell(
+        "sleep 0.02 && cd logs/1 && echo a >.a && touch -d @1 .a && mv .a a && echo b >b");
     assert_gives(f, "");
     f->cfg.settle_s = 0;
     assert_gives(f, "1/a@0+1/b@0 ");

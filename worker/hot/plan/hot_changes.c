@@ -457,9 +457,8 @@ static enum status compare_all(struct comparing *g)
     c->reading.name = "data";
     if (g->other_reading)
         say(g, &c->reading, "kept", true,
-            "`%s` changed, so an id that is read differently starts without its "
-            "embedding "
-            "row; the plan shows the share of ids that have one",
+            "`%s` changed, so an id that is read differently starts without its embedding row; "
+            "the plan shows the share of ids that have one",
             g->other_reading);
     for (size_t i = 0; i < c->now->n_features; i++) TRY(compare_feature(g, i));
     for (size_t k = 0; k < g->settings->n_tasks; k++) TRY(compare_task(g, k));

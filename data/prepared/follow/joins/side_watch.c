@@ -294,8 +294,7 @@ static enum status check_whole(const struct side_files *f,
     if (f->open_line && !current->open_line)
         return error_set(
             err, ST_DATA,
-            "it ends within a line and may be cut off; if it is whole, create "
-            "%s.done",
+            "it ends within a line and may be cut off; if it is whole, create %s.done",
             f->v[0]);
     return ST_OK;
 }
