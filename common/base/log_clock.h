@@ -85,7 +85,7 @@ enum time_verdict {
 double log_clock_now(const struct log_clock *c);
 /* Times within so many seconds of the clock are near it: two hours, or three recent steps. */
 double log_clock_reach(const struct log_clock *c);
-/* Whether several deliveries have borne the clock out. */
+/* Whether several deliveries have agreed with the clock. */
 bool log_clock_is_confirmed(const struct log_clock *c);
 /* Whether a time far from it has come since it last advanced. */
 bool log_clock_is_doubted(const struct log_clock *c);

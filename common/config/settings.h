@@ -178,7 +178,7 @@ struct join_cfg {
 /* Whether the column is one of those that the side table is joined on. */
 bool join_has_key(const struct join_cfg *join, const char *column);
 
-/* A column made of the rows before a row (data/feature/counters/state.h). Durations are in
+/* A column made of the rows before a row (data/counters/arithmetic/state.h). Durations are in
  * seconds, and 0 where they are not given. */
 enum counter_gives { COUNTER_ROWS, COUNTER_SECONDS, COUNTER_SESSION };
 enum counter_kind { COUNTER_COUNT, COUNTER_SUM, COUNTER_MEAN, COUNTER_LIST };
@@ -251,7 +251,7 @@ struct data_cfg {
     struct counter_cfg *counters;
     size_t n_counters;
     enum eval_counters eval_counters;
-    /* From a checkpoint: what the counters go on from (data/raw/join/counter_past.h); or NULL. */
+    /* From a checkpoint: what the counters go on from (data/counters/snapshots.h); or NULL. */
     const struct counter_past *counter_past;
     struct text_cfg user; /* column of the user whose events a request may bring */
     struct slot_cfg slot;

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
-#include "data/feature/counters/reader.h"
+#include "data/counters/arithmetic/reader.h"
 #include "data/feature/schema_plan.h"
 
 bool schema_column_is_list(const struct schema *s, size_t column)

@@ -5,7 +5,7 @@
 #include "common/base/mem.h"
 #include "common/config/seen.h"
 #include "common/math/target.h"
-#include "data/feature/counters/key.h"
+#include "data/counters/arithmetic/key.h"
 #include "data/feature/schema_plan.h"
 
 /* Texts carry their length, so that no text can look like two. */

@@ -15,23 +15,18 @@ mtps_library(raw
     ${embedded} raw.c raw_bad.c raw_columns.c raw_files.c raw_missing_column.c raw_names.c
     raw_path.c raw_range.c raw_reader.c schema_check.c
     convert/raw_command.c convert/raw_convert.c convert/raw_items.c
-    counts/counts.c counts/counts_groups.c counts/counts_lookup.c counts/counts_stored.c
-    counts/counts_past.c counts/counts_time.c counts/group_log.c
     format/plain_row.c format/plain_row_avx512.c
     format/raw_boundary.c format/raw_cells.c format/raw_csv.c format/raw_json.c format/raw_lists.c format/raw_slot.c
     format/raw_sparse.c format/raw_split.c format/raw_text_rows.c
     io/source_archive.c io/source_compress.c io/source_decode.c io/source_file.c io/source_foreign.c
     io/source_guard.c io/source_gzip.c io/source_hash.c io/source_input.c io/source_lines.c
     io/source_readahead.c
-    join/counter_history.c join/counter_lines.c join/counter_pieces.c join/counter_plan.c
-    join/counter_merge.c join/counter_past.c join/counter_scan.c join/counter_timeline.c join/counter_values.c
-    join/counter_warnings.c join/events.c join/join_warnings.c join/list_stats.c join/moments.c
-    join/raw_counters.c join/raw_join.c join/record_exchange.c join/spool.c join/stored_stats.c
+    join/events.c join/join_warnings.c join/list_stats.c join/moments.c join/raw_join.c join/row_time.c
+    join/side_index.c join/stored_stats.c join/stretches.c
     listing/listing.c listing/names.c listing/storage.c listing/table_log.c listing/tables.c
     listing/storage_changes.c listing/storage_objects.c
     objects/name_guess.c objects/object_patience.c objects/object_reader.c objects/object_tree.c
     objects/prefix_plan.c objects/prefix_watch.c
-    join/row_time.c join/side_index.c join/stretches.c
     parquet/arrow_batch.c parquet/arrow_rows.c parquet/arrow_text.c parquet/parquet_decoder.c
     parquet/parquet_file.c parquet/parquet_sparse.c parquet/raw_parquet.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::remote

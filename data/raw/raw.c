@@ -11,10 +11,10 @@
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
+#include "data/counters/finished/finished_counts.h"
+#include "data/counters/followed/followed_counts.h"
 #include "data/feature/values/values.h"
-#include "data/raw/counts/counts_lookup.h"
 #include "data/raw/join/events.h"
-#include "data/raw/join/raw_counters.h"
 #include "data/raw/join/raw_join.h"
 #include "data/raw/join/row_time.h"
 #include "data/raw/raw_range.h"
@@ -42,12 +42,18 @@ struct joined {
 
 /* The counters of an open raw. */
 struct counted {
-    struct raw_counters *table; /* NULL: nobody needs any */
-    size_t *which;              /* [n] of data->counters */
-    enum column_use *uses;      /* [n] */
+    size_t *which;         /* [n] of data->counters */
+    enum column_use *uses; /* [n] */
     size_t n;
-    struct raw_counters_cursor place;
-    struct raw_counters_row row; /* the current one */
+    struct finished_counts_row row; /* the current one */
+    /* A row of a finished log finds its values by its line. */
+    struct finished_counts *table;
+    struct finished_counts_cursor place;
+    /* A row of a followed log finds them by its groups and times, which are read from these columns. */
+    const char *const *columns;
+    size_t n_columns;
+    struct counter_reader *reader;
+    struct counter_reading *reading;
 };
 
 struct raw {
@@ -62,10 +68,9 @@ struct raw {
     struct counted counted;
     struct name_index known, wanted; /* columns by name, while plan() runs */
     struct owned_column *columns;
-    size_t n, n_asked; /* the columns that were asked for, then those of `moments` and `lookup` */
+    size_t n, n_asked; /* the columns that were asked for, then those of `moments` and `counted` */
     bool *absent;      /* [n_asked] of raw_open_uncounted(), while it runs; or NULL */
     const struct raw_followed *followed; /* or NULL */
-    struct counts_lookup lookup;         /* of followed counters */
     struct moments moments;              /* of event logs; a shared reader has a view of them */
     struct moment_scratch scratch;
     struct moment *now; /* [moments.n] of the current row */
@@ -99,9 +104,10 @@ void raw_close(struct raw *r)
     }
     if (!r->shared) moments_close(&r->moments);
     moment_scratch_close(&r->scratch);
-    counts_lookup_close(&r->lookup);
-    if (!r->shared) raw_counters_destroy(r->counted.table);
-    raw_counters_cursor_close(&r->counted.place);
+    counter_reading_destroy(r->counted.reading);
+    if (!r->shared) counter_reader_destroy(r->counted.reader);
+    if (!r->shared) finished_counts_destroy(r->counted.table);
+    finished_counts_cursor_close(&r->counted.place);
     for (size_t i = 0; r->counted.row.cells && i < r->counted.n; i++)
         counter_cell_close(&r->counted.row.cells[i]);
     arena_close(&r->arena);
@@ -121,11 +127,11 @@ static enum status allocate(struct raw *r, struct error *err)
     ARENA_ARRAY(&r->arena, r->side, n_joins);
     ARENA_ARRAY(&r->arena, r->happened, n_joins);
     ARENA_ARRAY(&r->arena, r->now, r->moments.n);
-    ARENA_ARRAY(&r->arena, r->counted.which, r->data->n_counters);
     ARENA_ARRAY(&r->arena, r->counted.uses, r->data->n_counters);
     ARENA_ARRAY(&r->arena, r->counted.row.cells, r->data->n_counters);
     ARENA_ARRAY(&r->arena, r->counted.row.fields, r->data->n_counters);
     TRY(arena_status(&r->arena, "raw columns", err));
+    if (r->counted.reader) TRY(counter_reading_create(r->counted.reader, &r->counted.reading, err));
     for (size_t j = 0; j < n_joins; j++) {
         struct joined *join = &r->joins[j];
         r->side[j] = RAW_NO_MATCH;
@@ -251,21 +257,17 @@ static enum status plan_time(struct raw *r, const struct raw_columns *known, boo
     return ST_OK;
 }
 
-/* The counters come in the order in which want_counter() will number them. */
-static enum status plan_lookup(struct raw *r, const struct raw_columns *known,
-                               const char *const *names, struct error *err)
+static enum status plan_counters(struct raw *r, const struct raw_columns *known,
+                                 const char *const *names, struct error *err)
 {
-    size_t *which, n = 0;
-    ARENA_ARRAY(&r->arena, which, r->data->n_counters + 1);
-    TRY(arena_status(&r->arena, "raw columns", err));
-    for (size_t i = 0; i < r->n_asked; i++) {
-        bool again = name_index_find(&r->wanted, names[i]) != i;
-        if (again || owner_of(r, known, false, names[i]) != COLUMN_OF_COUNTER) continue;
-        while (strcmp(r->data->counters[which[n]].name, names[i]) != 0) which[n]++;
-        n++;
-    }
-    const struct counter_reader_spec spec = {.data = r->data, .which = which, .n = n, .known = known};
-    return counts_lookup_open(&r->lookup, &spec, err);
+    struct counted *c = &r->counted;
+    for (size_t i = 0; i < r->n_asked; i++)
+        if (owner_of(r, known, false, names[i]) == COLUMN_OF_COUNTER) want_counter(r, names[i]);
+    if (!r->followed || !c->n) return ST_OK;
+    const struct counter_reader_spec spec = {.data = r->data, .which = c->which, .n = c->n, .known = known};
+    TRY(counter_reader_create(&spec, &c->reader, err));
+    c->columns = counter_reader_columns(c->reader, &c->n_columns);
+    return ST_OK;
 }
 
 /* ways[n_joins]: for each event log that is wanted, the index of its moment + 1. */
@@ -294,10 +296,10 @@ static enum status borrow_events(struct raw *r, size_t j, struct error *err)
 static enum status plan_moment_columns(struct raw *r, const struct raw_columns *known, bool sparse,
                                        struct error *err)
 {
-    size_t first_counted = r->n - r->lookup.n_columns;
+    size_t first_counted = r->n - r->counted.n_columns;
     for (size_t i = r->n_asked; i < r->n; i++) {
         const char *name = i < first_counted ? r->moments.columns.v[i - r->n_asked]
-                                             : r->lookup.columns[i - first_counted];
+                                             : r->counted.columns[i - first_counted];
         int owner = owner_of(r, known, sparse, name);
         if (owner < -1 || (i < first_counted && is_event_log(r, owner)))
             return error_set(err, ST_USAGE, "column '%s' is part of a key or a time, so it must "
@@ -314,13 +316,14 @@ static enum status plan(struct raw *r, const struct raw_columns *known, bool spa
 {
     size_t *ways;
     ARENA_ARRAY(&r->arena, ways, r->data->n_joins + 1);
+    ARENA_ARRAY(&r->arena, r->counted.which, r->data->n_counters);
     TRY(arena_status(&r->arena, "raw columns", err));
     TRY(name_index_add_all(&r->known, known->names, known->n, err));
     TRY(name_index_add_all(&r->wanted, names, r->n_asked, err));
-    if (r->followed) TRY(plan_lookup(r, known, names, err));
+    TRY(plan_counters(r, known, names, err));
     TRY(plan_moments(r, known, names, r->n_asked, ways, err));
-    TRY(plan_moments(r, known, r->lookup.columns, r->lookup.n_columns, ways, err));
-    r->n = r->n_asked + r->moments.columns.n + r->lookup.n_columns;
+    TRY(plan_moments(r, known, r->counted.columns, r->counted.n_columns, ways, err));
+    r->n = r->n_asked + r->moments.columns.n + r->counted.n_columns;
     TRY(row_time_open(&r->time, r->data, known, err));
     TRY(allocate(r, err));
     for (size_t j = 0; j < r->data->n_joins; j++) {
@@ -469,11 +472,11 @@ bool raw_has_counters(const struct raw *r)
 enum status raw_count(struct raw *r, const struct source_cfg *source,
                       const struct raw_assignment *assignment, bool *cut, struct error *err)
 {
-    const struct raw_counters_spec spec = {r->data, source, r->counted.which, r->counted.n,
+    const struct finished_counts_spec spec = {r->data, source, r->counted.which, r->counted.n,
                                            r->counted.uses};
-    raw_counters_destroy(r->counted.table);
+    finished_counts_destroy(r->counted.table);
     r->counted.table = NULL;
-    return raw_counters_create(&spec, assignment, cut, &r->counted.table, err);
+    return finished_counts_create(&spec, assignment, cut, &r->counted.table, err);
 }
 
 enum status raw_open(const struct data_cfg *data, const struct source_cfg *source,
@@ -482,8 +485,8 @@ enum status raw_open(const struct data_cfg *data, const struct source_cfg *sourc
 {
     struct raw *r = NULL;
     TRY(raw_open_uncounted(data, source, columns, missing, NULL, n, bad, &r, err));
-    const struct raw_counters_spec spec = {data, source, r->counted.which, r->counted.n, NULL};
-    enum status st = spec.n ? raw_counters_of_files(&spec, &r->counted.table, err) : ST_OK;
+    const struct finished_counts_spec spec = {data, source, r->counted.which, r->counted.n, NULL};
+    enum status st = spec.n ? finished_counts_of_files(&spec, &r->counted.table, err) : ST_OK;
     if (st == ST_OK)
         *out = r;
     else
@@ -534,12 +537,13 @@ void raw_allow_plain(struct raw *r)
 static enum status copy_plan(struct raw *to, const struct raw *from, struct error *err)
 {
     TRY(row_time_share(&to->time, &from->time, err));
-    TRY(counts_lookup_share(&to->lookup, &from->lookup, err));
+    to->counted = (struct counted){.n = from->counted.n,
+                                   .table = from->counted.table,
+                                   .n_columns = from->counted.n_columns,
+                                   .reader = from->counted.reader};
     TRY(allocate(to, err));
     memcpy(to->columns, from->columns, from->n * sizeof *from->columns);
     to->direct = from->direct;
-    to->counted.table = from->counted.table;
-    to->counted.n = from->counted.n;
     for (size_t j = 0; j < from->data->n_joins; j++) {
         const struct joined *a = &from->joins[j];
         struct joined *b = &to->joins[j];
@@ -644,7 +648,7 @@ static enum status next_main(struct raw *r, bool *got, struct error *err)
         if (!r->direct) r->row.fields = r->fields;
         r->row.side = r->side;
         r->row.happened = r->happened;
-        if (c->table) TRY(raw_counters_get(c->table, &c->place, &r->row, &c->row, err));
+        if (c->table) TRY(finished_counts_get(c->table, &c->place, &r->row, &c->row, err));
         if (!c->row.fault) return ST_OK;
         bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, c->row.fault,
                            (struct text){0});
@@ -667,7 +671,7 @@ static void gather(struct raw *r, const struct raw_field *main, size_t first, si
 static enum status join_moments(struct raw *r, const struct raw_field *main, struct error *err)
 {
     static const uint32_t sides[] = {[EVENT_NONE] = RAW_NO_MATCH, [EVENT_UNKNOWN] = RAW_UNKNOWN};
-    gather(r, main, r->n_asked, r->n - r->lookup.n_columns);
+    gather(r, main, r->n_asked, r->n - r->counted.n_columns);
     TRY(moments_read(&r->moments, r->fields + r->n_asked, &r->scratch, r->now, err));
     for (size_t j = 0; j < r->data->n_joins; j++) {
         struct joined *join = &r->joins[j];
@@ -678,13 +682,22 @@ static enum status join_moments(struct raw *r, const struct raw_field *main, str
     return ST_OK;
 }
 
-/* Looks up followed counters, which may read events. ST_DATA means a bad row. */
+/* Looks up followed counters, which may read events. ST_DATA means a bad row. The row's own event is
+ * read only to find that out: as in a finished log, a row with an unreadable event was not counted. */
 static enum status join_counts(struct raw *r, const struct raw_field *main, struct error *err)
 {
-    size_t first = r->n - r->lookup.n_columns;
+    struct counted *c = &r->counted;
+    size_t first = r->n - c->n_columns;
     gather(r, main, first, r->n);
-    return counts_lookup_row(&r->lookup, r->followed->counts, r->fields + first, r->happened,
-                             r->counted.row.fields, err);
+    counter_reading_begin(c->reading, r->fields + first, r->happened);
+    for (size_t i = 0; i < c->n; i++) {
+        struct counter_row row;
+        TRY(counter_read_query(c->reading, i, &row, err));
+        TRY(counter_read_event(c->reading, i, &row, err));
+        const struct counter_value value = followed_counts_find(r->followed->counts, row.key, row.event.time);
+        TRY(counter_cell_set(&c->row.cells[i], &value, COLUMN_TEXT, &c->row.fields[i], err));
+    }
+    return ST_OK;
 }
 
 /* The next main row whose moments can be read, with its joins. */
@@ -695,7 +708,7 @@ static enum status next_joined(struct raw *r, bool *got, struct error *err)
         if (!*got) return ST_OK;
         enum status st = r->data->n_joins ? join_row(r, raw_reader_fields(r->main), &why) : ST_OK;
         if (st == ST_OK && r->moments.n) st = join_moments(r, raw_reader_fields(r->main), &why);
-        if (st == ST_OK && r->lookup.n) st = join_counts(r, raw_reader_fields(r->main), &why);
+        if (st == ST_OK && r->counted.reader) st = join_counts(r, raw_reader_fields(r->main), &why);
         if (st != ST_DATA) return st == ST_OK ? st : error_set(err, st, "%s", why.text);
         bad_rows_add_after(r->bad, r->row.file, r->row.offset, r->row.line, 0, why.text,
                            (struct text){0});

@@ -134,7 +134,7 @@ struct raw_followed {
     struct raw_columns columns;  /* of the log and its joins */
     /* [n_joins] the table of each event log; NULL: the files of `data` are read whole */
     struct events *const *events;
-    const struct counts *counts;
+    const struct followed_counts *counts;
 };
 /* Like raw_open(), but events and counts are looked up there instead of being read. */
 enum status raw_open_followed(const struct raw_followed *f, const struct source_cfg *source,

@@ -4,7 +4,7 @@
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
 #include "common/config/config.h"
-#include "data/feature/counters/reader.h"
+#include "data/counters/arithmetic/reader.h"
 #include "data/feature/expr/expr.h"
 #include "data/feature/schema_plan.h"
 #include "data/raw/raw.h"

@@ -1,6 +1,6 @@
 /* The model card's section about counters: what each one means, and who must compute it. */
 #include "common/config/seen.h"
-#include "data/feature/counters/reader.h"
+#include "data/counters/arithmetic/reader.h"
 #include "serve/export/export_impl.h"
 
 static void put_kind(struct buffer *b, const struct counter_cfg *c)

@@ -9,11 +9,11 @@
 #include "common/config/config.h"
 #include "common/config/seen.h"
 #include "common/config/tree/flow.h"
-#include "data/feature/counters/key.h"
-#include "data/feature/counters/reader.h"
+#include "data/counters/arithmetic/key.h"
+#include "data/counters/arithmetic/reader.h"
 #include "data/prepared/fit/carried.h"
 #include "data/prepared/follow/joins/join_state.h"
-#include "data/raw/join/raw_counters.h"
+#include "data/counters/finished/finished_counts.h"
 #include "serve/export/export_impl.h"
 
 /* Those of data.counters, and the one that retrieve.seen may add. */
@@ -196,7 +196,8 @@ static enum status list_group(void *listing, uint64_t key, struct text state,
     return state_lists_add(l->lists, l->counter, key, state, err);
 }
 
-enum status export_states_of_counts(const struct export *e, const struct counts *counts,
+enum status export_states_of_counts(const struct export *e,
+                                    const struct followed_counts *counts,
                                     bool only_changed, struct state_lists *out,
                                     struct error *err)
 {
@@ -204,9 +205,9 @@ enum status export_states_of_counts(const struct export *e, const struct counts 
     for (size_t i = 0; i < out->n; i++) {
         size_t counter = e->counters.which[i];
         if (counter_is_untimed(e->counters.v[i])) continue;
-        TRY(counts_visit(counts, counter, only_changed, list_group,
-                         &(struct listing){out, i}, err));
-        out->until = fmax(out->until, counts_until(counts, counter));
+        TRY(followed_counts_visit(counts, counter, only_changed, list_group,
+                                  &(struct listing){out, i}, err));
+        out->until = fmax(out->until, followed_counts_until(counts, counter));
     }
     return ST_OK;
 }
@@ -279,19 +280,19 @@ enum status export_states_of_files(const struct export *e, const struct data_cfg
     for (size_t i = 0; i < e->counters.n; i++)
         if (!counter_is_untimed(e->counters.v[i]))
             timed[n_timed++] = e->counters.which[i];
-    const struct raw_counters_states spec = {.data = data,
-                                             .which = timed,
-                                             .n = n_timed,
-                                             .sources = sources,
-                                             .n_sources = n,
-                                             .before = &before,
-                                             .where = where.text ? &where : NULL,
-                                             .take = list_final_state,
-                                             .arg = &listing};
+    const struct finished_counts_states spec = {.data = data,
+                                                .which = timed,
+                                                .n = n_timed,
+                                                .sources = sources,
+                                                .n_sources = n,
+                                                .before = &before,
+                                                .where = where.text ? &where : NULL,
+                                                .take = list_final_state,
+                                                .arg = &listing};
     struct snapshot_times times[MOST_COUNTERS];
     TRY(state_lists_open(e->counters.n, out, err));
     if (!n_timed) return ST_OK;
-    enum status st = raw_counters_final_states(&spec, times, err);
+    enum status st = finished_counts_final_states(&spec, times, err);
     if (st != ST_OK) return error_wrap(err, st, "%s", option_name(e));
     for (size_t i = 0; i < n_timed; i++) out->until = fmax(out->until, times[i].latest);
     return ST_OK;

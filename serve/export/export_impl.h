@@ -92,8 +92,8 @@ void export_close_counters(struct export *e);
 void export_put_counters(const struct export *e, struct buffer *b); /* members of the header */
 bool export_needs_counters(const struct export *e);                 /* that release 0.3.0 does not know */
 /* Their states, from a followed job or from the files that `data` names. Close *out also after a failure. */
-struct counts;
-enum status export_states_of_counts(const struct export *e, const struct counts *counts, bool only_changed,
+struct followed_counts;
+enum status export_states_of_counts(const struct export *e, const struct followed_counts *counts, bool only_changed,
                                     struct state_lists *out, struct error *err) MUST_USE;
 enum status export_states_of_files(const struct export *e, const struct data_cfg *data,
                                    struct state_lists *out, struct error *err) MUST_USE;

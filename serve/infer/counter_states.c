@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "common/config/config.h"
-#include "data/feature/counters/key.h"
-#include "data/feature/counters/state.h"
+#include "data/counters/arithmetic/key.h"
+#include "data/counters/arithmetic/state.h"
 #include "serve/infer/loaded_impl.h"
 
 enum { BLOCK = 32 }; /* keys whose memory is asked for together */

@@ -1,5 +1,5 @@
 /* The states of data.counters that a bundle carries, by the key of their group
- * (docs/internals/bundle-format.md). A state is a run of bytes that only data/feature/counters
+ * (docs/internals/bundle-format.md). A state is a run of bytes that only data/counters/arithmetic
  * interprets. Each file of rows has these sections for a counter:
  *
  *   counter/NAME/directory [2^b + 1]  see lookup_keys.h
@@ -66,7 +66,7 @@ const struct counter_states *counter_states_named(const struct mtps_model *m,
 
 /* The state at a place of one layer. It is inside the sections even if they were not checked. */
 struct text counter_states_at(const struct counter_states *layer, size_t place);
-/* The state of a group, which is safe for the functions of data/feature/counters. It is empty if the
+/* The state of a group, which is safe for the functions of data/counters/arithmetic. It is empty if the
  * group has none, or if a file that was opened without its checks has a damaged one. */
 struct text counter_states_find(const struct counter_states *s, uint64_t key);
 /* The same for keys[n], and faster, because memory is asked for ahead. */

@@ -4,7 +4,7 @@
 #ifndef MTPS_SERVE_INFER_LOADED_HISTORY_H
 #define MTPS_SERVE_INFER_LOADED_HISTORY_H
 
-#include "data/feature/counters/reader.h"
+#include "data/counters/arithmetic/reader.h"
 #include "data/feature/schema_plan.h"
 #include "serve/infer/counter_states.h"
 #include "serve/infer/include/mtps.h"

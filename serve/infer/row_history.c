@@ -1,5 +1,5 @@
 /* Computes the counters of a request's rows with the arithmetic of training
- * (data/feature/counters), so that both give the same bits. */
+ * (data/counters/arithmetic), so that both give the same bits. */
 #include "serve/infer/row_history.h"
 
 #include <assert.h>
@@ -9,9 +9,9 @@
 #include "common/base/compiler.h"
 #include "common/base/smaller.h"
 #include "common/config/late_event.h"
-#include "data/feature/counters/held.h"
-#include "data/feature/counters/key.h"
-#include "data/feature/counters/prior.h"
+#include "data/counters/request/held.h"
+#include "data/counters/arithmetic/key.h"
+#include "data/counters/arithmetic/prior.h"
 #include "data/feature/values/values.h"
 
 /* The latest value of a counter. The rows of a request often have one user and one time. */

@@ -5,7 +5,7 @@
 #define MTPS_SERVE_INFER_ROW_HISTORY_H
 
 #include "serve/infer/meter.h"
-#include "serve/infer/request_events.h"
+#include "data/counters/request/request_events.h"
 
 /* The times t of the first clock with after < t <= until. A row without a time has t = INFINITY. */
 struct valid_times {

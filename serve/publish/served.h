@@ -42,7 +42,7 @@ struct served_comparison {
     const struct settings *settings; /* of the candidate */
     const struct source_cfg *source;
     uint64_t first_row;
-    const struct counts
+    const struct followed_counts
         *counts; /* as in score_rows_spec; NULL: counters start from zero */
     struct paired_scores *tasks; /* [n_tasks], zeroed; receives the result */
 };

@@ -13,7 +13,7 @@
 #include "common/base/os/file.h"
 #include "common/config/tree/flow.h"
 #include "data/prepared/retrieval/histories.h"
-#include "data/raw/counts/counts.h"
+#include "data/counters/followed/followed_counts.h"
 #include "data/raw/raw.h"
 #include "serve/publish/bucket_publisher.h"
 #include "serve/publish/compactor.h"
@@ -154,7 +154,7 @@ enum status version_writer_list_counters(const struct version_writer *w,
     TRY(source.counts ? export_states_of_counts(model, source.counts, !all, out, err)
                       : export_states_of_files(model, source.data, out, err));
     TRY(export_add_histories(model, source.histories, !all, out, err));
-    if (source.counts) counts_restart_changes(source.counts);
+    if (source.counts) followed_counts_restart_changes(source.counts);
     histories_restart_changes(source.histories);
     return ST_OK;
 }

@@ -47,9 +47,9 @@ enum status version_writer_take_catalogue(struct version_writer *w,
                                           struct error *err) MUST_USE;
 /* Where the states of counters come from. */
 struct counter_source {
-    struct counts *counts;       /* of a followed job; else NULL, and ... */
-    const struct data_cfg *data; /* ... they are computed from its files */
-    struct histories *histories; /* of the lists without times */
+    struct followed_counts *counts; /* of a followed job; else NULL, and ... */
+    const struct data_cfg *data;    /* ... they are computed from its files */
+    struct histories *histories;    /* of the lists without times */
 };
 /* With publish.with_counters, copies all states or those that have changed since the last call.
  * Close *out also after a failure. */

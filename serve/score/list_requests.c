@@ -7,7 +7,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/config/seen.h"
-#include "data/feature/counters/key.h"
+#include "data/counters/arithmetic/key.h"
 #include "data/feature/values/values.h"
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/score_rows.h"

@@ -37,7 +37,7 @@ struct score_rows_spec {
      * any. Otherwise counters are computed from the files, as in training, and are sent. */
     bool as_requests;
     /* Or NULL. The files are the current delivery of a followed log, and their counters have its values. */
-    const struct counts *counts;
+    const struct followed_counts *counts;
     const char *const *keep; /* columns whose text is kept */
     size_t n_keep;
     const char *keep_option; /* who asks for them: "--keep" */

@@ -29,7 +29,7 @@ target_compile_definitions(fuzz_body PRIVATE FUZZ_BUNDLES="${CMAKE_CURRENT_SOURC
 mtps_fuzz(bundle serve LINK mtps::infer_core mtps::math)
 mtps_fuzz(catalogue data/prepared LINK mtps::prepared)
 mtps_fuzz(config common/config LINK mtps::config MORE ${CMAKE_SOURCE_DIR}/configs ${CMAKE_SOURCE_DIR}/configs/blocks)
-mtps_fuzz(counter data/feature LINK mtps::raw m)
+mtps_fuzz(counter data/counters LINK mtps::raw m)
 mtps_fuzz(table_log data/raw LINK mtps::raw)
 mtps_fuzz(expression data/feature LINK mtps::feature)
 mtps_fuzz(journal worker LINK mtps::worker)

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "data/feature/counters/key.h"
-#include "data/feature/counters/prior.h"
-#include "data/feature/counters/rows.h"
-#include "data/raw/join/counter_past.h"
+#include "data/counters/arithmetic/key.h"
+#include "data/counters/arithmetic/prior.h"
+#include "data/counters/arithmetic/rows.h"
+#include "data/counters/snapshots.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/counter_kinds.h"
 

@@ -31,19 +31,19 @@ static void read_joins(const struct pass_record *pass)
  * of a pass. */
 static void read_counts(const struct data_cfg *data, struct text bytes)
 {
-    struct counts *counts;
+    struct followed_counts *counts;
     struct buffer head = {0};
     struct text none;
-    FUZZ_CHECK(counts_create(data, &counts, NULL) == ST_OK);
-    FUZZ_CHECK(counts_save(counts, &head, &none, NULL) == ST_OK);
-    enum status st = counts_load(counts, bytes, bytes, NULL);
+    FUZZ_CHECK(followed_counts_create(data, &counts, NULL) == ST_OK);
+    FUZZ_CHECK(followed_counts_save(counts, &head, &none, NULL) == ST_OK);
+    enum status st = followed_counts_load(counts, bytes, bytes, NULL);
     FUZZ_CHECK(st == ST_OK || st == ST_DATA);
-    counts_destroy(counts);
-    FUZZ_CHECK(counts_create(data, &counts, NULL) == ST_OK);
-    st = counts_load(counts, (struct text){head.text, head.n}, bytes, NULL);
-    if (st == ST_OK) st = counts_commit(counts, bytes, NULL);
+    followed_counts_destroy(counts);
+    FUZZ_CHECK(followed_counts_create(data, &counts, NULL) == ST_OK);
+    st = followed_counts_load(counts, (struct text){head.text, head.n}, bytes, NULL);
+    if (st == ST_OK) st = followed_counts_commit(counts, bytes, NULL);
     FUZZ_CHECK(st == ST_OK || st == ST_DATA);
-    counts_destroy(counts);
+    followed_counts_destroy(counts);
     buffer_close(&head);
 }
 

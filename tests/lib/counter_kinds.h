@@ -1,4 +1,4 @@
-/* A counter of each kind of state, for tests of data/feature/counters. */
+/* A counter of each kind of state, for tests of data/counters/arithmetic. */
 #ifndef MTPS_TESTS_LIB_COUNTER_KINDS_H
 #define MTPS_TESTS_LIB_COUNTER_KINDS_H
 

@@ -140,7 +140,7 @@ enum status contest_read(struct follow_run *f, struct contest *out, struct error
 /* The rows on which the models are compared. */
 struct trial_rows {
     struct file_entries files;
-    const struct counts *counts; /* as in a served_comparison */
+    const struct followed_counts *counts; /* as in a served_comparison */
 };
 
 /* Counters that start from zero would favour a model from the log's first days. A new pass still

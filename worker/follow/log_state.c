@@ -152,7 +152,7 @@ enum status log_state_list(struct log_state *s, struct session *session,
     if (evicts(settings))
         arrays[(*n)++] = (struct named_array){
             TIMELINE_ARRAY, DTYPE_U8, timeline_bytes(s->timeline), 0, 0, s->timeline};
-    if (session->spec.carried && !counts_need_past(join_state_counts(s->joins)))
+    if (session->spec.carried && !followed_counts_need_past(join_state_counts(s->joins)))
         session->spec.carried->before = (struct carried_states){0};
     if (s->erasure.mark) arrays[(*n)++] = ckpt_erasure_array(&s->erasure);
     s->saved_clock.clock = *join_state_clock(s->joins);

@@ -8,7 +8,7 @@
 #include "common/base/log.h"
 #include "common/config/config.h"
 #include "common/config/seen.h"
-#include "data/feature/counters/key.h"
+#include "data/counters/arithmetic/key.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/fit/lists.h"
 #include "data/prepared/follow/joins/join_state.h"
@@ -65,12 +65,13 @@ static enum status list_group(void *groups, uint64_t key, struct text state,
     return b->failed ? mem_error(err, "the states of counters", b->n) : ST_OK;
 }
 
-static enum status add_counts(struct inheriting *g, const struct counts *counts, size_t i,
-                              struct error *err)
+static enum status add_counts(struct inheriting *g, const struct followed_counts *counts,
+                              size_t i, struct error *err)
 {
-    const struct snapshot_times times = {NAN, NAN, counts_until(counts, i), NAN, 0, 0};
+    const struct snapshot_times times = {NAN, NAN, followed_counts_until(counts, i),
+                                         NAN, 0,   0};
     struct buffer groups = {0};
-    enum status st = counts_visit(counts, i, false, list_group, &groups, err);
+    enum status st = followed_counts_visit(counts, i, false, list_group, &groups, err);
     if (st == ST_OK)
         st = counter_past_add(&g->then->data.counters[i], times,
                               (struct text){groups.text, groups.n},
@@ -100,7 +101,7 @@ static enum status count_old_files(struct inheriting *g, struct raw_columns *col
 {
     const struct data_cfg *data = &g->then->data;
     size_t *which = arena_take(g->then->arena, data->n_counters, sizeof *which);
-    struct raw_counters_states spec = {.data = data, .which = which};
+    struct finished_counts_states spec = {.data = data, .which = which};
     if (!which) return mem_error(err, "counters", data->n_counters);
     /* A command or the standard input would give other rows today. */
     if (source_is_command(&data->train) || !strcmp(data->train.files.v[0], SOURCE_STREAM))

@@ -60,7 +60,7 @@ struct publish_request {
     /* Its joins name the files of the side tables; NULL: the session's. */
     const struct data_cfg *side_tables;
     /* The counters of a followed job; NULL: they are computed from the session's files. */
-    struct counts *counts;
+    struct followed_counts *counts;
 };
 /* Call it while the servers have no step to do (trainer_settle). It fails only if a server
  * is lost. Any other failure is a notice, which lasts until a version is written. */

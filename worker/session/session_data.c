@@ -11,7 +11,7 @@
 #include "data/prepared/fit/lists.h"
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/objects/object_patience.h"
-#include "data/raw/join/counter_warnings.h"
+#include "data/counters/warnings.h"
 #include "data/raw/schema_check.h"
 #include "model/assemble/describe.h"
 #include "worker/session/data_warnings.h"
@@ -287,7 +287,7 @@ static enum status count_states(struct session *s, struct error *err)
     struct carried *c = s->spec.carried;
     if (!c || !counters_read_earlier_rows(data)) return ST_OK;
     size_t *which = arena_take(s->schema->arena, data->n_counters, sizeof *which);
-    struct raw_counters_states spec = {
+    struct finished_counts_states spec = {
         .data = data, .which = which, .team = s->team, .progress = on_counting, .arg = s};
     TRY(team_agree(s->team, which ? ST_OK : mem_error(err, "counters", data->n_counters),
                    err));

@@ -1,5 +1,5 @@
 /* The rules between the keys of data.counters. Those that need the columns of the data are in
- * data/feature/counters/reader.c. */
+ * data/counters/arithmetic/reader.c. */
 #include <math.h>
 #include <string.h>
 

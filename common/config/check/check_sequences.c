@@ -1,5 +1,5 @@
 /* The list counters that stand side by side in a `sequence` block. Those that count the same rows
- * are aligned: place k of each then comes from one row (data/feature/counters/state.h). */
+ * are aligned: place k of each then comes from one row (data/counters/arithmetic/state.h). */
 #include <string.h>
 
 #include "common/config/config.h"

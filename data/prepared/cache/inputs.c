@@ -11,7 +11,7 @@
 #include "data/prepared/dataset_impl.h"
 #include "data/raw/convert/raw_convert.h"
 #include "data/raw/io/source_input.h"
-#include "data/raw/join/counter_history.h"
+#include "data/counters/finished/history.h"
 #include "data/raw/join/stored_stats.h"
 #include "data/raw/parquet/parquet_file.h"
 

@@ -11,7 +11,7 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/config/config.h"
-#include "data/feature/counters/key.h"
+#include "data/counters/arithmetic/key.h"
 #include "data/prepared/fit/mark_columns.h"
 #include "data/prepared/rows/packed.h"
 
@@ -212,7 +212,7 @@ bool carried_is_computed(const struct raw_columns *columns, const struct counter
 }
 
 struct counting_files {
-    const struct raw_counters_states *spec;
+    const struct finished_counts_states *spec;
     struct buffer *groups;        /* [data->n_counters] of this member */
     struct buffer *marks;         /* the same */
     struct snapshot_times *times; /* [spec->n] */
@@ -251,7 +251,7 @@ static void add_own_bytes(void *counting, void *sum)
 static enum status tell_progress(void *arg, double bytes, uint64_t rows,
                                  struct error *err)
 {
-    const struct raw_counters_states *spec = ((struct counting_files *)arg)->spec;
+    const struct finished_counts_states *spec = ((struct counting_files *)arg)->spec;
     return spec->progress ? spec->progress(spec->arg, bytes, rows, err) : ST_OK;
 }
 
@@ -324,21 +324,21 @@ static enum status move_to_leader(const struct team *team, struct buffer *own,
 static enum status count_files(struct counting_files *g, struct buffer *out,
                                struct error *err)
 {
-    const struct raw_counters_states *asked = g->spec;
+    const struct finished_counts_states *asked = g->spec;
     const struct source_cfg *train = &asked->data->train;
-    const struct raw_counters_states spec = {.data = asked->data,
-                                             .which = asked->which,
-                                             .n = asked->n,
-                                             .sources = &train,
-                                             .n_sources = 1,
-                                             .team = asked->team,
-                                             .most_pending = MOST_PENDING_EVENTS,
-                                             .take = list_group,
-                                             .take_mark = list_mark,
-                                             .columns = g->columns,
-                                             .progress = tell_progress,
-                                             .arg = g};
-    TRY(raw_counters_final_states(&spec, g->times, err));
+    const struct finished_counts_states spec = {.data = asked->data,
+                                                .which = asked->which,
+                                                .n = asked->n,
+                                                .sources = &train,
+                                                .n_sources = 1,
+                                                .team = asked->team,
+                                                .most_pending = MOST_PENDING_EVENTS,
+                                                .take = list_group,
+                                                .take_mark = list_mark,
+                                                .columns = g->columns,
+                                                .progress = tell_progress,
+                                                .arg = g};
+    TRY(finished_counts_final_states(&spec, g->times, err));
     TRY(team_fold(spec.team, &g->all_bytes, sizeof g->all_bytes, add_own_bytes, g, err));
     if (g->all_bytes > g->most_bytes) return ST_OK;
     for (size_t i = 0; i < spec.n; i++) {
@@ -351,7 +351,7 @@ static enum status count_files(struct counting_files *g, struct buffer *out,
 }
 
 /* Sets *bytes to the size of the states, and appends nothing if that exceeds `most_bytes`. */
-static enum status count_up_to(const struct raw_counters_states *spec,
+static enum status count_up_to(const struct finished_counts_states *spec,
                                const struct buffer *columns, uint64_t most_bytes,
                                struct buffer *out, uint64_t *bytes, struct error *err)
 {
@@ -378,7 +378,7 @@ static enum status count_up_to(const struct raw_counters_states *spec,
 }
 
 enum status carried_count(const struct settings *s,
-                          const struct raw_counters_states *spec, struct buffer *out,
+                          const struct finished_counts_states *spec, struct buffer *out,
                           struct error *err)
 {
     uint64_t bytes;
@@ -391,7 +391,8 @@ enum status carried_count(const struct settings *s,
 
 /* ---- the cache ---- */
 
-static void name_in_cache(const struct carried *c, const struct raw_counters_states *spec,
+static void name_in_cache(const struct carried *c,
+                          const struct finished_counts_states *spec,
                           const struct buffer *columns, const char *digest,
                           char out[PATH_MAX])
 {
@@ -435,7 +436,8 @@ static void add_own_answer(void *carried, void *is_known)
     *(bool *)is_known |= ((const struct carried *)carried)->after.stored.n > 0;
 }
 
-static enum status finish_with(struct carried *c, const struct raw_counters_states *spec,
+static enum status finish_with(struct carried *c,
+                               const struct finished_counts_states *spec,
                                const struct buffer *columns, const char *digest,
                                struct error *err)
 {
@@ -468,7 +470,7 @@ static enum status finish_with(struct carried *c, const struct raw_counters_stat
 }
 
 enum status carried_finish(struct carried *c, const struct settings *s,
-                           const struct raw_counters_states *spec, const char *digest,
+                           const struct finished_counts_states *spec, const char *digest,
                            struct error *err)
 {
     bool is_known = false;

@@ -1,12 +1,12 @@
 /* What a run carries in its checkpoints for itself and for the runs that start from it, besides the
- * model: the states of its counters (data/raw/join/counter_past.h), and the ids that `mtps forget`
+ * model: the states of its counters (data/counters/snapshots.h), and the ids that `mtps forget`
  * has erased from it or from an earlier run. */
 #ifndef MTPS_DATA_PREPARED_FIT_CARRIED_H
 #define MTPS_DATA_PREPARED_FIT_CARRIED_H
 
 #include "common/base/mem.h"
 #include "common/store/ckpt/ckpt_erasure.h"
-#include "data/raw/join/raw_counters.h"
+#include "data/counters/finished/finished_counts.h"
 
 /* Snapshots, as an array of a checkpoint. It is absent if `stored` is empty. */
 struct carried_states {
@@ -56,14 +56,14 @@ bool carried_is_computed(const struct raw_columns *columns,
  * of data.train. Only `data`, `which`, `n`, `team`, `progress` and `arg` of the spec are read.
  * `data` is the member of a struct settings, whose features and tasks say what tells rows apart. */
 enum status carried_count(const struct settings *s,
-                          const struct raw_counters_states *spec, struct buffer *out,
+                          const struct finished_counts_states *spec, struct buffer *out,
                           struct error *err) MUST_USE;
 
 /* Collective. Sets the leader's `after` in this way, unless it has one or the states exceed
  * data.join_memory. The result is kept in data.cache under the digest of the training data, if that
  * is not NULL. */
 enum status carried_finish(struct carried *c, const struct settings *s,
-                           const struct raw_counters_states *spec, const char *digest,
+                           const struct finished_counts_states *spec, const char *digest,
                            struct error *err) MUST_USE;
 
 /* The time of the latest row that the snapshots of these counters hold, or NaN. */

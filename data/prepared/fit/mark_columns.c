@@ -72,7 +72,7 @@ static enum status choose_of_counter(struct column_choice *c,
 }
 
 static enum status choose_columns(struct column_choice *c, const struct settings *s,
-                                  const struct raw_counters_states *spec,
+                                  const struct finished_counts_states *spec,
                                   struct error *err)
 {
     choose_column(c, s->data.user.text);
@@ -98,7 +98,7 @@ static bool has_all(struct column_choice *c, struct text names)
 
 /* The columns of the earlier run stay while the files have them, so that its marks stay valid. */
 static enum status list_columns(const struct settings *s,
-                                const struct raw_counters_states *spec,
+                                const struct finished_counts_states *spec,
                                 struct buffer *out, struct error *err)
 {
     const struct counter_past *past = spec->data->counter_past;
@@ -118,8 +118,8 @@ static enum status list_columns(const struct settings *s,
 }
 
 enum status mark_columns_find(const struct settings *s,
-                              const struct raw_counters_states *spec, struct buffer *out,
-                              struct error *err)
+                              const struct finished_counts_states *spec,
+                              struct buffer *out, struct error *err)
 {
     enum status st =
         spec->n && !team_self(spec->team) ? list_columns(s, spec, out, err) : ST_OK;

@@ -3,7 +3,7 @@
 #include "common/base/hash.h"
 #include "common/config/seen.h"
 #include "data/feature/values/values.h"
-#include "data/raw/join/counter_past.h"
+#include "data/counters/snapshots.h"
 #include "data/prepared/dataset_impl.h"
 
 #define WHAT "collecting the catalogue"

@@ -9,7 +9,7 @@
 #include "common/base/hash.h"
 #include "common/config/config.h"
 #include "common/config/seen.h"
-#include "data/feature/counters/key.h"
+#include "data/counters/arithmetic/key.h"
 #include "data/feature/feature.h"
 #include "data/prepared/rows/packed.h"
 

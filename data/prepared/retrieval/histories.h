@@ -17,7 +17,7 @@
 #include <math.h>
 
 #include "common/base/containers/sets.h"
-#include "data/feature/counters/reader.h"
+#include "data/counters/arithmetic/reader.h"
 
 /* The array of a checkpoint, of type DTYPE_U8, that has the bytes of histories_pack(). */
 #define HISTORIES_ARRAY "histories"
@@ -89,7 +89,7 @@ static inline bool histories_has_seen(const struct group_history *g, size_t j,
 /* For the seen items: whether a row of this group and id has been learnt. */
 bool histories_have_learnt(const struct counter_histories *c, uint64_t group,
                            struct text id);
-/* Appends the state that a bundle has for the i-th group (data/feature/counters/state.h), or nothing
+/* Appends the state that a bundle has for the i-th group (data/counters/arithmetic/state.h), or nothing
  * if it is empty. It has what a row of this moment has seen, which is everything for INFINITY. */
 void histories_state(const struct counter_histories *c, size_t i, double moment,
                      struct buffer *out);

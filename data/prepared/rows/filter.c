@@ -6,7 +6,7 @@
 
 #include "common/base/hash.h"
 #include "common/config/seen.h"
-#include "data/feature/counters/key.h"
+#include "data/counters/arithmetic/key.h"
 #include "data/feature/negatives.h"
 #include "data/feature/values/values.h"
 

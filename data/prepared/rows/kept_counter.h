@@ -3,7 +3,7 @@
 #ifndef MTPS_DATA_PREPARED_ROWS_KEPT_COUNTER_H
 #define MTPS_DATA_PREPARED_ROWS_KEPT_COUNTER_H
 
-#include "data/feature/counters/reader.h"
+#include "data/counters/arithmetic/reader.h"
 #include "data/prepared/rows/page.h"
 
 /* What a prepared row has in place of a list without times, as a list of two keys. A row without

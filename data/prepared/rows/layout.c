@@ -8,7 +8,7 @@
 #include "common/config/config.h"
 #include "common/config/seen.h"
 #include "data/feature/column_sources.h"
-#include "data/feature/counters/reader.h"
+#include "data/counters/arithmetic/reader.h"
 #include "data/feature/item_columns.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/raw/raw.h"

@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 #include "common/base/log.h"
-#include "data/feature/counters/cell.h"
+#include "data/counters/arithmetic/cell.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/rows/kept_counter.h"
 #include "data/prepared/rows/runs.h"

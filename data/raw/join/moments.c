@@ -3,7 +3,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/text/raw_text.h"
-#include "data/feature/counters/key.h"
+#include "data/counters/arithmetic/key.h"
 
 /* An expression, and the indices of its inputs among the columns that are read. */
 struct moment_expr {

@@ -6,7 +6,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
-#include "data/feature/counters/key.h"
+#include "data/counters/arithmetic/key.h"
 #include "data/feature/expr/expr.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/join/side_index.h"

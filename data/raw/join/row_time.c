@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "data/feature/counters/key.h"
+#include "data/counters/arithmetic/key.h"
 #include "data/feature/expr/expr.h"
 
 static bool has_dated_join(const struct data_cfg *data)

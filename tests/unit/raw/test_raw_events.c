@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "common/base/containers/buffer.h"
-#include "data/feature/counters/key.h"
+#include "data/counters/arithmetic/key.h"
 #include "data/raw/join/events.h"
 #include "tests/unit/raw/raw_sample.h"
 

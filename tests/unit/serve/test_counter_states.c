@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "data/feature/counters/state.h"
+#include "data/counters/arithmetic/state.h"
 #include "serve/export/state_lists.h"
 #include "tests/lib/failing.h"
 

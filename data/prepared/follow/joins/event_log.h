@@ -9,7 +9,7 @@
 #ifndef MTPS_DATA_PREPARED_FOLLOW_JOINS_EVENT_LOG_H
 #define MTPS_DATA_PREPARED_FOLLOW_JOINS_EVENT_LOG_H
 
-#include "data/feature/counters/reader.h"
+#include "data/counters/arithmetic/reader.h"
 #include "data/prepared/follow/joins/ledger.h"
 #include "data/prepared/follow/watch.h"
 #include "data/prepared/rows/layout.h"

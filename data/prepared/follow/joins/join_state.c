@@ -13,7 +13,7 @@
 #include "common/base/os/file.h"
 #include "common/config/seen.h"
 #include "common/store/ckpt/ckpt.h"
-#include "data/feature/counters/key.h"
+#include "data/counters/arithmetic/key.h"
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/rows/packed.h"
 
@@ -34,7 +34,7 @@ struct join_state {
 
     pthread_mutex_t lock; /* guards the rest */
     pthread_cond_t changed;
-    struct counts *counts;
+    struct followed_counts *counts;
     struct log_clock clock;
     uint64_t judged, lineage;
 };
@@ -144,7 +144,8 @@ static enum status load(struct join_state *s, struct stored_joins saved,
     if (deferred.n) buffer_add(&s->deferred, deferred.s, deferred.n);
     TRY(packed_status(&s->deferred, "counters", err));
     s->judged = ledger_pass(s->ledger);
-    return counts_load(s->counts, (struct text){u.at, u.left}, saved.counts, err);
+    return followed_counts_load(s->counts, (struct text){u.at, u.left}, saved.counts,
+                                err);
 }
 
 static struct text find_bytes(struct ckpt *c, const char *name)
@@ -171,7 +172,7 @@ enum status join_state_open(const struct settings *settings, struct stored_joins
     pthread_cond_init(&s->changed, NULL);
     s->refusals = mem_zeroed(settings->data.n_joins + 1, sizeof *s->refusals);
     if (!s->refusals) return mem_error(err, "the state of the joins", sizeof *s);
-    TRY(counts_create(&settings->data, &s->counts, err));
+    TRY(followed_counts_create(&settings->data, &s->counts, err));
     return saved.state.n ? load(s, saved, err)
                          : ledger_open(saved.state, &s->ledger, err);
 }
@@ -181,7 +182,7 @@ void join_state_close(struct join_state *s)
     if (!s) return;
     ledger_close(s->ledger);
     mem_free(s->refusals);
-    counts_destroy(s->counts);
+    followed_counts_destroy(s->counts);
     buffer_close(&s->deferred);
     buffer_close(&s->saved);
     buffer_close(&s->changes);
@@ -205,7 +206,7 @@ enum status join_state_save(struct join_state *s, struct stored_joins *out,
     TRY(st);
     pack_text(b, s->deferred.text, s->deferred.n);
     pack_u64(b, s->lineage);
-    TRY(counts_save(s->counts, b, &out->counts, err));
+    TRY(followed_counts_save(s->counts, b, &out->counts, err));
     out->state = (struct text){b->text, b->n};
     return packed_status(b, "the state of the joins", err);
 }
@@ -222,7 +223,7 @@ static struct text add_to_lineage(struct join_state *s, struct text changes)
 static enum status commit_deferred(struct join_state *s, struct error *err)
 {
     const struct text deferred = {s->deferred.text, s->deferred.n};
-    TRY(counts_commit_accepted(s->counts, add_to_lineage(s, deferred), err));
+    TRY(followed_counts_commit_accepted(s->counts, add_to_lineage(s, deferred), err));
     buffer_close(&s->deferred);
     return ST_OK;
 }
@@ -248,7 +249,7 @@ enum status join_state_count(struct join_state *s, struct error *err)
     const struct text changes = {s->changes.text, s->changes.n};
     bool delivery_continues = ledger_delivery(s->ledger).n > 0;
     pthread_mutex_lock(&s->lock);
-    enum status st = counts_commit(s->counts, add_to_lineage(s, changes), err);
+    enum status st = followed_counts_commit(s->counts, add_to_lineage(s, changes), err);
     if (st == ST_OK && !delivery_continues) st = commit_deferred(s, err);
     s->judged = s->uncounted;
     pthread_cond_broadcast(&s->changed);
@@ -311,7 +312,7 @@ enum status join_state_erase(struct join_state *s, const char *column,
 {
     TRY(commit_deferred(s, err));
     s->lineage = hash_bytes(sorted_hashes, n * sizeof *sorted_hashes, s->lineage);
-    return counts_erase(s->counts, column, sorted_hashes, n, n_groups, err);
+    return followed_counts_erase(s->counts, column, sorted_hashes, n, n_groups, err);
 }
 
 void join_state_cover(struct join_state *s, uint64_t pass)
@@ -382,7 +383,7 @@ uint64_t join_state_lineage(const struct join_state *s)
     return s->lineage;
 }
 
-struct counts *join_state_counts(const struct join_state *s)
+struct followed_counts *join_state_counts(const struct join_state *s)
 {
     return s->counts;
 }

@@ -11,7 +11,7 @@
 
 #include "common/base/log_clock.h"
 #include "data/prepared/follow/joins/ledger.h"
-#include "data/raw/counts/counts.h"
+#include "data/counters/followed/followed_counts.h"
 
 /* The two arrays of bytes that a checkpoint has of it. Release 0.3.0 stored only the first. */
 #define JOIN_STATE_ARRAY "joins"
@@ -34,7 +34,7 @@ void join_state_close(struct join_state *s);
 /* The result is valid until the next such call, and later passes do not change it. */
 enum status join_state_save(struct join_state *s, struct stored_joins *out,
                             struct error *err) MUST_USE;
-/* Does counts_erase(), after it has counted the passes that were accepted later. No
+/* Does followed_counts_erase(), after it has counted the passes that were accepted later. No
  * joiner may be open. */
 enum status join_state_erase(struct join_state *s, const char *column,
                              const uint64_t *sorted_hashes, size_t n, uint64_t *n_groups,
@@ -57,7 +57,7 @@ enum status join_state_pass(struct join_state *s, const struct journal_record *r
                             bool trained, struct pass_time *out,
                             struct error *err) MUST_USE;
 /* Must follow that call. Until then the counts lack the pass, and the joiner begins no other
- * delivery, so counts_find() still has the values of a new pass's last delivery. */
+ * delivery, so followed_counts_find() still has the values of a new pass's last delivery. */
 enum status join_state_count(struct join_state *s, struct error *err) MUST_USE;
 /* Says that no checkpoint is older than this pass, so that copies can be deleted. */
 void join_state_cover(struct join_state *s, uint64_t pass);
@@ -84,8 +84,8 @@ void join_state_release(struct join_state *s);
 /* Makes join_state_acquire() notice that `cancelled` has been set. */
 void join_state_interrupt(struct join_state *s);
 /* The joiner must have acquired the state for these, or for using the counts other than by
- * counts_find(). The owner may read them at any time. The lineage is a hash of all changes that have been counted. */
-struct counts *join_state_counts(const struct join_state *s);
+ * followed_counts_find(). The owner may read them at any time. The lineage is a hash of all changes that have been counted. */
+struct followed_counts *join_state_counts(const struct join_state *s);
 uint64_t join_state_lineage(const struct join_state *s);
 const struct log_clock *join_state_clock(const struct join_state *s);
 

@@ -92,8 +92,9 @@ static enum status load(struct joiner *j, struct error *err)
     j->file = 0;
     if (j->cfg->n_counters) {
         if (!joiner_acquire(j)) return joiner_stopped(err);
-        enum status st = counts_begin(join_state_counts(j->spec.state), j->delivery.lists,
-                                      (struct text){j->counted.text, j->counted.n}, err);
+        enum status st =
+            followed_counts_begin(join_state_counts(j->spec.state), j->delivery.lists,
+                                  (struct text){j->counted.text, j->counted.n}, err);
         join_state_release(j->spec.state);
         TRY(st);
     }
@@ -233,7 +234,7 @@ enum status joiner_note_delivery(struct joiner *j, struct error *err)
         for (size_t i = 0; i < d->n_files; i++) d->taken[i] = true;
     }
     delivery_keep_taken(d);
-    return counts_end(j->cfg, d->lists, &j->counted, err);
+    return followed_counts_end(j->cfg, d->lists, &j->counted, err);
 }
 
 enum status joiner_end_delivery(struct joiner *j, size_t entries, struct error *err)

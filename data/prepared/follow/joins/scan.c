@@ -142,8 +142,8 @@ static enum status add_row(const struct row_scan *s, struct range_reader *r,
     }
     for (size_t i = 0; i < s->n_counters; i++)
         if (r->rows[i].key)
-            counts_add_row(&counters[s->which[i]], &r->rows[i], out->n_rows,
-                           &out->sets[i]);
+            followed_counts_add_row(&counters[s->which[i]], &r->rows[i], out->n_rows,
+                                    &out->sets[i]);
     buffer_add(&out->times, &at.time, sizeof at.time);
     out->n_rows++;
     return ST_OK;

@@ -7,7 +7,7 @@
 
 #include "common/base/log_clock.h"
 #include "common/store/records.h"
-#include "data/raw/counts/counts.h"
+#include "data/counters/followed/followed_counts.h"
 #include "data/raw/raw.h"
 
 /* Makes a reader of the counters that are computed for rows with these columns. A counter is not

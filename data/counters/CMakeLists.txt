@@ -1,0 +1,12 @@
+# The arithmetic of data.counters and its three drivers (arithmetic/state.h). The schema and the readers of rows call
+# them, so they are parts of those two libraries. Only the first part goes into libmtps_infer.
+target_sources(mtps_feature PRIVATE
+  arithmetic/cell.c arithmetic/key.c arithmetic/prior.c arithmetic/reader.c arithmetic/rows.c arithmetic/state.c
+  arithmetic/walk.c
+  request/held.c request/request_events.c)
+target_sources(mtps_raw PRIVATE
+  snapshots.c warnings.c
+  finished/finished_counts.c finished/history.c finished/lines.c finished/merge.c finished/pieces.c finished/plan.c
+  finished/record_exchange.c finished/scan.c finished/spool.c finished/timeline.c finished/values.c
+  followed/followed_counts.c followed/group_log.c followed/groups.c followed/hot_start.c followed/stored.c
+  followed/wrong_times.c)

@@ -1,0 +1,67 @@
+/* Makes fields of values, without a text where a typed value will do. */
+#include "data/counters/arithmetic/cell.h"
+
+#include <math.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/text/json_quote.h"
+
+void counter_cell_close(struct counter_cell *cell)
+{
+    mem_free(cell->items);
+    *cell = (struct counter_cell){0};
+}
+
+static enum status set_list(struct counter_cell *cell, const struct counter_value *value,
+                            struct raw_field *out, struct error *err)
+{
+    struct text rest = value->items;
+    TRY(ARRAY_NEED(cell->items, cell->max_items, value->n_items, "a counter's list",
+                   err));
+    for (size_t i = 0; i < value->n_items; i++)
+        cell->items[i] = counter_items_next(&rest);
+    cell->typed = (struct raw_typed){.items = cell->items, .n = value->n_items};
+    *out =
+        (struct raw_field){.v = cell->items, .n = value->n_items, .typed = &cell->typed};
+    return ST_OK;
+}
+
+enum status counter_cell_set(struct counter_cell *cell, const struct counter_value *value,
+                             enum column_use use, struct raw_field *out,
+                             struct error *err)
+{
+    if (value->n_items) return set_list(cell, value, out, err);
+    *out = (struct raw_field){.v = &cell->text, .n = isfinite(value->number) ? 1 : 0};
+    if (!out->n) return ST_OK;
+    cell->typed.number = (struct value){.kind = VALUE_FLOAT, .f = value->number};
+    if (use == COLUMN_FLOAT) out->typed = &cell->typed;
+    cell->text = out->typed ? (struct text){"", 0}
+                            : value_id_text(&cell->typed.number, cell->digits);
+    return ST_OK;
+}
+
+void counter_cell_set_keys(struct counter_cell *cell, const uint64_t *keys, size_t n,
+                           struct raw_field *out)
+{
+    cell->text = (struct text){"", 0};
+    cell->typed = (struct raw_typed){.keys = keys, .n = n};
+    *out = (struct raw_field){.v = &cell->text, .n = 1, .typed = &cell->typed};
+}
+
+static void put(void *room, const char *bytes, size_t n)
+{
+    buffer_add(room, bytes, n);
+}
+
+struct text counter_field_text(const struct raw_field *field, struct buffer *room)
+{
+    if (!field->n) return (struct text){NULL, 0};
+    if (!field->typed || field->typed->items != field->v) return field->v[0];
+    buffer_clear(room);
+    for (size_t i = 0; i < field->n; i++) {
+        buffer_puts(room, i ? "," : "[");
+        json_quote(field->v[i], JSON_QUOTE_LOSSLESS, put, room);
+    }
+    buffer_puts(room, "]");
+    return (struct text){room->text, room->n};
+}

@@ -1,0 +1,29 @@
+/* The hashes that name a counter and its groups, and the time of a row. Checkpoints and bundles
+ * store these hashes, so they never change. */
+#ifndef MTPS_DATA_COUNTERS_ARITHMETIC_KEY_H
+#define MTPS_DATA_COUNTERS_ARITHMETIC_KEY_H
+
+#include "data/feature/expr/expr.h"
+
+/* A hash of the keys that decide a counter's values. */
+uint64_t counter_definition(const struct counter_cfg *cfg);
+
+/* The hash of one value of `of`, which is not missing. It is a *part* of the group's key. */
+uint64_t counter_part(const struct values_cfg *values, const struct value *v);
+/* The same for an id in its canonical spelling. */
+uint64_t counter_part_of_id(struct text id);
+
+/* The key of a group begins as the hash of the counter's name, and then takes each part in the
+ * order of `of`. A key is never 0. */
+uint64_t counter_key_begin(const char *name);
+uint64_t counter_key_add_part(uint64_t key, uint64_t part);
+/* counter_key_add_part() of counter_part(). */
+uint64_t counter_key_add(uint64_t key, const struct values_cfg *values,
+                         const struct value *v);
+
+/* Converts the value of a time expression to seconds, or to NaN if it is missing. ST_DATA
+ * says why it is not a time. */
+enum status counter_time(const struct values_cfg *values, const struct value *v,
+                         double *out, struct error *err) MUST_USE;
+
+#endif

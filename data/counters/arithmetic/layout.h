@@ -1,0 +1,83 @@
+/* The bytes of a state, for data/counters alone. Checkpoints and bundles store them,
+ * little-endian. In this order, a state has:
+ *
+ *   struct counter_head
+ *   uint64_t[of.n]                      the parts of the key, if `of` has several expressions
+ *   struct counter_bucket[n_folded]     with a window
+ *   struct counter_pending[n_pending]   in the order of folding
+ *   n_folded + n_pending ids            of a list, the oldest first
+ *   zeros up to a multiple of 8 bytes
+ *
+ * An id is its length and then its bytes. The length is one byte, or LONG_ID and a uint32_t.
+ *
+ * The state of a prior is a head with is_prior set, and struct counter_moment[n_folded]. */
+#ifndef MTPS_DATA_COUNTERS_ARITHMETIC_LAYOUT_H
+#define MTPS_DATA_COUNTERS_ARITHMETIC_LAYOUT_H
+
+#include <math.h>
+
+#include "data/counters/arithmetic/state.h"
+
+enum {
+    LONG_ID = 255,
+    HALF_LIVES_KEPT =
+        64 /* after so many without an event, a group's weights are exactly 0 */
+};
+
+struct counter_head {
+    uint16_t n_folded, is_prior;
+    uint32_t n_pending;
+    double latest; /* the time of the latest row that gave an event */
+    double
+        last; /* when the latest folded event became known; -INFINITY: none is folded */
+    double n,
+        sum; /* of the folded events since the last gap; with a half-life, as of `last` */
+};
+
+struct counter_pending {
+    double known, number;
+};
+
+/* The rows of one time, added to those before it. The sum is a 128-bit integer in units of 2^-32,
+ * so that it does not depend on the order of adding. */
+struct counter_moment {
+    double time;
+    uint64_t n, sum_low, sum_high;
+};
+
+/* Where the sections of a state lie. */
+struct counter_layout {
+    const struct counter_head *head;
+    const uint64_t *parts;
+    const struct counter_bucket *buckets;
+    const struct counter_pending *pending;
+    struct text ids; /* with the zeros after them */
+};
+/* The state is not a prior's. An empty one has an empty head, and no parts. */
+struct counter_layout counter_layout_of(const struct counter_cfg *cfg, struct text state);
+
+static inline size_t counter_n_parts(const struct counter_cfg *cfg)
+{
+    return cfg->of.n > 1 ? cfg->of.n : 0;
+}
+
+static inline double counter_step_length(const struct counter_cfg *cfg)
+{
+    return cfg->window / COUNTER_WINDOW_STEPS;
+}
+
+/* A count without weights keeps in `sum` the value that the rows at the time `last` got. Its events
+ * of that time need not stay pending, so its state is small even if many rows have one time. */
+static inline bool counter_remembers_value(const struct counter_cfg *cfg)
+{
+    return cfg->kind == COUNTER_COUNT && cfg->window == 0 && cfg->half_life == 0;
+}
+
+/* walk.c: folds the events that are known before a time. */
+void counter_walk_fold(struct counter_walk *w, double before);
+/* walk.c: takes the next event that is not folded. False if none is known before the time. */
+bool counter_walk_next(struct counter_walk *w, double before, struct counter_event *out);
+/* prior.c: the state begins with the head of a prior. */
+bool counter_prior_is_valid(struct text state);
+
+#endif

@@ -1,0 +1,54 @@
+/* The value towards which a mean is smoothed.
+ *
+ * With `prior: auto` it is the mean of the log's first COUNTER_PRIOR_ROWS events, of all groups
+ * and in the order of their rows' times. Rows of one time are taken together. A row sees those of
+ * them whose outcomes were all known before its time, so the prior leaks nothing, and early
+ * positives do not outweigh the negatives that must wait. The prior then stays as it is, so a
+ * user's rate follows from that user's events alone, also in a request.
+ *
+ * Its state is kept among those of the counter's groups, under a key of its own. It depends only
+ * on the set of events, and not on the order in which they were added. */
+#ifndef MTPS_DATA_COUNTERS_ARITHMETIC_PRIOR_H
+#define MTPS_DATA_COUNTERS_ARITHMETIC_PRIOR_H
+
+#include "data/counters/arithmetic/state.h"
+
+enum { COUNTER_PRIOR_ROWS = 1000 };
+
+static inline bool counter_learns_prior(const struct counter_cfg *cfg)
+{
+    return cfg->kind == COUNTER_MEAN && cfg->prior_from_log && cfg->smooth > 0;
+}
+
+uint64_t counter_prior_key(const struct counter_cfg *cfg);
+
+/* The prior for a row at this time, or NaN if none is known yet. `state` is that of
+ * counter_prior_key(), and is not read unless the counter learns its prior. */
+double counter_prior(const struct counter_cfg *cfg, struct text state, double time);
+/* The time after which counter_prior() no longer changes with this state. */
+double counter_prior_settled(const struct counter_cfg *cfg, struct text state);
+
+/* Gathers the first events of a log. A zeroed struct has none. Like a buffer, it remembers that an
+ * allocation has failed. The members are private. */
+struct counter_first_events {
+    struct counter_moment *moments; /* each with its own rows alone */
+    size_t n, capacity;
+    bool is_full; /* rows after `until` are not needed */
+    double until;
+    bool failed;
+};
+void counter_first_events_close(struct counter_first_events *f);
+
+void counter_first_events_add(struct counter_first_events *f, double time, double number);
+/* Adds the events that the state of a prior holds. */
+void counter_first_events_merge(struct counter_first_events *f, struct text state);
+/* The same for events that may have been added already. Of two sets of rows with one time, it keeps
+ * the larger. */
+void counter_first_events_unite(struct counter_first_events *f, struct text state);
+/* Drops the events of the rows from this time on. */
+void counter_first_events_cut(struct counter_first_events *f, double time);
+/* Appends the state of the prior, which is empty if there are no events. */
+enum status counter_first_events_save(struct counter_first_events *f, struct buffer *out,
+                                      struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,615 @@
+/* Parses the expressions of counters, and evaluates each at most once for a row. */
+#include "data/counters/arithmetic/reader.h"
+
+#include <float.h>
+#include <math.h>
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/hash.h"
+#include "common/base/text/raw_text.h"
+#include "common/config/late_event.h"
+#include "data/counters/arithmetic/key.h"
+#include "data/counters/arithmetic/past.h"
+#include "data/feature/values/values.h"
+
+#define NO_TERM SIZE_MAX
+
+enum term_type { TERM_TIME, TERM_PART, TERM_CONDITION, TERM_NUMBER, TERM_ID };
+
+/* An expression, and what its result is converted to. */
+struct term {
+    enum term_type type;
+    const char *text;
+    struct expr *expr;
+    bool is_column;
+    size_t *columns; /* of its inputs, among those of the reader */
+};
+
+/* One counter. Its expressions are indices of terms, or NO_TERM. */
+struct read_counter {
+    const struct counter_cfg *cfg;
+    uint64_t seed;
+    size_t time, *of, where, value;
+    size_t *beside;    /* [cfg->beside.n] NO_TERM where the rows lack a column */
+    size_t first_part; /* among those of all counters */
+    bool lacks_events;
+    size_t *logs, n_logs; /* the joins whose events it reads */
+};
+
+struct counter_reader {
+    const struct data_cfg *data;
+    struct arena arena;
+    struct read_counter *counters;
+    size_t n, n_parts;
+    struct term *terms;
+    size_t n_terms, max_terms;
+    const char **columns;
+    size_t n_columns, max_columns;
+    size_t *fingerprinted, n_fingerprinted; /* among the columns */
+};
+
+void counter_reader_destroy(struct counter_reader *r)
+{
+    if (!r) return;
+    for (size_t i = 0; i < r->n_terms; i++) expr_destroy(r->terms[i].expr);
+    mem_free(r->terms);
+    mem_free(r->columns);
+    arena_close(&r->arena);
+    mem_free(r);
+}
+
+/* ---- parsing ---- */
+
+static enum status add_column(struct counter_reader *r, const char *name, size_t *index,
+                              struct error *err)
+{
+    for (*index = 0; *index < r->n_columns; ++*index)
+        if (!strcmp(r->columns[*index], name)) return ST_OK;
+    TRY(ARRAY_NEED(r->columns, r->max_columns, r->n_columns + 1, "counters", err));
+    r->columns[r->n_columns++] = name;
+    return ST_OK;
+}
+
+static enum status add_term(struct counter_reader *r, const struct raw_columns *known,
+                            enum term_type type, const struct text_cfg *text,
+                            size_t *index, struct error *err)
+{
+    *index = NO_TERM;
+    if (!text->text) return ST_OK;
+    for (*index = 0; *index < r->n_terms; ++*index)
+        if (r->terms[*index].type == type && !strcmp(r->terms[*index].text, text->text))
+            return ST_OK;
+    TRY(ARRAY_NEED(r->terms, r->max_terms, r->n_terms + 1, "counters", err));
+    struct term *t = &r->terms[r->n_terms];
+    *t = (struct term){.type = type, .text = text->text};
+    TRY(expr_parse(text, known->names, known->n, &t->expr, err));
+    r->n_terms++;
+    t->is_column = expr_is_column(t->expr);
+    ARENA_ARRAY(&r->arena, t->columns, expr_n_columns(t->expr) + 1);
+    TRY(arena_status(&r->arena, "counters", err));
+    for (size_t i = 0; i < expr_n_columns(t->expr); i++)
+        TRY(add_column(r, expr_column(t->expr, i), &t->columns[i], err));
+    return ST_OK;
+}
+
+static bool term_reads(const struct counter_reader *r, size_t term, size_t column)
+{
+    if (term == NO_TERM) return false;
+    for (size_t i = 0; i < expr_n_columns(r->terms[term].expr); i++)
+        if (r->terms[term].columns[i] == column) return true;
+    return false;
+}
+
+unsigned counter_reader_roles(const struct counter_reader *r, size_t i, size_t column)
+{
+    const struct read_counter *c = &r->counters[i];
+    unsigned roles = term_reads(r, c->time, column) ? COUNTER_READS_TIME : 0;
+    for (size_t k = 0; k < c->cfg->of.n; k++)
+        if (term_reads(r, c->of[k], column)) roles |= COUNTER_READS_OF;
+    if (term_reads(r, c->where, column) || term_reads(r, c->value, column))
+        roles |= COUNTER_READS_EVENT;
+    for (size_t k = 0; c->beside && k < c->cfg->beside.n; k++)
+        if (term_reads(r, c->beside[k], column)) roles |= COUNTER_READS_EVENT;
+    return roles;
+}
+
+bool counter_reader_reads_log(const struct counter_reader *r, size_t i, size_t join)
+{
+    for (size_t k = 0; k < r->counters[i].n_logs; k++)
+        if (r->counters[i].logs[k] == join) return true;
+    return false;
+}
+
+const char *const *counter_reader_columns(const struct counter_reader *r, size_t *n)
+{
+    *n = r->n_columns;
+    return r->columns;
+}
+
+static const struct text_cfg *value_text(const struct counter_cfg *cfg)
+{
+    return cfg->kind == COUNTER_SUM    ? &cfg->sum
+           : cfg->kind == COUNTER_MEAN ? &cfg->mean
+                                       : &cfg->value;
+}
+
+/* The expression has been parsed for training, so only a column can be at fault. */
+static bool lacks_columns(const struct text_cfg *text, const struct raw_columns *known)
+{
+    struct expr *e = NULL;
+    struct error ignored;
+    bool lacks =
+        text->text && expr_parse(text, known->names, known->n, &e, &ignored) == ST_USAGE;
+    expr_destroy(e);
+    return lacks;
+}
+
+static enum status add_beside(struct counter_reader *r,
+                              const struct counter_reader_spec *spec,
+                              struct read_counter *c, struct error *err)
+{
+    const struct list_cfg *values = &c->cfg->beside;
+    ARENA_ARRAY(&r->arena, c->beside, values->n);
+    TRY(arena_status(&r->arena, "counters", err));
+    for (size_t k = 0; k < values->n; k++) {
+        const struct text_cfg text = {values->v[k], values->at, c->cfg->time.values};
+        c->beside[k] = NO_TERM;
+        if (spec->events_optional && lacks_columns(&text, spec->known)) continue;
+        TRY(add_term(r, spec->known, TERM_ID, &text, &c->beside[k], err));
+    }
+    return ST_OK;
+}
+
+static enum status add_terms(struct counter_reader *r,
+                             const struct counter_reader_spec *spec,
+                             struct read_counter *c, struct error *err)
+{
+    const struct counter_cfg *cfg = c->cfg;
+    const struct raw_columns *known = spec->known;
+    c->time = NO_TERM;
+    if (!spec->ignores_time)
+        TRY(add_term(r, known, TERM_TIME, &cfg->time, &c->time, err));
+    for (size_t k = 0; k < cfg->of.n; k++) {
+        const struct text_cfg text = {cfg->of.v[k], cfg->of.at, cfg->time.values};
+        TRY(add_term(r, known, TERM_PART, &text, &c->of[k], err));
+    }
+    c->where = c->value = NO_TERM;
+    c->lacks_events = spec->events_optional && (lacks_columns(&cfg->where, known) ||
+                                                lacks_columns(value_text(cfg), known));
+    if (c->lacks_events) return ST_OK;
+    TRY(add_term(r, known, TERM_CONDITION, &cfg->where, &c->where, err));
+    if (cfg->beside.n) TRY(add_beside(r, spec, c, err));
+    return add_term(r, known, cfg->kind == COUNTER_LIST ? TERM_ID : TERM_NUMBER,
+                    value_text(cfg), &c->value, err);
+}
+
+static int owner_of(const struct raw_columns *known, const char *name)
+{
+    for (size_t i = 0; known->owner && i < known->n; i++)
+        if (!strcmp(known->names[i], name)) return known->owner[i];
+    return -1;
+}
+
+/* A column of an event log is an outcome. It may shape the event of a row, which only later rows
+ * see, but not what the row itself asks about. */
+static enum status add_log(struct counter_reader *r, size_t i, size_t column, size_t join,
+                           struct error *err)
+{
+    struct read_counter *c = &r->counters[i];
+    unsigned roles = counter_reader_roles(r, i, column);
+    if (counter_is_plain(c->cfg)) return ST_OK;
+    if (roles != COUNTER_READS_EVENT) {
+        config_fail(err, c->cfg->at,
+                    "'%s' is a column of an event log, so it would leak the row's own "
+                    "outcome through `of` or `time`",
+                    r->columns[column]);
+        return error_hint(err, ST_USAGE, "read it in `where`, `sum`, `mean` or `value`");
+    }
+    if (counter_is_untimed(c->cfg)) return ST_OK;
+    if (strcmp(c->cfg->time.text, r->data->time.text) != 0) {
+        config_fail(err, c->cfg->at,
+                    "a counter that reads an event log must use data.time");
+        return error_hint(err, ST_USAGE, "remove the counter's `time`");
+    }
+    if (!counter_reader_reads_log(r, i, join)) c->logs[c->n_logs++] = join;
+    return ST_OK;
+}
+
+static enum status check_owners(struct counter_reader *r, const struct raw_columns *known,
+                                size_t i, struct error *err)
+{
+    for (size_t column = 0; column < r->n_columns; column++) {
+        if (!counter_reader_roles(r, i, column)) continue;
+        int owner = owner_of(known, r->columns[column]);
+        if (owner >= 0 && r->data->joins[owner].events.given)
+            TRY(add_log(r, i, column, (size_t)owner, err));
+        if (owner != COLUMN_OF_COUNTER) continue;
+        config_fail(err, r->counters[i].cfg->at,
+                    "it reads '%s', which is a counter itself", r->columns[column]);
+        return error_hint(err, ST_USAGE, "combine counters in the `expr` of a feature");
+    }
+    return ST_OK;
+}
+
+static enum status add_counter(struct counter_reader *r,
+                               const struct counter_reader_spec *spec, size_t i,
+                               struct error *err)
+{
+    const struct counter_cfg *cfg = &r->data->counters[spec->which ? spec->which[i] : i];
+    struct read_counter *c = &r->counters[i];
+    *c = (struct read_counter){
+        .cfg = cfg, .seed = counter_key_begin(cfg->name), .first_part = r->n_parts};
+    r->n_parts += cfg->of.n;
+    ARENA_ARRAY(&r->arena, c->of, cfg->of.n + 1);
+    ARENA_ARRAY(&r->arena, c->logs, r->data->n_joins + 1);
+    TRY(arena_status(&r->arena, "counters", err));
+    enum status st = add_terms(r, spec, c, err);
+    if (st == ST_USAGE)
+        error_hint(
+            err, st,
+            "alternatively, provide the counter's values as a column named %s in the data",
+            cfg->name);
+    if (st == ST_OK) st = check_owners(r, spec->known, i, err);
+    return st == ST_OK ? st : error_wrap(err, st, "data.counters, %s", cfg->name);
+}
+
+static bool is_of_files(const struct raw_columns *known, const char *name)
+{
+    for (size_t i = 0; known->owner && i < known->n; i++)
+        if (!strcmp(known->names[i], name))
+            return known->owner[i] == -1 || known->owner[i] == COLUMN_OF_PATH;
+    return false;
+}
+
+static enum status add_fingerprinted(struct counter_reader *r,
+                                     const struct counter_reader_spec *spec,
+                                     struct error *err)
+{
+    const struct counter_past *past = r->data->counter_past;
+    struct text names = {0};
+    size_t n = 0;
+    if (past && !spec->events_optional && !spec->ignores_time) names = past->columns;
+    if (spec->fingerprinted) names = *spec->fingerprinted;
+    for (size_t at = 0; at < names.n; at += strlen(names.s + at) + 1, n++)
+        if (!is_of_files(spec->known, names.s + at)) return ST_OK;
+    ARENA_ARRAY(&r->arena, r->fingerprinted, n + 1);
+    TRY(arena_status(&r->arena, "counters", err));
+    for (size_t at = 0; at < names.n; at += strlen(names.s + at) + 1)
+        TRY(add_column(r, names.s + at, &r->fingerprinted[r->n_fingerprinted++], err));
+    return ST_OK;
+}
+
+bool counter_reader_has_fingerprints(const struct counter_reader *r)
+{
+    return r->n_fingerprinted > 0;
+}
+
+enum status counter_reader_create(const struct counter_reader_spec *spec,
+                                  struct counter_reader **out, struct error *err)
+{
+    struct counter_reader *r = mem_zeroed(1, sizeof *r);
+    if (!r) return mem_error(err, "counters", sizeof *r);
+    r->data = spec->data;
+    r->n = spec->n;
+    ARENA_ARRAY(&r->arena, r->counters, r->n + 1);
+    enum status st = arena_status(&r->arena, "counters", err);
+    for (size_t i = 0; st == ST_OK && i < r->n; i++) st = add_counter(r, spec, i, err);
+    if (st == ST_OK && r->n) st = add_fingerprinted(r, spec, err);
+    if (st == ST_OK)
+        *out = r;
+    else
+        counter_reader_destroy(r);
+    return st;
+}
+
+/* ---- evaluating terms ---- */
+
+struct term_result {
+    uint64_t row;    /* for which it was evaluated */
+    bool is_present; /* it is not missing; of a condition: it is true */
+    double number;   /* or time */
+    uint64_t part;
+    struct buffer id;
+};
+
+struct counter_reading {
+    const struct counter_reader *reader;
+    struct arena arena;
+    struct expr_scratch *scratch;
+    struct text *inputs;         /* of one term */
+    struct term_result *results; /* [n_terms] */
+    uint64_t *parts;             /* [n_parts] */
+    uint64_t row;                /* counts from 1 */
+    const struct raw_field *fields;
+    const double *happened;
+    uint64_t fingerprint; /* 0 until it is needed */
+};
+
+void counter_reading_destroy(struct counter_reading *x)
+{
+    if (!x) return;
+    for (size_t i = 0; x->results && i < x->reader->n_terms; i++)
+        buffer_close(&x->results[i].id);
+    expr_scratch_destroy(x->scratch);
+    arena_close(&x->arena);
+    mem_free(x);
+}
+
+enum status counter_reading_create(const struct counter_reader *r,
+                                   struct counter_reading **out, struct error *err)
+{
+    struct counter_reading *x = mem_zeroed(1, sizeof *x);
+    if (!x) return mem_error(err, "counters", sizeof *x);
+    x->reader = r;
+    ARENA_ARRAY(&x->arena, x->inputs, r->n_columns + 1);
+    ARENA_ARRAY(&x->arena, x->results, r->n_terms + 1);
+    ARENA_ARRAY(&x->arena, x->parts, r->n_parts + 1);
+    enum status st = arena_status(&x->arena, "counters", err);
+    if (st == ST_OK) st = expr_scratch_create(&x->scratch, err);
+    if (st == ST_OK)
+        *out = x;
+    else
+        counter_reading_destroy(x);
+    return st;
+}
+
+void counter_reading_begin(struct counter_reading *x, const struct raw_field *fields,
+                           const double *happened)
+{
+    x->row++;
+    x->fingerprint = 0;
+    x->fields = fields;
+    x->happened = happened;
+}
+
+static enum status to_number(const struct values_cfg *values, struct value v,
+                             struct term_result *out, struct error *err)
+{
+    const struct text text = v.s;
+    enum values_result parsed = VALUES_OK;
+    if (v.kind == VALUE_STRING && values_digits(text, &v.i))
+        v.kind = VALUE_INT;
+    else if (v.kind == VALUE_STRING)
+        parsed = values_number(values, text, &v);
+    if (parsed > VALUES_NONE) {
+        char shown[160];
+        raw_text_print(text, 40, shown, sizeof shown);
+        return error_set(err, ST_DATA, "'%s': %s", shown, values_why(parsed, false));
+    }
+    out->is_present =
+        parsed == VALUES_OK && value_number(&v, &out->number) && !isnan(out->number);
+    if (out->is_present && fabs(out->number) > (double)FLT_MAX)
+        return error_set(err, ST_DATA, "the number %g is out of range", out->number);
+    if (out->number == 0) out->number = 0; /* not -0 */
+    return ST_OK;
+}
+
+/* The id is spelt as a feature would hash it. An empty one is missing. */
+static enum status to_id(const struct values_cfg *values, const struct value *v,
+                         struct term_result *out, struct error *err)
+{
+    char digits[VALUES_ID], canonical[VALUES_ID];
+    struct text id = value_id_text(v, digits);
+    if (values_normalized(values)) id = values_trim(id);
+    out->is_present = id.n > 0;
+    if (!id.n) return ST_OK;
+    id = values_id_by(values, id, canonical);
+    buffer_clear(&out->id);
+    buffer_add(&out->id, id.s, id.n);
+    return out->id.failed ? mem_error(err, "a counter's id", id.n) : ST_OK;
+}
+
+static enum status convert(const struct values_cfg *values, enum term_type type,
+                           const struct value *v, struct term_result *out,
+                           struct error *err)
+{
+    out->is_present = v->kind != VALUE_MISSING;
+    if (!out->is_present) return ST_OK;
+    switch (type) {
+    case TERM_TIME:
+        TRY(counter_time(values, v, &out->number, err));
+        out->is_present = !isnan(out->number);
+        return ST_OK;
+    case TERM_PART:
+        out->part = counter_part(values, v);
+        return ST_OK;
+    case TERM_CONDITION:
+        return values_condition(values, v, &out->is_present, err);
+    case TERM_NUMBER:
+        return to_number(values, *v, out, err);
+    case TERM_ID:
+        break;
+    }
+    return to_id(values, v, out, err);
+}
+
+/* Most terms are a column with a whole number in its shortest spelling, which means the same under
+ * any configuration. Returns false for any other. */
+static bool convert_digits(const struct term *t, const struct raw_field *fields,
+                           struct term_result *out)
+{
+    int64_t number;
+    if (!t->is_column || !fields[t->columns[0]].n) return false;
+    const struct text digits = fields[t->columns[0]].v[0];
+    if (!values_digits(digits, &number) || (digits.n > 1 && digits.s[0] == '0'))
+        return false;
+    out->is_present = true;
+    out->number = (double)number;
+    switch (t->type) {
+    case TERM_PART:
+        out->part = counter_part_of_id(digits);
+        return true;
+    case TERM_CONDITION:
+        out->is_present = number != 0;
+        return number <= 1;
+    case TERM_NUMBER:
+        return true;
+    case TERM_ID:
+        buffer_clear(&out->id);
+        buffer_add(&out->id, digits.s, digits.n);
+        return !out->id.failed;
+    case TERM_TIME:
+        break;
+    }
+    return false;
+}
+
+static enum status evaluate_anew(struct counter_reading *x, const struct read_counter *c,
+                                 size_t term, struct error *err)
+{
+    const struct term *t = &x->reader->terms[term];
+    struct value v;
+    if (convert_digits(t, x->fields, &x->results[term])) {
+        x->results[term].row = x->row;
+        return ST_OK;
+    }
+    for (size_t i = 0, n = expr_n_columns(t->expr); i < n; i++) {
+        const struct raw_field *f = &x->fields[t->columns[i]];
+        x->inputs[i] = f->n ? f->v[0] : (struct text){NULL, 0};
+    }
+    enum status st = expr_eval(t->expr, x->inputs, x->scratch, &v, err);
+    if (st == ST_OK)
+        st = convert(c->cfg->time.values, t->type, &v, &x->results[term], err);
+    if (st != ST_OK) return error_wrap(err, st, "data.counters, %s", c->cfg->name);
+    x->results[term].row = x->row;
+    return ST_OK;
+}
+
+/* Makes x->results[term] that of the current row. */
+static inline enum status evaluate(struct counter_reading *x,
+                                   const struct read_counter *c, size_t term,
+                                   struct error *err)
+{
+    return x->results[term].row == x->row ? ST_OK : evaluate_anew(x, c, term, err);
+}
+
+/* ---- reading rows ---- */
+
+enum status counter_read_key(struct counter_reading *x, size_t i, uint64_t *out,
+                             struct error *err)
+{
+    const struct read_counter *c = &x->reader->counters[i];
+    uint64_t key = c->seed, *parts = x->parts + c->first_part;
+    *out = 0;
+    for (size_t k = 0; k < c->cfg->of.n; k++) {
+        TRY(evaluate(x, c, c->of[k], err));
+        if (!x->results[c->of[k]].is_present) return ST_OK;
+        parts[k] = x->results[c->of[k]].part;
+        key = counter_key_add_part(key, parts[k]);
+    }
+    *out = key;
+    return ST_OK;
+}
+
+enum status counter_read_query(struct counter_reading *x, size_t i,
+                               struct counter_row *out, struct error *err)
+{
+    const struct read_counter *c = &x->reader->counters[i];
+    uint64_t key;
+    *out = (struct counter_row){.parts = x->parts + c->first_part,
+                                .event = {.time = NAN, .known = NAN}};
+    bool has_time = c->time != NO_TERM;
+    if (has_time) TRY(evaluate(x, c, c->time, err));
+    TRY(counter_read_key(x, i, &key, err));
+    if (!key || (has_time && !x->results[c->time].is_present)) return ST_OK;
+    out->key = key;
+    out->event.time = has_time ? x->results[c->time].number : COUNTER_UNTIMED;
+    return ST_OK;
+}
+
+enum status counter_read_id(struct counter_reading *x, size_t i, struct text *id,
+                            struct error *err)
+{
+    const struct read_counter *c = &x->reader->counters[i];
+    *id = (struct text){NULL, 0};
+    if (c->value == NO_TERM) return ST_OK;
+    TRY(evaluate(x, c, c->value, err));
+    const struct term_result *value = &x->results[c->value];
+    if (value->is_present) *id = (struct text){value->id.text, value->id.n};
+    return ST_OK;
+}
+
+/* A late event is known when it happens, and its absence when `wait` has passed. Returns NaN if a
+ * log does not cover the row. */
+static double known_at(const struct counter_reading *x, const struct read_counter *c,
+                       double time)
+{
+    double known = time;
+    if (c->time == NO_TERM) return known;
+    for (size_t k = 0; x->happened && k < c->n_logs; k++) {
+        const struct events_cfg *log = &x->reader->data->joins[c->logs[k]].events;
+        double happened = x->happened[c->logs[k]];
+        if (isnan(happened)) return NAN;
+        known = fmax(known, isinf(happened) ? time + log->wait
+                                            : late_event_known(log, happened));
+    }
+    return known + c->cfg->delay;
+}
+
+/* A row is in all of the lists that stand side by side if it has the value of any. Its rank comes
+ * from all these values, so it does not depend on the order in which rows are read. */
+static enum status read_aligned(struct counter_reading *x, const struct read_counter *c,
+                                struct counter_event *event, struct error *err)
+{
+    uint64_t hash = 0;
+    bool has_any = false;
+    for (size_t k = 0; k < c->cfg->beside.n; k++) {
+        if (c->beside[k] == NO_TERM) continue;
+        const struct term_result *value = &x->results[c->beside[k]];
+        TRY(evaluate(x, c, c->beside[k], err));
+        if (value->is_present) hash = hash_bytes(value->id.text, value->id.n, hash + k);
+        has_any |= value->is_present;
+    }
+    if (!has_any) return ST_OK;
+    const struct term_result *own = &x->results[c->value];
+    event->id = own->is_present ? (struct text){own->id.text, own->id.n}
+                                : raw_text_of(c->cfg->filler);
+    event->number = 1 + (double)(hash >> 32);
+    event->known = known_at(x, c, event->time);
+    return ST_OK;
+}
+
+/* Values are spelt as ids, so that a copy of the row in another format has the same fingerprint. */
+static uint64_t fingerprint_of_row(struct counter_reading *x)
+{
+    const struct counter_reader *r = x->reader;
+    uint64_t h = 0;
+    if (x->fingerprint || !r->n_fingerprinted) return x->fingerprint;
+    for (size_t k = 0; k < r->n_fingerprinted; k++) {
+        const struct raw_field *f = &x->fields[r->fingerprinted[k]];
+        h = hash_pair(h, k);
+        for (size_t i = 0; i < f->n; i++) {
+            char canonical[VALUES_ID];
+            if (!f->v[i].n) continue;
+            const struct text id = values_id_by(&r->data->values, f->v[i], canonical);
+            h = hash_bytes(id.s, id.n, h);
+        }
+    }
+    return x->fingerprint = h | 1;
+}
+
+enum status counter_read_event(struct counter_reading *x, size_t i,
+                               struct counter_row *row, struct error *err)
+{
+    const struct read_counter *c = &x->reader->counters[i];
+    if (!row->key || c->lacks_events) return ST_OK;
+    row->fingerprint = fingerprint_of_row(x);
+    if (c->where != NO_TERM) {
+        TRY(evaluate(x, c, c->where, err));
+        if (!x->results[c->where].is_present) return ST_OK;
+    }
+    if (c->beside) return read_aligned(x, c, &row->event, err);
+    row->event.number = 1;
+    if (c->value != NO_TERM) {
+        const struct term_result *value = &x->results[c->value];
+        TRY(evaluate(x, c, c->value, err));
+        if (!value->is_present) return ST_OK;
+        if (c->cfg->kind == COUNTER_LIST)
+            row->event.id = (struct text){value->id.text, value->id.n};
+        else
+            row->event.number = value->number;
+    }
+    row->event.known = known_at(x, c, row->event.time);
+    return ST_OK;
+}

@@ -1,0 +1,86 @@
+/* Reads what counters need of a row: the group and the time that it asks about, and its event.
+ *
+ *   counter_reading_begin(reading, fields, NULL);
+ *   TRY(counter_read_query(reading, i, &row, err));
+ *   TRY(counter_read_event(reading, i, &row, err));
+ *
+ * An expression that several counters have is evaluated once for a row, and only when one of them
+ * is asked for. Threads may share a reader; each has its own reading. */
+#ifndef MTPS_DATA_COUNTERS_ARITHMETIC_READER_H
+#define MTPS_DATA_COUNTERS_ARITHMETIC_READER_H
+
+#include "data/counters/arithmetic/cell.h"
+
+struct counter_reader_spec {
+    const struct data_cfg *data;
+    const size_t *which; /* [n] indices into data->counters; NULL: the first n */
+    size_t n;
+    /* The columns of the rows. Without `owner`, none counts as a column of an event log. */
+    const struct raw_columns *known;
+    /* Rows may lack the columns that only events read. Such a counter then has no events. */
+    bool events_optional;
+    /* All rows then have the time COUNTER_UNTIMED, as they do for a list without times. */
+    bool ignores_time;
+    /* The columns whose values make the *fingerprint* of a row, each name with its zero. Rows have
+     * none if this is empty, or if they lack one of them. NULL: those of data->counter_past, for
+     * a reader of events with their times. */
+    const struct text *fingerprinted;
+};
+
+struct counter_reader;
+/* Parses the expressions; ST_USAGE names the counter. `data` is borrowed. */
+enum status counter_reader_create(const struct counter_reader_spec *spec,
+                                  struct counter_reader **out,
+                                  struct error *err) MUST_USE;
+void counter_reader_destroy(struct counter_reader *r);
+
+/* The columns that the counters read, each once. */
+const char *const *counter_reader_columns(const struct counter_reader *r, size_t *n);
+
+bool counter_reader_has_fingerprints(const struct counter_reader *r);
+
+/* Counter i is the i-th of the spec. These tell whether it reads one of the reader's columns: in
+ * `of`, in `time`, or for its event. */
+enum counter_role {
+    COUNTER_READS_OF = 1,
+    COUNTER_READS_TIME = 2,
+    COUNTER_READS_EVENT = 4
+};
+unsigned counter_reader_roles(const struct counter_reader *r, size_t i, size_t column);
+/* Whether its event reads a column of the event log data->joins[join]. */
+bool counter_reader_reads_log(const struct counter_reader *r, size_t i, size_t join);
+
+struct counter_reading;
+enum status counter_reading_create(const struct counter_reader *r,
+                                   struct counter_reading **out,
+                                   struct error *err) MUST_USE;
+void counter_reading_destroy(struct counter_reading *x);
+
+/* Begins a row. The fields are those of the reader's columns, as texts. happened[data->n_joins] has
+ * for each event log the time of the row's event, INFINITY if the row has none, or NaN if that is
+ * not known. With NULL, all that the row says is known at its time. Both are borrowed. */
+void counter_reading_begin(struct counter_reading *x, const struct raw_field *fields,
+                           const double *happened);
+
+/* What it points to is valid until the next row begins. */
+struct counter_row {
+    uint64_t key; /* 0: the row lacks its time or a value of `of`, and has no value */
+    const uint64_t *parts; /* [of.n] of the key */
+    struct counter_event
+        event;            /* `time` is the row's; `known` is NaN if it gives no event */
+    uint64_t fingerprint; /* comes with the event; 0: it has none */
+};
+/* These return ST_DATA for a bad row. The first reads the key and the time, and leaves no event.
+ * The second adds the event to such a row. */
+enum status counter_read_query(struct counter_reading *x, size_t i,
+                               struct counter_row *out, struct error *err) MUST_USE;
+enum status counter_read_event(struct counter_reading *x, size_t i,
+                               struct counter_row *row, struct error *err) MUST_USE;
+/* Reads the `value` of a list, whatever `where` says. It is empty if it is missing. */
+enum status counter_read_id(struct counter_reading *x, size_t i, struct text *id,
+                            struct error *err) MUST_USE;
+/* Reads the key alone, which a row has even without its time. It is 0 without a value of `of`. */
+enum status counter_read_key(struct counter_reading *x, size_t i, uint64_t *key,
+                             struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,95 @@
+/* Works out the values of a set of rows from the states before them and their own events, and the
+ * states after them. A delivery of a followed log is such a set, and so is each part of a finished
+ * log. The result does not depend on the order of the rows. The time is linear in their number,
+ * apart from sorting each group by time.
+ *
+ * Counters with the same `of` and `time` have the same groups. They form a *family*, whose rows
+ * are stored and sorted once. One counter alone is a family too.
+ *
+ * A set is a series of *records*, one for each row. Records have no pointers, so they may be sent
+ * to another worker or written to a file, and sets may be joined end to end. */
+#ifndef MTPS_DATA_COUNTERS_ARITHMETIC_ROWS_H
+#define MTPS_DATA_COUNTERS_ARITHMETIC_ROWS_H
+
+#include "data/counters/arithmetic/reader.h"
+
+struct counter_family {
+    const struct counter_cfg *const *counters; /* [n] */
+    size_t n;
+};
+bool counters_share_groups(const struct counter_cfg *a, const struct counter_cfg *b);
+
+/* The beginning of a record, which is aligned to 8 bytes. */
+struct counter_record {
+    uint64_t size; /* of the whole record */
+    uint64_t key;  /* of the group in the family's first counter */
+    double time;
+    uint64_t tag; /* the caller's name for the row */
+};
+
+/* The parts of its key follow it. */
+static inline const uint64_t *counter_record_parts(const struct counter_record *r)
+{
+    return (const void *)(r + 1);
+}
+
+/* A row with this tag gives its events, but gets no values. */
+#define COUNTER_NO_TAG UINT64_MAX
+
+/* Appends the record of a row. rows[family.n] are what the counters have read; key is not 0. */
+void counter_record_add(struct counter_family family, const struct counter_row *rows,
+                        uint64_t tag, struct buffer *set);
+
+/* Adds the fingerprint of its row to the last record of a set, which begins at this byte. */
+void counter_record_add_fingerprint(struct buffer *set, size_t at, uint64_t fingerprint);
+
+/* The row of a record for counter i, but with the key of the first. It points into the record. */
+struct counter_row counter_record_row_of(struct counter_family family, size_t i,
+                                         const struct counter_record *r);
+/* The row of a record, for a family of one counter. It points into the record. */
+struct counter_row counter_record_row(const struct counter_cfg *cfg,
+                                      const struct counter_record *r);
+
+/* One group of one counter. */
+struct counter_group {
+    size_t counter; /* in the family */
+    uint64_t key;
+    const uint64_t *parts; /* [of.n] of the key */
+};
+
+struct counter_rows_spec {
+    struct counter_family family;
+    /* [family.n] The state of each counter's prior (prior.h), which already has the events of this
+     * set; counter_rows_first_events() gives those. NULL if no counter learns its prior. */
+    const struct text *priors;
+    /* Gives a group's state before the set. The states that the counters have for one group must be
+     * valid together, until the next group or the next take_state(). NULL: all are empty. */
+    struct text (*find_state)(void *arg, const struct counter_group *group);
+    /* Takes values[family.n] of a row, valid during the call. The rows of a group come together, in
+     * the order of time. NULL: no values are worked out. */
+    enum status (*take_values)(void *arg, const struct counter_record *row,
+                               const struct counter_value *values, struct error *err);
+    /* Takes the new state of a group that has events in the set, valid during the call. It comes
+     * after the group's values, and find_state() is asked again before it. NULL: no states are
+     * worked out. */
+    enum status (*take_state)(void *arg, const struct counter_group *group,
+                              struct text state, struct error *err);
+    double horizon; /* of struct counter_addition */
+    void *arg;
+};
+
+/* Besides the set, this takes at most COUNTER_ROW_BYTES for each row, and COUNTER_EVENT_BYTES for
+ * each event of the largest group. */
+enum { COUNTER_ROW_BYTES = 80, COUNTER_EVENT_BYTES = sizeof(struct counter_event) };
+enum status counter_rows_run(const struct counter_rows_spec *spec, struct text set,
+                             struct error *err) MUST_USE;
+
+/* Adds the events that a set has for one counter to the first events of its prior. */
+struct counter_first_events;
+void counter_rows_first_events(struct counter_family family, size_t counter,
+                               struct text set, struct counter_first_events *first);
+
+/* Whether untrusted bytes are a set of this family. */
+bool counter_rows_are_valid(struct counter_family family, struct text set);
+
+#endif

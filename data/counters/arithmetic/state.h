@@ -1,0 +1,180 @@
+/* The arithmetic of data.counters. Three drivers use it, and so give the same bits:
+ *
+ *   finished/   counts a whole log before training, in bounded memory (finished_counts.h)
+ *   followed/   keeps the states of a growing log from pass to pass (followed_counts.h)
+ *   request/    adds the events of a request to the states of a bundle (request_events.h)
+ *
+ * A *group* is the rows that have the same values of `of`. A row that passes the counter's
+ * `where` gives its group an *event*: a number or an id, and the time at which it became known,
+ * which is never before the row's own time. A row sees the events that were known strictly before
+ * its time, so it cannot see its own.
+ *
+ * A group's *state* is all that later rows need of its events. It has a *folded* part of bounded
+ * size, and the *pending* events, which a later row may still have to leave out. Events are
+ * folded in the order of (known, number, id), and a value folds the pending ones on a copy. So if
+ * events are added in the order of their rows' times, the values have the same bits however the
+ * events were divided among deliveries, versions and requests.
+ *
+ * Anything that comes out of that order is still taken: an old event is folded when it comes, and
+ * an old row sees all that is folded.
+ *
+ * A state is bytes without pointers (layout.h). Its address and size are multiples of 8. The empty
+ * text is the state of a group without events. No function here keeps or changes a state that it
+ * is given, so threads may share states. */
+#ifndef MTPS_DATA_COUNTERS_ARITHMETIC_STATE_H
+#define MTPS_DATA_COUNTERS_ARITHMETIC_STATE_H
+
+#include "common/base/containers/buffer.h"
+#include "common/base/text/text.h"
+#include "common/config/settings.h"
+
+/* Times are in seconds. */
+struct counter_event {
+    double time;  /* of its row */
+    double known; /* at least `time` */
+    /* Finite, and not -0. It is 1 for a count. For a list it is 1 plus the event's *rank*, which is
+     * below 2^32 and orders events that are known at the same time. Lists that stand side by side
+     * (counter_cfg.beside) give a row the same rank; any other list has the rank 0. */
+    double number;
+    struct text id; /* of a list, and not empty; borrowed */
+};
+
+/* The time of every row for a list without times. Its state lies before this time, and its value
+ * is taken after it. */
+#define COUNTER_UNTIMED 0.0
+
+/* The order of folding, as for qsort(). The functions below take events in this order. */
+int counter_events_compare(const void *a, const void *b);
+
+/* ---- values ---- */
+
+struct counter_value {
+    double number; /* NaN: missing, or a list */
+    struct text
+        items; /* of a list, the oldest first; read them with counter_items_next() */
+    size_t n_items;
+    /* The lists of one walk are stretches of one series of ids. These tell the byte at which this
+     * list ends in that series, and whether the walk has given a list before. */
+    uint64_t items_end;
+    bool is_continued;
+};
+
+/* Takes the first id off the items, which are not empty. */
+struct text counter_items_next(struct text *items);
+
+enum { COUNTER_WINDOW_STEPS = 24 };
+
+/* The events that became known in one step of a window. */
+struct counter_bucket {
+    double step; /* floor(known / (window / COUNTER_WINDOW_STEPS)) */
+    double n, sum;
+};
+
+/* Goes through one group in the order of time. A zeroed struct is ready, and keeps its memory from
+ * group to group. Only lists allocate. The members are private. */
+struct counter_walk {
+    const struct counter_cfg *cfg;
+    double last, n, sum; /* as in struct counter_head */
+    double decayed_seconds, decay;
+    struct counter_bucket buckets[COUNTER_WINDOW_STEPS + 1];
+    size_t n_folded;   /* buckets, or items */
+    struct buffer ids; /* the items are those from first_id on */
+    size_t first_id;
+    uint64_t n_dropped; /* bytes that were before `ids` */
+    bool has_given_list;
+    /* The events that are not folded yet: those of the state, and the others. */
+    const struct counter_pending *pending, *pending_end;
+    struct text pending_ids;
+    const struct counter_event *events, *events_end;
+};
+void counter_walk_close(struct counter_walk *w);
+
+/* Begins a group that has a state and n further events. All is borrowed until the next group. */
+void counter_walk_begin(struct counter_walk *w, const struct counter_cfg *cfg,
+                        struct text state, const struct counter_event *events, size_t n);
+/* Gives the value for a row at this time, which is not earlier than that of the previous call.
+ * `prior` is counter_prior() at that time (prior.h); only a mean reads it. The items are valid
+ * until the next call. Only a list can fail, for lack of memory. */
+enum status counter_walk_value(struct counter_walk *w, double time, double prior,
+                               struct counter_value *out, struct error *err) MUST_USE;
+
+/* ---- making states ---- */
+
+struct counter_addition {
+    const struct counter_event *events; /* [n], at least one */
+    size_t n;
+    /* [cfg->of.n] of the group's key (key.h). It may be NULL if the state has them already. */
+    const uint64_t *parts;
+    /* Events that are known after this time stay pending, so that a wrong time in the future
+     * freezes nothing. INFINITY if all times are believed. */
+    double horizon;
+};
+/* Appends the state that follows from `state` and further events to `out`, which must not hold
+ * `state`. Events are folded up to the horizon or the group's latest row, whichever is earlier.
+ * `w` is only used for its memory. */
+enum status counter_state_add(struct counter_walk *w, const struct counter_cfg *cfg,
+                              struct text state, const struct counter_addition *add,
+                              struct buffer *out, struct error *err) MUST_USE;
+
+/* Appends the state without its pending events, which is empty if it has folded none. */
+void counter_state_folded_part(const struct counter_cfg *cfg, struct text state,
+                               struct buffer *out);
+
+struct counter_cut {
+    double before;  /* the pending events of rows from this time on are left out */
+    double horizon; /* the others are folded as in counter_state_add() */
+};
+/* Appends the state that is left, which may be empty. `w` is only used for its memory. */
+enum status counter_state_cut(struct counter_walk *w, const struct counter_cfg *cfg,
+                              struct text state, struct counter_cut cut,
+                              struct buffer *out, struct error *err) MUST_USE;
+
+/* Appends the state of a list without times: this, counter_items_add() for each of its n ids, and
+ * counter_list_end(). `out` is empty at first. */
+void counter_list_begin(const struct counter_cfg *cfg, const uint64_t *parts, size_t n,
+                        struct buffer *out);
+/* Appends an id with its length. */
+void counter_items_add(struct buffer *items, struct text id);
+void counter_list_end(struct buffer *out);
+
+/* A group as the checkpoints of release 0.3.0 store it. */
+struct counter_released {
+    uint64_t n;
+    double last, value;
+};
+/* Appends its state. The counter is plain. The parts of the key are not known, so such a group
+ * with several `of` has no part until it gets a row. */
+void counter_state_of_released(const struct counter_cfg *cfg,
+                               struct counter_released group, struct buffer *out);
+/* Adds `seconds` to all times of a state, in place. A window moves by whole steps. */
+void counter_state_move(const struct counter_cfg *cfg, void *state, double seconds);
+
+/* ---- looking at states ---- */
+
+/* Whether untrusted bytes are safe for all functions here and in prior.h. */
+bool counter_state_is_valid(const struct counter_cfg *cfg, uint64_t key,
+                            struct text state);
+
+/* Goes through the pending events of a state that is not a prior's. The members are private. */
+struct counter_unfolded {
+    const struct counter_cfg *cfg;
+    const struct counter_pending *next, *end;
+    struct text ids;
+    double latest;
+};
+struct counter_unfolded counter_unfolded_begin(const struct counter_cfg *cfg,
+                                               struct text state);
+/* A state does not keep the times of rows, so an event gets the latest that its row can have had. */
+bool counter_unfolded_next(struct counter_unfolded *u, struct counter_event *out);
+
+/* The time of the latest row that gave an event, and the time at which the latest folded event
+ * became known. They are -INFINITY if there is none. */
+double counter_state_latest(struct text state);
+double counter_state_folded(struct text state);
+/* Rows after this time get the values of an empty state, so the group may then be forgotten.
+ * It is INFINITY without a gap, window or half-life, and for the state of a prior. */
+double counter_state_expiry(const struct counter_cfg *cfg, struct text state);
+/* The parts of the group's key (key.h). Only a group with several `of` has them; otherwise NULL. */
+const uint64_t *counter_state_parts(const struct counter_cfg *cfg, struct text state);
+
+#endif

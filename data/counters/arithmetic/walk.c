@@ -1,0 +1,297 @@
+/* Folds a group's events in the order of time, and gives its values on the way. */
+#include <assert.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/math/fmath.h"
+#include "data/counters/arithmetic/layout.h"
+
+/* The ids that have left a list are removed from memory once they take so many bytes. */
+enum { DROPPED_ID_BYTES = 16384 };
+
+static const double LN_2 = 0.6931471805599453;
+
+int counter_events_compare(const void *a, const void *b)
+{
+    const struct counter_event *x = a, *y = b;
+    if (x->known != y->known) return x->known < y->known ? -1 : 1;
+    if (x->number != y->number) return x->number < y->number ? -1 : 1;
+    size_t shared = x->id.n < y->id.n ? x->id.n : y->id.n;
+    int order = shared ? memcmp(x->id.s, y->id.s, shared) : 0;
+    return order ? order : (x->id.n > y->id.n) - (x->id.n < y->id.n);
+}
+
+/* ---- lists ---- */
+
+struct text counter_items_next(struct text *items)
+{
+    uint32_t length = (unsigned char)items->s[0];
+    size_t before = 1;
+    if (length == LONG_ID) {
+        memcpy(&length, items->s + 1, sizeof length);
+        before += sizeof length;
+    }
+    const struct text id = {items->s + before, length};
+    *items = (struct text){id.s + id.n, items->n - before - id.n};
+    return id;
+}
+
+void counter_items_add(struct buffer *items, struct text id)
+{
+    assert(id.n > 0 && id.n <= UINT32_MAX);
+    uint32_t length = (uint32_t)id.n;
+    size_t before = length < LONG_ID ? 1 : 1 + sizeof length;
+    char *to = buffer_extend(items, before + id.n);
+    if (!to) return;
+    *(unsigned char *)to = length < LONG_ID ? (unsigned char)length : LONG_ID;
+    if (length >= LONG_ID) memcpy(to + 1, &length, sizeof length);
+    memcpy(to + before, id.s, id.n);
+}
+
+static struct text folded_items(const struct counter_walk *w)
+{
+    if (!w->n_folded) return (struct text){"", 0};
+    return (struct text){w->ids.text + w->first_id, w->ids.n - w->first_id};
+}
+
+static void drop_oldest_item(struct counter_walk *w)
+{
+    struct text rest = folded_items(w);
+    counter_items_next(&rest);
+    w->n_folded--;
+    w->first_id = w->ids.n - rest.n;
+    if (w->first_id < DROPPED_ID_BYTES || w->first_id < rest.n) return;
+    memmove(w->ids.text, rest.s, rest.n);
+    w->n_dropped += w->first_id;
+    w->ids.n = rest.n;
+    w->first_id = 0;
+}
+
+static void fold_item(struct counter_walk *w, struct text id)
+{
+    counter_items_add(&w->ids, id);
+    if (!w->ids.failed && ++w->n_folded > w->cfg->last) drop_oldest_item(w);
+}
+
+/* ---- windows ---- */
+
+static double step_of(const struct counter_cfg *cfg, double time)
+{
+    return floor(time / counter_step_length(cfg));
+}
+
+/* The index of the first bucket that lies in the window of a row in this step. */
+static size_t first_in_window(const struct counter_walk *w, double step)
+{
+    size_t i = 0;
+    while (i < w->n_folded && step - w->buckets[i].step > COUNTER_WINDOW_STEPS) i++;
+    return i;
+}
+
+static void drop_buckets(struct counter_walk *w, size_t n)
+{
+    w->n_folded -= n;
+    if (n) memmove(w->buckets, w->buckets + n, w->n_folded * sizeof *w->buckets);
+}
+
+static void fold_in_window(struct counter_walk *w, const struct counter_event *e)
+{
+    double step = step_of(w->cfg, e->known);
+    drop_buckets(w, first_in_window(w, step));
+    size_t i = w->n_folded;
+    if (i && w->buckets[i - 1].step - step > COUNTER_WINDOW_STEPS) return;
+    while (i && w->buckets[i - 1].step > step) i--;
+    if (!i || w->buckets[i - 1].step < step) {
+        assert(w->n_folded <= COUNTER_WINDOW_STEPS);
+        memmove(w->buckets + i + 1, w->buckets + i,
+                (w->n_folded++ - i) * sizeof *w->buckets);
+        w->buckets[i++] = (struct counter_bucket){.step = step};
+    }
+    w->buckets[i - 1].n += 1;
+    w->buckets[i - 1].sum += e->number;
+}
+
+/* ---- half-lives ---- */
+
+/* The factor by which weights shrink in so many seconds. A row's value and then its event usually
+ * need the same one. */
+static double decay(struct counter_walk *w, double seconds)
+{
+    if (seconds <= 0) return 1;
+    if (seconds == w->decayed_seconds) return w->decay;
+    double halvings = seconds / w->cfg->half_life;
+    w->decayed_seconds = seconds;
+    w->decay = halvings > HALF_LIVES_KEPT ? 0 : fmath_exp(-LN_2 * halvings);
+    return w->decay;
+}
+
+static void fold_with_half_life(struct counter_walk *w, const struct counter_event *e)
+{
+    double kept = decay(w, e->known - w->last);
+    double weight = decay(w, w->last - e->known);
+    w->n = w->n * kept + weight;
+    w->sum =
+        w->sum * kept + weight * e->number + 0.0; /* never -0, as in an empty state */
+}
+
+/* ---- counts, seconds and sessions ---- */
+
+static bool starts_anew(const struct counter_walk *w, double time)
+{
+    return isinf(w->last) || (w->cfg->gap > 0 && time - w->last > w->cfg->gap);
+}
+
+static double count_at(const struct counter_walk *w, double time)
+{
+    bool gives_rows = w->cfg->gives == COUNTER_ROWS;
+    if (w->cfg->gives == COUNTER_SESSION)
+        return starts_anew(w, time) ? round(time * 1e3) : w->sum;
+    if (starts_anew(w, time)) return gives_rows ? 0 : (double)NAN;
+    if (time == w->last) return w->sum;
+    if (gives_rows) return w->n;
+    return time > w->last ? round((time - w->last) * 1e6) / 1e6 : 0;
+}
+
+static void fold_count(struct counter_walk *w, double known)
+{
+    if (known > w->last) w->sum = count_at(w, known);
+    w->n = starts_anew(w, known) ? 1 : w->n + 1;
+}
+
+/* ---- walking ---- */
+
+static void fold_since_gap(struct counter_walk *w, const struct counter_event *e)
+{
+    if (starts_anew(w, e->known)) {
+        w->n = w->sum = 0;
+        w->n_dropped += w->ids.n;
+        w->n_folded = w->first_id = w->ids.n = 0;
+    }
+    w->n += 1;
+    w->sum += e->number;
+    if (w->cfg->kind == COUNTER_LIST) fold_item(w, e->id);
+}
+
+static void fold(struct counter_walk *w, const struct counter_event *e)
+{
+    if (w->cfg->window > 0)
+        fold_in_window(w, e);
+    else if (w->cfg->half_life > 0)
+        fold_with_half_life(w, e);
+    else if (counter_remembers_value(w->cfg))
+        fold_count(w, e->known);
+    else
+        fold_since_gap(w, e);
+    if (e->known > w->last) w->last = e->known;
+}
+
+bool counter_walk_next(struct counter_walk *w, double before, struct counter_event *out)
+{
+    bool has_event = w->events != w->events_end && w->events->known < before;
+    if (w->pending != w->pending_end && w->pending->known < before) {
+        struct text rest = w->pending_ids;
+        *out = (struct counter_event){.known = w->pending->known,
+                                      .number = w->pending->number};
+        if (w->cfg->kind == COUNTER_LIST) out->id = counter_items_next(&rest);
+        if (!has_event || counter_events_compare(out, w->events) <= 0) {
+            w->pending++;
+            w->pending_ids = rest;
+            return true;
+        }
+    }
+    if (has_event) *out = *w->events++;
+    return has_event;
+}
+
+void counter_walk_fold(struct counter_walk *w, double before)
+{
+    for (struct counter_event e;
+         w->pending != w->pending_end && counter_walk_next(w, before, &e);)
+        fold(w, &e);
+    while (w->events != w->events_end && w->events->known < before) fold(w, w->events++);
+}
+
+/* Copies the folded ids of a list, which leaves the pending ones. */
+static void begin_list(struct counter_walk *w, struct text ids)
+{
+    w->pending_ids = ids;
+    for (size_t i = 0; i < w->n_folded; i++) counter_items_next(&w->pending_ids);
+    if (w->n_folded) buffer_add(&w->ids, ids.s, ids.n - w->pending_ids.n);
+}
+
+void counter_walk_begin(struct counter_walk *w, const struct counter_cfg *cfg,
+                        struct text state, const struct counter_event *events, size_t n)
+{
+    const struct counter_layout l = counter_layout_of(cfg, state);
+    w->cfg = cfg;
+    w->last = l.head->last;
+    w->n = l.head->n;
+    w->sum = l.head->sum;
+    w->n_folded = l.head->n_folded;
+    w->pending = l.pending;
+    w->pending_end = l.head->n_pending ? l.pending + l.head->n_pending : l.pending;
+    w->events = events;
+    w->events_end = n ? events + n : events;
+    w->first_id = w->n_dropped = 0;
+    w->has_given_list = false;
+    w->decayed_seconds = 0;
+    if (w->ids.n || w->ids.failed) buffer_clear(&w->ids);
+    if (cfg->kind == COUNTER_LIST)
+        begin_list(w, l.ids);
+    else if (w->n_folded)
+        memcpy(w->buckets, l.buckets, w->n_folded * sizeof *w->buckets);
+}
+
+void counter_walk_close(struct counter_walk *w)
+{
+    buffer_close(&w->ids);
+}
+
+/* ---- values ---- */
+
+/* The weight and the sum of the folded events, as a row at this time sees them. */
+static struct counter_bucket totals_at(struct counter_walk *w, double time)
+{
+    struct counter_bucket total = {0};
+    if (w->cfg->window > 0) {
+        for (size_t i = first_in_window(w, step_of(w->cfg, time)); i < w->n_folded; i++) {
+            total.n += w->buckets[i].n;
+            total.sum += w->buckets[i].sum;
+        }
+    } else if (!starts_anew(w, time)) {
+        double kept = w->cfg->half_life > 0 ? decay(w, time - w->last) : 1;
+        total.n = w->n * kept;
+        total.sum = w->sum * kept + 0.0;
+    }
+    return total;
+}
+
+static double number_at(struct counter_walk *w, double time, double prior)
+{
+    const struct counter_cfg *cfg = w->cfg;
+    if (counter_remembers_value(cfg)) return count_at(w, time);
+    const struct counter_bucket total = totals_at(w, time);
+    if (cfg->kind != COUNTER_MEAN) return cfg->kind == COUNTER_SUM ? total.sum : total.n;
+    if (cfg->smooth > 0 && !isnan(prior))
+        return (total.sum + cfg->smooth * prior) / (total.n + cfg->smooth);
+    return total.n > 0 ? total.sum / total.n : (double)NAN;
+}
+
+enum status counter_walk_value(struct counter_walk *w, double time, double prior,
+                               struct counter_value *out, struct error *err)
+{
+    counter_walk_fold(w, time);
+    *out = (struct counter_value){.number = NAN, .items = {"", 0}};
+    if (w->cfg->kind != COUNTER_LIST) {
+        out->number = number_at(w, time, prior);
+        return ST_OK;
+    }
+    if (w->ids.failed) return mem_error(err, "a counter's list", w->ids.n);
+    out->items_end = w->n_dropped + w->ids.n;
+    out->is_continued = w->has_given_list;
+    w->has_given_list = true;
+    if (starts_anew(w, time)) return ST_OK;
+    out->items = folded_items(w);
+    out->n_items = w->n_folded;
+    return ST_OK;
+}

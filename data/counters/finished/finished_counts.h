@@ -1,0 +1,90 @@
+/* The counters of a finished log: columns that are computed from earlier rows
+ * (data/counters/arithmetic/state.h).
+ *
+ * All rows of a source's files count, whatever its `where` says. The values depend neither on the
+ * order of rows and files nor on the team. A file listed twice counts once. A row without a time
+ * or without one of the values of `of` gets no counter and is not counted. A row of which a counter
+ * cannot parse a value is a bad row. The counters go on from data.counter_past.
+ *
+ * Each member takes at most about data.join_memory (plan.h). What exceeds it goes to
+ * temporary files in data.cache, or in $TMPDIR if that folder is not writable. */
+#ifndef MTPS_DATA_COUNTERS_FINISHED_FINISHED_COUNTS_H
+#define MTPS_DATA_COUNTERS_FINISHED_FINISHED_COUNTS_H
+
+#include "data/counters/finished/scan.h"
+#include "data/counters/finished/values.h"
+
+struct finished_counts;
+struct finished_counts_spec {
+    const struct data_cfg *data; /* borrowed */
+    const struct source_cfg *source;
+    const size_t *which; /* [n] indices into data->counters */
+    size_t n;
+    const enum column_use *uses; /* [n] borrowed; NULL: texts */
+};
+/* Computes the counters of the rows in this member's ranges. Collective; `cut` is as in
+ * raw_count(). */
+enum status finished_counts_create(const struct finished_counts_spec *spec,
+                                   const struct raw_assignment *assignment, bool *cut,
+                                   struct finished_counts **out,
+                                   struct error *err) MUST_USE;
+/* The same in one process, for readers of whole files. */
+enum status finished_counts_of_files(const struct finished_counts_spec *spec,
+                                     struct finished_counts **out,
+                                     struct error *err) MUST_USE;
+void finished_counts_destroy(struct finished_counts *c);
+
+/* One reader's position, zeroed at first. Looking rows up in file order is fastest. */
+struct finished_counts_cursor {
+    struct counter_lines_cursor lines;
+    struct counter_block block;
+};
+void finished_counts_cursor_close(struct finished_counts_cursor *cursor);
+
+struct finished_counts_row {
+    struct counter_cell
+        *cells; /* [n] the caller allocates these two, and closes the cells */
+    struct raw_field *fields;
+    const char *fault; /* why the row is bad, or NULL */
+};
+/* Gives the counters of the row at row->file, row->range and row->line. */
+enum status finished_counts_get(const struct finished_counts *c,
+                                struct finished_counts_cursor *cursor,
+                                const struct raw_row *row,
+                                struct finished_counts_row *out,
+                                struct error *err) MUST_USE;
+
+/* ---- final states ---- */
+
+struct finished_counts_states {
+    const struct data_cfg *data;
+    const size_t *which; /* [n] indices into data->counters */
+    size_t n;
+    const struct source_cfg *const *sources; /* a file that several have counts once */
+    size_t n_sources;
+    const struct team *team; /* NULL: one process */
+    /* The latest events stay pending, up to about so many. 0: only those that must. */
+    uint64_t most_pending;
+    const double *before; /* only rows before this time count; or NULL */
+    const struct text_cfg
+        *where; /* selects the rows of the first source that count; or NULL */
+    /* Takes each group that has events, and each prior, at one member. `counter` is an index into
+     * data->counters. The state is valid during the call. */
+    enum status (*take)(void *arg, size_t counter, uint64_t key, struct text state,
+                        struct error *err);
+    /* Takes the marks of the events that may be pending, each at one member, with fingerprints of
+     * `columns`. NULL: none are made. */
+    enum status (*take_mark)(void *arg, size_t counter, struct counter_mark mark,
+                             struct error *err);
+    struct text columns;
+    /* As in struct raw_assignment, but it is told of no bytes; or NULL. */
+    enum status (*progress)(void *arg, double bytes, uint64_t rows, struct error *err);
+    void *arg;
+};
+/* Works out the states after all rows of the sources, and times[spec->n] but for their `folded`.
+ * Collective. */
+enum status finished_counts_final_states(const struct finished_counts_states *spec,
+                                         struct snapshot_times *times,
+                                         struct error *err) MUST_USE;
+
+#endif

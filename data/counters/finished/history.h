@@ -1,0 +1,34 @@
+/* The sources whose rows only give events: those that `data.eval_counters: continued` puts before
+ * evaluated files, and those whose final states a bundle gets. */
+#ifndef MTPS_DATA_COUNTERS_FINISHED_HISTORY_H
+#define MTPS_DATA_COUNTERS_FINISHED_HISTORY_H
+
+#include "data/counters/finished/scan.h"
+
+enum { COUNTER_MOST_EARLIER = 2 };
+/* Gives the sources from which the counters of a source go on, and returns their number. */
+size_t counter_earlier_sources(const struct data_cfg *data,
+                               const struct source_cfg *source,
+                               const struct source_cfg *out[COUNTER_MOST_EARLIER]);
+
+/* The snapshots that the counters of a source go on from (data/counters/snapshots.h). They come before the
+ * training files, so a source that is counted without those has none. */
+struct text counter_earlier_runs(const struct data_cfg *data,
+                                 const struct source_cfg *source);
+
+struct counter_history {
+    const struct source_cfg *const *sources; /* [n] */
+    size_t n;
+    /* The team, and the files that are counted anyway. Its progress is told of no bytes. */
+    const struct raw_assignment *counted;
+    bool whole_files;             /* are read, and no ranges, so that none can be cut */
+    const double *before;         /* as in struct counter_scan_spec */
+    const struct text_cfg *where; /* the same, for the first source alone */
+};
+/* Scans each file of the sources that is not counted already, under whatever name. Collective.
+ * *is_cut tells all members that a file was cut (raw_range_end), so that the records are wrong. */
+enum status counter_history_scan(const struct counter_history *h,
+                                 struct counter_records *records, bool *is_cut,
+                                 struct error *err) MUST_USE;
+
+#endif

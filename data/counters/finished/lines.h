@@ -1,0 +1,50 @@
+/* Numbers the rows that one member reads for counting, and finds them again by range and line. */
+#ifndef MTPS_DATA_COUNTERS_FINISHED_LINES_H
+#define MTPS_DATA_COUNTERS_FINISHED_LINES_H
+
+#include "data/counters/finished/spool.h"
+#include "data/raw/raw_names.h"
+#include "data/raw/raw_range.h"
+
+/* Set the spool up, and zero the rest. */
+struct counter_lines {
+    struct spool spool;
+    uint64_t n_rows;
+    struct raw_names files;
+    struct range_rows *ranges;
+    size_t n_ranges, max_ranges;
+    struct error faults[BAD_ROWS_SHOWN];
+    size_t n_faults; /* may exceed the size of `faults` */
+};
+void counter_lines_close(struct counter_lines *l);
+
+enum status counter_lines_begin_range(struct counter_lines *l, const char *file,
+                                      const struct raw_range *range,
+                                      struct error *err) MUST_USE;
+/* Adds row number l->n_rows. `fault` says why it is bad, or is NULL. */
+enum status counter_lines_add(struct counter_lines *l, uint64_t line,
+                              const struct error *fault, struct error *err) MUST_USE;
+/* Follows the last row. */
+void counter_lines_finish(struct counter_lines *l);
+
+/* One reader's position, zeroed at first. Looking rows up in file order is fastest. */
+struct counter_lines_cursor {
+    const char *file;
+    uint64_t begin; /* of the range */
+    uint64_t at, from, to;
+    const struct stored_line *page; /* cached rows, or NULL */
+    size_t page_index;
+    struct buffer room;
+};
+
+struct counted_line {
+    uint64_t row;      /* UINT64_MAX: the row was not read for counting */
+    const char *fault; /* why it is bad, or NULL */
+};
+/* Finds the row at row->file, row->range and row->line. Thread-safe. */
+enum status counter_lines_find(const struct counter_lines *l,
+                               struct counter_lines_cursor *cursor,
+                               const struct raw_row *row, struct counted_line *out,
+                               struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,17 @@
+/* Runs a set of rows (data/counters/arithmetic/rows.h) that may be larger than memory.
+ *
+ * Such a set is cut into *pieces* in the order of key and time. Only one group can then reach from
+ * a piece into the next, and its states are carried over. The values and states are those of the
+ * whole set, and each group's states are taken once. */
+#ifndef MTPS_DATA_COUNTERS_FINISHED_PIECES_H
+#define MTPS_DATA_COUNTERS_FINISHED_PIECES_H
+
+#include "data/counters/arithmetic/rows.h"
+#include "data/counters/finished/spool.h"
+
+/* The set is a bin of the spool, and is dropped. A state that spec->find_state gives has no pending
+ * events. `memory` is for the pieces and their sorting. */
+enum status counter_pieces_run(const struct counter_rows_spec *spec, struct spool *spool,
+                               size_t bin, uint64_t memory, struct error *err) MUST_USE;
+
+#endif

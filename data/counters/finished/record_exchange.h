@@ -1,0 +1,41 @@
+/* Sends records between the members of a team in bounded memory. The members fill buffers, swap
+ * them in a *round*, and repeat until all are done:
+ *
+ *   enum status st = record_exchange_begin(&x, err);
+ *   while (st == ST_OK && more to send) {
+ *       append whole records to record_exchange_to(&x, member);
+ *       st = record_exchange_sent(&x, err);
+ *   }
+ *   return record_exchange_end(&x, st, err);
+ *
+ * Records from one member to another keep their order. A failure at any member is returned by
+ * record_exchange_end() at all of them. */
+#ifndef MTPS_DATA_COUNTERS_FINISHED_RECORD_EXCHANGE_H
+#define MTPS_DATA_COUNTERS_FINISHED_RECORD_EXCHANGE_H
+
+#include <stdint.h>
+
+#include "common/base/team.h"
+
+/* Set the first four members, and zero the rest. */
+struct record_exchange {
+    const struct team *team;
+    uint64_t memory; /* bytes that a member may receive in one round */
+    team_take *take; /* is given whole records, whose sizes are multiples of 8 */
+    void *arg;
+    struct buffer *out;    /* [members] */
+    struct buffer *filled; /* that was last given out, when it had `filled_from` bytes */
+    size_t filled_from;
+    uint64_t round_bytes, most_round_bytes;
+    bool all_done, has_failed;
+};
+
+enum status record_exchange_begin(struct record_exchange *x, struct error *err) MUST_USE;
+struct buffer *record_exchange_to(struct record_exchange *x, size_t member);
+/* Takes part in a round if the buffers are full. */
+enum status record_exchange_sent(struct record_exchange *x, struct error *err) MUST_USE;
+/* Takes part in rounds until all members have come here. `mine` is this member's outcome. */
+enum status record_exchange_end(struct record_exchange *x, enum status mine,
+                                struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,60 @@
+/* The first step of counting a finished log. Each member of a team reads its ranges. A row gives a
+ * record to each family of counters, which goes to the member that owns the row's group. */
+#ifndef MTPS_DATA_COUNTERS_FINISHED_SCAN_H
+#define MTPS_DATA_COUNTERS_FINISHED_SCAN_H
+
+#include "common/base/log_clock.h"
+#include "data/counters/arithmetic/prior.h"
+#include "data/counters/finished/lines.h"
+#include "data/counters/finished/plan.h"
+#include "data/counters/finished/timeline.h"
+
+/* A family's groups are divided among so many bins of each member. */
+enum { COUNTER_BINS = 64 };
+
+/* The upper half of a group's key chooses its member, and the middle of it the bin. */
+static inline size_t counter_owner(uint64_t key, size_t n_members)
+{
+    return (key >> 32) * n_members >> 32;
+}
+
+/* The tag of a row that `where` holds back, although a snapshot may have counted it. */
+#define COUNTER_WITHHELD (COUNTER_NO_TAG - 1)
+
+/* What the scans of one or more sources have brought to this member. */
+struct counter_records {
+    const struct counter_plan *plan;
+    struct spool spool; /* family f has the bins from f * COUNTER_BINS on */
+    struct counter_first_events
+        *first; /* [plan->n] of the rows that this member has read */
+    /* [plan->n_families] The times of those rows, and after counter_records_finish() of all
+     * members' rows. Without rows, `first` is INFINITY and `last` is -INFINITY. */
+    struct time_span *spans;
+    uint64_t *first_rows; /* [plan->n_families] as in struct snapshot_times */
+    struct counter_timeline
+        *timeline; /* gets the events of those rows, unless it is NULL */
+    /* The columns of the rows' fingerprints. It is empty until a source has had all of them. */
+    struct text columns;
+};
+enum status counter_records_open(const struct counter_plan *plan,
+                                 struct counter_records *out, struct error *err) MUST_USE;
+void counter_records_close(struct counter_records *r);
+/* Collective, after the last scan. */
+enum status counter_records_finish(struct counter_records *r, const struct team *team,
+                                   struct error *err) MUST_USE;
+
+struct counter_scan_spec {
+    const struct source_cfg *source;
+    const struct raw_assignment *assignment;
+    /* Numbers the rows, which then get values. NULL: they only give events. */
+    struct counter_lines *lines;
+    bool events_optional; /* as in struct counter_reader_spec */
+    const double *before; /* without `lines`: only rows before this time count; or NULL */
+    const struct text_cfg *where; /* the same for the rows that it selects */
+};
+/* Collective; `cut` is as in raw_count(). A file that is listed twice gives its events once. */
+enum status counter_scan(const struct counter_scan_spec *spec,
+                         struct counter_records *records, bool *cut,
+                         struct error *err) MUST_USE;
+
+#endif

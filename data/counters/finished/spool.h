@@ -1,0 +1,43 @@
+/* Numbered *bins* of bytes that only grow, in bounded memory. When the memory is used up, all bins
+ * move to one temporary file. A bin is then a series of *chunks*, each of which has the bytes of
+ * whole calls of spool_add().
+ *
+ * Any number of threads may read a spool to which nobody adds. */
+#ifndef MTPS_DATA_COUNTERS_FINISHED_SPOOL_H
+#define MTPS_DATA_COUNTERS_FINISHED_SPOOL_H
+
+#include <stdint.h>
+
+#include "common/base/containers/buffer.h"
+#include "common/base/text/text.h"
+
+/* Set the first two members, and zero the rest. */
+struct spool {
+    uint64_t memory; /* bytes that the bins may take */
+    const char *dir; /* for the temporary file; borrowed */
+    struct spool_bin *bins;
+    size_t n_bins, max_bins;
+    uint64_t used, file_bytes;
+    bool has_file;
+    int fd;
+};
+void spool_close(struct spool *s);
+
+/* Bins come into being as they are needed. */
+enum status spool_add(struct spool *s, size_t bin, const void *bytes, size_t n,
+                      struct error *err) MUST_USE;
+/* Empties a bin. Its part of the file is not used again. */
+void spool_drop(struct spool *s, size_t bin);
+
+uint64_t spool_bytes(const struct spool *s, size_t bin);
+size_t spool_n_chunks(const struct spool *s, size_t bin);
+
+/* These give one chunk, or the whole bin. The bytes lie in the spool or in `room`, and are aligned
+ * to 8. */
+enum status spool_read_chunk(const struct spool *s, size_t bin, size_t chunk,
+                             struct buffer *room, struct text *out,
+                             struct error *err) MUST_USE;
+enum status spool_read(const struct spool *s, size_t bin, struct buffer *room,
+                       struct text *out, struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,98 @@
+/* The counts are exact, so the horizon does not depend on how the rows were divided. */
+#include "data/counters/finished/timeline.h"
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "data/counters/arithmetic/prior.h"
+
+enum { PERIOD_S = 600 };
+
+/* The rows may repeat the events of the snapshots, so a period counts as the larger number. */
+struct timeline_period {
+    double begin;
+    uint64_t n_read, n_earlier;
+};
+
+void counter_timeline_close(struct counter_timeline *t)
+{
+    key_set_close(&t->keys);
+    mem_free(t->periods);
+    *t = (struct counter_timeline){0};
+}
+
+static void add_period(struct counter_timeline *t, struct timeline_period p)
+{
+    uint64_t key;
+    size_t n = t->keys.n;
+    p.begin = floor(p.begin / PERIOD_S) * PERIOD_S;
+    memcpy(&key, &p.begin, sizeof key);
+    bool has_room = ARRAY_NEED(t->periods, t->capacity, n + 1, "counters", NULL) == ST_OK;
+    uint32_t i = has_room ? key_set_add(&t->keys, key) : SET_NONE;
+    t->failed |= i == SET_NONE;
+    if (i == SET_NONE) return;
+    if (i == n) t->periods[i] = (struct timeline_period){.begin = p.begin};
+    t->periods[i].n_read += p.n_read;
+    t->periods[i].n_earlier += p.n_earlier;
+}
+
+void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_events)
+{
+    add_period(t, (struct timeline_period){.begin = time, .n_read = n_events});
+}
+
+static void add_pending(struct counter_timeline *t, const struct planned_family *f)
+{
+    const struct counter_cfg *cfg = f->family.counters[0];
+    const struct counter_snapshot *s = &f->snapshots.v[f->snapshots.n - 1];
+    for (size_t i = 0; i < s->n; i++) {
+        if (counter_learns_prior(cfg) && s->keys[i] == counter_prior_key(cfg)) continue;
+        struct counter_unfolded events =
+            counter_unfolded_begin(cfg, counter_snapshot_state(s, i));
+        for (struct counter_event e; counter_unfolded_next(&events, &e);)
+            add_period(t, (struct timeline_period){.begin = e.time, .n_earlier = 1});
+    }
+}
+
+static int latest_first(const void *a, const void *b)
+{
+    const struct timeline_period *x = a, *y = b;
+    return (x->begin < y->begin) - (x->begin > y->begin);
+}
+
+/* It leaves the periods in another order than their keys. */
+static double find_horizon(struct counter_timeline *t, uint64_t most)
+{
+    uint64_t n = 0;
+    if (t->keys.n) qsort(t->periods, t->keys.n, sizeof *t->periods, latest_first);
+    for (size_t i = 0; i < t->keys.n; i++) {
+        const struct timeline_period *p = &t->periods[i];
+        n += p->n_read > p->n_earlier ? p->n_read : p->n_earlier;
+        if (n > most) return p->begin + PERIOD_S;
+    }
+    return -(double)INFINITY;
+}
+
+enum status counter_timeline_horizon(const struct counter_timeline *t,
+                                     const struct counter_plan *plan,
+                                     const struct team *team, uint64_t most, double *out,
+                                     struct error *err)
+{
+    struct buffer periods = {.failed = t->failed};
+    struct counter_timeline all = {0};
+    if (t->keys.n) buffer_add(&periods, t->periods, t->keys.n * sizeof *t->periods);
+    enum status st = team_concatenate(team, &periods, err);
+    const struct timeline_period *v = (const void *)periods.text;
+    for (size_t i = 0; st == ST_OK && i < periods.n / sizeof *v; i++)
+        add_period(&all, v[i]);
+    buffer_close(&periods);
+    TRY(st);
+    for (size_t f = 0; f < plan->n_families; f++)
+        if (plan->families[f].snapshots.n) add_pending(&all, &plan->families[f]);
+    st = all.failed ? mem_error(err, "counters", all.keys.n) : ST_OK;
+    if (st == ST_OK) *out = find_horizon(&all, most);
+    counter_timeline_close(&all);
+    return team_agree(team, st, err);
+}

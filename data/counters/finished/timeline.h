@@ -1,0 +1,29 @@
+/* How many events a log has in each period of ten minutes. It tells from when on events may stay
+ * pending, if only so many of them may. */
+#ifndef MTPS_DATA_COUNTERS_FINISHED_TIMELINE_H
+#define MTPS_DATA_COUNTERS_FINISHED_TIMELINE_H
+
+#include "common/base/containers/sets.h"
+#include "common/base/team.h"
+#include "data/counters/finished/plan.h"
+
+/* A zeroed struct is empty. Like a buffer, it remembers that an allocation has failed. */
+struct counter_timeline {
+    struct key_set keys;
+    struct timeline_period *periods; /* [keys.n] */
+    size_t capacity;
+    bool failed;
+};
+/* Leaves it empty. */
+void counter_timeline_close(struct counter_timeline *t);
+
+void counter_timeline_add(struct counter_timeline *t, double time, uint64_t n_events);
+
+/* Collective. Gives the earliest time from which on there are at most `most` events, with those of
+ * all members and the pending ones of the plan's snapshots. It is -INFINITY if all of them fit. */
+enum status counter_timeline_horizon(const struct counter_timeline *t,
+                                     const struct counter_plan *plan,
+                                     const struct team *team, uint64_t most, double *out,
+                                     struct error *err) MUST_USE;
+
+#endif

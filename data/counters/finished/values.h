@@ -1,0 +1,55 @@
+/* Brings the values of counters from the members that work them out to those that have read the
+ * rows, and keeps them there. They arrive by group, and are read in *blocks* of rows.
+ *
+ * The lists of a group's rows overlap. So a member is sent each id once, and keeps the ids of all
+ * its lists in the order of their arrival; a list is a stretch of these. When they have used up
+ * their memory, each further list is stored in full. */
+#ifndef MTPS_DATA_COUNTERS_FINISHED_VALUES_H
+#define MTPS_DATA_COUNTERS_FINISHED_VALUES_H
+
+#include "data/counters/finished/plan.h"
+#include "data/counters/finished/record_exchange.h"
+
+enum { COUNTER_BLOCK_ROWS = 2048 };
+
+struct counter_values_spec {
+    const struct counter_plan *plan;
+    const struct team *team;
+    uint64_t n_rows; /* that this member has read */
+    /* [plan->n] in the order of asking, or NULL for texts. A list of COLUMN_KEYS is only hashes. */
+    const enum column_use *uses;
+};
+
+struct counter_values;
+/* All is borrowed, and the team only until counter_values_finish(). */
+enum status counter_values_create(const struct counter_values_spec *spec,
+                                  struct counter_values **out,
+                                  struct error *err) MUST_USE;
+void counter_values_destroy(struct counter_values *v);
+
+/* Sends the values of one family to the member in the row's tag. The exchange gives what it
+ * receives to counter_values_take(), with `v` as its argument. */
+enum status counter_values_send(struct counter_values *v, struct record_exchange *x,
+                                size_t family, uint64_t tag,
+                                const struct counter_value *values,
+                                struct error *err) MUST_USE;
+team_take counter_values_take;
+/* Makes the values readable once the exchange has ended. */
+enum status counter_values_finish(struct counter_values *v, struct error *err) MUST_USE;
+
+/* One reader's block, zeroed at first. */
+struct counter_block {
+    size_t index;
+    const struct value_record *
+        *records; /* [COUNTER_BLOCK_ROWS][n_families]; NULL: none yet */
+    struct buffer room;
+};
+void counter_block_close(struct counter_block *b);
+
+/* Sets the fields of a row, in the order of asking. cells[plan->n] are their memory. They are valid
+ * until the next call with the block. Thread-safe. */
+enum status counter_values_get(const struct counter_values *v, uint64_t row,
+                               struct counter_block *b, struct counter_cell *cells,
+                               struct raw_field *fields, struct error *err) MUST_USE;
+
+#endif

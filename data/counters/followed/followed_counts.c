@@ -1,0 +1,396 @@
+/* Counts deliveries in the layers of parts.h. The values and the new states come from
+ * counter_rows_run(), with each counter as a family of its own, so that the changes of a pass still
+ * serve the other counters when one is redefined. */
+#include "data/counters/followed/followed_counts.h"
+
+#include <assert.h>
+#include <math.h>
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/hash.h"
+#include "data/counters/arithmetic/key.h"
+#include "data/counters/arithmetic/prior.h"
+#include "data/counters/followed/parts.h"
+
+static enum status no_memory(struct error *err)
+{
+    return mem_error(err, "counters", sizeof(struct followed_counts));
+}
+
+enum status followed_damaged(struct error *err)
+{
+    return error_set(err, ST_DATA, "the stored counts are damaged");
+}
+
+static enum status set_up(struct followed_counts *c, struct error *err)
+{
+    size_t n = c->data->n_counters;
+    if (n >= GROUP_DROPPED / OWNERS_PER_COUNTER)
+        return error_set(err, ST_USAGE,
+                         "data.counters has too many entries to be followed");
+    ARENA_ARRAY(&c->arena, c->definitions, n + 1);
+    ARENA_ARRAY(&c->arena, c->committed.times, n + 1);
+    ARENA_ARRAY(&c->arena, c->ended.times, n + 1);
+    ARENA_ARRAY(&c->arena, c->current.times, n + 1);
+    ARENA_ARRAY(&c->arena, c->earlier, n + 1);
+    TRY(arena_status(&c->arena, "counters", err));
+    c->ended.below = &c->committed;
+    c->current.below = &c->ended;
+    for (size_t i = 0; i < n; i++) {
+        c->definitions[i] = counter_definition(&c->data->counters[i]);
+        c->committed.times[i] =
+            (struct counter_times){.folded = NAN, .present = NAN, .until = NAN};
+    }
+    return ST_OK;
+}
+
+enum status followed_counts_create(const struct data_cfg *data,
+                                   struct followed_counts **out, struct error *err)
+{
+    struct followed_counts *c = mem_zeroed(1, sizeof *c);
+    if (!c) return no_memory(err);
+    c->data = data;
+    c->said_full = -INFINITY;
+    enum status st = set_up(c, err);
+    if (st == ST_OK)
+        *out = c;
+    else
+        followed_counts_destroy(c);
+    return st;
+}
+
+void followed_counts_destroy(struct followed_counts *c)
+{
+    if (!c) return;
+    group_log_close(&c->committed.groups);
+    group_log_close(&c->ended.groups);
+    group_log_close(&c->current.groups);
+    buffer_close(&c->saved);
+    for (size_t i = 0; c->earlier && i < c->data->n_counters; i++)
+        key_set_close(&c->earlier[i].identities);
+    buffer_close(&c->new_rows);
+    key_set_close(&c->moments);
+    mem_free(c->values);
+    buffer_close(&c->items);
+    arena_close(&c->arena);
+    mem_free(c);
+}
+
+/* ---- layers ---- */
+
+struct text counting_find(struct counting x, uint64_t key, bool is_parked)
+{
+    const struct group_record *r = NULL;
+    for (const struct followed_layer *l = x.layer; l && !r; l = l->below)
+        r = group_log_find(&l->groups, is_parked ? followed_parked_key(key) : key);
+    bool is_own = r && r->owner == followed_owner(x.counter, is_parked);
+    return is_own ? group_record_bytes(r) : (struct text){0};
+}
+
+enum status counting_put(struct counting x, uint64_t key, bool is_parked,
+                         struct text state, struct error *err)
+{
+    return group_log_put(&x.layer->groups, is_parked ? followed_parked_key(key) : key,
+                         followed_owner(x.counter, is_parked), state, err);
+}
+
+/* Makes a layer show just what lies below it. */
+static void clear_layer(const struct followed_counts *c, struct followed_layer *l)
+{
+    group_log_clear(&l->groups);
+    memcpy(l->times, l->below->times, c->data->n_counters * sizeof *l->times);
+}
+
+/* ---- the values of the delivery that is being read ---- */
+
+static uint64_t hash_moment(uint64_t key, double time)
+{
+    uint64_t bits;
+    memcpy(&bits, &time, sizeof bits);
+    return hash_pair(key, bits);
+}
+
+/* Successive rows of a group often have the same list, which is then stored once. */
+static size_t keep_items(struct buffer *kept, struct text items)
+{
+    bool is_repeated =
+        kept->n >= items.n && !memcmp(kept->text + kept->n - items.n, items.s, items.n);
+    if (!is_repeated) buffer_add(kept, items.s, items.n);
+    return kept->n - items.n;
+}
+
+static enum status keep_value(struct followed_counts *c, const struct counter_record *row,
+                              const struct counter_value *value, struct error *err)
+{
+    size_t n = c->moments.n;
+    if (value->items.n > UINT32_MAX) return no_memory(err);
+    TRY(ARRAY_NEED(c->values, c->max_values, n + 1, "counters", err));
+    uint32_t i = key_set_add(&c->moments, hash_moment(row->key, row->time));
+    if (i == SET_NONE) return no_memory(err);
+    if (i < n) return ST_OK;
+    c->values[i] = (struct counted_value){.number = value->number,
+                                          .n_items = (uint32_t)value->n_items,
+                                          .item_bytes = (uint32_t)value->items.n};
+    if (value->n_items) c->values[i].first = keep_items(&c->items, value->items);
+    return c->items.failed ? no_memory(err) : ST_OK;
+}
+
+struct counter_value followed_counts_find(const struct followed_counts *c, uint64_t key,
+                                          double time)
+{
+    struct counter_value value = {.number = NAN, .items = {"", 0}};
+    uint32_t i = key_set_find(&c->moments, hash_moment(key, time));
+    if (i == SET_NONE) return value;
+    const struct counted_value *v = &c->values[i];
+    value.n_items = v->n_items;
+    if (v->n_items)
+        value.items = (struct text){c->items.text + v->first, v->item_bytes};
+    else
+        value.number = v->number;
+    return value;
+}
+
+/* ---- counting a set ---- */
+
+static struct counter_family family_of(const struct counter_cfg *const *cfg)
+{
+    return (struct counter_family){cfg, 1};
+}
+
+void followed_counts_add_row(const struct counter_cfg *cfg, const struct counter_row *row,
+                             uint64_t tag, struct buffer *set)
+{
+    size_t at = set->n;
+    counter_record_add(family_of(&cfg), row, tag, set);
+    /* Also if it is 0: a job that resumes without its past must have changes of the same size. */
+    counter_record_add_fingerprint(set, at, row->fingerprint);
+}
+
+/* One call of counter_rows_run(). */
+struct set_run {
+    struct followed_counts *counts;
+    struct counting x;
+    bool of_parked;
+};
+
+static struct text find_state(void *arg, const struct counter_group *group)
+{
+    const struct set_run *run = arg;
+    return counting_find(run->x, group->key, run->of_parked);
+}
+
+static enum status take_values(void *arg, const struct counter_record *row,
+                               const struct counter_value *values, struct error *err)
+{
+    const struct set_run *run = arg;
+    return keep_value(run->counts, row, values, err);
+}
+
+static enum status take_state(void *arg, const struct counter_group *group,
+                              struct text state, struct error *err)
+{
+    const struct set_run *run = arg;
+    if (run->of_parked && !find_state(arg, group).n) return ST_OK;
+    return counting_put(run->x, group->key, run->of_parked, state, err);
+}
+
+/* Adds a set's events to the counter's prior, and gives a copy of its state. */
+static enum status learn_prior(struct counting x, struct text set, struct buffer *out,
+                               struct error *err)
+{
+    uint64_t key = counter_prior_key(x.cfg);
+    const struct text before = counting_find(x, key, false);
+    struct counter_first_events first = {0};
+    counter_first_events_merge(&first, before);
+    counter_rows_first_events(family_of(&x.cfg), 0, set, &first);
+    enum status st = counter_first_events_save(&first, out, err);
+    counter_first_events_close(&first);
+    TRY(st);
+    bool is_same =
+        out->n == before.n && (!out->n || !memcmp(out->text, before.s, out->n));
+    return is_same ? ST_OK
+                   : counting_put(x, key, false, (struct text){out->text, out->n}, err);
+}
+
+/* The top layer gives the rows their values, and the others take their events. Parked states take
+ * them too, so that a group loses nothing if it returns to one. */
+static enum status run_set(struct followed_counts *c, struct counting x, struct text set,
+                           struct text prior, double horizon, struct error *err)
+{
+    bool gives_values = x.layer == &c->current;
+    struct set_run run = {c, x, false};
+    const struct counter_rows_spec spec = {.family = family_of(&x.cfg),
+                                           .priors = &prior,
+                                           .find_state = find_state,
+                                           .take_values =
+                                               gives_values ? take_values : NULL,
+                                           .take_state = gives_values ? NULL : take_state,
+                                           .horizon = horizon,
+                                           .arg = &run};
+    TRY(counter_rows_run(&spec, set, err));
+    if (gives_values || !x.layer->times[x.counter].has_parked) return ST_OK;
+    run.of_parked = true;
+    return counter_rows_run(&spec, set, err);
+}
+
+/* An older delivery that is accepted later does not show that the log has gone back. */
+static enum status find_horizon(const struct followed_counts *c, struct counting x,
+                                struct text set, double *horizon, struct error *err)
+{
+    struct counter_times *times = &x.layer->times[x.counter];
+    const struct time_span period = followed_period(set);
+    *horizon = log_clock_now(&times->clock);
+    if (c->is_accepting && period.last < *horizon) return ST_OK;
+    TRY(followed_follow_jumps(x, set, period, err));
+    *horizon = followed_advance(times, period);
+    return ST_OK;
+}
+
+static enum status count_set(struct followed_counts *c, struct counting x,
+                             struct text set, struct error *err)
+{
+    double horizon;
+    if (!set.n) return ST_OK;
+    TRY(followed_join_past(c, x, &set, err));
+    TRY(find_horizon(c, x, set, &horizon, err));
+    struct buffer prior = {0};
+    enum status st =
+        counter_learns_prior(x.cfg) ? learn_prior(x, set, &prior, err) : ST_OK;
+    if (st == ST_OK)
+        st = run_set(c, x, set, (struct text){prior.text, prior.n}, horizon, err);
+    buffer_close(&prior);
+    return st;
+}
+
+/* ---- changes ---- */
+
+/* A row in the changes of release 0.3.0. Those of a block are in the order of time. */
+struct released_row {
+    uint64_t key;
+    double time;
+};
+
+static enum status count_released_row(struct counting x, struct released_row row,
+                                      struct buffer *state, struct error *err)
+{
+    if (!isfinite(row.time)) return followed_damaged(err);
+    struct counter_times *times = &x.layer->times[x.counter];
+    const struct counter_event event = {.time = row.time, .known = row.time, .number = 1};
+    const struct counter_addition add = {.events = &event, .n = 1, .horizon = INFINITY};
+    struct counter_walk walk = {0};
+    buffer_clear(state);
+    enum status st = counter_state_add(&walk, x.cfg, counting_find(x, row.key, false),
+                                       &add, state, err);
+    counter_walk_close(&walk);
+    TRY(st);
+    times->folded = fmax(times->folded, row.time);
+    times->until = row.time;
+    return counting_put(x, row.key, false, (struct text){state->text, state->n}, err);
+}
+
+static enum status count_released(struct counting x, struct text rows, struct error *err)
+{
+    struct buffer state = {0};
+    enum status st = counter_is_plain(x.cfg) ? ST_OK : followed_damaged(err);
+    for (size_t at = 0; st == ST_OK && at < rows.n; at += sizeof(struct released_row)) {
+        struct released_row row;
+        memcpy(&row, rows.s + at, sizeof row);
+        st = count_released_row(x, row, &state, err);
+    }
+    buffer_close(&state);
+    return st;
+}
+
+static enum status count_block(struct followed_counts *c, struct counting x,
+                               bool is_released, struct text contents, struct error *err)
+{
+    if (is_released) return count_released(x, contents, err);
+    if (!counter_rows_are_valid(family_of(&x.cfg), contents))
+        return followed_damaged(err);
+    return count_set(c, x, contents, err);
+}
+
+enum status followed_read_blocks(struct followed_counts *c, struct followed_layer *layer,
+                                 struct text blocks, size_t released_size,
+                                 followed_block_reader *read, struct error *err)
+{
+    for (size_t at = 0; at < blocks.n;) {
+        struct followed_block head;
+        if (blocks.n - at < sizeof head) return followed_damaged(err);
+        memcpy(&head, blocks.s + at, sizeof head);
+        at += sizeof head;
+        size_t left = blocks.n - at;
+        if (head.n_released > left / released_size) return followed_damaged(err);
+        const struct text contents = {blocks.s + at, head.n_released
+                                                         ? head.n_released * released_size
+                                                         : head.bytes};
+        if (contents.n > left) return followed_damaged(err);
+        for (size_t i = 0; contents.n && i < c->data->n_counters; i++)
+            if (head.definition == c->definitions[i])
+                TRY(read(c, (struct counting){&c->data->counters[i], i, layer},
+                         head.n_released > 0, contents, err));
+        at += contents.n;
+    }
+    return ST_OK;
+}
+
+static enum status count_changes(struct followed_counts *c, struct followed_layer *layer,
+                                 struct text changes, struct error *err)
+{
+    return followed_read_blocks(c, layer, changes, sizeof(struct released_row),
+                                count_block, err);
+}
+
+/* ---- deliveries ---- */
+
+enum status followed_counts_begin(struct followed_counts *c, const struct buffer *rows,
+                                  struct text changes, struct error *err)
+{
+    assert(changes.n >= c->ended_bytes);
+    if (!c->ended_bytes) clear_layer(c, &c->ended);
+    if (changes.n > c->ended_bytes) {
+        const struct text more = {changes.s + c->ended_bytes, changes.n - c->ended_bytes};
+        c->ended_bytes = 0; /* after a failure the layer is made again */
+        TRY(count_changes(c, &c->ended, more, err));
+        c->ended_bytes = changes.n;
+    }
+    clear_layer(c, &c->current);
+    key_set_clear(&c->moments);
+    buffer_clear(&c->items);
+    for (size_t i = 0; i < c->data->n_counters; i++)
+        TRY(count_set(c, (struct counting){&c->data->counters[i], i, &c->current},
+                      (struct text){rows[i].text, rows[i].n}, err));
+    return ST_OK;
+}
+
+enum status followed_counts_end(const struct data_cfg *data, const struct buffer *rows,
+                                struct buffer *changes, struct error *err)
+{
+    for (size_t i = 0; i < data->n_counters; i++) {
+        if (!rows[i].n) continue;
+        const struct followed_block head = {
+            .definition = counter_definition(&data->counters[i]), .bytes = rows[i].n};
+        buffer_add(changes, &head, sizeof head);
+        buffer_add(changes, rows[i].text, rows[i].n);
+    }
+    return changes->failed ? mem_error(err, "counters", changes->n) : ST_OK;
+}
+
+enum status followed_counts_commit(struct followed_counts *c, struct text changes,
+                                   struct error *err)
+{
+    c->ended_bytes = 0;
+    if (!changes.n) return ST_OK;
+    TRY(count_changes(c, &c->committed, changes, err));
+    return followed_forget(c, changes.n / sizeof(struct counter_record), err);
+}
+
+enum status followed_counts_commit_accepted(struct followed_counts *c,
+                                            struct text changes, struct error *err)
+{
+    c->is_accepting = true;
+    enum status st = followed_counts_commit(c, changes, err);
+    c->is_accepting = false;
+    return st;
+}

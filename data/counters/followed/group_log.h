@@ -1,0 +1,85 @@
+/* A map from the keys of groups to their bytes, kept as a log to which every change is appended.
+ *
+ * The order of the log answers three questions without a search through all groups: which groups
+ * have changed since a version, which was seen least recently, and what a checkpoint must copy.
+ * The order of the live records depends only on the order of the calls, and neither on when the
+ * log was compacted nor on whether it was saved and loaded.
+ *
+ * Any number of threads may read a log that nobody changes. */
+#ifndef MTPS_DATA_COUNTERS_FOLLOWED_GROUP_LOG_H
+#define MTPS_DATA_COUNTERS_FOLLOWED_GROUP_LOG_H
+
+#include "common/base/containers/buffer.h"
+#include "common/base/containers/sets.h"
+#include "common/base/status.h"
+
+/* Its bytes follow it, padded to a multiple of 8. A record without bytes removes its key. */
+struct group_record {
+    uint64_t key;
+    uint32_t size;
+    uint16_t owner;       /* a number of the caller's */
+    uint16_t is_replaced; /* by a later record */
+};
+
+static inline struct text group_record_bytes(const struct group_record *r)
+{
+    return (struct text){(const char *)(r + 1), r->size};
+}
+
+/* Offsets of records, which the owner moves and compaction adjusts. */
+enum group_place {
+    PLACE_OLDEST, /* no live record lies before it */
+    PLACE_SWEEP,  /* where the search for expired groups goes on */
+    PLACE_CHANGES, /* compaction keeps the removals from here on, if the log `keeps_removals` */
+    GROUP_PLACES
+};
+
+/* A zeroed struct is an empty log. */
+struct group_log {
+    char *bytes;
+    size_t size, capacity;
+    struct key_set keys;
+    size_t *newest; /* [keys.n] the offset of each key's last record */
+    size_t max_keys;
+    uint64_t n_groups,
+        live_bytes; /* of the records that are neither replaced nor removals */
+    uint64_t places[GROUP_PLACES];
+    bool keeps_removals;
+    size_t compacted; /* the size after the last compaction */
+    size_t mirrored;  /* bytes that group_log_mirror() has copied and that still hold */
+};
+void group_log_close(struct group_log *l);
+/* Forgets all groups and keeps the memory. */
+void group_log_clear(struct group_log *l);
+
+/* What the groups count against data.join_memory: their keys and their bytes. A plain count
+ * then has the 48 bytes that it has had in all releases. */
+uint64_t group_log_memory(const struct group_log *l);
+
+/* The key's last record, which may be a removal, or NULL. It is valid until the log changes. */
+const struct group_record *group_log_find(const struct group_log *l, uint64_t key);
+/* Gives the first record from *at on that has not been replaced, and moves *at behind it. It may be
+ * a removal. NULL at the end of the log. */
+const struct group_record *group_log_next(const struct group_log *l, uint64_t *at);
+
+/* Replaces a group, or removes it if `bytes` is empty. They must lie outside the log. */
+enum status group_log_put(struct group_log *l, uint64_t key, size_t owner,
+                          struct text bytes, struct error *err) MUST_USE;
+
+/* Drops the records that have been replaced. */
+enum status group_log_compact(struct group_log *l, struct error *err) MUST_USE;
+/* The same, once they take a third of the log. The cost for each change is then constant. */
+enum status group_log_tidy(struct group_log *l, struct error *err) MUST_USE;
+
+/* Brings a copy of the log up to date. It must be the same buffer in all calls. Unless the log has
+ * been compacted since the last one, only the new records are copied. */
+void group_log_mirror(struct group_log *l, struct buffer *copy);
+
+enum { GROUP_DROPPED = UINT16_MAX };
+/* Fills an empty log from such a copy, with the places that it had. A record of owner i goes to
+ * owners[i] of n, which may be GROUP_DROPPED. ST_DATA if the copy is damaged. */
+enum status group_log_load(struct group_log *l, struct text copy, const uint16_t *owners,
+                           size_t n, const uint64_t places[GROUP_PLACES],
+                           struct error *err) MUST_USE;
+
+#endif

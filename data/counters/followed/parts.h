@@ -1,0 +1,152 @@
+/* What the files of the counts (followed_counts.h) share.
+ *
+ *   followed_counts.c   deliveries: their values, their changes, committing
+ *   wrong_times.c       each counter's clock, and groups whose time was wrong
+ *   hot_start.c         going on from the states of an earlier run
+ *   groups.c            forgetting, visiting and erasing the committed groups
+ *   stored.c            saving and loading
+ *
+ * Groups lie in three *layers*, and the highest one that has a key decides. The lowest has what is
+ * committed, the next the deliveries that have ended since, and the top one the delivery that is
+ * being read. A delivery is counted by the same steps in any layer. */
+#ifndef MTPS_DATA_COUNTERS_FOLLOWED_PARTS_H
+#define MTPS_DATA_COUNTERS_FOLLOWED_PARTS_H
+
+#include "common/base/log_clock.h"
+#include "common/base/mem.h"
+#include "data/counters/followed/followed_counts.h"
+#include "data/counters/followed/group_log.h"
+
+/* What time it is for one counter, by its own `time`. Checkpoints store it. */
+struct counter_times {
+    struct log_clock clock;
+    double folded;  /* no group has folded an event after this time; NaN at first */
+    double present; /* both the clock and the last delivery have reached it; or NaN */
+    double until;   /* of followed_counts_until() */
+    uint32_t has_parked;
+    uint32_t era; /* 1 + the index of the snapshot that it went on from; 0: none */
+};
+
+struct followed_layer {
+    struct group_log groups;
+    struct counter_times *times; /* [data->n_counters] */
+    const struct followed_layer *below;
+};
+
+/* The value of the rows of one key and time. */
+struct counted_value {
+    union {
+        double number;
+        size_t first; /* of a list's items, in counts.items */
+    };
+    uint32_t n_items, item_bytes;
+};
+
+/* The pending events of the snapshot that a counter has gone on from, once they are needed. */
+struct earlier_events {
+    uint32_t era;   /* as in struct counter_times */
+    bool has_marks; /* the identities are for rows with fingerprints */
+    struct key_set identities;
+};
+
+struct followed_counts {
+    const struct data_cfg *data;
+    struct arena arena;
+    uint64_t *definitions; /* [data->n_counters] */
+    struct followed_layer committed, ended, current;
+    size_t ended_bytes;  /* of the changes that `ended` has */
+    bool is_accepting;   /* followed_counts_commit_accepted() is at work */
+    double said_full;    /* by clock_seconds() */
+    struct buffer saved; /* a copy of the committed groups */
+
+    struct earlier_events *earlier; /* [data->n_counters] */
+    struct buffer new_rows;         /* a set without the events of the earlier run */
+
+    /* Of the delivery that is being read. */
+    struct key_set moments;
+    struct counted_value *values; /* [moments.n] */
+    size_t max_values;
+    struct buffer items;
+};
+
+/* A group may have a second, *parked* state (wrong_times.c). It has a key and an owner of its own. */
+enum { OWNERS_PER_COUNTER = 2 };
+
+static inline size_t followed_owner(size_t counter, bool is_parked)
+{
+    return counter * OWNERS_PER_COUNTER + is_parked;
+}
+
+static inline size_t followed_counter_of(const struct group_record *r)
+{
+    return r->owner / OWNERS_PER_COUNTER;
+}
+
+static inline bool followed_is_parked(const struct group_record *r)
+{
+    return r->owner % OWNERS_PER_COUNTER;
+}
+
+/* It also leads back from the parked key to the group's. */
+static inline uint64_t followed_parked_key(uint64_t key)
+{
+    return ~key;
+}
+
+/* One counter in the layer that is being changed. */
+struct counting {
+    const struct counter_cfg *cfg;
+    size_t counter;
+    struct followed_layer *layer;
+};
+
+/* A group's state, which is valid until the layer changes. It is empty if there is none. */
+struct text counting_find(struct counting x, uint64_t key, bool is_parked);
+/* An empty state removes it. */
+enum status counting_put(struct counting x, uint64_t key, bool is_parked,
+                         struct text state, struct error *err) MUST_USE;
+
+/* ---- wrong_times.c ---- */
+
+/* The period of a set's rows, without wrong times. */
+struct time_span followed_period(struct text set);
+/* Brings the groups of a delivery to its side of any jump in time. It precedes followed_advance(). */
+enum status followed_follow_jumps(struct counting x, struct text set,
+                                  struct time_span period, struct error *err) MUST_USE;
+/* Tells the clock of a delivery, and gives the horizon up to which its events may be folded. */
+double followed_advance(struct counter_times *t, struct time_span period);
+
+/* ---- hot_start.c ---- */
+
+/* Comes before a set is counted. A counter's first set gives it the states of data.counter_past.
+ * *set loses the events that those have already, and is valid until the next call. */
+enum status followed_join_past(struct followed_counts *c, struct counting x,
+                               struct text *set, struct error *err) MUST_USE;
+
+/* ---- groups.c ---- */
+
+/* Forgets groups after so many rows have been committed. */
+enum status followed_forget(struct followed_counts *c, uint64_t n_rows,
+                            struct error *err) MUST_USE;
+
+/* ---- the blocks of changes ---- */
+
+/* Changes are a series of blocks, one for each delivery and counter. Release 0.3.0 also saved its
+ * groups in blocks. */
+struct followed_block {
+    uint64_t definition;
+    uint64_t
+        n_released; /* items in the form of 0.3.0; if it is 0, `bytes` of a set follow */
+    uint64_t bytes;
+    double unused;
+};
+typedef enum status followed_block_reader(struct followed_counts *c, struct counting x,
+                                          bool is_released, struct text contents,
+                                          struct error *err);
+/* Reads the blocks of the counters that are configured, for this layer. */
+enum status followed_read_blocks(struct followed_counts *c, struct followed_layer *layer,
+                                 struct text blocks, size_t released_size,
+                                 followed_block_reader *read, struct error *err) MUST_USE;
+enum status followed_damaged(struct error *err);
+
+#endif

@@ -1,0 +1,142 @@
+/* Keeps wrong times from freezing or emptying groups.
+ *
+ * Events are folded only up to a time that the counter's clock believes (common/base/log_clock.h).
+ * A row or a delivery from the future therefore stays pending, and later rows do not see it before
+ * its time, just as in the finished log.
+ *
+ * The clock can be misled, if the log begins with wrong times or has them for hours. A log that
+ * then comes back finds groups in the future, for which no time would pass. Each is *moved* to just
+ * before the delivery, with all that it holds. But the log may as well have gone back for a
+ * backfill, so the state is also *parked* as it was, and the group returns to that when the log
+ * reaches its time again. */
+#include <math.h>
+
+#include "data/counters/followed/parts.h"
+
+enum {
+    PERIOD_SAMPLE = 1024,
+    STRAY_S = 2 * 3600 /* from the other rows of its delivery */
+};
+
+static const struct counter_record *record_at(struct text set, size_t at)
+{
+    return (const void *)(set.s + at);
+}
+
+/* ---- the clock ---- */
+
+static struct time_span period_of_sample(struct text set)
+{
+    double sample[PERIOD_SAMPLE];
+    size_t n = 0, n_rows = 0;
+    for (size_t at = 0; at < set.n; at += record_at(set, at)->size) n_rows++;
+    size_t stride = n_rows / PERIOD_SAMPLE + 1;
+    for (size_t at = 0, i = 0; at < set.n; at += record_at(set, at)->size, i++)
+        if (i % stride == 0) sample[n++] = record_at(set, at)->time;
+    times_sort(sample, n);
+    return times_span(sample, n, STRAY_S);
+}
+
+struct time_span followed_period(struct text set)
+{
+    const struct time_span most = period_of_sample(set);
+    struct time_span period = most;
+    for (size_t at = 0; at < set.n; at += record_at(set, at)->size) {
+        double time = record_at(set, at)->time;
+        if (time < period.first && time >= most.first - STRAY_S) period.first = time;
+        if (time > period.last && time <= most.last + STRAY_S) period.last = time;
+    }
+    return period;
+}
+
+/* A delivery is believed if it begins where the log is, however long it lasts, or if the clock
+ * follows it. The horizon is never after its last row, so no later row of an ordered log is before
+ * the horizon. */
+double followed_advance(struct counter_times *t, struct time_span period)
+{
+    struct log_clock *clock = &t->clock;
+    bool begins_ahead = log_clock_judge(clock, period.first) == TIME_AHEAD;
+    t->present = log_clock_is_confirmed(clock) ? fmin(log_clock_now(clock), period.first)
+                                               : (double)NAN;
+    bool ends_ahead = log_clock_advance_over(clock, period) == TIME_AHEAD;
+    double horizon = begins_ahead && ends_ahead ? log_clock_now(clock) : period.last;
+    t->folded = fmax(t->folded, horizon);
+    t->until = fmax(log_clock_now(clock), period.last);
+    return horizon;
+}
+
+/* ---- groups on the wrong side of a jump ---- */
+
+struct jumping {
+    struct counting x;
+    struct counter_times *times;
+    struct time_span period;
+    double future; /* a state that has folded a later event is in the future */
+    struct buffer copy;
+};
+
+/* The layer's own bytes cannot be put into it. */
+static enum status copy_state(struct jumping *j, struct text state, struct text *out,
+                              struct error *err)
+{
+    buffer_clear(&j->copy);
+    buffer_add(&j->copy, state.s, state.n);
+    *out = (struct text){j->copy.text, j->copy.n};
+    return j->copy.failed ? mem_error(err, "counters", state.n) : ST_OK;
+}
+
+static enum status return_to_parked(struct jumping *j, uint64_t key, struct error *err)
+{
+    struct text parked = counting_find(j->x, key, true);
+    if (!parked.n || counter_state_folded(parked) > j->period.last) return ST_OK;
+    TRY(copy_state(j, parked, &parked, err));
+    TRY(counting_put(j->x, key, false, parked, err));
+    return counting_put(j->x, key, true, (struct text){0}, err);
+}
+
+/* Whether a group that is moved back once more keeps the state that it has parked before. It does if
+ * the clock has really reached that state's time, because the log is then likely to return there. */
+static bool keeps_parked(const struct jumping *j, uint64_t key)
+{
+    const struct log_clock *clock = &j->times->clock;
+    const struct text parked = counting_find(j->x, key, true);
+    return parked.n &&
+           counter_state_folded(parked) <= clock->highest + log_clock_reach(clock);
+}
+
+static enum status move_back(struct jumping *j, uint64_t key, struct error *err)
+{
+    struct text state = counting_find(j->x, key, false);
+    double folded = counter_state_folded(state);
+    if (folded <= j->future) return ST_OK;
+    TRY(copy_state(j, state, &state, err));
+    if (!keeps_parked(j, key)) TRY(counting_put(j->x, key, true, state, err));
+    j->times->has_parked = true;
+    counter_state_move(j->x.cfg, j->copy.text, j->period.first - STRAY_S - folded);
+    return counting_put(j->x, key, false, state, err);
+}
+
+/* A delivery that is itself late says nothing about the present. */
+static double begin_of_future(const struct log_clock *clock, struct time_span period)
+{
+    bool is_late = log_clock_is_confirmed(clock) &&
+                   log_clock_judge(clock, period.last) == TIME_BEHIND;
+    return is_late ? (double)INFINITY : period.last + log_clock_reach(clock);
+}
+
+enum status followed_follow_jumps(struct counting x, struct text set,
+                                  struct time_span period, struct error *err)
+{
+    struct counter_times *times = &x.layer->times[x.counter];
+    struct jumping j = {x, times, period, begin_of_future(&times->clock, period), {0}};
+    bool may_return = times->has_parked, may_move = times->folded > j.future;
+    if (!may_return && !may_move) return ST_OK;
+    enum status st = ST_OK;
+    for (size_t at = 0; st == ST_OK && at < set.n; at += record_at(set, at)->size) {
+        uint64_t key = record_at(set, at)->key;
+        if (may_return) st = return_to_parked(&j, key, err);
+        if (may_move && st == ST_OK) st = move_back(&j, key, err);
+    }
+    buffer_close(&j.copy);
+    return st;
+}

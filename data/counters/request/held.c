@@ -1,0 +1,99 @@
+/* Matches events against those that a state has of its last moment. These are pending, except in
+ * a count, which has folded them and knows their number. */
+#include "data/counters/request/held.h"
+
+#include "common/base/text/raw_text.h"
+#include "data/counters/arithmetic/layout.h"
+
+/* The events of a state that have not been matched or passed. */
+struct unmatched {
+    double n_folded; /* of the last moment */
+    struct counter_walk *walk;
+    struct counter_event next; /* of the pending ones */
+    bool has_next;
+};
+
+/* Seconds and sessions are the same however many rows a moment has, so they need no number. */
+static double n_folded_last(const struct counter_cfg *cfg, struct text state)
+{
+    const struct counter_head *head = counter_layout_of(cfg, state).head;
+    bool counts_rows = counter_remembers_value(cfg) && cfg->gives == COUNTER_ROWS;
+    return counts_rows && head->last == head->latest + cfg->delay ? head->n - head->sum
+                                                                  : 0;
+}
+
+static void advance(struct unmatched *u)
+{
+    u->has_next = counter_walk_next(u->walk, INFINITY, &u->next);
+}
+
+/* Uses up an event of the state that equals this one, if there is any. */
+static bool match(struct unmatched *u, const struct counter_event *event)
+{
+    if (u->n_folded >= 1) {
+        u->n_folded -= 1;
+        return true;
+    }
+    while (u->has_next && counter_events_compare(&u->next, event) < 0) advance(u);
+    bool is_equal = u->has_next && counter_events_compare(&u->next, event) == 0;
+    if (is_equal) advance(u);
+    return is_equal;
+}
+
+/* The time at which the last of a state's events becomes known. */
+static double last_known(const struct counter_holding *h)
+{
+    const struct counter_layout l = counter_layout_of(h->cfg, h->state);
+    size_t n = l.head->n_pending;
+    return n ? fmax(l.head->last, l.pending[n - 1].known) : l.head->last;
+}
+
+/* A finished log ends while its last rows still wait for their late events. Such an event is new
+ * if the state ends before both times at which it could have its row: that of the event, and that
+ * of the event's absence. An absence cannot be taken out of a state, and no row may count twice. */
+static bool is_new_late_event(const struct counter_holding *h,
+                              const struct counter_event *event)
+{
+    double absence_known = event->time + h->wait + h->cfg->delay;
+    bool has_happened = h->reads_event_log && event->known != absence_known;
+    return has_happened && last_known(h) < fmin(event->known, absence_known);
+}
+
+static bool lists(const struct counter_holding *h, struct text id)
+{
+    const struct counter_layout l = counter_layout_of(h->cfg, h->state);
+    struct text ids = l.ids;
+    for (size_t i = 0; i < l.head->n_folded; i++)
+        if (raw_text_equal(counter_items_next(&ids), id)) return true;
+    return false;
+}
+
+/* A list without times has each id once. Equal events are neighbours in the order of folding. */
+static size_t drop_listed(const struct counter_holding *h, struct counter_event *events,
+                          size_t n)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < n; i++) {
+        bool is_repeated = kept && raw_text_equal(events[kept - 1].id, events[i].id);
+        if (!is_repeated && !lists(h, events[i].id)) events[kept++] = events[i];
+    }
+    return kept;
+}
+
+size_t counter_drop_held(struct counter_walk *w, const struct counter_holding *h,
+                         struct counter_event *events, size_t n)
+{
+    if (counter_is_untimed(h->cfg)) return drop_listed(h, events, n);
+    struct unmatched u = {.n_folded = n_folded_last(h->cfg, h->state), .walk = w};
+    counter_walk_begin(w, h->cfg, h->state, NULL, 0);
+    advance(&u);
+    double latest = fmin(counter_state_latest(h->state), h->until);
+    size_t kept = 0;
+    for (size_t i = 0; i < n; i++) {
+        bool is_held = events[i].time < latest;
+        if (events[i].time == latest)
+            is_held = h->reads_event_log || match(&u, &events[i]);
+        if (!is_held || is_new_late_event(h, &events[i])) events[kept++] = events[i];
+    }
+    return kept;
+}

@@ -1,0 +1,28 @@
+/* Tells which of a group's latest events its state has taken in already, so that a request may
+ * send more events than the bundle lacks.
+ *
+ * A state holds the events of all rows before its latest one. The rows of that last moment may
+ * have been divided between two deliveries, so their events are matched one by one. The
+ * exception is a late event that has happened since the state was made. */
+#ifndef MTPS_DATA_COUNTERS_REQUEST_HELD_H
+#define MTPS_DATA_COUNTERS_REQUEST_HELD_H
+
+#include "data/counters/arithmetic/state.h"
+
+struct counter_holding {
+    const struct counter_cfg *cfg;
+    struct text state;
+    /* The latest time of the log that is believed. A row with a wrong time in the future does not
+     * make the state hold the rows between the two. */
+    double until;
+    /* The state then does not tell the row of an event, and holds all rows of its last moment. */
+    bool reads_event_log;
+    double wait; /* the shortest of those logs */
+};
+
+/* Removes the held ones from events[n], which stay in the order of folding, and returns how many
+ * are left. `w` is only used for its memory. */
+size_t counter_drop_held(struct counter_walk *w, const struct counter_holding *h,
+                         struct counter_event *events, size_t n);
+
+#endif

@@ -1,0 +1,50 @@
+/* The events that a request has brought, by counter and group. They are added in any order, then
+ * grouped, and then looked up. They are copies, and belong to one scorer.
+ * serve/infer/row_history.h joins them with the states of its bundle. */
+#ifndef MTPS_DATA_COUNTERS_REQUEST_REQUEST_EVENTS_H
+#define MTPS_DATA_COUNTERS_REQUEST_REQUEST_EVENTS_H
+
+#include "common/base/mem.h"
+#include "data/counters/arithmetic/state.h"
+
+struct event_group {
+    size_t counter;
+    uint64_t key;
+    struct counter_event *events; /* [n] in the order of folding */
+    size_t n;
+};
+
+/* A zeroed struct is ready after request_events_clear(). */
+struct request_events {
+    double latest;              /* time of any row among them; -INFINITY: there is none */
+    struct event_group *groups; /* [n_groups] in the order of counter and key */
+    size_t n_groups, max_groups;
+    /* Private. */
+    struct added_event *added;
+    size_t n_added, max_added;
+    struct counter_event *sorted;
+    size_t max_sorted;
+    struct arena ids;
+};
+void request_events_clear(struct request_events *e);
+void request_events_close(struct request_events *e);
+
+/* Notes the time of a row, which may give no event. */
+void request_events_see_time(struct request_events *e, double time);
+enum status request_events_add(struct request_events *e, size_t counter, uint64_t key,
+                               const struct counter_event *event,
+                               struct error *err) MUST_USE;
+/* Fills e->groups. The caller may then remove events from a group. */
+enum status request_events_group(struct request_events *e, struct error *err) MUST_USE;
+
+/* The *n events of a group. */
+const struct counter_event *request_events_of(const struct request_events *e,
+                                              size_t counter, uint64_t key, size_t *n);
+/* Visits the ids of a group's events that become known at this time or later, also those that the
+ * caller has removed from the group. */
+typedef void event_id_visitor(void *arg, struct text id);
+void request_events_visit_from(const struct request_events *e, size_t counter,
+                               uint64_t key, double time, event_id_visitor *visit,
+                               void *arg);
+
+#endif

@@ -1,0 +1,6 @@
+mtps_test(unit counter_state LINK mtps::feature m)
+mtps_test(unit counter_held LINK mtps::feature m)
+mtps_test(unit counter_snapshots LINK mtps::raw mtps::team_run SOURCES ../raw/raw_sample.c)
+mtps_test(unit finished_counts LINK mtps::raw SOURCES ../raw/raw_sample.c)
+mtps_test(unit finished_counts_team LINK mtps::raw mtps::team_run SOURCES ../raw/raw_sample.c)
+mtps_test(unit followed_counts LINK mtps::raw)

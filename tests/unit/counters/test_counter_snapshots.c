@@ -1,0 +1,273 @@
+/* Counters that go on from snapshots, against those of the whole log, which other tests check. The
+ * snapshots may keep only few events pending, as with a large log. */
+#include <math.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/rng.h"
+#include "data/counters/finished/finished_counts.h"
+#include "tests/lib/counter_kinds.h"
+#include "tests/unit/raw/raw_sample.h"
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, raw_sample_setup, raw_sample_teardown)
+
+enum { ROWS = 360, DAY = ROWS / 3, EPOCH = 1650844800, ALL_PENDING = 1 << 20 };
+
+static struct counter_cfg counters[N_COUNTER_KINDS];
+static const char *const names[N_COUNTER_KINDS] = {"a", "b", "c", "d", "e",
+                                                   "f", "g", "h", "i"};
+static const size_t which[N_COUNTER_KINDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8};
+static struct counter_past past;
+static struct text_cfg where; /* for add_snapshots() */
+static struct text columns;   /* the same; empty: no marks */
+
+/* Four rows have each time, and the counters' periods are stretched to several of those. */
+static void set_up(struct raw_sample *s)
+{
+    for (size_t i = 0; i < N_COUNTER_KINDS; i++) {
+        struct counter_cfg *c = &counters[i];
+        *c = counter_of_kind(i);
+        c->name = names[i];
+        c->gap *= 100;
+        c->delay *= 100;
+        c->window *= 100;
+        c->half_life *= 1000;
+        if (c->kind == COUNTER_SUM) c->sum.text = "x";
+        if (c->kind == COUNTER_MEAN) c->mean.text = "x";
+        if (c->kind == COUNTER_LIST) c->value.text = "x";
+    }
+    s->data.counters = counters;
+    s->data.n_counters = N_COUNTER_KINDS;
+    s->data.cache = s->dir.path;
+    s->data.counter_past = &past;
+    past = (struct counter_past){0};
+    where.text = NULL;
+    columns = (struct text){"row", sizeof "row"};
+}
+
+static void write_rows(struct raw_sample *s, size_t first, size_t end)
+{
+    const struct rng rng = rng_make(7, RNG_TEST, 0);
+    struct buffer text = {0};
+    buffer_puts(&text, "row,user,tab,t,x\n");
+    for (size_t i = first; i < end; i++)
+        buffer_printf(&text, "%zu,%d,%d,%zu,%d\n", i, (int)(rng_u64(&rng, i, 0) % 3),
+                      (int)(rng_u64(&rng, i, 1) % 2), EPOCH + i / 4 * 250,
+                      (int)(rng_u64(&rng, i, 2) % 3));
+    raw_sample_file(s, "log.in", text.text);
+    buffer_close(&text);
+}
+
+static enum status list_group(void *groups, size_t counter, uint64_t key,
+                              struct text state, UNUSED struct error *err)
+{
+    counter_groups_add((struct buffer *)groups + counter, key, state);
+    return ST_OK;
+}
+
+static enum status list_mark(void *lists, size_t counter, struct counter_mark mark,
+                             UNUSED struct error *err)
+{
+    buffer_add((struct buffer *)lists + N_COUNTER_KINDS + counter, &mark, sizeof mark);
+    return ST_OK;
+}
+
+/* Appends the snapshots after these rows and the current past. */
+static void add_snapshots(struct raw_sample *s, size_t first, size_t end,
+                          uint64_t most_pending, struct buffer *out)
+{
+    struct buffer groups[2 * N_COUNTER_KINDS] = {0}; /* and then the marks */
+    struct snapshot_times times[N_COUNTER_KINDS];
+    const struct source_cfg *source = s->source;
+    const struct finished_counts_states spec = {.data = &s->data,
+                                                .which = which,
+                                                .n = N_COUNTER_KINDS,
+                                                .sources = &source,
+                                                .n_sources = 1,
+                                                .most_pending = most_pending,
+                                                .where = where.text ? &where : NULL,
+                                                .take = list_group,
+                                                .take_mark = list_mark,
+                                                .columns = columns,
+                                                .arg = groups};
+    write_rows(s, first, end);
+    assert_int_equal(finished_counts_final_states(&spec, times, &s->err), ST_OK);
+    for (size_t i = 0; i < N_COUNTER_KINDS; i++) {
+        const struct text listed = {groups[i].text, groups[i].n};
+        const struct counter_snapshots earlier =
+            counter_past_find(past.snapshots, &counters[i]);
+        struct counter_marks marks;
+        assert_int_equal(counter_marks_unite(&groups[N_COUNTER_KINDS + i], columns,
+                                             earlier.n ? &earlier.v[earlier.n - 1] : NULL,
+                                             &marks, NULL),
+                         ST_OK);
+        assert_int_equal(
+            counter_past_add(&counters[i], times[i], listed, marks, out, NULL), ST_OK);
+        buffer_close(&groups[N_COUNTER_KINDS + i]);
+        buffer_close(&groups[i]);
+    }
+    assert_true(counter_past_is_valid(&s->data, (struct text){out->text, out->n}));
+}
+
+static void go_on_from(const struct buffer *snapshots)
+{
+    past.snapshots = (struct text){snapshots->text, snapshots->n};
+}
+
+static const char *skip_lines(const char *text, size_t n)
+{
+    while (n--) text = strchr(text, '\n') + 1;
+    return text;
+}
+
+static const char *values_of(struct raw_sample *s, size_t first)
+{
+    write_rows(s, first, ROWS);
+    const char *values = raw_sample_read(s, "a,b,c,d,e,f,g,h,i");
+    assert_int_equal(s->status, ST_OK);
+    return values;
+}
+
+/* The files have the rows from `first` on, and those from `exact` on must get the whole log's
+ * values. */
+static void expect_whole_log(struct raw_sample *s, size_t first, size_t exact)
+{
+    static char whole[sizeof s->out];
+    s->data.counter_past = NULL;
+    snprintf(whole, sizeof whole, "%s", values_of(s, 0));
+    s->data.counter_past = &past;
+    assert_string_equal(skip_lines(values_of(s, first), exact - first),
+                        skip_lines(whole, exact));
+}
+
+static void test_each_day_goes_on_from_the_last(void **state)
+{
+    struct raw_sample *s = *state;
+    const uint64_t budgets[] = {1, 300, ALL_PENDING};
+    for (size_t i = 0; i < 6; i++) {
+        struct buffer first = {0}, second = {0};
+        set_up(s);
+        s->data.join_memory = i % 2 ? 1 : 1 << 30;
+        add_snapshots(s, 0, DAY, budgets[i / 2], &first);
+        go_on_from(&first);
+        add_snapshots(s, DAY, (size_t)2 * DAY, budgets[i / 2], &second);
+        go_on_from(&second);
+        expect_whole_log(s, (size_t)2 * DAY, (size_t)2 * DAY);
+        expect_whole_log(s, 0, 0);
+        buffer_close(&first);
+        buffer_close(&second);
+    }
+}
+
+static void test_folded_rows_are_served_by_the_snapshot_before(void **state)
+{
+    struct raw_sample *s = *state;
+    struct buffer first = {0}, both = {0};
+    set_up(s);
+    add_snapshots(s, 0, DAY, 300, &first);
+    go_on_from(&first);
+    buffer_add(&both, first.text, first.n);
+    add_snapshots(s, DAY, (size_t)2 * DAY, 300, &both);
+    go_on_from(&both);
+    const struct counter_snapshot last = counter_past_find(past.snapshots, counters).v[1];
+    assert_true(last.times.folded > last.times.first);
+    assert_false(counter_snapshot_is_cut_at(&last, last.times.first));
+    expect_whole_log(s, DAY, DAY);
+    assert_true(counter_snapshot_is_cut_at(&last, last.times.first + 250));
+    expect_whole_log(s, DAY + 4, (size_t)2 * DAY);
+    buffer_close(&first);
+    buffer_close(&both);
+}
+
+static void test_files_may_be_cut_among_rows_of_one_time(void **state)
+{
+    struct raw_sample *s = *state;
+    for (size_t cut = DAY + 3; cut < DAY + 40; cut += 4) {
+        struct buffer first = {0};
+        set_up(s);
+        if (cut / 4 % 2) columns.n = 0;
+        add_snapshots(s, 0, cut, ALL_PENDING, &first);
+        go_on_from(&first);
+        expect_whole_log(s, cut, cut);
+        expect_whole_log(s, cut - 3, cut - 3); /* all rows of that time come again */
+        if (columns.n) expect_whole_log(s, cut - 1, cut - 1);
+        buffer_close(&first);
+    }
+}
+
+static void test_other_rows_of_the_first_time_are_noticed(void **state)
+{
+    struct raw_sample *s = *state;
+    const size_t ranges[][2] = {{0, DAY}, {0, ROWS}, {0, 2}, {2, 4}};
+    struct buffer made[4] = {0};
+    struct counter_snapshot v[4];
+    set_up(s);
+    for (size_t i = 0; i < 4; i++) {
+        add_snapshots(s, ranges[i][0], ranges[i][1], 1, &made[i]);
+        v[i] = counter_past_find((struct text){made[i].text, made[i].n}, counters).v[0];
+    }
+    assert_false(counter_snapshot_has_other_rows_at(&v[0], EPOCH, v[1].times.first_row));
+    assert_true(counter_snapshot_has_other_rows_at(&v[2], EPOCH, v[3].times.first_row));
+    for (size_t i = 0; i < 4; i++) buffer_close(&made[i]);
+}
+
+static void expect_same_states(const struct buffer *a, const struct buffer *b)
+{
+    for (const struct counter_cfg *c = counters; c < counters + N_COUNTER_KINDS; c++) {
+        const struct counter_snapshot x =
+            counter_past_find((struct text){a->text, a->n}, c).v[0];
+        const struct counter_snapshot y =
+            counter_past_find((struct text){b->text, b->n}, c).v[0];
+        assert_int_equal(x.bytes.n, y.bytes.n);
+        assert_memory_equal(x.keys, y.keys,
+                            x.bytes.n - (size_t)((const char *)x.keys - x.bytes.s));
+    }
+}
+
+/* The earlier run has counted a file of three days, of which `where` now selects the second. */
+static void test_rows_that_are_held_back_leave_the_states(void **state)
+{
+    struct raw_sample *s = *state;
+    struct buffer two_days = {0}, earlier = {0}, selected = {0};
+    set_up(s);
+    columns.n = 0;
+    add_snapshots(s, 0, (size_t)2 * DAY, 0, &two_days);
+    add_snapshots(s, 0, ROWS, ALL_PENDING, &earlier);
+    go_on_from(&earlier);
+    where.text = "t >= 1650844800 + 30 * 250 and t < 1650844800 + 60 * 250";
+    add_snapshots(s, 0, ROWS, 0, &selected);
+    expect_same_states(&two_days, &selected);
+    buffer_close(&two_days);
+    buffer_close(&earlier);
+    buffer_close(&selected);
+}
+
+static void test_cut_snapshots_are_not_valid(void **state)
+{
+    struct raw_sample *s = *state;
+    struct buffer all = {0};
+    size_t n_valid = 0;
+    set_up(s);
+    add_snapshots(s, 0, 20, ALL_PENDING, &all);
+    for (size_t n = 1; n <= all.n; n++)
+        n_valid += counter_past_is_valid(&s->data, (struct text){all.text, n});
+    assert_int_equal(n_valid, N_COUNTER_KINDS);
+    buffer_close(&all);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_each_day_goes_on_from_the_last),
+        TEST(test_folded_rows_are_served_by_the_snapshot_before),
+        TEST(test_files_may_be_cut_among_rows_of_one_time),
+        TEST(test_other_rows_of_the_first_time_are_noticed),
+        TEST(test_rows_that_are_held_back_leave_the_states),
+        TEST(test_cut_snapshots_are_not_valid)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
