@@ -10,25 +10,12 @@
 #   lists the release's flags and keys.
 # released/3.tar.gz, by 0.3.0: the same for every model type, with calibration and named scores; a job
 #   that followed a log, with its versions; and functions.txt, which lists the C functions.
+# released/4.tar.zst, by 0.4.0: runs and bundles with blocks, counters, dated tables and retrieval, and the
+#   bundles' lists for users.csv; a followed job that has erased a user. Its store/ is for mirror/released.sh.
 # shellcheck disable=SC2154 # out, err: lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
-
-# close A B: two csv files of at least 100 rows have the same header, and numbers within 1e-6.
-close() {
-    [ "$(wc -l <"$1")" = "$(wc -l <"$2")" ] && paste -d, "$1" "$2" | awk -F, '
-        { n = NF / 2; if (n != int(n)) bad = 1 }
-        NR == 1 { for (i = 1; i <= n; i++) if ($i != $(i + n)) bad = 1 }
-        NR > 1 { for (i = 1; i <= n; i++) if ($i == "" || $(i + n) == "" || ($i - $(i + n)) ^ 2 > 1e-12) bad = 1 }
-        END { exit bad || NR < 100 }'
-}
-
-scores() { # SENTENCE EXPECTED.csv predict-option...
-    local sentence=$1 expected=$2
-    shift 2
-    rm -f got.csv
-    run "$MTPS" predict "$@" -o got.csv
-    check "$sentence" close got.csv "$expected"
-}
+# shellcheck source=tests/e2e/ckpt/released_lib.sh
+. "$TOP/tests/e2e/ckpt/released_lib.sh"
 
 checkpoint() { # NAME RUN ROWS SCORES DIGEST-FILE
     same "$1: the digest is the same to the bit" "$(digest "$2")" "$(cat "$5")"
@@ -46,10 +33,6 @@ hot_start() { # NAME CONFIG RUN ROWS SCORES
         --set data.values=normalized --set data.hex_ids=true
     check "$1: keeps the model, and warns" grep -q 'hot start: data is kept' "$err"
     check "$1: and restarts nothing" test "$(grep -c initialised hot2/hot_start.json)" = 0
-}
-
-unpack() {
-    mkdir "$work/$1" && cd "$work/$1" && tar -xzmf "$TOP/tests/e2e/ckpt/released/$1.tar.gz"
 }
 
 unpack 1
@@ -77,25 +60,7 @@ while read -r name options; do
     same "  and ends with its epoch" 38 "$(json steps <"$out")"
 done <variants.txt
 
-# offered RELEASE: the flags and keys of surface.txt.
-offered() {
-    local gone=() line name command help
-    while read -ra line; do
-        name=${line[-1]} command=("${line[@]:0:${#line[@]}-1}")
-        if [ "${command[0]}" = key ]; then
-            "$MTPS" config explain "$name" >/dev/null 2>&1 </dev/null || gone+=("$name")
-            continue
-        fi
-        help=help.$(IFS=-; echo "${command[*]}")
-        [ -f "$help" ] || "$MTPS" "${command[@]}" --help >"$help" </dev/null
-        grep -qE -e "$name([^a-z-]|\$)" "$help" || gone+=("${line[*]}")
-    done <surface.txt
-    same "$1: every flag and key is still offered" "gone:" "gone:${gone[*]}"
-}
-offered 0.2.0
-
 unpack 3
-offered 0.3.0
 while read -r name _; do
     checkpoint "0.3.0, $name" "runs/$name" test.csv "scores/$name.csv" "scores/$name.digest"
 done <variants.txt
@@ -115,7 +80,6 @@ scores "  and gives the same scores" scores/mmoe.csv --ckpt edited --input test.
 expect_exit 0 "0.3.0: a paused pass resumes" "$MTPS" train -c config.yaml --set data.one_pass=true --run-dir runs/one_pass
 check "  from its checkpoint" grep -qE 'resum.*step-0*20\b' "$err"
 
-outcomes() { "$MTPS" passes list runs/stream --json | grep -oE '"outcome": ?"[a-z ]*"' | cut -d'"' -f4 | uniq -c | xargs; }
 cp -r later/. .
 expect_exit 0 "0.3.0: a followed job goes on" "$MTPS" train -c stream.yaml --follow --publish bundles/stream \
     --set follow.stop_when_idle=0 --run-dir runs/stream
@@ -125,20 +89,74 @@ expect_exit 0 "  and is rolled back" "$MTPS" passes rollback runs/stream 9
 same "  to before pass 9" "7 learnt 1 set aside 4 rolled back" "$(outcomes)"
 
 # Bundles leave out a newer key only if its row, or that of a mapping around it, says `since`.
-"$MTPS" config docs | awk -F '`' '
-    !/^\| `[^` ]*` \|/ || (mapping && index($2, mapping) == 1) { next }
-    /\*Since / { mapping = $2 "."; next }
-    { print "key " $2 }' | sort -u >keys.txt
-same "0.3.0: every newer key is marked as such" "$(grep '^key ' surface.txt | sort -u | checksum)" "$(checksum <keys.txt)"
+newer_keys_marked() { # RELEASE
+    "$MTPS" config docs | awk -F '`' -v release="$1" '
+        !/^\| `[^` ]*` \|/ || (mapping && index($2, mapping) == 1) { next }
+        match($0, /\*Since [0-9]+\.[0-9]+\.[0-9]+/) && substr($0, RSTART + 7, RLENGTH - 7) > release { mapping = $2 "."; next }
+        { print "key " $2 }' | sort -u >keys.txt
+    grep '^key ' surface.txt | sort -u >released_keys.txt
+    expect_exit 0 "$1: every newer key is marked as such" diff released_keys.txt keys.txt
+}
+newer_keys_marked 0.3.0
+
+need zstd
+unpack 4
+checkpoint "0.4.0, graph" runs/graph test.csv scores/graph.csv scores/graph.digest
+expect_exit 0 "0.4.0, graph: a hot start from it" "$MTPS" train -c graph.yaml --run-dir hot \
+    --set 'hot_start={from: runs/graph, mode: all}' --set train.max_steps=0 --set data.eval=null
+scores "  gives the same scores" scores/graph.csv --ckpt hot --input test.csv
+for name in counted pairs stream; do
+    same "0.4.0, $name: the digest is the same to the bit" "$(digest "runs/$name")" "$(cat "scores/$name.digest")"
+done
+for name in counted pairs; do
+    scores "0.4.0, $name: the checkpoint gives the scores that it gave" "scores/$name.csv" --ckpt "runs/$name"
+    lists "0.4.0, $name: the bundle gives the lists that it gave" "scores/lists-$name.csv" "bundles/$name"
+    expect_exit 0 "0.4.0, $name: a bundle is exported from the checkpoint" "$MTPS" export "runs/$name" -o "$name.again" \
+        --with-joins --with-counters
+    lists "  and gives the same lists" "scores/lists-$name.csv" "$name.again"
+done
+for name in counted graph; do
+    scores "0.4.0: the bundle '$name' gives the scores that it gave" "scores/bundle-$name.csv" \
+        --bundle "bundles/$name" --input test.csv
+done
+for name in counted graph pairs; do
+    expect_exit 0 "0.4.0, $name: the run resumes for a second epoch" "$MTPS" train -c "$name.yaml" --run-dir "runs/$name" \
+        --set train.epochs=2
+    check "  from its checkpoint" grep -qE 'resum.*step-0*[13]8\b' "$err"
+done
+cp -r later/. .
+expect_exit 0 "0.4.0: a followed job goes on without its store" "$MTPS" train -c stream.yaml --follow \
+    --set follow.stop_when_idle=0 --run-dir runs/stream
+same "  with its verdicts, to pass 12" "7 learnt 1 set aside 4 learnt" "$(outcomes)"
+
+# ---- flags, keys and C functions. The lists of 0.4.0 include those of all earlier releases.
+sed -i '/^key mtpsconfig/d' surface.txt # three commands that were listed as keys by mistake
+# offered RELEASE: the flags and keys of surface.txt.
+offered() {
+    local gone=() line name command help
+    while read -ra line; do
+        name=${line[-1]} command=("${line[@]:0:${#line[@]}-1}")
+        if [ "${command[0]}" = key ]; then
+            "$MTPS" config explain "$name" >/dev/null 2>&1 </dev/null || gone+=("$name")
+            continue
+        fi
+        help=help.$(IFS=-; echo "${command[*]}")
+        [ -f "$help" ] || "$MTPS" "${command[@]}" --help >"$help" </dev/null
+        grep -qE -e "$name([^a-z-]|\$)" "$help" || gone+=("${line[*]}")
+    done <surface.txt
+    same "$1: every flag and key is still offered" "gone:" "gone:${gone[*]}"
+}
+offered 0.4.0
+newer_keys_marked 0.4.0
 
 library=${BUILD:?the build folder}/serve/libmtps_infer.so
 nm -D --defined-only "$library" >symbols.txt
-same "0.3.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
+same "0.4.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
 
 # ---- Python
 python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
 if ! nm -D "$library" | grep -qE '__(asan|tsan)_init'; then # Python lacks a sanitizer's runtime
-    for release in 2 3; do
+    for release in 2 3 4; do
         cd "$work/$release"
         expect_exit 0 "0.$release.0: a program that uses the Python packages runs" env MTPS_PROGRAM="$MTPS" \
             MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1 "$python" use.py
