@@ -1,16 +1,17 @@
-# The next item of a user, from the earlier ones: Amazon Beauty reviews. Each user's last event is the test.
+# The next item of a user, from the earlier ones: Amazon Beauty reviews. As in published results, each user's
+# last event is the test and the one before it is for validation. Neither is trained on.
 # The user's vector adds self-attention over the latest items (as in SASRec, Kang and McAuley 2018) to plain
 # means of the history, which learn much from few events.
 #
 #   mtps train -c configs/amazon-beauty.yaml --set vars.dir=DIR
-#   mtps train -c configs/amazon-beauty.yaml --set vars.dir=DIR --set vars.held_out=2    # to tune
+#   mtps train -c configs/amazon-beauty.yaml --set vars.dir=DIR --set vars.held_out=2    # to tune, on the validation events
 version: 2
 name: amazon-beauty
 seed: 42
 vars: {dir: samples/amazon-beauty, held_out: 1}
 
 data:
-  train: {files: ["${dir}/events.csv*"], where: "from_end > ${held_out}"}
+  train: {files: ["${dir}/events.csv*"], where: "from_end > 2"}
   eval: {files: ["${dir}/events.csv*"], where: "from_end == ${held_out}"}
   user: user
   time: order + 0                 # a plain number, not a date
