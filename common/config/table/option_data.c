@@ -366,10 +366,12 @@ static const struct option data_rows[] = {
          "separate: the counters of files that are evaluated or scored see only those "
          "files. continued: they also see the earlier rows of the training and "
          "validation files."},
-    {"user", OPTION_TEXT, .def_text = "data.group", AT(data_cfg, user),
+    {"user", OPTION_TEXT, .def_text = "inferred", AT(data_cfg, user),
      .shapes = SHAPES_METRICS, .flags = OPTION_RESUMABLE, SINCE_0_4,
      .help = "The column that identifies the user. The events of a request move only the "
-             "counters whose `of` reads it."},
+             "counters whose `of` reads it. A model with a retrieval task defaults to "
+             "data.group. Other models default to the first `of` column of the counters "
+             "with `last` or `gap`, if these agree, and otherwise to data.group."},
     {"values", OPTION_ENUM, .def = "as_written", .def_v2 = "normalized",
      .names = readings, AT(data_cfg, values.reading),
      .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "as_written",
