@@ -11,48 +11,55 @@
 #include "common/base/os/terminal.h"
 #include "common/base/text/nearest.h"
 
+enum group { EVERYDAY, IMPROVE, OPERATE, INSPECT };
+static const char *const headings[] = {"Everyday commands", "Improve a model",
+                                       "Run jobs in production", "Inspect and measure"};
+
 struct command {
+    enum group group; /* the commands of a group stand together */
     const char *name;
     int (*run)(int argc, char **argv);
     const char *help;
 };
 
 static const struct command commands[] = {
-    {"init", cmd_init, "draft a configuration from data files"},
-    {"train", cmd_train, "train a model, or resume from its newest checkpoint"},
-    {"plan", cmd_plan, "estimate the memory, traffic and time of a training run"},
-    {"launch", cmd_launch, "train on many hosts and restart after failures"},
-    {"top", cmd_top, "show the live status of a training run"},
-    {"passes", cmd_passes, "list, accept or roll back the passes of a followed log"},
-    {"forget", cmd_forget, "erase users or other ids from the checkpoints and later versions of a run"},
-    {"eval", cmd_eval, "print the metrics of a checkpoint on held-out data"},
-    {"calibrate", cmd_calibrate, "calibrate the probabilities of a trained model"},
-    {"predict", cmd_predict, "write a score for every row"},
-    {"recommend", cmd_recommend, "write the best items for every user"},
-    {"export", cmd_export, "export a checkpoint as a bundle or as ONNX, for inference"},
-    {"verify-export", cmd_verify_export, "check that a bundle gives the same scores as its "
-                                         "checkpoint"},
-    {"fetch", cmd_fetch, "copy a bundle from object storage into a folder"},
-    {"serve", cmd_serve, "serve scores over HTTP"},
-    {"importance", cmd_importance, "measure permutation feature importance"},
-    {"weights", cmd_weights, "search the weights of a score to rank by"},
-    {"compare", cmd_compare, "train and compare combinations of settings and seeds"},
-    {"report", cmd_report, "write an HTML report of one or more runs"},
-    {"hotstart", cmd_hotstart, "preview what a hot start would load from a checkpoint"},
-    {"bench", cmd_bench, "measure the speed of training, data loading or communication"},
-    {"data", cmd_data, "prepare, inspect or generate data"},
-    {"ckpt", cmd_ckpt, "list, show, verify, compare and merge checkpoints"},
-    {"config", cmd_config, "check, show and explain configurations"},
-    {"version", cmd_version, "print the version and the build details"},
+    {EVERYDAY, "init", cmd_init, "draft a configuration from data files"},
+    {EVERYDAY, "train", cmd_train, "train a model, or resume from its newest checkpoint"},
+    {EVERYDAY, "eval", cmd_eval, "print the metrics of a checkpoint on held-out data"},
+    {EVERYDAY, "predict", cmd_predict, "write a score for every row"},
+    {EVERYDAY, "recommend", cmd_recommend, "write the best items for every user"},
+    {EVERYDAY, "export", cmd_export, "export a checkpoint as a bundle or as ONNX, for inference"},
+    {EVERYDAY, "serve", cmd_serve, "serve scores and recommendations over HTTP"},
+    {EVERYDAY, "config", cmd_config, "check, show and explain configurations"},
+    {IMPROVE, "compare", cmd_compare, "train and compare combinations of settings and seeds"},
+    {IMPROVE, "report", cmd_report, "write an HTML report of one or more runs"},
+    {IMPROVE, "importance", cmd_importance, "measure permutation feature importance"},
+    {IMPROVE, "calibrate", cmd_calibrate, "calibrate the probabilities of a trained model"},
+    {IMPROVE, "weights", cmd_weights, "search the weights of a score to rank by"},
+    {IMPROVE, "hotstart", cmd_hotstart, "preview what a hot start would load from a checkpoint"},
+    {OPERATE, "plan", cmd_plan, "estimate the memory, traffic and time of a training run"},
+    {OPERATE, "launch", cmd_launch, "train on many hosts and restart after failures"},
+    {OPERATE, "top", cmd_top, "show the live status of a training run"},
+    {OPERATE, "passes", cmd_passes, "list, accept or roll back the passes of a followed log"},
+    {OPERATE, "forget", cmd_forget, "erase users or other ids from the checkpoints and later versions of a run"},
+    {OPERATE, "fetch", cmd_fetch, "copy a bundle from object storage into a folder"},
+    {OPERATE, "verify-export", cmd_verify_export, "check that a bundle gives the same scores as its checkpoint"},
+    {INSPECT, "data", cmd_data, "prepare, inspect or generate data"},
+    {INSPECT, "ckpt", cmd_ckpt, "list, show, verify, compare and merge checkpoints"},
+    {INSPECT, "bench", cmd_bench, "measure the speed of training, data loading or communication"},
+    {INSPECT, "version", cmd_version, "print the version and the build details"},
 };
 enum { N_COMMANDS = sizeof commands / sizeof *commands };
 
 static void print_help(FILE *out)
 {
     fputs("Usage: mtps COMMAND [OPTION...]\n"
-          "Multi-task recommendation models on parameter servers.\n\n", out);
-    for (size_t i = 0; i < N_COMMANDS; i++)
+          "Train and serve multi-task recommendation models.\n", out);
+    for (size_t i = 0; i < N_COMMANDS; i++) {
+        if (i == 0 || commands[i].group != commands[i - 1].group)
+            fprintf(out, "\n%s:\n", headings[commands[i].group]);
         fprintf(out, "  %-13s %s\n", commands[i].name, commands[i].help);
+    }
     fputs("\n"
           "'mtps COMMAND --help' describes a command.\n\n"
           "Exit codes:\n"

@@ -2,7 +2,7 @@
 # Prints the program's help as records with tabs between their fields, from which man.sh and
 # commands_page.sh make their pages: help_records.sh PROGRAM
 #
-#   summary NAME TEXT      a line of the list of commands
+#   group TITLE            the commands that follow belong to this group
 #   command NAME           the records that follow describe this command
 #   usage LINE             a way to call it
 #   text TEXT              a paragraph
@@ -33,21 +33,17 @@ describe() { # COMMAND [SUBCOMMAND]
         /^ *$/ { section = ""; next }
         section == "example" { sub(/^ +/, ""); print "example", $0; next }
         /^ +-/ { split_at(section ? section : "option", "   +"); next }
-        /^[a-z]+  +/ { split_at("subcommand", "  +"); next }
+        /^[a-z]+(, [a-z]+)?  +/ { split_at("subcommand", "  +"); next }
         { sub(/^ +/, ""); print "text", $0 }'
 }
 
 overview=$("$program" --help)
-listed() { # KIND PATTERN: the indented lines of the overview whose first word matches
-    printf '%s\n' "$overview" | awk -v OFS='\t' -v kind="$1" -v pattern="$2" '
-        /^  / && $1 ~ pattern { name = $1; sub(/^ +[^ ]+ +/, ""); print kind, name, $0 }'
-}
-
-listed summary '^[a-z-]+$'
-for command in $(listed summary '^[a-z-]+$' | cut -f2); do
-    describe "$command"
-    # The only subcommands with options of their own.
-    [ "$command" != data ] || describe data cache
-    [ "$command" != data ] || describe data synth
+printf '%s\n' "$overview" | while read -r first rest; do
+    case "$first $rest" in
+    "Exit codes:") ;;
+    *:) printf 'group\t%s\n' "$first ${rest%:}" ;;
+    [0-9]*) printf 'exit\t%s\t%s\n' "$first" "$rest" ;;
+    "data "*) describe data; describe data cache; describe data synth ;; # subcommands with options of their own
+    [a-z]*) describe "$first" ;;
+    esac
 done
-listed exit '^[0-9]+$'

@@ -171,7 +171,7 @@ command_line() { # PLACE KIND: appends the command in $command to ./commands
     esac >>commands
 }
 
-default_address=127.0.0.1:$(sed -nE 's/^\| `--port=N` .*\(default: ([0-9]+)\).*/\1/p' "$TOP/docs/commands.md")
+default_address=127.0.0.1:$(ARGP_HELP_FMT=rmargin=4000 "$MTPS" serve --help | sed -nE 's/.*--port=N .*\(default: ([0-9]+)\).*/\1/p')
 
 # shellcheck disable=SC2034 # the commands of the page use it
 await_server() { # sets `address` to the one that the background command prints
