@@ -48,6 +48,10 @@ mtps_test_properties(lint.model_type LABELS lint)
 add_test(NAME lint.paths
          COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -P ${CMAKE_SOURCE_DIR}/cmake/CheckPaths.cmake)
 mtps_test_properties(lint.paths LABELS lint docs)
+add_test(NAME lint.comparisons COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/comparisons.py ${CMAKE_CURRENT_SOURCE_DIR})
+mtps_test_properties(lint.comparisons LABELS lint)
+add_test(NAME lint.rules COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_rules.py)
+mtps_test_properties(lint.rules LABELS lint)
 add_test(NAME lint.headers
          COMMAND ${CMAKE_COMMAND} -DROOT=${CMAKE_SOURCE_DIR} -DCC=${CMAKE_C_COMPILER}
                  -DGENERATED=${CMAKE_BINARY_DIR}/generated -P ${CMAKE_SOURCE_DIR}/cmake/CheckHeaders.cmake)

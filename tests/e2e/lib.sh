@@ -86,9 +86,28 @@ check() {
     if "$@" >/dev/null 2>&1; then verdict 0 "$sentence"; else verdict 1 "$sentence" "false: $*"; fi
 }
 
-# same SENTENCE A B: two texts are equal and not empty.
+# A command that fails inside $(...) or <(...) only leaves empty output, so the following comparisons refuse
+# that. tests/lint/comparisons.py finds those that do not.
+
+# same SENTENCE A B: two texts are equal and not blank.
 same() {
-    if [ -n "$2" ] && [ "$2" = "$3" ]; then verdict 0 "$1"; else verdict 1 "$1" "'$2'" "'$3'"; fi
+    if [[ $2 = *[![:space:]]* ]] && [ "$2" = "$3" ]; then verdict 0 "$1"; else verdict 1 "$1" "'$2'" "'$3'"; fi
+}
+
+# same_count SENTENCE A B: two counts are equal and above 0.
+same_count() {
+    if [[ $2 =~ ^[1-9][0-9]*$ ]] && [ "$2" = "$3" ]; then verdict 0 "$1"; else verdict 1 "$1" "'$2'" "'$3'"; fi
+}
+
+# same_bytes SENTENCE A B: two files or <(outputs) are equal and not empty.
+same_bytes() {
+    local a=$TMPDIR/left.$BASHPID b=$TMPDIR/right.$BASHPID
+    if cat "$2" >"$a" && cat "$3" >"$b" && [ -s "$a" ] && cmp -s "$a" "$b"; then
+        verdict 0 "$1"
+    else
+        verdict 1 "$1" "empty or different:" "$(diff "$a" "$b" 2>&1 | head -n 6)"
+    fi
+    rm -f "$a" "$b"
 }
 
 # different SENTENCE A B: two texts differ, and neither is empty.
@@ -96,9 +115,7 @@ different() {
     if [ -n "$2" ] && [ -n "$3" ] && [ "$2" != "$3" ]; then verdict 0 "$1"; else verdict 1 "$1" "'${2:0:200}'" "'${3:0:200}'"; fi
 }
 
-# The checksum of stdin, or nothing if stdin is empty. The failure of a command inside $(...) or <(...)
-# goes unseen, so two outputs are compared as `same SENTENCE "$(a | checksum)" "$(b | checksum)"`,
-# which fails if both are missing. cksum and `cmp <(a) <(b)` would call them equal.
+# The checksum of stdin, for `same` and `different`. Unlike cksum, it prints nothing if stdin is empty.
 checksum() {
     cksum | awk '$2 > 0 { print $1 "-" $2 }'
 }

@@ -48,7 +48,7 @@ same "and can leave the calibration out" "$("$MTPS" eval -q raw --by page)" "$("
 check "the report has them" grep -q '"calibrated":{"on":"data.eval"' pages/report.html
 
 # ---- the same bits, however the run went
-same_scores() { check "$1" cmp <(scored --ckpt "$2" eval.csv) pages.csv; }
+same_scores() { same_bytes "$1" <(scored --ckpt "$2" eval.csv) pages.csv; }
 expect_exit 0 "a run on two workers and a server" ranks 3 "${train[@]}" --servers 1 --run-dir ranks "${by_page[@]}" --json
 same_scores "has the same calibration" ranks
 same "and the same metrics" "$(click after logloss <result.json)" "$(click after logloss <"$out")"
@@ -78,7 +78,7 @@ expect_error 64 'no data.valid to calibrate on' "needs files" "$MTPS" calibrate 
 expect_exit 0 "and is calibrated on them" "$MTPS" calibrate alone valid.csv --by page -o alone2
 same_scores "in the same way" alone2
 for run in raw later; do expect_exit 0 "$run is exported into one folder" "$MTPS" export $run -o versions; done
-check "where the calibrated run is the newest version" cmp <(scored --bundle versions eval.csv) pages.csv
+same_bytes "where the calibrated run is the newest version" <(scored --bundle versions eval.csv) pages.csv
 "$MTPS" export later -o once >/dev/null
 expect_error 73 'already exists' "the same calibration is no new version" "$MTPS" export later -o once
 expect_error 64 'cannot change the calibration' "eval refuses to drop a calibration" "$MTPS" eval later --set calibration=null
@@ -93,7 +93,7 @@ expect_error 73 'already contains checkpoints' "an output is not overwritten" "$
 expect_error 78 'calibration' "training does not add one to a finished run" "${train[@]}" --run-dir raw "${by_page[@]}"
 check "but names the command" grep -q 'mtps calibrate raw -o NEW' "$err"
 expect_exit 0 "a hot start" "${train[@]}" --run-dir hot --set hot_start.from=pages --set hot_start.mode=all --set train.max_steps=0
-check "does not inherit a calibration" cmp <(scored --ckpt hot eval.csv) raw.csv
+same_bytes "does not inherit a calibration" <(scored --ckpt hot eval.csv) raw.csv
 
 # ---- weights, some tasks, funnels
 expect_exit 0 "a task with row weights" "${train[@]}" --run-dir weighted --set tasks.click.row_weight=weight \

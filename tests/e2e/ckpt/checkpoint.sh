@@ -56,14 +56,14 @@ expect_exit 0 "nor has one checkpoint" "$MTPS" ckpt ls "$newest" --json
 same "which is an empty list, as of a run without one" '[]' "$(cat "$out")"
 # ---- a whole run
 expect_exit 0 "verify of a run directory" "$MTPS" ckpt verify $run_dir
-same "reads every checkpoint" "$(find $run_dir/checkpoints -maxdepth 1 -name 'step-*' | wc -l)" "$(grep -c ': valid' "$out")"
+same_count "reads every checkpoint" "$(find $run_dir/checkpoints -maxdepth 1 -name 'step-*' | wc -l)" "$(grep -c ': valid' "$out")"
 rm -rf hurt && cp -r $run_dir hurt && truncate -s 1000 "hurt/checkpoints/$(basename "$newest")/dense.h5"
 expect_error 66 "$(basename "$newest")/dense.h5" "and names the file of a damaged one, be there older valid ones" \
     "$MTPS" ckpt verify hurt
 check "with how many there are" grep -q '^hint: 1 of ' "$err"
 check "the others are said to be valid" grep -q ': valid' "$out"
 expect_error 66 "$(basename "$newest")/dense.h5" "(as JSON)" "$MTPS" ckpt verify hurt/checkpoints --json
-same "the JSON lists the same" "$(find $run_dir/checkpoints -maxdepth 1 -name 'step-*' | wc -l)" \
+same_count "the JSON lists the same" "$(find $run_dir/checkpoints -maxdepth 1 -name 'step-*' | wc -l)" \
     "$(grep -o '"path":"[^"]*step-' "$out" | wc -l)"
 check "with the reason" grep -q '"valid":false,"error":"[^"]*dense.h5' "$out"
 for command in "ckpt digest hurt" "ckpt show hurt" "eval --ckpt hurt" "predict --ckpt hurt -o scores.csv"; do

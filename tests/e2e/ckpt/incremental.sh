@@ -44,9 +44,11 @@ rows_of "$(of_step runs/chain 4)" >a.csv
 rows_of "$last" >b.csv
 keys() { cut -d , -f 1 "$1" | sort; }
 user() { grep -oE '"name":"user",[^}]*' diff.json | grep -oE "\"$1\":[0-9]+" | grep -oE '[0-9]+'; }
-same "counts the rows that came" "$(comm -13 <(keys a.csv) <(keys b.csv) | wc -l)" "$(user added)"
-same "that went" "$(comm -23 <(keys a.csv) <(keys b.csv) | wc -l)" "$(user removed)"
-same "and that changed" "$(comm -13 a.csv b.csv | cut -d , -f 1 | sort | comm -12 - <(keys a.csv) | wc -l)" "$(user changed)"
+keys a.csv >a.keys
+keys b.csv >b.keys
+same "counts the rows that came" "$(comm -13 a.keys b.keys | wc -l)" "$(user added)"
+same "that went" "$(comm -23 a.keys b.keys | wc -l)" "$(user removed)"
+same "and that changed" "$(comm -13 a.csv b.csv | cut -d , -f 1 | sort | comm -12 - a.keys | wc -l)" "$(user changed)"
 check "and names tensors" grep -q 'tower/click/layer0/w' diff.json
 expect_error 64 'two checkpoints' "it takes two" "$MTPS" ckpt diff runs/merged
 

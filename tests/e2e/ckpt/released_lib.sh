@@ -7,7 +7,8 @@ unpack() { # N: enters a fresh copy of that archive
 
 # close A B: two csv files of at least 20 rows have the same texts, and numbers within 1e-6.
 close() {
-    [ "$(wc -l <"$1")" = "$(wc -l <"$2")" ] && paste -d, "$1" "$2" | awk -F, '
+    local lines
+    lines=$(wc -l <"$1") && [ "$lines" = "$(wc -l <"$2")" ] && paste -d, "$1" "$2" | awk -F, '
         function differ(a, b) { return a == a + 0 && b == b + 0 ? (a - b) ^ 2 > 1e-12 : a "" != b "" }
         { n = NF / 2; if (n != int(n)) bad = 1 }
         { for (i = 1; i <= n; i++) if ($i == "" || $i ~ /nan/ || differ($i, $(i + n))) bad = 1 }

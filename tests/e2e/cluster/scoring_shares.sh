@@ -51,7 +51,7 @@ expect_exit 0 "predict on three threads" "$MTPS" "${predict[@]}" --set cluster.t
 check "gives the same bytes" cmp alone.csv "$out"
 expect_exit 0 "predict on two workers" ranks 3 "$MTPS" "${predict[@]}" -o two.csv.gz
 check "says nothing of lanes, which only training has" test -z "$(grep 'workers are idle' "$err")"
-check "gives the same text, compressed" cmp alone.csv <(gzip -dc two.csv.gz)
+same_bytes "gives the same text, compressed" alone.csv <(gzip -dc two.csv.gz)
 expect_exit 0 "one process compresses" "$MTPS" "${predict[@]}" -o alone.csv.gz
 check "to the same bytes" cmp alone.csv.gz two.csv.gz
 expect_exit 0 "JSON Lines in one process" "$MTPS" "${predict[@]}" --format jsonl -o alone.jsonl
@@ -60,9 +60,9 @@ expect_exit 0 "and on two workers with two servers" ranks 4 "$MTPS" "${predict[@
 check "have the same bytes" cmp alone.jsonl "$out"
 expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/c -o bundle
 expect_exit 0 "scores into a compressed file" "$MTPS" predict --bundle bundle input.csv --keep row -o bundle.csv.gz
-check "the same text" cmp alone.csv <(gzip -dc bundle.csv.gz)
+same_bytes "the same text" alone.csv <(gzip -dc bundle.csv.gz)
 check "and reports rows without a group" grep -q '^warning: --input: 100000 of 300000 labelled rows have no value in user' "$err"
 head -n 4 input.csv >few.csv
 expect_exit 0 "predict with more workers than rows" ranks 4 "$MTPS" predict runs/c few.csv --keep row
-check "gives the same bytes" cmp <(head -n 4 alone.csv) "$out"
+same_bytes "gives the same bytes" <(head -n 4 alone.csv) "$out"
 finish

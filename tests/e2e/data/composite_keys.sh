@@ -71,7 +71,7 @@ YAML
 learnt() { "$MTPS" ckpt dump --table trace "$1" | awk -F, 'NR > 1 { print $1 }' | sort -n; }
 joins_alike() { # RUN OPTION...
     expect_exit 0 "training $1" "$MTPS" train -c job.yaml --run-dir "$@"
-    check "  finds the rows of all keys" cmp traces <(learnt "$1")
+    same_bytes "  finds the rows of all keys" traces <(learnt "$1")
 }
 joins_alike finished
 joins_alike one_pass --set data.one_pass=true

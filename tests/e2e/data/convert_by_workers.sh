@@ -38,7 +38,7 @@ expect_exit 0 "then it goes on" ranks 3 "$MTPS" train "${common[@]}" --servers 1
 same "  to the same model" "$(digest runs/one)" "$(digest runs/bad)"
 
 cat >mine.sh <<'EOF'
-test "$("$TOP/tests/lib/rank.sh")" = "$(cat leader)" && exec sh rows.sh "$1"
+rank=$("$TOP/tests/lib/rank.sh") && grep -qx "$rank" leader && exec sh rows.sh "$1"
 exit 4
 EOF
 mine=(--set 'data.command=[sh, mine.sh, "{file}"]')

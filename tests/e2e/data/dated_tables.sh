@@ -79,7 +79,7 @@ learnt() { "$MTPS" ckpt dump --table trace "$1" | awk -F, 'NR > 1 { print $1 }' 
 joins_alike() { # SENTENCE EXPECTED OPTION...
     run=run$((n_runs += 1))
     expect_exit 0 "$1" "$MTPS" train -c job.yaml --run-dir "$run" "${@:3}"
-    check "  has the values of pandas" cmp "$2" <(learnt "$run")
+    same_bytes "  has the values of pandas" "$2" <(learnt "$run")
 }
 follow=(--follow --set follow.stop_when_idle=0)
 for seed in 1 2 3; do
@@ -110,11 +110,11 @@ paste -d, <(cut -d, -f3 all.csv) prejoined.csv >sent.csv
 scores bare sent.csv >expected
 check "the scores differ between rows" test "$(sort -u expected | wc -l)" -gt 100
 timed() { paste -d, <(cut -d, -f3 all.csv) - | grep -v '^,'; }
-check "the checkpoint scores the rows that have a time likewise" \
-    cmp <(timed <expected) <("$MTPS" predict -q "$trained" -i all.csv -o - | timed)
-check "the bundle joins as pandas does" cmp expected <(scores whole all.csv)
+same_bytes "the checkpoint scores the rows that have a time likewise" \
+    <(timed <expected) <("$MTPS" predict -q "$trained" -i all.csv -o - | timed)
+same_bytes "the bundle joins as pandas does" expected <(scores whole all.csv)
 expect_exit 0 "an export of the followed job" "$MTPS" export "$followed" -o followed
-check "its published version does so, too" cmp <(scores followed sent.csv) <(scores served all.csv)
+same_bytes "its published version does so, too" <(scores followed sent.csv) <(scores served all.csv)
 
 # Times go back and forth, so that cached items must be told apart by the rows that they were made of.
 cat >rank.py <<'PY'
@@ -140,8 +140,8 @@ cp videos.csv videos.before
 awk -F, -v OFS=, 'NR > 1 { $2 += 40 } 1' videos.before >videos.csv
 expect_exit 0 "a delta whose table has only other times" "$MTPS" export "$trained" -o whole --with-joins --delta-from whole --version 1000
 expect_exit 0 "and a full export" "$MTPS" export "$trained" -o shifted --with-joins
-check "score alike" cmp <(scores shifted all.csv) <(scores whole all.csv)
-check "and not as before" test "$(scores whole all.csv | checksum)" != "$(checksum <expected)"
+same_bytes "score alike" <(scores shifted all.csv) <(scores whole all.csv)
+different "and not as before" "$(scores whole all.csv | checksum)" "$(checksum <expected)"
 mv videos.before videos.csv
 
 # ---- a followed table that gains rows
@@ -151,7 +151,7 @@ awk -F, -v t="$until_time" 'NR == 1 || $2 < t' videos.all >videos.csv
 expect_exit 0 "a job begins with the first rows of a table" "$MTPS" train -c job.yaml --run-dir grows "${follow[@]}"
 cp videos.all videos.csv && mv later/* log
 expect_exit 0 "and goes on with all" "$MTPS" train -c job.yaml --run-dir grows "${follow[@]}"
-check "it has the values of pandas" cmp traces <(learnt grows)
+same_bytes "it has the values of pandas" traces <(learnt grows)
 awk -F, -v t="$(cut -d, -f2 videos.all | sort -n | tail -n 1)" '$2 != t' videos.all >videos.csv
 printf 'row,video,t,click\n3000,1,1700004000,1\n' >log/3.csv
 expect_exit 0 "the table loses the few rows of its latest time" "$MTPS" train -c job.yaml --run-dir grows "${follow[@]}"

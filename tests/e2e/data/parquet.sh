@@ -143,7 +143,7 @@ reads() { # LIBRARY
         "$MTPS" predict runs/csv --data wide.parquet -o "$1.csv" "$cache"
     check "  alike" cmp csv.csv "$1.csv"
     expect_exit 0 "  reads all types" "$MTPS" data head -c types.yaml
-    check "  exactly" diff types.txt <(sed '/^types.parquet:2/,$d' "$out")
+    same_bytes "  exactly" types.txt <(sed '/^types.parquet:2/,$d' "$out")
     same "  and their nulls" '  y = 0.0,  fixed = ["3","4"],' "$(sed '1,/^types.parquet:2/d' "$out" | grep -v 'null$\|\[\]$' | tr '\n' ,)"
     expect_exit 0 "  reads INT96 times" "$MTPS" data head -c types.yaml --set data.train=int96.parquet "$(only seen)"
     check "  beyond the year 2262" grep -q '"9999-12-31 00:00:00"' "$out"

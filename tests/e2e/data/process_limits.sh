@@ -17,7 +17,7 @@ OPENBLAS_NUM_THREADS=8 "$MTPS" data head small.yaml --set 'data.train.files=["-"
 reader=$!
 children+=("$reader")
 exec 3>rows.fifo
-has_scratch_file() { [ "$(readlink "/proc/$reader/exe")" = "$(readlink -f "$MTPS")" ] && readlink "/proc/$reader"/fd/* | grep -q deleted; }
+has_scratch_file() { [ "/proc/$reader/exe" -ef "$MTPS" ] && readlink "/proc/$reader"/fd/* | grep -q deleted; }
 until_true has_scratch_file
 same "OpenBLAS has started no thread" "$(awk '/^Threads:/ { print $2 }' "/proc/$reader/status")" 1
 same "the process may use all CPUs of its parent" "$(grep Cpus_allowed_list "/proc/$reader/status")" \

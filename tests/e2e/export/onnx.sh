@@ -35,7 +35,7 @@ input [
     dims: [ -1 ]
   },
 PBTXT
-check "the configuration names model, platform and inputs" cmp want.pbtxt <(head -n "$(wc -l <want.pbtxt)" repository/small/config.pbtxt)
+same_bytes "the configuration names model, platform and inputs" want.pbtxt <(head -n "$(wc -l <want.pbtxt)" repository/small/config.pbtxt)
 check "and outputs" bash -c "sed -n '/^output/,\$p' repository/small/config.pbtxt | grep -A 2 'name: \"click\"' | grep -q 'dims: \[ -1 \]'"
 printf 'instance_group [ { kind: KIND_CPU } ]\n' >>repository/small/config.pbtxt
 expect_exit 0 "another version" "$MTPS" export --ckpt runs/small -o repository/small --to triton --version 2

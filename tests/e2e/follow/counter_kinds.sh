@@ -101,5 +101,6 @@ ids changed "${tables[@]}" >changed.ids
 same "  keeps the others" of_played "$(differing changed.ids)"
 expect_exit 0 "the later files alone" "$MTPS" train -c changed.json --run-dir later --set 'data.train.files=files/[4-7].csv'
 same "  have the values of the added counter" "$(ids later of_added | checksum)" "$(ids changed of_added | checksum)"
-same "  and of the changed one" 0 "$(comm -23 <(ids later of_played) <(ids changed of_played) | wc -l)"
+ids later of_played >played.ids
+same_bytes "  and of the changed one" played.ids <(ids changed of_played | comm -12 played.ids -)
 finish

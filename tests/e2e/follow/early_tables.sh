@@ -83,14 +83,14 @@ scores out/7 >before
 rm -r out/7 # as after a kill between its record and its write
 table 152
 expect_exit 0 "the job is killed, and starts with yet another table" cron
-check "the lost version is written with its own table" cmp before <(scores out/7)
+same_bytes "the lost version is written with its own table" before <(scores out/7)
 check "and the new table follows" serves 8 152
 deliver 5
 expect_exit 0 "a pass is joined with that table" cron
 check "and is published with it" serves 9 152
 expect_exit 0 "a replay" "$MTPS" train -c job.yaml --replay job --run-dir again --publish again.out
 same "has the bits of the job" "$("$MTPS" ckpt digest job)" "$("$MTPS" ckpt digest again)"
-for v in $(seq 9); do check "  and its version $v" cmp <(scores "out/$v") <(scores "again.out/$v"); done
+for v in $(seq 9); do same_bytes "  and its version $v" <(scores "out/$v") <(scores "again.out/$v"); done
 
 # ---- rollbacks
 expect_exit 0 "that pass is rolled back" "$MTPS" passes rollback job 5
@@ -110,7 +110,7 @@ check "nine more tables are published" serves 20 162
 same "the job keeps the copies of the last eight" 8 "$(find job/early/joins -name videos.csv | wc -l)"
 expect_exit 0 "a replay that lacks the older ones" "$MTPS" train -c job.yaml --replay job --run-dir late --publish late.out
 check "says which versions it leaves out" grep -q 'version 4 is left out' "$err"
-check "and writes the last" cmp <(scores out/20) <(scores late.out/20)
+same_bytes "and writes the last" <(scores out/20) <(scores late.out/20)
 
 # ---- a model that is held back
 table 162 -1

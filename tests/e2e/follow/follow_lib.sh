@@ -61,7 +61,7 @@ top_shows() { # RUN REGEX: in the output of mtps top, joined into one line
 trained_once() {
     local sentence=$1 run=$2
     shift 2
-    check "$sentence" cmp <(trained_rows "$run") <(xargs -n 2 seq <<<"$*" | sort -n)
+    same_bytes "$sentence" <(trained_rows "$run") <(xargs -n 2 seq <<<"$*" | sort -n)
 }
 
 # stop SIGNAL: sends it to $job, and gives the exit code in $code.

@@ -96,8 +96,8 @@ periods 9 10
 expect_exit 0 "the job resumes after a kill, without its old files" "${catch_up[@]}" --run-dir live
 # A delivery takes the side table of the time when it begins to wait.
 level='(i < 600 ? 1 : i < 1600 ? 2 : 3)'
-check "  each row is learnt once, with the counter, side table and label that awk finds" \
-    diff <(learnt live) <(expected 2000 "$level" 'liked[i] + 0')
+same_bytes "  each row is learnt once, with the counter, side table and label that awk finds" \
+    <(learnt live) <(expected 2000 "$level" 'liked[i] + 0')
 same "  only the ids of the last 1000 s are left" "$(seq 1600 1999)" \
     "$("$MTPS" ckpt dump --table recent live | tail -n +2 | cut -d, -f1 | sort -n)"
 same "  the events that were joined, and those that came twice, are counted" \
@@ -117,7 +117,7 @@ check "  is refused if a side table of that time is gone" grep -q 'joined again:
 rm -r logs/10
 users 1 >users.csv
 expect_exit 0 "a backlog in one go" "${catch_up[@]}" --run-dir whole --set checkpoint.keep=10
-check "  has the same counters and labels" diff <(learnt whole) <(expected 2000 1 'liked[i] + 0')
+same_bytes "  has the same counters and labels" <(learnt whole) <(expected 2000 1 'liked[i] + 0')
 expect_exit 0 "a job that stops within a delivery" "${catch_up[@]}" --run-dir halves --set train.max_steps=19
 expect_exit 0 "  and resumes on three ranks" ranks 3 "${catch_up[@]}" --servers 1 --run-dir halves
 same "  has the same bits" "$(digest whole)" "$(digest halves)"
@@ -131,8 +131,8 @@ same "  has the same bits" "$(digest whole)" "$(digest again)"
 impressions 10 | put logs/10.csv
 impressions 11 | put logs/11.csv
 expect_exit 0 "the event log stalls" "${catch_up[@]}" --run-dir whole --set data.joins.1.events.timeout=0
-check "  rows beyond it are learnt without its task" \
-    diff <(learnt whole) <(expected 2400 '(i < 2000 ? 1 : 5)' '(3 * i + 100 < 6600 ? liked[i] + 0 : "?")')
+same_bytes "  rows beyond it are learnt without its task" \
+    <(learnt whole) <(expected 2400 '(i < 2000 ? 1 : 5)' '(3 * i + 100 < 6600 ? liked[i] + 0 : "?")')
 check "  with a warning" grep -q 'rows get no labels from the event log likes' "$err"
 same "  and are counted" 233 "$(total whole unknown_rows)"
 
@@ -141,7 +141,7 @@ for p in 0 1 2 3 4 5; do likes $p >likes/$p.csv; done
 users 1 >users.csv
 request halves '{"kind": "rollback", "pass": 3, "last": 4}'
 expect_exit 0 "a rollback of the second delivery" "${catch_up[@]}" --run-dir halves --set data.joins.1.events.timeout=0
-check "  leaves its rows out of the counters" diff <(learnt halves | cut -d' ' -f1,2) \
+same_bytes "  leaves its rows out of the counters" <(learnt halves | cut -d' ' -f1,2) \
     <(seq 0 2399 | awk '$1 < 200 || $1 >= 400 { print $1, n[$1 * $1 % 23]++ }')
 
 # ---- a side table of several files, and eviction by the journal's time
@@ -158,8 +158,8 @@ for p in 0 1 2; do
     users 2 21 >parts/a.csv
     [ $p = 0 ] || { users 2 | sed 2,23d >parts/b.csv && touch parts/_SUCCESS; }
 done
-check "  takes up a folder only with its done file" \
-    diff <("$MTPS" ckpt dump --table seen plain | awk -F, 'NR > 1 { print int($1 / 100000), $1 % 10 }' | sort -n) \
+same_bytes "  takes up a folder only with its done file" \
+    <("$MTPS" ckpt dump --table seen plain | awk -F, 'NR > 1 { print int($1 / 100000), $1 % 10 }' | sort -n) \
     <(seq 0 599 | awk '{ print $1, ($1 < 400 ? 1 : 2) }')
 same "  and keeps only the ids of its last pass" "$(seq 400 599)" \
     "$("$MTPS" ckpt dump --table recent plain | tail -n +2 | cut -d, -f1 | sort -n)"

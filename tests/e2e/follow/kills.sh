@@ -116,8 +116,8 @@ scores() { # FOLDER: a checksum for each version
 }
 scores whole-versions >whole.scores
 scores killed-versions | uniq >killed.scores
-check "its versions have the scores of that job's, in their order" \
-    cmp killed.scores <(grep -Fxf killed.scores whole.scores)
+same_bytes "its versions have the scores of that job's, in their order" \
+    killed.scores <(grep -Fxf killed.scores whole.scores)
 same "  up to the last one" "$(tail -n 1 killed.scores)" "$(tail -n 1 whole.scores)"
 same "no request has failed" "$(sort -u statuses)" 200
 echo "$(wc -l <killed.scores) versions, $(wc -l <statuses) requests"

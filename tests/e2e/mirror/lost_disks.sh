@@ -138,7 +138,10 @@ same "no start was lost work for the next" 0 "$(grep -c 'pass 1: ' all.log)"
 same "none took a version for another job's" 0 "$(grep -c 'another job' all.log)"
 
 serve whole whole-versions
-scores_alike() { [ "$(ask "$bucket_port")" = "$(ask "$port" -f)" ]; }
+scores_alike() {
+    local want
+    want=$(ask "$port" -f) && [ -n "$want" ] && [ "$(ask "$bucket_port")" = "$want" ]
+}
 eventually "the server has the scores of the job without faults" scores_alike
 same "no request to it has failed" "$(sort -u statuses)" 200
 failed=$(grep -cE ' (throttled|error|lost|cut) ' "$STORE_LOG")

@@ -107,7 +107,7 @@ before=$(objects job)
 expect_exit 0 "a user is erased" "$MTPS" forget second --id user=u5
 expect_exit 0 "(as in the run without a mirror)" "$MTPS" forget whole --id user=u5
 same "the mirror has the erased model" "$(digest "$at/job")" "$(digest whole)"
-same "  and only what the directory has" "$(objects job | (cd store/b/job && xargs cat) | wc -c)" \
+same_count "  and only what the directory has" "$(objects job | (cd store/b/job && xargs cat) | wc -c)" \
     "$(cat second/checkpoints/step-*/* | wc -c)"
 same "  with no earlier file of embedding rows" "none$(listed job object | grep -Fx "$before" | while read -r object; do
     grep -l mtps-sparse "store/b/job/$object"

@@ -14,7 +14,7 @@ expect_exit 0 "a run" "$MTPS" train "${common[@]}" --run-dir runs/one --set clus
 cp "$err" log
 check "says its health at validation" grep -q 'valid .*health .*lowest gate entropy 0\.[0-9]* (0/' log
 check "and at evaluation" grep -q 'eval .*health .*lowest gradient cosine between tasks -\?0\.[0-9]* (' log
-same "every validation has gates" "$(health runs/one valid | wc -l)" "$(health runs/one valid | grep -c '"gates":{"0/click":\[')"
+same_count "every validation has gates" "$(health runs/one valid | wc -l)" "$(health runs/one valid | grep -c '"gates":{"0/click":\[')"
 for key in gates entropy dead cosine; do
     check "the line of the evaluation has $key" grep -q "\"$key\":{" <(health runs/one eval)
 done

@@ -98,7 +98,7 @@ expect_error 64 'this model has no user or item vectors' "has no vectors" "$MTPS
 # ---- beside a bundle
 expect_exit 0 "export with items' vectors" "$MTPS" export --ckpt runs/whole -o b --version 1 --item-vectors eval.csv --item-key item
 same "adds two files" "MODEL_CARD.md SHA256SUMS item_ids.txt item_vectors.f32 model.mtps" "$(ls b/1 | xargs)"
-check "an item a line, in the order of the rows" cmp b/1/item_ids.txt <(tail -n +2 item.csv | cut -d, -f1)
+same_bytes "an item a line, in the order of the rows" b/1/item_ids.txt <(tail -n +2 item.csv | cut -d, -f1)
 od -An -v -tf4 -w96 b/1/item_vectors.f32 | awk '{ $1 = $1; print }' >floats
 check "its vectors are those of predict" bash -c "paste -d' ' floats <(tail -n +2 item.csv | cut -d, -f2- | tr , ' ') | awk '{
     for (i = 1; i <= 24; i++) { d = \$i - \$(24 + i); if (d > 1e-6 || d < -1e-6) bad = 1 } } END { exit bad || NR != 1000 || NF != 48 }'"

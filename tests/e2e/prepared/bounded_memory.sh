@@ -21,5 +21,5 @@ same "the model is the same" "$(digest runs/whole)" "$(digest runs/low)"
 same "and so are the figures of the data" "$("$MTPS" data stats "${common[@]}" --set data.cache=whole 2>/dev/null)" \
     "$("$MTPS" data stats "${common[@]}" "${low[@]}" --set data.cache=low 2>/dev/null)"
 expect_exit 0 "predictions that keep the text" "$MTPS" predict --ckpt runs/low --input days --keep request -o scores.csv
-check "have that of each row, good or bad" cmp <(tail -qn +2 days/*.csv | cut -d , -f 10) <(tail -n +2 scores.csv | cut -d , -f 1)
+same_bytes "have that of each row, good or bad" <(tail -qn +2 days/*.csv | cut -d , -f 10) <(tail -n +2 scores.csv | cut -d , -f 1)
 finish

@@ -50,7 +50,7 @@ trained_rows() {
 # trains_once RUN [CONDITION]: the run has trained once on each row for which the awk condition on
 # `row` and `user` holds, and on no other.
 trains_once() {
-    check "  it trains on each row once" cmp <(trained_rows "$1") \
+    same_bytes "  it trains on each row once" <(trained_rows "$1") \
         <(seq 20000 | awk "{ row = \$1; user = row * 7919 % 211 } ${2:-1}")
 }
 

@@ -101,7 +101,7 @@ trains_once lists
 train=("$MTPS" train -c pass.yaml)
 log_rows 20001 25000 >next.csv
 on_any_layout "a hot start from a finished pass" hot --set hot_start.from=beyond --set data.train=next.csv
-check "  trains on each new row once" cmp <(trained_rows hot) <(seq 25000)
+same_bytes "  trains on each new row once" <(trained_rows hot) <(seq 25000)
 cat >pretrained.yaml <<'YAML'
 include: pass.yaml
 pretrain:

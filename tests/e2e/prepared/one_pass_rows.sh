@@ -40,7 +40,7 @@ awk 'BEGIN { print "row,click,pad"
     for (i = 1; i <= 200000; i++) printf "%d,%d,%s\n", i, (i % 7 < 2), (i < 135000 ? rand() rand() : "") }' | gzip -1 >long.gz
 on_any_layout "more rows than estimated" long --set data.train=long.gz --set 'features=[{name: row, key: uint64}]' \
     --set 'model={type: lr}' --set train.batch_size=4096 --set data.shuffle_window=16384 --set 'train.schedule.decay={cosine: {}}'
-check "  are all trained on" cmp <(trained_rows long) <(seq 200000)
+same_bytes "  are all trained on" <(trained_rows long) <(seq 200000)
 check "  the log names the sample" grep -q 'data.train: .* a sample of 131072 rows' "$err"
 check "  and warns that the decay ended early" grep -q 'the last steps had the lowest learning rate' "$err"
 

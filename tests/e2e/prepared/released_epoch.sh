@@ -57,7 +57,7 @@ for run in "${runs[@]}"; do
     expect_exit 75 "$run: two workers resume the checkpoint" ranks 3 "$MTPS" train -c "$run.yaml" --run-dir "$run" --servers 1 --until 100
     check "  from its step" grep -qE 'resum.*step-0*67\b' "$err"
     expect_exit 0 "  and one process ends the run" "$MTPS" train -c "$run.yaml" --run-dir "$run"
-    check "  with the rows that the release trained on" cmp "$run.counts" <(counts "$run")
+    same_bytes "  with the rows that the release trained on" "$run.counts" <(counts "$run")
 done
 sed -i '100s/^94,/95,/' 2.csv
 expect_error 78 'the files have changed' "one changed row is noticed" "$MTPS" train -c shuffled.yaml --run-dir changed

@@ -126,7 +126,7 @@ for order in user item; do
 done
 launcher=(ranks 3)
 same "on several ranks" "$wrong" "$(found --set train.lanes=2)"
-check "  with the same counts" cmp alone <(grep -o 'retrieve.*pairs of rows.*' log)
+same_bytes "  with the same counts" alone <(grep -o 'retrieve.*pairs of rows.*' log)
 launcher=()
 
 write '{name: x, expr: "concat(slot, topic)"}' x "" ""

@@ -36,7 +36,7 @@ rm runs/one/report.html
 expect_exit 0 "a page about one run" "$MTPS" report runs/one
 same "is in its folder" "page  runs/one/report.html" "$(cat "$out")"
 expect_exit 0 "a page about both" "$MTPS" report runs/one "$second" -o both.html
-same "names end no script" "$(grep -c '</script>' "$TOP/cli/report/run_page.html")" "$(grep -c '</script>' both.html)"
+same_count "names end no script" "$(grep -c '</script>' "$TOP/cli/report/run_page.html")" "$(grep -c '</script>' both.html)"
 
 [ "${1:-}" = browser ] || finish
 . "$TOP/tests/lib/browser.sh"

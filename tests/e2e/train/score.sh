@@ -82,7 +82,7 @@ for n in 2 4; do
     same "the same file" "$(checksum <all.csv)" "$(checksum <"r$n.csv")"
 done
 expect_exit 0 "with a filter" "$MTPS" predict --ckpt runs/small --input eval.csv --where 'price > 5' --keep user,item -o where.csv
-same "only its rows" "$(awk -F, 'NR > 1 && $5 != "" && $5 > 5' eval.csv | wc -l)" "$(tail -n +2 where.csv | wc -l)"
+same_count "only its rows" "$(awk -F, 'NR > 1 && $5 != "" && $5 > 5' eval.csv | wc -l)" "$(tail -n +2 where.csv | wc -l)"
 cut -d, -f1-5 eval.csv >nolabels.csv
 head -n 4 eval.csv >z.csv
 { head -n 1 eval.csv && sed -n 5,6p eval.csv; } >a.csv
