@@ -13,8 +13,11 @@ validation:
   unrecognized_links: warn
   anchors: warn
 
-# The hooks put the files that pages link to outside docs/ below tree/.
-not_in_nav: /tree/
+# The internals have an index of their own, and stay out of the menus and the search. They are built so
+# that links to them work. So are the linked files outside docs/, which the hooks put below tree/.
+not_in_nav: |
+  /internals/
+  /tree/
 exclude_docs: |
   /runs/
   *.py
@@ -42,20 +45,14 @@ nav:
   - Home: index.md
   - Guide:
       - Get started: [tutorial.md, install.md, init.md, python.md]
-      - Data: [data.md, joins.md, counters.md, cache.md]
-      - Models: [features.md, models.md, blocks.md, sequences.md, retrieval.md, tuning.md, compare.md, importance.md]
-      - Training: [running.md, hot-start.md, pretraining.md, tables.md, cluster.md, scaling.md, object-storage.md]
-      - Serving: [ranking.md, recommend.md, deployment.md, erasing.md]
-      - Keep a model learning: [follow.md, publishing.md, guard.md]
+      - Data: [data.md, joins.md, counters.md]
+      - Models: [features.md, models.md, blocks.md, sequences.md, retrieval.md, tuning.md, compare.md]
+      - Training: [running.md, hot-start.md, tables.md, cluster.md]
+      - Serving: [ranking.md, recommend.md, deployment.md]
+      - Production: [follow.md, object-storage.md, erasing.md]
   - Reference:
       - The program: [commands.md, configuration.md, block-kinds.md, configs.md, packages.md]
-      - Data: [formats.md, values.md, expressions.md, synth.md]
-      - Training: [metrics.md, hot-start-rules.md, processors.md, mpi.md]
-      - Following: [follow-rules.md, guard-rules.md, alerts.md]
-      - Interfaces: [http.md, requests.md, skew.md, python-api.md, onnx.md]
+      - Data: [values.md, expressions.md, counter-rules.md, storage-rules.md, synth.md]
+      - Training: [metrics.md, hot-start-rules.md, follow-rules.md, cluster-rules.md]
+      - Interfaces: [serving.md, python-api.md]
       - When in doubt: [troubleshooting.md, limits.md, glossary.md, results.md, tree/CHANGELOG.md, tree/SECURITY.md]
-  - Internals:
-      - Design: [internals/architecture.md, internals/reasons.md]
-      - Methods: [internals/formulas.md, internals/retrieval.md, internals/preparing.md, internals/step.md, internals/ranking.md]
-      - Formats: [internals/protocol.md, internals/checkpoint-format.md, internals/bundle-format.md, internals/mirror.md]
-      - Changing mtps: [internals/testing.md, tree/CONTRIBUTING.md]

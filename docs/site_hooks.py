@@ -82,8 +82,10 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
     def with_plain_bars(row: re.Match[str]) -> str:
         return CODE.sub(lambda code: code[0].replace("\\|", "|"), row[0])
 
-    # A search shows the guide and the reference first.
-    if page.file.src_uri.startswith(("internals/", "tree/")):
+    # A search leaves out the internals, and shows the guide and the reference first.
+    if page.file.src_uri.startswith("internals/"):
+        page.meta["search"] = {"exclude": True}
+    elif page.file.src_uri.startswith("tree/"):
         page.meta.setdefault("search", {"boost": 0.3})
     # MkDocs takes a block with a mark for the tests, such as "sh background", for ordinary text.
     markdown = FENCE_WITH_MARK.sub(r"\1", markdown)

@@ -13,7 +13,7 @@ struct server_numbers {
     uint64_t header_time, body_time, idle_time, write_time, drain_time;
 };
 
-/* The one table of them: options of `mtps serve`, and docs/http.md. */
+/* The one table of them: options of `mtps serve`, and docs/serving.md. */
 struct server_option {
     const char *name, *unit, *help;
     uint64_t least, most, usual;

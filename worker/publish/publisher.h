@@ -1,5 +1,5 @@
 /* Publishes the model of a running job as versions that `mtps serve` reads
- * (docs/publishing.md). The leader copies the changed embedding rows and the dense
+ * (docs/follow.md). The leader copies the changed embedding rows and the dense
  * parameters from the servers between two steps. A thread then writes them while training
  * continues. No checkpoint is involved.
  *

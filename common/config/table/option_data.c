@@ -120,7 +120,7 @@ static const struct option source_rows[] = {
     {"items", OPTION_GROUP, .group = &items, AT(source_cfg, items),
      FLAG(source_cfg, items.given), .def_text = "rows are used unchanged",
      .unhashed = "not given",
-     .help = "Explodes a list column into one row per item (docs/pretraining.md). "
+     .help = "Explodes a list column into one row per item (docs/hot-start.md). "
              "With this key, any unreadable row is an error."},
 };
 const struct option_group option_source = {ROWS(source_rows), .shared = &reading,
@@ -426,12 +426,12 @@ static const struct option data_rows[] = {
      .flags = OPTION_NOT_EMPTY | OPTION_RESUMABLE, .shapes = SHAPES_NOTHING,
      .help =
          "Directory that caches preprocessed data. Runs with the same input files and "
-         "features reuse it (docs/cache.md)."},
+         "features reuse it (docs/data.md)."},
     {"verify", OPTION_BOOL, .def = "false", AT(data_cfg, verify), OPERATIONAL,
      .unhashed = "false",
      .help = "Reads all input files in full at every start to detect changes. "
              "Otherwise a known file is recognised by its size, "
-             "its modification time and a sample of its bytes (docs/cache.md)."},
+             "its modification time and a sample of its bytes (docs/data.md)."},
     {"join_memory", OPTION_BYTES, .def = "1 GiB", .min = 1, UP_TO_ANY, .unit = "bytes",
      AT(data_cfg, join_memory),
      .help = "Memory limit for side tables. Counters may use the same amount, and use "
@@ -455,7 +455,7 @@ static const struct option data_rows[] = {
      .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "false",
      .help = "Trains on each row once while the files are parsed. Training starts at "
              "once and nothing is cached, but the statistics come from a sample "
-             "(docs/cache.md)."},
+             "(docs/data.md)."},
 };
 const struct option_group option_data = {ROWS(data_rows), .shared = &reading,
                                          .shared_offset =

@@ -195,7 +195,7 @@ static const struct option publish_rows[] = {
      .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE | OPTION_BUNDLED,
      .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help = "Includes the states of data.counters, so that requests need only ids, context "
-             "and time. Such versions hold users' histories (docs/publishing.md)."},
+             "and time. Such versions hold users' histories (docs/follow.md)."},
     {"shared", OPTION_STRINGS, .def = "[]", AT(publish_cfg, shared), OPERATIONAL,
      .unhashed = UNHASHED_ALWAYS,
      .help = "Features that have the same value in all rows of a ranking request, as "
@@ -334,7 +334,7 @@ static const struct option root_rows[] = {
      FLAG(settings, pretrain.given), .def_text = "no pretraining",
      .shapes = SHAPES_TRAINING, .unhashed = "not given",
      .help = "Pretrains the embeddings on other data at the start of the run "
-             "(docs/pretraining.md). It is skipped when hot_start.from is set or hot_start.mode "
+             "(docs/hot-start.md). It is skipped when hot_start.from is set or hot_start.mode "
              "is cold."},
     {"hot_start", OPTION_GROUP, .group = &option_hot_start, AT(settings, hot_start),
      FLAG(settings, hot_start.given), .def_text = "train from scratch",
@@ -343,7 +343,7 @@ static const struct option root_rows[] = {
              "These keys are ignored when a run resumes from its own checkpoint."},
     {"guard", OPTION_GROUP, .group = &option_guard, AT(settings, guard),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
-     .help = "With --follow: the checks of each pass and of each new model (docs/guard.md)."},
+     .help = "With --follow: the checks of each pass and of each new model (docs/follow.md)."},
     {"follow", OPTION_GROUP, .group = &option_follow, AT(settings, follow),
      .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE,
      .help = "Continuous training on a folder that receives new files (docs/follow.md)."},
@@ -360,7 +360,7 @@ static const struct option root_rows[] = {
     {"checkpoint", OPTION_GROUP, .group = &checkpoint, AT(settings, checkpoint),
      .help = "When checkpoints are saved, and how many are kept."},
     {"publish", OPTION_GROUP, .group = &publish, AT(settings, publish),
-     .help = "The versions that `mtps train --publish` writes (docs/publishing.md)."},
+     .help = "The versions that `mtps train --publish` writes (docs/follow.md)."},
     {"cluster", OPTION_GROUP, .group = &cluster, AT(settings, cluster),
      .help = "Processes, threads and timeouts. Only `wire` changes the trained model."},
     {"log", OPTION_GROUP, .group = &logging, AT(settings, log),

@@ -1,6 +1,9 @@
 # docs/hot-start.md: old tasks keep their scores, to the byte.
 # shellcheck shell=bash disable=SC2154 # work: lib.sh
-before() { few_rows; }
+before() {
+    few_rows
+    log_and_users
+}
 
 after() {
     local name

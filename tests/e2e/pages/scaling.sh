@@ -1,3 +1,0 @@
-# docs/scaling.md plans a shipped configuration.
-# shellcheck shell=bash
-before() { few_rows; }
