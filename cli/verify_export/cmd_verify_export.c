@@ -216,7 +216,7 @@ static enum status take_block(void *arg, const struct scored_block *b, struct er
         TRY(verify_lists_add(&v->lists, v->scorer, b->values + i * b->n_values,
                              b->n_values, err));
         if (v->onnx)
-            TRY(verify_onnx_add(v->onnx, v->scorer, b->values + i * b->n_values, v->want, err));
+            TRY(verify_onnx_add(v->onnx, v->scorer, b->values + i * b->n_values, v->again + i * v->n_tasks, err));
         /* The block's own scores went through in other batches. */
         if (memcmp(b->scores + i * v->n_tasks, v->again + i * v->n_tasks, v->n_tasks * sizeof(float)) != 0)
             return error_set(err, ST_INTERNAL,
@@ -369,7 +369,7 @@ static void print_onnx(const struct verifying *v, double promise)
         printf("ONNX Runtime was not checked: %s\n", v->why);
         return;
     }
-    printf("ONNX Runtime, on the %llu rows without unknown ids (tolerance %g):\n",
+    printf("ONNX Runtime, on %llu rows (tolerance %g):\n",
            (unsigned long long)v->onnx_rows, fmax(promise, ONNX_PROMISE));
     for (size_t k = 0; k < v->n_outputs; k++) printf("%-13s %.3g\n", output_name(v, k), v->by_onnx[k]);
 }

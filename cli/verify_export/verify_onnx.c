@@ -13,7 +13,6 @@
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
 #include "common/base/os/file.h"
-#include "model/assemble/tables.h"
 #include "serve/export/onnx/onnx.h"
 #include "serve/infer/scorer.h"
 
@@ -80,7 +79,7 @@ struct verify_onnx {
     double *terms; /* [rows, n_terms] */
     size_t max_terms;
     float *row_got, *row_named; /* [n_tasks + n_named], [n_named] */
-    bool known, failed;
+    bool is_comparable, failed;
 };
 
 double verify_difference(float got, float want)
@@ -213,19 +212,6 @@ void verify_onnx_close(struct verify_onnx *v)
 
 /* ---- rows ---- */
 
-static bool is_known(const struct mtps_model *m, size_t feature, uint64_t key)
-{
-    const struct schema_feature *f = &m->schema->features[feature];
-    if (f->kind == FEATURE_ONE_HOT) return true;
-    const size_t tables[] = {m->kinds->deep_table[f->table], m->kinds->wide_table[f->table]};
-    const bool read[] = {m->kinds->deep[feature], m->kinds->wide[feature]};
-    for (size_t i = 0; i < 2; i++) {
-        const struct lookup *t = read[i] ? &m->tables.v[tables[i]] : NULL;
-        if (t && lookup_find(&t->keys, key) == SIZE_MAX) return false;
-    }
-    return true;
-}
-
 static void take_feature(void *arg, size_t feature, const uint64_t *keys, size_t n, const float *numbers)
 {
     struct verify_onnx *v = arg;
@@ -241,7 +227,6 @@ static void take_feature(void *arg, size_t feature, const uint64_t *keys, size_t
     s->n_keys = n;
     if (n) memcpy(s->keys, keys, n * sizeof *keys);
     if (n_numbers) memcpy(s->numbers, numbers, n_numbers * sizeof *numbers);
-    for (size_t i = 0; i < n; i++) v->known &= is_known(v->m, feature, keys[i]);
 }
 
 /* A level that is missing is no level: any key that is none of them. */
@@ -275,8 +260,8 @@ static enum status put_columns(struct verify_onnx *v, struct mtps_scorer *s, con
     if (!n_terms) return ST_OK;
     TRY(ARRAY_NEED(v->terms, v->max_terms, (v->rows + 1) * n_terms, "comparison with ONNX Runtime", err));
     TRY(ranking_terms_of_file(s->named.work, named_texts(s), v->terms + v->rows * n_terms, err));
-    v->known = mtps_make_score_columns(s, values, 1, v->row_columns, NULL) == MTPS_OK;
-    for (size_t i = 0; v->known && i < v->m->named.n_number_columns; i++)
+    v->is_comparable = mtps_make_score_columns(s, values, 1, v->row_columns, NULL) == MTPS_OK;
+    for (size_t i = 0; v->is_comparable && i < v->m->named.n_number_columns; i++)
         fwrite(&v->row_columns[i], sizeof(double), 1, v->columns[i].values);
     return ST_OK;
 }
@@ -285,12 +270,12 @@ enum status verify_onnx_add(struct verify_onnx *v, struct mtps_scorer *s, const 
                             const float *scores, struct error *err)
 {
     size_t tasks = mtps_n_tasks(v->m);
-    v->known = true;
+    v->is_comparable = true;
     TRY(row_parser_show(&s->parser, values, take_feature, v, v->row_durations, err));
     v->failed |= !ARRAY_RESERVE(v->scores, v->max_scores, (v->rows + 1) * tasks);
     if (v->failed) return mem_error(err, "comparison with ONNX Runtime", v->rows);
-    if (v->known) TRY(put_columns(v, s, values, err));
-    if (!v->known) return ST_OK;
+    TRY(put_columns(v, s, values, err));
+    if (!v->is_comparable) return ST_OK;
     put_row(v);
     memcpy(v->scores + v->rows++ * tasks, scores, tasks * sizeof *scores);
     return ST_OK;

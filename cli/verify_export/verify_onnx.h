@@ -1,9 +1,6 @@
 /* The scores of ONNX Runtime beside the others of verify-export: the open model as a graph,
  * the rows as keys and numbers, and a Python that has onnxruntime (python3, or what
- * MTPS_PYTHON names), in a folder of its own that is removed at the end.
- *
- * Rows are compared whose ids all have rows in the tables: a graph takes zeros for the
- * others, where this program takes their initial rows. */
+ * MTPS_PYTHON names), in a folder of its own that is removed at the end. */
 #ifndef MTPS_CLI_CMD_VERIFY_ONNX_H
 #define MTPS_CLI_CMD_VERIFY_ONNX_H
 

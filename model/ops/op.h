@@ -34,7 +34,7 @@ struct op_kind {
     /* The gradients of its parameters (sums.h), from what backward has left for all rows of a
      * round. NULL: it has none. */
     void (*sums)(const struct op_run *r, struct sums *s);
-    /* Tells how the results come from the inputs. NULL: ONNX export refuses the block. */
+    /* Tells how the results come from the inputs, for ONNX export. Every op has it. */
     void (*trace)(const struct net_op *op, const struct op_trace *t);
 };
 
@@ -134,6 +134,12 @@ static inline void trace_out(const struct op_trace *t, const struct net_op *op, 
 static inline op_value trace_product(const struct op_trace *t, const struct op_matrix *m, op_value x)
 {
     return t->product(t->arg, x, m->in, m->out, m->w, m->ldw, m->b);
+}
+static inline op_value trace_activation(const struct op_trace *t, enum activation f, op_value x)
+{
+    static const enum op_step steps[] = {
+        [ACT_RELU] = STEP_RELU, [ACT_TANH] = STEP_TANH, [ACT_GELU] = STEP_GELU, [ACT_SILU] = STEP_SILU};
+    return trace_step(t, steps[f], x, NULL);
 }
 
 #endif

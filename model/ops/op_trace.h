@@ -1,9 +1,11 @@
 /* What an op computes, as a few kinds of steps over whole values: how others write it down
  * (serve/export/onnx/onnx.c). A value is [rows, n]; its name is that of whoever listens. Steps of two
- * values spread [rows, 1], and constants [n], over the other one. */
+ * values spread [rows, 1], and constants [n], over the other one. The items of a sequence are
+ * [rows, n, width], and steps and products treat each item alike. */
 #ifndef MTPS_MODEL_OPS_OP_TRACE_H
 #define MTPS_MODEL_OPS_OP_TRACE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 enum op_step {
@@ -11,6 +13,9 @@ enum op_step {
     STEP_SUB,
     STEP_MUL,
     STEP_DIV,
+    STEP_MIN,
+    STEP_MAX,
+    STEP_JOIN,   /* side by side */
     STEP_MATMUL, /* [rows, in] by a matrix [in, out] */
     STEP_RELU, /* from here on of one value */
     STEP_SIGMOID,
@@ -19,11 +24,19 @@ enum op_step {
     STEP_TANH,
     STEP_GELU,
     STEP_SILU,
-    STEP_SOFTMAX, /* over the columns */
-    STEP_ROW_SUM /* [rows, n] -> [rows, 1] */
+    STEP_FLATTEN, /* [rows, n, width] -> [rows, n * width] */
+    STEP_ROW_SUM  /* [rows, n] -> [rows, 1], or [rows, n, width] -> [rows, 1, width] */
 };
 
 typedef const char *op_value;
+
+/* Attention as in model/sequence/heads.h. A row without keys gives finite values. */
+struct trace_heads {
+    size_t width, n_heads, n_queries, n_keys;
+    bool causal;
+    op_value q, k, v; /* items */
+    op_value length;  /* [rows, 1] the keys that exist */
+};
 
 struct op_trace {
     const float *params; /* the whole vector */
@@ -38,6 +51,13 @@ struct op_trace {
     op_value (*constant)(void *arg, size_t n, const float *v);
     /* The weights of `product` as a value [in, out], for steps that change them. */
     op_value (*matrix)(void *arg, size_t in, size_t out, size_t w, size_t ldw);
+    /* The layer norm of model/layers/norm.h, with the places of its parameters. */
+    op_value (*norm)(void *arg, op_value x, size_t width, size_t gain, size_t bias);
+    /* From [rows, n * width] to [rows, padded, width], with zeros after the n items. */
+    op_value (*items)(void *arg, op_value x, size_t n, size_t width, size_t padded);
+    /* From lengths [rows, 1] to [rows, n, 1], which is 1 where an item exists and else 0. */
+    op_value (*mask)(void *arg, op_value length, size_t n);
+    op_value (*heads)(void *arg, const struct trace_heads *h);
 };
 
 /* One number. */

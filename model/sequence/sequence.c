@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/base/smaller.h"
 #include "common/math/vec.h"
 #include "model/blocks/graph.h"
 #include "model/layers/gather.h"
@@ -102,4 +103,28 @@ void sequence_clear_gradient(struct sequence s, struct op_rows x, size_t row,
     const struct items items = sequence_items(s, x, row);
     if (x.add || !items.grad || first >= items.n) return;
     memset(items.grad + first * s.width, 0, (items.n - first) * s.width * sizeof *x.grad);
+}
+
+/* ---- traces ---- */
+
+struct traced_sequence sequence_trace_in(const struct op_trace *t,
+                                         const struct net_op *op, size_t i,
+                                         struct sequence s, size_t n)
+{
+    const size_t kept = smaller(n, s.max_len);
+    op_value columns = trace_in_columns(t, op, i, 0, kept * s.width);
+    op_value length = trace_in_columns(t, op, i, s.max_len * s.width, 1);
+    return (struct traced_sequence){
+        t->items(t->arg, columns, kept, s.width, n),
+        trace_step(t, STEP_MIN, length, trace_number(t, (float)n))};
+}
+
+void sequence_trace_out(const struct op_trace *t, const struct net_op *op,
+                        struct sequence s, struct traced_sequence x)
+{
+    const size_t floats = s.max_len * s.width;
+    op_value items =
+        trace_step(t, STEP_MUL, x.items, t->mask(t->arg, x.length, s.max_len));
+    trace_out_columns(t, op, 0, 0, floats, trace_step(t, STEP_FLATTEN, items, NULL));
+    trace_out_columns(t, op, 0, floats, 1, x.length);
 }

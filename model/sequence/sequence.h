@@ -71,4 +71,19 @@ void sequence_give_gradient(struct sequence s, struct op_rows x, size_t row,
 void sequence_clear_gradient(struct sequence s, struct op_rows x, size_t row,
                              size_t first);
 
+/* ---- for traces ---- */
+
+struct traced_sequence {
+    op_value items;  /* [rows, n, width] */
+    op_value length; /* [rows, 1], at most n */
+};
+
+/* The newest n items of input i, with zeros after the oldest. n may exceed s.max_len. */
+struct traced_sequence sequence_trace_in(const struct op_trace *t,
+                                         const struct net_op *op, size_t i,
+                                         struct sequence s, size_t n);
+/* Makes x the op's result, with zeros in place of the items beyond its length. */
+void sequence_trace_out(const struct op_trace *t, const struct net_op *op,
+                        struct sequence s, struct traced_sequence x);
+
 #endif

@@ -314,8 +314,57 @@ static void sums(const struct op_run *r, struct sums *s)
     op_partials_sums(r, PARTIALS, l->params, s);
 }
 
-static const struct op_kind op_transformer = {
-    .name = "transformer", .forward = forward, .backward = backward, .sums = sums};
+/* ---- the trace ---- */
+
+/* A sublayer's norm, if the layer has its norms at this place. */
+static op_value trace_norm(const struct op_trace *t, const struct layer *l,
+                           enum sublayer s, enum transformer_norm place, op_value x)
+{
+    if (l->cfg.norm != place) return x;
+    return t->norm(t->arg, x, l->in.width, l->norm[s], l->norm[s] + l->in.width);
+}
+
+static op_value trace_attend(const struct op_trace *t, const struct layer *l,
+                             op_value queries, struct traced_sequence all)
+{
+    const struct op_matrix *kv = &l->key_value;
+    const size_t width = l->in.width;
+    op_value x = trace_norm(t, l, ATTEND, TRANSFORMER_NORM_BEFORE, all.items);
+    op_value q = trace_norm(t, l, ATTEND, TRANSFORMER_NORM_BEFORE, queries);
+    const struct trace_heads heads = {
+        .width = width,
+        .n_heads = l->cfg.heads,
+        .n_queries = l->result.max_len,
+        .n_keys = l->in.max_len,
+        .causal = l->cfg.causal,
+        .q = trace_product(t, &l->query, q),
+        .k = t->product(t->arg, x, width, width, kv->w, kv->ldw, kv->b),
+        .v = t->product(t->arg, x, width, width, kv->w + width, kv->ldw, kv->b + width),
+        .length = all.length};
+    op_value y = trace_product(t, &l->out, t->heads(t->arg, &heads));
+    return trace_norm(t, l, ATTEND, TRANSFORMER_NORM_AFTER,
+                      trace_step(t, STEP_ADD, queries, y));
+}
+
+static op_value trace_feed(const struct op_trace *t, const struct layer *l, op_value x)
+{
+    op_value u =
+        trace_product(t, &l->hidden, trace_norm(t, l, FEED, TRANSFORMER_NORM_BEFORE, x));
+    op_value y = trace_product(t, &l->back, trace_activation(t, l->cfg.activation, u));
+    return trace_norm(t, l, FEED, TRANSFORMER_NORM_AFTER, trace_step(t, STEP_ADD, x, y));
+}
+
+static void trace(const struct net_op *op, const struct op_trace *t)
+{
+    const struct layer *l = op->spec;
+    const struct traced_sequence all = sequence_trace_in(t, op, 0, l->in, l->in.max_len);
+    struct traced_sequence y = sequence_trace_in(t, op, 0, l->in, l->result.max_len);
+    y.items = trace_feed(t, l, trace_attend(t, l, y.items, all));
+    sequence_trace_out(t, op, l->result, y);
+}
+
+static const struct op_kind op_transformer = {"transformer", forward, backward, sums,
+                                              trace};
 
 /* ---- the plan ---- */
 

@@ -10,6 +10,7 @@
 #include "data/feature/schema_index.h"
 #include "common/store/ckpt/ckpt.h"
 #include "model/assemble/calibration.h"
+#include "serve/export/onnx/onnx.h"
 #include "serve/infer/lookup.h"
 
 static const char *kind_name(const struct schema_feature *f)
@@ -170,7 +171,7 @@ static const char *key_name(const struct export *e, size_t i)
     return f->kind == FEATURE_ID && f->cfg->key == KEY_UINT64 ? "the number itself" : "XXH3-64 of the text";
 }
 
-static void put_onnx_input(struct buffer *b, const struct export *e, size_t i, bool wide)
+static void put_onnx_input(struct buffer *b, const struct export *e, const struct mtps_model *m, size_t i, bool wide)
 {
     const struct schema_feature *f = &e->schema->features[i];
     bool tables = export_onnx_has_tables(e), number = e->schema->plan->features[i].store == STORE_NUMBER;
@@ -182,6 +183,11 @@ static void put_onnx_input(struct buffer *b, const struct export *e, size_t i, b
                          f->kind == FEATURE_ID ? 1 : f->width);
     } else if (f->kind == FEATURE_ONE_HOT) {
         buffer_printf(b, " | int64 [batch] | key of the category: %s |\n", key_name(e, i));
+    } else if (!tables && !wide && onnx_reads_items(m, m->kinds->deep_input[i])) {
+        buffer_printf(b, " | float [n, %zu], and `.offsets` int64 [batch + 1]%s | the embeddings of all examples' items, "
+                         "concatenated, from table ", e->kinds->dim[table], f->weighted ? ", `.weights` float [n]" : "");
+        export_put_cell(b, e->kinds->name[table]);
+        buffer_printf(b, "; key: %s |\n", key_name(e, i));
     } else if (!tables) {
         buffer_printf(b, " | float [batch, %zu] | embedding%s from table ",
                          e->kinds->dim[table], f->weighted ? "s, pooled with their weights," : f->multi ? "s, pooled," : "");
@@ -209,21 +215,20 @@ static void put_onnx_ranking(struct buffer *b, const struct ranking *r)
                       r->settings->ranking.params.key[i]);
 }
 
-static void put_onnx(struct buffer *b, const struct export *e)
+static void put_onnx(struct buffer *b, const struct export *e, const struct mtps_model *m)
 {
     char ids[160], vectors[160];
     buffer_puts(b, "\n## ONNX inputs\n\nThe graph takes ids as keys. A key is the XXH3-64 hash of the id's text, as "
                    "int64. With `key: uint64` it is the number itself, and for a cross it combines the keys of the "
                    "two features. A missing id has the key of `missing`. To compute all inputs from raw rows, open a "
-                   "bundle of the same checkpoint and call `mtps_make_keys` (C) or `Model.onnx_inputs` (Python). A "
-                   "key that never occurred in training gets an embedding of zeros.\n\n| input | shape | contents |\n"
-                   "| --- | --- | --- |\n");
+                   "bundle of the same checkpoint and call `mtps_make_keys` (C) or `Model.onnx_inputs` (Python).\n\n"
+                   "| input | shape | contents |\n| --- | --- | --- |\n");
     for (size_t i = 0; i < e->schema->n_features; i++) {
         if (!e->kinds->deep[i] && !e->kinds->wide[i]) continue;
         bool by_vector = e->schema->features[i].kind == FEATURE_ID &&
                        e->schema->plan->features[i].store != STORE_NUMBER && !export_onnx_has_tables(e);
-        if (!by_vector || e->kinds->deep[i]) put_onnx_input(b, e, i, false);
-        if (by_vector && e->kinds->wide[i]) put_onnx_input(b, e, i, true);
+        if (!by_vector || e->kinds->deep[i]) put_onnx_input(b, e, m, i, false);
+        if (by_vector && e->kinds->wide[i]) put_onnx_input(b, e, m, i, true);
     }
     for (size_t k = 0; k < e->settings->n_tasks; k++)
         if (e->settings->tasks[k].loss == LOSS_COMPLETION) {
@@ -280,8 +285,8 @@ static void put_promise(struct buffer *b, const struct export *e)
     bool filtered = e->spec->min_count || e->spec->max_age;
     buffer_puts(b, "\n## Numerical accuracy\n\n");
     if (e->spec->onnx)
-        buffer_puts(b, "For examples whose ids all have embedding rows, the scores of ONNX Runtime are within 1e-5 "
-                       "of those of `mtps predict --ckpt`.");
+        buffer_printf(b, "The scores of ONNX Runtime are within 1e-5 of those of `mtps predict --ckpt`%s.",
+                      export_onnx_has_tables(e) && !filtered ? "" : ", for examples whose ids all have embedding rows");
     else if (e->spec->rows != SECTION_F32)
         buffer_puts(b, "The embedding rows are rounded, so scores differ slightly from those of the checkpoint. "
                        "`mtps verify-export` measures the difference.");
@@ -300,7 +305,7 @@ void export_card_interface(const struct export *e, const struct mtps_model *m, s
 {
     put_inputs(b, e, m);
     export_card_counters(e, m, b);
-    if (e->spec->onnx) put_onnx(b, e);
+    if (e->spec->onnx) put_onnx(b, e, m);
     put_tasks(b, e, m);
     put_named_scores(b, m);
     if (mtps_can_recommend(m)) put_catalogue(b, m);

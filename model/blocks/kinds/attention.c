@@ -143,8 +143,25 @@ static void dots_backward(const struct op_run *r)
     }
 }
 
-static const struct op_kind op_dots = {
-    .name = "attention", .forward = dots_forward, .backward = dots_backward};
+static void dots_trace(const struct net_op *op, const struct op_trace *t)
+{
+    const struct attending *a = op->spec;
+    const struct traced_sequence x =
+        sequence_trace_in(t, op, ITEMS, a->is, a->is.max_len);
+    const struct trace_heads heads = {
+        .width = a->is.width,
+        .n_heads = a->heads,
+        .n_queries = 1,
+        .n_keys = a->is.max_len,
+        .q = t->items(t->arg, trace_in(t, op, TARGET), 1, a->is.width, 1),
+        .k = x.items,
+        .v = x.items,
+        .length = x.length};
+    trace_out(t, op, RESULT, trace_step(t, STEP_FLATTEN, t->heads(t->arg, &heads), NULL));
+}
+
+static const struct op_kind op_dots = {"attention", dots_forward, dots_backward, NULL,
+                                       dots_trace};
 
 /* ---- the network: its scratch is followed by the gradients of a block's targets ---- */
 
@@ -224,10 +241,39 @@ static void network_sums(const struct op_run *r, struct sums *s)
     op_partials_sums(r, PARTIALS, attention_mlp_params(&a->mlp), s);
 }
 
-static const struct op_kind op_network = {.name = "attention",
-                                          .forward = network_forward,
-                                          .backward = network_backward,
-                                          .sums = network_sums};
+/* The weights [rows, n, 1] of items e for the target q, which is one item. */
+static op_value trace_weights(const struct op_trace *t, const struct attention_mlp *mlp,
+                              op_value e, op_value q)
+{
+    const op_value terms[] = {e, trace_step(t, STEP_SUB, e, q),
+                              trace_step(t, STEP_MUL, e, q)};
+    const struct net_layer *l = mlp->layers;
+    const size_t quarter = mlp->dim * l->ldw, places[] = {0, 2 * quarter, 3 * quarter};
+    op_value y = t->product(t->arg, q, mlp->dim, l->out, l->w + quarter, l->ldw, l->b);
+    for (size_t i = 0; i < sizeof terms / sizeof *terms; i++) {
+        op_value share = t->product(t->arg, terms[i], mlp->dim, l->out, l->w + places[i],
+                                    l->ldw, NET_NONE);
+        y = trace_step(t, STEP_ADD, y, share);
+    }
+    for (l++; l < mlp->layers + mlp->n_layers; l++)
+        y = t->product(t->arg, trace_activation(t, mlp->activation, y), l->in, l->out,
+                       l->w, l->ldw, l->b);
+    return y;
+}
+
+static void network_trace(const struct net_op *op, const struct op_trace *t)
+{
+    const struct attending *a = op->spec;
+    op_value e = sequence_trace_in(t, op, ITEMS, a->is, a->is.max_len).items;
+    op_value q = t->items(t->arg, trace_in(t, op, TARGET), 1, a->is.width, 1);
+    op_value weighted = trace_step(t, STEP_MUL, e, trace_weights(t, &a->mlp, e, q));
+    trace_out(
+        t, op, RESULT,
+        trace_step(t, STEP_FLATTEN, trace_step(t, STEP_ROW_SUM, weighted, NULL), NULL));
+}
+
+static const struct op_kind op_network = {"attention", network_forward, network_backward,
+                                          network_sums, network_trace};
 
 /* ---- the plan ---- */
 

@@ -82,25 +82,6 @@ static void parameter_sums(const struct op_run *r, struct sums *to)
     }
 }
 
-static op_value trace_mean(const struct op_trace *t, op_value x, size_t n)
-{
-    return trace_step(t, STEP_DIV, trace_step(t, STEP_ROW_SUM, x, NULL),
-                      trace_number(t, (float)n));
-}
-
-static op_value trace_group(const struct op_trace *t, const struct norm_group *g,
-                            op_value x)
-{
-    op_value centred = trace_step(t, STEP_SUB, x, trace_mean(t, x, g->width));
-    op_value variance =
-        trace_mean(t, trace_step(t, STEP_MUL, centred, centred), g->width);
-    op_value deviation = trace_step(
-        t, STEP_SQRT, trace_step(t, STEP_ADD, variance, trace_number(t, NORM_EPS)), NULL);
-    op_value y = trace_step(t, STEP_DIV, centred, deviation);
-    y = trace_step(t, STEP_MUL, y, t->constant(t->arg, g->width, t->params + g->gain));
-    return trace_step(t, STEP_ADD, y, t->constant(t->arg, g->width, t->params + g->bias));
-}
-
 static void trace(const struct net_op *op, const struct op_trace *t)
 {
     const struct norm_spec *s = op->spec;
@@ -109,8 +90,9 @@ static void trace(const struct net_op *op, const struct op_trace *t)
         bool is_normalised = next < end && next->col == col;
         size_t n = is_normalised ? next->width : 1;
         op_value x = trace_in_columns(t, op, 0, col, n);
-        trace_out_columns(t, op, OUT_Y, col, n,
-                          is_normalised ? trace_group(t, next++, x) : x);
+        if (is_normalised) x = t->norm(t->arg, x, n, next->gain, next->bias);
+        trace_out_columns(t, op, OUT_Y, col, n, x);
+        next += is_normalised;
         col += n;
     }
 }

@@ -76,8 +76,19 @@ static void backward(const struct op_run *r)
     }
 }
 
-static const struct op_kind op_pool = {
-    .name = "pool", .forward = forward, .backward = backward};
+static void trace(const struct net_op *op, const struct op_trace *t)
+{
+    const struct summed *s = op->spec;
+    const struct traced_sequence x = sequence_trace_in(t, op, 0, s->is, s->is.max_len);
+    op_value y =
+        trace_step(t, STEP_FLATTEN, trace_step(t, STEP_ROW_SUM, x.items, NULL), NULL);
+    if (s->pool == POOL_MEAN)
+        y = trace_step(t, STEP_DIV, y,
+                       trace_step(t, STEP_MAX, x.length, trace_number(t, 1)));
+    trace_out(t, op, 0, y);
+}
+
+static const struct op_kind op_pool = {"pool", forward, backward, NULL, trace};
 
 static enum status plan(struct plan *p, const struct block *b)
 {

@@ -119,8 +119,16 @@ static void sums(const struct op_run *r, struct sums *to)
     if (to->last) sums_check(to, 1, floats, sum, floats);
 }
 
-static const struct op_kind op_positions = {
-    .name = "positions", .forward = forward, .backward = backward, .sums = sums};
+static void trace(const struct net_op *op, const struct op_trace *t)
+{
+    const struct positions *s = op->spec;
+    struct traced_sequence x = sequence_trace_in(t, op, 0, s->is, s->is.max_len);
+    op_value table = t->matrix(t->arg, s->is.max_len, s->is.width, s->table, s->is.width);
+    x.items = trace_step(t, STEP_ADD, x.items, table);
+    sequence_trace_out(t, op, s->is, x);
+}
+
+static const struct op_kind op_positions = {"positions", forward, backward, sums, trace};
 
 static struct plan_value add_positions(struct plan *p, const struct block *b,
                                        struct sequence_value in)

@@ -136,8 +136,26 @@ static void backward(const struct op_run *r)
         op_copy_backward(op_n_rows(r), op_in(r, z->n_lists), op_columns(out, 0, ld));
 }
 
-static const struct op_kind op_zip = {
-    .name = "sequence", .forward = forward, .backward = backward};
+static void trace(const struct net_op *op, const struct op_trace *t)
+{
+    const struct zip *z = op->spec;
+    const size_t width = z->result.width, kept = z->result.max_len - z->appended;
+    struct traced_sequence y = sequence_trace_in(t, op, 0, z->lists[0], kept);
+    for (size_t i = 1; i < z->n_lists; i++) {
+        const struct traced_sequence x = sequence_trace_in(t, op, i, z->lists[i], kept);
+        y.items = trace_step(t, STEP_JOIN, y.items, x.items);
+        y.length = trace_step(t, STEP_MAX, y.length, x.length);
+    }
+    op_value columns = trace_step(t, STEP_FLATTEN, y.items, NULL);
+    if (z->appended) {
+        trace_out_columns(t, op, 0, 0, width, trace_in(t, op, z->n_lists));
+        y.length = trace_step(t, STEP_ADD, y.length, trace_number(t, 1));
+    }
+    trace_out_columns(t, op, 0, z->appended * width, kept * width, columns);
+    trace_out_columns(t, op, 0, z->result.max_len * width, 1, y.length);
+}
+
+static const struct op_kind op_zip = {"sequence", forward, backward, NULL, trace};
 
 /* ---- the plan ---- */
 

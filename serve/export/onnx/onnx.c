@@ -41,9 +41,7 @@ static const char *read_columns(struct onnx_graph *g, size_t buf, size_t col, si
         }
         size_t last = p->col + p->n < end ? p->col + p->n : end;
         part = p->col == col && p->n == last - col ? p->value : onnx_columns(g, p->value, col - p->col, last - p->col);
-        struct buffer axis = {0};
-        if (parts) onnx_attribute_int(&axis, "axis", 1);
-        parts = parts ? onnx_node(g->o, "Concat", NULL, &axis, parts, part, NULL) : part;
+        parts = parts ? onnx_concat(g, 1, parts, part) : part;
         col = last;
     }
     return parts;
@@ -92,15 +90,19 @@ static const char *activate(struct onnx_graph *g, enum activation act, const cha
     return x;
 }
 
+static const char *norm(void *graph, const char *x, size_t width, size_t gain, size_t bias)
+{
+    struct onnx_graph *g = graph;
+    struct buffer a = {0};
+    onnx_attribute_float(&a, "epsilon", NORM_EPS);
+    return onnx_node(g->o, "LayerNormalization", NULL, &a, x, onnx_floats(g->o, width, 0, 0, g->params + gain),
+                     onnx_floats(g->o, width, 0, 0, g->params + bias), NULL);
+}
+
 /* What follows a layer's product: norm and activation. */
 static void end_layer(struct onnx_graph *g, const struct net_layer *l, const char *y)
 {
-    if (l->norm != NET_NONE) {
-        struct buffer a = {0};
-        onnx_attribute_float(&a, "epsilon", NORM_EPS);
-        y = onnx_node(g->o, "LayerNormalization", NULL, &a, y, onnx_floats(g->o, l->out, 0, 0, g->params + l->gain),
-                      onnx_floats(g->o, l->out, 0, 0, g->params + l->bias), NULL);
-    }
+    if (l->norm != NET_NONE) y = norm(g, y, l->out, l->gain, l->bias);
     if (!l->linear) y = activate(g, l->act, y);
     add_piece(g, l->dst, l->dst_col, l->out, y);
 }
@@ -150,18 +152,11 @@ static void put_layer(struct onnx_graph *g, const struct net_layer *l)
 
 /* ---- mixtures ---- */
 
-static const char *softmax(struct onnx_graph *g, const char *x)
-{
-    struct buffer a = {0};
-    onnx_attribute_int(&a, "axis", 1);
-    return onnx_node(g->o, "Softmax", NULL, &a, x, NULL);
-}
-
 /* w = softmax(gate), branch = sum of w_i expert_i. */
 static void put_mix(struct onnx_graph *g, const struct net_mix *mix)
 {
     const struct net *net = &g->model->net;
-    const char *w = softmax(g, read_columns(g, mix->gate_buf, mix->gate_col, mix->n));
+    const char *w = ONNX_NODE(g, "Softmax", read_columns(g, mix->gate_buf, mix->gate_col, mix->n));
     const char *sum = NULL;
     for (size_t i = 0; i < mix->n; i++) {
         const struct net_expert *e = &net->experts[mix->expert[i]];
@@ -203,16 +198,17 @@ static op_value trace_constant(void *arg, size_t n, const float *v)
 
 static op_value trace_one(void *arg, enum op_step step, op_value a, op_value b)
 {
-    static const char *const names[] = {"Add", "Sub", "Mul", "Div", "MatMul", "Relu", "Sigmoid", "Sqrt", "Log", "Tanh"};
+    static const char *const names[] = {
+        [STEP_ADD] = "Add", [STEP_SUB] = "Sub",   [STEP_MUL] = "Mul",       [STEP_DIV] = "Div",
+        [STEP_MIN] = "Min", [STEP_MAX] = "Max",   [STEP_MATMUL] = "MatMul", [STEP_RELU] = "Relu",
+        [STEP_LOG] = "Log", [STEP_SQRT] = "Sqrt", [STEP_TANH] = "Tanh",     [STEP_FLATTEN] = "Flatten"};
     struct onnx_graph *g = arg;
-    struct buffer keep = {0};
     if (step == STEP_SIGMOID) return onnx_probability(g, a);
     if (step == STEP_GELU) return activate(g, ACT_GELU, a);
     if (step == STEP_SILU) return activate(g, ACT_SILU, a);
-    if (step == STEP_SOFTMAX) return softmax(g, a);
-    if (step != STEP_ROW_SUM) return onnx_node(g->o, names[step], NULL, NULL, a, b, NULL);
-    onnx_attribute_int(&keep, "keepdims", 1);
-    return onnx_node(g->o, "ReduceSum", NULL, &keep, a, g->axis1, NULL);
+    if (step == STEP_JOIN) return onnx_concat(g, -1, a, b);
+    if (step == STEP_ROW_SUM) return ONNX_NODE(g, "ReduceSum", a, g->axis1);
+    return ONNX_NODE(g, names[step], a, b);
 }
 
 static void put_op(struct onnx_graph *g, const struct net_op *op)
@@ -224,8 +220,30 @@ static void put_op(struct onnx_graph *g, const struct net_op *op)
                          .product = trace_matrix,
                          .step = trace_one,
                          .constant = trace_constant,
-                         .matrix = trace_weights};
+                         .matrix = trace_weights,
+                         .norm = norm,
+                         .items = onnx_trace_items,
+                         .mask = onnx_trace_mask,
+                         .heads = onnx_trace_heads};
+    assert(op->kind->trace != NULL);
     op->kind->trace(op, &t);
+}
+
+/* The columns of the member that is being written, out of the embedding rows of all members. */
+static const char *own_columns(struct onnx_graph *g, const char *rows, size_t width)
+{
+    return g->m->model->ensemble ? onnx_columns(g, rows, g->member * width, (g->member + 1) * width) : rows;
+}
+
+static void put_sequence(struct onnx_graph *g, const struct net_part *part)
+{
+    const struct net_gathered *at = part->inputs;
+    const size_t width = g->model->inputs[at->input].width, floats = part->items.max_len * width;
+    struct onnx_lists lists = g->lists[at->input];
+    const char *length;
+    lists.rows = own_columns(g, lists.rows, width);
+    add_piece(g, part->buf, at->col, floats, onnx_sequence(g, &lists, part->items, &length));
+    add_piece(g, part->buf, at->col + floats, 1, length);
 }
 
 /* A level is one column of 1 among zeros. */
@@ -319,18 +337,6 @@ static enum status check(const struct mtps_model *m, struct error *err)
         error_set(err, ST_USAGE, "attention pooling cannot be exported to ONNX");
         return error_hint(err, ST_USAGE, "export a bundle instead, or train a model without attention pooling");
     }
-    for (size_t i = 0; i < m->model->net.n_parts; i++) {
-        const struct net_part *part = &m->model->net.parts[i];
-        if (part->items.max_len == 0) continue;
-        error_set(err, ST_USAGE, "block '%s' reads a sequence, which cannot be exported to ONNX", part->block);
-        return error_hint(err, ST_USAGE, "export a bundle instead, or train a model without this block");
-    }
-    for (size_t i = 0; i < m->model->net.n_ops; i++) {
-        const struct net_op *op = &m->model->net.ops[i];
-        if (op->kind->trace != NULL) continue;
-        error_set(err, ST_USAGE, "block '%s' (%s) cannot be exported to ONNX", op->block, op->kind->name);
-        return error_hint(err, ST_USAGE, "export a bundle instead, or train a model without this block");
-    }
     if (m->parts.n) return error_set(err, ST_USAGE, "a published version cannot be exported to ONNX");
     if (m->base) return error_set(err, ST_USAGE, "a delta cannot be exported to ONNX, because it contains only some "
                                                  "of the embedding rows");
@@ -354,20 +360,21 @@ static void choose(struct onnx_graph *g, size_t member, const float *params)
 {
     const struct ensemble *all = g->m->model->ensemble;
     g->n_pieces = 0;
+    g->member = member;
     g->model = all ? all->members[member] : g->m->model;
     g->params = params + (all ? member * all->stride : 0);
     for (size_t i = 0; i < g->model->n_inputs; i++) {
         const struct model_input *in = &g->model->inputs[i];
-        bool shared = !all || in->kind != INPUT_ID;
-        g->x[i] = shared ? g->of_all[i]
-                         : onnx_columns(g, g->of_all[i], member * in->width, (member + 1) * in->width);
+        bool has_rows = in->kind == INPUT_ID && g->of_all[i];
+        g->x[i] = has_rows ? own_columns(g, g->of_all[i], in->width) : g->of_all[i];
     }
 }
 
 static void put_levels(struct onnx_graph *g)
 {
     const struct net *net = &g->model->net;
-    for (size_t i = 0; i < net->n_parts; i++) put_part(g, &net->parts[i]);
+    for (size_t i = 0; i < net->n_parts; i++)
+        (net->parts[i].items.max_len > 0 ? put_sequence : put_part)(g, &net->parts[i]);
     for (size_t i = 0; i < net->n_levels; i++) {
         const struct net_level *level = &net->levels[i];
         for (size_t j = 0; j < level->n_blocks; j++) put_block(g, &net->blocks[level->first_block + j]);
@@ -394,6 +401,8 @@ static void put_net(struct onnx_graph *g)
     reserve_names(g);
     g->zero = onnx_ints(g->o, 1, &zero);
     g->axis1 = onnx_ints(g->o, 1, &one);
+    if (g->opt->tables) onnx_rows(g);
+    if (g->o->failed) return;
     onnx_inputs(g);
     for (size_t i = 0; i < n; i++) {
         choose(g, i, params);
@@ -428,10 +437,13 @@ enum status onnx_write(struct mtps_model *m, const struct onnx_options *opt, cha
     enum status st = onnx_init(&o, err);
     if (st == ST_OK) {
         struct onnx_graph g = {.o = &o, .m = m, .opt = opt, .params = params};
-        g.x = arena_take(o.arena, m->model->n_inputs + 1, sizeof *g.x);
-        g.of_all = arena_take(o.arena, m->model->n_inputs + 1, sizeof *g.of_all);
-        g.declared = arena_take(o.arena, m->schema->n_features + 1, sizeof *g.declared);
-        st = g.x && g.of_all && g.declared ? write_graph(&g, bytes, n, err) : mem_error(err, "ONNX", m->schema->n_features);
+        ARENA_ARRAY(o.arena, g.x, m->model->n_inputs + 1);
+        ARENA_ARRAY(o.arena, g.of_all, m->model->n_inputs + 1);
+        ARENA_ARRAY(o.arena, g.lists, m->model->n_inputs + 1);
+        ARENA_ARRAY(o.arena, g.rows, m->model->n_inputs + 1);
+        ARENA_ARRAY(o.arena, g.declared, m->schema->n_features + 1);
+        st = arena_status(o.arena, "ONNX", err);
+        if (st == ST_OK) st = write_graph(&g, bytes, n, err);
         mem_free(g.pieces);
         onnx_close(&o);
     }

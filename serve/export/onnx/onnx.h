@@ -14,7 +14,8 @@ struct onnx_options {
  *
  *   id              keys int64 [batch]; without tables: vectors float [batch, dim]
  *   list of ids     keys int64 [NAME.n] and NAME.offsets int64 [batch + 1];
- *                   without tables: pooled vectors float [batch, dim]
+ *                   without tables: pooled vectors float [batch, dim], or for a list
+ *                   that is read as a sequence, vectors float [NAME.n, dim] and the offsets
  *   one_hot         keys int64 [batch]
  *   number, bucket  float [batch, width], NaN = missing, before transforms
  *
@@ -25,10 +26,13 @@ struct onnx_options {
  * are optional.
  *
  * Outputs float [batch] are named after tasks and named scores; a task that predicts a share of a time
- * has an input TASK.duration, too. A key without a row has a row of zeros. ST_USAGE when
- * the model has parts that this writer does not know, or two of these names are one. */
+ * has an input TASK.duration, too. A key without a row gets its initial values, as in a bundle.
+ * ST_USAGE when the model is not a whole one with f32 rows, or two of these names are one. */
 enum status onnx_write(struct mtps_model *m, const struct onnx_options *opt, char **bytes, size_t *n,
                        struct error *err) MUST_USE;
+
+/* Whether a block reads the items of this input of the model, and not only their pooled vector. */
+bool onnx_reads_items(const struct mtps_model *m, size_t input);
 
 /* A text in quotes, as config.pbtxt has them. */
 void onnx_triton_text(struct buffer *b, const char *s);

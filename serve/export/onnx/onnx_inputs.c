@@ -6,7 +6,7 @@
 #include "model/assemble/tables.h"
 #include "serve/export/onnx/onnx_impl.h"
 
-static const char *int_scalar(struct onnx_graph *g, int64_t v)
+const char *onnx_int(struct onnx_graph *g, int64_t v)
 {
     return onnx_ints(g->o, 0, &v);
 }
@@ -16,11 +16,23 @@ const char *onnx_number(struct onnx_graph *g, float v)
     return onnx_floats(g->o, 0, 0, 0, &v);
 }
 
-static const char *cast(struct onnx_graph *g, const char *value, int type)
+const char *onnx_cast(struct onnx_graph *g, const char *value, int type)
 {
     struct buffer a = {0};
     onnx_attribute_int(&a, "to", type);
     return onnx_node(g->o, "Cast", NULL, &a, value, NULL);
+}
+
+const char *onnx_range(struct onnx_graph *g, size_t n)
+{
+    return ONNX_NODE(g, "Range", onnx_int(g, 0), onnx_int(g, (int64_t)n), onnx_int(g, 1));
+}
+
+const char *onnx_concat(struct onnx_graph *g, int axis, const char *a, const char *b)
+{
+    struct buffer along = {0};
+    onnx_attribute_int(&along, "axis", axis);
+    return onnx_node(g->o, "Concat", NULL, &along, a, b, NULL);
 }
 
 static const char *unsqueeze(struct onnx_graph *g, const char *value, const char *axis)
@@ -49,12 +61,11 @@ static void declare(struct onnx_graph *g, size_t feature, const char *name, int 
 
 /* ---- ids ---- */
 
-/* Key -> number of its row; n for a key that has none. */
-static const char *encode(struct onnx_graph *g, const char *keys, const int64_t *from, size_t n)
+const char *onnx_encode(struct onnx_graph *g, const char *keys, const int64_t *from, size_t n, int64_t absent)
 {
     struct buffer a = {0};
     if (!n) /* LabelEncoder needs at least one key */
-        return onnx_node(g->o, "Mul", NULL, NULL, keys, int_scalar(g, 0), NULL);
+        return ONNX_NODE(g, "Expand", onnx_int(g, absent), ONNX_NODE(g, "Shape", keys));
     int64_t *to = mem_array(n, sizeof *to);
     const char *inputs[] = {keys};
     if (!to) {
@@ -64,28 +75,9 @@ static const char *encode(struct onnx_graph *g, const char *keys, const int64_t 
     for (size_t i = 0; i < n; i++) to[i] = (int64_t)i;
     onnx_attribute_ints(&a, "keys_int64s", from, n);
     onnx_attribute_ints(&a, "values_int64s", to, n);
-    onnx_attribute_int(&a, "default_int64", (int64_t)n);
+    onnx_attribute_int(&a, "default_int64", absent);
     mem_free(to);
     return onnx_node_of(g->o, "LabelEncoder", "ai.onnx.ml", NULL, &a, inputs, 1);
-}
-
-/* A table with a row of zeros behind the others. */
-static const char *table_rows(struct onnx_graph *g, const struct lookup *t)
-{
-    float *rows = mem_zeroed((t->keys.n + 1) * t->dim, sizeof *rows);
-    if (!rows) {
-        g->o->failed = true;
-        return "";
-    }
-    if (t->keys.n) memcpy(rows, t->rows, t->keys.n * t->dim * sizeof *rows);
-    const char *name = onnx_floats(g->o, t->keys.n + 1, t->dim, t->dim, rows);
-    mem_free(rows);
-    return name;
-}
-
-static const char *rows_of_keys(struct onnx_graph *g, const struct lookup *t, const char *keys)
-{
-    return gather(g, table_rows(g, t), encode(g, keys, (const int64_t *)t->keys.keys, t->keys.n));
 }
 
 /* ---- lists ---- */
@@ -116,57 +108,65 @@ static const char *scatter_add(struct onnx_graph *g, const char *to, const char 
     return onnx_node(g->o, "ScatterElements", NULL, &add, to, index, values, NULL);
 }
 
-/* The lists of one feature in a batch. Every tensor is linear in the number of items. */
-struct lists {
-    const char *starts, *ends; /* int64 [batch] */
-    const char *example;       /* int64 [items, 1]: the example of each item */
-};
-
-/* The example of item j is the number of lists that end at or before j. */
-static struct lists lists_of(struct onnx_graph *g, const char *keys, const char *offsets)
+/* From values [items, width] to their sum in each list, [batch, width]. The example of item j is the number of
+ * lists that end at or before j. */
+static const char *list_sums(struct onnx_graph *g, const struct onnx_lists *l, const char *values, size_t width)
 {
-    struct lists l = {.starts = slice(g, offsets, 0, -1), .ends = slice(g, offsets, 1, INT64_MAX)};
-    const char *positions = onnx_node(g->o, "Add", NULL, NULL, shape_of(g, keys), int_scalar(g, 1), NULL);
-    const char *ended = scatter_add(g, expand(g, int_scalar(g, 0), positions), l.ends,
-                                    expand(g, int_scalar(g, 1), shape_of(g, l.ends)));
-    const char *example = onnx_node(g->o, "CumSum", NULL, NULL, ended, int_scalar(g, 0), NULL);
-    l.example = unsqueeze(g, slice(g, example, 0, -1), g->axis1);
-    return l;
-}
-
-/* From values [items, width] to their sum in each list, [batch, width]. */
-static const char *list_sums(struct onnx_graph *g, const struct lists *l, const char *values, size_t width)
-{
-    struct buffer axis = {0};
-    int64_t columns = (int64_t)width;
-    onnx_attribute_int(&axis, "axis", 0);
-    const char *shape = onnx_node(g->o, "Concat", NULL, &axis, shape_of(g, l->ends), onnx_ints(g->o, 1, &columns), NULL);
-    return scatter_add(g, expand(g, onnx_number(g, 0), shape), expand(g, l->example, shape_of(g, values)), values);
+    const char *positions = ONNX_NODE(g, "Add", slice(g, shape_of(g, values), 0, 1), onnx_int(g, 1));
+    const char *ended = scatter_add(g, expand(g, onnx_int(g, 0), positions), l->ends,
+                                    expand(g, onnx_int(g, 1), shape_of(g, l->ends)));
+    const char *example = unsqueeze(g, slice(g, ONNX_NODE(g, "CumSum", ended, onnx_int(g, 0)), 0, -1), g->axis1);
+    const char *shape = onnx_concat(g, 0, shape_of(g, l->ends), ONNX_INTS(g, (int64_t)width));
+    return scatter_add(g, expand(g, onnx_number(g, 0), shape), expand(g, example, shape_of(g, values)), values);
 }
 
 /* What the sum of each list is divided by, [batch, 1]. weights: [items, 1], or NULL. */
-static const char *divisor(struct onnx_graph *g, enum pool pool, const struct lists *l, const char *weights)
+static const char *divisor(struct onnx_graph *g, enum pool pool, const struct onnx_lists *l, const char *weights)
 {
     struct onnx *o = g->o;
     if (weights && pool == POOL_SQRTN) weights = onnx_node(o, "Mul", NULL, NULL, weights, weights, NULL);
     const char *total =
         weights ? list_sums(g, l, weights, 1)
-                : unsqueeze(g, cast(g, onnx_node(o, "Sub", NULL, NULL, l->ends, l->starts, NULL), ONNX_FLOAT), g->axis1);
+                : unsqueeze(g, onnx_cast(g, ONNX_NODE(g, "Sub", l->ends, l->starts), ONNX_FLOAT), g->axis1);
     const char *some = onnx_node(o, "Greater", NULL, NULL, total, onnx_number(g, 0), NULL);
     total = onnx_node(o, "Where", NULL, NULL, some, total, onnx_number(g, 1), NULL);
     return pool == POOL_SQRTN ? onnx_node(o, "Sqrt", NULL, NULL, total, NULL) : total;
 }
 
-/* From embedding rows [items, width] to [batch, width]. weights: [items] (item_weights.h), or NULL. */
-static const char *pool(struct onnx_graph *g, enum pool kind, const struct lists *l, const char *rows, size_t width,
-                        const char *weights)
+/* Gives the items their weights [items], as item_weights.h says. */
+static void weigh(struct onnx_graph *g, enum pool kind, struct onnx_lists *l, const char *weights)
 {
-    struct onnx *o = g->o;
-    if (weights && kind != POOL_SUM) weights = onnx_node(o, "Relu", NULL, NULL, weights, NULL);
-    if (weights) weights = unsqueeze(g, weights, g->axis1);
-    if (weights) rows = onnx_node(o, "Mul", NULL, NULL, rows, weights, NULL);
-    const char *sum = list_sums(g, l, rows, width);
-    return kind == POOL_SUM ? sum : onnx_node(o, "Div", NULL, NULL, sum, divisor(g, kind, l, weights), NULL);
+    weights = unsqueeze(g, weights, g->axis1);
+    if (kind == POOL_MEAN || kind == POOL_SQRTN) {
+        weights = ONNX_NODE(g, "Relu", weights);
+        l->divisor = divisor(g, kind, l, weights);
+    }
+    l->rows = ONNX_NODE(g, "Mul", l->rows, weights);
+}
+
+static const char *pool(struct onnx_graph *g, enum pool kind, const struct onnx_lists *l, size_t width)
+{
+    const char *sum = list_sums(g, l, l->rows, width);
+    if (kind == POOL_SUM) return sum;
+    return ONNX_NODE(g, "Div", sum, l->divisor ? l->divisor : divisor(g, kind, l, NULL));
+}
+
+static bool is_in_part(const struct net *net, size_t input, bool as_items)
+{
+    for (const struct net_part *part = net->parts; part < net->parts + net->n_parts; part++)
+        for (size_t i = 0; i < part->n_inputs; i++)
+            if (part->inputs[i].input == input && (part->items.max_len > 0) == as_items) return true;
+    return false;
+}
+
+bool onnx_reads_items(const struct mtps_model *m, size_t input)
+{
+    return is_in_part(&m->model->net, input, true);
+}
+
+static bool reads_pooled(const struct model *m, size_t input)
+{
+    return m->x_offset[input] != NET_NONE || m->inputs[input].direct || is_in_part(&m->net, input, false);
 }
 
 /* ---- buckets ---- */
@@ -212,9 +212,9 @@ static const char *bucket_index(struct onnx_graph *g, size_t feature)
     struct buffer keep = {0};
     onnx_attribute_int(&keep, "keepdims", 0);
     const char *below = onnx_node(o, "LessOrEqual", NULL, NULL, borders, name, NULL);
-    const char *index = onnx_node(o, "ReduceSum", NULL, &keep, cast(g, below, ONNX_INT64), g->axis1, NULL);
+    const char *index = onnx_node(o, "ReduceSum", NULL, &keep, onnx_cast(g, below, ONNX_INT64), g->axis1, NULL);
     const char *missing = onnx_node(o, "Squeeze", NULL, NULL, is_nan(g, name), g->axis1, NULL);
-    return onnx_node(o, "Where", NULL, NULL, missing, int_scalar(g, (int64_t)n), index, NULL);
+    return onnx_node(o, "Where", NULL, NULL, missing, onnx_int(g, (int64_t)n), index, NULL);
 }
 
 static const char *bucket(struct onnx_graph *g, size_t feature, const struct lookup *t)
@@ -231,6 +231,26 @@ static const char *name_beside(struct onnx_graph *g, const char *feature, const 
     return name ? name : "";
 }
 
+/* Fills g->lists[input], and gives the pooled vectors, or NULL if nothing reads them. */
+static const char *list_input(struct onnx_graph *g, size_t input, size_t i)
+{
+    const struct schema_feature *f = &g->m->schema->features[i];
+    const struct model_input *in = &g->m->model->inputs[input];
+    const size_t dim = g->m->tables.v[in->table].dim;
+    const char *n = name_beside(g, f->name, "n"), *offsets = name_beside(g, f->name, "offsets");
+    const char *weights = f->weighted ? name_beside(g, f->name, "weights") : NULL;
+    bool first = !g->declared[i], has_keys = g->opt->tables;
+    declare(g, i, f->name, has_keys ? ONNX_INT64 : ONNX_FLOAT, n, has_keys ? 0 : dim);
+    if (first) onnx_input(g->o, offsets, "the offsets of feature", f->name, ONNX_INT64, "batch+1", 0);
+    if (first && weights) onnx_input(g->o, weights, "the weights of feature", f->name, ONNX_FLOAT, n, 0);
+    struct onnx_lists *l = &g->lists[input];
+    l->starts = slice(g, offsets, 0, -1);
+    l->ends = slice(g, offsets, 1, INT64_MAX);
+    l->rows = has_keys ? g->rows[input] : f->name;
+    if (weights) weigh(g, in->pool, l, weights);
+    return reads_pooled(g->m->model, input) ? pool(g, in->pool, l, dim) : NULL;
+}
+
 /* Model input `input`, which reads feature i. */
 static const char *id_input(struct onnx_graph *g, size_t input, size_t i)
 {
@@ -238,24 +258,14 @@ static const char *id_input(struct onnx_graph *g, size_t input, size_t i)
     const struct model_input *in = &g->m->model->inputs[input];
     const struct lookup *t = &g->m->tables.v[in->table];
     if (g->m->features[i].kind == MTPS_FEATURE_NUMBERS) return bucket(g, i, t);
+    if (f->multi && (g->opt->tables || onnx_reads_items(g->m, input))) return list_input(g, input, i);
     if (!g->opt->tables) {
         bool wide = strcmp(in->name, f->name) != 0;
         onnx_input(g->o, in->name, wide ? "the wide part of feature" : "feature", f->name, ONNX_FLOAT, "batch", t->dim);
         return in->name;
     }
-    if (!f->multi) {
-        declare(g, i, f->name, ONNX_INT64, "batch", 0);
-        return rows_of_keys(g, t, f->name);
-    }
-    char *n = arena_printf(g->o->arena, "%s.n", f->name);
-    const char *offsets = name_beside(g, f->name, "offsets");
-    const char *weights = f->weighted ? name_beside(g, f->name, "weights") : NULL;
-    bool first = !g->declared[i];
-    declare(g, i, f->name, ONNX_INT64, n ? n : "n", 0);
-    if (first) onnx_input(g->o, offsets, "the offsets of feature", f->name, ONNX_INT64, "batch+1", 0);
-    if (first && weights) onnx_input(g->o, weights, "the weights of feature", f->name, ONNX_FLOAT, n ? n : "n", 0);
-    struct lists lists = lists_of(g, f->name, offsets);
-    return pool(g, in->pool, &lists, rows_of_keys(g, t, f->name), t->dim, weights);
+    declare(g, i, f->name, ONNX_INT64, "batch", 0);
+    return g->rows[input];
 }
 
 /* ---- levels and numbers ---- */
@@ -264,14 +274,16 @@ static const char *level_input(struct onnx_graph *g, size_t i)
 {
     const struct schema_feature *f = &g->m->schema->features[i];
     declare(g, i, f->name, ONNX_INT64, "batch", 0);
-    return encode(g, f->name, (const int64_t *)g->m->fit->levels[f->place], g->m->fit->n_levels[f->place]);
+    const size_t n = g->m->fit->n_levels[f->place];
+    return onnx_encode(g, f->name, (const int64_t *)g->m->fit->levels[f->place], n, (int64_t)n);
 }
 
 const char *onnx_key_place(struct onnx_graph *g, size_t feature, const uint64_t *ids, size_t n_ids)
 {
     const struct schema_feature *f = &g->m->schema->features[feature];
     if (f->kind == FEATURE_ONE_HOT) return level_input(g, feature);
-    return f->cfg->bucketize ? bucket_index(g, feature) : encode(g, f->name, (const int64_t *)ids, n_ids);
+    if (f->cfg->bucketize) return bucket_index(g, feature);
+    return onnx_encode(g, f->name, (const int64_t *)ids, n_ids, (int64_t)n_ids);
 }
 
 /* Step i of the transforms of x [batch, width]. The columns share their steps, but not their statistics.
@@ -315,9 +327,9 @@ static const char *number_input(struct onnx_graph *g, size_t i)
     }
     for (size_t j = 0; j < f->width; j++) scratch[j] = columns[j].default_value;
     const char *x = onnx_node(g->o, "Where", NULL, NULL, is_nan(g, f->name), onnx_doubles(g->o, f->width, scratch),
-                              cast(g, f->name, ONNX_DOUBLE), NULL);
+                              onnx_cast(g, f->name, ONNX_DOUBLE), NULL);
     for (size_t k = 0; k < columns->cfg->n_transforms; k++) x = transform(g, columns, f->width, k, x, scratch);
-    return cast(g, x, ONNX_FLOAT);
+    return onnx_cast(g, x, ONNX_FLOAT);
 }
 
 static const char *make_input(struct onnx_graph *g, size_t input, size_t feature)
@@ -346,9 +358,7 @@ void onnx_inputs(struct onnx_graph *g)
 
 const char *onnx_one_hot(struct onnx_graph *g, const char *index, size_t width)
 {
-    const char *levels = onnx_node(g->o, "Range", NULL, NULL, int_scalar(g, 0), int_scalar(g, (int64_t)width),
-                                   int_scalar(g, 1), NULL);
-    return cast(g, onnx_node(g->o, "Equal", NULL, NULL, unsqueeze(g, index, g->axis1), levels, NULL), ONNX_FLOAT);
+    return onnx_cast(g, ONNX_NODE(g, "Equal", unsqueeze(g, index, g->axis1), onnx_range(g, width)), ONNX_FLOAT);
 }
 
 const char *onnx_product_of(struct onnx_graph *g, size_t input, const float *w, size_t n, size_t stride)

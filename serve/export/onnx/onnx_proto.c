@@ -8,7 +8,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/text/protobuf.h"
 
-enum { IR_VERSION = 8, OPSET = 17, OPSET_ML = 2 };
+enum { IR_VERSION = 8, OPSET = 18, OPSET_ML = 2 };
 
 /* ---- the model ---- */
 
@@ -246,8 +246,8 @@ const char *onnx_node(struct onnx *o, const char *op, const char *out, struct bu
     return onnx_node_of(o, op, "", out, attributes, inputs, n);
 }
 
-/* AttributeProto: name = 1, f = 2, i = 3, s = 4, ints = 8, type = 20. */
-enum { ATTRIBUTE_FLOAT = 1, ATTRIBUTE_INT = 2, ATTRIBUTE_TEXT = 3, ATTRIBUTE_INTS = 7 };
+/* AttributeProto: name = 1, f = 2, i = 3, s = 4, g = 6, ints = 8, type = 20. */
+enum { ATTRIBUTE_FLOAT = 1, ATTRIBUTE_INT = 2, ATTRIBUTE_TEXT = 3, ATTRIBUTE_GRAPH = 5, ATTRIBUTE_INTS = 7 };
 
 void onnx_attribute_int(struct buffer *attributes, const char *name, int64_t v)
 {
@@ -283,4 +283,30 @@ void onnx_attribute_text(struct buffer *attributes, const char *name, const char
     protobuf_text(&a, 4, v);
     protobuf_int(&a, 20, ATTRIBUTE_TEXT);
     protobuf_message(attributes, 5, &a);
+}
+
+void onnx_attribute_branch(struct onnx *o, struct buffer *attributes, const char *name, size_t first,
+                           const char *const *results, size_t n)
+{
+    struct buffer a = {0}, graph = {0};
+    if (o->nodes.failed) return;
+    buffer_add(&graph, o->nodes.text + first, o->nodes.n - first);
+    o->nodes.n = first;
+    protobuf_text(&graph, 2, name);
+    for (size_t i = 0; i < n; i++) {
+        struct buffer output = {0};
+        protobuf_text(&output, 1, results[i]);
+        protobuf_message(&graph, 12, &output);
+    }
+    protobuf_text(&a, 1, name);
+    protobuf_message(&a, 6, &graph);
+    protobuf_int(&a, 20, ATTRIBUTE_GRAPH);
+    protobuf_message(attributes, 5, &a);
+}
+
+void onnx_if(struct onnx *o, const char *condition, struct buffer *branches, const char **results, size_t n)
+{
+    for (size_t i = 0; i < n; i++) results[i] = onnx_new(o, "If");
+    for (size_t i = 1; i < n; i++) protobuf_text(branches, 2, results[i]); /* NodeProto.output */
+    onnx_node(o, "If", results[0], branches, condition, NULL);
 }

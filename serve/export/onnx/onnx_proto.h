@@ -14,7 +14,7 @@
 #include "common/base/mem.h"
 #include "common/base/containers/buffer.h"
 
-enum { ONNX_FLOAT = 1, ONNX_INT64 = 7, ONNX_BOOL = 9, ONNX_DOUBLE = 11 };
+enum { ONNX_FLOAT = 1, ONNX_INT64 = 7, ONNX_BOOL = 9, ONNX_DOUBLE = 11, ONNX_BFLOAT16 = 16 };
 
 /* An input or output of the graph: what (`the offsets of feature`) of whom (`tags`). */
 struct onnx_value {
@@ -71,5 +71,12 @@ void onnx_attribute_int(struct buffer *attributes, const char *name, int64_t v);
 void onnx_attribute_float(struct buffer *attributes, const char *name, float v);
 void onnx_attribute_ints(struct buffer *attributes, const char *name, const int64_t *v, size_t n);
 void onnx_attribute_text(struct buffer *attributes, const char *name, const char *v);
+
+/* Adds a branch with n results to the attributes of an If node. It consists of the nodes that were added
+ * since o->nodes.n was `first`, and these leave the graph itself. */
+void onnx_attribute_branch(struct onnx *o, struct buffer *attributes, const char *name, size_t first,
+                           const char *const *results, size_t n);
+/* An If node. It takes its attributes as onnx_node() does, and fills results[n]. */
+void onnx_if(struct onnx *o, const char *condition, struct buffer *branches, const char **results, size_t n);
 
 #endif

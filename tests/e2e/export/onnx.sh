@@ -164,7 +164,6 @@ if "$python" -c 'from google.protobuf import message_factory; message_factory.Ge
 else
     skip_cases "protobuf is too old to parse Triton's configuration"
 fi
-# Every id has a row: those of eval.csv that training never saw count as zeros there.
 "$MTPS" predict --ckpt runs/small --input train.csv -o want.csv >/dev/null 2>&1
 expect_exit 0 "ONNX Runtime gives the scores within 1e-5" "$python" scores.py onnx/1/model.onnx want.csv train.csv
 "$MTPS" predict --ckpt runs/named --input train.csv -o want.csv >/dev/null 2>&1

@@ -70,9 +70,8 @@ done
 expect_exit 0 "a bundle" "$MTPS" export --ckpt runs/plain -o plain.mtps -q
 expect_exit 0 "scores the rows" "$MTPS" predict --bundle plain.mtps --input eval.csv -o bundle.csv -q
 same "as the checkpoint does" "$(checksum <plain.csv)" "$(checksum <bundle.csv)"
-# The newest item is a slice, so this model has no op that could refuse.
+expect_exit 0 "a graph for ONNX" "$MTPS" export --ckpt runs/plain --to onnx -o plain.onnx -q
 learns newest '> 0.97' --set model.blocks=null --set 'model.blocks=[{name: newest, pool: {by: last}, of: seen}]'
-expect_error 64 "block 'newest' reads a sequence" "ONNX is refused" "$MTPS" export --ckpt runs/newest --to onnx -o newest.onnx -q
 
 expect_exit 0 "the shipped configuration is valid" "$MTPS" config blocks -c "$TOP/configs/blocks/bst.yaml" \
     --set "vars.dir=$TOP/datasets/kuairand-pure"
