@@ -6,16 +6,114 @@
 #include "cli/init/guess.h"
 
 struct guess_role {
-    struct guess_column *column;
-    const char *why; /* completes "because" */
+    struct guess_column *column; /* NULL: no column has this role */
+    const char *why;             /* completes "because" */
 };
+
+/* Columns with the same use. The guess owns the array. */
+struct guess_columns {
+    struct guess_column **v;
+    size_t n;
+};
+
+/* ---- kinds of events ---- */
+
+enum { GUESS_BEHAVIOURS = 12 }; /* a column with more values holds no kinds of events */
+
+/* One value of the event column, such as "cart". */
+struct guess_behaviour {
+    const char *value; /* as the log writes it */
+    const char *test;  /* an expression that is true for its rows */
+    const char *name;  /* valid for a task; no column or other behaviour has it */
+    double rows;       /* among the training rows */
+    bool is_positive;  /* false for dislikes, removals, refunds and mere impressions */
+    /* Whether lists should leave out an item after this event. It is false if users often go
+     * on to a behaviour that matters more, or if items repeat. */
+    bool makes_seen;
+    /* after[k] is the share of this behaviour's rows whose user had the same item in an
+     * earlier row of behaviour k. */
+    double after[GUESS_BEHAVIOURS];
+};
+
+/* ---- what was measured ---- */
+
+enum { GUESS_QUANTILES = 1000 };
+
+/* Facts about the rows of --data. Large logs are measured on an even sample of their users,
+ * and the counts are then scaled. Times are values of guess_retrieval.seconds. */
+struct guess_log {
+    double rows, users, items;
+    double sessions; /* 0 without a session column */
+    double events_per_user;
+    /* times[k] is the time before which k / GUESS_QUANTILES of the training rows lie, so
+     * times[0] is the first time and times[GUESS_QUANTILES] is the last. Rows that the draft
+     * holds out do not count here. All are 0 without an order. */
+    double times[GUESS_QUANTILES + 1];
+    /* The order compares the rows of different users, as a clock does. It is false for a
+     * position that starts again with each user. */
+    bool is_interleaved;
+    /* The share of rows whose user had the same item in an earlier row of any kind. */
+    double repeat_share;
+    /* The median age in seconds of an item, since its first row, over the newer rows. It is
+     * INFINITY without a real time, and if the log is too short to show the end of items. */
+    double lifetime;
+};
+
+/* ---- all that is known of a log ---- */
 
 struct guess_retrieval {
     struct guess_role user, item;
-    const char
-        *order; /* the expression that orders a user's rows; NULL: they have no order */
-    const struct join_cfg *items; /* the side table of the items; NULL: none */
+    /* A session or basket of the user. If the log has no user, its session is `user`, this
+     * role is empty, and user_is_session is set. */
+    struct guess_role session;
+    bool user_is_session;
+
+    struct guess_role time; /* the event's own time, or its position */
+    const char *order;      /* `time` for data.time; NULL: the rows have no order */
+    bool is_real_time;      /* durations such as "12 h" apply to `order` */
+    /* `order` as a number for arithmetic and comparisons: seconds since 1970 if is_real_time,
+     * and otherwise the column's own units. NULL without an order. */
+    const char *seconds;
+    /* The start of the session, for data.time, if the files are sorted by it and not by the
+     * event's own time. Otherwise NULL. */
+    const char *file_order;
+
+    struct guess_role event; /* the kind of event */
+    /* The positive behaviours come first, from the one that matters least to the one that
+     * matters most, though --goal may name any of them. There are none without `event`. */
+    struct guess_behaviour behaviours[GUESS_BEHAVIOURS];
+    size_t n_behaviours;
+    const struct guess_behaviour *goal; /* matters most; NULL without `event` */
+    const char *goal_why;               /* completes "because" */
+    const char *positive; /* true for rows of positive behaviours; NULL: all rows are */
+    bool repeats;         /* users come back to the same items, so nothing is seen */
+    /* True for rows that make their item seen. NULL: all rows do, or none if `repeats`. */
+    const char *seen;
+
+    /* Id columns of the log. They are GUESS_OUT, so that they are no features until the recipe
+     * sets their kind to GUESS_ID. */
+    struct guess_columns user_context;  /* few values, constant in a session: a device */
+    struct guess_columns event_context; /* few values, changing with events: a referrer */
+    struct guess_columns item_columns;  /* constant for an item: a category */
+
+    const struct join_cfg *items;       /* the side table of the items; NULL: none */
+    struct guess_columns item_features; /* its ids and lists, which are features */
+    struct guess_columns item_filters;  /* all its columns that a filter can read */
+
+    struct guess_log log;
 };
+
+/* The time before which this share (0 to 1) of the training rows lies. */
+static inline double guess_time_before(const struct guess_log *log, double share)
+{
+    return log->times[(size_t)(share * GUESS_QUANTILES + 0.5)];
+}
+
+/* Whether items live for hours, so that a model must follow the log to stay useful. */
+static inline bool guess_is_short_lived(const struct guess_log *log)
+{
+    return log->lifetime < 2 * 86400;
+}
 
 /* ---- guess_roles.c ---- */
 
