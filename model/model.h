@@ -255,16 +255,17 @@ void infer_vectors(const struct infer *f, const struct batch *b,
                    const struct model_rows *rows, enum model_side side, struct infer_work *w,
                    float *vectors);
 
-/* The retrieval task (docs/internals/retrieval.md). Its logit, the last of infer_forward, is
+/* The retrieval tasks (docs/internals/retrieval.md). Each of their logits, the last of infer_forward, is
  * <user's vector, item's vector> + item's bias, but for rounding. */
 size_t model_retrieval_width(const struct model *m); /* d; 0: there is no such task */
 /* Whether a side is computed from this input. An item's bias belongs to the item's side. */
 bool model_side_reads(const struct model *m, enum model_side side, size_t input);
 /* One side alone, for at most the work's max_rows. Of b and rows it reads only the inputs of that
  * side, so the others may be empty or NULL. It writes vectors[B, d], and for SIDE_ITEM bias[B],
- * which is 0 in a model without biases. The user's vector is already divided by the temperature. */
+ * which is 0 in a model without biases. The user's vector is already divided by the temperature.
+ * `task` counts the retrieval tasks from 0. */
 void infer_side(const struct infer *f, const struct batch *b, const struct model_rows *rows,
-                enum model_side side, struct infer_work *w, float *vectors, float *bias);
+                enum model_side side, size_t task, struct infer_work *w, float *vectors, float *bias);
 
 /* Layer 1 ahead of time. It is linear in the rows of a table: a row times the weights of
  * one input may be computed once, and scoring then adds such projected rows up. The sums

@@ -191,11 +191,12 @@ struct net {
     struct net_vectors {
         size_t buf[N_SIDES], width;
     } vectors;
-    /* What the softmax of the retrieval task reads, and whose gradients it writes first. The whole
-     * model has the user's vector here, and a side its own results. A width of 0 means none. */
+    /* What the softmax of each retrieval task reads, and whose gradients it writes first. The whole
+     * model has the user's vectors here, and a side its own results. A width of 0 means none. */
     struct net_retrieval {
         struct net_columns vector, bias;
-    } retrieval;
+    } *retrieval;
+    size_t n_retrieval;
     size_t logits; /* the buffer of the logits that deep towers write */
     struct net_head {
         size_t buf, col; /* where the task's logit stands */
@@ -240,7 +241,7 @@ struct model {
     size_t n_bias_inputs;
     struct model_task *tasks;
     size_t n_tasks;
-    size_t n_ranking; /* the tasks but the retrieval task, which is the last */
+    size_t n_ranking; /* the tasks but the retrieval tasks, which are the last */
     struct side *sides; /* [N_SIDES] of the retrieval task (retrieval/sides.h); NULL: none */
     size_t *table_dim;
     size_t n_tables, n_ids, n_one_hot, n_dense;

@@ -21,7 +21,7 @@ mtps_library(worker
     publish/publisher.c publish/row_queue.c publish/served_recall.c
     report/curves.c report/pass_report.c report/prometheus.c report/model_file.c report/report.c report/report_health.c report/tensorboard.c
     report/wait_times.c
-    session/data_warnings.c session/inheritance.c session/kernels.c session/session.c session/session_data.c session/session_retrieval.c
+    session/data_warnings.c session/inheritance.c session/kernels.c session/session.c session/session_data.c session/session_retrieval.c session/session_trends.c
     session/session_calibration.c session/signals.c
     session/column_roles.c session/list_lengths.c session/row_checks.c
     state/expiry.c state/train_state.c

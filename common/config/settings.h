@@ -720,9 +720,9 @@ struct settings {
     struct task_cfg *tasks;
     size_t n_tasks;
     /* The ranking tasks come first, in their written order, and the model's type covers only
-     * them. The retrieval task, if there is one, is tasks[n_ranking_tasks]. */
+     * them. The retrieval tasks follow. The first of those fills the catalogue and searches it. */
     size_t n_ranking_tasks;
-    const struct retrieve_cfg *retrieve; /* of the retrieval task, or NULL */
+    const struct retrieve_cfg *retrieve; /* of the first retrieval task, or NULL */
     struct score_cfg *scores; /* the tasks in their order, then conditional ones */
     size_t n_scores;
     struct model_cfg model;

@@ -50,11 +50,15 @@ struct graph_task {
     struct block_list output; /* blocks of width 1, whose sum is the task's logit */
 };
 
-/* The retrieval task's score is <vector[SIDE_USER], vector[SIDE_ITEM]> + bias. */
+/* A retrieval task's score is <vector[SIDE_USER], vector[SIDE_ITEM]> + bias. All of them have the
+ * same vector of the item. */
 struct graph_retrieval {
-    const struct block *vector[N_SIDES]; /* NULL: there is no such task */
-    const struct block *bias;            /* a feature, or NULL */
-    bool *reads[N_SIDES];                /* [n_blocks] what a side is computed from */
+    struct graph_score {
+        const struct block *vector[N_SIDES];
+        const struct block *bias; /* or NULL */
+    } * scores;                   /* [n_outputs - n_tasks] */
+    bool *reads
+        [N_SIDES]; /* [n_blocks] what a side is computed from; NULL: there is no such task */
 };
 
 struct graph {
@@ -64,7 +68,7 @@ struct graph {
     const struct block *
         *blocks; /* the features, then the other blocks in written order */
     size_t n_blocks;
-    /* [n_outputs] the ranking tasks, and then the retrieval task if there is one. Only the first
+    /* [n_outputs] the ranking tasks, and then the retrieval tasks. Only the first
      * n_tasks have blocks of their own, and only they are what `for: tasks` means. */
     struct graph_task *tasks;
     size_t n_tasks, n_outputs;

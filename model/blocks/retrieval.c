@@ -49,23 +49,35 @@ static enum status check_apart(const struct builder *b, const struct task_cfg *t
     return ST_OK;
 }
 
-enum status retrieval_finish(struct builder *b)
+/* Adds the blocks of one task to the sides, and checks them with those of the tasks before. */
+static enum status add_task(const struct builder *b, size_t k, struct graph_score *out)
 {
-    struct graph *g = b->graph;
-    struct graph_retrieval *r = &g->retrieval;
-    const struct task_cfg *task = &b->spec->tasks[g->n_tasks];
-    const struct block *score = g->tasks[g->n_tasks].output.v[0];
+    const struct graph *g = b->graph;
+    const struct task_cfg *task = &b->spec->tasks[k];
+    const struct block *score = g->tasks[k].output.v[0];
     const struct block *dot = task->retrieve.bias ? score->of.v[0] : score;
-    r->bias = task->retrieve.bias ? score->of.v[1] : NULL;
+    out->bias = task->retrieve.bias ? score->of.v[1] : NULL;
     for (enum model_side side = 0; side < N_SIDES; side++) {
-        bool *reads = r->reads[side] = arena_take(g->arena, g->n_blocks, sizeof *reads);
-        if (!reads) return config_no_memory(b->err);
-        r->vector[side] = dot->of.v[side];
-        reads[r->vector[side]->index] = true;
-        if (side == SIDE_ITEM && r->bias) reads[r->bias->index] = true;
+        bool *reads = g->retrieval.reads[side];
+        out->vector[side] = dot->of.v[side];
+        reads[out->vector[side]->index] = true;
+        if (side == SIDE_ITEM && out->bias) reads[out->bias->index] = true;
         graph_mark_sources(g, reads);
         for (size_t i = 0; i < g->n_blocks; i++)
             if (reads[i]) TRY(check_source(b, task, side, g->blocks[i]));
     }
     return check_apart(b, task);
+}
+
+enum status retrieval_finish(struct builder *b)
+{
+    struct graph *g = b->graph;
+    struct graph_retrieval *r = &g->retrieval;
+    ARENA_ARRAY(g->arena, r->scores, g->n_outputs - g->n_tasks);
+    for (enum model_side side = 0; side < N_SIDES; side++)
+        ARENA_ARRAY(g->arena, r->reads[side], g->n_blocks);
+    TRY(arena_status(g->arena, "the model's blocks", b->err));
+    for (size_t k = g->n_tasks; k < g->n_outputs; k++)
+        TRY(add_task(b, k, &r->scores[k - g->n_tasks]));
+    return ST_OK;
 }

@@ -27,12 +27,12 @@ enum status infer_sides_work_create(struct infer_work *w, size_t max_rows,
 }
 
 void infer_side(const struct infer *f, const struct batch *b,
-                const struct model_rows *rows, enum model_side side, struct infer_work *w,
-                float *vectors, float *bias)
+                const struct model_rows *rows, enum model_side side, size_t task,
+                struct infer_work *w, float *vectors, float *bias)
 {
     const struct side *s = &f->m->sides[side];
     const struct net *net = &s->m.net;
-    const struct net_retrieval *at = &net->retrieval;
+    const struct net_retrieval *at = &net->retrieval[task];
     struct level_chunk *c = w->side_chunk[side];
     for (size_t first = 0; first < b->n_rows; first += c->max) {
         c->n = smaller(b->n_rows - first, c->max);

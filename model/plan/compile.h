@@ -86,7 +86,9 @@ struct plan {
     struct plan_piece *logits; /* [K] */
     size_t *bias_outputs;      /* [K] in outputs; NULL: there is no bias tower */
     size_t vectors[N_SIDES];   /* in outputs, if net.vectors.width is not 0 */
-    struct plan_piece vector, item_bias; /* they become net.retrieval */
+    struct plan_retrieval {
+        struct plan_piece vector, item_bias;
+    } * retrieval; /* [net.n_retrieval] they become net.retrieval */
 };
 
 static inline struct plan_node *node_of(const struct plan *p, struct plan_piece piece)

@@ -86,9 +86,11 @@ void flow_gradients(struct plan *p)
     if (state == NULL || p->status != ST_OK) return;
     for (size_t k = 0; k < p->m->n_tasks; k++)
         write_gradient(state, net->heads[k].buf, net->heads[k].col, 1);
-    const struct net_retrieval *r = &net->retrieval;
-    write_gradient(state, r->vector.buf, r->vector.col, r->vector.width);
-    write_gradient(state, r->bias.buf, r->bias.col, r->bias.width);
+    for (size_t t = 0; t < net->n_retrieval; t++) {
+        const struct net_retrieval *r = &net->retrieval[t];
+        write_gradient(state, r->vector.buf, r->vector.col, r->vector.width);
+        write_gradient(state, r->bias.buf, r->bias.col, r->bias.width);
+    }
     for (size_t i = net->n_levels; i-- > 0;) follow_level(net, &net->levels[i], state);
     clear_unread(p, state);
     net->cleared = plan_take(p, list_cleared(net, state, NULL), sizeof *net->cleared);

@@ -334,6 +334,7 @@ static void reserve(struct plan *p)
     net->ops = plan_take(p, n[NODE_OP], sizeof *net->ops);
     net->levels = plan_take(p, net->n_levels + 1, sizeof *net->levels);
     net->matrices = plan_take(p, p->n_matrices, sizeof *net->matrices);
+    net->retrieval = plan_take(p, net->n_retrieval, sizeof *net->retrieval);
     net->heads = plan_take(p, p->m->n_tasks, sizeof *net->heads);
     if (p->bias_outputs != NULL)
         net->bias.heads = plan_take(p, p->m->n_tasks, sizeof *net->bias.heads);
@@ -348,8 +349,11 @@ static void place_results(struct plan *p)
         if (p->bias_outputs != NULL && k < p->m->n_ranking)
             net->bias.heads[k] = p->outputs[p->bias_outputs[k]].at;
     }
-    if (p->vector.width > 0) net->retrieval.vector = columns_of(p, p->vector);
-    if (p->item_bias.width > 0) net->retrieval.bias = columns_of(p, p->item_bias);
+    for (size_t t = 0; t < net->n_retrieval; t++) {
+        const struct plan_retrieval *r = &p->retrieval[t];
+        net->retrieval[t].vector = columns_of(p, r->vector);
+        if (r->item_bias.width > 0) net->retrieval[t].bias = columns_of(p, r->item_bias);
+    }
     for (size_t side = 0; side < N_SIDES && net->vectors.width > 0; side++)
         net->vectors.buf[side] = p->outputs[p->vectors[side]].at.buf;
 }

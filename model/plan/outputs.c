@@ -107,20 +107,30 @@ static struct plan_piece softmax_input(struct plan *p, const struct block *b)
     return piece;
 }
 
-/* Nothing is added to its logit, which therefore stays where the graph leaves it. */
+/* Nothing is added to their logits, which therefore stay where the graph leaves them. */
 void outputs_add_retrieval(struct plan *p)
 {
     const struct graph *g = p->m->graph;
-    if (g->n_outputs == g->n_tasks || p->status != ST_OK) return;
-    p->logits[g->n_tasks] = node_source(p, plan_of(p, g->tasks[g->n_tasks].output.v[0]));
-    outputs_add_side(p, SIDE_USER);
+    if (g->n_outputs == g->n_tasks) return;
+    for (size_t k = g->n_tasks; k < g->n_outputs && p->status == ST_OK; k++)
+        p->logits[k] = node_source(p, plan_of(p, g->tasks[k].output.v[0]));
+    if (p->status == ST_OK) outputs_add_side(p, SIDE_USER);
 }
 
 void outputs_add_side(struct plan *p, enum model_side side)
 {
-    const struct graph_retrieval *r = &p->m->graph->retrieval;
-    p->vector = softmax_input(p, r->vector[side]);
-    if (side == SIDE_ITEM && r->bias != NULL) p->item_bias = softmax_input(p, r->bias);
+    const struct graph *g = p->m->graph;
+    const size_t n = p->m->net.n_retrieval = g->n_outputs - g->n_tasks;
+    p->retrieval = plan_scratch(p, n, sizeof *p->retrieval);
+    for (size_t t = 0; t < n && p->status == ST_OK; t++) {
+        const struct graph_score *score = &g->retrieval.scores[t];
+        struct plan_retrieval *to = &p->retrieval[t];
+        bool is_shared = side == SIDE_ITEM && t > 0;
+        to->vector =
+            is_shared ? p->retrieval[0].vector : softmax_input(p, score->vector[side]);
+        if (side == SIDE_ITEM && score->bias != NULL)
+            to->item_bias = softmax_input(p, score->bias);
+    }
 }
 
 /* ---- the bias tower ---- */

@@ -91,7 +91,7 @@ void side_forward(const struct side *s, const float *params, enum product kind,
 
 size_t model_retrieval_width(const struct model *m)
 {
-    return m->net.retrieval.vector.width;
+    return m->net.n_retrieval > 0 ? m->net.retrieval->vector.width : 0;
 }
 
 bool model_side_reads(const struct model *m, enum model_side side, size_t input)

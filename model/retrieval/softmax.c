@@ -20,6 +20,17 @@ struct item_thread {
     uint64_t keys[NET_CHUNK]; /* of dropout */
 };
 
+/* What each retrieval task has of its own. */
+struct task {
+    size_t k;                /* among all tasks */
+    struct net_columns user; /* the vector, in the whole model */
+    struct net_columns bias; /* in the item's side */
+    float *offset;           /* [M] what is added to a score: the bias, less log_q */
+    float *d_bias;           /* [M] */
+    uint32_t *
+        rank; /* [B + 1] the positive rows before a row, and those of the earlier tasks */
+};
+
 struct softmax {
     struct arena arena;
     const struct model *m;
@@ -34,12 +45,11 @@ struct softmax {
     struct row_grads *row_grads;
 
     struct matrix v; /* V[M, d], which lies in `items` */
-    float *offset;   /* [M] what is added to a score: the bias, less log_q */
-    float *d_bias;   /* [M] */
+    struct task *tasks;
+    size_t n_tasks;
 
     /* Only the positive rows take part in the products. */
-    uint32_t *rank; /* [B + 1] the number of them before a row */
-    float *u;       /* [positive rows, ldu] */
+    float *u; /* [positive rows, ldu] */
     float *p; /* [positive rows, ldp] their scores, and then the gradients of those */
     size_t ldu, ldp;
 
@@ -75,10 +85,27 @@ static enum status make_side(struct softmax *s, struct error *err)
     return gather_add_sources(m, s->items, s->row_grads, err);
 }
 
+static enum status make_tasks(struct softmax *s, size_t max_rows, struct error *err)
+{
+    s->n_tasks = s->m->net.n_retrieval;
+    ARENA_ARRAY(&s->arena, s->tasks, s->n_tasks);
+    TRY(arena_status(&s->arena, WHAT, err));
+    for (size_t i = 0; i < s->n_tasks; i++) {
+        struct task *t = &s->tasks[i];
+        *t = (struct task){.k = s->m->n_ranking + i,
+                           .user = s->m->net.retrieval[i].vector,
+                           .bias = s->side->m.net.retrieval[i].bias};
+        ARENA_ARRAY(&s->arena, t->offset, s->max_items + LINE);
+        ARENA_ARRAY(&s->arena, t->d_bias, s->max_items + LINE);
+        ARENA_ARRAY(&s->arena, t->rank, max_rows + 1);
+    }
+    return arena_status(&s->arena, WHAT, err);
+}
+
 static enum status make_products(struct softmax *s, size_t max_rows, struct error *err)
 {
     const struct net *net = &s->side->m.net;
-    const struct net_columns vector = net->retrieval.vector;
+    const struct net_columns vector = net->retrieval->vector;
     s->ldu = net->buffers[vector.buf].width;
     s->v = (struct matrix){.bf16 = s->m->bf16,
                            .in = s->max_items,
@@ -87,9 +114,6 @@ static enum status make_products(struct softmax *s, size_t max_rows, struct erro
                            .ldw = s->ldu};
     matrix_keep_forward(&s->v, &s->arena);
     matrix_keep_backward(&s->v, &s->arena);
-    ARENA_ARRAY(&s->arena, s->offset, s->max_items + LINE);
-    ARENA_ARRAY(&s->arena, s->d_bias, s->max_items + LINE);
-    ARENA_ARRAY(&s->arena, s->rank, max_rows + 1);
     ARENA_WITH(mem_hot, &s->arena, s->u, (max_rows + 1) * s->ldu);
     ARENA_WITH(mem_hot, &s->arena, s->p, (max_rows + 1) * stride_of_scores(s->max_items));
     if (arena_status(&s->arena, WHAT, err) == ST_OK) return ST_OK;
@@ -109,7 +133,8 @@ enum status softmax_create(const struct model *m, size_t max_rows, size_t max_it
                           .n_threads = n_threads,
                           .side = &m->sides[SIDE_ITEM]};
     enum status st = make_side(s, err);
-    if (st == ST_OK) st = make_products(s, max_rows, err);
+    if (st == ST_OK) st = make_tasks(s, max_rows, err);
+    if (st == ST_OK) st = make_products(s, max_rows * s->n_tasks, err);
     if (st != ST_OK) {
         softmax_destroy(s);
         return st;
@@ -139,9 +164,10 @@ size_t softmax_max_items(const struct softmax *s)
 uint64_t softmax_floats(const struct model *m, size_t max_rows, size_t max_items)
 {
     const struct net *net = &m->sides[SIDE_ITEM].m.net;
-    uint64_t width = net->retrieval.vector.width, of_item = 2 * width;
+    uint64_t width = net->retrieval->vector.width, of_item = 2 * width;
     for (size_t i = 0; i < net->n_buffers; i++) of_item += 2 * net->buffers[i].width;
-    return 4 * net->n_params + max_items * of_item + max_rows * (max_items + width);
+    uint64_t of_row = net->n_retrieval * (max_items + width);
+    return 4 * net->n_params + max_items * of_item + max_rows * of_row;
 }
 
 /* ---- the negatives, forward ---- */
@@ -156,8 +182,12 @@ void softmax_begin(struct softmax *s, const float *params, const struct batch *b
     s->items->n = s->v.in = b->pool != NULL ? b->pool->items.n_rows : 0;
     assert(s->v.in <= s->max_items);
     s->ldp = stride_of_scores(s->v.in);
-    for (size_t r = 0; r < b->n_rows; r++)
-        s->rank[r + 1] = s->rank[r] + !isnan(b->labels[r * K + K - 1]);
+    uint32_t n_positive = 0;
+    for (const struct task *t = s->tasks; t < s->tasks + s->n_tasks; t++) {
+        t->rank[0] = n_positive;
+        for (size_t r = 0; r < b->n_rows; r++)
+            t->rank[r + 1] = n_positive += !isnan(b->labels[r * K + t->k]);
+    }
     side_take_params(s->side, params, s->params);
 }
 
@@ -188,25 +218,33 @@ static struct level_chunk *chunk_of(const struct softmax *s, size_t thread,
     return t->view;
 }
 
+/* The chunk has the negatives from `first` on. */
+static void take_offsets(const struct softmax *s, const struct task *t, size_t first,
+                         const struct level_chunk *c)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        float bias =
+            t->bias.width > 0 ? *net_row(&s->side->m.net, c->act, t->bias, i) : 0;
+        t->offset[first + i] = bias - s->b->pool->log_q[first + i];
+    }
+}
+
 void softmax_items_forward(const struct softmax *s, size_t thread)
 {
-    const struct net *net = &s->side->m.net;
-    const struct net_columns bias = net->retrieval.bias;
     const struct batch_pool *pool = s->b->pool;
     for (struct range left = own_items(s, thread); left.first < left.end;
          left.first += NET_CHUNK) {
         struct level_chunk *c = chunk_of(s, thread, left);
         side_forward(s->side, s->params, PRODUCT_TRAINING, &pool->items, s->rows,
                      left.first, c);
-        for (size_t i = 0, j = left.first; i < c->n; i++, j++)
-            s->offset[j] =
-                (bias.width > 0 ? *net_row(net, c->act, bias, i) : 0) - pool->log_q[j];
+        for (const struct task *t = s->tasks; t < s->tasks + s->n_tasks; t++)
+            take_offsets(s, t, left.first, c);
     }
 }
 
 static size_t vector_buffer(const struct softmax *s)
 {
-    return s->side->m.net.retrieval.vector.buf;
+    return s->side->m.net.retrieval->vector.buf;
 }
 
 void softmax_pack_items(const struct softmax *s, struct share *share)
@@ -216,18 +254,19 @@ void softmax_pack_items(const struct softmax *s, struct share *share)
 
 /* ---- the rows ---- */
 
-static bool is_positive(const struct softmax *s, size_t row)
+static bool is_positive(const struct task *t, size_t row)
 {
-    return s->rank[row + 1] > s->rank[row];
+    return t->rank[row + 1] > t->rank[row];
 }
 
 /* Turns a row's scores into their gradients, which `weight` multiplies. z is the score of its own
  * item, and *dz gets the gradient of that. Returns the loss. */
-static double row_loss(const struct softmax *s, size_t row, float z, double weight,
-                       float *dz)
+static double row_loss(const struct softmax *s, const struct task *t, size_t row, float z,
+                       double weight, float *dz)
 {
     const struct batch_pool *pool = s->b->pool;
-    float *p = s->p + s->rank[row] * s->ldp;
+    float *p = s->p + t->rank[row] * s->ldp;
+    z -= pool->row_trend[row];
     float top = z;
     vec_mask_scores(s->v.in, pool->item, pool->row_item[row], p);
     const double others = (double)vec_shares(s->v.in, p, &top), below = (double)(z - top);
@@ -253,66 +292,72 @@ static void multiply(const struct softmax *s, bool transposed, struct gemm g)
     gemm_chain(&g);
 }
 
-static void compute_scores(const struct softmax *s, size_t first,
+static void compute_scores(const struct softmax *s, const struct task *t, size_t first,
                            const struct level_chunk *c)
 {
     const struct net *net = &s->m->net;
-    const size_t at = s->rank[first];
+    const size_t at = t->rank[first];
     for (size_t r = 0; r < c->n; r++)
-        if (is_positive(s, first + r))
-            memcpy(s->u + s->rank[first + r] * s->ldu,
-                   net_row(net, c->act, net->retrieval.vector, r),
+        if (is_positive(t, first + r))
+            memcpy(s->u + t->rank[first + r] * s->ldu, net_row(net, c->act, t->user, r),
                    s->v.out * sizeof *s->u);
-    const struct gemm scores = {.m = s->rank[first + c->n] - at,
+    const struct gemm scores = {.m = t->rank[first + c->n] - at,
                                 .a = {s->u + at * s->ldu, s->ldu, false},
                                 .c = s->p + at * s->ldp,
                                 .ldc = s->ldp,
-                                .bias = s->offset};
+                                .bias = t->offset};
     multiply(s, true, scores);
 }
 
 /* The product gives the positive rows one after the other. They then move to their places, from
  * the last one on. */
-static void compute_user_gradients(const struct softmax *s, size_t first,
-                                   struct level_chunk *c)
+static void compute_user_gradients(const struct softmax *s, const struct task *t,
+                                   size_t first, struct level_chunk *c)
 {
     const struct net *net = &s->m->net;
-    const struct net_columns vector = net->retrieval.vector;
-    const size_t at = s->rank[first], bytes = vector.width * sizeof(float);
-    const struct gemm du = {.m = s->rank[first + c->n] - at,
+    const struct net_columns vector = t->user;
+    const size_t at = t->rank[first], bytes = vector.width * sizeof(float);
+    const struct gemm du = {.m = t->rank[first + c->n] - at,
                             .a = {s->p + at * s->ldp, s->ldp, false},
                             .c = net_row(net, c->grad, vector, 0),
                             .ldc = net->buffers[vector.buf].width};
     multiply(s, false, du);
     for (size_t r = c->n; r-- > 0;) {
-        const size_t from = s->rank[first + r] - at;
+        const size_t from = t->rank[first + r] - at;
         float *to = net_row(net, c->grad, vector, r);
-        if (!is_positive(s, first + r))
+        if (!is_positive(t, first + r))
             memset(to, 0, bytes);
         else if (from < r)
             memcpy(to, net_row(net, c->grad, vector, from), bytes);
     }
 }
 
-void softmax_losses(const struct softmax *s, size_t first, double scale, double factor,
-                    struct level_chunk *c, double *loss)
+static void task_losses(const struct softmax *s, const struct task *t, size_t first,
+                        double scale, double factor, struct level_chunk *c, double *loss)
 {
     const struct net *net = &s->m->net;
-    const size_t K = s->m->n_tasks, task = K - 1;
+    const size_t K = s->m->n_tasks, task = t->k;
     const struct net_columns head = {.buf = net->heads[task].buf,
                                      .col = net->heads[task].col};
-    compute_scores(s, first, c);
+    compute_scores(s, t, first, c);
     for (size_t r = 0; r < c->n; r++) {
         double *sum = loss + r / NET_BLOCK * K + task;
         float *dz = net_row(net, c->grad, head, r);
         if (r % NET_BLOCK == 0) *sum = 0;
         *dz = 0;
-        if (!is_positive(s, first + r)) continue;
+        if (!is_positive(t, first + r)) continue;
         const double weight = (double)s->b->weights[(first + r) * K + task] * scale;
-        *sum += weight * row_loss(s, first + r, *net_row(net, c->act, head, r),
+        *sum += weight * row_loss(s, t, first + r, *net_row(net, c->act, head, r),
                                   weight * factor, dz);
     }
-    compute_user_gradients(s, first, c);
+    compute_user_gradients(s, t, first, c);
+}
+
+void softmax_losses(const struct softmax *s, size_t first, const double *scale,
+                    const double *factor, struct level_chunk *c, double *loss)
+{
+    for (const struct task *t = s->tasks; t < s->tasks + s->n_tasks; t++)
+        task_losses(s, t, first, scale[t->k], factor[t->k], c, loss);
 }
 
 /* ---- the negatives, backward ---- */
@@ -328,25 +373,29 @@ static struct sums sums_into(const struct sums *sums, float *grad)
 
 void softmax_item_sums(const struct softmax *s, struct sums *sums)
 {
-    const size_t rows = s->rank[s->b->n_rows];
+    const size_t B = s->b->n_rows, rows = s->tasks[s->n_tasks - 1].rank[B];
     const struct sums_rows p = {s->p, NULL, s->ldp}, u = {s->u, NULL, s->ldu};
     struct sums own = sums_into(sums, s->items->grad[vector_buffer(s)]);
     if (s->v.in == 0) return;
     sums_product(&own, &s->v, SUMS_NO_BIAS, rows, p, u);
-    own.grad = s->d_bias;
-    if (s->side->m.net.retrieval.bias.width > 0) sums_columns(&own, 0, rows, s->v.in, p);
+    for (const struct task *t = s->tasks; t < s->tasks + s->n_tasks; t++) {
+        const struct sums_rows own_p = {s->p + t->rank[0] * s->ldp, NULL, s->ldp};
+        own.grad = t->d_bias;
+        if (t->bias.width > 0)
+            sums_columns(&own, 0, t->rank[B] - t->rank[0], s->v.in, own_p);
+    }
     sums->share = own.share;
 }
 
 void softmax_items_backward(const struct softmax *s, size_t thread)
 {
     const struct net *net = &s->side->m.net;
-    const struct net_columns bias = net->retrieval.bias;
     for (struct range left = own_items(s, thread); left.first < left.end;
          left.first += NET_CHUNK) {
         struct level_chunk *c = chunk_of(s, thread, left);
-        for (size_t i = 0; bias.width > 0 && i < c->n; i++)
-            *net_row(net, c->grad, bias, i) = s->d_bias[left.first + i];
+        for (const struct task *t = s->tasks; t < s->tasks + s->n_tasks; t++)
+            for (size_t i = 0; t->bias.width > 0 && i < c->n; i++)
+                *net_row(net, c->grad, t->bias, i) = t->d_bias[left.first + i];
         level_backward_from(net, 0, s->params, c);
     }
 }

@@ -1,4 +1,4 @@
-/* The loss of the retrieval task: a softmax over a row's item and the step's pool of negatives
+/* The loss of a retrieval task: a softmax over a row's item and the step's pool of negatives
  * (struct batch_pool). docs/internals/retrieval.md has the formulas.
  *
  * The row's own score is an ordinary logit of the net. The negatives go through the item's side
@@ -6,6 +6,8 @@
  * positive rows, V the vectors of the negatives and P the gradients of their scores:
  *
  *   scores = U V^T        dU = P V        dV = P^T U
+ *
+ * Several retrieval tasks share V. The rows of U and P are those of one task after another.
  *
  * The threads of a lane call the functions below in their order, and meet between them. The
  * results depend on the lane alone, not on how it is divided. */
@@ -37,11 +39,11 @@ void softmax_items_forward(const struct softmax *s, size_t thread);
 /* 4. Packs them for the products. */
 void softmax_pack_items(const struct softmax *s, struct share *share);
 
-/* 5. For the chunk whose first row is row `first` of the lane: writes the gradients of the task's
- * logit and of the user's vector, and its column of loss[blocks of the chunk, K]. `scale` and
- * `factor` are those of chunk_losses(). */
-void softmax_losses(const struct softmax *s, size_t first, double scale, double factor,
-                    struct level_chunk *c, double *loss);
+/* 5. For the chunk whose first row is row `first` of the lane: writes the gradients of the tasks'
+ * logits and of the user's vectors, and their columns of loss[blocks of the chunk, K]. scale[K] and
+ * factor[K] are those of chunk_losses(). */
+void softmax_losses(const struct softmax *s, size_t first, const double *scale,
+                    const double *factor, struct level_chunk *c, double *loss);
 
 /* 6. The gradients of the negatives' vectors and biases. */
 void softmax_item_sums(const struct softmax *s, struct sums *sums);

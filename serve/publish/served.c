@@ -266,7 +266,7 @@ static enum status pair_block(void *comparing, const struct scored_block *b,
         for (size_t k = 0, i = row * n_tasks; k < n_tasks; k++, i++) {
             struct paired_scores *task = &c->spec->tasks[k];
             if (!task->is_served || isnan(b->labels[i]) || b->weights[i] == 0) continue;
-            if (k == c->spec->settings->n_ranking_tasks) {
+            if (k >= c->spec->settings->n_ranking_tasks) {
                 pair_lists(c, b, row, task);
                 continue;
             }
@@ -323,7 +323,8 @@ static enum status prepare_lists(struct comparing *c, struct error *err)
     c->n_kept = c->served->inputs.n;
     if (!s->retrieve) return ST_OK;
     c->names[c->n_kept++] = s->retrieve->item_column;
-    c->spec->tasks[s->n_ranking_tasks].is_served &= mtps_can_recommend(c->served) != 0;
+    for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++)
+        c->spec->tasks[k].is_served &= mtps_can_recommend(c->served) != 0;
     ARENA_ARRAY(&c->arena, c->user, c->candidate->inputs.n_wide);
     if (!c->user || mtps_scorer_create(c->candidate, &c->recommender, NULL) != MTPS_OK)
         return mem_error(err, "the served version", sizeof *c);

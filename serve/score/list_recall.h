@@ -13,6 +13,7 @@ struct list_recall_spec {
     struct mtps_model *model;
     const struct settings
         *settings; /* how the files are read, labels and metrics.top_k */
+    size_t task;   /* whose positive rows are the requests, among all tasks */
     const struct source_cfg *source;
     uint64_t one_in; /* only the users whose hash is divisible by this are measured */
     size_t n_threads;

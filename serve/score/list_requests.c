@@ -159,7 +159,7 @@ static enum status add_row(struct reading *r, const struct scored_block *b, size
 {
     const struct mtps_model *m = r->spec->model;
     const struct text *kept = b->kept + i * r->n_kept;
-    bool is_positive = b->labels[(i + 1) * m->settings->n_tasks - 1] > 0;
+    bool is_positive = b->labels[i * m->settings->n_tasks + r->spec->task] > 0;
     bool has_user = r->user != SIZE_MAX && kept[r->user].s;
     struct logged_row row = {.time = has_user ? time_of(r, kept) : (double)INFINITY,
                              .number = r->n_rows++};

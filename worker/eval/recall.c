@@ -46,6 +46,7 @@ struct recall_thread {
 
 struct recall {
     const struct scorer_spec *spec;
+    size_t task; /* among the retrieval tasks */
     struct sizes_cfg top_k;
     size_t longest; /* of the lists */
     struct queries queries;
@@ -190,10 +191,11 @@ static enum status compute_vectors(struct recall *r, struct error *err)
     if (n_packed) r->items.packed = ARENA_WITH(mem_huge, &r->arena, r->packed, n_packed);
     ARENA_WITH(mem_array, &r->arena, r->users, r->queries.n * width);
     TRY(arena_status(&r->arena, WHAT, err));
-    const struct rows_of_side items = {r->spec->session->items->store, SIDE_ITEM, NULL};
+    const struct rows_of_side items = {r->spec->session->items->store, SIDE_ITEM, NULL,
+                                       r->task};
     TRY(compute_side(r, items, vectors, bias, err));
     if (n_packed) threads_run(r->spec->threads, "retrieve", pack_items, r);
-    const struct rows_of_side users = {r->queries.store, SIDE_USER, r->is_known};
+    const struct rows_of_side users = {r->queries.store, SIDE_USER, r->is_known, r->task};
     TRY(compute_side(r, users, r->users, NULL, err));
     r->totals.not_finite = !optim_is_finite(n * width, vectors) ||
                            !optim_is_finite(n, bias) ||
@@ -361,6 +363,7 @@ static enum status measure_share(struct recall *r, uint64_t one_in, struct error
 {
     const struct session *s = r->spec->session;
     const struct queries_spec spec = {.data = r->spec->data,
+                                      .task = s->spec.settings->n_ranking_tasks + r->task,
                                       .fit = s->fit,
                                       .catalogue = s->catalogue,
                                       .items = s->items,
@@ -448,7 +451,7 @@ static struct metric_result result_of(const struct recall *r)
         m.retrieval.popular[i] = mean_of(r, BY_POPULARITY, i);
         m.retrieval.lately[i] = mean_of(r, BY_LATELY, i);
         m.retrieval.served[i] = m.top[i];
-        if (!are_lists_served(r->spec))
+        if (r->task > 0 || !are_lists_served(r->spec))
             m.retrieval.served[i].recall = m.retrieval.served[i].ndcg = NAN;
         m.retrieval.coverage[i] = coverage_of(r, BY_MODEL, i);
         m.retrieval.popular_coverage[i] = coverage_of(r, BY_POPULARITY, i);
@@ -509,13 +512,14 @@ static enum status gather_users(const struct recall *r, const struct team *team,
     return st;
 }
 
-static enum status measure(const struct scorer_spec *spec, uint64_t one_in,
+static enum status measure(const struct scorer_spec *spec, size_t task, uint64_t one_in,
                            const struct row_choice *rows, struct metric_result *out,
                            struct user_recalls *users, struct error *err)
 {
     const struct session *s = spec->session;
     const struct team team = crew_team(spec->crew);
     struct recall r = {.spec = spec,
+                       .task = task,
                        .rows = rows,
                        .top_k = s->spec.settings->metrics.top_k,
                        .items = {.n = catalogue_size(s->catalogue),
@@ -535,12 +539,15 @@ enum status recall_measure(const struct scorer_spec *spec, uint64_t one_in,
                            struct metric_result *out, struct user_recalls *users,
                            struct error *err)
 {
-    return measure(spec, one_in, NULL, out, users, err);
+    return measure(spec, 0, one_in, NULL, out, users, err);
 }
 
-enum status recall_measure_rows(const struct scorer_spec *spec,
-                                const struct row_choice *rows, struct metric_result *out,
-                                struct error *err)
+enum status recall_measure_tasks(const struct scorer_spec *spec,
+                                 const struct row_choice *rows,
+                                 struct metric_result *results, struct error *err)
 {
-    return measure(spec, 1, rows, out, NULL, err);
+    const struct settings *s = spec->session->spec.settings;
+    for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++)
+        TRY(measure(spec, k - s->n_ranking_tasks, 1, rows, &results[k], NULL, err));
+    return ST_OK;
 }

@@ -7,6 +7,7 @@
 #include "common/base/notice.h"
 #include "data/prepared/items/collect.h"
 #include "worker/session/session_retrieval.h"
+#include "worker/session/session_trends.h"
 
 /* Counted like the last_step of embedding rows. */
 static uint64_t current_step(const struct follow_run *f)
@@ -76,7 +77,8 @@ enum status pass_items_before(struct follow_run *f, const struct follow_pass *p,
         TRY(session_join_items(s, tables, err));
     TRY(add_items(f, p, err));
     if (is_due) TRY(session_join_items(s, tables, err));
-    return team_agree(s->team, session_renew_items(s, err), err);
+    TRY(team_agree(s->team, session_renew_items(s, err), err));
+    return session_trends_of_pass(s, p->data, err);
 }
 
 /* ---- after it ---- */

@@ -61,32 +61,47 @@ static uint64_t sampling_of(const struct session *s, uint64_t n_positive)
     return 1 + (by_positive > by_all ? by_positive : by_all);
 }
 
+static bool lacks_served(const struct metric_result *m)
+{
+    return m->retrieval.users && isnan(m->retrieval.served[0].recall);
+}
+
+static enum status measure_task(const struct session *s, struct list_recall_spec spec,
+                                struct metric_result *m, struct error *err)
+{
+    struct list_recall found[MOST_TOP_K];
+    spec.one_in = sampling_of(s, m->rows);
+    TRY(list_recall_measure(&spec, found, err));
+    for (size_t i = 0; i < m->n_top; i++) {
+        m->retrieval.served[i].recall = found[i].recall;
+        m->retrieval.served[i].ndcg = found[i].ndcg;
+    }
+    if (spec.one_in > 1)
+        log_line(LOG_INFO, "eval",
+                 "task %s: the served lists are measured for one in %llu of the users",
+                 spec.settings->tasks[spec.task].name, (unsigned long long)spec.one_in);
+    return ST_OK;
+}
+
 static enum status measure(const struct session *s, const char *ckpt,
-                           struct metric_result *m, struct error *err)
+                           struct metric_result *results, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
     const struct export_opening bundle = {ckpt, settings, .mmap = true,
                                           .build = "evaluation"};
-    struct list_recall found[MOST_TOP_K];
     struct list_recall_spec spec = {.settings = settings,
+                                    .task = settings->n_ranking_tasks,
                                     .source = &settings->data.eval,
-                                    .one_in = sampling_of(s, m->rows),
                                     .n_threads = s->spec.threads,
                                     .goes_on = goes_on,
                                     .arg = &(struct progress){s->spec.net, 0}};
     if (!ckpt) return error_set(err, ST_NOINPUT, "the run has no checkpoint");
     TRY(check_held_out(settings, ckpt, err));
     enum status st = export_open_for_tests(&bundle, &spec.model, err);
-    if (st == ST_OK) st = list_recall_measure(&spec, found, err);
+    for (; st == ST_OK && spec.task < settings->n_tasks; spec.task++)
+        if (lacks_served(&results[spec.task]))
+            st = measure_task(s, spec, &results[spec.task], err);
     mtps_close(spec.model);
-    for (size_t i = 0; st == ST_OK && i < m->n_top; i++) {
-        m->retrieval.served[i].recall = found[i].recall;
-        m->retrieval.served[i].ndcg = found[i].ndcg;
-    }
-    if (st == ST_OK && spec.one_in > 1)
-        log_line(LOG_INFO, "eval",
-                 "the served lists are measured for one in %llu of the users",
-                 (unsigned long long)spec.one_in);
     return st;
 }
 
@@ -95,10 +110,10 @@ void served_recall_measure(const struct session *session, const char *ckpt,
 {
     const struct settings *settings = session->spec.settings;
     struct error why = {0};
-    if (!settings->retrieve) return;
-    struct metric_result *m = &results[settings->n_ranking_tasks];
-    if (!m->retrieval.users || !isnan(m->retrieval.served[0].recall)) return;
-    if (measure(session, ckpt, m, &why) != ST_OK)
+    bool is_needed = false;
+    for (size_t k = settings->n_ranking_tasks; k < settings->n_tasks; k++)
+        is_needed |= lacks_served(&results[k]);
+    if (is_needed && measure(session, ckpt, results, &why) != ST_OK)
         log_line(LOG_WARN, "eval", "the served lists cannot be measured: %s%s%s",
                  why.text, *why.hint ? "; " : "", why.hint);
 }

@@ -7,6 +7,7 @@
 #include "data/prepared/items/collect.h"
 #include "data/prepared/items/item_rows.h"
 #include "worker/session/inheritance.h"
+#include "worker/session/session_trends.h"
 
 static struct text stored_bytes(struct ckpt *ckpt, const char *name)
 {
@@ -168,7 +169,9 @@ enum status session_open_retrieval(struct session *s, struct ckpt *ckpt,
     /* An export would have the side tables as they are now, so that is what evaluation measures. */
     if (ckpt && s->spec.uses == SESSION_EVAL)
         TRY(session_join_items(s, &settings->data, err));
-    return team_agree(s->team, session_renew_items(s, err), err);
+    TRY(team_agree(s->team, session_renew_items(s, err), err));
+    bool trains = s->spec.uses & SESSION_TRAIN && !session_follows(s);
+    return trains ? session_trends_of_log(s, err) : ST_OK;
 }
 
 void session_close_retrieval(struct session *s)

@@ -1,4 +1,4 @@
-/* The retrieval task: its place among the tasks, its sides, and the feature of the items' biases.
+/* The retrieval tasks: their place among the tasks, their sides, and the features of the items' biases.
  * The graph checks the sides' inputs and widths (model/blocks/retrieval.c). */
 #include <ctype.h>
 #include <string.h>
@@ -48,36 +48,68 @@ static void default_user(struct data_cfg *d)
     d->user = d->group;
 }
 
-enum status check_retrieve_task(struct settings *s, struct error *err)
+/* Retrieval tasks share the items, their vectors and the negatives. */
+static enum status check_shared_keys(const struct settings *s, const struct task_cfg *t,
+                                     struct error *err)
 {
-    struct task_cfg found = {0};
-    size_t n = 0;
+    const char *first_name = s->tasks[s->n_ranking_tasks].name;
+    const struct node *tasks = config_node(s, "tasks");
+    const struct node *first = node_get(node_get(tasks, first_name), "retrieve");
+    const struct node *own = node_get(node_get(tasks, t->name), "retrieve");
+    for (size_t i = 0; i < own->n; i++) {
+        const char *key = own->keys[i]->text;
+        bool may_differ = !strcmp(key, "user_side") || !strcmp(key, "temperature");
+        if (may_differ || node_equal(own->items[i], node_get(first, key))) continue;
+        config_fail(
+            err, own->items[i]->at,
+            "tasks.%s.retrieve.%s: all retrieval tasks share this key, but task '%s' has another value",
+            t->name, key, first_name);
+        return error_hint(err, ST_USAGE, "write it only in tasks.%s.retrieve",
+                          first_name);
+    }
+    return ST_OK;
+}
+
+/* Both kinds of tasks keep their written order. */
+static void put_ranking_first(struct settings *s)
+{
+    s->n_ranking_tasks = 0;
     for (size_t k = 0; k < s->n_tasks; k++) {
         const struct task_cfg t = s->tasks[k];
-        TRY(check_loss(&t, err));
-        if (t.retrieve.given && found.name) {
-            config_fail(err, t.at,
-                        "tasks: both '%s' and '%s' have `retrieve`, but a model has "
-                        "one retrieval task",
-                        found.name, t.name);
-            return error_hint(err, ST_USAGE,
-                              "join them with a label such as `a or b`, and weigh "
-                              "their rows with row_weight");
-        }
-        *(t.retrieve.given ? &found : &s->tasks[n++]) = t;
+        if (t.retrieve.given) continue;
+        struct task_cfg *to = &s->tasks[s->n_ranking_tasks++];
+        memmove(to + 1, to, (size_t)(&s->tasks[k] - to) * sizeof *to);
+        *to = t;
     }
-    s->n_ranking_tasks = n;
-    if (!found.name) return ST_OK;
+}
+
+/* The first task's biases are those of all. A later task adds its own to them. */
+static enum status name_biases(struct settings *s, struct task_cfg *t, struct error *err)
+{
+    struct retrieve_cfg *r = &t->retrieve;
+    r->bias_feature = r == s->retrieve
+                          ? arena_printf(s->arena, "%s_bias", r->item.text)
+                          : arena_printf(s->arena, "%s_bias_%s", r->item.text, t->name);
+    return r->bias_feature ? ST_OK : config_no_memory(err);
+}
+
+enum status check_retrieve_task(struct settings *s, struct error *err)
+{
+    for (size_t k = 0; k < s->n_tasks; k++) TRY(check_loss(&s->tasks[k], err));
+    put_ranking_first(s);
+    if (s->n_ranking_tasks == s->n_tasks) return ST_OK;
     default_user(&s->data);
-    struct retrieve_cfg *r = &found.retrieve;
-    r->at = r->item.at;
-    if (r->bias && !(r->bias_feature = arena_printf(s->arena, "%s_bias", r->item.text)))
-        return config_no_memory(err);
-    found.tower = found.gate = (struct mlp_cfg){0};
-    found.output = (struct list_cfg){0};
-    s->tasks[n] = found;
-    s->retrieve = &s->tasks[n].retrieve;
-    return check_ranking_keys(s, &found, err);
+    s->retrieve = &s->tasks[s->n_ranking_tasks].retrieve;
+    for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++) {
+        struct task_cfg *t = &s->tasks[k];
+        t->retrieve.at = t->retrieve.item.at;
+        t->tower = t->gate = (struct mlp_cfg){0};
+        t->output = (struct list_cfg){0};
+        TRY(check_shared_keys(s, t, err));
+        if (t->retrieve.bias) TRY(name_biases(s, t, err));
+        TRY(check_ranking_keys(s, t, err));
+    }
+    return ST_OK;
 }
 
 /* ---- features ---- */
@@ -281,9 +313,12 @@ static enum status check_model(const struct settings *s, const char *task,
 enum status check_retrieve(struct settings *s, struct error *err)
 {
     if (!s->retrieve) return ST_OK;
-    struct task_cfg *t = &s->tasks[s->n_ranking_tasks];
-    TRY(check_model(s, t->name, err));
-    TRY(check_item(s, t->name, &t->retrieve, err));
-    TRY(fill_sides(s, t->name, &t->retrieve, err));
-    return t->retrieve.bias ? add_bias_feature(s, t->name, &t->retrieve, err) : ST_OK;
+    TRY(check_model(s, s->tasks[s->n_ranking_tasks].name, err));
+    for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++) {
+        struct task_cfg *t = &s->tasks[k];
+        TRY(check_item(s, t->name, &t->retrieve, err));
+        TRY(fill_sides(s, t->name, &t->retrieve, err));
+        if (t->retrieve.bias) TRY(add_bias_feature(s, t->name, &t->retrieve, err));
+    }
+    return ST_OK;
 }

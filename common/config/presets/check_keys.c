@@ -232,7 +232,7 @@ static enum status check_named_features(struct settings *s, struct error *err)
                                 arena_take(s->arena, n + 1, sizeof *f.is_cross),
                                 arena_take(s->arena, n + 1, sizeof *f.targets), n};
     if (!f.names || !f.is_cross || !f.targets) return config_no_memory(err);
-    f.n -= n > 0 && named[n - 1].cfg->is_item_bias;
+    while (f.n > 0 && named[f.n - 1].cfg->is_item_bias) f.n--;
     for (size_t i = 0; i < f.n; i++) {
         const struct feature_cfg *cfg = named[i].cfg;
         f.names[i] = named[i].name;

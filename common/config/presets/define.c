@@ -478,24 +478,48 @@ static enum status add_vector(const struct writer *w, const struct retrieve_cfg 
     return add(w, (struct entry){TEXT(w, "%s/vector", name), "scale", options, .of = of});
 }
 
+/* The names of the task's blocks begin with `own`. */
+static enum status add_score(const struct writer *w, size_t task, const char *own,
+                             const char *bias)
+{
+    const char *score = TEXT(w, "%s/score", own),
+               *dot = bias ? TEXT(w, "%s/dot", own) : score;
+    const struct list_cfg vectors =
+        NAMES(w, TEXT(w, "%s/user/vector", own), "retrieve/item/vector");
+    TRY(add(w, (struct entry){dot, "dot", .of = vectors}));
+    if (bias) TRY(add(w, (struct entry){score, "add", .of = NAMES(w, dot, bias)}));
+    w->out->outputs[task] = NAMES(w, score);
+    return ST_OK;
+}
+
+/* A later retrieval task has a user's vector of its own, and adds its biases to the first task's. */
+static enum status add_later_retrieval(struct writer w, size_t task)
+{
+    const struct retrieve_cfg *first = &w.tasks[w.n_tasks].retrieve,
+                              *r = &w.tasks[task].retrieve;
+    const char *own = TEXT(&w, "retrieve/%s", w.tasks[task].name);
+    const char *bias = r->bias ? TEXT(&w, "%s/bias", own) : NULL;
+    TRY(add_vector(&w, r, SIDE_USER, TEXT(&w, "%s/user", own)));
+    if (bias)
+        TRY(add(&w,
+                (struct entry){bias, "add",
+                               .of = NAMES(&w, first->bias_feature, r->bias_feature)}));
+    return add_score(&w, task, own, bias);
+}
+
 /* Covington et al. 2016 and Yi et al. 2019. Its blocks come before those of the type, whose names
  * could hide a feature. model/blocks/retrieval.c finds the sides by the form of the score. */
-static enum status add_retrieval(struct writer w, const struct retrieve_cfg *r)
+static enum status add_retrieval(struct writer w, size_t n_all_tasks)
 {
+    const struct retrieve_cfg *r = &w.tasks[w.n_tasks].retrieve;
     struct definition *d = w.out;
     if (r->at.file) w.at = r->at;
     d->retrieval.first = d->n_blocks;
     TRY(add_vector(&w, r, SIDE_USER, "retrieve/user"));
     TRY(add_vector(&w, r, SIDE_ITEM, "retrieve/item"));
-    const char *dot = r->bias ? "retrieve/dot" : "retrieve/score";
-    TRY(add(&w, (struct entry){
-                    dot, "dot",
-                    .of = NAMES(&w, "retrieve/user/vector", "retrieve/item/vector")}));
-    if (r->bias)
-        TRY(add(&w, (struct entry){"retrieve/score", "add",
-                                   .of = NAMES(&w, dot, r->bias_feature)}));
+    TRY(add_score(&w, w.n_tasks, "retrieve", r->bias_feature));
+    for (size_t k = w.n_tasks + 1; k < n_all_tasks; k++) TRY(add_later_retrieval(w, k));
     d->retrieval.end = d->n_blocks;
-    d->outputs[w.n_tasks] = NAMES(&w, "retrieve/score");
     return ST_OK;
 }
 
@@ -546,7 +570,7 @@ enum status preset_define(struct arena *a, const struct model_cfg *model,
     TRY(arena_status(a, "the model's blocks", err));
     if (preset_reads_blocks(model, tasks, n_tasks))
         for (size_t i = 0; i < model->n_blocks; i++) TRY(push(&w, model->blocks[i]));
-    if (n_ranking < n_tasks) TRY(add_retrieval(w, &tasks[n_ranking].retrieve));
+    if (n_ranking < n_tasks) TRY(add_retrieval(w, n_tasks));
     if (n_ranking > 0)
         TRY(presets[model->type](&w));
     else

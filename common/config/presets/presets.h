@@ -34,7 +34,8 @@ enum status preset_define(struct arena *a, const struct model_cfg *model,
 /* How many of the tasks are ranking tasks. They come first. */
 static inline size_t preset_ranking_tasks(const struct task_cfg *tasks, size_t n_tasks)
 {
-    return n_tasks - (n_tasks > 0 && tasks[n_tasks - 1].retrieve.given);
+    while (n_tasks > 0 && tasks[n_tasks - 1].retrieve.given) n_tasks--;
+    return n_tasks;
 }
 
 /* Appends a definition as YAML that gives the same model (print/print.c). */

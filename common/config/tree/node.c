@@ -54,7 +54,8 @@ static bool grow(struct arena *a, struct node *to)
     if (to->n < to->capacity) return true;
     size_t capacity = to->capacity ? 2 * to->capacity : 4;
     struct node **items = arena_take(a, capacity, sizeof *items);
-    struct node **keys = to->kind == NODE_MAP ? arena_take(a, capacity, sizeof *keys) : NULL;
+    struct node **keys =
+        to->kind == NODE_MAP ? arena_take(a, capacity, sizeof *keys) : NULL;
     if (!items || (to->kind == NODE_MAP && !keys)) return false;
     if (to->n) memcpy(items, to->items, to->n * sizeof *items);
     if (to->n && keys) memcpy(keys, to->keys, to->n * sizeof *keys);
@@ -148,6 +149,18 @@ const char *node_describe(const struct node *node, char *out, size_t size)
     if (node->kind == NODE_LIST) return "a list";
     if (node_is_null(node)) return "null";
     const char *mark = strlen(node->text) > 60 ? "..." : "";
-    snprintf(out, size, "%s'%.60s%s'", node->plain ? "" : "the string ", node->text, mark);
+    snprintf(out, size, "%s'%.60s%s'", node->plain ? "" : "the string ", node->text,
+             mark);
     return out;
+}
+
+bool node_equal(const struct node *a, const struct node *b)
+{
+    if (!b || a->kind != b->kind || a->n != b->n) return false;
+    if (a->kind == NODE_SCALAR) return !strcmp(a->text, b->text);
+    for (size_t i = 0; i < a->n; i++) {
+        if (a->kind == NODE_MAP && !node_equal(a->keys[i], b->keys[i])) return false;
+        if (!node_equal(a->items[i], b->items[i])) return false;
+    }
+    return true;
 }

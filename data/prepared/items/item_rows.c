@@ -246,6 +246,7 @@ static enum status fill(struct item_rows *r, const struct catalogue *c,
     ARENA_ARRAY(&r->arena, r->drawable, n);
     ARENA_ARRAY(&r->arena, r->cumulative, n);
     ARENA_ARRAY(&r->arena, r->pool.log_q, n);
+    ARENA_ARRAY(&r->arena, r->pool.trend, n);
     ARENA_ARRAY(&r->arena, r->pool.places, n);
     TRY(arena_status(&r->arena, WHAT, err));
     TRY(record_open(s, fit, 1, &r->record, err));

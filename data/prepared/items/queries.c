@@ -155,8 +155,7 @@ static enum status find_in_slice(void *finder, const struct page_slice *s,
     const struct schema *schema = f->layout->schema;
     const struct pool_source *pool = &f->spec->items->pool;
     const struct column *columns = s->page->columns;
-    const struct column *labels =
-        &columns[f->layout->labels + schema->settings->n_ranking_tasks];
+    const struct column *labels = &columns[f->layout->labels + f->spec->task];
     const struct column *items =
         &columns[layout_column(f->layout, schema->plan->ids[pool->id])];
     const struct row_choice *choice = f->spec->choice;

@@ -20,6 +20,7 @@ struct row_choice {
 /* All is borrowed. */
 struct queries_spec {
     const struct dataset *data;
+    size_t task; /* whose positive rows count, among all tasks */
     const struct fit *fit;
     const struct catalogue *catalogue;
     const struct item_rows *items;

@@ -61,7 +61,7 @@ struct batch_buffer {
     struct batch_buffer *items; /* of the pool, or NULL; its own tables stay empty */
     struct batch_pool pool;
     uint32_t *row_item;
-    float *log_q;
+    float *row_trend, *log_q;
 };
 
 static const struct schema_feature *id_feature(const struct schema *s, size_t id)
@@ -186,6 +186,7 @@ enum status batch_buffer_add_pool(struct batch_buffer *b, size_t n, struct error
     TRY(create_buffer(b->schema, n, &b->items, err));
     b->items->batch.tables = b->tables;
     b->pool.row_item = ARENA_ARRAY(&b->arena, b->row_item, b->max_rows);
+    b->pool.row_trend = ARENA_ARRAY(&b->arena, b->row_trend, b->max_rows);
     b->pool.log_q = ARENA_ARRAY(&b->arena, b->log_q, n);
     b->batch.pool = &b->pool;
     return arena_status(&b->arena, "batch", err);
@@ -310,11 +311,12 @@ static void describe_pool(const struct builder *b, struct batch_buffer *to)
     to->pool.items = to->items->batch;
     to->pool.item = rows->drawn;
     for (size_t j = 0; j < to->items->max_rows; j++)
-        to->log_q[j] = source->log_q[rows->drawn[j]];
+        to->log_q[j] = source->log_q[rows->drawn[j]] + source->trend[rows->drawn[j]];
     for (size_t r = 0; r < rows->n; r++) {
         uint64_t key;
         memcpy(&key, b->rows.own[r] + b->rows.record->id_word[source->id], sizeof key);
-        to->row_item[r] = pool_source_place(source, key);
+        uint32_t place = to->row_item[r] = pool_source_place(source, key);
+        to->row_trend[r] = place == SET_NONE ? 0 : source->trend[place];
     }
 }
 

@@ -42,7 +42,7 @@ struct pool_source {
     size_t id;                 /* the id feature that names an item */
     struct key_set keys;       /* of that feature ... */
     uint32_t *places;          /* ... and the item of each */
-    float *log_q;              /* by place, as in struct batch_pool */
+    float *log_q, *trend; /* by place: log(M q), and the trend of struct batch_pool */
 };
 
 /* The place of the item with this key, or SET_NONE. */

@@ -215,7 +215,8 @@ enum status loaded_catalogue_check(const struct mtps_model *m, struct error *err
                   "the model cannot recommend, because it has no catalogue");
         return error_hint(err, ST_USAGE, "export a checkpoint that training has written");
     }
-    if (m->outputs.index[m->outputs.n - 1] == s->n_ranking_tasks) return ST_OK;
+    for (size_t i = 0; i < m->outputs.n; i++)
+        if (m->outputs.index[i] == s->n_ranking_tasks) return ST_OK;
     return error_set(
         err, ST_USAGE,
         "this version cannot recommend, because the new task %s is not fit to "

@@ -340,17 +340,24 @@ static enum status write_list(const struct job *j, struct mtps_recommendations *
 
 /* ---- a request ---- */
 
-/* The retrieval task is the last one. */
+/* The output of the first retrieval task, by which the catalogue is searched. */
+static size_t searching_output(const struct mtps_model *m)
+{
+    size_t i = 0;
+    while (m->outputs.index[i] != m->settings->n_ranking_tasks) i++;
+    return i;
+}
+
 static enum status choose_score(struct job *j)
 {
     const struct mtps_model *m = j->s->model;
     const char *name = j->query->by;
     j->width = mtps_n_scores(m);
-    j->by = m->outputs.n - 1;
+    j->by = searching_output(m);
     if (name || m->settings->ranking.scores.n)
         TRY(choice_of_score(m, name ? raw_text_of(name) : (struct text){0}, &j->by,
                             j->err));
-    j->keeps_order = j->by == m->outputs.n - 1;
+    j->keeps_order = j->by == searching_output(m);
     return named_check_params(m, j->query->params, j->err);
 }
 

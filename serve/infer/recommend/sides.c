@@ -149,7 +149,7 @@ enum status sides_run_chunk(struct mtps_scorer *s, enum model_side side, float *
     TRY(embeddings_look_up(&s->embeddings, &b, err));
     if (m->settings->retrieve) {
         float biases[CHUNK_ROWS];
-        infer_side(m->infer, &b.batch, &b.rows, side, s->work, vectors, biases);
+        infer_side(m->infer, &b.batch, &b.rows, side, 0, s->work, vectors, biases);
         append_numbers(vectors, s->chunk.n_rows, model_retrieval_width(m->model),
                        side == SIDE_ITEM ? biases : NULL);
     } else {

@@ -415,9 +415,9 @@ static void each_side_alone_gives_the_score(UNUSED void **state)
     assert_int_equal(infer_create(t->model, t->params, &f, NULL), ST_OK);
     assert_int_equal(infer_work_create(f, ROWS, &w, NULL), ST_OK);
     infer_forward(f, &t->batch, &rows, w, t->logits);
-    infer_side(f, &(struct batch){.n_rows = ROWS, .ids = of_user}, &rows, SIDE_USER, w,
+    infer_side(f, &(struct batch){.n_rows = ROWS, .ids = of_user}, &rows, SIDE_USER, 0, w,
                u[0], NULL);
-    infer_side(f, &items, &rows, SIDE_ITEM, w, v[0], bias);
+    infer_side(f, &items, &rows, SIDE_ITEM, 0, w, v[0], bias);
     for (size_t r = 0; r < ROWS; r++) {
         double score = bias[r];
         for (size_t j = 0; j < WIDTH; j++) score += (double)u[r][j] * (double)v[r][j];

@@ -1,0 +1,17 @@
+/* Gives the items of a session their trends (data/prepared/retrieval/trends.h). They describe the
+ * rows that are being learnt, so they are found again after a resume, and nothing stores them. */
+#ifndef MTPS_WORKER_SESSION_SESSION_TRENDS_H
+#define MTPS_WORKER_SESSION_SESSION_TRENDS_H
+
+#include "worker/session/session.h"
+
+/* Both are collective, and come after session_renew_items(). A model without the items' biases
+ * gets no trends. */
+
+/* Takes them from the training rows of a finished log. */
+enum status session_trends_of_log(struct session *s, struct error *err) MUST_USE;
+/* Takes them from the rows of a pass. */
+enum status session_trends_of_pass(struct session *s, const struct dataset *pass,
+                                   struct error *err) MUST_USE;
+
+#endif
