@@ -4,11 +4,14 @@ mtps_library(init
     guess.c guess_tools.c
     columns/guess_bad_values.c columns/guess_boolean.c columns/guess_kind.c columns/guess_label.c
     columns/guess_label_values.c columns/guess_leak.c columns/guess_names.c columns/guess_profile.c
-    columns/guess_split.c columns/guess_tally.c columns/guess_task.c
+    columns/guess_split.c columns/guess_tally.c columns/guess_task.c columns/guess_vocabulary.c
+    columns/guess_words.c
     import/easyrec.c import/easyrec_expand.c import/easyrec_features.c import/easyrec_model.c
     import/easyrec_train.c import/easyrec_unsupported.c import/paddlerec.c import/paddlerec_data.c
     import/paddlerec_kind.c import/paddlerec_layout.c import/paddlerec_model.c import/prototext.c
     retrieval/guess_recipe.c retrieval/guess_roles.c
+    log/event_table.c log/log_behaviours.c log/log_context.c log/log_holdout.c log/log_ids.c
+    log/log_measure.c log/log_order.c log/log_patterns.c
     sniff/guess_head.c sniff/guess_joins.c sniff/guess_json.c sniff/guess_layout.c sniff/guess_lines.c
     sniff/guess_locale.c sniff/guess_sparse.c sniff/guess_table.c sniff/guess_title_lines.c
     tune/guess_bin_edges.c tune/guess_search.c tune/guess_trial_runner.c

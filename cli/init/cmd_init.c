@@ -1,4 +1,5 @@
 /* mtps init: a first configuration from data that nobody has described yet. */
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,7 +27,7 @@ struct argument_list {
 struct args {
     struct common_args common;
     struct argument_list files, eval, labels, joins, columns, ids;
-    const char *output, *paddlerec, *easyrec, *command, *user, *item;
+    const char *output, *paddlerec, *easyrec, *command, *user, *item, *session, *time, *event, *goal;
     uint64_t rows;
     bool force, each_class, quick;
 };
@@ -42,9 +43,10 @@ static enum status check_options(struct cli_parser *p)
     if (!a->files.n && a->command) a->files.v[a->files.n++] = SOURCE_STREAM;
     if (!a->files.n && !a->paddlerec && !a->easyrec)
         return cli_refuse(p, "no training data: give the files with --data FILE...");
-    if ((a->user || a->item) && (a->labels.n || a->each_class || a->paddlerec || a->easyrec))
-        return cli_refuse(p, "--user and --item draft retrieval from all rows, so they cannot be used with "
-                             "labels or an imported model; add a `label` to the draft instead");
+    bool asks_retrieval = a->user || a->item || a->session || a->time || a->event || a->goal;
+    if (asks_retrieval && (a->labels.n || a->each_class || a->paddlerec || a->easyrec))
+        return cli_refuse(p, "--user, --item, --session, --time, --event and --goal draft retrieval, so they cannot "
+                             "be used with labels or an imported model; add a `label` to the draft instead");
     return ST_OK;
 }
 
@@ -64,6 +66,13 @@ static const struct cli_option options[] = {
      .help = "draft a retrieval task, with this column as the user (default: detected in a log without labels)"},
     {"item", 0, "COL", AS_TEXT(item),
      .help = "draft a retrieval task, with this column as the item (default: detected in a log without labels)"},
+    {"session", 0, "COL", AS_TEXT(session), .help = "for retrieval, the column of the session or basket (default: detected)"},
+    {"time", 0, "COL", AS_TEXT(time),
+     .help = "for retrieval, the column with the time or position of an event (default: detected)"},
+    {"event", 0, "COL", AS_TEXT(event),
+     .help = "for retrieval, the column with the kind of event, such as view or purchase (default: detected)"},
+    {"goal", 0, "VALUE", AS_TEXT(goal),
+     .help = "for retrieval, the kind of event that matters most (default: purchases, or the nearest to them)"},
     {"eval", 0, "FILE...", AS_LIST(eval.v, eval.n, VALUES), .address = true, .several = true,
      .help = "evaluation files (default: hold out a part of --data)"},
     {"join", 0, "FILE:KEY...", AS_LIST(joins.v, joins.n, VALUES), .address = true, .several = true,
@@ -101,6 +110,12 @@ static const struct cli_syntax command_line = {
 
 /* ---- the first lines of the draft ---- */
 
+/* A log of events is read to its end. */
+static unsigned long long rows_read(const struct guess *g)
+{
+    return g->retrieval ? (unsigned long long)g->retrieval->log.rows : g->rows_seen;
+}
+
 static enum status write_top(struct guess *g, const struct args *a,
                              struct error *err)
 {
@@ -111,7 +126,7 @@ static enum status write_top(struct guess *g, const struct args *a,
     else
         g->origin = arena_printf(
             g->arena, "Drafted by mtps init from %s%llu rows of %s%s%s.",
-            g->whole ? "all " : "the first ", (unsigned long long)g->rows_seen,
+            g->whole || g->retrieval ? "all " : "the first ", rows_read(g),
             g->data.train.files.v[0], a->paddlerec ? " and from " : "",
             a->paddlerec ? a->paddlerec : "");
     g->command =
@@ -159,12 +174,45 @@ static enum status write_output(const struct args *a, const char *text,
     return ST_OK;
 }
 
+/* A column of the event with a few values may hold its kind, though nothing shows that. */
+static void suggest_event(const struct guess_retrieval *r)
+{
+    for (size_t i = 0; i < r->event_context.n; i++) {
+        const struct guess_column *c = r->event_context.v[i];
+        if (c->distinct > GUESS_BEHAVIOURS) continue;
+        log_line(LOG_INFO, "init", "all events count alike; if '%s' tells their kinds apart, such as views and purchases, "
+                 "name it with --event", c->name);
+        return;
+    }
+}
+
+static void tell_of_log(const struct guess_retrieval *r)
+{
+    log_line(LOG_INFO, "init", "the draft has a retrieval task, with '%s' as the user and '%s' as the item",
+             r->user.column->name, r->item.column->name);
+    if (r->session.column)
+        log_line(LOG_INFO, "init", "'%s' is the session, because %s", r->session.column->name, r->session.why);
+    if (r->time.column)
+        log_line(LOG_INFO, "init", "'%s' orders the events, because %s", r->time.column->name, r->time.why);
+    else
+        log_line(LOG_INFO, "init", "no column orders a user's events; if one does, name it with --time COLUMN");
+    if (r->goal)
+        log_line(LOG_INFO, "init", "'%s' is the kind of event, and the goal is '%s', because %s",
+                 r->event.column->name, r->goal->value, r->goal_why);
+    else
+        suggest_event(r);
+    if (!guess_is_short_lived(&r->log)) return;
+    bool in_hours = r->log.lifetime >= 2 * 3600;
+    log_line(LOG_INFO, "init",
+             "items are short-lived: the item of a typical event is about %.0f %s old, so a model that is "
+             "trained once is soon out of date; keep it learning with mtps train --follow (docs/follow.md)",
+             in_hours ? r->log.lifetime / 3600 : fmax(2, r->log.lifetime / 60), in_hours ? "hours" : "minutes");
+}
+
 static void tell(const struct args *a, const struct guess *g)
 {
     size_t n_left_out = 0;
-    if (g->retrieval)
-        log_line(LOG_INFO, "init", "the draft has a retrieval task, with '%s' as the user and '%s' as the item",
-                 g->retrieval->user.column->name, g->retrieval->item.column->name);
+    if (g->retrieval) tell_of_log(g->retrieval);
     for (size_t k = 0; k < g->n_tasks && g->picked; k++)
         log_line(LOG_INFO, "init",
                  "no --label was given: using '%s' as a label because it is %s",
@@ -183,7 +231,7 @@ static void tell(const struct args *a, const struct guess *g)
                  "to get final metrics", g->split_note);
     log_line(LOG_INFO, "init",
              "inspected %llu rows: %zu columns (%zu dropped), %zu task%s%s%s",
-             (unsigned long long)g->rows_seen, g->n_columns, n_left_out, g->n_tasks,
+             rows_read(g), g->n_columns, n_left_out, g->n_tasks,
              g->n_tasks == 1 ? "" : "s", a->output ? "; wrote " : "",
              a->output ? a->output : "");
 }
@@ -214,6 +262,10 @@ static enum status run(const struct args *a, struct error *err)
                               .command = a->command,
                               .user = a->user,
                               .item = a->item,
+                              .session = a->session,
+                              .time = a->time,
+                              .event = a->event,
+                              .goal = a->goal,
                               .may_retrieve = !a->paddlerec && !a->easyrec,
                               .rows = a->rows,
                               .each_class = a->each_class};

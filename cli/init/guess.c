@@ -102,8 +102,6 @@ static enum status mark_ids(struct guess *g, const struct guess_request *q, stru
 static enum status read_retrieval(struct guess *g, const struct guess_request *q,
                                   struct error *err)
 {
-    TRY(mark_ids(g, q, err));
-    TRY(guess_roles(g, q, err));
     TRY(guess_split(g, err));
     TRY(guess_bad_values(g, q->rows, err));
     guess_retrieval_plan(g);
@@ -115,9 +113,10 @@ static enum status read_all(struct guess *g, const struct guess_request *q,
 {
     TRY(guess_layout(g, q, err));
     TRY(guess_profile(g, q->rows, err));
-    if (guess_wants_retrieval(g, q)) return read_retrieval(g, q, err);
-    TRY(guess_tasks(g, q, err));
     TRY(mark_ids(g, q, err));
+    TRY(guess_roles(g, q, err));
+    if (g->retrieval) return read_retrieval(g, q, err);
+    TRY(guess_tasks(g, q, err));
     TRY(guess_kinds(g, err));
     TRY(guess_leaks(g, q->rows, err));
     TRY(guess_drop_constant(g, q->keep_constant, err));

@@ -24,7 +24,8 @@ struct guess_request {
     struct list_cfg columns; /* names, for files without a header line; may be empty */
     struct list_cfg ids;     /* columns that are ids, whatever they look like; may be empty */
     const char *command;     /* prints the rows (data.command, as one text); NULL: none */
-    const char *user, *item; /* columns; either asks for retrieval. NULL: not named */
+    /* Columns of a log of events, and a value of `event`. Each asks for retrieval; NULL: not named. */
+    const char *user, *item, *session, *time, *event, *goal;
     bool may_retrieve;       /* a log without labels gets a retrieval task */
     uint64_t rows;           /* 0: GUESS_ROWS */
     bool each_class;    /* a label of several texts is a task each */

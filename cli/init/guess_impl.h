@@ -12,7 +12,7 @@
  *   guess_bad_values     columns/guess_bad_values.c   cells that do not fit their column
  *   guess_plan_default   guess.c                  a plain model
  *
- * For a log without labels, retrieval/ replaces the stages of labels and the model.
+ * For a log without labels, log/ replaces the stages of labels, and retrieval/ the model.
  *
  * Then the command calls:
  *
@@ -132,8 +132,11 @@ uint64_t guess_rows(const struct guess *g, uint64_t rows);
 
 /* ---- rows of the head, from every file in turn (guess_head.c) ---- */
 
+#define GUESS_ALL_ROWS UINT64_MAX
+
 struct guess_head {
-    uint64_t most_rows; /* shared among the files, but each file gives a minimum */
+    /* Shared among the files, but each file gives a minimum. GUESS_ALL_ROWS reads everything. */
+    uint64_t most_rows;
     const char *const *columns;
     size_t n_columns;
     enum status (*visit)(void *arg, const struct raw_row *row, struct error *err);

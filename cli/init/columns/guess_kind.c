@@ -2,6 +2,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "cli/init/columns/guess_vocabulary.h"
 #include "cli/init/guess_impl.h"
 #include "common/base/log.h"
 #include "common/base/text/raw_text.h"
@@ -304,6 +305,32 @@ static void find_group(struct guess *g)
     }
 }
 
+/* A session's id never comes again, so its embedding would be of no use. Columns with such a name
+ * may also hold a few categories or an amount, or number a user's visits. */
+static bool is_session(const struct guess *g, const struct guess_column *c)
+{
+    enum { FEWEST_SESSIONS = 50, MOST_ROWS = 500 };
+    const struct guess_profile *p = c->profile;
+    const struct guess_column *user = g->group ? guess_find(g, g->group) : NULL;
+    if (!name_says(c->name, ROLE_SESSION) || c->said != SAID_NOTHING || c->join || c->read) return false;
+    if (c->kind != GUESS_ID && c->kind != GUESS_OUT) return false;
+    if (guess_is_number(p) && (p->whole < p->numbers || guess_is_skewed(p))) return false;
+    if (p->tally.n < FEWEST_SESSIONS || p->values > MOST_ROWS * p->tally.n) return false;
+    return !user || p->tally.n >= user->profile->tally.n;
+}
+
+static void find_session(struct guess *g)
+{
+    for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
+        if (!is_session(g, c)) continue;
+        const struct guess_profile *p = c->profile;
+        bool is_group = 2 * (p->tally.n + p->tally.n_more) <= p->values && all(p->present, p->rows);
+        if (is_group) g->group = c->name;
+        if (is_group || c->kind == GUESS_ID)
+            guess_leave_out(c, "the id of a session or basket, which does not come again");
+    }
+}
+
 /* A time that some rows lack is one of something that happened later, if at all. */
 static bool is_of_all_rows(const struct guess_column *c)
 {
@@ -322,9 +349,6 @@ static int time_rank(const struct guess_column *c)
 static void find_time(struct guess *g)
 {
     struct guess_column *best = NULL;
-    /* The day on which an item was made does not order a user's history. */
-    for (struct guess_column *c = g->columns; g->retrieval && c < g->columns + g->n_columns; c++)
-        if (c->join && c->kind == GUESS_TIME) guess_leave_out(c, "a time in a side table");
     for (size_t i = 0; i < g->n_columns; i++)
         if (time_rank(&g->columns[i]) > (best ? time_rank(best) : 0))
             best = &g->columns[i];
@@ -388,7 +412,9 @@ enum status guess_kinds(struct guess *g, struct error *err)
     for (size_t i = 0; i < g->n_columns; i++) TRY(decide(g, &g->columns[i]));
     if (g->data.train.format == SOURCE_LIBSVM) g->sparse = !is_full(g);
     for (size_t i = 0; i < g->n_columns; i++) TRY(take_tokens(g, &g->columns[i], err));
+    if (g->retrieval) return ST_OK; /* guess_roles() has found the group and the time. */
     find_group(g);
+    find_session(g);
     find_time(g);
     return ST_OK;
 }

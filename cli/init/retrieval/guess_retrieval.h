@@ -18,20 +18,20 @@ struct guess_columns {
 
 /* ---- kinds of events ---- */
 
-enum { GUESS_BEHAVIOURS = 12 }; /* a column with more values holds no kinds of events */
+enum { GUESS_BEHAVIOURS = 16 }; /* a column with more values holds no kinds of events */
 
 /* One value of the event column, such as "cart". */
 struct guess_behaviour {
     const char *value; /* as the log writes it */
     const char *test;  /* an expression that is true for its rows */
     const char *name;  /* valid for a task; no column or other behaviour has it */
-    double rows;       /* among the training rows */
+    double rows;       /* among the rows of --data */
     bool is_positive;  /* false for dislikes, removals, refunds and mere impressions */
     /* Whether lists should leave out an item after this event. It is false if users often go
      * on to a behaviour that matters more, or if items repeat. */
     bool makes_seen;
-    /* after[k] is the share of this behaviour's rows whose user had the same item in an
-     * earlier row of behaviour k. */
+    /* after[k] is the share of this behaviour's rows whose user had the same item in a
+     * strictly earlier row of behaviour k. */
     double after[GUESS_BEHAVIOURS];
 };
 
@@ -54,8 +54,9 @@ struct guess_log {
     bool is_interleaved;
     /* The share of rows whose user had the same item in an earlier row of any kind. */
     double repeat_share;
-    /* The median age in seconds of an item, since its first row, over the newer rows. It is
-     * INFINITY without a real time, and if the log is too short to show the end of items. */
+    /* The median age in seconds of an item over the newer rows, counted from the time by which it
+     * had a tenth of its earlier rows. It is INFINITY without a real time, and if the items of the
+     * newer rows are mostly those of the log's beginning. */
     double lifetime;
 };
 
@@ -91,7 +92,7 @@ struct guess_retrieval {
     const char *seen;
 
     /* Id columns of the log. They are GUESS_OUT, so that they are no features until the recipe
-     * sets their kind to GUESS_ID. */
+     * sets their kind to GUESS_ID. The context of an event may be known only after the event. */
     struct guess_columns user_context;  /* few values, constant in a session: a device */
     struct guess_columns event_context; /* few values, changing with events: a referrer */
     struct guess_columns item_columns;  /* constant for an item: a category */
@@ -117,11 +118,9 @@ static inline bool guess_is_short_lived(const struct guess_log *log)
 
 /* ---- guess_roles.c ---- */
 
-/* Whether the request names a user or an item, or else the log has nothing like a label. It needs
- * the profiles. */
-bool guess_wants_retrieval(const struct guess *g, const struct guess_request *q);
-/* Decides the kinds of the columns, and sets g->retrieval and its task. ST_USAGE if the user's or
- * the item's column is not clear. */
+/* Sets g->retrieval and its task if the request asks for retrieval, or if the data are a log of
+ * events without a label. It then also decides the kinds of the columns, and which rows to hold
+ * out. Otherwise it changes nothing. It needs the profiles. ST_USAGE if a role is not clear. */
 enum status guess_roles(struct guess *g, const struct guess_request *q,
                         struct error *err) MUST_USE;
 

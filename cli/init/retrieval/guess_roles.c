@@ -1,96 +1,215 @@
-/* Finds the user, the item, the order of events and the table of items in a log without labels. */
+/* Decides whether the data are a log of events, and runs the stages that understand one. */
 #include <string.h>
 
+#include "cli/init/columns/guess_boolean.h"
 #include "cli/init/guess_impl.h"
+#include "cli/init/log/log_reading.h"
 #include "cli/init/retrieval/guess_retrieval.h"
 
-/* ---- positions ---- */
+/* ---- labels ---- */
 
-/* Whether the column numbers a user's events. An `order` that is mostly 0 or 1 is a purchase. */
-static bool is_position(const struct guess_column *c)
+static bool asks_for_retrieval(const struct guess_request *q)
 {
-    enum { FEWEST_POSITIONS = 5 };
-    const struct guess_profile *p = c->profile;
-    bool is_whole = p->whole == p->rows && p->low >= 0;
-    bool is_spread = p->tally.n >= FEWEST_POSITIONS && p->usual_mean > 2;
-    return guess_hints(c->name) & HINT_POSITION && is_whole && is_spread;
+    return q->user || q->item || q->session || q->time || q->event || q->goal;
 }
 
-static bool has_hint(const struct guess *g, unsigned hint)
+static bool has_name_of(const struct guess *g, enum column_role role)
 {
     for (size_t i = 0; i < g->n_own; i++)
-        if (guess_hints(g->columns[i].name) & hint) return true;
+        if (name_says(g->columns[i].name, role)) return true;
     return false;
 }
 
-bool guess_wants_retrieval(const struct guess *g, const struct guess_request *q)
+/* An `order` that is mostly 0 or 1 is a purchase, and not a position or a basket. */
+static bool has_many_numbers(const struct guess_column *c)
 {
-    if (q->user || q->item) return true;
-    if (!q->may_retrieve || q->labels.n || source_is_sparse(g->data.train.format))
-        return false;
-    bool named = has_hint(g, HINT_USER) && has_hint(g, HINT_ITEM);
-    /* In such a log, a side table describes users or items. In any other, it may hold the label. */
-    for (size_t i = 0; i < g->n_columns; i++) {
-        const struct guess_column *c = &g->columns[i];
-        bool is_attribute =
-            named && i >= g->n_own && !(guess_hints(c->name) & HINT_OUTCOME);
-        if (guess_may_be_label(c) && !is_attribute && !(named && is_position(c)))
-            return false;
-    }
-    return true;
+    enum { FEWEST_POSITIONS = 5 };
+    const struct guess_profile *p = c->profile;
+    return p->whole == p->rows && p->low >= 0 && p->tally.n >= FEWEST_POSITIONS &&
+           p->usual_mean > 2;
 }
 
-/* ---- the user and the item ---- */
-
-static enum status take_asked(struct guess *g, const char *option, const char *name,
-                              struct guess_role *role, struct error *err)
+/* Whether a column is a label, whatever the others turn out to be. */
+static bool has_sure_label(const struct guess *g)
 {
-    if (!name) return ST_OK;
-    struct guess_column *c = guess_find(g, name);
-    if (!c || c >= g->columns + g->n_own) {
-        error_set(err, ST_USAGE, "%s: the log has no column '%s'", option, name);
-        return c ? error_hint(err, ST_USAGE,
-                              "name a column of --data, not of a side table")
-                 : raw_columns_tell(g->found, g->cause, err);
+    bool is_named_log = has_name_of(g, ROLE_ITEM) &&
+                        (has_name_of(g, ROLE_USER) || has_name_of(g, ROLE_SESSION));
+    for (size_t i = 0; i < g->n_columns; i++) {
+        const struct guess_column *c = &g->columns[i];
+        unsigned hints = guess_hints(c->name);
+        if (!guess_may_be_label(c) ||
+            (is_named_log && hints & HINT_POSITION && has_many_numbers(c)))
+            continue;
+        /* In such a log, a side table describes users or items. In any other, it may hold the label. */
+        if (i >= g->n_own ? !is_named_log || hints & HINT_OUTCOME
+                          : hints & (HINT_OUTCOME | HINT_AMOUNT))
+            return true;
     }
-    *role = (struct guess_role){c, guess_print(g, "%s names it", option)};
+    return false;
+}
+
+static bool has_two_values(const struct guess_column *c)
+{
+    size_t two[2];
+    return guess_may_be_label(c) && guess_two_values(c->profile, two);
+}
+
+/* Whether the column's two values are words such as yes and no, or clicked and not_clicked. */
+static bool says_yes_and_no(const struct guess_profile *p)
+{
+    char words[2][BOOLEAN_TEXT];
+    size_t two[2];
+    if (guess_is_number(p) || !guess_two_values(p, two)) return false;
+    for (size_t i = 0; i < 2; i++)
+        if (!boolean_fold((struct text){p->texts[two[i]], strlen(p->texts[two[i]])},
+                          words[i]))
+            return false;
+    return boolean_of_pair(words[0], words[1]) < 2;
+}
+
+static bool reads_as_label(const struct guess_column *c)
+{
+    return guess_is_number(c->profile) || says_yes_and_no(c->profile);
+}
+
+static bool holds_kinds(const struct guess_column *c)
+{
+    return name_says(c->name, ROLE_EVENT) ||
+           interest_of(c->profile->texts[0]) != INTEREST_UNKNOWN;
+}
+
+/* Whether a column with two values has another use in the log than that of a label. */
+static bool is_explained(struct log_reading *l, struct guess_column *column)
+{
+    const struct event_column *c = event_table_find(&l->table, column);
+    bool is_category = guess_hints(column->name) & HINT_KEY;
+    if (!c || !l->user.c || !l->item.c) return false;
+    if (c == l->event.c) return !says_yes_and_no(column->profile);
+    if (log_has_role(l, c) || log_is_position(l, c) || name_tells_repeat(column->name))
+        return true;
+    if (reads_as_label(column) ? is_category && l->event.c : is_category || l->event.c)
+        return true;
+    return log_is_attribute(l, c);
+}
+
+/* Sets whether a column with two values is the label. ST_USAGE if it may be one, or not. */
+static enum status find_label(struct log_reading *l, bool *found, struct error *err)
+{
+    const struct guess_column *unclear = NULL;
+    *found = false;
+    for (struct guess_column *c = l->g->columns; c < l->g->columns + l->g->n_own; c++) {
+        if (!has_two_values(c) || is_explained(l, c)) continue;
+        bool has_ids = l->user.c && l->item.c;
+        *found |= reads_as_label(c) || !(has_ids || holds_kinds(c));
+        if (has_ids) unclear = c;
+    }
+    if (*found || !unclear) return ST_OK;
+    error_set(
+        err, ST_USAGE,
+        "column '%s' has two values, and it is unclear whether they are a label or kinds of events",
+        unclear->name);
+    return error_hint(
+        err, ST_USAGE,
+        "give --label '%s == \"%s\"' for a label, --event %s for kinds of events, or --user %s for neither",
+        unclear->name, unclear->profile->texts[0], unclear->name,
+        l->user.c->column->name);
+}
+
+/* ---- roles ---- */
+
+static enum status take_asked(struct log_reading *l, const char *option, const char *name,
+                              struct log_role *role, struct error *err)
+{
+    struct guess *g = l->g;
+    if (!name) return ST_OK;
+    struct guess_column *column = guess_find(g, name);
+    if (!column || column >= g->columns + g->n_own) {
+        error_set(err, ST_USAGE, "%s: the log has no column '%s'", option, name);
+        return column ? error_hint(err, ST_USAGE,
+                                   "name a column of --data, not of a side table")
+                      : raw_columns_tell(g->found, g->cause, err);
+    }
+    if (event_table_find(&l->table, column))
+        return error_set(
+            err, ST_USAGE,
+            "%s: another option also names '%s', but two roles need two columns", option,
+            name);
+    event_table_add(&l->table, column);
+    *role = (struct log_role){event_table_find(&l->table, column),
+                              guess_print(g, "%s names it", option)};
     return ST_OK;
 }
 
-static void take_by_name(struct guess *g, unsigned hint, struct guess_role *role,
-                         const struct guess_role *other)
+static bool has_name_of_role(const struct guess_column *c)
 {
-    for (struct guess_column *c = g->columns; !role->column && c < g->columns + g->n_own;
-         c++)
-        if (c != other->column && guess_hints(c->name) & hint)
-            *role = (struct guess_role){c, "its name says so"};
+    for (int role = 0; role < N_ROLES; role++)
+        if (name_says(c->name, (enum column_role)role)) return true;
+    return false;
 }
 
-/* If the log has just as many other ids as roles are open, they take them: the user first. */
-static void take_remaining(struct guess *g, struct guess_retrieval *r)
+/* The table cannot hold all columns of a wide log, so those with telling names come first. */
+static enum status choose_columns(struct log_reading *l, struct error *err)
 {
-    struct guess_column *ids[2];
-    size_t n = 0, n_open = (size_t)!r->user.column + (size_t)!r->item.column;
-    for (struct guess_column *c = g->columns; c < g->columns + g->n_own; c++) {
-        if (c->kind != GUESS_ID || c == r->user.column || c == r->item.column ||
-            is_position(c))
-            continue;
-        if (n == n_open) return;
-        ids[n++] = c;
-    }
-    if (n == 2) {
-        r->user = (struct guess_role){ids[0], "it is the first of two columns of ids"};
-        r->item = (struct guess_role){ids[1], "it is the second of two columns of ids"};
-    } else if (n == 1 && n_open == 1) {
-        *(r->user.column ? &r->item : &r->user) =
-            (struct guess_role){ids[0], "it is the only other column of ids"};
-    }
+    const struct guess_request *q = l->q;
+    struct guess *g = l->g;
+    TRY(take_asked(l, "--user", q->user, &l->user, err));
+    TRY(take_asked(l, "--item", q->item, &l->item, err));
+    TRY(take_asked(l, "--session", q->session, &l->session, err));
+    TRY(take_asked(l, "--time", q->time, &l->time, err));
+    TRY(take_asked(l, "--event", q->event, &l->event, err));
+    for (size_t i = 0; i < g->n_own && g->n_own > EVENT_COLUMNS; i++)
+        if (has_name_of_role(&g->columns[i])) event_table_add(&l->table, &g->columns[i]);
+    for (size_t i = 0; i < g->n_own; i++) event_table_add(&l->table, &g->columns[i]);
+    const struct event_column *time = l->time.c;
+    if (time && !time->is_clock && !guess_is_number(time->column->profile))
+        return error_set(
+            err, ST_USAGE,
+            "--time: column '%s' holds neither times nor numbers; docs/values.md lists the forms of times",
+            q->time);
+    return ST_OK;
 }
 
-static enum status check_role(const struct guess *g, const struct guess_role *role,
-                              const char *what, struct error *err)
+static enum status find_roles(struct log_reading *l, struct error *err)
 {
-    const struct guess_column *c = role->column;
+    /* Patterns across rows need more rows than a column's profile does. */
+    uint64_t rows = l->q->rows ? l->q->rows : 5 * (uint64_t)GUESS_ROWS;
+    TRY(choose_columns(l, err));
+    TRY(event_table_read_head(&l->table, rows, err));
+    log_find_named_ids(l);
+    log_find_clock(l);
+    log_find_positions(l);
+    if (l->time.c) TRY(event_table_sort(&l->table, l->time.c, err));
+    log_find_other_ids(l);
+    if (!l->user.c || !l->item.c) return ST_OK;
+    const struct event_column *sorted_by = l->time.c;
+    log_find_order(l);
+    if (l->time.c && l->time.c != sorted_by)
+        TRY(event_table_sort(&l->table, l->time.c, err));
+    return log_find_event(l, err);
+}
+
+static enum status ask_for_roles(const struct log_reading *l, struct error *err)
+{
+    const char *what = l->user.c ? "item" : "user";
+    if (!l->user.c && !l->item.c && asks_for_retrieval(l->q))
+        return error_set(
+            err, ST_USAGE,
+            "no column is clearly the user or the item; name them with --user COLUMN --item COLUMN");
+    if (asks_for_retrieval(l->q))
+        return error_set(err, ST_USAGE,
+                         "no column is clearly the %s; name it with --%s COLUMN", what,
+                         what);
+    error_set(
+        err, ST_USAGE,
+        "no column is clearly the %s, and none is clearly a label; name them with --user COLUMN --item COLUMN, or with --label COLUMN",
+        what);
+    return error_hint(err, ST_USAGE,
+                      "a label may also be an expression, such as --label 'rating >= 4'");
+}
+
+static enum status check_id(const struct guess *g, const struct guess_column *c,
+                            const char *what, struct error *err)
+{
     if (c->kind == GUESS_ID) return ST_OK;
     error_set(err, ST_DATA, "%s: column '%s' cannot identify the %s (%s)",
               g->data.train.files.v[0], c->name, what,
@@ -100,95 +219,70 @@ static enum status check_role(const struct guess *g, const struct guess_role *ro
                       what);
 }
 
-static enum status check_roles(const struct guess *g, const struct guess_request *q,
-                               const struct guess_retrieval *r, struct error *err)
+static struct guess_role take_id(const struct log_role *role)
 {
-    if (!r->user.column || !r->item.column) {
-        const char *what = r->user.column ? "item" : "user";
-        if (q->user || q->item)
-            return error_set(err, ST_USAGE,
-                             "no column is clearly the %s; name it with --%s COLUMN",
-                             what, what);
-        error_set(
-            err, ST_USAGE,
-            "no --label was given, no column is binary or has a typical label name such "
-            "as click or rating, and no column is clearly the %s",
-            what);
-        return error_hint(
-            err, ST_USAGE,
-            "choose the label with --label COLUMN or --label 'rating >= 4', or draft "
-            "retrieval with --user COLUMN --item COLUMN");
-    }
-    if (r->user.column == r->item.column)
-        return error_set(err, ST_USAGE,
-                         "--user and --item must name two columns, but both name '%s'",
-                         r->user.column->name);
-    TRY(check_role(g, &r->user, "user", err));
-    return check_role(g, &r->item, "item", err);
+    if (!role->c) return (struct guess_role){0};
+    role->c->column->said = SAID_TOKEN;
+    return (struct guess_role){role->c->column, role->why};
 }
 
-/* ---- the other columns ---- */
+/* ---- the whole ---- */
 
-static void find_order(struct guess *g, struct guess_retrieval *r)
+static enum status take_ids(struct log_reading *l, struct guess_retrieval *r,
+                            struct error *err)
 {
-    struct guess_column *c = g->when ? guess_find(g, g->when) : NULL;
-    for (size_t i = 0; !c && i < g->n_own; i++)
-        if (is_position(&g->columns[i]) && &g->columns[i] != r->user.column &&
-            &g->columns[i] != r->item.column)
-            c = &g->columns[i];
-    if (!c) return;
-    /* The sum makes it a plain number, which is not read as a date. */
-    bool is_date = g->when && c->time != TIME_OTHER;
-    r->order = guess_print(g, is_date ? "%s" : "%s + 0", guess_quoted(g, c->name));
-    if (!g->when)
-        guess_leave_out(c, "the position of an event, which orders the history");
+    struct guess *g = l->g;
+    r->user = take_id(&l->user);
+    r->item = take_id(&l->item);
+    r->session = take_id(&l->session);
+    r->user_is_session = l->user_is_session ||
+                         (!l->session.c && name_says(r->user.column->name, ROLE_SESSION));
+    g->group = r->session.column ? r->session.column->name : NULL;
+    TRY(guess_kinds(g, err));
+    TRY(check_id(g, r->user.column, "user", err));
+    return check_id(g, r->item.column, "item", err);
 }
 
-/* Why the column is no input, or NULL. The sides add up embeddings, so they take only ids. */
-static const char *why_unused(const struct guess_retrieval *r,
-                              const struct guess_column *c)
+static enum status describe_log(struct log_reading *l, struct error *err)
 {
-    if (!c->join) return "it may describe the event instead of the user or the item";
-    if (c->join != r->items) return "its side table is not that of the items";
-    if (c->doubt) return c->doubt;
-    if (c->kind != GUESS_ID && c->kind != GUESS_LIST)
-        return "numbers need item_side.layers";
-    return NULL;
-}
-
-static void choose_inputs(struct guess *g, struct guess_retrieval *r)
-{
-    for (size_t i = 0; i < g->data.n_joins && !r->items; i++)
-        if (!strcmp(g->data.joins[i].key.text, r->item.column->name))
-            r->items = &g->data.joins[i];
-    for (struct guess_column *c = g->columns; c < g->columns + g->n_columns; c++) {
-        c->unsure = false;
-        bool has_role = c == r->user.column || c == r->item.column || c->name == g->when;
-        if (!has_role && c->kind != GUESS_OUT && why_unused(r, c))
-            guess_leave_out(c, why_unused(r, c));
-    }
-}
-
-enum status guess_roles(struct guess *g, const struct guess_request *q, struct error *err)
-{
+    struct guess *g = l->g;
     struct guess_retrieval *r = arena_take(g->arena, 1, sizeof *r);
     g->tasks = arena_take(g->arena, 1, sizeof *g->tasks);
     if (!r || !g->tasks) return guess_no_memory(err);
     g->retrieval = r;
-    TRY(take_asked(g, "--user", q->user, &r->user, err));
-    TRY(take_asked(g, "--item", q->item, &r->item, err));
-    take_by_name(g, HINT_USER, &r->user, &r->item);
-    take_by_name(g, HINT_ITEM, &r->item, &r->user);
-    if (r->user.column) r->user.column->said = SAID_TOKEN;
-    if (r->item.column) r->item.column->said = SAID_TOKEN;
-    TRY(guess_kinds(g, err));
-    take_remaining(g, r);
-    TRY(check_roles(g, q, r, err));
-    find_order(g, r);
-    choose_inputs(g, r);
-    guess_leave_out(r->user.column, "the history stands for the user");
-    g->group = NULL;
     g->tasks[g->n_tasks++] = (struct guess_task){
         .name = "next", .loss = LOSS_SOFTMAX, .labelled = g->rows_seen};
+    TRY(take_ids(l, r, err));
+
+    TRY(event_table_read_users(&l->table, l->user.c, l->item.c, err));
+    if (l->time.c) TRY(event_table_sort(&l->table, l->time.c, err));
+    g->rows = (double)l->table.all_rows;
+    log_describe_order(l, r);
+    TRY(log_describe_behaviours(l, r, err));
+    if (r->event.column) r->event.column->read = true;
+    TRY(log_describe_columns(l, r, err));
+    TRY(log_measure(l, r, err));
+    log_hold_out(l, r);
     return ST_OK;
+}
+
+static enum status read_log(struct log_reading *l, struct error *err)
+{
+    bool has_label = false;
+    TRY(find_roles(l, err));
+    if (!asks_for_retrieval(l->q)) TRY(find_label(l, &has_label, err));
+    if (has_label) return ST_OK;
+    return l->user.c && l->item.c ? describe_log(l, err) : ask_for_roles(l, err);
+}
+
+enum status guess_roles(struct guess *g, const struct guess_request *q, struct error *err)
+{
+    bool may_be_log =
+        q->may_retrieve && !q->labels.n && !source_is_sparse(g->data.train.format);
+    if (!asks_for_retrieval(q) && (!may_be_log || has_sure_label(g))) return ST_OK;
+    struct log_reading l = {.g = g, .q = q, .table = {.g = g}};
+    enum status st = read_log(&l, err);
+    event_table_close(&l.table);
+    mem_free(l.times);
+    return st;
 }

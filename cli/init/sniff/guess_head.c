@@ -159,7 +159,8 @@ static enum status read_file(struct head_reader *r, const char **file,
 static enum status read_files(struct head_reader *r, const char **files, size_t n_files,
                               struct guess_head *h, struct error *err)
 {
-    size_t n_chosen = n_files < MAX_FILES ? n_files : MAX_FILES, next = 0;
+    bool reads_all = n_files < MAX_FILES || h->most_rows == GUESS_ALL_ROWS;
+    size_t n_chosen = reads_all ? n_files : MAX_FILES, next = 0;
     r->quota = h->most_rows / n_chosen;
     if (r->quota < LEAST_ROWS && n_chosen > 1) r->quota = LEAST_ROWS;
     for (size_t i = 0; i < n_files; i++)

@@ -279,7 +279,8 @@ bool guess_request_names(const struct guess_request *q, struct text name)
         if (is_named(q->labels.v[i], name)) return true;
     for (size_t i = 0; i < q->ids.n; i++)
         if (is_named(q->ids.v[i], name)) return true;
-    return is_named(q->user, name) || is_named(q->item, name);
+    return is_named(q->user, name) || is_named(q->item, name) || is_named(q->session, name) ||
+           is_named(q->time, name) || is_named(q->event, name);
 }
 
 /* A header has no name for the empty column after a separator that ends every line, nor

@@ -191,7 +191,9 @@ static void write_data(struct guess *g, struct buffer *b)
     if (g->group) {
         text_comment(
             b, 2,
-            "GAUC groups the rows by this column and averages the AUC of the groups.");
+            g->retrieval
+                ? "The session or basket. It groups the rows for the metrics of ranking tasks."
+                : "GAUC groups the rows by this column and averages the AUC of the groups.");
         text_entry(b, "  group: ", g->group, "\n");
     }
     suggest_counters(g, b);

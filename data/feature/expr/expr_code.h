@@ -73,6 +73,7 @@ enum expr_op {
     OP_HOUR,
     OP_WEEKDAY,
     OP_DATE,
+    OP_SECONDS,
     OP_IF,
     OP_COALESCE /* known to the parser only */
 };
@@ -194,7 +195,7 @@ struct expr_cell expr_text_hash(const struct expr_cell *arg);
  * else by its bytes. Normalized, a date that can be read in two ways is ST_DATA. */
 enum status expr_order_texts(const struct values_cfg *values, struct text a, struct text b, int *order,
                              struct error *err) MUST_USE;
-/* OP_HOUR, OP_WEEKDAY, OP_DATE of a time and, n == 2, an offset in hours. Normalized, a text
+/* OP_HOUR to OP_SECONDS of a time and, n == 2, an offset in hours. Normalized, a text
  * that is no time is ST_DATA. */
 enum status expr_time(const struct values_cfg *values, enum expr_op op, struct expr_scratch *s,
                       const struct expr_cell *args, size_t n, struct expr_cell *out, struct error *err) MUST_USE;

@@ -70,6 +70,7 @@ static const struct function {
     {"hour", "t?n", TYPE_NUMBER, OP_HOUR},
     {"weekday", "t?n", TYPE_NUMBER, OP_WEEKDAY},
     {"date", "t?n", TYPE_NUMBER, OP_DATE},
+    {"seconds", "t", TYPE_NUMBER, OP_SECONDS},
 };
 enum { N_FUNCTIONS = sizeof functions / sizeof *functions };
 

@@ -1,4 +1,4 @@
-/* hour, weekday, date: of seconds since 1970-01-01 00:00 UTC, or of a text
+/* hour, weekday, date, seconds: of seconds since 1970-01-01 00:00 UTC, or of a text
  * "2022-04-25", "20220425", with " 13:45:00" or "T13:45" behind. Leap seconds do
  * not exist here. */
 #include <math.h>
@@ -111,7 +111,9 @@ enum status expr_time(const struct values_cfg *values, enum expr_op op, struct e
     }
     int64_t t = (int64_t)floor(seconds + offset * CALENDAR_HOUR_S);
     int64_t days = t / CALENDAR_DAY_S - (t % CALENDAR_DAY_S < 0), of_day = t - days * CALENDAR_DAY_S;
-    if (op == OP_HOUR)
+    if (op == OP_SECONDS)
+        *out = expr_cell_float(seconds);
+    else if (op == OP_HOUR)
         *out = expr_cell_int(of_day / CALENDAR_HOUR_S);
     else if (op == OP_DATE)
         *out = expr_cell_int(calendar_date(days));

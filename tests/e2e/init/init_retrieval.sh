@@ -70,7 +70,33 @@ beats_popular named
 drafts "without flags the label is learnt" rated --quick --data rated.csv
 has "as a task" rated '^  rating: \{label: rating'
 
-cut -d, -f1-3 rated.csv >unclear.csv
+# Each user buys every third song, half a minute after playing it.
+awk -F, 'NR == 1 { print "visitorId,song_id,when,action"; next } {
+    minute = ($3 - 1650000000) / 60
+    clock = sprintf("2026-03-%02d %02d:%02d", 1 + minute / 1440, minute / 60 % 24, minute % 60)
+    print $1 "," $2 "," clock ":00,view"
+    if (NR % 3 == 0) print $1 "," $2 "," clock ":30,buy"
+}' plays.csv >events.csv
+awk -F, 'NR == 1 { print $0 ",price"; next } { print $0 "," NR % 10 + 0.5 }' songs.csv >priced.csv
+drafts "views and purchases, with times as texts" events --data events.csv --join priced.csv:song_id
+check "  a message names the goal" grep -q "'action' is the kind of event, and the goal is 'buy'" "$err"
+has "the newest rows are held out" events 'where: "seconds\(concat\(when\)\) >= '
+expect_exit 0 "  the draft trains" "$MTPS" train -q -c events.yaml
+printf 'visitorId,when\nu7,2026-04-01\n' >users.csv
+expect_exit 0 "  a filter reads columns of the table that are no features" "$MTPS" recommend runs/events -i users.csv --top-k 3 \
+    --filter 'price < 1 and created_at >= "2021-01-02"'
+same "  and keeps the cheap songs" 3 "$(grep -cE '^u7,s[0-9]*8,' "$out")"
+drafts "another goal" views --data events.csv --goal view
+check "  is taken" grep -q "the goal is 'view'" "$err"
+
+awk 'BEGIN {
+    print "user_id,story_id,timestamp"
+    for (i = 0; i < 6000; i++) printf "u%d,n%d,%d\n", i % 499, i / 30 + i % 7, 1650000000 + 30 * i
+}' >news.csv
+drafts "items that live for hours" news --data news.csv
+check "  are a reason to follow the log" grep -q 'items are short-lived.*--follow' "$err"
+
+awk 'BEGIN { srand(1); print "a,b,c"; for (i = 0; i < 3000; i++) printf "x%d,y%d,z%d\n", rand() * 90, rand() * 90, rand() * 90 }' >unclear.csv
 expect_error 64 'no column is clearly the user' "three columns of ids are not guessed" "$MTPS" init --data unclear.csv
 expect_error 64 'name it with --item' "nor are two after --user" "$MTPS" init --data unclear.csv --user c
 expect_error 64 "no column 'song'" "a column that is not there" "$MTPS" init --data pairs.csv --item song

@@ -347,6 +347,8 @@ static void test_times(void **state)
         {"date(0)", "19700101"},
         {"hour(0)", "0"},
         {"weekday(0)", "3"},
+        {"seconds('1970-01-02 01:00')", "90000"},
+        {"seconds(12.5)", "12.5"},
         {"date(-1)", "19691231"},
         {"hour(-1)", "23"},
         {"weekday(-1)", "2"},

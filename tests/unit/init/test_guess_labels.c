@@ -233,7 +233,7 @@ static void test_attributes_of_ids(void **state)
     guess_good(f, "done=seen >= length");
     assert_string_equal(
         guess_kinds_text(f),
-        "clip id, visit id, length number, seen out, rating number, dwell out");
+        "clip id, visit out, length number, seen out, rating number, dwell out");
 }
 
 /* One stray label changes neither the expression nor the loss, and its row is not counted. */

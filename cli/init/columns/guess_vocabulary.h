@@ -1,0 +1,46 @@
+/* The usual names of the columns of a log of events, and of its kinds of events. */
+#ifndef MTPS_CLI_INIT_COLUMNS_GUESS_VOCABULARY_H
+#define MTPS_CLI_INIT_COLUMNS_GUESS_VOCABULARY_H
+
+#include <stdbool.h>
+
+enum column_role {
+    ROLE_USER,
+    ROLE_ITEM,
+    ROLE_SESSION, /* or a basket */
+    ROLE_TIME,
+    ROLE_POSITION,
+    ROLE_EVENT, /* its kind */
+    N_ROLES
+};
+
+enum name_match {
+    NAME_OTHER,
+    NAME_QUALIFIED, /* other words come first, as in click_article_id */
+    NAME_PLAIN      /* visitorId, customer_no, sku */
+};
+
+/* How well a column's name fits the role. A name may fit several: order_number. */
+enum name_match name_says(const char *name, enum column_role role);
+/* Whether the name speaks of later events, as from_end and next_page do. */
+bool name_tells_future(const char *name);
+/* Whether the name is that of a flag for items that the user had before. */
+bool name_tells_repeat(const char *name);
+
+/* What a kind of event says of the user's interest. Later values matter more. */
+enum interest {
+    INTEREST_AGAINST, /* dislike, remove_from_cart, refund */
+    INTEREST_NONE,    /* impression, skip */
+    INTEREST_VIEW,
+    INTEREST_CLICK,
+    INTEREST_UNKNOWN, /* the word is not known */
+    INTEREST_ENGAGED, /* finish, comment, share */
+    INTEREST_LIKE,
+    INTEREST_CART,
+    INTEREST_CHECKOUT,
+    INTEREST_PURCHASE
+};
+
+enum interest interest_of(const char *kind);
+
+#endif

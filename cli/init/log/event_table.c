@@ -1,0 +1,244 @@
+#include "cli/init/log/event_table.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/init/guess_impl.h"
+#include "common/base/containers/array.h"
+#include "common/base/hash.h"
+#include "data/feature/values/values.h"
+
+/* A sample has at most about so many rows and cells, which take some 300 MB. */
+static const double MOST_ROWS = 2e6, MOST_CELLS = 2e7;
+
+/* ---- columns ---- */
+
+/* From 1980 to 2040. */
+static bool is_plausible_time(double number)
+{
+    double seconds;
+    return values_time_of_number(number, &seconds) == VALUES_OK &&
+           seconds >= 315532800.0 && seconds < 2208988800.0;
+}
+
+static bool is_clock(const struct guess_profile *p)
+{
+    uint64_t values = p->values - p->tokens, times = 0;
+    for (size_t i = 0; i < TIME_OTHER; i++) times += p->times[i];
+    if (times && guess_few(values - times, values)) return true;
+    /* The profile counts neither fractions of seconds nor units below a millisecond. */
+    return guess_is_number(p) && is_plausible_time(p->usual_low) &&
+           is_plausible_time(p->usual_high) && p->usual_high < 10 * p->usual_low;
+}
+
+struct event_column *event_table_find(struct event_table *t, const struct guess_column *c)
+{
+    for (size_t i = 0; i < t->n_columns; i++)
+        if (t->columns[i].column == c) return &t->columns[i];
+    return NULL;
+}
+
+void event_table_add(struct event_table *t, struct guess_column *c)
+{
+    if (t->n_columns == EVENT_COLUMNS || event_table_find(t, c)) return;
+    t->columns[t->n_columns++] =
+        (struct event_column){.column = c, .is_clock = is_clock(c->profile)};
+}
+
+static void drop_rows(struct event_table *t)
+{
+    for (struct event_column *c = t->columns; c < t->columns + t->n_columns; c++) {
+        mem_free(c->codes);
+        mem_free(c->values);
+        key_set_close(&c->keys);
+        *c = (struct event_column){.column = c->column, .is_clock = c->is_clock};
+    }
+    mem_free(t->order);
+    mem_free(t->marks);
+    mem_free(t->groups.start);
+    mem_free(t->groups.rows);
+    t->order = t->marks = NULL;
+    t->groups = (struct event_groups){0};
+    t->n_rows = 0;
+}
+
+void event_table_close(struct event_table *t)
+{
+    drop_rows(t);
+    key_set_close(&t->items);
+}
+
+/* ---- cells ---- */
+
+static bool has_value(const struct raw_field *f)
+{
+    return f->n > 0;
+}
+
+/* Spellings of one id, such as 4 and 4.0, have one key, as they have in training. */
+static uint64_t key_of(const struct event_table *t, const struct raw_field *f)
+{
+    char room[VALUES_ID];
+    struct text id = values_id_by(&t->g->data.values, f->v[0], room);
+    return hash_id(id.s, id.n);
+}
+
+static double number_of(const struct event_table *t, const struct event_column *c,
+                        struct text text)
+{
+    const struct values_cfg *cfg = &t->g->data.values;
+    struct value v;
+    double x;
+    bool is_read =
+        c->is_clock ? values_time(cfg, text, &x) == VALUES_OK
+                    : values_number(cfg, text, &v) == VALUES_OK && value_number(&v, &x);
+    return is_read ? x : (double)NAN;
+}
+
+static enum status add_cell(struct event_table *t, struct event_column *c,
+                            const struct raw_field *f, struct error *err)
+{
+    TRY(ARRAY_NEED(c->codes, c->codes_capacity, t->n_rows + 1, "rows of the log", err));
+    c->codes[t->n_rows] = NO_VALUE;
+    if (!has_value(f)) return ST_OK;
+    size_t n_known = c->keys.n;
+    uint32_t code = key_set_add(&c->keys, key_of(t, f));
+    if (code == SET_NONE) return mem_error(err, "values of the log", n_known);
+    if (code == n_known) {
+        struct text text = f->v[0];
+        TRY(ARRAY_NEED(c->values, c->values_capacity, n_known + 1, "values of the log",
+                       err));
+        c->values[code] = (struct event_value){number_of(t, c, text), 0};
+        if (code < GUESS_BEHAVIOURS)
+            c->texts[code] = guess_print(t->g, "%.*s", (int)text.n, text.s);
+    }
+    c->values[code].rows++;
+    c->codes[t->n_rows] = code;
+    c->present++;
+    return ST_OK;
+}
+
+/* ---- reading ---- */
+
+static enum status add_row(void *arg, const struct raw_row *row, struct error *err)
+{
+    struct event_table *t = arg;
+    for (size_t i = 0; i < t->n_columns; i++)
+        TRY(add_cell(t, &t->columns[i], &row->fields[i], err));
+    t->n_rows++;
+    return ST_OK;
+}
+
+static enum status read_rows(struct event_table *t, struct guess_head head,
+                             struct error *err)
+{
+    const char *names[EVENT_COLUMNS];
+    struct data_cfg data = t->g->data;
+    data.n_joins = 0;
+    for (size_t i = 0; i < t->n_columns; i++) names[i] = t->columns[i].column->name;
+    head.columns = names;
+    head.n_columns = t->n_columns;
+    drop_rows(t);
+    TRY(guess_head(&data, &head, err));
+
+    size_t n = t->n_rows + 2;
+    t->order = mem_array(n, sizeof *t->order);
+    t->marks = mem_array(2 * n, sizeof *t->marks);
+    t->groups.start = mem_array(n, sizeof *t->groups.start);
+    t->groups.rows = mem_array(n, sizeof *t->groups.rows);
+    if (!t->order || !t->marks || !t->groups.start || !t->groups.rows)
+        return mem_error(err, "rows of the log", n);
+    for (size_t i = 0; i < t->n_rows; i++) t->order[i] = (uint32_t)i;
+    return ST_OK;
+}
+
+static double most_rows(const struct event_table *t)
+{
+    return fmin(MOST_ROWS, MOST_CELLS / (double)t->n_columns);
+}
+
+enum status event_table_read_head(struct event_table *t, uint64_t rows, struct error *err)
+{
+    rows = (uint64_t)fmin((double)rows, most_rows(t));
+    return read_rows(
+        t, (struct guess_head){.most_rows = rows, .visit = add_row, .arg = t}, err);
+}
+
+struct user_sampler {
+    struct event_table *t;
+    const struct event_column *user, *item;
+    double share; /* of the users that are kept */
+};
+
+static enum status sample_row(void *arg, const struct raw_row *row, struct error *err)
+{
+    const struct user_sampler *s = arg;
+    struct event_table *t = s->t;
+    const struct raw_field *user = &row->fields[s->user - t->columns];
+    const struct raw_field *item = &row->fields[s->item - t->columns];
+    uint64_t key = has_value(user) ? key_of(t, user) : t->all_rows;
+    t->all_rows++;
+    if (has_value(item) && key_set_add(&t->items, key_of(t, item)) == SET_NONE)
+        return mem_error(err, "items of the log", t->items.n);
+    return (double)hash_mix(key) <= s->share * 0x1p64 ? add_row(t, row, err) : ST_OK;
+}
+
+enum status event_table_read_users(struct event_table *t, const struct event_column *user,
+                                   const struct event_column *item, struct error *err)
+{
+    /* A log of very few users would otherwise leave none. */
+    enum { FEWEST_USERS = 20 };
+    double share = fmax(most_rows(t) / t->g->rows, FEWEST_USERS / (double)user->keys.n);
+    struct user_sampler s = {t, user, item, share};
+    return read_rows(
+        t,
+        (struct guess_head){.most_rows = GUESS_ALL_ROWS, .visit = sample_row, .arg = &s},
+        err);
+}
+
+/* ---- order and groups ---- */
+
+struct timed_row {
+    double time;
+    uint32_t row;
+};
+
+static int by_time(const void *a, const void *b)
+{
+    const struct timed_row *x = a, *y = b;
+    if (x->time != y->time) return x->time < y->time ? -1 : 1;
+    return (x->row > y->row) - (x->row < y->row);
+}
+
+enum status event_table_sort(struct event_table *t, const struct event_column *time,
+                             struct error *err)
+{
+    struct timed_row *rows = mem_array(t->n_rows + 1, sizeof *rows);
+    if (!rows) return mem_error(err, "rows of the log", t->n_rows * sizeof *rows);
+    for (size_t i = 0; i < t->n_rows; i++)
+        rows[i] = (struct timed_row){fmax(event_number(time, i), -(double)INFINITY),
+                                     (uint32_t)i};
+    qsort(rows, t->n_rows, sizeof *rows, by_time);
+    for (size_t i = 0; i < t->n_rows; i++) t->order[i] = rows[i].row;
+    t->groups.by = NULL;
+    mem_free(rows);
+    return ST_OK;
+}
+
+const struct event_groups *event_table_group(struct event_table *t,
+                                             const struct event_column *by)
+{
+    struct event_groups *groups = &t->groups;
+    if (groups->by == by) return groups;
+    groups->by = by;
+    groups->n = by->keys.n;
+    /* start[k + 1] begins as the start of group k, and moves to its end as the rows are placed. */
+    groups->start[0] = groups->start[1] = 0;
+    for (size_t k = 0; k < groups->n; k++)
+        groups->start[k + 2] = groups->start[k + 1] + (uint32_t)by->values[k].rows;
+    for (size_t i = 0; i < t->n_rows; i++) {
+        uint32_t row = t->order[i], code = by->codes[row];
+        if (code != NO_VALUE) groups->rows[groups->start[code + 1]++] = row;
+    }
+    return groups;
+}

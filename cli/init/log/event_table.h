@@ -1,0 +1,79 @@
+/* Rows of a log of events in memory, column by column, with each value as a small number (its
+ * code). Rows can be grouped by any column. Not thread-safe. */
+#ifndef MTPS_CLI_INIT_LOG_EVENT_TABLE_H
+#define MTPS_CLI_INIT_LOG_EVENT_TABLE_H
+
+#include <math.h>
+
+#include "cli/init/retrieval/guess_retrieval.h"
+
+enum { EVENT_COLUMNS = 48, NO_VALUE = SET_NONE };
+
+struct event_value {
+    double number; /* seconds since 1970 in a clock; NaN for a text */
+    size_t rows;
+};
+
+struct event_column {
+    struct guess_column *column;
+    bool is_clock;   /* its values can be read as real times, though they may be ids */
+    uint32_t *codes; /* [n_rows] index in `values`, or NO_VALUE */
+    struct event_value *values;          /* [keys.n] */
+    struct key_set keys;                 /* hashes of the values */
+    const char *texts[GUESS_BEHAVIOURS]; /* of the first values; the guess owns them */
+    size_t present;                      /* rows with a value */
+    size_t codes_capacity, values_capacity;
+};
+
+/* The rows that have each value of a column, in the table's order. */
+struct event_groups {
+    const struct event_column *by;
+    size_t n;
+    uint32_t *start; /* [n + 1] offsets in `rows` */
+    uint32_t *rows;
+};
+
+struct event_table {
+    struct guess *g;
+    struct event_column columns[EVENT_COLUMNS];
+    size_t n_columns, n_rows;
+    uint32_t *
+        order; /* [n_rows] the rows as in the files, or as event_table_sort() left them */
+    uint32_t *marks; /* [2 * n_rows] scratch for any function */
+    struct event_groups groups;
+    /* After event_table_read_users(), these cover all rows of the files: */
+    uint64_t all_rows;
+    struct key_set items;
+};
+
+/* Adds a column to a zeroed table with `g` set, unless it has the column already or is full. */
+void event_table_add(struct event_table *t, struct guess_column *c);
+/* NULL if the table lacks the column. */
+struct event_column *event_table_find(struct event_table *t,
+                                      const struct guess_column *c);
+
+/* Reads about so many first rows, spread over the files. */
+enum status event_table_read_head(struct event_table *t, uint64_t rows,
+                                  struct error *err) MUST_USE;
+/* Replaces the rows by those of all files. If they are too many, it keeps all rows of a random
+ * sample of the users. */
+enum status event_table_read_users(struct event_table *t, const struct event_column *user,
+                                   const struct event_column *item,
+                                   struct error *err) MUST_USE;
+void event_table_close(struct event_table *t);
+
+/* Orders the rows by this column. Rows without a number come first, and equal ones keep the
+ * order of the files. */
+enum status event_table_sort(struct event_table *t, const struct event_column *time,
+                             struct error *err) MUST_USE;
+/* Valid until the table is grouped by another column, sorted or read. */
+const struct event_groups *event_table_group(struct event_table *t,
+                                             const struct event_column *by);
+
+/* NaN if the row has no number in this column. */
+static inline double event_number(const struct event_column *c, size_t row)
+{
+    return c->codes[row] == NO_VALUE ? (double)NAN : c->values[c->codes[row]].number;
+}
+
+#endif

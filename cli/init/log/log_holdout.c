@@ -1,0 +1,107 @@
+/* Chooses the rows of a log that a draft evaluates on, so that no training row knows them. */
+#include "cli/init/guess_impl.h"
+#include "cli/init/log/log_reading.h"
+
+enum { FEWEST_ROWS = 10, FEWEST_USERS = 100 };
+
+static void hold_out(struct guess *g, const char *train, const char *eval,
+                     const char *note)
+{
+    g->data.eval = g->data.train;
+    g->data.train.where.text = train;
+    g->data.eval.where.text = eval;
+    g->split_note = note;
+}
+
+/* ---- by time ---- */
+
+/* A tenth of the rows, or fewer if the items that the model knows would die during them. The middle
+ * of these rows is looked at, because a few events may come very late. */
+static size_t rows_to_hold_out(const struct log_reading *l, double lifetime)
+{
+    enum { ENOUGH_ROWS = 500 };
+    size_t n = l->n_times, held = n / 10;
+    while (held > ENOUGH_ROWS && held > n / 200 &&
+           l->times[n - 1 - held / 2] - l->times[n - held] > lifetime / 2)
+        held -= held / 20;
+    return held;
+}
+
+/* The number of rows before the change of time that is nearest to the wanted one, or 0. */
+static size_t find_cut(const struct log_reading *l, size_t held)
+{
+    size_t n = l->n_times, early = n - held, late = early;
+    if (held < FEWEST_ROWS) return 0;
+    while (early > 0 && l->times[early] == l->times[early - 1]) early--;
+    while (late < n && l->times[late] == l->times[late - 1]) late++;
+    bool may_be_early = 10 * early >= 6 * n;
+    bool may_be_late = n - late >= FEWEST_ROWS && 5 * (n - late) >= held;
+    if (may_be_early && may_be_late)
+        return n - held - early <= late - (n - held) ? early : late;
+    return may_be_early ? early : may_be_late ? late : 0;
+}
+
+/* Returns the number of times that stay in training, or 0 if no time divides the rows well. */
+static size_t hold_out_newest(struct log_reading *l, const struct guess_retrieval *r)
+{
+    struct guess *g = l->g;
+    size_t wanted = rows_to_hold_out(l, r->log.lifetime), kept = find_cut(l, wanted);
+    if (!kept) return 0;
+    const char *cut = guess_number(g, l->times[kept]);
+    const char *note = guess_print(
+        g, "the newest %.2g%% of the rows, by %s",
+        100.0 * (double)(l->n_times - kept) / (double)l->n_times, r->time.column->name);
+    if (wanted < l->n_times / 10)
+        note = guess_append(g, note, ", ", "which cover about the lifetime of an item");
+    /* The few rows without a time are training rows, also those outside the sample. */
+    bool has_gaps = l->n_times < l->table.n_rows || l->table.n_rows < l->table.all_rows;
+    hold_out(
+        g, guess_print(g, has_gaps ? "coalesce(%s, 0) < %s" : "%s < %s", r->seconds, cut),
+        guess_print(g, "%s >= %s", r->seconds, cut), note);
+    return kept;
+}
+
+/* ---- by a hash ---- */
+
+static const char *id_text(struct log_reading *l, const struct event_column *c)
+{
+    const char *name = guess_quoted(l->g, c->column->name);
+    return c->present < l->table.n_rows ? guess_print(l->g, "coalesce(%s, \"\")", name)
+                                        : name;
+}
+
+static void hold_out_tenth(struct guess *g, const char *of, const char *note)
+{
+    hold_out(g, guess_print(g, "hash(%s) %% 10 != 0", of),
+             guess_print(g, "hash(%s) %% 10 == 0", of), note);
+}
+
+/* Returns the number of times that stay in training. */
+static size_t choose_rows(struct log_reading *l, const struct guess_retrieval *r)
+{
+    struct guess *g = l->g;
+    bool has_many_users = r->log.users >= FEWEST_USERS;
+    if (r->order && (r->log.is_interleaved || !has_many_users)) {
+        size_t kept = hold_out_newest(l, r);
+        if (kept) return kept;
+    }
+    /* Single rows of an ordered log would be in the histories of later training rows. */
+    if (r->order && has_many_users)
+        hold_out_tenth(
+            g, id_text(l, l->user.c),
+            "all rows of 10% of the users, each predicted from the user's earlier rows");
+    else if (r->log.rows >= 10 * FEWEST_ROWS)
+        hold_out_tenth(g,
+                       guess_print(g, "concat(%s, \"/\", %s)", id_text(l, l->user.c),
+                                   id_text(l, l->item.c)),
+                       "10% of the pairs of a user and an item, chosen by a hash");
+    return l->n_times;
+}
+
+void log_hold_out(struct log_reading *l, struct guess_retrieval *r)
+{
+    size_t kept = l->g->data.eval.files.n ? l->n_times : choose_rows(l, r);
+    for (size_t k = 0; kept && k <= GUESS_QUANTILES; k++)
+        r->log.times[k] =
+            l->times[k < GUESS_QUANTILES ? k * kept / GUESS_QUANTILES : kept - 1];
+}

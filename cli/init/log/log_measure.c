@@ -1,0 +1,105 @@
+/* Measures the size of a log, and how long its items live. */
+#include <stdlib.h>
+
+#include "cli/init/guess_impl.h"
+#include "cli/init/log/log_reading.h"
+
+static int by_value(const void *a, const void *b)
+{
+    double x = *(const double *)a, y = *(const double *)b;
+    return (x > y) - (x < y);
+}
+
+static double median(double *v, size_t n)
+{
+    qsort(v, n, sizeof *v, by_value);
+    return v[n / 2];
+}
+
+static size_t rows_before(const struct log_reading *l, double time)
+{
+    size_t low = 0, high = l->n_times;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (l->times[middle] < time)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* The newest fifth of the rows, as far as their items had earlier rows. */
+struct item_ages {
+    double *seconds;
+    /* The age in rows, divided by the age that the item would have if its rows were spread over the
+     * whole log. Unlike seconds, this does not take rare items for young ones. */
+    double *relative;
+    size_t n;
+};
+
+/* A few users find an item long before the others do, so its age counts from the time by which it
+ * had a tenth of its earlier rows. A sample of the users gives the same time. */
+static void add_ages(const struct log_reading *l, const uint32_t *rows, size_t n,
+                     struct item_ages *ages)
+{
+    double newer = l->times[l->n_times * 4 / 5], others = 0;
+    for (size_t i = 1; i < n; i++) {
+        /* One user who views and buys a rare item does not show that it is new. */
+        if (l->user.c->codes[rows[i]] == l->user.c->codes[rows[0]]) continue;
+        others++;
+        double time = event_number(l->time.c, rows[i]),
+               start = event_number(l->time.c, rows[i / 10]);
+        if (isnan(start) || time < newer || time == l->times[0]) continue;
+        double age = 1 - (double)rows_before(l, start) / (double)rows_before(l, time);
+        ages->seconds[ages->n] = time - start;
+        ages->relative[ages->n++] = age / fmin(0.9, others / (others + 1));
+    }
+}
+
+static enum status measure_lifetime(struct log_reading *l, struct guess_log *log,
+                                    struct error *err)
+{
+    enum { FEWEST_AGES = 50 };
+    double *room = mem_array(2 * l->n_times, sizeof *room);
+    if (!room) return guess_no_memory(err);
+    struct item_ages ages = {room, room + l->n_times, 0};
+    const struct event_groups *items = event_table_group(&l->table, l->item.c);
+    for (size_t k = 0; k < items->n; k++)
+        add_ages(l, items->rows + items->start[k], items->start[k + 1] - items->start[k],
+                 &ages);
+    bool is_measured = ages.n >= FEWEST_AGES && 20 * ages.n >= l->n_times;
+    if (is_measured && median(ages.relative, ages.n) < 0.75)
+        log->lifetime = median(ages.seconds, ages.n);
+    mem_free(room);
+    return ST_OK;
+}
+
+static enum status collect_times(struct log_reading *l, struct error *err)
+{
+    const struct event_table *t = &l->table;
+    l->times = mem_array(t->n_rows + 1, sizeof *l->times);
+    if (!l->times) return guess_no_memory(err);
+    for (size_t i = 0; i < t->n_rows; i++) {
+        double time = event_number(l->time.c, t->order[i]);
+        if (!isnan(time)) l->times[l->n_times++] = time;
+    }
+    return ST_OK;
+}
+
+enum status log_measure(struct log_reading *l, struct guess_retrieval *r,
+                        struct error *err)
+{
+    const struct event_table *t = &l->table;
+    struct guess_log *log = &r->log;
+    double scale = (double)t->all_rows / (double)t->n_rows;
+    log->rows = (double)t->all_rows;
+    log->users = (double)l->user.c->keys.n * scale;
+    log->items = (double)t->items.n;
+    log->sessions = l->session.c ? (double)l->session.c->keys.n * scale : 0;
+    log->events_per_user = (double)l->user.c->present / (double)l->user.c->keys.n;
+    log->lifetime = (double)INFINITY;
+    if (!l->time.c) return ST_OK;
+    TRY(collect_times(l, err));
+    return r->is_real_time && l->n_times ? measure_lifetime(l, log, err) : ST_OK;
+}

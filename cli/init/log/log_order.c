@@ -1,0 +1,261 @@
+/* Finds the time or the position that orders the events of a log. */
+#include <string.h>
+
+#include "cli/init/guess_impl.h"
+#include "cli/init/log/log_patterns.h"
+#include "cli/init/log/log_reading.h"
+
+static bool is_in_most_rows(const struct log_reading *l, const struct event_column *c)
+{
+    return 10 * c->present >= 9 * l->table.n_rows;
+}
+
+static bool is_taken(const struct log_reading *l, const struct event_column *c)
+{
+    return (log_has_role(l, c) && c != l->time.c) ||
+           guess_contains(l->q->ids.v, l->q->ids.n, c->column->name);
+}
+
+/* ---- real times ---- */
+
+bool log_is_time(const struct event_column *c)
+{
+    return c->is_clock && (!guess_is_number(c->column->profile) ||
+                           name_says(c->column->name, ROLE_TIME));
+}
+
+/* Large numbers may be ids, which they must be if the log would otherwise lack a user or an item. */
+static bool may_be_clock(struct log_reading *l, const struct event_column *c)
+{
+    if (!c->is_clock || is_taken(l, c) || !is_in_most_rows(l, c) || c->keys.n < 2)
+        return false;
+    if (log_is_time(c)) return true;
+    size_t n_ids = 0;
+    LOG_COLUMNS (other, l)
+        n_ids += other != c && (is_taken(l, other) || other->keys.n > GUESS_BEHAVIOURS);
+    return n_ids >= 2 && !(guess_hints(c->column->name) & (HINT_ID | HINT_NUMBER));
+}
+
+/* The day on which a user joined or an item appeared does not order a user's events. */
+static bool is_of_event(struct log_reading *l, const struct event_column *c)
+{
+    const double always = 0.99;
+    if (!l->user.c || !l->item.c) return true;
+    return pattern_dependence(&l->table, l->user.c, c) < always &&
+           pattern_dependence(&l->table, l->item.c, c) < always;
+}
+
+/* The event's own time has more values than its day or the start of its session. */
+static double merit_of_clock(const struct event_column *c)
+{
+    double merit = (double)c->keys.n;
+    if (log_is_time(c)) merit *= 4;
+    if (guess_hints(c->column->name) & HINT_TIME) merit *= 1.5;
+    return name_tells_future(c->column->name) ? merit / 2 : merit;
+}
+
+void log_find_clock(struct log_reading *l)
+{
+    struct event_column *best = NULL;
+    if (l->time.c) return;
+    LOG_COLUMNS (c, l)
+        if (may_be_clock(l, c) && (!best || merit_of_clock(c) > merit_of_clock(best)) &&
+            is_of_event(l, c))
+            best = c;
+    l->time = (struct log_role){best, "it holds the time of each event"};
+}
+
+/* ---- positions ---- */
+
+static bool holds_numbers(const struct log_reading *l, const struct event_column *c)
+{
+    return !c->is_clock && !is_taken(l, c) && is_in_most_rows(l, c) &&
+           guess_is_number(c->column->profile) && c->keys.n > 1;
+}
+
+/* Whether the column has whole numbers from 0 or 1 on, which repeat. */
+static bool may_count(const struct log_reading *l, const struct event_column *c)
+{
+    const struct guess_profile *p = c->column->profile;
+    return holds_numbers(l, c) && p->whole == p->numbers && p->low >= 0 && p->low <= 1 &&
+           2 * c->keys.n <= c->present;
+}
+
+static size_t rows_of_commonest(const struct event_column *c)
+{
+    size_t most = 0;
+    for (size_t k = 0; k < c->keys.n; k++)
+        if (c->values[k].rows > most) most = c->values[k].rows;
+    return most;
+}
+
+static bool counts_steps(struct log_reading *l, const struct event_column *owner,
+                         const struct event_column *session, const struct event_column *c)
+{
+    return pattern_numbering(&l->table, owner, session, c).consecutive >= 0.8;
+}
+
+void log_find_positions(struct log_reading *l)
+{
+    LOG_COLUMNS (c, l) {
+        if (!may_count(l, c)) continue;
+        /* Each owner has a number at most once, and there are few that lack the commonest. */
+        double owners = (double)rows_of_commonest(c);
+        LOG_COLUMNS (owner, l) {
+            bool fits = (double)owner->keys.n >= 0.9 * owners && !log_is_time(owner);
+            if (owner != c && fits && !log_is_position(l, c) &&
+                counts_steps(l, owner, NULL, c))
+                l->numbered[c - l->table.columns] = owner;
+        }
+    }
+}
+
+static bool counts_sessions(struct log_reading *l, const struct event_column *user,
+                            const struct event_column *session,
+                            const struct event_column *c)
+{
+    return c != user && c != session && may_count(l, c) &&
+           counts_steps(l, user, session, c);
+}
+
+bool log_numbers_sessions(struct log_reading *l, const struct event_column *user,
+                          const struct event_column *session)
+{
+    LOG_COLUMNS (c, l)
+        if (counts_sessions(l, user, session, c)) return true;
+    return false;
+}
+
+/* ---- an order without a clock ---- */
+
+enum order_sign {
+    ORDER_NONE,
+    ORDER_GROWS,
+    ORDER_COUNTS,
+    ORDER_NAMED_POSITION,
+    ORDER_NAMED_COUNT,
+    ORDER_NAMED_TIME
+};
+
+/* Whether the column grows through the files in uneven steps, as the seconds since some start do.
+ * The number of the row tells nothing, and neither does the order of files sorted by user. */
+static bool grows_like_clock(const struct log_reading *l, const struct event_column *c)
+{
+    const struct guess_profile *p = c->column->profile;
+    bool is_uneven = p->whole < p->numbers || p->high - p->low > 1.5 * (double)p->numbers;
+    return is_uneven && 2 * c->keys.n > c->present &&
+           pattern_falls(&l->table, c) < 0.01 &&
+           !pattern_is_contiguous(&l->table, l->user.c);
+}
+
+/* The strongest sign that the column orders a user's events. */
+static enum order_sign sign_of_order(struct log_reading *l, const struct event_column *c)
+{
+    const char *name = c->column->name;
+    if (!holds_numbers(l, c) || name_tells_future(name)) return ORDER_NONE;
+    bool is_of_session =
+        l->session.c && pattern_dependence(&l->table, l->session.c, c) > 0.99;
+    struct numbering steps =
+        pattern_numbering(&l->table, l->user.c, is_of_session ? l->session.c : NULL, c);
+    bool rises = steps.rising >= 0.98,
+         counts = may_count(l, c) && steps.consecutive >= 0.8;
+    /* A `time` may be a duration, and a `day` that of the week, unless they grow. */
+    bool says_moment = guess_hints(name) & HINT_TIME && strcasecmp(name, "time") != 0;
+    if (name_says(name, ROLE_TIME) && (rises || says_moment) && is_of_event(l, c))
+        return ORDER_NAMED_TIME;
+    if (name_says(name, ROLE_POSITION) && counts) return ORDER_NAMED_COUNT;
+    if (name_says(name, ROLE_POSITION) && (steps.distinct >= 0.8 || rises) &&
+        c->keys.n > 2)
+        return ORDER_NAMED_POSITION;
+    /* A count from the end runs through the same numbers, but falls. */
+    if (counts && steps.rising > 0.25) return ORDER_COUNTS;
+    return grows_like_clock(l, c) ? ORDER_GROWS : ORDER_NONE;
+}
+
+void log_find_order(struct log_reading *l)
+{
+    if (l->q->time) return;
+    l->time.c = NULL;
+    log_find_clock(l);
+    if (l->time.c) return;
+    enum order_sign best = ORDER_NONE;
+    LOG_COLUMNS (c, l) {
+        enum order_sign sign = sign_of_order(l, c);
+        if (sign <= best) continue;
+        best = sign;
+        l->time.c = c;
+    }
+    l->time.why = best == ORDER_GROWS    ? "it grows through the files"
+                  : best == ORDER_COUNTS ? "it numbers the events of each user"
+                                         : "its name says so";
+}
+
+/* ---- the result ---- */
+
+static enum guess_time form_of_clock(const struct event_column *c)
+{
+    const struct guess_profile *p = c->column->profile;
+    if (!guess_is_number(p) || p->times[TIME_DATE] || p->times[TIME_TEXT])
+        return p->times[TIME_TEXT] ? TIME_TEXT : TIME_DATE;
+    if (p->usual_high < 1e11) return TIME_SECONDS;
+    return p->usual_high < 1e13 && p->times[TIME_MILLIS] ? TIME_MILLIS : TIME_TEXT;
+}
+
+static const char *in_seconds(struct guess *g, const struct guess_column *c)
+{
+    const char *name = guess_quoted(g, c->name);
+    if (c->time == TIME_SECONDS || c->time == TIME_OTHER) return name;
+    return guess_print(g, c->time == TIME_MILLIS ? "%s / 1000" : "seconds(concat(%s))",
+                       name);
+}
+
+/* Logs are often written session by session, so that an event's own time jumps back and forth. */
+static const char *find_file_order(struct log_reading *l, bool user_is_session)
+{
+    const double rarely = 0.01;
+    const struct event_column *session = user_is_session ? l->user.c : l->session.c;
+    if (!session || pattern_falls(&l->table, l->time.c) < rarely) return NULL;
+    LOG_COLUMNS (c, l) {
+        if (log_has_role(l, c) || !may_be_clock(l, c) ||
+            name_tells_future(c->column->name))
+            continue;
+        if (pattern_falls(&l->table, c) < rarely &&
+            pattern_dependence(&l->table, session, c) > 0.99)
+            return guess_quoted(l->g, c->column->name);
+    }
+    return NULL;
+}
+
+/* Whether most users begin at the lowest number, or at the one after it. */
+static bool starts_again(struct log_reading *l)
+{
+    const struct event_groups *users = event_table_group(&l->table, l->user.c);
+    double second = l->time.c->column->profile->low + 1;
+    size_t n = 0;
+    for (size_t k = 0; k < users->n; k++)
+        n += event_number(l->time.c, users->rows[users->start[k]]) <= second;
+    return 2 * n > users->n;
+}
+
+void log_describe_order(struct log_reading *l, struct guess_retrieval *r)
+{
+    struct guess *g = l->g;
+    if (!l->time.c) return;
+    struct guess_column *c = l->time.c->column;
+    r->time = (struct guess_role){c, l->time.why};
+    r->is_real_time = l->time.c->is_clock;
+    c->kind = GUESS_TIME;
+    c->time = r->is_real_time ? form_of_clock(l->time.c) : TIME_OTHER;
+    /* The sum makes it a plain number, which is not read as a date. */
+    r->order =
+        guess_print(g, r->is_real_time ? "%s" : "%s + 0", guess_quoted(g, c->name));
+    r->seconds = in_seconds(g, c);
+    r->file_order = r->is_real_time ? find_file_order(l, r->user_is_session) : NULL;
+    r->log.is_interleaved = r->is_real_time || !starts_again(l);
+    if (r->log.is_interleaved) {
+        g->when = c->name;
+    } else {
+        c->read = true;
+        guess_leave_out(c, "the position of an event, which orders the history");
+    }
+}

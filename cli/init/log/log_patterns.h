@@ -1,0 +1,43 @@
+/* What the values of a log show about its columns, whatever their names. */
+#ifndef MTPS_CLI_INIT_LOG_LOG_PATTERNS_H
+#define MTPS_CLI_INIT_LOG_LOG_PATTERNS_H
+
+#include "cli/init/log/event_table.h"
+
+/* The number of equally frequent values that would have the column's entropy. */
+double pattern_variety(const struct event_column *c);
+
+/* How far `owner` decides `c`: 1 if rows with one owner always agree in c, and about 0 if they
+ * agree as often as any two rows. It is 0 if too few rows share an owner. */
+double pattern_dependence(struct event_table *t, const struct event_column *owner,
+                          const struct event_column *c);
+
+/* How a column of numbers runs through the rows of each owner. All are shares from 0 to 1. */
+struct numbering {
+    double distinct; /* of the steps, those that have a number of their own */
+    double
+        consecutive; /* of the rows, those whose owner's steps are numbered without gaps */
+    double rising;   /* of the changes in the table's order, those that go up */
+};
+/* A step is a value of `session`, or a row if that is NULL. */
+struct numbering pattern_numbering(struct event_table *t,
+                                   const struct event_column *owner,
+                                   const struct event_column *session,
+                                   const struct event_column *c);
+
+/* Whether the rows of each value stand together in the files. */
+bool pattern_is_contiguous(const struct event_table *t, const struct event_column *c);
+/* The share of the rows whose number is less than that of the row before in the files. */
+double pattern_falls(const struct event_table *t, const struct event_column *c);
+
+/* These two need a table that is sorted by `time`. */
+
+/* Whether nearly all rows lie within hours of the first row with the same value. */
+bool pattern_is_brief(struct event_table *t, const struct event_column *c,
+                      const struct event_column *time);
+/* How much more a row has rows of the same value around it than it has an hour away, from -1 to
+ * 1. It is high for users, who come in visits, and near 0 for items, even for short-lived ones. */
+double pattern_burstiness(struct event_table *t, const struct event_column *c,
+                          const struct event_column *time);
+
+#endif

@@ -1,0 +1,106 @@
+/* The stages that understand a log of events, and what they share. guess_roles() runs them:
+ *
+ *   on the first rows     log_order.c       a clock, and the columns that are positions
+ *                         log_ids.c         the user, the item and the session
+ *                         log_order.c       the time or position that orders a user's events
+ *                         log_behaviours.c  the column with the kind of event
+ *   on all rows, or on    log_behaviours.c  the behaviours, the goal, and what is seen
+ *   a sample of users     log_context.c     the uses of the other columns
+ *                         log_measure.c     counts, and the lifetime of items
+ *                         log_holdout.c     the rows to evaluate on
+ *
+ * A name decides where it is clear, and otherwise the values do (log_patterns.h). The stages on the
+ * first rows leave the guess unchanged, because the data may still turn out to have a label. */
+#ifndef MTPS_CLI_INIT_LOG_LOG_READING_H
+#define MTPS_CLI_INIT_LOG_LOG_READING_H
+
+#include "cli/init/columns/guess_vocabulary.h"
+#include "cli/init/log/event_table.h"
+
+struct log_role {
+    struct event_column *c; /* NULL: no column has the role so far */
+    const char *why;        /* completes "because" */
+};
+
+struct log_reading {
+    struct guess *g;
+    const struct guess_request *q;
+    struct event_table table;
+    struct log_role user, item, session, time, event;
+    bool user_is_session;
+    /* For each column that is a position, the column whose rows it numbers. */
+    struct event_column *numbered[EVENT_COLUMNS];
+    /* The times of the sampled rows in ascending order, after log_measure(). */
+    double *times;
+    size_t n_times;
+};
+
+#define LOG_COLUMNS(c, l)                                                                \
+    for (struct event_column *c = (l)->table.columns;                                    \
+         c < (l)->table.columns + (l)->table.n_columns; c++)
+
+static inline bool log_has_role(const struct log_reading *l, const struct event_column *c)
+{
+    return c == l->user.c || c == l->item.c || c == l->session.c || c == l->time.c ||
+           c == l->event.c;
+}
+
+static inline bool log_is_position(const struct log_reading *l,
+                                   const struct event_column *c)
+{
+    return l->numbered[c - l->table.columns] != NULL;
+}
+
+/* ---- log_order.c ---- */
+
+/* Whether the column holds times and surely no ids. */
+bool log_is_time(const struct event_column *c);
+/* Takes the likeliest real time for l->time, unless that is set. */
+void log_find_clock(struct log_reading *l);
+/* Fills l->numbered. The table must have the order of the files. */
+void log_find_positions(struct log_reading *l);
+/* Whether a column numbers the sessions of each user. */
+bool log_numbers_sessions(struct log_reading *l, const struct event_column *user,
+                          const struct event_column *session);
+/* Settles l->time once the user and the item are known. */
+void log_find_order(struct log_reading *l);
+/* Sets r->time and the members that follow from it. */
+void log_describe_order(struct log_reading *l, struct guess_retrieval *r);
+
+/* ---- log_ids.c ---- */
+
+/* Gives the open roles of the user, the item and the session to columns with such names. */
+void log_find_named_ids(struct log_reading *l);
+/* Fills those that are still open by the values, if these are clear. The table must be sorted by
+ * l->time if that is set. */
+void log_find_other_ids(struct log_reading *l);
+
+/* ---- log_behaviours.c ---- */
+
+/* Sets l->event, unless it is set or no column holds kinds of events. */
+enum status log_find_event(struct log_reading *l, struct error *err) MUST_USE;
+/* Sets r->event and the members that follow from it. ST_USAGE if --event or --goal does not fit. */
+enum status log_describe_behaviours(struct log_reading *l, struct guess_retrieval *r,
+                                    struct error *err) MUST_USE;
+
+/* ---- log_context.c ---- */
+
+/* Whether the column is a property of the user, the session or the item. */
+bool log_is_attribute(struct log_reading *l, const struct event_column *c);
+/* Lists the context and the item's columns, and leaves out all columns that are no features. It
+ * needs the kinds of the columns, and the behaviours. */
+enum status log_describe_columns(struct log_reading *l, struct guess_retrieval *r,
+                                 struct error *err) MUST_USE;
+
+/* ---- log_measure.c ---- */
+
+/* Fills l->times, and r->log apart from its times and repeats. */
+enum status log_measure(struct log_reading *l, struct guess_retrieval *r,
+                        struct error *err) MUST_USE;
+
+/* ---- log_holdout.c ---- */
+
+/* Holds out rows of the training files, unless there are evaluation files, and sets r->log.times. */
+void log_hold_out(struct log_reading *l, struct guess_retrieval *r);
+
+#endif
