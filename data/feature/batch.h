@@ -24,12 +24,11 @@ struct batch_table {
 
 /* One id feature. Occurrences are in (row, position) order. */
 struct batch_id {
-    size_t n_distinct;   /* U_f */
-    const uint32_t *row; /* [U_f] place in the table's keys, ascending */
-    size_t n;            /* N; equals B when single-valued */
-    const uint32_t
-        *off; /* [B + 1] first occurrence of each row; NULL when single-valued */
-    const uint32_t *idx; /* [N] place in row[] */
+    size_t n_distinct;    /* U_f */
+    const uint32_t *row;  /* [U_f] place in the table's keys, ascending */
+    size_t n;             /* N; equals B when single-valued */
+    const uint32_t *off;  /* [B + 1] first occurrence of each row; NULL when single-valued */
+    const uint32_t *idx;  /* [N] place in row[] */
     /* The same transposed: rows in which a distinct key occurs, ascending
      * (a key that occurs twice in a row stands twice). */
     const uint32_t *t_off; /* [U_f + 1] */
@@ -50,14 +49,13 @@ struct batch {
     const struct batch_table *tables; /* [n_tables] */
     const struct batch_id *ids;       /* [n_ids], id features in config order */
     const uint32_t *const *one_hot;   /* [n_one_hot][B], in config order */
-    const float
-        *dense; /* [B, n_dense] transformed; features in config order, widths added up */
-    const float *labels;    /* [B, n_tasks]; NaN = absent */
-    const float *weights;   /* [B, n_tasks] row weights, 1 by default */
+    const float *dense;  /* [B, n_dense] transformed; features in config order, widths added up */
+    const float *labels; /* [B, n_tasks]; NaN = absent */
+    const float *weights; /* [B, n_tasks] row weights, 1 by default */
     const float *durations; /* [B, n_tasks], 0 = none; NULL when no task has a duration */
-    const uint64_t *group;  /* [B] hash of the group column; NULL without data.group */
-    const uint64_t *row; /* [B] number of the row among all rows of the prepared file */
-    uint64_t step;       /* of training: the step that the rows are for */
+    const uint64_t *group; /* [B] hash of the group column; NULL without data.group */
+    const uint64_t *row;   /* [B] number of the row among all rows of the prepared file */
+    uint64_t step;         /* of training: the step that the rows are for */
     const struct batch_pool *pool; /* of training with a retrieval task; else NULL */
 };
 
@@ -70,9 +68,8 @@ struct batch {
 struct batch_pool {
     struct batch items; /* M rows, without labels */
     /* Places in the catalogue. A negative is an accidental hit if its place is the row's. */
-    const uint32_t *item; /* [M] */
-    const uint32_t
-        *row_item; /* [B] of the lane's rows; UINT32_MAX: it is not in the catalogue */
+    const uint32_t *item;     /* [M] */
+    const uint32_t *row_item; /* [B] of the lane's rows; UINT32_MAX: it is not in the catalogue */
     /* The loss subtracts these from the scores. An item's *trend* is the logarithm of how much more
      * popular it is now than in the training rows, so the model learns the scores of the present. */
     const float *row_trend; /* [B] of the row's item */

@@ -60,8 +60,7 @@ static void take_share(const struct member_step *s, size_t thread, step_walk *wa
 
 /* ---- prepare ---- */
 
-static void walk_packing(const struct member_step *s, UNUSED size_t thread,
-                         struct sums *sums)
+static void walk_packing(const struct member_step *s, UNUSED size_t thread, struct sums *sums)
 {
     weights_pack(s->w->weights, s->params, &sums->share);
     if (s->w->layer1 != NULL) layer1_pack(s->w->layer1, &sums->share);
@@ -71,8 +70,7 @@ static void walk_packing(const struct member_step *s, UNUSED size_t thread,
 static void project_tiles(const struct member_step *s, size_t thread)
 {
     const struct lane_work *w = s->w;
-    const struct steal_job job = {layer1_project_units(w->layer1), LAYER1_UNITS / 2,
-                                  LAYER1_UNITS};
+    const struct steal_job job = {layer1_project_units(w->layer1), LAYER1_UNITS / 2, LAYER1_UNITS};
     for (struct range units; steal_next(&w->tiles, thread, job, &units);)
         layer1_project(w->layer1, thread, units, w->lane->act[NET_Y]);
 }
@@ -148,8 +146,7 @@ static void chunk_step(const struct member_step *s, size_t thread, size_t round,
     if (net->dropout && c->n > 0)
         dropout_keys(m->seed, b->step, c->n, b->row + first, w->thread[thread].keys);
     if (c->surgery != NULL) {
-        const struct surgery_turn turn = {m->seed, b->step,
-                                          b->n_rows > 0 ? b->row[0] : 0};
+        const struct surgery_turn turn = {m->seed, b->step, b->n_rows > 0 ? b->row[0] : 0};
         surgery_begin(c->surgery, &turn, first, b->n_rows);
     }
     struct attention_scratch *scratch = w->thread[thread].attention;
@@ -174,12 +171,10 @@ static struct range examples_of(struct range round, struct range blocks)
 static void examples_phase(const struct member_step *s, size_t thread, struct range round)
 {
     const struct lane_work *w = s->w;
-    size_t blocks = net_blocks(round.end - round.first),
-           chunk = w->chunk_rows / NET_BLOCK;
+    size_t blocks = net_blocks(round.end - round.first), chunk = w->chunk_rows / NET_BLOCK;
     /* Surgery has barriers, so every thread has one chunk, even if it is empty. */
     if (w->surgery != NULL) {
-        chunk_step(s, thread, round.first,
-                   examples_of(round, partition_part(blocks, thread, w->group.n)));
+        chunk_step(s, thread, round.first, examples_of(round, partition_part(blocks, thread, w->group.n)));
         return;
     }
     const struct steal_job job = {blocks, (chunk + 3) / 4, chunk};
@@ -194,8 +189,7 @@ static void walk_levels(const struct member_step *s, size_t thread, struct sums 
 {
     const struct net *net = &s->m->net;
     const struct level_chunk *round = s->w->thread[thread].view;
-    for (size_t i = 0; i < net->n_levels; i++)
-        level_sums(net, &net->levels[i], s->params, round, sums);
+    for (size_t i = 0; i < net->n_levels; i++) level_sums(net, &net->levels[i], s->params, round, sums);
     if (net->bias.heads != NULL) bias_tower_sums(s->m, round, sums);
     if (s->w->attention != NULL) attention_sums(s->w->attention, round->n, sums);
     if (!sums->last) return;
@@ -239,8 +233,7 @@ static void walk_embeddings(const struct member_step *s, UNUSED size_t thread,
     const struct ensemble *e = s->w->m->ensemble;
     for (size_t t = 0; t < s->m->n_tables; t++) {
         size_t dim = s->m->table_dim[t];
-        struct model_part part =
-            e ? e->slices[s->member][t] : (struct model_part){0, dim};
+        struct model_part part = e ? e->slices[s->member][t] : (struct model_part){0, dim};
         struct row_target to = {s->lane->row_grad[t] + part.first, part.width};
         sums->moderate &=
             row_grads_of_table(s->w->row_grads, s->lane->batch, t, dim, to, &sums->share);
@@ -249,32 +242,27 @@ static void walk_embeddings(const struct member_step *s, UNUSED size_t thread,
 
 /* ---- negatives ---- */
 
-static void walk_packing_items(const struct member_step *s, UNUSED size_t thread,
-                               struct sums *sums)
+static void walk_packing_items(const struct member_step *s, UNUSED size_t thread, struct sums *sums)
 {
     softmax_pack_items(s->w->softmax, &sums->share);
 }
 
-static void walk_item_sums(const struct member_step *s, UNUSED size_t thread,
-                           struct sums *sums)
+static void walk_item_sums(const struct member_step *s, UNUSED size_t thread, struct sums *sums)
 {
     softmax_item_sums(s->w->softmax, sums);
 }
 
-static void walk_item_weights(const struct member_step *s, UNUSED size_t thread,
-                              struct sums *sums)
+static void walk_item_weights(const struct member_step *s, UNUSED size_t thread, struct sums *sums)
 {
     softmax_weight_sums(s->w->softmax, sums);
 }
 
-static void walk_item_gradients(const struct member_step *s, UNUSED size_t thread,
-                                struct sums *sums)
+static void walk_item_gradients(const struct member_step *s, UNUSED size_t thread, struct sums *sums)
 {
     softmax_add_gradients(s->w->softmax, sums);
 }
 
-static void negatives_forward(const struct member_step *s, size_t thread,
-                              struct sums *sums)
+static void negatives_forward(const struct member_step *s, size_t thread, struct sums *sums)
 {
     thread_group_barrier(&s->w->group, thread, "negatives");
     softmax_items_forward(s->w->softmax, thread);
@@ -282,8 +270,7 @@ static void negatives_forward(const struct member_step *s, size_t thread,
     take_share(s, thread, walk_packing_items, sums);
 }
 
-static void negatives_backward(const struct member_step *s, size_t thread,
-                               struct sums *sums)
+static void negatives_backward(const struct member_step *s, size_t thread, struct sums *sums)
 {
     take_share(s, thread, walk_item_sums, sums);
     thread_group_barrier(&s->w->group, thread, "negatives");
@@ -303,19 +290,14 @@ static void thread_step(const struct member_step *s, size_t thread)
 {
     struct lane_work *w = s->w;
     size_t B = s->b->n_rows;
-    struct sums sums = {.thread = thread,
-                        .n_threads = w->group.n,
-                        .grad = s->grad,
-                        .moderate = true,
-                        .scratch = w->thread[thread].scratch};
+    struct sums sums = {.thread = thread, .n_threads = w->group.n, .grad = s->grad, .moderate = true, .scratch = w->thread[thread].scratch};
     set_factors(s, w->thread[thread].factor);
     if (s->packs) take_share(s, thread, walk_packing, &sums);
     if (w->layer1 != NULL) project_tiles(s, thread);
     steal_reset(&w->by_id, thread);
     if (w->softmax != NULL) negatives_forward(s, thread, &sums);
     for (size_t i = 0; i < s->rounds; i++) {
-        const struct range round = {smaller(i * w->round_rows, B),
-                                    smaller((i + 1) * w->round_rows, B)};
+        const struct range round = {smaller(i * w->round_rows, B), smaller((i + 1) * w->round_rows, B)};
         thread_group_barrier(&w->group, thread, "examples");
         examples_phase(s, thread, round);
         thread_group_barrier(&w->group, thread, "weights");
@@ -371,11 +353,9 @@ static void begin_member(struct member_step *s)
     assert(s->b->n_rows <= s->w->max_rows);
     if (s->member == 0) memset(lane->loss, 0, s->m->n_tasks * sizeof *lane->loss);
     assert((s->w->softmax != NULL) == (s->m->sides != NULL));
-    if (s->w->softmax != NULL)
-        softmax_begin(s->w->softmax, s->params, s->b, &s->member_rows);
+    if (s->w->softmax != NULL) softmax_begin(s->w->softmax, s->params, s->b, &s->member_rows);
     if (s->w->attention != NULL) {
-        const struct attention_view *view =
-            attention_lane_begin(s->m, s->params, s->b, s->rows, s->w->attention);
+        const struct attention_view *view = attention_lane_begin(s->m, s->params, s->b, s->rows, s->w->attention);
         s->b = &view->batch;
         s->rows = &view->rows;
     }
@@ -393,8 +373,7 @@ static bool end_member(const struct member_step *s, size_t members)
         for (size_t i = 0; i < blocks; i++) loss += w->block_loss[i * K + k];
         s->lane->loss[k] += loss / (double)members;
         finite &= isfinite(loss) != 0;
-        if (s->m->net.log_variance != NET_NONE)
-            finite &= log_variance_backward(s, k, loss);
+        if (s->m->net.log_variance != NET_NONE) finite &= log_variance_backward(s, k, loss);
     }
     for (size_t i = 0; i < w->group.n; i++) finite &= w->thread[i].moderate;
     return finite;
@@ -409,13 +388,11 @@ static size_t count_rounds(const struct model_work *w, const struct model_lane *
     return (rows + most - 1) / most;
 }
 
-bool model_step(const struct model *m, const struct model_step *step,
-                struct model_work *w)
+bool model_step(const struct model *m, const struct model_step *step, struct model_work *w)
 {
     size_t members = m->ensemble != NULL ? m->ensemble->n : 1;
     /* Groups of one thread have no barriers, so their lanes count as one phase. */
-    const char *first_phase =
-        w->n_groups > 1 && w->groups[0].group.n == 1 ? "lanes" : "prepare";
+    const char *first_phase = w->n_groups > 1 && w->groups[0].group.n == 1 ? "lanes" : "prepare";
     bool finite = true;
     for (size_t member = 0; member < members; member++)
         for (size_t first = 0; first < w->n_lanes; first += w->n_groups) {
@@ -432,8 +409,7 @@ bool model_step(const struct model *m, const struct model_step *step,
                 begin_member(&w->steps[i]);
             }
             threads_run(w->threads, first_phase, run_groups, w);
-            for (size_t i = 0; i < w->n_groups; i++)
-                finite &= end_member(&w->steps[i], members);
+            for (size_t i = 0; i < w->n_groups; i++) finite &= end_member(&w->steps[i], members);
         }
     return finite;
 }

@@ -11,7 +11,7 @@
 struct evaluation {
     const struct session *session;
     size_t n_scores, n_members; /* whose own metrics are asked for */
-    size_t n;                   /* columns: n_scores of the mean, then of each member */
+    size_t n; /* columns: n_scores of the mean, then of each member */
     float *scores, *logits, *labels; /* [SCORE_BLOCK, n] */
     float *weights;                  /* the same; NULL: all are 1 */
     size_t n_named;
@@ -20,8 +20,8 @@ struct evaluation {
     struct metric *metric;
 };
 
-static enum status add_block(void *arg, uint64_t block, const struct batch *b,
-                             const float *z, struct error *err)
+static enum status add_block(void *arg, uint64_t block, const struct batch *b, const float *z,
+                             struct error *err)
 {
     struct evaluation *e = arg;
     const struct settings *s = e->session->spec.settings;
@@ -29,14 +29,12 @@ static enum status add_block(void *arg, uint64_t block, const struct batch *b,
         for (size_t m = 0; m <= e->n_members; m++) {
             const float *of = m ? scorer_member(b, z, m - 1) : z;
             size_t at = i * e->n + m * e->n_scores;
-            scorer_scores(e->session, b, i, of + i * b->n_tasks, e->scores + at,
-                          e->logits + at);
+            scorer_scores(e->session, b, i, of + i * b->n_tasks, e->scores + at, e->logits + at);
             scorer_labels(s, b->labels + i * b->n_tasks, e->labels + at);
-            if (e->weights)
-                scorer_weights(s, b->weights + i * b->n_tasks, e->weights + at);
+            if (e->weights) scorer_weights(s, b->weights + i * b->n_tasks, e->weights + at);
         }
-    TRY(metric_add(e->metric, block, b->n_rows, e->scores, e->logits, e->labels,
-                   e->weights, b->group, err));
+    TRY(metric_add(e->metric, block, b->n_rows, e->scores, e->logits, e->labels, e->weights,
+                   b->group, err));
     if (!e->n_named) return ST_OK;
     TRY(named_scores_of(&e->ranking, b->row, b->n_rows, e->scores, e->n, e->named, err));
     metric_add_named(e->metric, block, e->named);
@@ -80,24 +78,21 @@ void evaluator_drop_meaningless(const struct settings *s, struct metric_result *
     }
 }
 
-enum status evaluate(const struct scorer_spec *spec, struct metric_result *results,
-                     struct error *err)
+enum status evaluate(const struct scorer_spec *spec, struct metric_result *results, struct error *err)
 {
     const struct settings *s = spec->session->spec.settings;
     if (s->n_ranking_tasks) TRY(evaluate_exchanged(spec, NULL, results, err));
     return recall_measure_tasks(spec, NULL, results, err);
 }
 
-enum status evaluate_exchanged(const struct scorer_spec *spec,
-                               const struct scan_exchange *what,
+enum status evaluate_exchanged(const struct scorer_spec *spec, const struct scan_exchange *what,
                                struct metric_result *results, struct error *err)
 {
     const struct settings *settings = spec->session->spec.settings;
     struct evaluation e = {.session = spec->session, .n_scores = settings->n_scores};
     if (spec->members) e.n_members = model_n_members(spec->session->model);
     e.n = e.n_scores * (1 + e.n_members);
-    e.n_named =
-        what ? 0 : evaluator_n_named(settings); /* importance does not need them */
+    e.n_named = what ? 0 : evaluator_n_named(settings); /* importance does not need them */
     size_t n = SCORE_BLOCK * e.n;
     struct arena arena = {0};
     ARENA_ARRAY(&arena, e.scores, n);

@@ -53,24 +53,22 @@ size_t scorer_width(const struct scorer_spec *spec)
     return model_n_tasks(m) * (spec->vectors ? model_vector_width(m) : 1);
 }
 
-float scorer_value(const struct session *s, const struct batch *b, size_t row,
-                   size_t task, float z)
+float scorer_value(const struct session *s, const struct batch *b, size_t row, size_t task, float z)
 {
     float value = model_link(s->model, task, z);
     if (s->spec.settings->tasks[task].loss != LOSS_COMPLETION) return value;
     return value * b->durations[row * b->n_tasks + task];
 }
 
-void scorer_scores(const struct session *s, const struct batch *b, size_t row,
-                   const float *z, float *values, float *logits)
+void scorer_scores(const struct session *s, const struct batch *b, size_t row, const float *z,
+                   float *values, float *logits)
 {
     const struct settings *settings = s->spec.settings;
     for (size_t i = 0; i < settings->n_scores; i++) {
         const struct score_cfg *c = &settings->scores[i];
         logits[i] = z[c->task];
         if (c->given != SCORE_OF_TASK)
-            logits[i] =
-                (float)funnel_conditional((double)z[c->given], (double)z[c->task]);
+            logits[i] = (float)funnel_conditional((double)z[c->given], (double)z[c->task]);
         values[i] = scorer_value(s, b, row, c->task, logits[i]);
     }
 }
@@ -105,8 +103,7 @@ static enum status make_infer(struct scorer *s, struct error *err)
     float *params = mem_alloc(bytes);
     if (!params) return mem_error(err, "parameters", bytes);
     uint64_t step, updates;
-    enum status st =
-        client_dense_get(s->spec->client, params, NULL, &step, &updates, err);
+    enum status st = client_dense_get(s->spec->client, params, NULL, &step, &updates, err);
     if (st == ST_OK) st = infer_create(model, params, &s->infer, err);
     mem_free(params);
     return st;
@@ -120,8 +117,7 @@ static enum status make_hand(struct scorer *s, struct scorer_thread *h, struct e
     TRY(batch_view_make(session->tables, &h->view, err));
     size_t n_tables = session->tables->n;
     size_t n_outputs = 1 + (s->spec->members ? model_n_members(session->model) : 0);
-    ARENA_WITH(mem_array, &s->arena, h->logits,
-               n_outputs * SCORE_BLOCK * scorer_width(s->spec));
+    ARENA_WITH(mem_array, &s->arena, h->logits, n_outputs * SCORE_BLOCK * scorer_width(s->spec));
     ARENA_ARRAY(&s->arena, h->rows, n_tables);
     ARENA_ARRAY(&s->arena, h->max_floats, n_tables);
     return arena_status(&s->arena, "scorer", err);
@@ -137,8 +133,7 @@ static enum status make(struct scorer *s, struct error *err)
     TRY(make_infer(s, err));
     const struct model_tables *tables = s->spec->session->tables;
     if (s->spec->cache_bytes && !client_is_local(s->spec->client))
-        TRY(row_cache_create(tables->n, tables->dim, s->spec->cache_bytes, &s->cache,
-                             err));
+        TRY(row_cache_create(tables->n, tables->dim, s->spec->cache_bytes, &s->cache, err));
     for (size_t i = 0; i < s->n && i < s->n_used; i++)
         TRY(make_hand(s, &s->hands[i], err));
     return ST_OK;
@@ -223,9 +218,8 @@ static void infer_phase(void *arg, size_t thread)
     if (!h->batch) return;
     struct model_rows rows = {.rows = (const float *const *)h->rows, .place = s->nowhere};
     if (s->spec->side_rows) {
-        infer_side(s->infer, h->batch, &rows, s->spec->side_rows->side,
-                   s->spec->side_rows->task, h->work, h->logits,
-                   h->logits + biases_at(s->spec));
+        infer_side(s->infer, h->batch, &rows, s->spec->side_rows->side, s->spec->side_rows->task, h->work,
+                   h->logits, h->logits + biases_at(s->spec));
         return;
     }
     if (s->spec->vectors)
@@ -236,8 +230,7 @@ static void infer_phase(void *arg, size_t thread)
         session_calibrate(s->spec->session, h->batch, h->logits);
     size_t n_members = s->spec->members ? model_n_members(s->spec->session->model) : 0;
     for (size_t i = 0; i < n_members; i++)
-        memcpy((float *)(uintptr_t)scorer_member(h->batch, h->logits, i),
-               infer_member(h->work, i),
+        memcpy((float *)(uintptr_t)scorer_member(h->batch, h->logits, i), infer_member(h->work, i),
                h->batch->n_rows * h->batch->n_tasks * sizeof *h->logits);
 }
 
@@ -253,8 +246,8 @@ static enum status pull(struct scorer *s, struct scorer_thread *h, struct error 
 }
 
 /* One block per thread; *more is false when none had any. */
-static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *take,
-                                   void *arg, struct error *err)
+static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *take, void *arg,
+                                   struct error *err)
 {
     threads_run(s->spec->threads, "read", read_phase, s);
     *more = false;
@@ -268,9 +261,8 @@ static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *ta
         *more = true;
         if (!client_is_local(s->spec->client)) TRY(pull(s, h, err));
         if (s->spec->side_rows && s->spec->side_rows->is_known)
-            TRY(known_users_find(
-                s->spec->session, h->batch, (const float *const *)h->rows,
-                s->spec->side_rows->is_known + h->block * SCORE_BLOCK, err));
+            TRY(known_users_find(s->spec->session, h->batch, (const float *const *)h->rows,
+                                 s->spec->side_rows->is_known + h->block * SCORE_BLOCK, err));
         if (s->spec->unseen && s->spec->crew->worker == 0)
             unseen_add(s->spec->unseen, h->batch, (const float *const *)h->rows);
     }
@@ -285,8 +277,7 @@ static enum status round_of_blocks(struct scorer *s, bool *more, scorer_take *ta
 }
 
 /* Gives a thread its part of the blocks. */
-static enum status open_scan(struct scorer *s, size_t thread, struct range blocks,
-                             struct error *err)
+static enum status open_scan(struct scorer *s, size_t thread, struct range blocks, struct error *err)
 {
     struct scorer_thread *h = &s->hands[thread];
     struct dataset *data = s->spec->data;
@@ -310,8 +301,8 @@ static enum status open_scan(struct scorer *s, size_t thread, struct range block
                    : scan_open(data, fit, first, end, SCORE_BLOCK, &h->scan, err);
 }
 
-enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *take,
-                         void *arg, struct error *err)
+enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *take, void *arg,
+                         struct error *err)
 {
     for (size_t i = 0; i < s->n; i++) TRY(open_scan(s, i, blocks, err));
     for (bool more = true; more;) TRY(round_of_blocks(s, &more, take, arg, err));
@@ -363,14 +354,12 @@ enum status scorer_side(const struct scorer_spec *spec, float *vectors, float *b
 static enum status copy_logits(void *logits, uint64_t block, const struct batch *b,
                                const float *z, UNUSED struct error *err)
 {
-    memcpy((float *)logits + block * SCORE_BLOCK * b->n_tasks, z,
-           b->n_rows * b->n_tasks * sizeof *z);
+    memcpy((float *)logits + block * SCORE_BLOCK * b->n_tasks, z, b->n_rows * b->n_tasks * sizeof *z);
     return ST_OK;
 }
 
-enum status scorer_batches(const struct scorer_spec *spec,
-                           const struct batch *const *batches, size_t n, float *logits,
-                           struct error *err)
+enum status scorer_batches(const struct scorer_spec *spec, const struct batch *const *batches, size_t n,
+                           float *logits, struct error *err)
 {
     struct scorer *s = mem_alloc(sizeof *s);
     if (!s) return mem_error(err, "scorer", sizeof *s);

@@ -18,9 +18,8 @@ enum { SCORE_BLOCK = 1024 };
 struct rows_of_side {
     const struct store *store;
     enum model_side side;
-    bool *
-        is_known; /* [rows] gets whether the model knows each user (known_users.h); or NULL */
-    size_t task; /* among the retrieval tasks */
+    bool *is_known; /* [rows] gets whether the model knows each user (known_users.h); or NULL */
+    size_t task;    /* among the retrieval tasks */
 };
 
 struct scorer_spec {
@@ -49,19 +48,17 @@ struct scorer_spec {
 size_t scorer_width(const struct scorer_spec *spec);
 
 /* Outputs [b->n_rows, n_tasks] of a member, from those that `take` is given. */
-static inline const float *scorer_member(const struct batch *b, const float *logits,
-                                         size_t member)
+static inline const float *scorer_member(const struct batch *b, const float *logits, size_t member)
 {
     return logits + (member + 1) * SCORE_BLOCK * b->n_tasks;
 }
 
 /* What users see of a task's output z on a row of the batch. */
-float scorer_value(const struct session *s, const struct batch *b, size_t row,
-                   size_t task, float z);
+float scorer_value(const struct session *s, const struct batch *b, size_t row, size_t task, float z);
 /* The scores (settings.scores) of row `row` of the batch from the outputs z[n_tasks]:
  * what users see and its logit, [n_scores]. */
-void scorer_scores(const struct session *s, const struct batch *b, size_t row,
-                   const float *z, float *values, float *logits);
+void scorer_scores(const struct session *s, const struct batch *b, size_t row, const float *z,
+                   float *values, float *logits);
 /* Their labels from those of the tasks: of a conditional score that of its task on rows
  * where the step before happened, absent elsewhere. */
 void scorer_labels(const struct settings *s, const float *labels, float *out);
@@ -84,8 +81,8 @@ struct scorer;
 enum status scorer_open(const struct scorer_spec *spec, const struct scan_exchange *what,
                         struct scorer **out, struct error *err) MUST_USE;
 void scorer_close(struct scorer *s);
-enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *take,
-                         void *arg, struct error *err) MUST_USE;
+enum status scorer_score(struct scorer *s, struct range blocks, scorer_take *take, void *arg,
+                         struct error *err) MUST_USE;
 
 /* Opens a scorer and scores this worker's share: the workers take consecutive ranges. */
 enum status scorer_run(const struct scorer_spec *spec, const struct scan_exchange *what,
@@ -97,8 +94,7 @@ enum status scorer_side(const struct scorer_spec *spec, float *vectors, float *b
 
 /* Scores batches of rows from spec->data, of which all but the last have SCORE_BLOCK rows, into
  * logits[rows, n_tasks]. */
-enum status scorer_batches(const struct scorer_spec *spec,
-                           const struct batch *const *batches, size_t n, float *logits,
-                           struct error *err) MUST_USE;
+enum status scorer_batches(const struct scorer_spec *spec, const struct batch *const *batches, size_t n,
+                           float *logits, struct error *err) MUST_USE;
 
 #endif

@@ -35,8 +35,7 @@ struct slicing {
     struct arena arena;
 };
 
-static enum status bin_of(struct slicing *s, struct text value, size_t *bin,
-                          struct error *err)
+static enum status bin_of(struct slicing *s, struct text value, size_t *bin, struct error *err)
 {
     value.n = strnlen(value.s, value.n); /* as it is printed */
     for (*bin = 0; *bin < s->n; ++*bin) {
@@ -44,8 +43,8 @@ static enum status bin_of(struct slicing *s, struct text value, size_t *bin,
         if (strlen(have) == value.n && !memcmp(have, value.s, value.n)) return ST_OK;
     }
     if (s->n == MAX_SLICES) {
-        error_set(err, ST_USAGE, "--by: the expression has more than %d different values",
-                  MAX_SLICES);
+        error_set(err, ST_USAGE,
+                  "--by: the expression has more than %d different values", MAX_SLICES);
         return error_hint(err, ST_USAGE,
                           "group by a column or expression with fewer distinct values");
     }
@@ -58,8 +57,8 @@ static enum status bin_of(struct slicing *s, struct text value, size_t *bin,
     return ST_OK;
 }
 
-static enum status add_bin(struct slicing *s, size_t bin, uint64_t block,
-                           const struct batch *b, const float *z, struct error *err)
+static enum status add_bin(struct slicing *s, size_t bin, uint64_t block, const struct batch *b,
+                           const float *z, struct error *err)
 {
     const struct session *session = s->spec->session;
     size_t n = 0, K = b->n_tasks;
@@ -74,16 +73,16 @@ static enum status add_bin(struct slicing *s, size_t bin, uint64_t block,
         s->group[n++] = b->group ? b->group[i] : 0;
     }
     if (!n) return ST_OK;
-    TRY(metric_add(s->bins[bin].metric, block, n, s->scores, s->logits, s->labels,
-                   s->weights, b->group ? s->group : NULL, err));
+    TRY(metric_add(s->bins[bin].metric, block, n, s->scores, s->logits, s->labels, s->weights,
+                   b->group ? s->group : NULL, err));
     if (!s->n_named) return ST_OK;
     TRY(named_scores_of(&s->ranking, s->row, n, s->scores, s->n_scores, s->named, err));
     metric_add_named(s->bins[bin].metric, block, s->named);
     return ST_OK;
 }
 
-static enum status add_block(void *arg, uint64_t block, const struct batch *b,
-                             const float *logits, struct error *err)
+static enum status add_block(void *arg, uint64_t block, const struct batch *b, const float *logits,
+                             struct error *err)
 {
     struct slicing *s = arg;
     for (size_t i = 0; i < b->n_rows; i++) {
@@ -126,8 +125,7 @@ static enum status make_slices(const struct slicing *s, struct slice **out, size
         struct slice *slice = &(*out)[*n];
         slice->results = mem_zeroed(s->n_scores, sizeof *slice->results);
         slice->value = mem_strdup(s->bins[(*n)++].value);
-        if (!slice->results || !slice->value)
-            return mem_error(err, "--by", sizeof *slice->results);
+        if (!slice->results || !slice->value) return mem_error(err, "--by", sizeof *slice->results);
     }
     return ST_OK;
 }
@@ -145,13 +143,11 @@ static size_t owner_of(const struct slicing *s, size_t bin)
     return s->n_rows[bin] <= SMALL_BIN ? bin % s->team.size : SIZE_MAX;
 }
 
-static enum status take_small_bins(void *arg, size_t from, struct text bytes,
-                                   struct error *err)
+static enum status take_small_bins(void *arg, size_t from, struct text bytes, struct error *err)
 {
     struct slicing *s = arg;
     for (size_t i = 0; from != s->team.self && i < s->n; i++)
-        if (owner_of(s, i) == s->team.self)
-            TRY(metric_unpack(s->bins[i].metric, &bytes.s, err));
+        if (owner_of(s, i) == s->team.self) TRY(metric_unpack(s->bins[i].metric, &bytes.s, err));
     return ST_OK;
 }
 
@@ -162,16 +158,14 @@ static enum status send_small_bins(struct slicing *s, struct error *err)
     TRY(team_agree(&s->team, arena_status(&s->arena, "--by", err), err));
     for (size_t i = 0; i < s->n; i++) {
         size_t owner = owner_of(s, i);
-        if (owner != SIZE_MAX && owner != s->team.self)
-            metric_pack(s->bins[i].metric, &out[owner]);
+        if (owner != SIZE_MAX && owner != s->team.self) metric_pack(s->bins[i].metric, &out[owner]);
     }
     enum status st = team_swap(&s->team, out, take_small_bins, s, err);
     for (size_t m = 0; m < s->team.size; m++) buffer_close(&out[m]);
     return st;
 }
 
-static enum status measure_small_bins(struct slicing *s, struct slice *slices,
-                                      struct error *err)
+static enum status measure_small_bins(struct slicing *s, struct slice *slices, struct error *err)
 {
     size_t bytes = s->n_scores * sizeof *slices->results;
     struct buffer all = {0};
@@ -197,8 +191,7 @@ struct slice_rows {
     const char *value;
 };
 
-static enum status is_in_slice(void *slice_rows, uint64_t row, bool *out,
-                               struct error *err)
+static enum status is_in_slice(void *slice_rows, uint64_t row, bool *out, struct error *err)
 {
     const struct slice_rows *slice = slice_rows;
     struct text value;
@@ -208,16 +201,13 @@ static enum status is_in_slice(void *slice_rows, uint64_t row, bool *out,
     return ST_OK;
 }
 
-static enum status measure_retrieval(const struct slicing *s, struct slice *slice,
-                                     struct error *err)
+static enum status measure_retrieval(const struct slicing *s, struct slice *slice, struct error *err)
 {
-    const struct row_choice rows = {is_in_slice,
-                                    &(struct slice_rows){s->by, slice->value}};
+    const struct row_choice rows = {is_in_slice, &(struct slice_rows){s->by, slice->value}};
     return recall_measure_tasks(s->spec, &rows, slice->results, err);
 }
 
-static enum status results(struct slicing *s, struct slice **out, size_t *n,
-                           struct error *err)
+static enum status results(struct slicing *s, struct slice **out, size_t *n, struct error *err)
 {
     qsort(s->bins, s->n, sizeof *s->bins, by_value);
     TRY(team_agree(&s->team, make_slices(s, out, n, err), err));
@@ -226,8 +216,7 @@ static enum status results(struct slicing *s, struct slice **out, size_t *n,
     TRY(measure_small_bins(s, *out, err));
     for (size_t i = 0; i < s->n; i++) {
         struct metric_result *results = (*out)[i].results;
-        if (owner_of(s, i) == SIZE_MAX)
-            TRY(metric_finalize(s->bins[i].metric, &s->team, results, err));
+        if (owner_of(s, i) == SIZE_MAX) TRY(metric_finalize(s->bins[i].metric, &s->team, results, err));
         evaluator_drop_meaningless(s->spec->session->spec.settings, results);
         TRY(measure_retrieval(s, &(*out)[i], err));
     }
@@ -240,8 +229,7 @@ static enum status make(struct slicing *s, const struct text_cfg *by, struct err
     ARENA_ARRAY(&s->arena, s->scores, n);
     ARENA_ARRAY(&s->arena, s->logits, n);
     ARENA_ARRAY(&s->arena, s->labels, n);
-    if (scorer_weighs(s->spec->session->spec.settings))
-        ARENA_ARRAY(&s->arena, s->weights, n);
+    if (scorer_weighs(s->spec->session->spec.settings)) ARENA_ARRAY(&s->arena, s->weights, n);
     s->n_named = evaluator_n_named(s->spec->session->spec.settings);
     ARENA_ARRAY(&s->arena, s->named, SCORE_BLOCK * s->n_named);
     TRY(arena_status(&s->arena, "--by", err));

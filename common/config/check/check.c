@@ -20,15 +20,13 @@ static enum status check_layout(const struct source_cfg *source, const char *nam
     bool given = source->files.n > 0;
     TRY(command_check(source, name, err));
     if (source->items.given && source_is_sparse(source->format))
-        return config_fail(err, source->at,
-                           "%s: 'items' is only supported for csv, tsv, jsonl "
-                           "and Parquet files",
-                           name);
+        return config_fail(err, source->at, "%s: 'items' is only supported for csv, tsv, jsonl "
+                                            "and Parquet files", name);
     if (!given || source->header || source->columns.n ||
         source_names_values(source->format))
         return ST_OK;
-    config_fail(err, source->at,
-                "%s: 'columns' is required because the files have no header line", name);
+    config_fail(err, source->at, "%s: 'columns' is required because the files have no header line",
+                name);
     return error_hint(err, ST_USAGE, "write columns: [...], or remove header: false");
 }
 
@@ -39,15 +37,12 @@ static enum status check_valid(struct settings *s, struct error *err)
     bool files = v->source.files.n > 0;
     int ways = files ? 1 : (v->fraction > 0) + (v->where.text != NULL);
     if (ways != 1 || (files && v->fraction > 0)) {
-        config_fail(err, v->source.at,
-                    "data.valid: expected exactly one of 'fraction', 'where' "
-                    "and 'files'");
-        return error_hint(err, ST_USAGE,
-                          "for example valid: {fraction: 0.1, by: user_id}");
+        config_fail(err, v->source.at, "data.valid: expected exactly one of 'fraction', 'where' "
+                                       "and 'files'");
+        return error_hint(err, ST_USAGE, "for example valid: {fraction: 0.1, by: user_id}");
     }
     if (v->by.text && !(v->fraction > 0))
-        return config_fail(err, v->by.at,
-                           "data.valid: 'by' can only be used with 'fraction'");
+        return config_fail(err, v->by.at, "data.valid: 'by' can only be used with 'fraction'");
     if (files) {
         v->source.where = v->where;
         v->where = (struct text_cfg){0};
@@ -55,75 +50,56 @@ static enum status check_valid(struct settings *s, struct error *err)
     return check_layout(&v->source, "data.valid", err);
 }
 
-static enum status check_events(const struct data_cfg *d, struct join_cfg *join,
-                                struct error *err)
+static enum status check_events(const struct data_cfg *d, struct join_cfg *join, struct error *err)
 {
     if (!join->events.given) return ST_OK;
     if (join->source.items.given)
-        return config_fail(err, join->source.at,
-                           "data.joins: 'events' cannot be used with 'items'");
+        return config_fail(err, join->source.at, "data.joins: 'events' cannot be used with 'items'");
     if (!d->time.text) {
         config_fail(err, join->source.at, "data.joins: an event log needs data.time");
-        return error_hint(err, ST_USAGE,
-                          "set data.time to the column with the time of a row");
+        return error_hint(err, ST_USAGE, "set data.time to the column with the time of a row");
     }
     if (!join->events.time.text) join->events.time = d->time;
     return ST_OK;
 }
 
-static enum status check_as_of(const struct data_cfg *d, const struct join_cfg *join,
-                               struct error *err)
+static enum status check_as_of(const struct data_cfg *d, const struct join_cfg *join, struct error *err)
 {
     if (!join->as_of.text) return ST_OK;
     if (join->events.given || join->source.items.given)
-        return config_fail(err, join->as_of.at,
-                           "data.joins: 'as_of' cannot be used with '%s'",
+        return config_fail(err, join->as_of.at, "data.joins: 'as_of' cannot be used with '%s'",
                            join->events.given ? "events" : "items");
     if (d->time.text) return ST_OK;
-    config_fail(err, join->as_of.at,
-                "data.joins: a side table with as_of needs data.time");
-    return error_hint(err, ST_USAGE,
-                      "set data.time to the column with the time of a row");
+    config_fail(err, join->as_of.at, "data.joins: a side table with as_of needs data.time");
+    return error_hint(err, ST_USAGE, "set data.time to the column with the time of a row");
 }
 
-static enum status check_key_column(const struct join_cfg *join, size_t k,
-                                    struct error *err)
+static enum status check_key_column(const struct join_cfg *join, size_t k, struct error *err)
 {
     const struct list_cfg *keys = &join->keys;
     for (size_t i = 0; i < k; i++)
         if (!strcmp(keys->v[i], keys->v[k]))
-            return config_fail(err, keys->at,
-                               "data.joins.key: the column '%s' is given twice",
-                               keys->v[k]);
+            return config_fail(err, keys->at, "data.joins.key: the column '%s' is given twice", keys->v[k]);
     /* The key of an event log is an expression. */
-    if (join->events.given || strncmp(keys->v[k], "concat(", strlen("concat(")) != 0)
-        return ST_OK;
-    config_fail(
-        err, keys->at,
-        "data.joins.key: expected the name of a column, but got the expression %s",
-        keys->v[k]);
-    return error_hint(
-        err, ST_USAGE,
-        "to join on several columns, list them, as in key: [product, store]");
+    if (join->events.given || strncmp(keys->v[k], "concat(", strlen("concat(")) != 0) return ST_OK;
+    config_fail(err, keys->at, "data.joins.key: expected the name of a column, but got the expression %s",
+                keys->v[k]);
+    return error_hint(err, ST_USAGE, "to join on several columns, list them, as in key: [product, store]");
 }
 
 static enum status check_key(struct settings *s, struct join_cfg *join, struct error *err)
 {
     const struct list_cfg *keys = &join->keys;
     if (keys->n > JOIN_MAX_KEYS)
-        return config_fail(
-            err, keys->at,
-            "data.joins.key: a key may have %d columns, but this one has %zu",
-            JOIN_MAX_KEYS, keys->n);
+        return config_fail(err, keys->at, "data.joins.key: a key may have %d columns, but this one has %zu",
+                           JOIN_MAX_KEYS, keys->n);
     if (keys->n > 1 && (join->source.items.given || join->source.format == SOURCE_ALICCP))
-        return config_fail(err, keys->at,
-                           "data.joins.key: a side table with %s has a key of one column",
+        return config_fail(err, keys->at, "data.joins.key: a side table with %s has a key of one column",
                            join->source.items.given ? "'items'" : "format: aliccp");
     const char *names = keys->v[0];
     for (size_t k = 0; k < keys->n; k++) {
         TRY(check_key_column(join, k, err));
-        if (k && !(names = arena_printf(s->arena, "%s, %s", names, keys->v[k])))
-            return config_no_memory(err);
+        if (k && !(names = arena_printf(s->arena, "%s, %s", names, keys->v[k]))) return config_no_memory(err);
     }
     join->key = (struct text_cfg){.text = names, .at = keys->at};
     return ST_OK;
@@ -150,12 +126,10 @@ static enum status check_name(const char *name, struct origin at, const char *wh
                               struct error *err)
 {
     bool fits = *name && strlen(name) <= 255;
-    for (const char *c = name; *c && fits; c++)
-        fits = *c != '/' && (unsigned char)*c >= ' ';
+    for (const char *c = name; *c && fits; c++) fits = *c != '/' && (unsigned char)*c >= ' ';
     if (fits) return ST_OK;
     config_fail(err, at, "%s: '%.60s' is not a valid name", what, name);
-    return error_hint(err, ST_USAGE,
-                      "a name must have 1 to 255 bytes and must not contain '/'");
+    return error_hint(err, ST_USAGE, "a name must have 1 to 255 bytes and must not contain '/'");
 }
 
 static enum status check_divisor(const struct optimizer_cfg *o, struct origin at,
@@ -163,11 +137,9 @@ static enum status check_divisor(const struct optimizer_cfg *o, struct origin at
 {
     bool adagrad = o->kind == OPT_ADAGRAD || o->kind == OPT_ROWWISE_ADAGRAD;
     if (!adagrad || o->eps > 0 || o->initial_accumulator > 0) return ST_OK;
-    return config_fail(
-        err, at,
-        "%s%s: initial_accumulator and eps are both 0, so a zero gradient would "
-        "cause a division by zero; set one of them above 0",
-        what, name);
+    return config_fail(err, at,
+                       "%s%s: initial_accumulator and eps are both 0, so a zero gradient would "
+                       "cause a division by zero; set one of them above 0", what, name);
 }
 
 static enum status check_tables(struct settings *s, struct error *err)
@@ -187,8 +159,7 @@ static enum status check_tables(struct settings *s, struct error *err)
 /* ---- tasks ---- */
 
 /* A key that a task sets itself and the type never reads was written for nothing. */
-static enum status warn_unused(struct settings *s, const struct task_cfg *t,
-                               struct error *err)
+static enum status warn_unused(struct settings *s, const struct task_cfg *t, struct error *err)
 {
     const struct option_group *group;
     char bad[64];
@@ -197,9 +168,8 @@ static enum status warn_unused(struct settings *s, const struct task_cfg *t,
     for (size_t i = 0; written && i < written->n; i++) {
         const struct option *o = option_find(tasks->group, written->keys[i]->text);
         if (!o || preset_uses(&s->model, o)) continue;
-        TRY(config_warn(s, err, written->keys[i]->at,
-                        "model type %s does not use tasks.%s.%s", settings_model_name(s),
-                        t->name, o->key));
+        TRY(config_warn(s, err, written->keys[i]->at, "model type %s does not use tasks.%s.%s",
+                        settings_model_name(s), t->name, o->key));
     }
     return ST_OK;
 }
@@ -211,9 +181,8 @@ static enum status check_duration(const struct task_cfg *t, struct error *err)
         return error_hint(err, ST_USAGE, "for example duration: duration_ms / 1000");
     }
     if (t->loss != LOSS_COMPLETION && t->duration.text) {
-        config_fail(err, t->duration.at,
-                    "tasks.%s.duration: this key is only used with loss: "
-                    "completion",
+        config_fail(err, t->duration.at, "tasks.%s.duration: this key is only used with loss: "
+                                         "completion",
                     t->name);
         return error_hint(err, ST_USAGE, "remove it, or set loss: completion");
     }
@@ -284,18 +253,13 @@ static enum status check_lanes(struct settings *s, struct error *err)
     const char *key = of_pretrain ? "pretrain.batch_size" : "train.batch_size";
     struct origin at = lanes_default || of_pretrain ? batch_at : lanes_at;
     if (batch < lanes) {
-        config_fail(err, at,
-                    "%s: %zu is smaller than train.lanes (%zu), the number of parts "
-                    "that a batch is split into",
-                    key, batch, lanes);
-        return error_hint(err, ST_USAGE,
-                          "increase the batch size, or reduce train.lanes");
+        config_fail(err, at, "%s: %zu is smaller than train.lanes (%zu), the number of parts "
+                             "that a batch is split into", key, batch, lanes);
+        return error_hint(err, ST_USAGE, "increase the batch size, or reduce train.lanes");
     }
     if (batch % lanes) {
-        config_fail(err, at,
-                    "%s: %zu is not a multiple of train.lanes (%zu), the number of "
-                    "equal parts that a batch is split into",
-                    key, batch, lanes);
+        config_fail(err, at, "%s: %zu is not a multiple of train.lanes (%zu), the number of "
+                             "equal parts that a batch is split into", key, batch, lanes);
         return error_hint(err, ST_USAGE, "use a batch size such as %zu",
                           (batch / lanes + 1) * lanes);
     }
@@ -357,14 +321,11 @@ static enum status check_metric(const struct settings *s, struct error *err)
     while (m < N_METRICS && strcmp(metrics[m], metric) != 0) m++;
     if (m == N_METRICS && settings_top_index(s, "ndcg", metric) == SIZE_MAX &&
         settings_top_index(s, "recall", metric) == SIZE_MAX) {
-        config_fail(err, at,
-                    "train.early_stop.metric: '%s' is unknown: expected auc | logloss | "
-                    "gauc | mae | rmse | xauc | gxauc, or ndcg@K | recall@K with a K "
-                    "from metrics.top_k",
-                    metric);
+        config_fail(err, at, "train.early_stop.metric: '%s' is unknown: expected auc | logloss | "
+                             "gauc | mae | rmse | xauc | gxauc, or ndcg@K | recall@K with a K "
+                             "from metrics.top_k", metric);
         const char *nearest = nearest_word(metric, metrics, N_METRICS);
-        return nearest ? error_hint(err, ST_USAGE, "did you mean '%s'?", nearest)
-                       : ST_USAGE;
+        return nearest ? error_hint(err, ST_USAGE, "did you mean '%s'?", nearest) : ST_USAGE;
     }
     bool mean = !strcmp(task, "mean"), found = false;
     for (size_t i = 0; i < s->n_scores; i++) {
@@ -377,9 +338,8 @@ static enum status check_metric(const struct settings *s, struct error *err)
                                "train.early_stop.metric: %s of task %s needs data.group",
                                metric, t->name);
         if (metric_fits(metric, t)) continue;
-        config_fail(err, at,
-                    "train.early_stop.metric: %s is not available for the loss of task "
-                    "%s",
+        config_fail(err, at, "train.early_stop.metric: %s is not available for the loss of task "
+                             "%s",
                     metric, t->name);
         if (t->loss == LOSS_SOFTMAX)
             return error_hint(err, ST_USAGE, "a retrieval task has recall@K and ndcg@K");
@@ -391,8 +351,7 @@ static enum status check_metric(const struct settings *s, struct error *err)
     }
     if (!found) return unknown_task(s, err);
     if ((!strcmp(metric, "gauc") || !strcmp(metric, "gxauc")) && !s->data.group.text)
-        return config_fail(err, at, "train.early_stop.metric: %s needs data.group",
-                           metric);
+        return config_fail(err, at, "train.early_stop.metric: %s needs data.group", metric);
     return ST_OK;
 }
 
@@ -403,11 +362,10 @@ static enum status check_last_epoch(const struct settings *s, struct error *err)
     if (epochs < 1 || epochs == (double)(uint64_t)epochs) return ST_OK;
     for (size_t i = 0; i < s->n_tables; i++) {
         if (!s->tables[i].evict.each_epoch) continue;
-        config_fail(
-            err, config_node(s, "train.epochs")->at,
-            "tables.%s.evict.each_epoch: the table is reset in every epoch, so with "
-            "train.epochs %g it would end up trained on only a part of the data",
-            s->tables[i].name, epochs);
+        config_fail(err, config_node(s, "train.epochs")->at,
+                    "tables.%s.evict.each_epoch: the table is reset in every epoch, so with "
+                    "train.epochs %g it would end up trained on only a part of the data",
+                    s->tables[i].name, epochs);
         return error_hint(err, ST_USAGE, "set train.epochs to a whole number");
     }
     return ST_OK;

@@ -41,19 +41,15 @@ static enum status expand_names(struct settings *s, struct feature_cfg *f,
                            name->text);
     struct name_list out = {0};
     for (size_t i = 0; i < f->names.n; i++) {
-        struct origin at =
-            names && names->kind == NODE_LIST ? names->items[i]->at : f->names.at;
+        struct origin at = names && names->kind == NODE_LIST ? names->items[i]->at : f->names.at;
         TRY(names_expand(s->arena, &out, f->names.v[i], at, err));
     }
     /* A question mark is common in column names, so only a star counts as a pattern here. */
     if (name && (out.n != 1 || strchr(name->text, '*'))) {
-        config_fail(err, name->at,
-                    "features: '%s' is a range or pattern, but 'name' takes a "
-                    "single name",
-                    name->text);
-        return error_hint(err, ST_USAGE,
-                          "use names: [...] for ranges and patterns; to read a "
-                          "column of this very name, give it as `column`");
+        config_fail(err, name->at, "features: '%s' is a range or pattern, but 'name' takes a "
+                                   "single name", name->text);
+        return error_hint(err, ST_USAGE, "use names: [...] for ranges and patterns; to read a "
+                                         "column of this very name, give it as `column`");
     }
     f->names.v = out.v;
     f->names.n = out.n;
@@ -65,33 +61,23 @@ static enum status check_origin_of_value(const struct feature_cfg *f, struct err
     const char *name = first_name(f);
     int ways = (f->column != NULL) + (f->expr.text != NULL) + (f->cross.n > 0);
     if (f->is_group && ways)
-        return config_fail(err, f->at,
-                           "features.%s: 'names' cannot be combined with 'column', "
-                           "'expr' or 'cross': each of its features reads the column "
-                           "of the same name",
-                           name);
+        return config_fail(err, f->at, "features.%s: 'names' cannot be combined with 'column', "
+                                       "'expr' or 'cross': each of its features reads the column "
+                                       "of the same name", name);
     if (ways > 1)
-        return config_fail(err, f->at,
-                           "features.%s: use only one of 'column', 'expr' and "
-                           "'cross'",
-                           name);
+        return config_fail(err, f->at, "features.%s: use only one of 'column', 'expr' and "
+                                       "'cross'", name);
     if (f->except.n && !f->is_group)
-        return config_fail(err, f->at,
-                           "features.%s: 'except' can only be used with 'names'", name);
+        return config_fail(err, f->at, "features.%s: 'except' can only be used with 'names'", name);
     if (f->bucketize && (f->cross.n || f->split))
-        return config_fail(err, f->at,
-                           "features.%s: 'bucketize' needs a single number, so it "
-                           "cannot be combined with 'cross' or 'split'",
-                           name);
+        return config_fail(err, f->at, "features.%s: 'bucketize' needs a single number, so it "
+                                       "cannot be combined with 'cross' or 'split'", name);
     if (f->cross.n && f->split)
-        return config_fail(err, f->at,
-                           "features.%s: 'cross' gives a single id, so it cannot be "
-                           "combined with 'split'",
-                           name);
+        return config_fail(err, f->at, "features.%s: 'cross' gives a single id, so it cannot be "
+                                       "combined with 'split'", name);
     if (f->cross.n && f->cross.n != 2)
-        return config_fail(err, f->cross.at,
-                           "features.%s.cross: expected two names, not %zu", name,
-                           f->cross.n);
+        return config_fail(err, f->cross.at, "features.%s.cross: expected two names, not %zu",
+                           name, f->cross.n);
     return ST_OK;
 }
 
@@ -100,15 +86,11 @@ static enum status check_weights(struct feature_cfg *f, struct error *err)
     if (f->weight_split && !f->weight_split[0]) f->weight_split = NULL;
     if (!f->weight_split) return ST_OK;
     if (!f->split && !f->multi)
-        return config_fail(err, f->at,
-                           "features.%s: 'weight_split' applies to the items of a "
-                           "list, so it needs 'split'",
-                           first_name(f));
+        return config_fail(err, f->at, "features.%s: 'weight_split' applies to the items of a "
+                                       "list, so it needs 'split'", first_name(f));
     if (!f->split || !strstr(f->weight_split, f->split)) return ST_OK;
-    return config_fail(err, f->at,
-                       "features.%s: 'weight_split' must not contain '%s', which is "
-                       "the list separator ('split')",
-                       first_name(f), f->split);
+    return config_fail(err, f->at, "features.%s: 'weight_split' must not contain '%s', which is "
+                                   "the list separator ('split')", first_name(f), f->split);
 }
 
 struct named {
@@ -131,9 +113,8 @@ static enum status sorted_names(const struct settings *s, struct named **out, si
     size_t total = 0;
     for (size_t i = 0; i < s->n_features; i++) total += s->features[i].names.n;
     if (total > NAMES_MAX)
-        return config_fail(err, s->features[0].at,
-                           "features: %zu names, at most %d are allowed", total,
-                           NAMES_MAX);
+        return config_fail(err, s->features[0].at, "features: %zu names, at most %d are allowed",
+                           total, NAMES_MAX);
     struct named *v = mem_array(total, sizeof *v);
     if (!v) return config_no_memory(err);
     *n = 0;
@@ -153,18 +134,14 @@ static enum status check_twice(const struct named *v, size_t n, struct error *er
         unsigned line = v[i - 1].feature->at.line;
         char first[32] = "";
         if (line) snprintf(first, sizeof first, ", first in line %u", line);
-        config_fail(err, v[i].feature->at, "features: '%s' is defined twice%s", v[i].name,
-                    first);
-        return error_hint(err, ST_USAGE,
-                          "rename one of them (name: NEW, column: %s), or exclude "
-                          "it with 'except'",
-                          v[i].name);
+        config_fail(err, v[i].feature->at, "features: '%s' is defined twice%s", v[i].name, first);
+        return error_hint(err, ST_USAGE, "rename one of them (name: NEW, column: %s), or exclude "
+                                         "it with 'except'", v[i].name);
     }
     return ST_OK;
 }
 
-static const struct feature_cfg *find_feature(const struct named *v, size_t n,
-                                              const char *name)
+static const struct feature_cfg *find_feature(const struct named *v, size_t n, const char *name)
 {
     struct named key = {name, NULL};
     size_t low = 0, high = n;
@@ -179,21 +156,19 @@ static const struct feature_cfg *find_feature(const struct named *v, size_t n,
 }
 
 /* patterns: there are more names, which only the data's columns will show. */
-static enum status check_cross(const struct feature_cfg *f, const struct named *v,
-                               size_t n, bool patterns, struct error *err)
+static enum status check_cross(const struct feature_cfg *f, const struct named *v, size_t n,
+                               bool patterns, struct error *err)
 {
     for (size_t i = 0; i < f->cross.n; i++) {
         const struct feature_cfg *part = find_feature(v, n, f->cross.v[i]);
         if (part && part->kind == FEATURE_ID && !part->cross.n) continue;
         if (part)
-            return config_fail(err, f->cross.at,
-                               "features.%s.cross: '%s' must be an id feature "
-                               "that is not itself a cross",
+            return config_fail(err, f->cross.at, "features.%s.cross: '%s' must be an id feature "
+                                                 "that is not itself a cross",
                                first_name(f), f->cross.v[i]);
         if (patterns) continue;
-        return config_fail(err, f->cross.at,
-                           "features.%s.cross: there is no feature '%s'", first_name(f),
-                           f->cross.v[i]);
+        return config_fail(err, f->cross.at, "features.%s.cross: there is no feature '%s'",
+                           first_name(f), f->cross.v[i]);
     }
     return ST_OK;
 }
@@ -231,12 +206,10 @@ static enum status two_dims(const struct dims *d, size_t i, const struct feature
                             struct error *err)
 {
     struct origin first = d->at[i];
-    config_fail(err, f->at,
-                "table '%s' is given two different dims: %zu here and %zu in %s:%u",
+    config_fail(err, f->at, "table '%s' is given two different dims: %zu here and %zu in %s:%u",
                 d->tables[i].name, f->dim, d->tables[i].dim, first.file, first.line);
-    return error_hint(err, ST_USAGE,
-                      "features that share a table have the same dim: set it "
-                      "once, as tables.%s.dim",
+    return error_hint(err, ST_USAGE, "features that share a table have the same dim: set it "
+                                     "once, as tables.%s.dim",
                       d->tables[i].name);
 }
 
@@ -260,18 +233,15 @@ static enum status set_dim(struct dims *d, const struct feature_cfg *f, const ch
     return ST_OK;
 }
 
-static enum status feature_dims(struct dims *d, const struct feature_cfg *f,
-                                struct error *err)
+static enum status feature_dims(struct dims *d, const struct feature_cfg *f, struct error *err)
 {
     if (!f->dim) return ST_OK;
     if (f->table) return set_dim(d, f, f->table, err);
     if (has_patterns(f)) {
-        config_fail(err, f->at,
-                    "features.%s: 'dim' cannot be given for a pattern of names",
+        config_fail(err, f->at, "features.%s: 'dim' cannot be given for a pattern of names",
                     first_name(f));
-        return error_hint(err, ST_USAGE,
-                          "give these features a 'table', or set "
-                          "tables.default.dim");
+        return error_hint(err, ST_USAGE, "give these features a 'table', or set "
+                                         "tables.default.dim");
     }
     for (size_t i = 0; i < f->names.n; i++) TRY(set_dim(d, f, f->names.v[i], err));
     return ST_OK;
@@ -350,9 +320,8 @@ static enum status check_used(struct settings *s, struct error *err)
         if (name_match(&used, s->tables[t].name)) continue;
         if (holds_biases(s, s->tables[t].name)) continue;
         const char *near = nearest_table(s, s->tables[t].name);
-        st = config_warn(s, err, s->tables[t].at,
-                         "tables.%s: no feature uses this table%s%s%s", s->tables[t].name,
-                         near ? "; did you mean '" : "", near ? near : "",
+        st = config_warn(s, err, s->tables[t].at, "tables.%s: no feature uses this table%s%s%s",
+                         s->tables[t].name, near ? "; did you mean '" : "", near ? near : "",
                          near ? "'?" : "");
     }
     name_match_close(&used);

@@ -19,13 +19,12 @@ _Static_assert(offsetof(struct perturb_cfg, name) == 0, "name first");
 struct bind {
     struct settings *s;
     struct arena *arena;
-    char path[MAX_PATH];    /* of the key at hand */
+    char path[MAX_PATH]; /* of the key at hand */
     enum feature_kind kind; /* of the feature at hand */
     bool has_reading;
     struct source_cfg reading; /* how `data` says files are read */
-    bool data_header;          /* `data` itself says header */
-    const struct node
-        *first_retrieve; /* as written in the first retrieval task, or NULL */
+    bool data_header; /* `data` itself says header */
+    const struct node *first_retrieve; /* as written in the first retrieval task, or NULL */
     bool only_retrieves; /* every task has `retrieve`, so the model needs no type */
     struct error *err;
 };
@@ -61,8 +60,7 @@ static enum status keep(struct bind *b, struct node *effective, const char *key,
                         struct node *value)
 {
     struct node *k = node_scalar(b->arena, key, strlen(key), true, value->at);
-    if (!k || !node_append(b->arena, effective, k, value))
-        return config_no_memory(b->err);
+    if (!k || !node_append(b->arena, effective, k, value)) return config_no_memory(b->err);
     return ST_OK;
 }
 
@@ -70,15 +68,12 @@ static enum status default_node(struct bind *b, const struct option *o, struct n
 {
     /* `version` is the first row of the table, so it is bound before any other key. */
     const char *def = o->def_v2 && b->s->version >= 2 ? o->def_v2 : o->def;
-    if (strpbrk(def, "[{\""))
-        return flow_parse(b->arena, def, strlen(def), "default", out, b->err);
-    *out =
-        node_scalar(b->arena, def, strlen(def), true, (struct origin){"default", 0, 0});
+    if (strpbrk(def, "[{\"")) return flow_parse(b->arena, def, strlen(def), "default", out, b->err);
+    *out = node_scalar(b->arena, def, strlen(def), true, (struct origin){"default", 0, 0});
     return *out ? ST_OK : config_no_memory(b->err);
 }
 
-static enum status child_map(struct bind *b, const struct node *written,
-                             struct node **out)
+static enum status child_map(struct bind *b, const struct node *written, struct node **out)
 {
     *out = node_map(b->arena, written ? written->at : (struct origin){"default", 0, 0});
     return *out ? ST_OK : config_no_memory(b->err);
@@ -101,11 +96,10 @@ static struct source_cfg source_start(struct bind *b, bool join)
     return start;
 }
 
-static void source_finish(struct bind *b, struct source_cfg *source,
-                          const struct node *written, bool join)
+static void source_finish(struct bind *b, struct source_cfg *source, const struct node *written,
+                          bool join)
 {
-    bool says_header =
-        (written && node_get(written, "header")) || (b->data_header && !join);
+    bool says_header = (written && node_get(written, "header")) || (b->data_header && !join);
     if (!says_header) source->header = source->columns.n == 0;
     if (source_names_values(source->format)) source->header = false;
     if (!source->delimiter) source->delimiter = source->format == SOURCE_TSV ? "\t" : ",";
@@ -115,8 +109,8 @@ enum status bind_long_source(struct arena *a, const struct option *o, struct nod
                              struct error *err)
 {
     struct node *short_one = *value;
-    bool is_short = o && o->flags & OPTION_SOURCE && !(o->flags & OPTION_REPLACED) &&
-                    short_one && short_one->kind != NODE_MAP && !node_is_null(short_one);
+    bool is_short = o && o->flags & OPTION_SOURCE && !(o->flags & OPTION_REPLACED) && short_one &&
+                    short_one->kind != NODE_MAP && !node_is_null(short_one);
     if (!is_short) return ST_OK;
     *value = node_map(a, short_one->at);
     if (!*value || !node_put(a, *value, "files", short_one->at, short_one))
@@ -128,9 +122,7 @@ enum status bind_long_source(struct arena *a, const struct option *o, struct nod
 static void take_command(struct source_cfg *source, bool given)
 {
     static const char *const stream[] = {SOURCE_STREAM};
-    if (source->files.n || !given || !source->command.n ||
-        source_command_takes_file(source))
-        return;
+    if (source->files.n || !given || !source->command.n || source_command_takes_file(source)) return;
     source->files = (struct list_cfg){(const char **)stream, 1, source->command.at};
 }
 
@@ -161,15 +153,13 @@ static enum status not_for_kind(struct bind *b, const struct option *o,
     const char *fits = "";
     for (size_t k = 3; k-- > 0;)
         if (o->kinds & FOR(k)) fits = kinds[k];
-    return config_fail(b->err, value->at,
-                       "%s: this key is only for features of kind %s, but the "
-                       "feature's kind is %s",
+    return config_fail(b->err, value->at, "%s: this key is only for features of kind %s, but the "
+                                          "feature's kind is %s",
                        b->path, fits, kinds[b->kind]);
 }
 
-static enum status bind_source(struct bind *b, const struct option *o,
-                               const struct node *value, char *field,
-                               struct node *effective)
+static enum status bind_source(struct bind *b, const struct option *o, const struct node *value,
+                               char *field, struct node *effective)
 {
     struct source_cfg *source = source_of(o, field);
     *source = source_start(b, false);
@@ -195,8 +185,7 @@ static enum status bind_mapping(struct bind *b, const struct option *o,
     struct node *long_one = (struct node *)value;
     TRY(bind_long_source(b->arena, o, &long_one, b->err));
     value = long_one;
-    if (value && value->kind != NODE_MAP)
-        return read_wrong_type(o, b->path, value, b->err);
+    if (value && value->kind != NODE_MAP) return read_wrong_type(o, b->path, value, b->err);
     struct node *effective;
     TRY(child_map(b, value, &effective));
     if (o->flags & OPTION_SOURCE)
@@ -220,32 +209,28 @@ static enum status unknown_choice(struct bind *b, const struct option *o,
 }
 
 /* Which of its keys a choice names: `adam` or {adam: {lr: 0.1}}. */
-static enum status find_choice(struct bind *b, const struct option *o,
-                               const struct node *value, const struct option **chosen,
-                               const struct node **inside)
+static enum status find_choice(struct bind *b, const struct option *o, const struct node *value,
+                               const struct option **chosen, const struct node **inside)
 {
     *inside = NULL;
     if (value->kind == NODE_LIST) return read_wrong_type(o, b->path, value, b->err);
     if (value->kind == NODE_MAP && value->n != 1) {
         char choices[256];
-        return config_fail(b->err, value->at,
-                           "%s: expected exactly one of %s, but found %zu keys", b->path,
+        return config_fail(b->err, value->at, "%s: expected exactly one of %s, but found %zu keys", b->path,
                            option_choices_text(o, choices, sizeof choices), value->n);
     }
     const struct node *word = value->kind == NODE_MAP ? value->keys[0] : value;
     *chosen = option_find(o->group, word->text);
     if (!*chosen) return unknown_choice(b, o, word, word->text);
-    if (value->kind == NODE_MAP && !node_is_null(value->items[0]))
-        *inside = value->items[0];
+    if (value->kind == NODE_MAP && !node_is_null(value->items[0])) *inside = value->items[0];
     return ST_OK;
 }
 
 static enum status bind_option(struct bind *b, const struct target *t,
                                const struct option_row *row, const struct node *value);
 
-static enum status bind_choice(struct bind *b, const struct option *o,
-                               const struct node *value, char *base, bool inherits,
-                               struct node *out)
+static enum status bind_choice(struct bind *b, const struct option *o, const struct node *value,
+                               char *base, bool inherits, struct node *out)
 {
     const struct option *chosen;
     const struct node *inside;
@@ -270,8 +255,7 @@ static enum status bind_choice(struct bind *b, const struct option *o,
 
 /* ---- lists and named groups ---- */
 
-static enum status finish_join(struct bind *b, const struct target *t,
-                               struct source_cfg *source)
+static enum status finish_join(struct bind *b, const struct target *t, struct source_cfg *source)
 {
     source->key = arena_strdup(b->arena, b->path);
     if (!source->key) return config_no_memory(b->err);
@@ -282,11 +266,10 @@ static enum status finish_join(struct bind *b, const struct target *t,
     return missing_key(b, t, "files");
 }
 
-static enum status too_many(struct bind *b, const struct option *o,
-                            const struct node *value)
+static enum status too_many(struct bind *b, const struct option *o, const struct node *value)
 {
-    return config_fail(b->err, value->at, "%s: %zu elements, at most %zu are allowed",
-                       b->path, value->n, o->group->max_elements);
+    return config_fail(b->err, value->at, "%s: %zu elements, at most %zu are allowed", b->path,
+                       value->n, o->group->max_elements);
 }
 
 static void element_name(const struct node *element, size_t i, char *out, size_t size)
@@ -300,8 +283,8 @@ static void element_name(const struct node *element, size_t i, char *out, size_t
         snprintf(out, size, "%zu", i);
 }
 
-static enum status bind_list(struct bind *b, const struct option *o,
-                             const struct node *value, char *base, struct node *out)
+static enum status bind_list(struct bind *b, const struct option *o, const struct node *value,
+                             char *base, struct node *out)
 {
     if (value->kind != NODE_LIST) return read_wrong_type(o, b->path, value, b->err);
     if (!value->n && (o->flags & OPTION_NOT_EMPTY))
@@ -323,10 +306,8 @@ static enum status bind_list(struct bind *b, const struct option *o,
         TRY(child_map(b, one, &t.effective));
         TRY(bind_group(b, &t));
         if (join) TRY(finish_join(b, &t, source_of(o, element)));
-        if (o->group->at)
-            *(struct origin *)(void *)(element + o->group->at - 1) = one->at;
-        if (!node_append(b->arena, list, NULL, t.effective))
-            return config_no_memory(b->err);
+        if (o->group->at) *(struct origin *)(void *)(element + o->group->at - 1) = one->at;
+        if (!node_append(b->arena, list, NULL, t.effective)) return config_no_memory(b->err);
         pop(b, old);
     }
     memcpy(base + o->offset, &elements, sizeof elements);
@@ -375,11 +356,10 @@ static enum status bind_element(struct bind *b, const struct option *o, char *ba
 }
 
 /* Elements with names. The table `default` always exists and comes first. */
-static enum status bind_named(struct bind *b, const struct option *o,
-                              const struct node *value, char *base, struct node *out)
+static enum status bind_named(struct bind *b, const struct option *o, const struct node *value,
+                              char *base, struct node *out)
 {
-    if (value && value->kind != NODE_MAP)
-        return read_wrong_type(o, b->path, value, b->err);
+    if (value && value->kind != NODE_MAP) return read_wrong_type(o, b->path, value, b->err);
     size_t n = value ? value->n : 0;
     if (n > o->group->max_elements) return too_many(b, o, value);
     char *elements = arena_take(b->arena, n + 1, o->group->size);
@@ -397,13 +377,11 @@ static enum status bind_named(struct bind *b, const struct option *o,
     }
     for (size_t i = 0; i < n; i++) {
         const char *name = value->keys[i]->text;
-        if ((tables && !strcmp(name, "default")) || node_is_null(value->items[i]))
-            continue;
+        if ((tables && !strcmp(name, "default")) || node_is_null(value->items[i])) continue;
         TRY(bind_element(b, o, base, name, value->items[i], (*count)++, map));
     }
     if (!*count && (o->flags & OPTION_NOT_EMPTY))
-        return config_fail(b->err, value->at, "%s: at least one entry is required",
-                           b->path);
+        return config_fail(b->err, value->at, "%s: at least one entry is required", b->path);
     return keep(b, out, o->key, map);
 }
 
@@ -424,19 +402,17 @@ static enum status bind_leaf(struct bind *b, const struct target *t,
 }
 
 /* What happens to a key that is not written: its default, or nothing. */
-static enum status absent(struct bind *b, const struct target *t,
-                          const struct option_row *row, struct node **value, bool *skip)
+static enum status absent(struct bind *b, const struct target *t, const struct option_row *row,
+                          struct node **value, bool *skip)
 {
     const struct option *o = row->o;
     *skip = true;
-    if (t->group == &option_retrieve && b->first_retrieve &&
-        node_given(b->first_retrieve, o->key)) {
+    if (t->group == &option_retrieve && b->first_retrieve && node_given(b->first_retrieve, o->key)) {
         *skip = false; /* a later retrieval task has the keys of the first */
         *value = node_get(b->first_retrieve, o->key);
         return ST_OK;
     }
-    if (o->flags & OPTION_REQUIRED && o->flags & OPTION_SOURCE &&
-        b->s->data.train.command.n) {
+    if (o->flags & OPTION_REQUIRED && o->flags & OPTION_SOURCE && b->s->data.train.command.n) {
         *skip = false; /* the rows are those of data.command */
         *value = node_map(b->arena, b->s->data.train.command.at);
         return *value ? ST_OK : config_no_memory(b->err);
@@ -446,21 +422,17 @@ static enum status absent(struct bind *b, const struct target *t,
         return ST_OK;
     }
     if (t->group == &option_task && t->written && node_given(t->written, "retrieve")) {
-        const char *def = !strcmp(o->key, "label")  ? "1"
-                          : !strcmp(o->key, "loss") ? "softmax"
-                                                    : NULL;
+        const char *def = !strcmp(o->key, "label") ? "1" : !strcmp(o->key, "loss") ? "softmax" : NULL;
         *skip = !def;
         if (def) return default_node(b, &(struct option){.def = def}, value);
     }
     if (o->flags & OPTION_REQUIRED && t->group == &option_model &&
         (b->only_retrieves || (t->written && node_given(t->written, "blocks")))) {
         *skip = false; /* the type follows from model.blocks */
-        return default_node(b, &(struct option){.def = model_type_name(MODEL_BLOCKS)},
-                            value);
+        return default_node(b, &(struct option){.def = model_type_name(MODEL_BLOCKS)}, value);
     }
     if (o->flags & OPTION_REQUIRED) return missing_key(b, t, o->key);
-    if (o->type == OPTION_PRELUDE || (o->kinds && !(o->kinds & FOR(b->kind))))
-        return ST_OK;
+    if (o->type == OPTION_PRELUDE || (o->kinds && !(o->kinds & FOR(b->kind)))) return ST_OK;
     if (t->inherits || row->inherits || (o->flags & OPTION_INHERITS)) return ST_OK;
     if (o->type == OPTION_NAMED || (o->type == OPTION_GROUP && !o->def_text)) {
         *skip = false;
@@ -523,19 +495,16 @@ static enum status find_kind(struct bind *b, const struct target *t, size_t *out
             *out = i;
             continue;
         }
-        config_fail(b->err, map->keys[i]->at,
-                    "%s: a block has one kind, but '%.60s' and '%.60s' "
-                    "are both given",
+        config_fail(b->err, map->keys[i]->at, "%s: a block has one kind, but '%.60s' and '%.60s' "
+                                              "are both given",
                     b->path, map->keys[*out]->text, map->keys[i]->text);
-        return error_hint(b->err, ST_USAGE,
-                          "the other keys of a block are name, of, except, for "
-                          "and count; options go inside the kind: mlp: {layers: [64]}");
+        return error_hint(b->err, ST_USAGE, "the other keys of a block are name, of, except, for "
+                                            "and count; options go inside the kind: mlp: {layers: [64]}");
     }
     if (*out < map->n) return ST_OK;
     config_fail(b->err, map->at, "%s: the block has no kind", b->path);
-    return error_hint(b->err, ST_USAGE,
-                      "for example mlp: {layers: [64]}; see 'mtps config explain "
-                      "model.blocks'");
+    return error_hint(b->err, ST_USAGE, "for example mlp: {layers: [64]}; see 'mtps config explain "
+                                        "model.blocks'");
 }
 
 /* The effective tree has the long form: KIND: [INPUTS] becomes KIND: {} and `of`. */
@@ -547,15 +516,12 @@ static enum status bind_kind(struct bind *b, const struct target *t)
     bool has_options = value->kind == NODE_MAP;
     if (!has_options && !node_is_null(value)) {
         if (node_given(t->written, "of"))
-            return config_fail(b->err, value->at,
-                               "%s.%.60s: expected a mapping of options, because "
-                               "`of` gives the inputs",
-                               b->path, key->text);
+            return config_fail(b->err, value->at, "%s.%.60s: expected a mapping of options, because "
+                                                  "`of` gives the inputs", b->path, key->text);
         const struct option_row of = {option_find(t->group, "of"), 0, false};
         TRY(bind_option(b, t, &of, value));
     }
-    struct node *options =
-        has_options ? node_copy(b->arena, value) : node_map(b->arena, key->at);
+    struct node *options = has_options ? node_copy(b->arena, value) : node_map(b->arena, key->at);
     if (!options) return config_no_memory(b->err);
     for (size_t k = options->n; k-- > 0;)
         if (node_is_null(options->items[k])) node_remove(options, k);
@@ -571,8 +537,8 @@ static enum status bind_group(struct bind *b, const struct target *t)
     const struct node *written = t->written;
     for (size_t i = 0; written && !t->group->open && i < written->n; i++)
         if (!option_find(t->group, written->keys[i]->text))
-            return config_unknown_key(b->err, written->keys[i]->at,
-                                      written->keys[i]->text, b->path, t->group);
+            return config_unknown_key(b->err, written->keys[i]->at, written->keys[i]->text,
+                                      b->path, t->group);
     for (size_t i = 0; i < option_count(t->group); i++) {
         struct option_row row = option_row(t->group, i);
         const struct node *value = written ? node_get(written, row.o->key) : NULL;
@@ -587,8 +553,7 @@ enum status bind_options(struct arena *a, const struct option_group *group,
                          struct node **effective, struct error *err)
 {
     assert(written->kind == NODE_MAP);
-    struct bind b = {
-        .s = &(struct settings){.version = SETTINGS_VERSION}, .arena = a, .err = err};
+    struct bind b = {.s = &(struct settings){.version = SETTINGS_VERSION}, .arena = a, .err = err};
     snprintf(b.path, sizeof b.path, "%s", path);
     TRY(child_map(&b, written, effective));
     return bind_group(&b, &(struct target){group, written, out, false, *effective});
@@ -598,8 +563,7 @@ static bool only_retrieves(const struct node *tasks)
 {
     if (!tasks || tasks->kind != NODE_MAP) return false;
     for (size_t i = 0; i < tasks->n; i++)
-        if (tasks->items[i]->kind != NODE_MAP || !node_given(tasks->items[i], "retrieve"))
-            return false;
+        if (tasks->items[i]->kind != NODE_MAP || !node_given(tasks->items[i], "retrieve")) return false;
     return tasks->n > 0;
 }
 
@@ -607,21 +571,18 @@ static const struct node *first_retrieve(const struct node *tasks)
 {
     for (size_t i = 0; tasks && tasks->kind == NODE_MAP && i < tasks->n; i++) {
         const struct node *task = tasks->items[i];
-        const struct node *retrieve =
-            task->kind == NODE_MAP ? node_given(task, "retrieve") : NULL;
+        const struct node *retrieve = task->kind == NODE_MAP ? node_given(task, "retrieve") : NULL;
         if (retrieve) return retrieve->kind == NODE_MAP ? retrieve : NULL;
     }
     return NULL;
 }
 
-enum status bind_settings(struct settings *s, const struct node *written,
-                          struct error *err)
+enum status bind_settings(struct settings *s, const struct node *written, struct error *err)
 {
     struct bind b = {.s = s, .arena = s->arena, .err = err};
     struct config *tree = s->tree;
     if (written->kind != NODE_MAP)
-        return config_fail(err, written->at,
-                           "expected a mapping of keys at the top level");
+        return config_fail(err, written->at, "expected a mapping of keys at the top level");
     tree->root = node_map(s->arena, written->at);
     if (!tree->root) return config_no_memory(err);
     const struct node *data = node_get(written, "data");

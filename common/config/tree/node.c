@@ -54,8 +54,7 @@ static bool grow(struct arena *a, struct node *to)
     if (to->n < to->capacity) return true;
     size_t capacity = to->capacity ? 2 * to->capacity : 4;
     struct node **items = arena_take(a, capacity, sizeof *items);
-    struct node **keys =
-        to->kind == NODE_MAP ? arena_take(a, capacity, sizeof *keys) : NULL;
+    struct node **keys = to->kind == NODE_MAP ? arena_take(a, capacity, sizeof *keys) : NULL;
     if (!items || (to->kind == NODE_MAP && !keys)) return false;
     if (to->n) memcpy(items, to->items, to->n * sizeof *items);
     if (to->n && keys) memcpy(keys, to->keys, to->n * sizeof *keys);
@@ -149,8 +148,7 @@ const char *node_describe(const struct node *node, char *out, size_t size)
     if (node->kind == NODE_LIST) return "a list";
     if (node_is_null(node)) return "null";
     const char *mark = strlen(node->text) > 60 ? "..." : "";
-    snprintf(out, size, "%s'%.60s%s'", node->plain ? "" : "the string ", node->text,
-             mark);
+    snprintf(out, size, "%s'%.60s%s'", node->plain ? "" : "the string ", node->text, mark);
     return out;
 }
 

@@ -14,12 +14,11 @@ enum node_kind { NODE_SCALAR, NODE_LIST, NODE_MAP };
 
 struct node {
     enum node_kind kind;
-    bool plain;      /* scalar without quotes: may be a number, true or null */
-    bool unresolved; /* scalar whose variables could not be replaced (load/vars.c) */
-    unsigned
-        layer; /* the file or --set that wrote it; a higher one overrides a lower one */
-    const char *text;    /* scalar */
-    struct origin at;    /* a scalar's first character, behind its quote */
+    bool plain;       /* scalar without quotes: may be a number, true or null */
+    bool unresolved;  /* scalar whose variables could not be replaced (load/vars.c) */
+    unsigned layer;   /* the file or --set that wrote it; a higher one overrides a lower one */
+    const char *text; /* scalar */
+    struct origin at; /* a scalar's first character, behind its quote */
     struct node **items; /* [n] elements of a list, values of a mapping */
     struct node **keys;  /* [n] of a mapping: scalars */
     size_t n, capacity;
@@ -35,10 +34,8 @@ struct node *node_copy(struct arena *a, const struct node *from) MUST_USE;
 
 /* Append to a list (key NULL) or to a mapping (key a scalar that is not in it
  * yet). Put an item before place `at` of a list. False when out of memory. */
-bool node_append(struct arena *a, struct node *to, struct node *key,
-                 struct node *item) MUST_USE;
-bool node_insert(struct arena *a, struct node *list, size_t at,
-                 struct node *item) MUST_USE;
+bool node_append(struct arena *a, struct node *to, struct node *key, struct node *item) MUST_USE;
+bool node_insert(struct arena *a, struct node *list, size_t at, struct node *item) MUST_USE;
 void node_remove(struct node *from, size_t i);
 /* Remove a key from a mapping. Gives its value, or NULL when it is not there. */
 struct node *node_take(struct node *map, const char *key);
