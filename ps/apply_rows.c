@@ -145,8 +145,9 @@ static void learn_row(const struct update *u, struct row *r, const float *grad)
     }
     if (u->rate.kind == RATE_SCALED) memcpy(h->before, w, info->dim * sizeof *w);
     if (u->rate.kind != RATE_FROZEN) optim_row(&info->step, info->dim, grad, w, state);
-    for (size_t j = 0; u->rate.kind == RATE_SCALED && j < info->dim; j++)
-        w[j] = h->before[j] + u->rate.x * (w[j] - h->before[j]);
+    if (u->rate.kind == RATE_SCALED)
+        for (size_t j = 0; j < info->dim; j++)
+            w[j] = h->before[j] + u->rate.x * (w[j] - h->before[j]);
     table_changed(u->table, r, w);
 }
 
@@ -167,8 +168,9 @@ static void learn(const struct update *u)
         optim_rows(&info->step, n, info->dim, u->in.grads, values);
         return;
     }
-    for (size_t i = 0; wide && i < n && i < ROWS_AHEAD; i++)
-        table_prefetch_rest(u->table, u->rows[i]);
+    if (wide)
+        for (size_t i = 0; i < n && i < ROWS_AHEAD; i++)
+            table_prefetch_rest(u->table, u->rows[i]);
     for (size_t i = 0; i < n; i++) {
         const float *grad = u->in.grads + i * info->dim;
         if (wide && i + ROWS_AHEAD < n)

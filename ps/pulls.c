@@ -132,7 +132,8 @@ void pulls_prefetch(const struct pulls *p, struct table *const *tables)
 const struct pulled_table *pulls_recall(const struct pulls *p, size_t table, size_t n,
                                         const uint64_t *keys)
 {
-    for (size_t i = 0; n && i < p->depth; i++) {
+    if (!n) return NULL;
+    for (size_t i = 0; i < p->depth; i++) {
         const struct pulled_table *t = &p->ring[i].tables[table];
         if (t->n == n && !memcmp(t->keys, keys, n * sizeof *keys)) return t;
     }

@@ -89,7 +89,8 @@ static enum status check_folder(const char *dir, struct error *err)
     TRY(file_list(dir, &names, &n, err));
     mem_free(names);
     if (!n) return ST_OK;
-    error_set(err, ST_CANTCREATE, "%s: this folder has files that were not fetched", dir);
+    error_set(err, ST_CANTCREATE,
+              "%s: this folder has files that mtps fetch did not write", dir);
     return error_hint(err, ST_CANTCREATE, "name a new or empty folder with -o");
 }
 

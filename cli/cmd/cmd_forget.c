@@ -238,8 +238,8 @@ static enum status rewrite_with_mirror(struct forgetting *f, const struct lock *
     enum status st = address ? mirror_open(&spec, &mirror, err) : ST_OK;
     if (st != ST_OK)
         error_hint(err, st,
-                   "nothing is erased; if the run no longer has that mirror, delete "
-                   "mirror.json in its directory");
+                   "nothing was erased; if the run no longer uses that mirror, "
+                   "delete mirror.json in its directory");
     if (st == ST_OK) st = rewrite_all(f, err);
     if (st == ST_OK && (st = mirror_secure_all(mirror, err)) != ST_OK)
         error_hint(err, st, "the mirror still has the ids; run the command again");
@@ -320,7 +320,7 @@ static enum status print_outcome(const struct forgetting *f, struct error *err)
                       number_if(f->version, f->version), "queued", a->request.queues),
             0, err);
     if (a->request.queues) {
-        puts("the request waits for the job");
+        puts("the request is queued until the job carries it out");
         return ST_OK;
     }
     printf("%zu %s erased", f->n, f->n == 1 ? "id is" : "ids are");
@@ -339,7 +339,7 @@ static void warn_of_pretraining(const char *run_dir)
     if (file_is_dir(folder))
         log_line(
             LOG_WARN, "forget",
-            "%s/pretrain is a run of its own, and keeps the ids until you erase them there too",
+            "%s/pretrain is a separate run and still has the ids; run mtps forget on it too",
             run_dir);
 }
 

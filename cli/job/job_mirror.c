@@ -52,7 +52,7 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
     const struct claimant *c = claimant;
     struct settings *then;
     if (c->resume == RESUME_NEVER) {
-        error_set(err, ST_CANTCREATE, "--resume never: a run is mirrored there already");
+        error_set(err, ST_CANTCREATE, "--resume never: the mirror already holds a run");
         return error_hint(err, ST_CANTCREATE, "name another address");
     }
     TRY(parse_mirrored(config, &then, err));
@@ -61,9 +61,10 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
     settings_destroy(then);
     if (st != ST_MISMATCH) return st;
     return error_hint(err, st, "give this job its own checkpoint.mirror, or %s",
-                      may_change ? "keep the name and add --set hot_start.mode=all to "
-                                   "continue that one with the change"
-                                 : "undo the change");
+                      may_change
+                          ? "add --set hot_start.mode=all to continue the mirrored job "
+                            "with the new configuration"
+                          : "undo the change");
 }
 
 /* The other ranks wait for the leader as long as it makes progress. */

@@ -139,7 +139,8 @@ enum status layout_gather(struct job *j, struct error *err)
         return mem_error(err, "ranks", n * sizeof *j->resources);
     TRY(transport_gather(j->net, &own, sizeof own, j->resources, err));
     j->all_threads = 0;
-    for (size_t w = 0; j->leader && w < j->topology.n_workers; w++)
+    if (!j->leader) return ST_OK;
+    for (size_t w = 0; w < j->topology.n_workers; w++)
         j->all_threads += j->resources[j->topology.worker_rank[w]].threads;
     return ST_OK;
 }
@@ -222,11 +223,12 @@ void layout_log(const struct job *j, bool trains)
             "%zu workers share %zu lane%s (train.lanes), so some workers are idle; %s",
             workers, lanes, lanes == 1 ? "" : "s",
             j->settings->follow.enabled
-                ? "with auto, they grow once the job has caught up after an orderly stop"
+                ? "with train.lanes: auto, stop and restart the job, "
+                  "and it adds lanes once it has caught up"
                 : "a run keeps the lanes that it began with");
     else if (j->all_threads > busy)
         log_line(LOG_INFO, "job",
                  "a batch of %zu rows keeps only %zu of %zu threads fully busy; "
-                 "more need a larger train.batch_size",
+                 "raise train.batch_size to use more",
                  batch, busy, j->all_threads);
 }

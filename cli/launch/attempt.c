@@ -264,8 +264,9 @@ static void conclude(struct attempt *a, const struct job_status *s,
 static void make_utf8(char *text)
 {
     json_t *valid = json_string(text);
-    for (; !valid && *text; text++)
-        if ((unsigned char)*text >= 0x80) *text = '?';
+    if (!valid)
+        for (; *text; text++)
+            if ((unsigned char)*text >= 0x80) *text = '?';
     json_decref(valid);
 }
 

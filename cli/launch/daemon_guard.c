@@ -36,12 +36,13 @@ static int children(int parent, void (*visit)(int pid))
 {
     int n = 0;
     DIR *d = opendir("/proc");
-    for (const struct dirent *e; d && (e = readdir(d));) {
-        int pid = isdigit((unsigned char)e->d_name[0]) ? atoi(e->d_name) : 0;
-        if (!pid || parent_of(pid) != parent) continue;
-        n++;
-        if (visit) visit(pid);
-    }
+    if (d)
+        for (const struct dirent *e; (e = readdir(d));) {
+            int pid = isdigit((unsigned char)e->d_name[0]) ? atoi(e->d_name) : 0;
+            if (!pid || parent_of(pid) != parent) continue;
+            n++;
+            if (visit) visit(pid);
+        }
     if (d) closedir(d);
     return n;
 }

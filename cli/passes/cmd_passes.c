@@ -106,7 +106,7 @@ static enum status print_outcome(const struct args *a, struct error *err)
                       a->request.queues),
             0, err);
     if (a->request.queues)
-        printf("the request waits for the job");
+        printf("the request is queued until the job carries it out");
     else if (o.last > a->pass)
         printf("passes %" PRIu64 " to %" PRIu64 " are rolled back", a->pass, o.last);
     else

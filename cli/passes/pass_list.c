@@ -68,8 +68,9 @@ static enum status note_folder(void *folder, const struct journal_record *r,
 {
     struct publish_folder *f = folder;
     const struct start_record *s = &r->start;
-    for (size_t i = 0; r->kind == RECORD_SNAPSHOT && i < r->snapshot.last.n; i++)
-        TRY(note_folder(folder, &r->snapshot.last.v[i].record, err));
+    if (r->kind == RECORD_SNAPSHOT)
+        for (size_t i = 0; i < r->snapshot.last.n; i++)
+            TRY(note_folder(folder, &r->snapshot.last.v[i].record, err));
     if (r->kind != RECORD_START || !s->publish) return ST_OK;
     bool is_relative =
         *s->publish && *s->publish != '/' && s->directory && !address_is(s->publish);

@@ -47,7 +47,8 @@ static enum status note_directory(void *directory, const struct journal_record *
 {
     if (r->kind == RECORD_START && r->start.directory)
         snprintf(directory, PATH_MAX, "%s", r->start.directory);
-    for (size_t i = 0; r->kind == RECORD_SNAPSHOT && i < r->snapshot.last.n; i++)
+    if (r->kind != RECORD_SNAPSHOT) return ST_OK;
+    for (size_t i = 0; i < r->snapshot.last.n; i++)
         TRY(note_directory(directory, &r->snapshot.last.v[i].record, err));
     return ST_OK;
 }
@@ -133,7 +134,7 @@ static enum status await_answer(struct letter *l, struct error *err)
     double deadline = clock_seconds() + l->spec->timeout_s;
     while (!file_exists(l->answer)) {
         if (l->ran_job || clock_seconds() > deadline) {
-            error_set(err, ST_BUSY, "%s: the job has not served the request yet",
+            error_set(err, ST_BUSY, "%s: the job has not carried out the request yet",
                       l->spec->run_dir);
             return error_hint(err, ST_BUSY,
                               "the request is kept; 'mtps top %s' shows the job",

@@ -89,8 +89,9 @@ static void advise_command(const struct args *a, const struct step_advice *speed
     print_option("-c", a->common.config);
     for (size_t i = 0; i < a->common.n_sets; i++)
         print_option("--set", a->common.sets[i]);
-    for (size_t i = 1; !one && i < speed->n; i++)
-        print_option("--set", speed->options[i].set);
+    if (!one)
+        for (size_t i = 1; i < speed->n; i++)
+            print_option("--set", speed->options[i].set);
     if (!one) print_added_options(larger);
     putchar('\n');
 }

@@ -180,9 +180,9 @@ void larger_batch_print(const struct larger_batch *b, uint64_t steps)
            b->batch, ceil((double)steps / b->factor));
     for (size_t i = b->n_given; i < b->n; i++) printf("%s  %s\n", INDENT, b->sets[i]);
     printf(
-        "%sOn two test logs with Adam and AdaGrad, this cost less than 0.001 AUC with such\n"
-        "%ssettings, and up to 0.009 without. Rare labels can lose more "
-        "(docs/tuning.md).\n",
+        "%sOn two test logs with Adam and AdaGrad, "
+        "AUC fell by less than 0.001 with these\n%ssettings, "
+        "and by up to 0.009 without them. Rare labels can lose more (docs/tuning.md).\n",
         INDENT, INDENT);
     if (b->raises_sgd)
         printf("%sSGD can diverge at the higher rate, so prefer another optimiser.\n",
@@ -193,8 +193,8 @@ void larger_batch_warn_of_few_steps(size_t batch, uint64_t steps)
 {
     enum { USUAL_BATCH = 1024 };
     if (batch <= USUAL_BATCH || steps >= LARGER_BATCH_MIN_STEPS) return;
-    printf("advice            the run has fewer than %d steps, "
-           "which cost AUC on two test logs: lower train.batch_size (docs/tuning.md)\n",
+    printf("advice            the run has fewer than %d steps; on two test logs, "
+           "so few steps lowered AUC. Lower train.batch_size (docs/tuning.md)\n",
            LARGER_BATCH_MIN_STEPS);
 }
 

@@ -50,7 +50,8 @@ static enum status keep_block(void *arg, uint64_t block, const struct batch *b,
     float *values = p->values + at * p->width;
     memcpy(p->rows + at, b->row, b->n_rows * sizeof *b->row);
     if (scorer->vectors) memcpy(values, z, b->n_rows * p->width * sizeof *z);
-    for (size_t i = 0; !scorer->vectors && i < b->n_rows; i++)
+    if (scorer->vectors) return ST_OK;
+    for (size_t i = 0; i < b->n_rows; i++)
         scorer_scores(scorer->session, b, i, z + i * b->n_tasks, values + i * p->width,
                       p->logits);
     return ST_OK;
@@ -78,7 +79,8 @@ static enum status put_skipped(struct prediction *p, uint64_t row, struct error 
 {
     const struct score_file_spec *spec = p->spec;
     struct dataset *d = p->scoring->data;
-    for (; spec->every_row && p->skipped < dataset_skipped(d); p->skipped++) {
+    if (!spec->every_row) return ST_OK;
+    for (; p->skipped < dataset_skipped(d); p->skipped++) {
         uint64_t at;
         TRY(dataset_skipped_at(d, p->skipped, &at, err));
         if (at > row) break;

@@ -52,7 +52,8 @@ static bool is_score_column(const struct score_file_spec *spec, const char *name
     const struct sizes_cfg *layers = &s->model.user.mlp.layers;
     for (size_t k = 0; k < n_scores(s); k++)
         if (!strcmp(name, score_name(s, k))) return true;
-    for (size_t k = 0; spec->vectors && k < s->n_tasks; k++)
+    if (!spec->vectors) return false;
+    for (size_t k = 0; k < s->n_tasks; k++)
         if (is_column_of(name, s->tasks[k].name, layers->v[layers->n - 1])) return true;
     return false;
 }
@@ -160,10 +161,11 @@ enum status score_file_write(struct score_file *f, enum status mine, struct erro
     struct text bytes = {f->text.bytes.text, f->text.bytes.n};
     TRY(agree(f, mine, err));
     if (!f->output) TRY(team->send(team->link, 0, bytes, err));
-    for (size_t member = 0; f->output && member < team_size(team); member++) {
-        if (member > 0) TRY(team->receive(team->link, member, &bytes, err));
-        write_bytes(f, bytes);
-    }
+    if (f->output)
+        for (size_t member = 0; member < team_size(team); member++) {
+            if (member > 0) TRY(team->receive(team->link, member, &bytes, err));
+            write_bytes(f, bytes);
+        }
     buffer_clear(&f->text.bytes);
     return ST_OK;
 }

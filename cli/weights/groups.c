@@ -221,8 +221,9 @@ static enum status measure_baseline(struct groups *g, struct error *err)
     struct groups_work *w;
     TRY(groups_work_create(g, &w, err));
     if (!goal->baseline_is_task) rank_by_score(w, goal->baseline, NULL);
-    for (size_t i = 0; goal->baseline_is_task && i < g->n_rows; i++)
-        w->order[i] = (double)g->scores[i * g->n_scores + goal->baseline];
+    if (goal->baseline_is_task)
+        for (size_t i = 0; i < g->n_rows; i++)
+            w->order[i] = (double)g->scores[i * g->n_scores + goal->baseline];
     for (size_t i = 0; i < g->n_groups; i++)
         for (size_t m = 0; m < g->n_measures; m++)
             g->baseline[i * g->n_measures + m] = measure_group(w, &g->groups[i], m);

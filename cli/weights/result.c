@@ -207,7 +207,7 @@ static void warn_of_noise(const struct search *s)
              m->sign * c.mean <= CLEAR_GAIN * c.error)
         log_line(LOG_WARN, "weights",
                  "the gain in %s may be noise: cross-validation over %zu groups gives "
-                 "%+.5f ± %.5f; more validation rows would tell",
+                 "%+.5f ± %.5f; use more validation rows to be sure",
                  m->name, s->valid[0].n_groups, c.mean, c.error);
 }
 

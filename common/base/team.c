@@ -48,12 +48,13 @@ enum status team_agree(const struct team *t, enum status mine, struct error *err
     if (t->self) {
         TRY(send_outcome(t, 0, &first, err));
         TRY(receive_outcome(t, 0, &first, err));
+    } else {
+        for (size_t m = 1; m < t->size; m++) {
+            TRY(receive_outcome(t, m, &other, err));
+            if (first.status == ST_OK && other.status != ST_OK) first = other;
+        }
+        for (size_t m = 1; m < t->size; m++) TRY(send_outcome(t, m, &first, err));
     }
-    for (size_t m = 1; !t->self && m < t->size; m++) {
-        TRY(receive_outcome(t, m, &other, err));
-        if (first.status == ST_OK && other.status != ST_OK) first = other;
-    }
-    for (size_t m = 1; !t->self && m < t->size; m++) TRY(send_outcome(t, m, &first, err));
     TRY(t->flush(t->link, err));
     if (first.status != ST_OK && err) *err = first.error;
     return (enum status)first.status;
@@ -62,9 +63,9 @@ enum status team_agree(const struct team *t, enum status mine, struct error *err
 enum status team_tell(const struct team *t, struct buffer *b, struct error *err)
 {
     if (team_size(t) == 1) return buffer_status(b, err);
-    for (size_t m = 1; !t->self && m < t->size; m++)
-        TRY(t->send(t->link, m, bytes_of(b), err));
-    if (t->self) {
+    if (!t->self) {
+        for (size_t m = 1; m < t->size; m++) TRY(t->send(t->link, m, bytes_of(b), err));
+    } else {
         struct text bytes;
         TRY(t->receive(t->link, 0, &bytes, err));
         buffer_clear(b);
@@ -146,8 +147,8 @@ enum status team_fold(const struct team *t, void *state, size_t bytes,
     if (self < last) {
         TRY(t->send(t->link, self + 1, message, err));
         TRY(receive_state(t, last, state, bytes, err));
+    } else {
+        for (size_t m = 0; m < last; m++) TRY(t->send(t->link, m, message, err));
     }
-    for (size_t m = 0; self == last && m < last; m++)
-        TRY(t->send(t->link, m, message, err));
     return t->flush(t->link, err);
 }

@@ -241,7 +241,8 @@ void remote_write_metrics(struct buffer *out, const char *labels)
         {"failures", "Requests that were refused or given up.", c.failures},
         {"read_bytes", "Bytes read from object stores.", c.bytes_read},
         {"written_bytes", "Bytes written to object stores.", c.bytes_written}};
-    for (size_t i = 0; c.requests && i < sizeof series / sizeof *series; i++) {
+    if (!c.requests) return;
+    for (size_t i = 0; i < sizeof series / sizeof *series; i++) {
         const char *name = series[i].name;
         buffer_printf(out, "# HELP mtps_store_%s_total %s\n", name, series[i].help);
         buffer_printf(out, "# TYPE mtps_store_%s_total counter\n", name);

@@ -101,8 +101,8 @@ void rclone_warn_of_withheld(void)
                           (int)strcspn(*entry, "="), *entry);
     if (names.n)
         log_line(LOG_WARN, "store",
-                 "rclone gets only the variables of its back ends, its configuration and "
-                 "its certificates, so these have no effect: %s",
+                 "mtps passes rclone only the environment variables for back ends, "
+                 "configuration and certificates, so these have no effect: %s",
                  names.text);
     buffer_close(&names);
 }

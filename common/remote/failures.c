@@ -111,8 +111,8 @@ static enum status explain_place(const struct remote_location *l, struct remote_
         !f.has_worked)
         return refusal(
             l,
-            "the name node is no known host, and a name service cannot be used, "
-            "since Hadoop's configuration is not read",
+            "the name node is not a known host; mtps does not read Hadoop's configuration, "
+            "so it cannot resolve a name service",
             f.message,
             "list the name nodes in RCLONE_HDFS_NAMENODE, as in a:8020,b:8020, and "
             "write hdfs:///PATH",
@@ -128,13 +128,14 @@ static enum status explain_keys(const struct remote_location *l, struct remote_f
     const char *keys = where_keys_are(l->parts.store);
     /* Keys that have worked are being renewed, and their source may come back. */
     if (mentions(f.message, missing_keys) && !f.has_worked)
-        return refusal(l, "no keys for the store were found", f.message, keys, err);
+        return refusal(l, "no access keys for the store were found", f.message, keys,
+                       err);
     if (mentions(f.message, refused_keys) && f.is_of_contents)
-        return refusal(
-            l, "the store shows the object, but refuses its contents", f.message,
-            "check the right to read it, and to use the key that encrypts it", err);
+        return refusal(l, "the store lists the object, but denies reading it", f.message,
+                       "check the right to read it, and to use the key that encrypts it",
+                       err);
     if (mentions(f.message, refused_keys))
-        return refusal(l, "the store refuses the keys", f.message, keys, err);
+        return refusal(l, "the store refuses the access keys", f.message, keys, err);
     if (mentions(f.message, wrong_settings) && !mentions(f.message, passing))
         return refusal(l, "the store cannot be used with these settings", f.message,
                        "check the address, the endpoint, the region and the keys", err);

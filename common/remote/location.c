@@ -117,8 +117,9 @@ static enum status add_store(struct buffer *fs, const struct remote_location *l,
             endpoint = remote_variable("OSS_ENDPOINT", NULL);
         if (!endpoint && !remote_variable("RCLONE_S3_ENDPOINT", NULL)) {
             error_set(err, ST_USAGE, "%s: the endpoint of OSS is not set", l->address);
-            return error_hint(err, ST_USAGE,
-                              "set OSS_ENDPOINT, as to oss-cn-hangzhou.aliyuncs.com");
+            return error_hint(
+                err, ST_USAGE,
+                "set OSS_ENDPOINT, for example to oss-cn-hangzhou.aliyuncs.com");
         }
         add_s3(fs, "Alibaba", endpoint);
         break;

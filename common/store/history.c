@@ -286,7 +286,7 @@ enum ckpt_currency history_currency(const struct history *h, struct ckpt *c,
     }
     const struct journal_record *erasure;
     if (history_lacked_erasure(h, c, &erasure, NULL) == ST_OK && erasure) {
-        error_set(why, ST_OK, "%s still has ids that its job has erased since",
+        error_set(why, ST_OK, "%s still has ids that were erased after it was written",
                   ckpt_path(c));
         return CKPT_BEHIND;
     }

@@ -54,7 +54,8 @@ bool counter_snapshot_has_columns(const struct counter_snapshot *s, struct text 
 bool counter_past_skips(const struct counter_past *past, const struct counter_cfg *cfg,
                         const uint64_t *parts, double time)
 {
-    for (size_t k = 0; past && past->skips && k < cfg->of.n; k++)
+    if (!past || !past->skips) return false;
+    for (size_t k = 0; k < cfg->of.n; k++)
         if (past->skips(past->arg, cfg->of.v[k], parts[k], time)) return true;
     return false;
 }

@@ -13,7 +13,8 @@ static size_t find_used_column(const struct schema_plan *p,
 {
     bool used = false;
     for (size_t i = 0; i < p->n_columns; i++) used |= !strcmp(p->columns[i].name, name);
-    for (size_t i = 0; used && i < columns->n; i++)
+    if (!used) return SIZE_MAX;
+    for (size_t i = 0; i < columns->n; i++)
         if (!strcmp(columns->names[i], name)) return i;
     return SIZE_MAX;
 }
@@ -30,8 +31,10 @@ static const char *task_of(const struct schema *s, const char *column)
 {
     for (size_t k = 0; k < s->settings->n_tasks; k++) {
         const struct expr *label = s->plan->tasks[k].label.expr;
-        for (size_t i = 0; label && i < expr_n_columns(label); i++)
-            if (!strcmp(expr_column(label, i), column)) return s->settings->tasks[k].name;
+        if (label)
+            for (size_t i = 0; i < expr_n_columns(label); i++)
+                if (!strcmp(expr_column(label, i), column))
+                    return s->settings->tasks[k].name;
     }
     return NULL;
 }
@@ -72,10 +75,10 @@ void counter_warn_labels(const struct schema *schema)
         if (data->negatives.sampled < 1)
             log_line(
                 LOG_WARN, "data",
-                "data.counters: %s counts only the rows that data.negatives.sampled "
-                "has left in the files, but requests count all rows, so scores will "
-                "be wrong; write the counter as a column before sampling, or give all "
-                "rows and use data.negatives.keep",
+                "data.counters: %s is computed from files whose negatives are "
+                "sampled (data.negatives.sampled), but serving counts all rows, "
+                "so scores will be wrong; write the counter as a column before sampling, "
+                "or give all rows and use data.negatives.keep",
                 c->name);
     }
 }
@@ -123,8 +126,9 @@ void counter_warn_restart(const struct schema *schema, const struct source_cfg *
     if (data->eval_counters == EVAL_COUNTERS_CONTINUED) return;
     if (!counted || same_first_file(source, &data->train)) return;
     if (raw_common_files(source, &data->train, &shared, NULL) != ST_OK || shared) return;
-    log_line(LOG_WARN, "data",
-             "%s: counters start at zero because this source does not include the files "
-             "of data.train; to go on from those, set data.eval_counters: continued",
-             source->files.v[0]);
+    log_line(
+        LOG_WARN, "data",
+        "%s: counters start at zero because this source does not include the files of "
+        "data.train; to continue the counts of training, set data.eval_counters: continued",
+        source->files.v[0]);
 }

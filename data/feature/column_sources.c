@@ -67,7 +67,8 @@ static enum status add_column(struct column_sources *c, const char *name,
     c->names[c->n++] = copy;
     int owner = column_owner(c->schema, name);
     if (owner == COLUMN_OF_COUNTER) return add_group(c, counter_named(data, name), err);
-    for (size_t k = 0; owner >= 0 && k < data->joins[owner].keys.n; k++)
+    if (owner < 0) return ST_OK;
+    for (size_t k = 0; k < data->joins[owner].keys.n; k++)
         TRY(add_column(c, data->joins[owner].keys.v[k], err));
     return ST_OK;
 }

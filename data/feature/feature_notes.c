@@ -104,8 +104,9 @@ static void tell_unknown_exceptions(const struct schema *s, const struct feature
                                     void (*tell)(void *arg, const char *line), void *arg)
 {
     bool patterns = false;
-    for (size_t i = 0; f->except.n && i < f->names.n; i++)
-        patterns |= strpbrk(f->names.v[i], "*?") != NULL;
+    if (f->except.n)
+        for (size_t i = 0; i < f->names.n; i++)
+            patterns |= strpbrk(f->names.v[i], "*?") != NULL;
     if (!patterns || source_is_sparse(s->settings->data.train.format)) return;
     for (size_t i = 0; i < f->except.n; i++) {
         const char *name = f->except.v[i];
@@ -126,8 +127,9 @@ static void tell_unknown_exceptions(const struct schema *s, const struct feature
 void feature_tell(const struct schema *s, const struct feature_scratch *x,
                   void (*tell)(void *arg, const char *line), void *arg)
 {
-    for (size_t i = 0; !s->plan->labels_optional && i < s->settings->n_features; i++)
-        tell_unknown_exceptions(s, &s->settings->features[i], tell, arg);
+    if (!s->plan->labels_optional)
+        for (size_t i = 0; i < s->settings->n_features; i++)
+            tell_unknown_exceptions(s, &s->settings->features[i], tell, arg);
     if (x->hex_note[0]) tell(arg, x->hex_note);
     bool warned = false; /* about two spellings of one id */
     for (size_t c = 0; x->notes && c < s->plan->n_columns; c++) {

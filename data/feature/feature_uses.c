@@ -32,7 +32,8 @@ static void add(enum column_use *column, enum column_use use)
 static void add_expression(const struct schema_expr *e, enum column_use bare,
                            enum column_use *uses)
 {
-    for (size_t i = 0; e->expr && i < e->n; i++)
+    if (!e->expr) return;
+    for (size_t i = 0; i < e->n; i++)
         add(&uses[e->inputs[i]], expr_is_column(e->expr)             ? bare
                                  : expr_column_is_number(e->expr, i) ? COLUMN_NUMBER
                                                                      : COLUMN_TEXT);

@@ -52,10 +52,11 @@ static void visit_inputs(const struct schema *s, size_t feature, column_visitor 
 {
     const struct feature_plan *p = &s->plan->features[feature];
     if (p->from == FROM_COLUMN) visit(arg, s, s->plan->columns[p->column].name);
-    for (size_t i = 0; p->from == FROM_EXPR && i < p->expr.n; i++)
-        visit(arg, s, s->plan->columns[p->expr.inputs[i]].name);
-    for (size_t i = 0; p->from == FROM_CROSS && i < 2; i++)
-        visit_inputs(s, p->cross[i], visit, arg);
+    if (p->from == FROM_EXPR)
+        for (size_t i = 0; i < p->expr.n; i++)
+            visit(arg, s, s->plan->columns[p->expr.inputs[i]].name);
+    if (p->from != FROM_CROSS) return;
+    for (size_t i = 0; i < 2; i++) visit_inputs(s, p->cross[i], visit, arg);
 }
 
 static void add_input(void *columns, const struct schema *s, const char *column)
@@ -181,9 +182,10 @@ enum status item_columns_check(const struct item_columns *c, const struct schema
                     changes ? "comes from a counter or a dated side table, so an item "
                               "has no single value of it"
                             : "is not known to belong to the item");
-        return error_hint(err, ST_USAGE, "%s",
-                          changes ? "leave this feature to the ranking tasks"
-                                  : "if it does, add it to retrieve.columns");
+        return error_hint(
+            err, ST_USAGE, "%s",
+            changes ? "leave this feature to the ranking tasks"
+                    : "if the column belongs to the item, add it to retrieve.columns");
     }
     return ST_OK;
 }

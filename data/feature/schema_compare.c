@@ -16,9 +16,10 @@ static bool same_text(const char *a, const char *b)
 static bool same_list(const struct list_cfg *a, const struct list_cfg *b,
                       bool (*same)(const char *, const char *))
 {
-    for (size_t i = 0; a->n == b->n && i < a->n; i++)
+    if (a->n != b->n) return false;
+    for (size_t i = 0; i < a->n; i++)
         if (!same(a->v[i], b->v[i])) return false;
-    return a->n == b->n;
+    return true;
 }
 
 /* Spaces count only between quotes. */

@@ -18,7 +18,8 @@ bool schema_computes(const struct schema *s, const char *counter)
     bool is_read = false;
     for (size_t i = 0; i < p->n_columns; i++)
         is_read |= !strcmp(p->columns[i].name, counter);
-    for (size_t i = 0; is_read && i < p->n_known; i++)
+    if (!is_read) return false;
+    for (size_t i = 0; i < p->n_known; i++)
         if (!strcmp(p->known[i], counter)) return p->known_owner[i] == COLUMN_OF_COUNTER;
     return false;
 }
@@ -87,7 +88,8 @@ static enum status check_list_feature(const struct schema *s, size_t feature,
 
 static bool reads(const struct expr *e, const char *column)
 {
-    for (size_t i = 0; e && i < expr_n_columns(e); i++)
+    if (!e) return false;
+    for (size_t i = 0; i < expr_n_columns(e); i++)
         if (!strcmp(expr_column(e, i), column)) return true;
     return false;
 }
@@ -151,8 +153,8 @@ static enum status check_query(const struct schema *s, const struct counter_cfg 
 enum status schema_check_counters(const struct schema *s, struct error *err)
 {
     const struct data_cfg *data = &s->settings->data;
-    for (size_t i = 0; data->n_counters && i < s->n_features; i++)
-        TRY(check_list_feature(s, i, err));
+    if (data->n_counters)
+        for (size_t i = 0; i < s->n_features; i++) TRY(check_list_feature(s, i, err));
     for (const struct counter_cfg *c = data->counters;
          c < data->counters + data->n_counters; c++) {
         /* For a plain counter this is a warning, as in the releases that have only those. */

@@ -3,8 +3,8 @@
 
 static void mark_inputs(struct schema_plan *p, const struct schema_expr *e, bool value)
 {
-    for (size_t i = 0; e->expr && i < e->n; i++)
-        p->columns[e->inputs[i]].for_training = value;
+    if (!e->expr) return;
+    for (size_t i = 0; i < e->n; i++) p->columns[e->inputs[i]].for_training = value;
 }
 
 static void mark_features(struct schema *s, bool training_only)

@@ -9,7 +9,7 @@ static enum status refuse(const struct schema *s, size_t feature, const char *co
     const struct settings *settings = s->settings;
     config_fail(err, settings->retrieve->side[SIDE_USER].of.at,
                 "tasks.%s.retrieve.user_side: feature '%s' depends on the column '%s', "
-                "which belongs to the item, so it would tell the model its target",
+                "which belongs to the item, so it would leak the item to be predicted",
                 settings->tasks[settings->n_ranking_tasks].name,
                 s->features[feature].name, column);
     return error_hint(err, ST_USAGE,

@@ -134,7 +134,8 @@ static enum status assign_columns(struct raw_path_columns *p,
 
 static bool wants_any(const struct raw_wanted *want, const struct raw_names *names)
 {
-    for (size_t i = 0; names->n && i < want->n; i++)
+    if (!names->n) return false;
+    for (size_t i = 0; i < want->n; i++)
         if (raw_names_find(names, raw_text_of(want->names[i])) != SIZE_MAX) return true;
     return false;
 }

@@ -133,8 +133,8 @@ enum status assemble_count_params(struct arena *a, const struct graph_spec *spec
     if (st == ST_USAGE)
         return error_hint(
             err, st,
-            "one_hot features are counted with one level here; `out: like NAME` "
-            "gives a width that fits any number of levels");
+            "without data, each one_hot feature is assumed to have one level; use `out: "
+            "like NAME` for a width that follows the number of levels");
     TRY(st);
     st = assemble_count_model(a, model, out, err);
     model_destroy(model);

@@ -73,18 +73,15 @@ static enum status translate(struct translation *t, const struct expr_instr *in,
     case OP_OR:
         out->n_args = 2;
         return ST_OK;
+    case OP_IS_MISSING:
+    case OP_TEST_COALESCE:
+        return refuse_text(t);
     default:
-        return out->op > OP_CLIP || out->op == OP_TEST_COALESCE ? refuse_text(t) : ST_OK;
+        return expr_op_reads_text(out->op) ? refuse_text(t) : ST_OK;
     }
 }
 
 /* ---- the derivative ---- */
-
-static bool gives_truth(enum expr_op op)
-{
-    bool compares = op >= OP_EQUAL && op <= OP_GREATER_EQUAL;
-    return compares || op == OP_AND || op == OP_OR || op == OP_NOT;
-}
 
 static bool rounds(enum expr_op op)
 {
@@ -107,14 +104,14 @@ static enum status check_derivative(const struct translation *t, bool *joins)
             joins[s->arg] |= moves[top--];
         } else if (s->op == OP_TEST_IF) {
             top--;
-        } else if (s->op > OP_JUMP) {
+        } else if (!expr_op_is_jump(s->op)) {
             for (size_t i = 1; i < s->n_args; i++, top--) moves[top - 1] |= moves[top];
             if (moves[top] && rounds(s->op))
                 return refuse(
                     t,
                     "floor(), ceil(), round() and % of the prediction have no derivative",
                     "apply them to the label alone");
-            if (gives_truth(s->op)) moves[top] = false;
+            if (expr_op_is_logical(s->op)) moves[top] = false;
         }
         moves[top] |= joins[at + 1];
     }

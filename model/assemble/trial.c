@@ -51,8 +51,9 @@ static enum status find_levels(const struct schema *schema, struct model_trial *
     if (st != ST_USAGE) return st;
     if (!tries_all) return ST_OK;
     return error_hint(err, st,
-                      "no number of levels of %s up to its max_levels, %zu, fits the "
-                      "blocks; an mlp with `out: like %s` fits any number",
+                      "the widths do not match for any number of levels that "
+                      "%s can have (max_levels: %zu); use an mlp with `out: "
+                      "like %s`, which follows the number of levels",
                       f->name, most, f->name);
 }
 

@@ -188,7 +188,8 @@ static enum status resolve_options(struct builder *b, struct reader *reader,
                                    struct shaping *s)
 {
     const struct option_group *rows = s->block->kind->options;
-    for (size_t i = 0; rows && i < option_count(rows); i++) {
+    if (!rows) return ST_OK;
+    for (size_t i = 0; i < option_count(rows); i++) {
         struct option_row row = option_row(rows, i);
         void *field = (char *)s->options + row.base + row.o->offset;
         if (row.o->role == OPTION_ROLE_WIDTH)

@@ -38,8 +38,8 @@ void graph_mark_sources(const struct graph *g, bool *reached)
      * matter. */
     for (size_t i = g->n_blocks; i-- > 0;) {
         const struct block_list *reads = &g->blocks[i]->reads;
-        for (size_t j = 0; reached[i] && j < reads->n; j++)
-            reached[reads->v[j]->index] = true;
+        if (reached[i])
+            for (size_t j = 0; j < reads->n; j++) reached[reads->v[j]->index] = true;
     }
 }
 

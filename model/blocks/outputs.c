@@ -46,11 +46,11 @@ static enum status check_owner(const struct builder *b, const char *what, size_t
     for (size_t i = 0; i < written->n; i++) {
         if (strcmp(written->v[i], block->stem) != 0) continue;
         const char *name = b->graph->tasks[task].name;
-        config_fail(b->err, written->at, "%s: block '%s' is not for this task", what,
+        config_fail(b->err, written->at, "%s: block '%s' has no copy for this task", what,
                     block->stem);
         return error_hint(b->err, ST_USAGE,
                           "add %s to the block's `for`, or set tasks.%s.output; "
-                          "'%s' names the other task's block",
+                          "to share another task's copy, write '%s'",
                           name, name, block->name);
     }
     return ST_OK;
@@ -103,10 +103,12 @@ static enum status check_used(const struct builder *b, size_t entry, const bool 
     if (n_used == 0 && !only_joins && !b->graph->left_out) b->graph->left_out = unused;
     if (n_used == 0 || !unused->siblings) return ST_OK;
     config_fail(b->err, unused->at,
-                "block '%s' (%s): nothing reads it, but the other tasks' "
-                "blocks of this entry are read",
+                "block '%s' (%s): no block or output reads it, "
+                "although the other tasks use their copies of it",
                 unused->name, unused->kind->name);
-    return error_hint(b->err, ST_USAGE, "a block of this kind serves all tasks or none");
+    return error_hint(b->err, ST_USAGE,
+                      "this kind computes all tasks together, "
+                      "so use it in the output of every task or of none");
 }
 
 static void drop_unused(struct builder *b, const bool *is_used)
@@ -155,8 +157,8 @@ static enum status check_uses(const struct builder *b)
             !(g->uses[i] & USE_OWN_WEIGHTS))
             continue;
         config_fail(b->err, f->at,
-                    "features.%s: a linear block takes its rows as weights, but "
-                    "another block reads them as embeddings",
+                    "features.%s: a linear block uses its table as weights, "
+                    "but another block uses the same table as embeddings",
                     f->name);
         return error_hint(b->err, ST_USAGE,
                           "use the kind wide, which has tables of its own");

@@ -210,7 +210,7 @@ static enum status read_except(struct resolving *r)
         if (!names_is_pattern(name) &&
             name_index_find(&r->b->features, name) == SIZE_MAX) {
             config_fail(r->b->err, except->at,
-                        "%s: `except` names '%.100s', which is no feature",
+                        "%s: `except` names '%.100s', which is not a feature",
                         r->reader->what, name);
             return error_hint(r->b->err, ST_USAGE,
                               "list features that the patterns in `of` match");

@@ -214,8 +214,8 @@ static void begin_layer1(const struct pass *p, enum infer_role role,
     if (width == 0 || (!is_whole && p->s->x_role != ROLE_PAIR)) return;
     const struct columns y = is_whole ? buffer_of(p, NET_Y) : partials;
     add_layer1(p, false, y);
-    for (size_t r = 0; (is_whole || role == ROLE_USER) && r < p->n; r++)
-        vec_add(width, p->f->bias, y.v + r * y.ld);
+    if (!(is_whole || role == ROLE_USER)) return;
+    for (size_t r = 0; r < p->n; r++) vec_add(width, p->f->bias, y.v + r * y.ld);
 }
 
 static void store_partials(const struct pass *p, enum infer_role role, struct columns to)
@@ -300,7 +300,8 @@ static void load_direct(const struct pass *p, const struct infer_partials *parti
 {
     const struct role_plan *from = &p->s->roles[role];
     struct columns z = direct_logits(p);
-    for (size_t r = 0; from->direct.n > 0 && r < p->n; r++)
+    if (from->direct.n == 0) return;
+    for (size_t r = 0; r < p->n; r++)
         vec_add(p->f->m->n_ranking, partial_of(p, &partials[r], role) + from->at_logits,
                 z.v + r * z.ld);
 }

@@ -90,9 +90,9 @@ ALWAYS_INLINE void add_singles(size_t width, const struct row_source *s,
     }
     for (size_t o = id->t_off[distinct.first]; o < end; o++) {
         size_t r = example[o];
-        for (size_t at = 0; o + AHEAD < id->n && at < (width >= WIDE ? width : 1);
-             at += 16)
-            PREFETCH(d + example[o + AHEAD] * ld + at);
+        if (o + AHEAD < id->n)
+            for (size_t at = 0; at < (width >= WIDE ? width : 1); at += 16)
+                PREFETCH(d + example[o + AHEAD] * ld + at);
         add_row(width, 1, d + r * ld, to.rows + row[idx[r]] * to.ld);
     }
 }
@@ -114,9 +114,9 @@ static void add_pooled_clones(const struct row_source *s, const struct batch_id 
     for (size_t u = distinct.first; u < distinct.end; u++)
         for (size_t o = id->t_off[u]; o < id->t_off[u + 1]; o++) {
             size_t r = id->t_row[o];
-            for (size_t at = 0; width >= WIDE && o + AHEAD < id->n && at < width;
-                 at += 16)
-                PREFETCH(s->d + id->t_row[o + AHEAD] * s->ld + at);
+            if (width >= WIDE && o + AHEAD < id->n)
+                for (size_t at = 0; at < width; at += 16)
+                    PREFETCH(s->d + id->t_row[o + AHEAD] * s->ld + at);
             size_t length = gather_first(id, r + 1) - gather_first(id, r);
             float factor = id->factor != NULL ? id->t_factor[o]
                                               : gather_scale(s->input->pool, length);

@@ -180,7 +180,8 @@ static bool merge_task(struct task_sums *s, struct text *bytes)
 static enum status merge(void *arg, size_t from, struct text bytes, struct error *err)
 {
     struct progressive *p = arg;
-    for (size_t k = 0; from && k < p->n_tasks; k++)
+    if (!from) return ST_OK;
+    for (size_t k = 0; k < p->n_tasks; k++)
         if (!merge_task(&p->sums[k], &bytes))
             return error_set(err, ST_INTERNAL, "the metrics of worker %zu are truncated",
                              from);

@@ -23,11 +23,12 @@ static void visit(struct plan *p, size_t i, size_t *n_ordered)
     struct plan_node *node = &p->nodes[i];
     if (node->level != NET_NONE) return;
     node->level = 0;
-    for (size_t j = 0; node->sort != NODE_PART && j < node->n_in; j++) {
-        visit(p, p->outputs[node->in[j].output].node, n_ordered);
-        size_t level = earliest_level(node, node_of(p, node->in[j]));
-        if (level > node->level) node->level = level;
-    }
+    if (node->sort != NODE_PART)
+        for (size_t j = 0; j < node->n_in; j++) {
+            visit(p, p->outputs[node->in[j].output].node, n_ordered);
+            size_t level = earliest_level(node, node_of(p, node->in[j]));
+            if (level > node->level) node->level = level;
+        }
     p->order[(*n_ordered)++] = i;
 }
 

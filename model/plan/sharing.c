@@ -101,7 +101,8 @@ static void add_fork(struct plan *p, struct plan_piece piece, const struct reade
                                    .kind = &op_fork,
                                    .spec = tasks};
     const struct plan_node *fork = node_add(p, node, widths);
-    for (size_t i = 0; fork != NULL && i < n_before; i++)
+    if (fork == NULL) return;
+    for (size_t i = 0; i < n_before; i++)
         for (size_t j = 0; j < p->nodes[i].n_in; j++) {
             if (!pieces_are_equal(p->nodes[i].in[j], piece)) continue;
             size_t copy = 0;
@@ -122,12 +123,13 @@ void sharing_add_forks(struct plan *p)
     struct readers r = {.reads = plan_scratch(p, p->m->n_tasks, sizeof *r.reads)};
     if (r.reads == NULL || tasks_are_coupled(p->m->graph)) return;
     for (size_t i = 0, n = p->n_nodes; i < n && p->status == ST_OK; i++)
-        for (size_t j = 0; p->nodes[i].sort != NODE_PART && j < p->nodes[i].n_in; j++) {
-            struct plan_piece piece = p->nodes[i].in[j];
-            if (!can_meet_at(p, piece)) continue;
-            find_readers(p, piece, &r);
-            if (needs_fork(&r)) add_fork(p, piece, &r);
-        }
+        if (p->nodes[i].sort != NODE_PART)
+            for (size_t j = 0; j < p->nodes[i].n_in; j++) {
+                struct plan_piece piece = p->nodes[i].in[j];
+                if (!can_meet_at(p, piece)) continue;
+                find_readers(p, piece, &r);
+                if (needs_fork(&r)) add_fork(p, piece, &r);
+            }
 }
 
 /* ---- meetings in the net ---- */

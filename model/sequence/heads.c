@@ -140,9 +140,10 @@ static void sum_over_queries(const struct group *g, size_t col, const float *wei
 static void find_weights(const struct heads *h, const struct group *g, size_t col)
 {
     dots(h, g, col, h->k, g->q, g->p);
-    for (size_t key = 0; h->causal && key < g->n; key++)
-        for (size_t query = key + 1; query < g->n; query++)
-            g->p[key * g->ld + query] = -INFINITY;
+    if (h->causal)
+        for (size_t key = 0; key < g->n; key++)
+            for (size_t query = key + 1; query < g->n; query++)
+                g->p[key * g->ld + query] = -INFINITY;
     vec_softmax_columns(g->n_keys, g->ld, g->p);
 }
 

@@ -26,7 +26,7 @@ enum status sequence_shape_of(struct shaping *s, const struct block *input,
     if (max_len > 0 && (out->max_len == 0 || max_len < out->max_len))
         out->max_len = max_len;
     if (out->max_len > 0) return sequence_check_size(s, out);
-    shape_fail(s, "the list '%s' is %s, but a sequence needs a greatest length",
+    shape_fail(s, "the list '%s' is %s, but a sequence needs a maximum length",
                input->name, shape_text(out).text);
     return error_hint(s->err, ST_USAGE,
                       "give the feature `max_len` and `keep: last`, or read it through "

@@ -242,7 +242,7 @@ double loss_formula_value(const struct loss_formula *f, enum loss_kind kind, dou
         assert(n > 0);
         if (s->op == OP_IN || s->op == OP_NOT_IN) {
             stack[n - 1] = listed(f, s, stack[n - 1]);
-        } else if (s->op <= OP_JUMP) {
+        } else if (expr_op_is_jump(s->op)) {
             if (jumps(s->op, stack, &n)) at = s->arg;
         } else {
             assert(s->n_args >= 1 && s->n_args <= n);

@@ -285,9 +285,10 @@ static void place_keys(const struct combine *c, size_t thread, size_t table)
     if (thread)
         memcpy(keys + at, pull_keys(c, table, thread) + share->first,
                share->n * sizeof *keys);
-    for (size_t w = 0; at && w < c->spec.n_workers; w++)
-        for (size_t i = own[w].first; i < own[w].end; i++)
-            p->indices[p->first[w] + i] += (uint32_t)at;
+    if (at)
+        for (size_t w = 0; w < c->spec.n_workers; w++)
+            for (size_t i = own[w].first; i < own[w].end; i++)
+                p->indices[p->first[w] + i] += (uint32_t)at;
     if (thread + 1 < c->n_threads) return;
     p->n = at + share->n;
     c->keys[table] = (struct wire_keys){p->n, keys};

@@ -84,7 +84,8 @@ size_t changes_take(struct table *t, bool all, uint64_t step, uint64_t *out)
     size_t n = all ? 0 : c->n;
     if (n) memcpy(out, c->keys, n * sizeof *out);
     c->n = 0;
-    for (size_t i = 0; all && i < t->n_rows; i++) {
+    if (!all) return n;
+    for (size_t i = 0; i < t->n_rows; i++) {
         const struct row *r = block_row(t->blocks, t->stride, i);
         if (filter_keeps(t, r)) out[n++] = r->key;
         /* A loaded row may have any step. */

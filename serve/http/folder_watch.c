@@ -24,7 +24,8 @@ struct folder_watch {
 /* A path may have become another folder since the last look, for example through a link. */
 static void renew_watches(struct folder_watch *w)
 {
-    for (size_t i = 0; w->renames >= 0 && i < w->models->n_items; i++) {
+    if (w->renames < 0) return;
+    for (size_t i = 0; i < w->models->n_items; i++) {
         int now = inotify_add_watch(w->renames, w->models->items[i].path,
                                     IN_MOVED_TO | IN_ONLYDIR);
         if (w->watches[i] >= 0 && w->watches[i] != now)

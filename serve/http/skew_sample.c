@@ -112,9 +112,10 @@ static void forget_items(struct skew_sampler *s)
 {
     for (size_t i = 0; i < s->model->schema->n_features; i++) {
         enum item_use use = use_of_feature(s->model, i);
-        for (size_t k = 0; use != NOT_OF_ITEM && k < SKEW_MEASURES; k++)
-            if (use == OF_ITEM_COUNTER || k != SKEW_MISSING)
-                s->request.sums[i][k] = (struct skew_sums){0};
+        if (use != NOT_OF_ITEM)
+            for (size_t k = 0; k < SKEW_MEASURES; k++)
+                if (use == OF_ITEM_COUNTER || k != SKEW_MISSING)
+                    s->request.sums[i][k] = (struct skew_sums){0};
     }
 }
 

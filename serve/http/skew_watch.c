@@ -151,8 +151,8 @@ static const struct {
                       "check that they are written as in the training files, and that "
                       "the model is recent"},
     [SKEW_ZERO] = {"requests have zeros where training had other numbers",
-                   "check that clients send null, not 0, for what they lack"},
-    [SKEW_MAGNITUDE] = {"requests have numbers of another size than training had",
+                   "check that clients send null, not 0, for a missing value"},
+    [SKEW_MAGNITUDE] = {"requests have much larger or smaller numbers than training had",
                         "check their units"},
     [SKEW_SCORE] = {"the mean score is far from that of training",
                     "compare the series mtps_feature_* in /metrics"}};

@@ -131,7 +131,8 @@ struct loaded_counter *loaded_history_counter(const struct loaded_history *h,
 static size_t find_in_of(const struct mtps_model *m, const struct loaded_counter *c,
                          const char *name)
 {
-    for (size_t k = 0; name && k < c->n_of; k++)
+    if (!name) return SIZE_MAX;
+    for (size_t k = 0; k < c->n_of; k++)
         if (!strcmp(m->schema->plan->columns[c->of[k]].name, name)) return c->of[k];
     return SIZE_MAX;
 }

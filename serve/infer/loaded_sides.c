@@ -35,7 +35,8 @@ static enum status open_dates(const struct sections *s, struct side_table *t,
     TRY(lookup_section(s->file, s->prefix, "times", SECTION_F64, t->n_rows, 0, &times,
                        err));
     t->times = times->data;
-    for (size_t key = 0; s->check && key < t->keys.n; key++)
+    if (!s->check) return ST_OK;
+    for (size_t key = 0; key < t->keys.n; key++)
         if (!has_ordered_rows(t, key))
             return error_set(err, ST_DATA, "%s: %s: the rows of key %zu are out of order",
                              s->file->path, s->prefix, key);
@@ -56,7 +57,8 @@ static enum status open_cells(const struct sections *s, struct side_table *t,
     t->offsets = begins;
     t->bytes = bytes->data;
     t->n_bytes = bytes->rows;
-    for (size_t i = 0; s->check && i <= cells; i++)
+    if (!s->check) return ST_OK;
+    for (size_t i = 0; i <= cells; i++)
         if (begins[i] > t->n_bytes || (i && begins[i] < begins[i - 1]))
             return error_set(err, ST_DATA,
                              "%s: %s: the offsets are out of order at cell %zu",

@@ -54,8 +54,8 @@ static void price_columns(struct meter *m, const struct schema *s, size_t featur
     if (p->from == FROM_COLUMN) m->columns[p->column].per_byte++;
     if (p->from == FROM_COLUMN && split) price_split(&m->columns[p->column], separator);
     if (p->from == FROM_EXPR) price_expression(m, &p->expr, separator);
-    for (size_t i = 0; p->from == FROM_CROSS && i < 2; i++)
-        price_columns(m, s, p->cross[i]);
+    if (p->from != FROM_CROSS) return;
+    for (size_t i = 0; i < 2; i++) price_columns(m, s, p->cross[i]);
 }
 
 static void price_keys(struct meter *m, const struct mtps_model *model)
@@ -169,18 +169,20 @@ enum status meter_add_fields(struct meter *m, const struct raw_field *fields,
                              const size_t *columns, size_t n, struct error *err)
 {
     uint64_t steps = 0;
-    for (size_t i = 0; m->limit && i < n; i++)
-        if (fields[columns[i]].n)
-            steps += steps_of_field(&fields[columns[i]], &m->columns[columns[i]]);
+    if (m->limit)
+        for (size_t i = 0; i < n; i++)
+            if (fields[columns[i]].n)
+                steps += steps_of_field(&fields[columns[i]], &m->columns[columns[i]]);
     return meter_add(m, METER_VALUES, steps, err);
 }
 
 enum status meter_add_keys(struct meter *m, const struct chunk *c, struct error *err)
 {
     uint64_t steps = 0;
-    for (size_t i = 0; m->limit && i < c->model->schema->n_ids; i++)
-        steps += (c->ids[i].n - c->ids[i].off[c->n_rows]) *
-                 (m->keys[i].in_row + m->keys[i].per_candidate);
+    if (m->limit)
+        for (size_t i = 0; i < c->model->schema->n_ids; i++)
+            steps += (c->ids[i].n - c->ids[i].off[c->n_rows]) *
+                     (m->keys[i].in_row + m->keys[i].per_candidate);
     return meter_add(m, METER_VALUES, steps, err);
 }
 
@@ -189,9 +191,11 @@ enum status meter_add_unknown_keys(struct meter *m, const struct chunk *c,
 {
     uint64_t steps = 0, width = model_layer1_width(c->model->model);
     /* The embedding row that stands in for an unknown id may also be projected through layer 1. */
-    for (size_t i = 0; m->limit && i < c->model->schema->n_ids; i++)
-        steps += (c->ids[i].n - c->ids[i].off[c->n_rows - 1]) *
-                 (ITEM_FEATURE_STEPS + width + m->keys[i].if_unknown * (1 + width / 64));
+    if (m->limit)
+        for (size_t i = 0; i < c->model->schema->n_ids; i++)
+            steps +=
+                (c->ids[i].n - c->ids[i].off[c->n_rows - 1]) *
+                (ITEM_FEATURE_STEPS + width + m->keys[i].if_unknown * (1 + width / 64));
     return meter_add(m, METER_VALUES, steps, err);
 }
 
@@ -200,7 +204,8 @@ enum status meter_add_candidates(struct meter *m, const struct chunk *user, size
 {
     const struct schema *s = user->model->schema;
     uint64_t each = m->per_row + ITEM_FEATURE_STEPS * s->n_features;
-    for (size_t i = 0; m->limit && i < s->n_ids; i++)
-        each += user->ids[i].n * m->keys[i].per_candidate;
+    if (m->limit)
+        for (size_t i = 0; i < s->n_ids; i++)
+            each += user->ids[i].n * m->keys[i].per_candidate;
     return meter_add(m, METER_MODEL, m->per_row + n * each, err);
 }

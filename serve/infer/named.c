@@ -129,7 +129,8 @@ static enum status combine(struct batch_of_rows *b, const float *tasks, size_t s
     struct mtps_scorer *s = b->scorer;
     size_t n_terms = s->model->named.ranking->n_terms;
     TRY(named_check_params(s->model, params, &b->err));
-    for (size_t first = 0; s->model->named.n && first < b->n; first += CHUNK_ROWS) {
+    if (!s->model->named.n) return ST_OK;
+    for (size_t first = 0; first < b->n; first += CHUNK_ROWS) {
         struct ranking_rows some = {smaller(b->n - first, CHUNK_ROWS),
                                     tasks + first * stride, stride, s->named.terms};
         for (b->row = first; n_terms && b->row < first + some.n; b->row++) {
@@ -209,7 +210,8 @@ const struct mtps_param *mtps_param(const struct mtps_model *model, size_t i)
 
 ptrdiff_t mtps_find_param(const struct mtps_model *model, const char *name)
 {
-    for (size_t i = 0; name && i < mtps_n_params(model); i++)
+    if (!name) return -1;
+    for (size_t i = 0; i < mtps_n_params(model); i++)
         if (!strcmp(model->named.params[i].name, name)) return (ptrdiff_t)i;
     return -1;
 }

@@ -71,7 +71,8 @@ static enum status add_row(struct row_parser *s, const struct mtps_value *values
             TRY(row_parser_add_feature(s, i, to->n_rows, to, err));
     if (s->meter.limit) TRY(meter_add_keys(&s->meter, to, err));
     if (part->features_only) return ST_OK;
-    for (size_t k = 0; m->has_durations && k < tasks; k++)
+    if (!m->has_durations) return ST_OK;
+    for (size_t k = 0; k < tasks; k++)
         if (m->settings->tasks[k].loss == LOSS_COMPLETION)
             TRY(feature_duration(m->schema, k, s->fields, s->scratch,
                                  &to->durations[to->n_rows * tasks + k], err));

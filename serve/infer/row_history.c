@@ -278,8 +278,10 @@ static void set_joined_fields(struct row_history *h, const struct loaded_event_l
         size_t column = history->reader_columns[i];
         if (column == log->flag)
             h->reader_fields[i] = (struct raw_field){.v = &flags[has_event], .n = 1};
-        for (size_t k = 0; !has_event && k < log->n_columns; k++)
-            if (column == log->columns[k]) h->reader_fields[i] = (struct raw_field){0};
+        if (!has_event)
+            for (size_t k = 0; k < log->n_columns; k++)
+                if (column == log->columns[k])
+                    h->reader_fields[i] = (struct raw_field){0};
     }
 }
 

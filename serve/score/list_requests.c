@@ -90,7 +90,8 @@ static enum status choose_columns(struct reading *r, struct error *err)
     keep(r, m->settings->retrieve->item_column);
     for (size_t i = 0; i < n_time; i++) keep(r, expr_column(r->time, i));
     r->user = user_column(m) ? keep(r, user_column(m)) : SIZE_MAX;
-    for (size_t i = 0; r->time && i < n_inputs; i++) {
+    if (!r->time) return ST_OK;
+    for (size_t i = 0; i < n_inputs; i++) {
         const char *name = mtps_event_input(m, i)->name;
         r->event_columns[i] = is_sent_in_events(m, name) ? keep(r, name) : SIZE_MAX;
     }

@@ -69,10 +69,11 @@ static bool is_almost_none(uint64_t part, uint64_t all)
 void score_warnings_log(const struct score_warnings *w, const char *what)
 {
     const struct schema *schema = w->model->schema;
-    for (size_t i = 0; w->rows >= MIN_COUNT && i < w->model->inputs.n; i++)
-        if (!w->filled[i])
-            log_line(LOG_WARN, "data", "%s: column %s is empty in all %llu rows", what,
-                     w->model->inputs.v[i].name, (unsigned long long)w->rows);
+    if (w->rows >= MIN_COUNT)
+        for (size_t i = 0; i < w->model->inputs.n; i++)
+            if (!w->filled[i])
+                log_line(LOG_WARN, "data", "%s: column %s is empty in all %llu rows",
+                         what, w->model->inputs.v[i].name, (unsigned long long)w->rows);
     for (size_t i = 0; i < schema->n_ids; i++)
         if (is_almost_none(w->known[i], w->ids[i]))
             log_line(LOG_WARN, "data",
@@ -98,8 +99,8 @@ void score_warnings_log_early(const struct mtps_scorer *scorer, const char *what
 {
     if (!scorer->parser.history.has_early_row) return;
     log_line(LOG_WARN, "data",
-             "%s: some rows are no later than the bundle's counters, so their values may "
-             "include later rows and their own outcomes; score such rows with the "
-             "checkpoint, or with a bundle without counters",
+             "%s: some rows are from a time that the bundle's counters already cover, "
+             "so their counters may include later rows and their own outcomes; "
+             "score such rows with the checkpoint, or with a bundle without counters",
              what);
 }

@@ -480,7 +480,7 @@ static void test_wrong_blocks_are_named(void **state)
         {"self_attention: {}, of: user",
          "it needs a sequence, but 'user' is the vector [3]"},
         {"self_attention: {}, of: liked",
-         "the list 'liked' is [n x 4], but a sequence needs a greatest length"},
+         "the list 'liked' is [n x 4], but a sequence needs a maximum length"},
         {"self_attention: {heads: 3}, of: items",
          "'items' is [5 x 4], and 3 heads do not divide the width 4"},
         {"sequence: {append: item}, of: [items, kinds]",

@@ -70,11 +70,12 @@ enum status named_scores_terms(struct named_scores *s, const uint64_t *rows, siz
                                double *terms, struct error *err)
 {
     const struct ranking *r = s->ranking;
-    for (size_t i = 0; r->n_terms && i < n; i++) {
-        TRY(dataset_kept_values(s->data, r->columns, r->n_columns, rows[i], s->texts,
-                                err));
-        TRY(ranking_terms_of_file(s->work, s->texts, terms + i * r->n_terms, err));
-    }
+    if (r->n_terms)
+        for (size_t i = 0; i < n; i++) {
+            TRY(dataset_kept_values(s->data, r->columns, r->n_columns, rows[i], s->texts,
+                                    err));
+            TRY(ranking_terms_of_file(s->work, s->texts, terms + i * r->n_terms, err));
+        }
     const char *warning = ranking_warning(s->work);
     if (warning && !s->warned) log_line(LOG_WARN, "data", "%s", warning);
     s->warned = warning != NULL;

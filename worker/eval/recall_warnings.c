@@ -15,14 +15,14 @@ static void warn_of_targets(const struct settings *s, const struct metric_retrie
     if (r->seen > MOST_SEEN)
         log_line(
             LOG_WARN, "eval",
-            "%s: %.0f %% of the targets are items that their users have seen, and no list "
-            "has those; if users come back to items, set tasks.%s.retrieve.seen: none",
+            "%s: %.0f %% of the targets are items that their users have seen, which are "
+            "never recommended; if users come back to items, set tasks.%s.retrieve.seen: none",
             what, 100 * r->seen, task);
     if (r->unreachable - r->seen > MOST_NEW)
         log_line(
             LOG_WARN, "eval",
-            "%s: %.0f %% of the targets are not in the catalogue, so no list has them; "
-            "train on newer rows, or use --follow if items are short-lived",
+            "%s: %.0f %% of the targets are not in the catalogue, so they cannot be "
+            "recommended; train on newer rows, or use --follow if items are short-lived",
             what, 100 * (r->unreachable - r->seen));
 }
 

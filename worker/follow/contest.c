@@ -35,7 +35,8 @@ uint64_t contest_hash_tables(const struct follow_run *f,
 {
     const struct data_cfg *data = &tables->data;
     uint64_t hash = 0;
-    for (size_t j = 0; f->settings->publish.with_joins && j < data->n_joins; j++) {
+    if (!f->settings->publish.with_joins) return hash;
+    for (size_t j = 0; j < data->n_joins; j++) {
         if (data->joins[j].events.given) continue;
         const char *name = data->joins[j].source.files.v[0];
         for (const char *next; (next = strstr(name, "/joins/"));) name = next + 1;
@@ -314,7 +315,8 @@ static enum status compare_on_pass(struct follow_run *f, const struct follow_pas
         judge_round(f->settings, r);
         log_line(LOG_INFO, "publish", "pass %" PRIu64 " against version %" PRIu64 ": %s",
                  p->number, r->contest.served->number,
-                 r->outcome.matches ? "the model matches it" : r->why);
+                 r->outcome.matches ? "the new model is good enough to replace it"
+                                    : r->why);
     } else {
         snprintf(r->why, sizeof r->why, "the two models cannot be compared: %.900s",
                  why.text);
@@ -422,6 +424,7 @@ enum status contest_try_tables(struct follow_run *f, const struct version_tables
         error_set(why, ST_OK, "%s", r.why);
     else
         error_wrap(why, st,
-                   "a side table has changed, but cannot be tried on the last rows");
+                   "a side table has changed, but the model cannot be tested with it "
+                   "on the latest rows");
     return ST_OK;
 }

@@ -73,14 +73,13 @@ void log_state_report_time(const struct log_state *s, uint64_t pass)
     if (s->time.is_explained) return;
     if (s->time.verdict == TIME_AHEAD || s->time.verdict == TIME_BEHIND)
         notice(NOTICE_WRONG_TIME,
-               "pass %" PRIu64 ": the time of %s is %.1f hours %s the clock of the log, "
-               "which follows only if later passes confirm that time",
+               "pass %" PRIu64 ": the time of %s is %.1f hours %s the clock of the log; "
+               "the clock moves there only if later passes have such times too",
                pass, whose, hours, s->time.verdict == TIME_AHEAD ? "ahead of" : "behind");
     if (s->time.verdict == TIME_JUMPED)
         notice(NOTICE_CLOCK_JUMPED,
-               "pass %" PRIu64
-               ": the time of %s has jumped and has not come back, so the "
-               "clock of the log now follows it",
+               "pass %" PRIu64 ": the time of %s has jumped for several passes, "
+               "so the clock of the log moves to the new time",
                pass, whose);
 }
 

@@ -232,9 +232,10 @@ static enum status serve_sync(const struct follow_run *f, const char *name,
     bool failed = publisher && publisher_wait(publisher, &why) != ST_OK;
     if (!failed && mirror_secure_all(f->spec->mirror, &why) != ST_OK) {
         failed = true;
-        error_hint(&why, ST_IO,
-                   "the job has carried the request out, and goes on trying to copy it; "
-                   "until then it would be lost with the disk");
+        error_hint(
+            &why, ST_IO,
+            "the job has carried out the request and keeps trying to update the mirror; "
+            "until then, the change is only on the local disk");
     }
     return request_answer(f->spec->run_dir, name, failed ? &why : NULL, err);
 }

@@ -126,7 +126,8 @@ static enum status check_kept(const struct schema *schema, uint64_t pass,
         "prepared again later",
         pass);
     return error_hint(err, ST_NOINPUT,
-                      "deliver its rows again in another order; a mere copy is not read");
+                      "write its rows to a new file in another order, "
+                      "because an exact copy is skipped as a duplicate");
 }
 
 /* Makes sure that the prepared rows of a pass are there, by reading its files again if need

@@ -37,7 +37,7 @@ enum status stage_check_settings(const struct settings *s, struct error *err)
         error_set(
             err, ST_USAGE,
             "train.schedule.decay: cosine needs the last step, but --follow has none");
-        return error_hint(err, ST_USAGE, "use none, or step with a floor");
+        return error_hint(err, ST_USAGE, "set it to none, or to step with a floor");
     }
     for (size_t t = 0; t < s->n_tables; t++)
         if (s->tables[t].evict.each_epoch)
@@ -403,8 +403,8 @@ static enum status check_refusal(const struct planning *p, struct error *err)
             "use a new run directory (--run-dir NEW), and start it from this "
             "one with hot_start.from");
     case START_REFUSE_GAP:
-        error_set(err, ST_NOINPUT,
-                  "%s: the journal does not continue any usable checkpoint", run_dir);
+        error_set(err, ST_NOINPUT, "%s: the journal does not match any usable checkpoint",
+                  run_dir);
         return error_hint(
             err, ST_NOINPUT,
             "restore journal/ and checkpoints/ from a backup, or start in a new "
@@ -420,7 +420,8 @@ static enum status check_refusal(const struct planning *p, struct error *err)
                               : "use a new run directory (--run-dir NEW)");
     case START_REFUSE_IDLE:
         error_set(err, ST_MISMATCH,
-                  "%s already has a journal, which has no pass to replay", run_dir);
+                  "%s already has a journal, but that journal has no pass to replay",
+                  run_dir);
         return error_hint(err, ST_MISMATCH, "use a new run directory (--run-dir NEW)");
     default:
         return ST_OK;

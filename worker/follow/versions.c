@@ -183,8 +183,8 @@ static enum status add_current_version(struct follow_run *f,
 static const char *why_poor(struct version_facts facts, const struct contest *contest)
 {
     if (!facts.serves_dropped_passes || facts.serves_other_job) return contest->why;
-    return "the rolled-back model has scores that are not finite, upside down or worse "
-           "than a constant";
+    return "the rolled-back model has scores that are not finite, "
+           "inverted or worse than a constant";
 }
 
 static void report_decision(const struct follow_run *f, enum version_decision decision,

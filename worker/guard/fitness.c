@@ -292,7 +292,7 @@ bool task_is_fit(struct task_record *r, const struct task_evidence *e,
     else if (r->state == TASK_NEW)
         fit = new_task_is_fit(r, e, why, size);
     else if (r->state == TASK_HELD && !e->skill.rows)
-        snprintf(why, size, "has no labels that could show its recovery");
+        snprintf(why, size, "has no labels, so it is not known whether it has recovered");
     else if (is_unproven_leap(r, e, allowed))
         snprintf(
             why, size,

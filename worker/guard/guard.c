@@ -102,8 +102,9 @@ static void unpack_offered(struct guard *g, struct unpacker *u)
 {
     while (u->left && !u->bad) {
         const char *name = unpack_string(u);
-        for (size_t i = 0; !u->bad && i < g->ranking->n_scores; i++)
-            g->offered[i] |= !strcmp(name, g->settings->ranking.scores.key[i]);
+        if (!u->bad)
+            for (size_t i = 0; i < g->ranking->n_scores; i++)
+                g->offered[i] |= !strcmp(name, g->settings->ranking.scores.key[i]);
     }
 }
 
@@ -115,7 +116,8 @@ static void unpack_record(struct guard *g, struct unpacker *u, bool hot)
     const char *name = unpack_string(u);
     uint64_t subject = unpack_u64(u);
     const struct task_record *stored = unpack(u, 1, sizeof *stored);
-    for (size_t k = 0; stored && k < g->n_tasks; k++) {
+    if (!stored) return;
+    for (size_t k = 0; k < g->n_tasks; k++) {
         struct task_record *r = &g->records[k];
         if (strcmp(name, g->settings->tasks[k].name) != 0) continue;
         *r = *stored;
@@ -132,7 +134,8 @@ static void unpack_periods(struct periods *p, uint64_t version, struct unpacker 
     size_t bytes = version > 2 ? sizeof *p : offsetof(struct periods, begun);
     const void *stored = unpack(u, 1, bytes);
     if (stored) memcpy(p, stored, bytes);
-    for (size_t i = 0; version == 2 && i < PERIODS_KEPT; i++)
+    if (version != 2) return;
+    for (size_t i = 0; i < PERIODS_KEPT; i++)
         p->begun[i] = isnan(p->v[i].earliest) ? p->written : p->v[i].earliest;
 }
 
@@ -148,7 +151,8 @@ static enum status unpack_passes(struct guard *g, uint64_t version, struct unpac
     const struct demand *demand = version > 2 ? unpack(u, 1, sizeof *demand) : NULL;
     if (demand) g->demand = *demand;
     if (hot) baseline_forget(&g->baseline, RULE_COPIES, 0);
-    for (size_t k = 0; hot && k < g->n_tasks; k++) {
+    if (!hot) return ST_OK;
+    for (size_t k = 0; k < g->n_tasks; k++) {
         baseline_forget(&g->baseline, RULE_LEAK, profile_task_subject(g->profile, k));
         baseline_forget(&g->baseline, RULE_TOO_GOOD, profile_task_subject(g->profile, k));
     }
@@ -161,8 +165,8 @@ enum status guard_unpack(struct guard *g, struct text bytes, bool hot, struct er
     uint64_t version = unpack_u64(&u);
     bool known = version >= 1 && version <= STATE_VERSION;
     g->has_served = unpack_u64(&u);
-    for (uint64_t n = unpack_u64(&u); known && n && !u.bad; n--)
-        unpack_record(g, &u, hot);
+    if (known)
+        for (uint64_t n = unpack_u64(&u); n && !u.bad; n--) unpack_record(g, &u, hot);
     if (known) TRY(unpack_passes(g, version, &u, hot, err));
     if (known) unpack_offered(g, &u);
     guard_conclude(g);

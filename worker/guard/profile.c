@@ -259,8 +259,9 @@ static enum status take_rows(void *arg, const struct page_slice *s, struct error
     }
     for (size_t k = 0; k < p->settings->n_tasks; k++) count_labels(p, s, k, factors);
     for (size_t f = 0; f < p->schema->n_features; f++)
-        for (size_t i = 0; p->features[f].checked && i < chosen.n; i++)
-            p->features[f].values[p->n + i] = value_of(s->page, f, rows[i]);
+        if (p->features[f].checked)
+            for (size_t i = 0; i < chosen.n; i++)
+                p->features[f].values[p->n + i] = value_of(s->page, f, rows[i]);
     if (p->settings->retrieve) add_demand(p, &chosen);
     p->n += chosen.n;
     return sample_add(p->sample, &chosen, err);
@@ -486,7 +487,8 @@ static enum status look_for_leak(struct profile *p, const struct feature_profile
                                  const char *name, struct error *err)
 {
     uint64_t rounded[SAMPLE_ROWS];
-    for (size_t i = 0; f->is_number && i < p->n; i++) rounded[i] = f->values[i] >> 19;
+    if (f->is_number)
+        for (size_t i = 0; i < p->n; i++) rounded[i] = f->values[i] >> 19;
     if (f->is_number) TRY(find_codes(p, rounded, err));
     bool has_many_ids = !f->is_number && p->distinct.n > 8;
     if (has_many_ids && 16 * p->distinct.n > p->n) return ST_OK;
@@ -622,9 +624,10 @@ void profile_remember(const struct profile *p, struct seen *seen)
 {
     for (size_t f = 0; f < p->schema->n_features; f++) {
         const struct feature_profile *own = &p->features[f];
-        for (size_t i = 0; own->checked && !own->is_number && i < p->n; i++)
-            if (own->values[i] != NO_VALUE)
-                seen_add_id(seen, own->subject, own->values[i]);
+        if (own->checked && !own->is_number)
+            for (size_t i = 0; i < p->n; i++)
+                if (own->values[i] != NO_VALUE)
+                    seen_add_id(seen, own->subject, own->values[i]);
     }
 }
 

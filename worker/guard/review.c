@@ -40,8 +40,8 @@ static void keep_scores(struct guard *g)
                  "clients need the score %s, but its new task %s is not fit yet",
                  g->settings->ranking.scores.key[i], task);
     }
-    for (size_t i = 0; g->review.fit && i < g->ranking->n_scores; i++)
-        g->offered[i] = !awaited_task(g, i);
+    if (!g->review.fit) return;
+    for (size_t i = 0; i < g->ranking->n_scores; i++) g->offered[i] = !awaited_task(g, i);
 }
 
 /* Derives the review's decisions from the records. */
@@ -87,7 +87,8 @@ static enum status take_late_rows(void *arg, size_t from, struct text bytes,
                                   struct error *err)
 {
     struct guard *g = arg;
-    for (size_t i = 0; !from && i < SAMPLE_ROWS * g->n_tasks; i++) g->late[i] = NAN;
+    if (!from)
+        for (size_t i = 0; i < SAMPLE_ROWS * g->n_tasks; i++) g->late[i] = NAN;
     for (struct unpacker u = {bytes.s, bytes.n, false}; u.left;) {
         uint64_t index = unpack_u64(&u);
         const float *logits = unpack(&u, g->n_tasks, sizeof *logits);

@@ -80,8 +80,9 @@ static enum status read_entry(struct id_reader *r, const struct file_entry *e,
         const struct raw_row *row;
         st = raw_next(raw, &row, err);
         if (st != ST_OK || !row) break;
-        for (size_t k = 0; i >= e->first_row && k < row->fields->n; k++)
-            if (row->fields->v[k].n) r->take(&r->form, row->fields->v[k]);
+        if (i >= e->first_row)
+            for (size_t k = 0; k < row->fields->n; k++)
+                if (row->fields->v[k].n) r->take(&r->form, row->fields->v[k]);
     }
     raw_close(raw);
     return st;

@@ -35,9 +35,10 @@ static bool has_counter(const struct settings *s, const struct counter_cfg *cfg)
 static bool has_same_neighbours(const struct settings *s, const struct counter_cfg *cfg)
 {
     const struct list_cfg *other = &counter_named(&s->data, cfg->name)->beside;
-    for (size_t k = 0; other->n == cfg->beside.n && k < other->n; k++)
+    if (other->n != cfg->beside.n) return false;
+    for (size_t k = 0; k < other->n; k++)
         if (strcmp(other->v[k], cfg->beside.v[k]) != 0) return false;
-    return other->n == cfg->beside.n;
+    return true;
 }
 
 static bool is_excluded(const struct settings *s, const struct counter_cfg *cfg)
@@ -256,18 +257,18 @@ static struct hot_note describe_snapshots(const struct hot_plan *p,
     if (note.warns)
         note.reason = arena_printf(
             p->arena,
-            "%zu states, but the files begin with rows that are older than those; such "
-            "rows are taken as counted, and their own values may lack the rows before "
-            "these files",
+            "%zu states, but the new files begin before the checkpoint's counts end; "
+            "rows from that overlap are not counted again, "
+            "and their counters may miss rows from before the new files",
             s->n);
     if (note.warns || !after.n) return note;
     note.warns = counter_snapshot_is_vague_at(s, after.v[0].marks.columns, own->first);
     if (note.warns)
         note.reason = arena_printf(
             p->arena,
-            "%zu states, but their rows cannot be recognised, so a row with the same "
-            "group, time and value as one of those may be taken as counted; train on "
-            "later files, or keep the earlier run's columns",
+            "%zu states, but their rows cannot be recognised, so a new row with "
+            "the same group, time and value as an earlier one may be skipped; "
+            "train on later files, or keep the earlier run's columns",
             s->n);
     return note;
 }
@@ -284,7 +285,7 @@ static struct hot_note describe_counter(const struct hot_plan *p, const struct s
     if (p->settings->hot_start.mode == HOT_COLD) return restarted("mode cold", false);
     if (is_excluded(p->settings, cfg)) return restarted("in hot_start.exclude", false);
     if (!has_same_neighbours(p->then, cfg))
-        return restarted("other lists stand beside it in a sequence", true);
+        return restarted("the other lists of its sequence have changed", true);
     return describe_snapshots(p, s->spec.carried, cfg);
 }
 
@@ -300,8 +301,9 @@ static struct hot_note describe_histories(const struct hot_plan *p,
     if (!list) return loaded(arena_printf(p->arena, "%zu users", n));
     struct hot_note note = loaded(arena_printf(
         p->arena,
-        "%zu users, but release 0.4.0 kept only the items of their list %s; to get all, "
-        "add the earlier files to data.train once, and leave their rows out with `where`",
+        "%zu users, but release 0.4.0 stored only the seen items that fit into the list %s; "
+        "to restore all of them, add the earlier files to data.train once, "
+        "and leave their rows out with `where`",
         n, list->name));
     note.warns = true;
     return note;
@@ -320,7 +322,7 @@ static struct hot_note describe_catalogue(const struct hot_plan *p,
     struct hot_note note = loaded(arena_printf(
         p->arena,
         "%zu items, but %zu of them lack the new column %s until they have a row in the "
-        "training files; a side table would give it to all",
+        "training files; put the column into a side table to fill it for all items",
         taken->n_items, taken->n_lacking, taken->new_column));
     note.warns = true;
     return note;

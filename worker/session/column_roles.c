@@ -239,10 +239,10 @@ static void warn(const struct checked_column *c, const struct dependence *on_ite
     if (c->role == ROLE_USER_SIDE)
         log_line(
             LOG_WARN, "data",
-            "retrieve.user_side: feature %s reads the column %s, which the item "
-            "decides (%zu of %zu pairs of rows with one item agree); unless requests "
-            "know it before the item is chosen, it tells the model its target and "
-            "the recall is too high: move the feature to item_side",
+            "retrieve.user_side: feature %s reads the column %s, "
+            "which depends on the item (%zu of %zu pairs of rows with one item agree); "
+            "unless requests know it before the item is chosen, it leaks the item to be "
+            "predicted and inflates the recall: move the feature to item_side",
             c->reader, c->name, n_equal, n);
     else if (c->role == ROLE_ITEM)
         log_line(LOG_WARN, "data",

@@ -86,18 +86,19 @@ void warn_outliers(const struct fit *fit, const struct schema *schema)
 {
     for (size_t i = 0; i < schema->n_features; i++) {
         const struct schema_feature *f = &schema->features[i];
-        for (size_t k = 0; f->kind == FEATURE_DENSE && k < f->width; k++) {
-            struct fit_spread s;
-            if (!fit_spread(fit, f->place + k, &s) || !is_decided_by_outliers(&s))
-                continue;
-            log_line(
-                LOG_WARN, "data",
-                "feature %s: a few values such as %.9g decide its standard deviation, so "
-                "the others become almost equal; put `clip` or `log1p` before "
-                "`standardize`, or list such values in `missing`",
-                f->name, s.extreme);
-            break;
-        }
+        if (f->kind == FEATURE_DENSE)
+            for (size_t k = 0; k < f->width; k++) {
+                struct fit_spread s;
+                if (!fit_spread(fit, f->place + k, &s) || !is_decided_by_outliers(&s))
+                    continue;
+                log_line(
+                    LOG_WARN, "data",
+                    "feature %s: a few values such as %.9g dominate its standard deviation, "
+                    "so the others become almost equal; put `clip` or `log1p` before "
+                    "`standardize`, or list such values in `missing`",
+                    f->name, s.extreme);
+                break;
+            }
     }
 }
 

@@ -28,9 +28,9 @@ void kernels_compare_resumed(const struct train_cfg *train, const char *recorded
 {
     const struct kernels here = kernels_here(train);
     if (!recorded || !*here.text || !strcmp(here.text, recorded)) return;
-    log_line(LOG_WARN, "train",
-             "the checkpoint was trained with other kernels (%s) than this process has "
-             "(%s), so the model will differ in its last bits from that of a run "
-             "without a stop",
-             recorded, here.text);
+    log_line(
+        LOG_WARN, "train",
+        "the checkpoint was trained with other kernels (%s) than this process has (%s), "
+        "so the model will differ in its last bits from that of an uninterrupted run",
+        recorded, here.text);
 }

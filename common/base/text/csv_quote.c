@@ -50,11 +50,12 @@ void csv_quote(struct text t, char separator, enum csv_quote_mode mode,
         !is_negative_number(t))
         put(arg, "'", 1);
     size_t from = 0;
-    for (size_t i = 0; quoted && i < t.n; i++) {
-        if (t.s[i] != '"') continue;
-        put(arg, t.s + from, i + 1 - from);
-        from = i; /* the quote also begins the next piece, which doubles it */
-    }
+    if (quoted)
+        for (size_t i = 0; i < t.n; i++) {
+            if (t.s[i] != '"') continue;
+            put(arg, t.s + from, i + 1 - from);
+            from = i; /* the quote also begins the next piece, which doubles it */
+        }
     put(arg, t.s + from, t.n - from);
     if (quoted) put(arg, "\"", 1);
 }

@@ -40,7 +40,8 @@ static enum status enter(struct dims *d, const char *table, const struct node *d
 
 static enum status enter_tables(struct dims *d, struct node *tables)
 {
-    for (size_t i = 0; tables && tables->kind == NODE_MAP && i < tables->n; i++) {
+    if (!tables || tables->kind != NODE_MAP) return ST_OK;
+    for (size_t i = 0; i < tables->n; i++) {
         const struct node *dim = scalar_of(tables->items[i], "dim");
         bool loses = false;
         if (!dim || !strcmp(tables->keys[i]->text, "default")) continue;
@@ -78,8 +79,8 @@ static enum status enter_all(struct dims *d, struct node *root)
 {
     struct node *features = node_get(root, "features");
     TRY(enter_tables(d, node_get(root, "tables")));
-    for (size_t i = 0; features && features->kind == NODE_LIST && i < features->n; i++)
-        TRY(enter_feature(d, features, &i));
+    if (!features || features->kind != NODE_LIST) return ST_OK;
+    for (size_t i = 0; i < features->n; i++) TRY(enter_feature(d, features, &i));
     return ST_OK;
 }
 

@@ -83,8 +83,9 @@ static enum status expand_group(const struct expansion *x,
         if (!o) continue;
         if (o->flags & OPTION_RANGES) TRY(expand_value(x, &map->items[i]));
         if (o->type == OPTION_GROUP) TRY(expand_group(x, o->group, value));
-        for (size_t k = 0; o->type == OPTION_LIST && k < value->n; k++)
-            TRY(expand_group(x, o->group, value->items[k]));
+        if (o->type == OPTION_LIST)
+            for (size_t k = 0; k < value->n; k++)
+                TRY(expand_group(x, o->group, value->items[k]));
     }
     return ST_OK;
 }

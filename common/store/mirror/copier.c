@@ -143,8 +143,8 @@ static enum status check_directory(const struct copier *c, struct frontier at,
     bool lost_journal = strcmp(last_journal_file(&c->known), c->index.last_journal) < 0;
     if (lock_is_ours(c->lock) && !lost_checkpoints && !lost_journal) return ST_OK;
     return error_set(err, ST_IO,
-                     "%s: has lost its lock, its checkpoints or its journal, so the "
-                     "mirror is left as it is",
+                     "%s: the run directory has lost its lock, "
+                     "its checkpoints or its journal, so the mirror is left as it is",
                      c->tenure->run_dir);
 }
 

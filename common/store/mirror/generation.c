@@ -79,8 +79,8 @@ enum status generation_check(const char *address, struct generation own,
                   "one (generation %s)",
                   address, newest.name, own.name);
         return error_hint(err, ST_BUSY,
-                          "let the later job go on; if it is another job, give each its "
-                          "own checkpoint.mirror");
+                          "leave the later job running; if it is another job, "
+                          "give each its own checkpoint.mirror");
     }
     if (!generation_is_older(newest, own)) return ST_OK;
     error_set(err, ST_CANTCREATE, "%s: the mirror has been deleted while the job ran",

@@ -58,7 +58,9 @@ static enum status check_copy(const struct start *s, struct error *err)
 {
     const char *address = s->tenure->address, *run_dir = s->spec->run_dir;
     if (!s->index && is_restoring(s)) {
-        error_set(err, ST_NOINPUT, "%s: has no mirror, and %s has only a part of one",
+        error_set(err, ST_NOINPUT,
+                  "%s: there is no mirror here, and %s "
+                  "is an unfinished download of another mirror",
                   address, run_dir);
         return error_hint(err, ST_NOINPUT, "set checkpoint.mirror to %.300s",
                           s->marker->address);
@@ -66,11 +68,11 @@ static enum status check_copy(const struct start *s, struct error *err)
     if (!s->index) return ST_OK;
     bool is_own = s->marker && !strcmp(s->marker->run, s->index->run);
     if (s->has_state && !is_own) {
-        error_set(err, ST_MISMATCH, "%s: this is the mirror of another run than %s",
+        error_set(err, ST_MISMATCH, "%s: this mirror belongs to another run, not to %s",
                   address, run_dir);
         return error_hint(err, ST_MISMATCH,
-                          "give this run its own checkpoint.mirror, or go on with the "
-                          "other one in an empty run directory");
+                          "give this run its own checkpoint.mirror, "
+                          "or continue the other run in an empty run directory");
     }
     bool is_accepted = (s->has_state && !is_restoring(s)) || !s->spec->accepts;
     if (is_accepted) return ST_OK;
@@ -111,7 +113,7 @@ static enum status claim(struct start *s, struct error *err)
                   "%s: a later start (generation %s) has taken the job over, so it is "
                   "not restarted here",
                   t->address, last.name);
-        return error_hint(err, ST_MISMATCH, "let the later job go on");
+        return error_hint(err, ST_MISMATCH, "leave the later job running");
     }
     if (generation_is_older(last, own)) last = own;
     if (generation_is_older(last, indexed)) last = indexed;
@@ -128,11 +130,10 @@ static enum status restore(struct start *s, struct error *err)
     double begun = clock_seconds();
     uint64_t bytes = 0;
     if (s->has_state && !is_restoring(s))
-        log_line(
-            LOG_WARN, "mirror",
-            "the job has gone on elsewhere, so the checkpoints and the journal in %s "
-            "are replaced by those of %s",
-            t->run_dir, t->address);
+        log_line(LOG_WARN, "mirror",
+                 "the job has continued on another host, "
+                 "so the checkpoints and the journal in %s are replaced by those of %s",
+                 t->run_dir, t->address);
     TRY(mirror_tenure_mark(t, (struct index_name){""}, true, err));
     TRY(transfer_prune(t->run_dir, files, err));
     enum status st = transfer_download(&transfer, files, true, err);

@@ -372,7 +372,7 @@ static enum status to_number(const struct values_cfg *values, struct value v,
         v.kind = VALUE_INT;
     else if (v.kind == VALUE_STRING)
         parsed = values_number(values, text, &v);
-    if (parsed > VALUES_NONE) {
+    if (parsed != VALUES_OK && parsed != VALUES_NONE) {
         char shown[160];
         raw_text_print(text, 40, shown, sizeof shown);
         return error_set(err, ST_DATA, "'%s': %s", shown, values_why(parsed, false));

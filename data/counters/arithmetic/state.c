@@ -266,8 +266,8 @@ struct counter_unfolded counter_unfolded_begin(const struct counter_cfg *cfg,
     if (!state.n) return (struct counter_unfolded){0};
     struct counter_unfolded u = {cfg, l.pending, l.pending + l.head->n_pending, l.ids,
                                  l.head->latest};
-    for (size_t i = 0; cfg->kind == COUNTER_LIST && i < l.head->n_folded; i++)
-        counter_items_next(&u.ids);
+    if (cfg->kind != COUNTER_LIST) return u;
+    for (size_t i = 0; i < l.head->n_folded; i++) counter_items_next(&u.ids);
     return u;
 }
 

@@ -292,9 +292,10 @@ static enum status scan_earlier(struct counting *g, struct counter_history *hist
 {
     enum status st = scan_history(g, history, err);
     if (st == ST_NOINPUT)
-        error_hint(err, st,
-                   "counters go on from the training files, so those must be there; "
-                   "a bundle that is exported with --with-counters does not need them");
+        error_hint(
+            err, st,
+            "the counters are computed from the training files too, so restore those files; "
+            "a bundle that is exported with --with-counters does not need them");
     return st == ST_OK ? st : error_wrap(err, st, "data.eval_counters: continued");
 }
 

@@ -9,11 +9,12 @@
 
 static bool lists_same_files(const struct source_cfg *a, const struct source_cfg *b)
 {
-    for (size_t i = 0; a->files.n == b->files.n && i < a->files.n; i++)
+    if (a->files.n != b->files.n) return false;
+    for (size_t i = 0; i < a->files.n; i++)
         if (strcmp(a->files.v[i], b->files.v[i]) != 0) return false;
     /* Commands and standard input have no name to tell them apart. */
     bool is_stream = a->files.n && !strcmp(a->files.v[0], SOURCE_STREAM);
-    return a->files.n == b->files.n && (!is_stream || a->command.v == b->command.v);
+    return !is_stream || a->command.v == b->command.v;
 }
 
 size_t counter_earlier_sources(const struct data_cfg *data,

@@ -107,7 +107,7 @@ static const char *fault_of(const struct counter_lines *l, struct stored_line st
     if (!stored.fault) return NULL;
     return stored.fault < OTHER_FAULT
                ? l->faults[stored.fault - 1].text
-               : "data.counters: cannot parse a value that a counter reads of this row";
+               : "data.counters: cannot parse a value in this row that a counter reads";
 }
 
 /* A binary search that first tries the row after the previous hit. */

@@ -44,13 +44,15 @@ enum status counter_plan_open(const struct data_cfg *data, const size_t *which, 
                                      .first = out->n,
                                      .snapshots = counter_past_find(past, founder)};
         add_counter(out, which, i);
-        for (size_t k = i + 1; !f->snapshots.n && k < n; k++) {
-            const struct counter_cfg *cfg = &data->counters[which[k]];
-            if (!counters_share_groups(founder, cfg) || counter_past_find(past, cfg).n)
-                continue;
-            add_counter(out, which, k);
-            is_placed[k] = true;
-        }
+        if (!f->snapshots.n)
+            for (size_t k = i + 1; k < n; k++) {
+                const struct counter_cfg *cfg = &data->counters[which[k]];
+                if (!counters_share_groups(founder, cfg) ||
+                    counter_past_find(past, cfg).n)
+                    continue;
+                add_counter(out, which, k);
+                is_placed[k] = true;
+            }
     }
     return ST_OK;
 }

@@ -129,8 +129,9 @@ enum status counter_values_send(struct counter_values *v, struct record_exchange
     for (size_t i = 0; i < f->family.n; i++) {
         if (f->family.counters[i]->kind != COUNTER_LIST) continue;
         /* All that the members have been sent belongs to other groups then. */
-        for (size_t m = 0; !values[i].is_continued && m < v->n_members; m++)
-            shared_with(v, f->first + i, m)->sent = 0;
+        if (!values[i].is_continued)
+            for (size_t m = 0; m < v->n_members; m++)
+                shared_with(v, f->first + i, m)->sent = 0;
         size += padded(new_bytes(shared_with(v, f->first + i, member), &values[i]));
     }
     char *bytes = buffer_extend(record_exchange_to(x, member), size);
@@ -398,8 +399,9 @@ enum status counter_values_get(const struct counter_values *v, uint64_t row,
     for (size_t k = 0; k < plan->n_families; k++) {
         const struct planned_family *f = &plan->families[k];
         if (records[k]) TRY(set_fields(v, f, records[k], cells, fields, err));
-        for (size_t i = 0; !records[k] && i < f->family.n; i++)
-            fields[plan->asked[f->first + i]] = (struct raw_field){0};
+        if (!records[k])
+            for (size_t i = 0; i < f->family.n; i++)
+                fields[plan->asked[f->first + i]] = (struct raw_field){0};
     }
     return ST_OK;
 }

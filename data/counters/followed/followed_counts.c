@@ -28,7 +28,7 @@ static enum status set_up(struct followed_counts *c, struct error *err)
     size_t n = c->data->n_counters;
     if (n >= GROUP_DROPPED / OWNERS_PER_COUNTER)
         return error_set(err, ST_USAGE,
-                         "data.counters has too many entries to be followed");
+                         "data.counters has too many entries for --follow");
     ARENA_ARRAY(&c->arena, c->definitions, n + 1);
     ARENA_ARRAY(&c->arena, c->committed.times, n + 1);
     ARENA_ARRAY(&c->arena, c->ended.times, n + 1);
@@ -326,10 +326,11 @@ enum status followed_read_blocks(struct followed_counts *c, struct followed_laye
                                                          ? head.n_released * released_size
                                                          : head.bytes};
         if (contents.n > left) return followed_damaged(err);
-        for (size_t i = 0; contents.n && i < c->data->n_counters; i++)
-            if (head.definition == c->definitions[i])
-                TRY(read(c, (struct counting){&c->data->counters[i], i, layer},
-                         head.n_released > 0, contents, err));
+        if (contents.n)
+            for (size_t i = 0; i < c->data->n_counters; i++)
+                if (head.definition == c->definitions[i])
+                    TRY(read(c, (struct counting){&c->data->counters[i], i, layer},
+                             head.n_released > 0, contents, err));
         at += contents.n;
     }
     return ST_OK;

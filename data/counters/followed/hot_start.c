@@ -117,17 +117,16 @@ static enum status adopt(const struct followed_counts *c, struct counting x,
                                             first_row_at(x.cfg, set, begin))))
         log_line(
             LOG_WARN, "hot",
-            "hot start: counter/%s is restarted: the log begins with rows that the "
-            "earlier run has counted, so it is counted again from there; follow only "
-            "later files to keep the states",
+            "hot start: counter/%s is restarted, because the log begins with rows that "
+            "the earlier run has counted; to keep its states, follow only later files",
             x.cfg->name);
     if (is_committed && era &&
         counter_snapshot_is_vague_at(&found->v[era - 1], columns_of(c, x, set), begin))
         log_line(
             LOG_WARN, "hot",
-            "hot start: counter/%s cannot recognise the rows of the earlier run, so a "
-            "row with the same group, time and value as one of those is taken as "
-            "counted; follow only later files, or keep that run's columns",
+            "hot start: counter/%s cannot recognise the rows of the earlier run, "
+            "so it skips any row with the same group, time and value as an earlier row; "
+            "follow only later files, or keep that run's columns",
             x.cfg->name);
     return era ? put_states(x, &found->v[era - 1], begin, err) : ST_OK;
 }

@@ -17,7 +17,8 @@ enum {
 };
 
 /* The order matters: expr_eval.c asks for ranges (arithmetic, comparison, functions
- * of numbers up to OP_CLIP, then those of texts and times). */
+ * of numbers up to OP_CLIP, then those of texts and times). Other folders use the
+ * functions below. */
 enum expr_op {
     /* arg: column, constant, list of constants, place to jump to */
     OP_COLUMN,
@@ -76,6 +77,28 @@ enum expr_op {
     OP_IF,
     OP_COALESCE /* known to the parser only */
 };
+
+static inline bool expr_op_is_jump(enum expr_op op)
+{
+    return op >= OP_TEST_AND && op <= OP_JUMP;
+}
+
+/* Whether it is a comparison, `and`, `or` or `not`. */
+static inline bool expr_op_is_logical(enum expr_op op)
+{
+    return (op >= OP_AND && op <= OP_NOT) || (op >= OP_EQUAL && op <= OP_GREATER_EQUAL);
+}
+
+/* Whether it is a function of texts, lists or times. */
+static inline bool expr_op_reads_text(enum expr_op op)
+{
+    return op >= OP_N_ITEMS && op <= OP_DATE;
+}
+
+static inline bool expr_op_gives_text(enum expr_op op)
+{
+    return op == OP_ITEM || (op >= OP_CONCAT && op <= OP_SUBSTR);
+}
 
 /* What is asked of a column that is read as a number: its n_args. A text that is no number
  * may answer. */

@@ -126,12 +126,11 @@ static enum status combine(struct compiler *c, enum expr_op op, size_t n, size_t
         part.is_range &= args[i].is_range && !(c->numeric && reads_column(e, &args[i]));
         strings |= args[i].is_string;
     }
-    part.is_string =
-        branches ? strings : op == OP_ITEM || (op >= OP_CONCAT && op <= OP_SUBSTR);
+    part.is_string = branches ? strings : expr_op_gives_text(op);
     struct ranking_step step = {.kind = RANKING_OPERATION, .op = op, .n_args = n};
     if (part.is_range)
         c->program->n_steps -= n;
-    else if (strings || (op > OP_IS_MISSING && !branches))
+    else if (strings || expr_op_reads_text(op))
         return refuse_strings(c);
     else if (op == OP_IN || op == OP_NOT_IN)
         TRY(copy_list(c, e->code[end - 1].arg, &step));
@@ -205,11 +204,6 @@ static enum status read_code(struct compiler *c)
 
 /* ---- terms ---- */
 
-static bool is_jump(enum expr_op op)
-{
-    return op >= OP_TEST_AND && op <= OP_JUMP;
-}
-
 static size_t add_column(struct expr *e, const struct expr_column *column)
 {
     size_t i = 0;
@@ -234,7 +228,7 @@ static struct expr *cut_out(struct arena *a, const struct expr *whole,
     if (!e->code || !e->columns) return NULL;
     memcpy(e->code, whole->code + part->begin, n * sizeof *e->code);
     for (struct expr_instr *now = e->code; now < e->code + n; now++) {
-        if (is_jump((enum expr_op)now->op)) now->arg -= (uint32_t)part->begin;
+        if (expr_op_is_jump((enum expr_op)now->op)) now->arg -= (uint32_t)part->begin;
         if (now->op == OP_COLUMN)
             now->arg = (uint32_t)add_column(e, &whole->columns[now->arg]);
     }
@@ -348,8 +342,8 @@ static enum status compile(struct compiler *c, const char *const *known, size_t 
     TRY(parse_scores(c, known, n_known));
     TRY(expr_scratch_create(&c->scratch, c->err));
     for (c->score = 0; c->score < c->r->n_scores; c->score++) TRY(compile_score(c));
-    for (size_t i = 0; c->r->n_scores && i < c->r->n_params; i++)
-        TRY(check_param(c->r, i, c->err));
+    if (!c->r->n_scores) return ST_OK;
+    for (size_t i = 0; i < c->r->n_params; i++) TRY(check_param(c->r, i, c->err));
     return ST_OK;
 }
 

@@ -198,8 +198,9 @@ static struct text next_unquoted(struct values_items *i)
     struct text t = i->rest;
     size_t width = i->split ? strlen(i->split) : 1;
     const char *hit = i->split ? memmem(t.s, t.n, i->split, width) : NULL;
-    for (size_t k = 0; !i->split && !hit && k < t.n; k++)
-        if (is_space(t.s[k])) hit = t.s + k;
+    if (!i->split)
+        for (size_t k = 0; !hit && k < t.n; k++)
+            if (is_space(t.s[k])) hit = t.s + k;
     size_t n = hit ? (size_t)(hit - t.s) : t.n, used = hit ? n + width : n;
     i->rest.s += used;
     i->rest.n -= used;

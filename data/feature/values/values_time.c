@@ -71,7 +71,8 @@ static int64_t take_month(struct time_cursor *r)
                                          "september", "october",  "november", "december"};
     size_t n = 0;
     while (n < r->n && (r->s[n] | 0x20) >= 'a' && (r->s[n] | 0x20) <= 'z') n++;
-    for (size_t m = 0; n >= 3 && m < 12; m++) {
+    if (n < 3) return 0;
+    for (size_t m = 0; m < 12; m++) {
         size_t k = 0;
         while (k < n && (r->s[k] | 0x20) == months[m][k]) k++;
         if (k < n || (n > 3 && months[m][n] && !(m == 8 && n == 4))) continue;

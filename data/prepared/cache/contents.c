@@ -79,8 +79,9 @@ void contents_remember(const struct contents_key *key, const struct source_guard
     /* The same contents keep their earlier times too. */
     bool same = read_memo(path, &old) && old.bytes == m.bytes;
     if (same) same = old.hash.a == hash.a && old.hash.b == hash.b;
-    for (size_t i = 0; same && i < old.n_times && m.n_times < MOST_TIMES; i++)
-        if (!has_time(&m, old.times[i])) m.times[m.n_times++] = old.times[i];
+    if (same)
+        for (size_t i = 0; i < old.n_times && m.n_times < MOST_TIMES; i++)
+            if (!has_time(&m, old.times[i])) m.times[m.n_times++] = old.times[i];
     if (same && !memcmp(&m, &old, sizeof m)) return;
     cache_file_write(path, &(struct buffer){.text = (char *)&m, .n = sizeof m});
 }

@@ -285,11 +285,11 @@ static void warn_of_few_repeats(const struct counter_cfg *cfg,
     double until = before->times.latest;
     if (count_kept(cfg, after, until) <= count_kept(cfg, before, until) + n_repeated)
         return;
-    log_line(LOG_WARN, "hot",
-             "hot start: counter/%s takes %zu of the late rows as repeats, "
-             "because each equals a row of the earlier run in its time, ids and labels; "
-             "if they are other rows, give the log a finer time",
-             cfg->name, n_repeated);
+    log_line(
+        LOG_WARN, "hot",
+        "hot start: counter/%s skips %zu rows as repeats, because the earlier run had rows "
+        "with the same time, ids and labels; if they are new rows, log more precise times",
+        cfg->name, n_repeated);
 }
 
 static enum status add_snapshot(struct counting_files *g, size_t i, struct buffer *out,

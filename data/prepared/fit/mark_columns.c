@@ -20,7 +20,8 @@ static bool is_of_files(const struct raw_columns *all, size_t i)
 /* Returns whether the files have the column. */
 static bool choose_column(struct column_choice *c, const char *name)
 {
-    for (size_t i = 0; name && i < c->all.n; i++)
+    if (!name) return false;
+    for (size_t i = 0; i < c->all.n; i++)
         if (is_of_files(&c->all, i) && !strcmp(c->all.names[i], name))
             return c->is_chosen[i] = true;
     return false;
@@ -53,7 +54,8 @@ static enum status choose_of_feature(struct column_choice *c, const struct featu
     if (f->kind == FEATURE_DENSE || f->bucketize || f->split || f->cross.n) return ST_OK;
     if (f->expr.text) return choose_inputs(c, &f->expr, err);
     choose_column(c, f->column);
-    for (size_t i = 0; !f->column && i < c->all.n; i++)
+    if (f->column) return ST_OK;
+    for (size_t i = 0; i < c->all.n; i++)
         if (fits_any(&f->names, c->all.names[i]) &&
             !fits_any(&f->except, c->all.names[i]))
             choose_column(c, c->all.names[i]);

@@ -158,7 +158,8 @@ static enum status count_slice(void *summary, const struct page_slice *slice,
         if (!count_numbers(s, slice, q)) return no_memory(err);
     for (size_t o = 0; o < plan->n_one_hot; o++)
         if (!count_levels(s, slice, o)) return no_memory(err);
-    for (size_t i = 0; s->request->is_first && i < slice->n; i++) {
+    if (!s->request->is_first) return ST_OK;
+    for (size_t i = 0; i < slice->n; i++) {
         count_labels(s, slice->page, slice->rows[i]);
         for (size_t m = 0; m < plan->n_multi; m++) {
             const uint32_t *starts = page_starts(slice->page, m) + slice->rows[i];
@@ -226,11 +227,12 @@ static struct source_hash first_round_key(const struct summary_request *r)
         const struct feature_cfg *c = r->fit->columns[k].cfg;
         const uint64_t column[] = {c->default_mean, r->stage[k]};
         source_hash_add(&h, column, sizeof column);
-        for (size_t i = 0; r->stage[k] != NO_STAGE && i < r->stage[k]; i++) {
-            const struct transform_cfg *t = &c->transform[i];
-            const double transform[] = {t->kind, t->low, t->high};
-            source_hash_add(&h, transform, sizeof transform);
-        }
+        if (r->stage[k] != NO_STAGE)
+            for (size_t i = 0; i < r->stage[k]; i++) {
+                const struct transform_cfg *t = &c->transform[i];
+                const double transform[] = {t->kind, t->low, t->high};
+                source_hash_add(&h, transform, sizeof transform);
+            }
     }
     for (size_t k = 0; k < s->settings->n_tasks; k++) {
         const uint64_t task[] = {s->settings->tasks[k].loss, funnel_step(s->settings, k)};

@@ -193,7 +193,8 @@ static bool postpones_change(struct intake *in, struct text path)
     if (!is_first_time) return false;
     notice_begin(
         NOTICE_CONFIG_POSTPONED,
-        "%s; the old configuration continues until a file has the columns of the new one",
+        "%s; the job keeps its old configuration until a file has the columns that "
+        "the new one needs",
         c->why.text);
     return true;
 }

@@ -99,7 +99,8 @@ static uint64_t sample_offset(uint64_t bytes, uint64_t i)
 static void expect_samples(const char *path, uint64_t bytes)
 {
     if (bytes <= FETCHED_WHOLE && bytes) source_expect(path, 0, bytes);
-    for (uint64_t i = 0; bytes > FETCHED_WHOLE && i < N_SAMPLES; i++)
+    if (bytes <= FETCHED_WHOLE) return;
+    for (uint64_t i = 0; i < N_SAMPLES; i++)
         source_expect(path, sample_offset(bytes, i), SAMPLE_BYTES);
 }
 

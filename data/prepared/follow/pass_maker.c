@@ -156,8 +156,9 @@ static bool has_feature(const struct settings *s, const struct raw_columns *c)
 {
     for (size_t i = 0; i < c->n; i++) {
         bool is_joined = c->owner[i] != -1;
-        for (size_t k = 0; !is_joined && k < s->n_features; k++)
-            if (reads_column(&s->features[k], c->names[i])) return true;
+        if (!is_joined)
+            for (size_t k = 0; k < s->n_features; k++)
+                if (reads_column(&s->features[k], c->names[i])) return true;
     }
     return false;
 }

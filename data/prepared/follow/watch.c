@@ -145,7 +145,7 @@ static enum status note_listed(void *watch, const struct listed_file *f,
     bool is_missing = is_new && !e->state.changed_ns && !known_files_at(&w->known, path);
     if (is_missing && f->table && may_warn(w, e))
         notice(NOTICE_FILE_SKIPPED,
-               "%s is missing, though %s lists it; it is read if it comes", path,
+               "%s is missing, though %s lists it; it will be read if it appears", path,
                f->table->log);
     return ST_OK;
 }
@@ -275,8 +275,8 @@ static bool awaits_done_file(struct log_watch *w, const struct queued *q, size_t
     w->is_late = true;
     notice_begin(
         NOTICE_FILE_INCOMPLETE,
-        "%s waits for a done file (follow.done_files); if its writer leaves none, "
-        "set follow.complete to rename or unchanged",
+        "%s waits for a done file (follow.done_files); "
+        "if the log has no done files, set follow.complete to rename or unchanged",
         q->e->listed.path);
     return true;
 }

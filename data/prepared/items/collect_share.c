@@ -74,9 +74,10 @@ void share_maker_close(struct share_maker *m)
 enum status share_begin(struct share_maker *m, struct error *err)
 {
     drop_share(m);
-    for (size_t k = 0; m->into->catalogue && k <= SHARE_CATALOGUE; k++)
-        if (k == SHARE_CATALOGUE || m->collects_rests)
-            TRY(catalogue_create(m->names, m->n_columns, &m->catalogues[k], err));
+    if (m->into->catalogue)
+        for (size_t k = 0; k <= SHARE_CATALOGUE; k++)
+            if (k == SHARE_CATALOGUE || m->collects_rests)
+                TRY(catalogue_create(m->names, m->n_columns, &m->catalogues[k], err));
     return histories_open(m->layout->schema->settings, &m->histories, err);
 }
 
@@ -137,9 +138,10 @@ static enum status tell_earlier(const struct item_slice *s, uint32_t row, uint32
     struct share_maker *m = s->maker;
     struct earlier_rows *earlier = m->into->earlier;
     struct counter_row event = {0};
-    for (size_t i = 0; earlier->seen && i < n_counters(m); i++)
-        if (counter_is_seen_items(m->into->histories->v[i].cfg))
-            TRY(kept_counter_read(&m->counters[i], s->page, row, &event, err));
+    if (earlier->seen)
+        for (size_t i = 0; i < n_counters(m); i++)
+            if (counter_is_seen_items(m->into->histories->v[i].cfg))
+                TRY(kept_counter_read(&m->counters[i], s->page, row, &event, err));
     const struct positive_row positive = {catalogue_id(s->to, place), s->times[row],
                                           event.key, s->part};
     earlier_rows_note(earlier, &positive);
@@ -218,7 +220,8 @@ static enum status add_items(struct share_maker *m, const struct timed_slice *t,
     for (const uint32_t *row = rows->rows; row < rows->rows + rows->n; row++)
         if (part_of(m, t->roles[*row], t->times[*row]) == part)
             TRY(count_row(&s, *row, item_time(m, t->times[*row]), err));
-    for (size_t i = 0; m->n_columns > 1 && i < rows->n; i++)
+    if (m->n_columns <= 1) return ST_OK;
+    for (size_t i = 0; i < rows->n; i++)
         TRY(take_cells(&s, rows->rows[i], item_time(m, t->times[rows->rows[i]]), err));
     return ST_OK;
 }

@@ -81,7 +81,8 @@ static enum status take_cells(struct item_table *t, struct catalogue *c,
     size_t key_columns[JOIN_MAX_KEYS];
     for (size_t k = 0; k < t->cfg->keys.n; k++)
         key_columns[k] = catalogue_column(c, t->cfg->keys.v[k]);
-    for (size_t place = 0; t->n && place < catalogue_size(c); place++) {
+    if (!t->n) return ST_OK;
+    for (size_t place = 0; place < catalogue_size(c); place++) {
         uint32_t row = find_row(t, c, place, key_columns);
         if (row != RAW_NO_MATCH) raw_join_get(t->rows, row, t->texts, t->fields);
         for (size_t k = 0; k < t->n; k++) {

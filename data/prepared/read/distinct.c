@@ -206,9 +206,10 @@ static void sort_firsts(struct distinct *d, size_t n)
     bool crowded = start_bins(bins, n_bins) > CROWDED && bits >= BUCKET_BITS;
     for (size_t u = 0; u < n; u++) sorted[bins[unsorted[u] >> shift]++] = unsorted[u];
     if (!crowded) bubble_up(sorted, n);
-    for (size_t b = 0, first = 0; crowded && b < n_bins; first = bins[b++])
-        if (bins[b] - first > CROWDED)
-            sort_by_key(d->cells, sorted + first, unsorted, bins[b] - first);
+    if (crowded)
+        for (size_t b = 0, first = 0; b < n_bins; first = bins[b++])
+            if (bins[b] - first > CROWDED)
+                sort_by_key(d->cells, sorted + first, unsorted, bins[b] - first);
     insertion_sort(d->cells, sorted, n);
 }
 

@@ -40,8 +40,8 @@ void gathering_begin(struct gathering *g, const struct batch_rows *rows)
     g->strip_words = (struct range){0};
     g->record = rows->store->record;
     for (size_t r = 0; r < rows->n; r++) g->own[r] = records[rows->order[r]];
-    for (size_t r = 0; rows->n_exchanged && r < rows->n; r++)
-        g->donors[r] = records[rows->donor[r]];
+    if (!rows->n_exchanged) return;
+    for (size_t r = 0; r < rows->n; r++) g->donors[r] = records[rows->donor[r]];
 }
 
 void gather_keys(const uint32_t *const *records, size_t n, size_t at, uint64_t *keys)

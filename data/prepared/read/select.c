@@ -121,8 +121,9 @@ enum status dataset_select(struct dataset *d, struct error *err)
     struct buffer message = {0};
     bool all = false;
     TRY(team_agree(d->spec.team, begin_selection(d, &all, err), err));
-    for (size_t b = 1; all && b <= d->n_blocks; b++)
-        d->before[b] = b < d->n_blocks ? b * BLOCK_ROWS : dataset_rows_all(d);
+    if (all)
+        for (size_t b = 1; b <= d->n_blocks; b++)
+            d->before[b] = b < d->n_blocks ? b * BLOCK_ROWS : dataset_rows_all(d);
     enum status st = all ? ST_OK : count_selected(d, &message, err);
     buffer_close(&message);
     return st;

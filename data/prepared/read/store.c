@@ -72,10 +72,11 @@ static enum status find_histories(struct record *r, struct error *err)
         if (!c) continue;
         r->histories[id] = histories_named(r->fit->histories, c->name);
         if (!r->histories[id])
-            return error_set(err, ST_USAGE,
-                             "data.counters, %s: a list without times is known only to a "
-                             "model that is being trained or has been",
-                             c->name);
+            return error_set(
+                err, ST_USAGE,
+                "data.counters, %s: a list without times is built during training, "
+                "so it cannot be read without a model",
+                c->name);
     }
     return ST_OK;
 }

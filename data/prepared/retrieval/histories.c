@@ -59,7 +59,8 @@ void histories_close(struct histories *h)
 const struct counter_histories *histories_named(const struct histories *h,
                                                 const char *counter)
 {
-    for (size_t i = 0; h && counter && i < h->n; i++)
+    if (!h || !counter) return NULL;
+    for (size_t i = 0; i < h->n; i++)
         if (!strcmp(h->v[i].cfg->name, counter)) return &h->v[i];
     return NULL;
 }

@@ -181,10 +181,11 @@ static double forecast_score(struct fading *f, double n_rows)
     for (size_t end = l->n, first; end > 0; end = first) {
         double rows = rows_of_time(l, end, &first);
         if (older + rows > unjudged) take_until(f, older - FORECAST_LAG);
-        for (size_t i = first; f->sum > 0 && i < end; i++) {
-            double share = f->weights[l->v[i].place] / f->sum;
-            score += l->v[i].rows * (2 * share - f->squares / (f->sum * f->sum));
-        }
+        if (f->sum > 0)
+            for (size_t i = first; i < end; i++) {
+                double share = f->weights[l->v[i].place] / f->sum;
+                score += l->v[i].rows * (2 * share - f->squares / (f->sum * f->sum));
+            }
         older += rows;
     }
     return score;

@@ -357,7 +357,8 @@ static enum status set_tasks(struct parser *p, const struct raw_field *fields,
                           &weight, err));
         if (s->plan->row_weights) *next_numbers(p, l->weights + k) = weight;
     }
-    for (size_t k = 0; s->plan->durations && k < s->settings->n_tasks; k++) {
+    if (!s->plan->durations) return ST_OK;
+    for (size_t k = 0; k < s->settings->n_tasks; k++) {
         float *duration = next_numbers(p, l->durations + k);
         *duration = 0;
         if (s->plan->tasks[k].duration.expr)
@@ -366,10 +367,15 @@ static enum status set_tasks(struct parser *p, const struct raw_field *fields,
     return ST_OK;
 }
 
+static bool is_readable(enum values_result parsed)
+{
+    return parsed == VALUES_OK || parsed == VALUES_NONE;
+}
+
 static bool is_truth_or_time(const struct values_cfg *values, struct text cell)
 {
     double seconds;
-    return values_truth(cell) >= 0 || values_time(values, cell, &seconds) <= VALUES_NONE;
+    return values_truth(cell) >= 0 || is_readable(values_time(values, cell, &seconds));
 }
 
 /* A row is bad if a filter reads one of its columns as a number, and that is none. Unless
@@ -383,7 +389,7 @@ static enum status check_kept(struct parser *p, const struct raw_field *fields,
         const struct raw_field *f = &fields[p->all->kept_field[k]];
         struct value number;
         if (!l->kept[k].as_number || !f->n) continue;
-        if (values_number(values, f->v[0], &number) <= VALUES_NONE) continue;
+        if (is_readable(values_number(values, f->v[0], &number))) continue;
         if (!l->kept[k].strict && is_truth_or_time(values, f->v[0])) continue;
         p->scratch->bad_column = p->all->kept_field[k];
         return error_set(err, ST_DATA, "%s: not a number", l->kept[k].name);

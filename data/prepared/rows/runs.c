@@ -22,7 +22,8 @@ static bool continues(const struct run *run, const struct run *next)
 
 static void mark_inputs(const struct schema_expr *e, bool *is_read)
 {
-    for (size_t i = 0; e->expr && i < e->n; i++) is_read[e->inputs[i]] = true;
+    if (!e->expr) return;
+    for (size_t i = 0; i < e->n; i++) is_read[e->inputs[i]] = true;
 }
 
 static void mark_feature(const struct schema *s, size_t feature, bool *is_read)
@@ -30,8 +31,8 @@ static void mark_feature(const struct schema *s, size_t feature, bool *is_read)
     const struct feature_plan *p = &s->plan->features[feature];
     if (p->from == FROM_COLUMN) is_read[p->column] = true;
     if (p->from == FROM_EXPR) mark_inputs(&p->expr, is_read);
-    for (size_t i = 0; p->from == FROM_CROSS && i < 2; i++)
-        mark_feature(s, p->cross[i], is_read);
+    if (p->from != FROM_CROSS) return;
+    for (size_t i = 0; i < 2; i++) mark_feature(s, p->cross[i], is_read);
 }
 
 static void mark_tasks(const struct schema *s, bool *is_read)

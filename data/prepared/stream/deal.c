@@ -53,8 +53,9 @@ static enum status assign_lanes(struct dealer *d, const struct layout *layout,
     }
     /* A single worker that streams only some of the lanes drops the rows of the
      * others. */
-    for (size_t l = 0; n == 1 && l < spec->n_lanes; l++)
-        if (l < spec->lane_first || l >= spec->lane_end) d->workers[l] = NOBODY;
+    if (n == 1)
+        for (size_t l = 0; l < spec->n_lanes; l++)
+            if (l < spec->lane_first || l >= spec->lane_end) d->workers[l] = NOBODY;
     for (size_t i = 0; i < d->n_threads; i++) TRY(page_open(layout, &d->pages[i], err));
     return page_writer_open(layout, &d->writer, err);
 }
@@ -144,12 +145,13 @@ static void deal_slice(struct dealer *d, uint64_t n_rows, uint64_t position,
     for (size_t first = 0; first < s->n; first++) {
         uint32_t worker = workers[first];
         struct page_slice part = {s->page, rows, 0, s->first_row, offsets};
-        for (size_t i = first; worker != NOBODY && i < s->n; i++) {
-            if (workers[i] != worker) continue;
-            workers[i] = NOBODY;
-            rows[part.n] = s->rows[i];
-            offsets[part.n++] = s->offsets[i];
-        }
+        if (worker != NOBODY)
+            for (size_t i = first; i < s->n; i++) {
+                if (workers[i] != worker) continue;
+                workers[i] = NOBODY;
+                rows[part.n] = s->rows[i];
+                offsets[part.n++] = s->offsets[i];
+            }
         if (part.n) send_slice(d, worker, position + first, &part);
     }
 }

@@ -71,7 +71,8 @@ static enum match match_column(const struct feature_cfg *f, const char *column)
 {
     enum match match = MATCH_NONE;
     if (f->column) return strcmp(f->column, column) ? MATCH_NONE : MATCH_NAME;
-    for (size_t k = 0; !f->expr.text && !f->cross.n && k < f->names.n; k++) {
+    if (f->expr.text || f->cross.n) return match;
+    for (size_t k = 0; k < f->names.n; k++) {
         if (!strcmp(f->names.v[k], column)) return MATCH_NAME;
         if (!fnmatch(f->names.v[k], column, 0)) match = MATCH_PATTERN;
     }

@@ -39,10 +39,11 @@ static enum status find_mappings(struct raw_json *j, const struct source_cfg *so
     size_t index;
     for (size_t i = 0; values_normalized(source->values) && i < source->n_features; i++) {
         const struct feature_cfg *f = &source->features[i];
-        for (size_t k = 0; f->weight_split && k < (f->column ? 1 : f->names.n); k++)
-            TRY(raw_names_add(&j->mappings,
-                              raw_text_of(f->column ? f->column : f->names.v[k]), &index,
-                              err));
+        if (f->weight_split)
+            for (size_t k = 0; k < (f->column ? 1 : f->names.n); k++)
+                TRY(raw_names_add(&j->mappings,
+                                  raw_text_of(f->column ? f->column : f->names.v[k]),
+                                  &index, err));
     }
     return ST_OK;
 }

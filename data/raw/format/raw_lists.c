@@ -15,9 +15,10 @@ static const char *split_of(const struct source_cfg *source, const char *column)
     if (values_normalized(source->values)) return NULL;
     for (size_t i = 0; i < source->n_features; i++) {
         const struct feature_cfg *f = &source->features[i];
-        for (size_t k = 0; f->split && k < (f->column ? 1 : f->names.n); k++)
-            if (!fnmatch(f->column ? f->column : f->names.v[k], column, 0))
-                return f->split;
+        if (f->split)
+            for (size_t k = 0; k < (f->column ? 1 : f->names.n); k++)
+                if (!fnmatch(f->column ? f->column : f->names.v[k], column, 0))
+                    return f->split;
     }
     return NULL;
 }

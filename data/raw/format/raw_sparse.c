@@ -348,9 +348,9 @@ enum status raw_sparse_parse(struct raw_sparse *s, struct text record,
     struct text trimmed = raw_text_trim(record);
     *parsed = PARSED_BLANK;
     if (!trimmed.n || (syntax->comments && trimmed.s[0] == '#')) return ST_OK;
-    for (char *c = (char *)record.s; format != SOURCE_ALICCP && c < record.s + record.n;
-         c++)
-        if (*c == '\t') *c = ' ';
+    if (format != SOURCE_ALICCP)
+        for (char *c = (char *)record.s; c < record.s + record.n; c++)
+            if (*c == '\t') *c = ' ';
     s->record = record;
     s->fault = fault;
     s->bad = false;

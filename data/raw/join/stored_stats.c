@@ -96,11 +96,12 @@ static enum status put_rows(const struct raw_join_spec *spec, struct buffer *b,
     TRY(raw_join_create(spec, &ignored, &table, err));
     struct text *cells = mem_array(spec->n + 1, sizeof *cells);
     struct raw_field *fields = mem_array(spec->n + 1, sizeof *fields);
-    for (uint32_t r = 0; cells && fields && r < raw_join_rows(table); r++) {
-        put_string(b, raw_join_key(table, r));
-        raw_join_get(table, r, cells, fields);
-        for (size_t i = 0; i < spec->n; i++) put_string(b, cells[i]);
-    }
+    if (cells && fields)
+        for (uint32_t r = 0; r < raw_join_rows(table); r++) {
+            put_string(b, raw_join_key(table, r));
+            raw_join_get(table, r, cells, fields);
+            for (size_t i = 0; i < spec->n; i++) put_string(b, cells[i]);
+        }
     b->failed |= !cells || !fields;
     mem_free(cells);
     mem_free(fields);

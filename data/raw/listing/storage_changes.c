@@ -145,15 +145,16 @@ bool storage_changes_await(struct storage_changes *c, double seconds)
                            {c->prefix_changed, POLLIN, 0}};
     eventfd_t n_changes;
     poll(fds, 3, (int)ceil(1000 * fmin(fmax(seconds, 0), 86400)));
-    for (ssize_t n; fds[0].revents && (n = read(c->events, events, sizeof events)) > 0;)
-        for (const char *at = events; at < events + n;) {
-            const struct inotify_event *e = (const void *)at;
-            enum storage_change k =
-                e->mask & IN_MOVED_TO ? CHANGE_RENAMED : CHANGE_WRITTEN;
-            /* A change that finds no memory only delays its file, like another host's. */
-            if (e->len) key_set_add(&c->heard, key_of(k, e->wd, e->name));
-            at += sizeof *e + e->len;
-        }
+    if (fds[0].revents)
+        for (ssize_t n; (n = read(c->events, events, sizeof events)) > 0;)
+            for (const char *at = events; at < events + n;) {
+                const struct inotify_event *e = (const void *)at;
+                enum storage_change k =
+                    e->mask & IN_MOVED_TO ? CHANGE_RENAMED : CHANGE_WRITTEN;
+                /* A change that finds no memory only delays its file, like another host's. */
+                if (e->len) key_set_add(&c->heard, key_of(k, e->wd, e->name));
+                at += sizeof *e + e->len;
+            }
     return (fds[2].revents && !eventfd_read(c->prefix_changed, &n_changes)) ||
            fds[0].revents;
 }

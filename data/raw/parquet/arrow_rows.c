@@ -71,11 +71,11 @@ static const struct feature_cfg *list_feature(const struct source_cfg *source,
 {
     for (size_t i = 0; i < source->n_features; i++) {
         const struct feature_cfg *f = &source->features[i];
-        for (size_t k = 0;
-             (f->split || f->weight_split) && k < (f->column ? 1 : f->names.n); k++) {
-            const char *pattern = f->column ? f->column : f->names.v[k];
-            if (!strcmp(pattern, column) || !fnmatch(pattern, column, 0)) return f;
-        }
+        if (f->split || f->weight_split)
+            for (size_t k = 0; k < (f->column ? 1 : f->names.n); k++) {
+                const char *pattern = f->column ? f->column : f->names.v[k];
+                if (!strcmp(pattern, column) || !fnmatch(pattern, column, 0)) return f;
+            }
     }
     return NULL;
 }
@@ -194,8 +194,9 @@ static bool has_members(const struct arrow_column *c)
 
 static bool may_have_members(const struct arrow_column *c)
 {
-    for (size_t i = 0; c->type == ARROW_UNION && i < c->n_children; i++)
-        if (has_members(&c->children[i])) return true;
+    if (c->type == ARROW_UNION)
+        for (size_t i = 0; i < c->n_children; i++)
+            if (has_members(&c->children[i])) return true;
     return has_members(c);
 }
 
@@ -447,7 +448,8 @@ static void normalize(struct arrow_rows *r, struct cell *cell, size_t from)
 static bool has_nested_item(struct arrow_value list)
 {
     struct arrow_span items = arrow_items(list);
-    for (size_t i = items.begin; items.column->type >= ARROW_LIST && i < items.end; i++) {
+    if (items.column->type < ARROW_LIST) return false;
+    for (size_t i = items.begin; i < items.end; i++) {
         struct arrow_value item = arrow_at(items.column, i);
         if (item.column && arrow_is_nested(item.column)) return true;
     }

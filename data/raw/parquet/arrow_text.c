@@ -90,10 +90,11 @@ static char *put_decimal(char *at, struct text bytes, int scale)
     bool negative = (uint8_t)bytes.s[bytes.n - 1] >> 7;
     memset(limbs, negative ? 0xff : 0, sizeof limbs);
     memcpy(limbs, bytes.s, bytes.n);
-    for (size_t i = 0, carry = 1; negative && i < LIMBS; i++) {
-        limbs[i] = ~limbs[i] + (uint32_t)carry;
-        carry &= !limbs[i];
-    }
+    if (negative)
+        for (size_t i = 0, carry = 1; i < LIMBS; i++) {
+            limbs[i] = ~limbs[i] + (uint32_t)carry;
+            carry &= !limbs[i];
+        }
     char digits[9 * (LIMBS + 1)], *end = digits + sizeof digits, *first = end;
     for (size_t n = LIMBS; n;) {
         uint64_t rest = 0;
@@ -200,8 +201,10 @@ static struct text binary_text(struct arrow_writer *w, struct text bytes)
     if (!out) return no_text;
     /* Without normalization nothing is trimmed, so spaces at the ends need no escape. */
     size_t spaces = 0;
-    for (; !normalized && bytes.s[0] == ' '; bytes.s++, bytes.n--) *at++ = ' ';
-    for (; !normalized && bytes.s[bytes.n - 1] == ' '; bytes.n--) spaces++;
+    if (!normalized)
+        for (; bytes.s[0] == ' '; bytes.s++, bytes.n--) *at++ = ' ';
+    if (!normalized)
+        for (; bytes.s[bytes.n - 1] == ' '; bytes.n--) spaces++;
     at += values_escape_binary(bytes, at);
     memset(at, ' ', spaces);
     return text_until(out, at + spaces);

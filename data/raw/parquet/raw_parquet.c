@@ -150,8 +150,8 @@ static enum status names(void *self, struct raw_names *out, struct error *err)
     for (size_t i = 0; i < n; i++)
         if (i % step == 0 || i + LAST_FILES >= n || !out->n)
             TRY(add_names(r, r->spec.files[i], &rows, out, err));
-    for (size_t i = 0; step > 1 && i < n && !has_all(out, &r->spec.want->source->columns);
-         i++)
+    if (step <= 1) return ST_OK;
+    for (size_t i = 0; i < n && !has_all(out, &r->spec.want->source->columns); i++)
         TRY(add_names(r, r->spec.files[i], &rows, out, err));
     return ST_OK;
 }

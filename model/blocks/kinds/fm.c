@@ -56,8 +56,8 @@ static enum status shape(struct shaping *s)
     const struct shape *in = &s->block->in;
     const struct shape_field *first = NULL;
     if (s->block->of.v != s->block->siblings[0]->of.v)
-        return shape_fail(
-            s, "all tasks share its pairs, so it cannot read blocks of single tasks");
+        return shape_fail(s, "it is computed once for all tasks, "
+                             "so it cannot read a block that belongs to one task");
     for (const struct shape_field *f = in->fields; f < in->fields + in->n_fields; f++) {
         if (!is_vector(s->graph, f) || f->is_open) continue;
         if (!first) first = f;

@@ -103,9 +103,11 @@ static enum ask_status find_item(struct ask *a, struct members *m, size_t *input
     *input = SIZE_MAX;
     if (!begins_with_bare_id(m->at[CANDIDATES])) return ASK_OK;
     if (n_left == 0)
-        return ask_bad(err, "%s: the user has all inputs, so none is left for these ids",
+        return ask_bad(err,
+                       "%s: these ids cannot be matched to an input, "
+                       "because the user's values already fill every input",
                        m->name[CANDIDATES]);
-    ask_bad(err, "%s: the input of these ids is not clear", m->name[CANDIDATES]);
+    ask_bad(err, "%s: these ids could belong to several inputs", m->name[CANDIDATES]);
     error_hint(err, ST_DATA, "set \"item\" to one of %s", left);
     return ASK_BAD;
 }
@@ -137,8 +139,9 @@ static enum ask_status count_lists(struct ask *a, struct error *err)
 {
     const struct mtps_value *user = a->rank->request.user;
     for (size_t i = 0; i < ask_width(a); i++)
-        for (size_t row = 1; user[i].kind == MTPS_LIST && row < a->n_rows; row++)
-            ASK_TRY(ask_count(a, user[i].n, err));
+        if (user[i].kind == MTPS_LIST)
+            for (size_t row = 1; row < a->n_rows; row++)
+                ASK_TRY(ask_count(a, user[i].n, err));
     return ASK_OK;
 }
 

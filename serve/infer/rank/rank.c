@@ -33,8 +33,9 @@ static void sift(const double *keys, size_t *heap, size_t n, size_t i, size_t ca
 static void select_best(const double *keys, size_t n, size_t k, size_t *order)
 {
     for (size_t i = k; i-- > 0;) sift(keys, order, k, i, i);
-    for (size_t i = k; k > 0 && i < n; i++)
-        if (is_behind(keys, order[0], i)) sift(keys, order, k, 0, i);
+    if (k > 0)
+        for (size_t i = k; i < n; i++)
+            if (is_behind(keys, order[0], i)) sift(keys, order, k, 0, i);
     while (k-- > 1) {
         size_t last = order[0];
         sift(keys, order, k, 0, order[k]);
@@ -74,8 +75,8 @@ static enum status refuse_score(const struct mtps_model *m, struct text name,
     raw_text_print(name, SHOWN, shown, sizeof shown);
     if (task)
         error_set(err, ST_USAGE,
-                  "by: %s: this version withholds the score, because the new task %s is "
-                  "not fit to be served yet",
+                  "by: %s: this version does not offer the score, "
+                  "because the new task %s is not fit to be served yet",
                   shown, task);
     else
         error_set(err, ST_USAGE, "by: %s: the model has no such score", shown);
@@ -146,7 +147,8 @@ const char *mtps_score_name(const struct mtps_model *model, size_t i)
 
 ptrdiff_t mtps_find_score(const struct mtps_model *model, const char *name)
 {
-    for (size_t i = 0; name && i < mtps_n_scores(model); i++)
+    if (!name) return -1;
+    for (size_t i = 0; i < mtps_n_scores(model); i++)
         if (strcmp(mtps_score_name(model, i), name) == 0) return (ptrdiff_t)i;
     return -1;
 }

@@ -102,7 +102,8 @@ static enum status mark_inputs(const struct job *j)
         const char *name = m->inputs.v[input].name;
         if (j->r->varies[input])
             return error_set(j->err, ST_USAGE,
-                             "%s: this name is twice among the candidates' inputs", name);
+                             "%s: this name appears twice among the candidates' inputs",
+                             name);
         if (q->user && q->user[input].kind != MTPS_MISSING)
             return error_set(j->err, ST_DATA,
                              "%s: is given both for the user and for the candidates",
@@ -369,7 +370,8 @@ static enum status add_pairs(struct job *j)
 {
     const struct roles *roles = &j->r->roles;
     if (roles->pair_counters.n) TRY(find_states(j));
-    for (size_t i = 0; roles->has_pairs && i < j->n; i++) TRY(add_pair(j, i));
+    if (roles->has_pairs)
+        for (size_t i = 0; i < j->n; i++) TRY(add_pair(j, i));
     j->at = SIZE_MAX;
     if (!roles->has_pairs) chunk_fill_blank(&j->s->chunk, j->n);
     for (size_t i = 0; i < roles->n_lists; i++)

@@ -59,7 +59,8 @@ void recent_items_note(struct recent_items *r, const struct mtps_request *q,
 static size_t same_input(const struct mtps_model *m, const struct mtps_model *other,
                          size_t input)
 {
-    for (size_t i = 0; input != SIZE_MAX && i < m->inputs.n_wide; i++)
+    if (input == SIZE_MAX) return SIZE_MAX;
+    for (size_t i = 0; i < m->inputs.n_wide; i++)
         if (strcmp(m->inputs.v[i].name, other->inputs.v[input].name) == 0) return i;
     return SIZE_MAX;
 }

@@ -23,8 +23,8 @@ static void visit_feature(const struct mtps_model *m, size_t feature, column_vis
     const struct feature_plan *p = &m->schema->plan->features[feature];
     if (p->from == FROM_COLUMN) visit(m, p->column, arg);
     if (p->from == FROM_EXPR) visit_expr(m, &p->expr, visit, arg);
-    for (size_t i = 0; p->from == FROM_CROSS && i < 2; i++)
-        visit_feature(m, p->cross[i], visit, arg);
+    if (p->from != FROM_CROSS) return;
+    for (size_t i = 0; i < 2; i++) visit_feature(m, p->cross[i], visit, arg);
 }
 
 static bool is_attended(const struct schema_feature *f)
@@ -235,8 +235,9 @@ static void choose_groups(struct roles *r, const struct mtps_model *m,
         for (size_t c = 0; c < m->schema->plan->n_columns; c++)
             is_read |= of_pairs[c] && m->inputs.columns[c].counter == counter;
         if (is_read) r->pair_counters.v[r->pair_counters.n++] = i;
-        for (size_t k = 0; is_read && k < counter->n_of; k++)
-            groups->columns[counter->of[k]] = true;
+        if (is_read)
+            for (size_t k = 0; k < counter->n_of; k++)
+                groups->columns[counter->of[k]] = true;
     }
 }
 

@@ -57,8 +57,8 @@ enum status warm_up_model(struct mtps_model *m, struct mtps_model *earlier,
     const struct recent_items *recent = &m->recent;
     if (m == earlier || atomic_load(&m->holders) > 1)
         return error_set(err, ST_USAGE,
-                         "mtps_warm_up: the model to warm up must be another one than "
-                         "the earlier version, and have no scorer yet");
+                         "mtps_warm_up: the model must differ from the earlier version, "
+                         "and must not have a scorer yet");
     warm_items_destroy(m->warm);
     m->warm = NULL;
     recent_items_inherit(m, earlier);

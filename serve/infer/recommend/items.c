@@ -150,8 +150,9 @@ static enum status list_items(struct item_index *items, struct error *err)
     if (c->listing_table) TRY(add_listed(items, listing, err));
     /* The key of a table is a column of an earlier one. */
     for (size_t t = 1; t < c->n_tables; t++)
-        for (size_t i = 0; t != c->listing_table && i < items->n; i++)
-            items->rows[t][i] = find_item_row(items, t, i);
+        if (t != c->listing_table)
+            for (size_t i = 0; i < items->n; i++)
+                items->rows[t][i] = find_item_row(items, t, i);
     return ST_OK;
 }
 

@@ -131,10 +131,11 @@ void loaded_catalogue_choose_seen(struct mtps_model *m)
     const struct counter_cfg *seen = seen_items(&m->settings->data);
     const struct node *names = node_get(m->bundle->header, COUNTERS_MEMBER);
     if (!seen) return;
-    for (size_t i = 0; names && names->kind == NODE_LIST && i < names->n; i++) {
-        const struct node *name = names->items[i];
-        if (name->kind == NODE_SCALAR && !strcmp(name->text, seen->name)) return;
-    }
+    if (names && names->kind == NODE_LIST)
+        for (size_t i = 0; i < names->n; i++) {
+            const struct node *name = names->items[i];
+            if (name->kind == NODE_SCALAR && !strcmp(name->text, seen->name)) return;
+        }
     seen_use_longest_list(m->settings);
 }
 

@@ -53,11 +53,12 @@ static enum status refuse_user_id(const struct mtps_model *m, struct error *err)
             send_object);
     }
     if (column)
-        error_set(err, ST_USAGE, "the model does not read %s, which data.user names",
+        error_set(err, ST_USAGE, "the model has no input for %s, the column of data.user",
                   column);
     else
-        error_set(err, ST_USAGE,
-                  "the input of this id is not clear, because data.user names none");
+        error_set(
+            err, ST_USAGE,
+            "a bare id cannot be matched to an input, because data.user is not set");
     return error_hint(err, ST_USAGE, "%s", send_object);
 }
 

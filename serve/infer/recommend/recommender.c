@@ -219,8 +219,9 @@ static enum status count_lists(const struct job *j)
         if (!meter->columns[c].n_splits) continue;
         size_t column =
             loaded_catalogue_find(&m->catalogue, m->schema->plan->columns[c].name);
-        for (size_t i = 0; column != SIZE_MAX && i < j->n; i++)
-            bytes += items_value(j->items, round_of(j)[i].item, column).n;
+        if (column != SIZE_MAX)
+            for (size_t i = 0; i < j->n; i++)
+                bytes += items_value(j->items, round_of(j)[i].item, column).n;
     }
     return meter_add(meter, METER_MODEL, bytes * LIST_BYTE_STEPS, j->err);
 }
@@ -253,7 +254,8 @@ static enum status score(const struct job *j)
                    j->err));
     float *scores = r->scores + j->n_earlier * j->width;
     if (j->width > 1) TRY(run_ranker(j, scores));
-    for (size_t i = 0; j->keeps_order && i < j->n; i++) {
+    if (!j->keeps_order) return ST_OK;
+    for (size_t i = 0; i < j->n; i++) {
         size_t item = round_of(j)[i].item;
         scores[i * j->width + j->by] =
             vec_dot(d, r->user.vector, j->items->vectors + item * d) +

@@ -634,9 +634,11 @@ class Model:
         absent = [name for name, value in zip(self.inputs, user) if not value.kind and name not in self._times]
         left = absent if item is None else [item]
         if not left:
-            raise Error(_USAGE, "candidates: the user has all inputs, so none is left for these ids")
+            raise Error(_USAGE, "candidates: these ids cannot be matched to an input, "
+                                "because the user's values already fill every input")
         if len(left) > 1:
-            raise Error(_USAGE, "candidates: the input of these ids is not clear", f"set item to one of {', '.join(left)}")
+            raise Error(_USAGE, "candidates: these ids could belong to several inputs",
+                        f"set item to one of {', '.join(left)}")
         return str(left[0])
 
     def _param_values(self, params: Any) -> Any:

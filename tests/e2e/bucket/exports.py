@@ -75,7 +75,7 @@ def check_reading(store):
             assert "mtps fetch" in str(error), error
 
     with case("fetching removes nothing that it has not fetched, and nothing for a mistyped address"):
-        refused(73, "files that were not fetched", "fetch", MODELS, "-o", "local")
+        refused(73, "files that mtps fetch did not write", "fetch", MODELS, "-o", "local")
         refused(66, "no bundle at this address", "fetch", "s3://bucket/mistyped", "-o", "copy")
         assert os.path.exists("copy/20/model.mtps")
 
@@ -108,7 +108,7 @@ def check_faults(store):
         shutil.rmtree("caches")
         for words in (["export", "early", "-o"], ["serve", "--port", 0, "--bundle"],
                       ["train", "-c", "small.yaml", "--publish"]):
-            refused(64, "refuses the keys", *words, MODELS, AWS_SECRET_ACCESS_KEY="wrong")
+            refused(64, "refuses the access keys", *words, MODELS, AWS_SECRET_ACCESS_KEY="wrong")
             refused(64, "does not exist", *words, "s3://nowhere/m")
             refused(64, "rclone", *words, MODELS, MTPS_RCLONE="/nowhere/rclone")
 

@@ -115,7 +115,7 @@ served followed-parts coarse
 expect_exit 0 "files without a column that tells rows apart" hot pageless p2 pageless.csv
 check "get a warning" has_warning 'counter/seen .* same group, time and value'
 expect_exit 0 "a few equal rows among late ones" coarse alike p2 alike.csv
-check "get one too" has_warning 'counter/seen takes 3 of the late rows as repeats'
+check "get one too" has_warning 'counter/seen skips 3 rows as repeats'
 mkdir pageless-parts
 cp pageless.csv pageless-parts
 expect_exit 0 "in a followed job" hot followed-pageless p2 pageless-parts "${follow[@]}"

@@ -124,7 +124,7 @@ warns '--input: column length is empty in all [0-9]+ rows' "with a warning of th
 warns '--input: feature user: only 0 of [0-9]+ ids have an embedding row' "and of the unknown ids"
 awk -F, -v OFS=, 'NR == 70 { $9 = 999999999 } { print }' train.csv >sentinel.csv
 expect_exit 0 "one huge value among small ones" "$MTPS" train "${length[@]}" --run-dir runs/sentinel --set data.train=sentinel.csv
-warns 'feature length: a few values such as 1e\+09 decide its standard deviation' "is named"
+warns 'feature length: a few values such as 1e\+09 dominate its standard deviation' "is named"
 expect_error 65 'has a label and a `row_weight` above 0' "weights of 0 are named" \
     "$MTPS" train -c small.yaml --run-dir runs/weightless --set 'tasks.click.row_weight=0 * length'
 expect_exit 0 "also for a regression, on validation rows" "$MTPS" train "${length[@]}" --run-dir runs/cents-valid \

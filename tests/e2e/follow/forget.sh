@@ -65,7 +65,7 @@ until_true compgen -G 'runs/killed/checkpoints/.tmp-*/sparse*'
 kill -KILL "$job"
 wait "$job" 2>/dev/null || true
 expect_exit 0 "an export before the erasure is complete" "$MTPS" export runs/killed -o early
-check "warns" grep -q 'still has ids that its job has erased' "$err"
+check "warns" grep -q 'still has ids that were erased' "$err"
 
 deliver 6 10
 until_true test -d live/11

@@ -109,7 +109,7 @@ same "  holds no rows up" "0 1 2 3 720 721" "$(labelled)"
 same "  and evicts nothing before it has lasted" "0 1 2 3 720 721" "$(kept)"
 both 723 724 725 726 727 728
 go_on "once it has lasted"
-check "  it is believed" grep -q 'has not come back, so the clock of the log now follows it' "$err"
+check "  it is believed" grep -q 'for several passes, so the clock of the log moves to the new time' "$err"
 same "  and only the old ids go" "$(list 720 727)" "$(kept)"
 
 begin accepted

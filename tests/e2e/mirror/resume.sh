@@ -35,7 +35,7 @@ expect_exit 75 "three ranks go on from an empty disk" ranks 3 "${job[@]}" --run-
 check "  at its last step" grep -q 'resumed from .* at step 10' "$err"
 same "  and upload no file again" "$(listed job object checkpoints/step-000000000004)" "$before"
 expect_exit 0 "the first disk is used again" "${job[@]}" --run-dir first
-check "  but is older, and gives way" grep -q 'has gone on elsewhere' "$err"
+check "  but is older, and gives way" grep -q 'has continued on another host' "$err"
 check "  to the newer checkpoint" grep -q 'resumed from .* at step 12' "$err"
 same "the run has the same bits" "$(digest first)" "$(digest whole)"
 same "old objects are gone" "$(objects job)" "$(listed job object)"
@@ -45,7 +45,7 @@ same "  and so are old indexes and generations" "$(find store/b/job/{index,gener
 owner=$(generations job)
 expect_error 78 'mirror of a job with another configuration: seed' "another job is refused" \
     "${job[@]}" --run-dir other --set seed=8
-expect_error 78 'mirror of another run than whole' "and so is another run of this one" "${job[@]}" --run-dir whole
+expect_error 78 'belongs to another run, not to whole' "and so is another run of this one" "${job[@]}" --run-dir whole
 expect_error 78 'without --follow' "and one that follows" "${job[@]}" --run-dir other --follow
 expect_error 73 'resume never' "--resume never counts the mirror" "${job[@]}" --run-dir other --resume never
 expect_error 78 'not restarted here' "a restart by mtps launch yields to a later start" "${job[@]}" --run-dir second --restarted

@@ -121,7 +121,7 @@ check "  whose layers are scaled" grep -q '"model.blocks.star.chosen.layers"' "$
 
 # ---- wiring that is probably not meant
 heads='model.blocks=[{name: head, mlp: {out: 1}, of: "*", for: [click]}]'
-expect_error 64 "block 'head' is not for this task" "a task does not get another task's head unasked" \
+expect_error 64 "block 'head' has no copy for this task" "a task does not get another task's head unasked" \
     "$MTPS" config check graph.yaml --set "$heads" --set model.output=head
 expect_exit 0 "  but under its full name" "$MTPS" config check graph.yaml --set "$heads" --set model.output=head/click
 check "  with a warning of equal logits" grep -q 'have the same logit' "$err"

@@ -161,10 +161,10 @@ def clear_lines(store):
               and "wrong-secret" not in result.stderr, result.returncode, result.stderr)
 
     for follow in ((), ("--follow",)):
-        refused("wrong keys", 64, "the store refuses the keys", follow=follow, AWS_SECRET_ACCESS_KEY="wrong-secret")
+        refused("wrong keys", 64, "the store refuses the access keys", follow=follow, AWS_SECRET_ACCESS_KEY="wrong-secret")
         refused("a missing bucket", 64, "the bucket 'absent' does not exist", "s3://absent/log", follow)
         refused("a missing client", 64, "needs the program rclone", follow=follow, MTPS_RCLONE="absent")
-    refused("no keys", 64, "no keys for the store", AWS_ACCESS_KEY_ID="", AWS_SECRET_ACCESS_KEY="")
+    refused("no keys", 64, "no access keys for the store", AWS_ACCESS_KEY_ID="", AWS_SECRET_ACCESS_KEY="")
     refused("a client that is too old", 64, "ended at its start", MTPS_RCLONE="false")
     refused("a missing object", 66, "no such object", store.address + "/in/absent.csv")
     refused("a glob without a match", 66, "no file matches", store.address + "/in/*.absent")

@@ -135,7 +135,7 @@ def renewed_keys(cloud):
 
 
 def unreadable_objects(cloud):
-    for code, words in (("InvalidObjectState", "log/1.csv: the object is archived"), ("AccessDenied", "refuses its contents (AccessDenied")):
+    for code, words in (("InvalidObjectState", "log/1.csv: the object is archived"), ("AccessDenied", "denies reading it (AccessDenied")):
         cloud.refused["log/1.csv"] = (403, code)
         result = train(cloud, code, "s3://bucket/log")
         check(f"{code} is told as the cause", is_refused(result, words), result.stderr)

@@ -24,5 +24,5 @@ expect_exit 0 "its rows are scored as requests" ask counted_requests.py file sco
 expect_exit 0 "counters are kept" "$MTPS" predict bundle -i later.csv -o kept.csv --keep shown,since,video_rate,video_trend,clicked
 expect_exit 0 "with the values that the model got" ask counted_requests.py kept kept.csv
 expect_exit 0 "rows that the bundle has taken in" "$MTPS" predict bundle -i held.csv -o scores.csv
-check "get a warning" grep -q "no later than the bundle's counters" "$err"
+check "get a warning" grep -q "the bundle's counters already cover" "$err"
 finish

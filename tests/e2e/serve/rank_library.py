@@ -80,7 +80,7 @@ def check_errors(model):
         refused(error, "set item to one of", model.rank, {"user": "u4", "tags": ["t1"], "price": 3, "item": null}, IDS)
     refused(error, "item has 2, day has 1", model.rank, None, {"item": IDS[:2], "day": [1]})
     refused(TypeError, "item: a column of values", model.rank, USER, {"item": "i1"})
-    refused(error, "none is left", model.rank, ROWS[0], IDS)
+    refused(error, "already fill every input", model.rank, ROWS[0], IDS)
     refused(error, "did you mean item?", model.rank, USER, IDS, item="itm")
     refused(error, "its scores are click, like, feed, boosted", model.rank, USER, IDS, by="fed")
     refused(error, "day: is given both", model.rank, USER, [{"day": 2}])

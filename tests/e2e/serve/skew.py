@@ -160,7 +160,7 @@ def other_ids_show(url):
 def other_units_show(url):
     m = Model(url, "other_unit")
     m.predict(30, 20, wait=lambda wait: float(wait) / 1000)
-    m.expect_warning("another size", "from wait")
+    m.expect_warning("much larger or smaller", "from wait")
     assert len(m.warnings()) == 1, m.warnings()
 
 

@@ -15,7 +15,7 @@ expect_exit 0 "plan for a long run" "$MTPS" plan -c small.yaml --cores 32 --set 
 larger='--set train.batch_size=512 --set train.optimizer.adam.lr=0.006 --set tables.default.optimizer.adagrad.initial_accumulator=6.25e-09'
 check "names the batch size that gives all cores work, and its settings" grep -q -- "8 of 32 cores would be used: plan again with $larger\$" "$out"
 check "and what it leaves of the run" grep -q '^a larger batch  *of 512 rows leaves 4000 steps' "$out"
-check "and what that may cost" grep -q 'cost less than 0.001 AUC' "$out"
+check "and what that may cost" grep -q 'AUC fell by less than 0.001' "$out"
 same "without a word of SGD or of too few steps" 0 "$(grep -cE 'SGD|fewer than 400 steps' "$out")"
 expect_exit 0 "plan in which speed and idle cores both want a larger batch" \
     "$MTPS" plan -c small.yaml --hosts 2 --cores 8 --latency 1000000 --set train.epochs=500

@@ -175,7 +175,7 @@ static void a_wrong_graph_names_the_place_the_block_and_the_shapes(void **state)
          "it reads 'x', which does not come before it"},
         {HEAD BLOCK("name: x, concat: ['z*']"), "no feature matches 'z*'"},
         {HEAD BLOCK("name: x, concat: '*', except: pag"),
-         "`except` names 'pag', which is no feature"},
+         "`except` names 'pag', which is not a feature"},
         {HEAD BLOCK("name: x, concat: '*', except: '*'"),
          "it needs at least 1 input, but has 0"},
         {HEAD BLOCK("name: x, concat: user, for: [sell]"),

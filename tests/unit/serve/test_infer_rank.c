@@ -257,7 +257,7 @@ static void bad_arguments_are_refused(void **state)
     assert_int_equal(mtps_score_candidates(f->scorer, &f->request, NULL, NULL),
                      MTPS_USAGE);
     f->inputs[1] = f->inputs[0];
-    refused(f, CLICK, MTPS_USAGE, SIZE_MAX, "is twice");
+    refused(f, CLICK, MTPS_USAGE, SIZE_MAX, "appears twice");
     f->inputs[1] = (size_t)mtps_find_input(f->model, "no");
     refused(f, CLICK, MTPS_USAGE, SIZE_MAX, "request.inputs[1] is -1");
     f->request.candidates = NULL;

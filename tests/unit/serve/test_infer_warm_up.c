@@ -226,7 +226,7 @@ static void a_model_in_use_is_refused(void **state)
     struct fixture *f = *state;
     struct mtps_error error;
     assert_int_equal(mtps_warm_up(f->old, f->new, &error), MTPS_USAGE);
-    assert_non_null(strstr(error.text, "no scorer yet"));
+    assert_non_null(strstr(error.text, "not have a scorer yet"));
     assert_int_equal(mtps_warm_up(f->new, f->new, NULL), MTPS_USAGE);
     assert_int_equal(mtps_warm_up(f->new, NULL, NULL), MTPS_USAGE);
     assert_int_equal(mtps_warm_up(NULL, f->old, NULL), MTPS_USAGE);

@@ -552,7 +552,7 @@ static void layers_without_an_old_input_restart(void **state)
     struct pair p;
     const char *alone = "features=[{name: x, kind: dense, expr: 'max(age, 40) - 40'}]";
     pair_open(&p, SETS(alone, "data.train.where=age < 40"), SETS(ALL, alone));
-    is(&p, "tower/click/layer0/w", HOT_INITIALISED, "no feature gives its old input");
+    is(&p, "tower/click/layer0/w", HOT_INITIALISED, "every feature has changed or was constant");
     pair_close(&p);
 }
 

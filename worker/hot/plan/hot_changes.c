@@ -82,13 +82,14 @@ static void say_other_source(struct comparing *g, struct hot_note *note, const c
 
 static bool same_transforms(const struct feature_cfg *a, const struct feature_cfg *b)
 {
-    for (size_t i = 0; a->n_transforms == b->n_transforms && i < a->n_transforms; i++) {
+    if (a->n_transforms != b->n_transforms) return false;
+    for (size_t i = 0; i < a->n_transforms; i++) {
         const struct transform_cfg *x = &a->transform[i], *y = &b->transform[i];
         if (x->kind != y->kind) return false;
         if (x->kind == TRANSFORM_CLIP && (x->low != y->low || x->high != y->high))
             return false;
     }
-    return a->n_transforms == b->n_transforms;
+    return true;
 }
 
 /* The key that turns the same raw value into another input, or NULL. */
@@ -181,8 +182,8 @@ static void say_carried(struct comparing *g, struct hot_note *note,
             "hot_start.statistics=fit",
             k->full_levels);
     else if (k->inputs)
-        say(g, note, "mapped", false, "weights follow their levels; new levels: %zu",
-            k->new_levels);
+        say(g, note, "mapped", false,
+            "each known level keeps its weights; new levels: %zu", k->new_levels);
 }
 
 /* Decides on a feature whose definition is the same, by its values. If their scale has moved, it

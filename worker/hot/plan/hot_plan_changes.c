@@ -223,7 +223,7 @@ void hot_change_tensors(struct planning *pl)
     if (!pl->changes) return;
     const char *why_all_restart = NULL;
     if (!pl->changes->informative)
-        why_all_restart = "no feature gives its old input";
+        why_all_restart = "every feature has changed or was constant";
     else if (all_tasks_have_other_units(pl))
         why_all_restart = "every task has changed";
     for (size_t i = 0; i < pl->p->n_tensors; i++) {

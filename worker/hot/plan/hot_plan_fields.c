@@ -134,7 +134,8 @@ static const int *map_pairs(struct planning *pl, const struct block *now,
 {
     const int *fields = map_fields(pl, &now->in, &old->in);
     int *map = new_map(pl, now->shape.width), *to = map;
-    for (size_t i = 1; map && fields && i < now->in.n_fields; i++)
+    if (!map || !fields) return map;
+    for (size_t i = 1; i < now->in.n_fields; i++)
         for (size_t j = 0; j < i; j++, to++) {
             int high = fields[i] > fields[j] ? fields[i] : fields[j],
                 low = fields[i] + fields[j] - high;

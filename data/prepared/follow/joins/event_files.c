@@ -85,8 +85,8 @@ static void doubt_times_ahead(struct event_log *l)
             if (s->first <= limit || isnan(s->reached)) continue;
             s->reached = NAN;
             notice(NOTICE_WRONG_TIME,
-                   "%s: some events lie %.0f hours ahead of the event log %s, and do not "
-                   "move its watermark",
+                   "%s: some events are %.0f hours later than the rest of the event log "
+                   "%s, so they do not move its watermark",
                    p->batch.file.path, (s->first - l->clock.highest) / 3600,
                    l->cfg->source.files.v[0]);
         }

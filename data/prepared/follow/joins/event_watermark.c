@@ -24,7 +24,8 @@ static bool went_on_between(const struct event_log *l, const struct time_stretch
 {
     const struct event_batches read = event_log_state(l).batches;
     const struct event_batch *file;
-    for (size_t i = 0; b->n < a->n && (file = event_log_file_at(l, &read, i)); i++) {
+    if (b->n >= a->n) return false;
+    for (size_t i = 0; (file = event_log_file_at(l, &read, i)); i++) {
         for (size_t k = 0; k < file->stretches.n; k++) {
             double end = file->stretches.v[k].reached;
             if (end > a->last + WELL_WITHIN_S && end < b->first - WELL_WITHIN_S)

@@ -184,8 +184,9 @@ static void report_far_rows(struct joiner *j, const char *path)
     if (!j->delivery.n_far || clock_seconds() < j->said_far + NOTICES_APART_S) return;
     j->said_far = clock_seconds();
     notice(NOTICE_WRONG_TIME,
-           "%s: the time (data.time) of %" PRIu64 " rows is far from that of the others, "
-           "and does not move the clock of the log",
+           "%s: the time (data.time) of %" PRIu64
+           " rows is far from that of the other rows, "
+           "so it does not count as the log's current time",
            path, j->delivery.n_far);
 }
 
@@ -292,8 +293,8 @@ enum status joiner_prepare(struct joiner *j, const struct layout *layout,
     if (!j->is_loaded) {
         TRY(load_delivery(j, err));
         /* Unless the delivery begins here, its earlier files are in earlier passes. */
-        for (size_t i = 0; n_changes == j->next_change && i < file; i++)
-            j->delivery.taken[i] = true;
+        if (n_changes == j->next_change)
+            for (size_t i = 0; i < file; i++) j->delivery.taken[i] = true;
     }
     j->file = file;
     return ST_OK;

@@ -91,12 +91,13 @@ enum status joiner_skip(struct joiner *j, struct error *err)
     if (!j) return ST_OK;
     assert(j->record);
     const char *replayed = j->spec.replayed_run;
-    for (size_t i = 0; replayed && i < j->record->joins.n; i++) {
-        const struct join_change *c = &j->record->joins.v[i];
-        if (c->kind == JOIN_SIDE && copies_exist(replayed, COPY_OF(&c->side.version)))
-            TRY(copies_restore(j->spec.settings->run_dir, COPY_OF(&c->side.version),
-                               replayed, err));
-    }
+    if (replayed)
+        for (size_t i = 0; i < j->record->joins.n; i++) {
+            const struct join_change *c = &j->record->joins.v[i];
+            if (c->kind == JOIN_SIDE && copies_exist(replayed, COPY_OF(&c->side.version)))
+                TRY(copies_restore(j->spec.settings->run_dir, COPY_OF(&c->side.version),
+                                   replayed, err));
+        }
     TRY(joiner_follow_record(j, SIZE_MAX, false, err));
     j->is_loaded = false;
     return close_pass(j, j->record->number, err);

@@ -343,9 +343,10 @@ static void add_uses(struct ledger_log *log, const struct log_use *use)
 {
     for (size_t i = 0; log && i < log->batches.n; i++) {
         struct event_batch *b = &log->batches.v[i];
-        for (size_t k = 0; b->hash && k < use->batches.n; k++)
-            if (!strcmp(b->hash, use->batches.v[k].hash))
-                b->used += use->batches.v[k].events;
+        if (b->hash)
+            for (size_t k = 0; k < use->batches.n; k++)
+                if (!strcmp(b->hash, use->batches.v[k].hash))
+                    b->used += use->batches.v[k].events;
     }
 }
 
@@ -444,8 +445,9 @@ enum status ledger_check_record(const char *run_dir, const struct pass_record *r
         const struct join_change *c = &record->joins.v[i];
         if (c->kind == JOIN_SIDE)
             TRY(copies_check(run_dir, COPY_OF(&c->side.version), err));
-        for (size_t k = 0; c->kind == JOIN_EVENTS && k < c->events.batches.n; k++)
-            TRY(copies_check(run_dir, COPY_OF(&c->events.batches.v[k]), err));
+        if (c->kind == JOIN_EVENTS)
+            for (size_t k = 0; k < c->events.batches.n; k++)
+                TRY(copies_check(run_dir, COPY_OF(&c->events.batches.v[k]), err));
     }
     return ST_OK;
 }

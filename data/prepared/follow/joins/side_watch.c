@@ -171,7 +171,8 @@ static enum status list_columns(struct trial *t, struct error *err)
 
 static bool reads_table(const struct trial *t, const struct feature_plan *f)
 {
-    for (size_t i = 0; f->from == FROM_EXPR && i < f->expr.n; i++)
+    if (f->from != FROM_EXPR) return f->owner == t->join;
+    for (size_t i = 0; i < f->expr.n; i++)
         if (t->schema->plan->columns[f->expr.inputs[i]].owner == t->join) return true;
     return f->owner == t->join;
 }
@@ -229,16 +230,17 @@ static enum status try_table(struct trial *t, const struct data_cfg *data,
     TRY(raw_join_create(&spec, &t->bad, &t->table, err));
     uint64_t n_good = v->rows = raw_join_rows(t->table);
     v->latest = latest_time(raw_join_table(t->table));
-    for (uint32_t row = 0; t->n && row < v->rows; row++) {
-        struct error why;
-        uint64_t line;
-        enum status st = try_row(t, row, &why);
-        if (st == ST_OK) continue;
-        if (st != ST_DATA) return error_set(err, st, "%s", why.text);
-        const char *file = raw_join_place(t->table, row, &line);
-        bad_rows_add(&t->bad, file, line, 0, why.text, (struct text){0});
-        n_good--;
-    }
+    if (t->n)
+        for (uint32_t row = 0; row < v->rows; row++) {
+            struct error why;
+            uint64_t line;
+            enum status st = try_row(t, row, &why);
+            if (st == ST_OK) continue;
+            if (st != ST_DATA) return error_set(err, st, "%s", why.text);
+            const char *file = raw_join_place(t->table, row, &line);
+            bad_rows_add(&t->bad, file, line, 0, why.text, (struct text){0});
+            n_good--;
+        }
     return side_watch_check_rows(data, &t->bad, n_good, err);
 }
 
@@ -278,8 +280,8 @@ static enum status check_whole(const struct side_files *f,
     if (f->folder_done && has_fewer_files && rows < before)
         return error_set(
             err, ST_DATA,
-            "its done file has arrived first, and it has fewer files and rows "
-            "than before; if it is whole, touch the done file");
+            "it has fewer files and rows than before, so its done file may have come too "
+            "early; if the table is complete, touch the done file");
     if ((double)rows < LEAST_KEPT * (double)before)
         return error_set(err, ST_DATA,
                          "it has %" PRIu64 " rows instead of %" PRIu64 " and may be cut "

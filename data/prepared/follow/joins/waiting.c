@@ -93,7 +93,8 @@ static void sleep_until(struct waiting *w, struct event_log *log, double until)
     double now = clock_seconds();
     double overdue = fmax(until - cfg->events.timeout / 2, p.advanced_at + 1.5 * p.pace);
     if (!p.settling && !w->said)
-        log_line(LOG_INFO, "follow", "rows wait until the event log %s has passed them",
+        log_line(LOG_INFO, "follow",
+                 "rows wait until the event log %s reaches the end of their label window",
                  cfg->source.files.v[0]);
     w->said |= !p.settling;
     if (!p.settling && now >= overdue)
