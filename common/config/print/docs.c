@@ -331,14 +331,14 @@ enum status docs_kinds(const struct option_group *kinds, char **out, struct erro
         "A block's value is a vector or a sequence of vectors. A vector consists of *fields*, such as the\n"
         "embeddings of single features. These rules hold for all kinds:\n\n"
         "- A name among the inputs is an earlier block if there is one, and otherwise a feature.\n"
-        "- A block with `for` reads its own task's copy of an input. A reader without such a copy gets the\n"
+        "- A block with `for` reads its own task's copy of an input. If there is no such copy, it reads the\n"
         "  shared block of that name, or else the copies of all tasks. `NAME/TASK` names a single copy.\n"
         "- Two entries can have the same name if they are for different tasks.\n"
         "- Every entry must lead to a task's output. A feature that no block reads gives a warning.\n"
         "- Only the bias tower reads features with `training_only`.\n"
         "- `--set model.blocks.NAME.KIND.OPTION=VALUE` changes one option. A file that includes another\n"
-        "  overrides blocks by name in the same way. Its new blocks go in front of the next block that it\n"
-        "  overrides, or to the end.\n");
+        "  overrides blocks by name in the same way. A new block in that file is inserted before the next\n"
+        "  overridden block. If none follows, it is added at the end.\n");
     for (size_t i = 0; i < kinds->n; i++) put_kind(&b, &kinds->options[i]);
     return buffer_take(&b, out, err);
 }
