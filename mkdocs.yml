@@ -44,7 +44,7 @@ markdown_extensions:
 nav:
   - Home: index.md
   - Guide:
-      - Get started: [tutorial.md, install.md, init.md, python.md]
+      - Get started: [tutorial.md, essentials.md, install.md, init.md, python.md]
       - Data: [data.md, joins.md, counters.md]
       - Models: [features.md, models.md, blocks.md, sequences.md, retrieval.md, tuning.md, compare.md]
       - Training: [running.md, hot-start.md, tables.md, cluster.md]
