@@ -1,5 +1,5 @@
 /* How far `mtps plan` may raise a batch size, which other settings must change with it, and what
- * that costs. docs/internals/reasons.md has the reasons, and docs/results.md the measurements. */
+ * that costs. docs/internals/reasons.md has the reasons, and tests/bench/studies.md the figures. */
 #ifndef MTPS_CLI_PLAN_LARGER_BATCH_H
 #define MTPS_CLI_PLAN_LARGER_BATCH_H
 

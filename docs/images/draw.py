@@ -7,13 +7,15 @@
 
 import sys
 from html import escape
-from itertools import dropwhile, takewhile
+from itertools import chain, dropwhile, takewhile
 from pathlib import Path
 
 IMAGES = Path(__file__).resolve().parent
 INK, MUTED, GRID, BLUE, GREY = "#1f2328", "#59636e", "#d8dee4", "#2a78d6", "#a8b1bb"
 PALE_BLUE, PALE_ORANGE, PALE_GREEN, PALE_GREY = "#dcebfb", "#fde8d9", "#dcf3e6", "#f3f5f7"
+PEERS = ("JAX", "PyTorch", "Vowpal Wabbit", "ONNX Runtime")
 Row = dict[str, str]
+Bar = tuple[str, str]  # a label, and a number as the page writes it
 
 
 class Drawing:
@@ -55,7 +57,7 @@ class Drawing:
 
 
 def system() -> Drawing:
-    d = Drawing(880, 440, "Workers train on log files against parameter servers; the model is exported or published")
+    d = Drawing(880, 560, "Workers train on log files against parameter servers; a bundle scores, ranks and recommends")
     d.box(175, 10, 500, 280, PALE_GREY)
     d.text(425, 32, "mtps train: one process, or MPI ranks on many hosts", strong=True)
     d.card(10, 65, 135, "#ffffff", "Log files", "CSV, JSON Lines,", "Parquet, ...", copies=3)
@@ -78,18 +80,25 @@ def system() -> Drawing:
     for x, y, label in ((411, 240, "with --follow"), (617, 175, "changed rows"), (828, 175, "export")):
         d.text(x, y, label)
 
-    for x, *lines in ((186, "mtps serve", "scores examples, and ranks", "candidates, over HTTP"),
-                      (420, "Library", "the same in C and Python;", "needs only libc"),
-                      (654, "ONNX export", "for other runtimes", "and Triton")):  # fmt: skip
-        d.card(x, 345, 216, PALE_GREEN, *lines)
-        d.line(f"M800 276V315H{x + 108}V343", arrow=True)
+    # The third row is what a request to recommend does with a bundle.
+    d.box(175, 320, 700, 125, PALE_GREY)
+    d.text(525, 342, "mtps serve over HTTP, or the library in C and Python", strong=True)
+    d.card(10, 355, 135, "#ffffff", "Request", "a user's id, context,", "latest events")
+    d.card(186, 355, 200, PALE_GREEN, "Retrieve", "searches the catalogue; drops", "seen and filtered items")
+    d.card(440, 355, 200, PALE_GREEN, "Rank", "scores every task, and", "sorts by a named score")
+    d.card(694, 355, 170, "#ffffff", "Answer", "the best items,", "with their scores")
+    d.card(10, 470, 135, "#ffffff", "Request", "candidates or rows", "of your own")
+    for path in ("M800 276V318", "M146 395H184", "M387 395H438", "M641 395H692", "M146 510H540V437"):
+        d.line(path, arrow=True)
+    d.text(360, 502, "skips retrieval")
+    d.text(870, 515, "A model can also be exported to ONNX or Triton.", "end")
     return d
 
 
-def table(heading: str) -> list[Row]:
-    """The first table below a heading of results.md."""
+def table(header: str) -> list[Row]:
+    """The table of results.md whose first line begins with this text."""
     lines = (IMAGES.parent / "results.md").read_text().splitlines()
-    below = dropwhile(lambda line: not line.startswith("|"), lines[lines.index(heading) :])
+    below = dropwhile(lambda line: not line.startswith(header), lines)
     names, _, *rows = (
         [cell.strip().replace("`", "") for cell in line.strip("|").split("|")]
         for line in takewhile(lambda line: line.startswith("|"), below)
@@ -98,39 +107,48 @@ def table(heading: str) -> list[Row]:
 
 
 def number(cell: str) -> float:
-    return float(cell.replace(",", "").rstrip("*"))
+    return float(cell.replace(",", "").rstrip("†"))
 
 
-def bars(title: str, unit: str, values: list[tuple[str, str, str]], mark: float | None = None) -> Drawing:
-    """values: a label, a number as the page writes it, and a colour. mark: a line at this value."""
-    left, span, top, pitch = 300, 370, 44, 26
-    d = Drawing(760, top + pitch * len(values) + 10, title)
+def bars(title: str, unit: str, groups: dict[str, list[Bar]], one_scale: bool) -> Drawing:
+    """A heading for each group, and its bars. Grey bars are the peers'."""
+    left, span, pitch, y = 300, 370, 24, 30
+    d = Drawing(760, y + sum(pitch * len(group) + 34 for group in groups.values()) + 8, title)
     d.text(10, 22, title, "start", strong=True)
-    scale = span / max(number(value) for _, value, _ in values)
-    if mark is not None:
-        d.line(f"M{left + mark * scale:.0f} {top - 8}v{pitch * len(values) + 8}")
-    for i, (label, value, colour) in enumerate(values):
-        y, width = top + pitch * i, number(value) * scale
-        d.text(left - 10, y + 13, label, "end")
-        d.box(left, y, width, 17, colour)
-        d.text(left + width + 6, y + 13, value + unit, "start")
+    for heading, group in groups.items():
+        scaled = chain(*groups.values()) if one_scale else group
+        scale = span / max(number(value) for _, value in scaled)
+        d.text(left, y + 25, heading, "start", strong=True)
+        y += 34
+        for label, value in group:
+            width = number(value) * scale
+            d.text(left - 10, y + 13, label, "end")
+            d.box(left, y, width, 17, GREY if label in PEERS else BLUE)
+            d.text(left + width + 6, y + 13, value + unit, "start")
+            y += pitch
     return d
 
 
 def speed() -> Drawing:
-    rows = table("### Against PyTorch, JAX and Vowpal Wabbit")
-    values = [(f"{r['model']}, against {r['peer']}", r["ratio"], BLUE if number(r["ratio"]) > 1 else GREY) for r in rows]
-    return bars("Training speed of mtps as a multiple of the peer's (2 cores, f32)", " ×", values, mark=1)
+    networks, linear = table("| model | mtps, samples/s"), table("| linear model |")
+    rows = networks + [r | {"model": f"linear, {r['linear model']}"} for r in linear]
+    groups = {}
+    for peer in ("JAX", "PyTorch", "Vowpal Wabbit"):
+        column = f"times as fast as {peer}"
+        groups[f"against {peer}"] = [(peer, "1.0"), *((r["model"], r[column]) for r in rows if r.get(column))]
+    return bars("Training speed of mtps as a multiple of the peer's (2 cores, f32)", " ×", groups, one_scale=True)
 
 
 def scoring() -> Drawing:
-    values = [(r["scorer"], r["1 row"], GREY if "ONNX" in r["scorer"] else BLUE) for r in table("### Scoring")]
-    return bars("Time to score one row (one thread; shorter is better)", " µs", values)
+    rows, candidates = table("| scorer | 1 row"), table("| scorer | 200 candidates")
+    columns = (("1 row", rows), ("256 rows", rows), ("200 candidates", candidates))
+    groups = {column: [(r["scorer"], r[column]) for r in scorers] for column, scorers in columns}
+    return bars("Time of a call on one thread (shorter is better; each group has its own scale)", " µs", groups, one_scale=False)
 
 
 def quality() -> Drawing:
     """Dots and not bars, because the axes do not begin at zero."""
-    rows, tasks = table("### Shipped configurations"), ("click", "like", "long_view", "finish")
+    rows, tasks = table("| KuaiRand-Pure |"), ("click", "like", "long_view", "finish")
     title, left, pitch = "AUC on the last two days of KuaiRand-Pure (each task has its own scale)", 160, 150
     d = Drawing(760, 80 + 26 * len(rows), title)
     d.text(10, 22, title, "start", strong=True)

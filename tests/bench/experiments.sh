@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The comparisons of docs/results.md: every one there is one name here.
+# The comparisons of docs/results.md and studies.md: every one there is one name here.
 #
 #   tests/bench/experiments.sh NAME...      (experiments_lib.sh says what can be set)
 #   tests/bench/experiments.sh list

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The hot starts of docs/results.md: every comparison there is one name here.
+# The hot starts of docs/results.md and studies.md: every comparison there is one name here.
 #
 #   tests/bench/hot_start.sh NAME...        (experiments_lib.sh says what can be set)
 #   tests/bench/hot_start.sh list

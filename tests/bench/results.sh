@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures all speeds of docs/results.md on this machine, and prints their tables in that page's order.
+# Measures all speeds of docs/results.md on this machine, and prints their tables.
 #
 #   tests/bench/results.sh [ROUNDS] [DIR]        peers/rounds.sh has the settings
 #

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Every watch-time head of configs/kuairand-watch.yaml orders the watch times of the
 # evaluation rows better than the mean of the duration's decile, by more than three
-# standard errors over seeds. Prints the table of docs/results.md (Watch time).
+# standard errors over seeds. Prints the table of tests/bench/studies.md (Watch time).
 #
 #   MTPS=build/release/bin/mtps tests/bench/watch_time.sh [SEEDS]
 set -euo pipefail
