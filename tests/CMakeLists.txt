@@ -13,6 +13,10 @@ mtps_library(reference SOURCES lib/reference.c PUBLIC mtps::model)
 mtps_library(loopback SOURCES lib/transport_loop.c PUBLIC mtps::net)
 mtps_library(team_run SOURCES lib/team_run.c PUBLIC mtps::loopback PRIVATE mtps::worker cmocka::cmocka)
 
+# An object store in memory. Its functions are linked in place of those of common/remote.
+add_library(mtps_memory_store OBJECT lib/memory_store.c)
+target_link_libraries(mtps_memory_store PUBLIC mtps_options mtps::base)
+
 # A library that tests preload: calls that are slow or fail.
 add_library(mtps_faults MODULE lib/faults.c)
 target_link_libraries(mtps_faults PRIVATE mtps_options Threads::Threads ${CMAKE_DL_LIBS})

@@ -172,9 +172,7 @@ int cmd_export(int argc, char **argv)
     struct export_result result = {0};
     struct error err;
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
-    if (st == ST_OK)
-        st = (address_is(a.spec.dir) ? export_to_bucket : export_bundle)(&a.spec, &result,
-                                                                         &err);
+    if (st == ST_OK) st = export_bundle(&a.spec, &result, &err);
     if (st == ST_OK) print_result(&a, &result);
     mem_free(result.path);
     return cli_finish(st, &err);

@@ -8,7 +8,7 @@
 #include "cli/cli.h"
 #include "common/base/log.h"
 #include "common/base/os/file.h"
-#include "serve/bucket/bucket_cache.h"
+#include "serve/versions/bucket_cache.h"
 #include "serve/infer/bundle.h"
 
 struct args {

@@ -9,13 +9,13 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/control_group.h"
+#include "common/base/os/scratch.h"
 #include "common/math/funnel.h"
 #include "common/store/output.h"
 #include "data/feature/funnel.h"
 #include "data/feature/ranking/ranking.h"
-#include "serve/bucket/bucket_copy.h"
-#include "serve/bucket/bucket_files.h"
 #include "serve/score/score_rows.h"
+#include "serve/versions/bucket_cache.h"
 #include "worker/eval/evaluator.h"
 #include "worker/loss_warning.h"
 #include "worker/session/data_warnings.h"
@@ -114,14 +114,15 @@ enum status from_bundle_open(const char *path, unsigned flags,
                              const struct common_args *common, struct mtps_model **model,
                              struct settings **settings, struct error *err)
 {
-    struct bucket_copy copy;
+    char copy[PATH_MAX];
     if (!address_is(path)) return open_path(path, flags, common, model, settings, err);
-    enum status st = bucket_copy_fetch(&copy, path, err);
-    if (st == ST_OK) st = open_path(copy.temp, flags, common, model, settings, err);
+    TRY(scratch_folder("bundle", copy, sizeof copy, err));
+    enum status st = bucket_copy(path, copy, err);
+    if (st == ST_OK) st = open_path(copy, flags, common, model, settings, err);
     if (st == ST_OK)
         (*model)->info.path = (*model)->bundle->path = path; /* for messages */
-    bucket_name_original(err, st, copy.temp, path);
-    bucket_copy_close(&copy);
+    bucket_name_original(err, st, copy, path);
+    version_folder_discard(copy); /* the model stays open without its files */
     return st;
 }
 

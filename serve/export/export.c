@@ -1,15 +1,11 @@
-/* Opens a checkpoint, writes its bundle or ONNX file, and gives the folder its name. No folder
- * has the name of a version before all its files are written and synced. */
+/* Describes a model, writes its bundle or ONNX file into a temporary folder, and commits that folder
+ * as a version. A running job uses the same description and the same writer (serve/publish). */
 #include "serve/export/export_impl.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "common/config/presets/presets.h"
 #include "data/feature/schema_index.h"
@@ -30,6 +26,7 @@ void export_close(struct export *e)
     export_close_catalogue(e);
     raw_columns_close(&e->columns);
     loaded_release(e->base);
+    buffer_close(&e->published.retired);
     mem_free(e->used);
     mem_free(e->kept);
     mem_free(e->table);
@@ -139,13 +136,13 @@ static bool same_array(const struct named_array *a, const struct named_array *b)
     return !a->rows || !memcmp(a->data, b->data, a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type));
 }
 
-/* Whether the checkpoint's calibration is one that the version in this folder is not known to have. */
-static bool is_recalibrated(const struct export *e, const char *folder)
+/* Whether the checkpoint's calibration is one that the existing version of its number is not known to have. */
+static bool is_recalibrated(const struct export *e)
 {
-    char path[PATH_MAX + sizeof BUNDLE_FILE];
+    char path[PATH_MAX];
     struct mtps_model *m;
     struct error ignored;
-    snprintf(path, sizeof path, "%s/%s", folder, BUNDLE_FILE);
+    version_folder_bundle(&e->destination->folder, e->version, path);
     if (loaded_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, &ignored) != ST_OK) return true;
     const struct calibration *c = m->calibration;
     bool same = c != NULL;
@@ -158,15 +155,14 @@ static bool is_recalibrated(const struct export *e, const char *folder)
 /* Other named scores, parameters or calibrations make another version of the same step. */
 static enum status avoid_taken_version(struct export *e, struct error *err)
 {
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/%llu", e->spec->dir, (unsigned long long)e->version);
-    if (!file_exists(path)) return ST_OK;
-    bool is_compared =
-        !e->spec->n_sets && ckpt_find_state(e->ckpt, CALIBRATION_PREFIX "by");
-    if (is_compared && e->spec->fetch_version)
-        TRY(e->spec->fetch_version(e->spec->fetch_arg, e->version, err));
-    if (e->spec->n_sets || (is_compared && is_recalibrated(e, path)))
-        e->version = bundle_newest_version(e->spec->dir) + 1;
+    if (destination_check_free(e->destination, e->version, NULL) == ST_OK) return ST_OK;
+    bool differs = e->spec->n_sets > 0;
+    if (!differs && ckpt_find_state(e->ckpt, CALIBRATION_PREFIX "by")) {
+        enum status st = destination_fetch(e->destination, e->version, err);
+        if (st != ST_OK && st != ST_DATA && st != ST_NOINPUT) return st;
+        differs = is_recalibrated(e);
+    }
+    if (differs) e->version = destination_newest(e->destination) + 1;
     return ST_OK;
 }
 
@@ -315,7 +311,36 @@ static void put_shared(const struct export *e, struct buffer *b)
     if (e->spec->shared.n) buffer_puts(b, "], ");
 }
 
-enum status export_head(const struct export *e, bool projected, const char *own, char **out, struct error *err)
+static void put_ids(struct buffer *b, const char *key, const char *const *ids, size_t n)
+{
+    buffer_printf(b, "\"%s\": [", key);
+    for (size_t i = 0; i < n; i++) buffer_printf(b, "%s\"%s\"", i ? ", " : "", ids[i]);
+    buffer_puts(b, "],\n");
+}
+
+/* A version is known as a published one by its list of parts. So a projected one, which has taken in all that its
+ * parts hold, still has an empty list. */
+static void put_published(const struct export *e, bool projected, struct buffer *b)
+{
+    static const struct part_ids none;
+    const struct export_published *p = &e->published;
+    const struct part_ids *ids = projected ? &none : &p->parts;
+    if (*p->job) export_put_member(b, "job", p->job);
+    if (p->retired.n) buffer_puts(b, p->retired.text);
+    put_ids(b, PARTS_OF_ROWS, ids->v, ids->n_of_rows);
+    put_ids(b, PARTS_OF_SIDE_TABLES, ids->v + ids->n_of_rows, ids->n - ids->n_of_rows);
+    const char *before = "";
+    buffer_puts(b, "\"withheld\": [");
+    for (size_t k = 0; p->withheld && k < e->settings->n_tasks; k++) {
+        if (!p->withheld[k]) continue;
+        buffer_puts(b, before);
+        flow_put_string(b, e->settings->tasks[k].name);
+        before = ", ";
+    }
+    buffer_puts(b, "],\n");
+}
+
+enum status export_head(const struct export *e, bool projected, char **out, struct error *err)
 {
     struct digest digest;
     char hex[33], *settings;
@@ -342,7 +367,7 @@ enum status export_head(const struct export *e, bool projected, const char *own,
         export_put_member(&b, "base", e->base->info.id);
         buffer_printf(&b, "\"base_version\": %llu, ", (unsigned long long)e->base->info.version);
     }
-    buffer_puts(&b, own);
+    if (!e->ckpt) put_published(e, projected, &b);
     put_needs(e, &b);
     put_shared(e, &b);
     put_log_columns(e, &b);
@@ -356,34 +381,38 @@ enum status export_head(const struct export *e, bool projected, const char *own,
     return buffer_take(&b, out, err);
 }
 
+/* A projected bundle is made from a plain one, which is written first and removed again. */
+enum status export_write_bundle(const struct export *e, struct contents c, const char *path, struct stored_part *out,
+                                struct error *err)
+{
+    char plain[PATH_MAX + sizeof ".plain"], *head;
+    snprintf(plain, sizeof plain, "%s.plain", path);
+    TRY(export_head(e, false, &head, err));
+    c.head = head;
+    c.catalogue = &e->catalogue;
+    enum status st = contents_write(&c, e->spec->project ? plain : path, out, err);
+    mem_free(head);
+    if (st == ST_OK && e->ckpt) st = ckpt_check_rest(e->ckpt, err);
+    if (st != ST_OK || !e->spec->project) return st;
+    TRY(export_project(e, plain, path, out, err));
+    return file_remove_tree(plain, err);
+}
+
 static enum status write_file(struct export *e, const char *path, struct stored_part *out, struct error *err)
 {
-    char *head;
     const struct table_source rows = {.shape = &e->shape, .counts = e->kept, .feed = export_feed_rows, .arg = e,
                                       .states = state_lists_source(&e->counters.states)};
     struct contents c = {.shares = e->shares_sides,
                          .sides = e->sides,
                          .n_sides = e->settings->data.n_joins,
                          .rows = &rows};
-    c.catalogue = &e->catalogue;
     if (e->counters.n) c.counters_until = &e->counters.states.until;
     c.dense.state = ckpt_state(e->ckpt, &c.dense.n_state);
     TRY(ckpt_read_dense(e->ckpt, &c.dense.tensors, &c.dense.n_tensors, err));
-    TRY(export_head(e, false, "", &head, err));
-    c.head = head;
-    enum status st = contents_write(&c, path, out, err);
-    mem_free(head);
-    return st;
+    return export_write_bundle(e, c, path, out, err);
 }
 
 /* ---- the folder ---- */
-
-static enum status join_path(char out[PATH_MAX], const char *dir, const char *name, struct error *err)
-{
-    int n = snprintf(out, PATH_MAX, "%s/%s", dir, name);
-    if (n > 0 && n < PATH_MAX) return ST_OK;
-    return error_set(err, ST_CANTCREATE, "%s: the path is too long", dir);
-}
 
 static enum status write_sums(const char *temp, struct error *err)
 {
@@ -394,7 +423,7 @@ static enum status write_sums(const char *temp, struct error *err)
     TRY(file_list(temp, &names, &n, err));
     enum status st = ST_OK;
     for (size_t i = 0; i < n && st == ST_OK; i++) {
-        st = join_path(path, temp, names[i], err);
+        st = bucket_join(path, temp, names[i], err);
         if (st == ST_OK) st = file_sha256(path, hex, NULL, NULL, err);
         if (st == ST_OK) buffer_printf(&b, "%s  %s\n", hex, names[i]);
     }
@@ -404,7 +433,7 @@ static enum status write_sums(const char *temp, struct error *err)
         return st;
     }
     TRY(buffer_take(&b, &text, err));
-    st = join_path(path, temp, "SHA256SUMS", err);
+    st = bucket_join(path, temp, "SHA256SUMS", err);
     if (st == ST_OK) st = file_write_atomic(path, text, strlen(text), err);
     mem_free(text);
     return st;
@@ -426,50 +455,30 @@ static enum status write_card(const struct export *e, const char *temp, const ch
     return st;
 }
 
-/* A projected bundle and an ONNX file are both made from a plain bundle, which is written first
- * and removed again. */
+/* An ONNX file is made from a bundle, which is removed again. */
 static enum status fill_folder(struct export *e, const char *temp, struct export_result *out,
                                struct error *err)
 {
-    char path[PATH_MAX], plain[PATH_MAX];
-    TRY(join_path(path, temp, BUNDLE_FILE, err));
-    TRY(join_path(plain, temp, "plain.mtps", err));
-    bool is_derived = e->spec->project || e->spec->onnx;
+    char path[PATH_MAX];
     struct stored_part file;
-    TRY(write_file(e, is_derived ? plain : path, &file, err));
-    TRY(ckpt_check_rest(e->ckpt, err));
-    if (e->spec->project) TRY(export_project(e, plain, path, "", &file, err));
+    TRY(bucket_join(path, temp, BUNDLE_FILE, err));
+    TRY(write_file(e, path, &file, err));
     if (e->spec->onnx) {
-        TRY(export_onnx(e, plain, temp, out, err));
+        TRY(export_onnx(e, path, temp, out, err));
         file = (struct stored_part){.bytes = out->bytes}; /* a graph has no id */
     }
     out->bytes = file.bytes;
     memcpy(out->id, file.id, sizeof out->id);
-    TRY(write_card(e, temp, is_derived ? plain : path, &file, err));
-    if (is_derived && unlink(plain))
-        return error_set(err, ST_IO, "%s: cannot remove it: %s", plain, strerror(errno));
+    TRY(write_card(e, temp, path, &file, err));
+    if (e->spec->onnx) TRY(file_remove_tree(path, err));
     if (e->spec->n_item_files) TRY(export_vectors(e, path, temp, err));
-    TRY(write_sums(temp, err));
-    return file_fsync(temp, err);
-}
-
-static enum status exists(const char *path, struct error *err)
-{
-    error_set(err, ST_CANTCREATE, "%s: this version already exists", path);
-    return error_hint(err, ST_CANTCREATE, "choose another version number with --version N");
-}
-
-static enum status publish(const char *dir, const char *temp, const char *final, struct error *err)
-{
-    if (file_rename_new(temp, final)) return file_fsync(dir, err);
-    if (errno == EEXIST) return exists(final, err);
-    return error_set(err, ST_IO, "%s: cannot move the exported files to this path: %s", final, strerror(errno));
+    return write_sums(temp, err);
 }
 
 /* Who serves the folder takes the highest number. */
 static void warn_of_newer(const struct export *e)
 {
-    uint64_t newest = bundle_newest_version(e->spec->dir);
+    uint64_t newest = destination_newest(e->destination);
     if (!e->spec->warn || newest <= e->version) return;
     char text[256];
     snprintf(text, sizeof text, "the output folder also has version %llu, and the highest version is the one that is "
@@ -480,28 +489,24 @@ static void warn_of_newer(const struct export *e)
 
 static enum status write_folder(struct export *e, struct export_result *out, struct error *err)
 {
-    const char *dir = e->spec->dir;
-    char final[PATH_MAX], temp[PATH_MAX], name[64];
-    snprintf(name, sizeof name, "%llu", (unsigned long long)e->version);
-    TRY(join_path(final, dir, name, err));
-    if (file_exists(final)) return exists(final, err);
-    snprintf(name, sizeof name, ".tmp-%llu-XXXXXX", (unsigned long long)e->version);
-    TRY(join_path(temp, dir, name, err));
-    enum status made = file_mkdirs(dir, err);
-    if (made != ST_OK) return error_hint(err, made, "-o must be a folder that exists or can be created; each "
-                                                    "exported version becomes a subfolder of it");
-    if (!mkdtemp(temp)) return error_set(err, ST_CANTCREATE, "%s: cannot create a subfolder: %s", dir, strerror(errno));
-    enum status st = chmod(temp, 0755) ? error_set(err, ST_CANTCREATE, "%s: %s", temp, strerror(errno)) : ST_OK;
+    struct destination *d = e->destination;
+    char temp[PATH_MAX];
+    TRY(destination_check_free(d, e->version, err));
+    enum status st = file_mkdirs(d->folder.dir, err);
+    if (st != ST_OK) return error_hint(err, st, "-o must be a folder that exists or can be created; each "
+                                                "exported version becomes a subfolder of it");
+    const struct new_version version = {.number = e->version,
+                                        .temp = version_folder_temp(&d->folder, temp),
+                                        .beside = e->spec->triton ? EXPORT_TRITON_FILE : NULL};
+    st = file_mkdirs(temp, err);
     if (st == ST_OK) st = fill_folder(e, temp, out, err);
-    if (st == ST_OK) st = publish(dir, temp, final, err);
-    if (st != ST_OK) {
-        enum status removed = file_remove_tree(temp, NULL);
-        (void)removed; /* what went wrong first is said */
-        return st;
-    }
+    if (st == ST_OK) st = destination_commit(d, &version, err);
+    version_folder_discard(temp);
+    TRY(st);
     warn_of_newer(e);
-    out->path = mem_strdup(final);
-    return out->path ? ST_OK : mem_error(err, final, strlen(final));
+    struct buffer path = {0};
+    buffer_printf(&path, "%s/%llu", *d->address ? d->address : d->folder.dir, (unsigned long long)e->version);
+    return buffer_take(&path, &out->path, err);
 }
 
 static enum status check_sets(const struct export_spec *s, struct error *err)
@@ -578,14 +583,15 @@ static enum status check_vectors(const struct export *e, struct error *err)
 struct request {
     const struct export_spec *spec;
     struct export_result *out;
+    struct destination destination;
 };
 
 static enum status export_from(void *arg, struct ckpt *ckpt, struct error *err)
 {
-    const struct request *r = arg;
+    struct request *r = arg;
     const struct export_spec *spec = r->spec;
     struct export_result *out = r->out;
-    struct export e = {.spec = spec, .ckpt = ckpt};
+    struct export e = {.spec = spec, .destination = &r->destination, .ckpt = ckpt};
     *out = (struct export_result){0};
     enum status st = open_export(&e, err);
     if (st == ST_OK) st = check_vectors(&e, err);
@@ -614,7 +620,13 @@ enum status export_bundle(const struct export_spec *spec, struct export_result *
     *out = (struct export_result){0};
     TRY(check_spec(spec, err));
     TRY(check_sets(spec, err));
-    return ckpt_use(spec->ckpt, spec->warn, export_from, &(struct request){spec, out}, err);
+    struct request r = {.spec = spec, .out = out};
+    struct destination *d = &r.destination;
+    enum status st = destination_open(d, spec->dir, err);
+    if (st == ST_OK) st = ckpt_use(spec->ckpt, spec->warn, export_from, &r, err);
+    if (*d->address) bucket_name_original(err, st, d->folder.dir, d->address);
+    destination_close(d);
+    return st;
 }
 
 static enum status compare_counters(struct export *e, const struct mtps_model *m, struct counters_compared *out,

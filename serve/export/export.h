@@ -11,7 +11,7 @@ struct settings;
 struct export_spec {
     const char *ckpt; /* checkpoint or run directory */
     void (*warn)(void *, const char *); /* of checkpoints passed over and items left out, or NULL */
-    const char *dir;
+    const char *dir; /* a folder or an address */
     uint64_t version;       /* 0: the steps of the run and of those that it hot-started from */
     enum section_type rows; /* SECTION_F32, SECTION_F16 or SECTION_I8 */
     uint64_t min_count;     /* rows of ids that occurred less often are left out */
@@ -43,9 +43,6 @@ struct export_spec {
     const char *const *sets; /* [n_sets] KEY=VALUE, for keys under `ranking` */
     size_t n_sets;
     const char *build; /* that exports */
-    /* If dir stands in for an address, this fills the folder of a version before it is read; else NULL. */
-    enum status (*fetch_version)(void *arg, uint64_t version, struct error *err);
-    void *fetch_arg;
 };
 
 struct export_result {
@@ -59,13 +56,10 @@ struct export_result {
 };
 
 /* ST_CANTCREATE when the version is there already. But with spec.sets and without spec.version,
- * the export then follows the highest version. */
+ * the export then follows the highest version. For an address, the version is written into $TMPDIR and then
+ * uploaded, and a delta's base must be named by its address. */
 enum status export_bundle(const struct export_spec *spec, struct export_result *out,
                           struct error *err) MUST_USE;
-/* The same where spec.dir is an address. The version is written into $TMPDIR, and then uploaded. A delta's base must
- * be named by its address. */
-enum status export_to_bucket(const struct export_spec *spec, struct export_result *out,
-                             struct error *err) MUST_USE;
 /* Opens a checkpoint as the model that tests its lists: with its side tables and counters, but without the rows of
  * data.eval. The bundle is written into $TMPDIR, and is gone when this returns. */
 struct export_opening {

@@ -15,17 +15,12 @@ enum { MAX_SHOWN = 5 /* versions in a hint */ };
 
 /* A complete version without projected rows: what a delta can be made against. */
 struct candidate {
-    uint64_t version, step;
+    uint64_t step;
     char checkpoint[33]; /* digest of the checkpoint that it was exported from */
     bool same_form;      /* its rows are kept as those of the delta will be */
 };
 
-struct candidates {
-    struct candidate *v; /* the newest first */
-    size_t n;
-};
-
-static bool read_candidate(const struct export *e, const struct bundle *b, struct candidate *c)
+static bool read_header(const struct export *e, const struct bundle *b, struct candidate *c)
 {
     const char *checkpoint, *rows;
     uint64_t projected;
@@ -38,62 +33,42 @@ static bool read_candidate(const struct export *e, const struct bundle *b, struc
     return true;
 }
 
-/* Those in a folder. Versions that cannot be opened are passed over with a warning. */
-static void look_at(const struct export *e, const char *dir, uint64_t version, struct candidates *out)
+/* False if the version is none. One that cannot be opened is passed over with a warning. */
+static bool read_candidate(const struct export *e, const struct version_folder *f, uint64_t version,
+                           struct candidate *c)
 {
     char path[PATH_MAX];
     struct bundle *b;
     struct error why;
-    struct candidate *c = &out->v[out->n];
-    int n = snprintf(path, sizeof path, "%s/%" PRIu64 "/%s", dir, version, BUNDLE_FILE);
-    if (n < 0 || (size_t)n >= sizeof path || !file_exists(path)) return; /* ONNX, perhaps */
+    if (!file_exists(version_folder_bundle(f, version, path))) return false; /* ONNX, perhaps */
     if (bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &b, &why) != ST_OK) {
         if (e->spec->warn) e->spec->warn(NULL, why.text);
-        return;
+        return false;
     }
-    c->version = version;
-    out->n += read_candidate(e, b, c);
+    bool is_candidate = read_header(e, b, c);
     bundle_close(b);
-}
-
-static int newest_first(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x < y) - (x > y);
-}
-
-static enum status list_candidates(const struct export *e, const char *dir, struct candidates *out,
-                                   struct error *err)
-{
-    const char **names;
-    size_t n, n_versions = 0;
-    *out = (struct candidates){0};
-    if (file_list(dir, &names, &n, NULL) != ST_OK) return ST_OK; /* nothing is there */
-    uint64_t *versions = mem_array(n + 1, sizeof *versions);
-    out->v = mem_zeroed(n + 1, sizeof *out->v);
-    for (size_t i = 0; versions && i < n; i++) {
-        versions[n_versions] = bundle_version_of(names[i]);
-        n_versions += versions[n_versions] > 0;
-    }
-    mem_free(names);
-    bool ok = versions && out->v;
-    if (ok) qsort(versions, n_versions, sizeof *versions, newest_first);
-    for (size_t i = 0; ok && i < n_versions; i++) look_at(e, dir, versions[i], out);
-    mem_free(versions);
-    return ok ? ST_OK : mem_error(err, dir, n * sizeof *out->v);
+    return is_candidate;
 }
 
 /* The newest of the form that is wanted, else the newest, of a checkpoint where one is named;
  * 0: none. */
-static uint64_t pick(const struct candidates *c, const char *checkpoint)
+static enum status pick(const struct export *e, struct destination *d, const char *checkpoint, uint64_t *out,
+                        struct error *err)
 {
-    uint64_t other = 0;
-    for (size_t i = 0; i < c->n; i++) {
-        if (checkpoint && strcmp(c->v[i].checkpoint, checkpoint) != 0) continue;
-        if (c->v[i].same_form) return c->v[i].version;
-        if (!other) other = c->v[i].version;
+    struct version_numbers all;
+    *out = 0;
+    enum status st = destination_list_exports(d, &all, err);
+    if (st == ST_NOINPUT) return ST_OK; /* the folder does not exist yet */
+    for (size_t i = 0; st == ST_OK && i < all.n; i++) {
+        struct candidate c;
+        st = destination_fetch(d, all.v[i], err);
+        if (st != ST_OK || !read_candidate(e, &d->folder, all.v[i], &c)) continue;
+        if (checkpoint && strcmp(c.checkpoint, checkpoint) != 0) continue;
+        if (c.same_form || !*out) *out = all.v[i];
+        if (c.same_form) break;
     }
-    return other;
+    mem_free(all.v);
+    return st;
 }
 
 /* ---- what does not fit ---- */
@@ -102,17 +77,20 @@ static uint64_t pick(const struct candidates *c, const char *checkpoint)
 static enum status hint_candidates(const struct export *e, enum status st, struct error *err)
 {
     char text[256];
-    size_t at = 0;
-    struct candidates c;
-    if (list_candidates(e, e->spec->dir, &c, NULL) != ST_OK || !c.n) {
-        mem_free(c.v);
-        return error_hint(err, st, "%s has no full version yet; export one first, without --delta-from", e->spec->dir);
+    size_t at = 0, n = 0;
+    struct version_numbers all;
+    const struct version_folder *f = &e->destination->folder;
+    enum status listed = version_folder_list(f->dir, &all, NULL);
+    for (size_t i = 0; listed == ST_OK && i < all.n; i++) {
+        struct candidate c;
+        if (!read_candidate(e, f, all.v[i], &c) || ++n > MAX_SHOWN) continue;
+        at += (size_t)snprintf(text + at, sizeof text - at, "%s%" PRIu64 " (step %" PRIu64 ")", at ? ", " : "",
+                               all.v[i], c.step);
     }
-    for (size_t i = 0; i < c.n && i < MAX_SHOWN; i++)
-        at += (size_t)snprintf(text + at, sizeof text - at, "%s%" PRIu64 " (step %" PRIu64 ")", i ? ", " : "",
-                               c.v[i].version, c.v[i].step);
-    if (c.n > MAX_SHOWN) snprintf(text + at, sizeof text - at, " and %zu more", c.n - MAX_SHOWN);
-    mem_free(c.v);
+    mem_free(all.v);
+    if (!n)
+        return error_hint(err, st, "%s has no full version yet; export one first, without --delta-from", e->spec->dir);
+    if (n > MAX_SHOWN) snprintf(text + at, sizeof text - at, " and %zu more", n - MAX_SHOWN);
     return error_hint(err, st, "the full versions in %s are: %s; use one of them as the base, or export a full "
                                "version without --delta-from",
                       e->spec->dir, text);
@@ -153,7 +131,7 @@ static enum status check_erasure(const struct export *e, struct error *err)
 static enum status check_place(const struct export *e, struct error *err)
 {
     char base[PATH_MAX], dir[PATH_MAX];
-    if (!realpath(e->base->bundle->path, base) || !realpath(e->spec->dir, dir))
+    if (!realpath(e->base->bundle->path, base) || !realpath(e->destination->folder.dir, dir))
         return no_base(e, "the base version must be in the output folder (-o)", err);
     char *slash = strrchr(base, '/');
     *slash = '\0';
@@ -179,48 +157,65 @@ static enum status read_digest(void *digest, struct ckpt *c, struct error *err)
     return ckpt_check_rest(c, err);
 }
 
-/* The version in -o that was exported from a checkpoint; 0: none. */
-static enum status version_of_checkpoint(const struct export *e, uint64_t *out, struct error *err)
+/* The version in -o that was exported from a checkpoint. */
+static enum status find_by_checkpoint(const struct export *e, char out[PATH_MAX], struct error *err)
 {
     char hex[33];
     struct digest digest;
-    struct candidates c;
+    uint64_t version;
     TRY(ckpt_use(e->spec->delta_from, e->spec->warn, read_digest, &digest, err));
     digest_hex(&digest, hex);
-    enum status st = list_candidates(e, e->spec->dir, &c, err);
-    *out = pick(&c, hex);
-    mem_free(c.v);
-    TRY(st);
-    return *out ? ST_OK : no_base(e, "the output folder (-o) has no full version that was exported from this "
-                                     "checkpoint", err);
+    TRY(pick(e, e->destination, hex, &version, err));
+    version_folder_version(&e->destination->folder, version, out);
+    return version ? ST_OK : no_base(e, "the output folder (-o) has no full version that was exported from this "
+                                        "checkpoint", err);
 }
 
-static enum status newest_version(const struct export *e, uint64_t *out, struct error *err)
+static enum status find_newest(const struct export *e, struct destination *d, char out[PATH_MAX], struct error *err)
 {
-    struct candidates c;
-    enum status st = list_candidates(e, e->spec->delta_from, &c, err);
-    *out = pick(&c, NULL);
-    mem_free(c.v);
-    TRY(st);
-    return *out ? ST_OK : no_base(e, "this folder contains no full version", err);
+    uint64_t version;
+    TRY(pick(e, d, NULL, &version, err));
+    version_folder_version(&d->folder, version, out);
+    return version ? ST_OK : no_base(e, "this folder contains no full version", err);
+}
+
+static enum status find_at_address(const struct export *e, char out[PATH_MAX], struct error *err)
+{
+    struct destination *d = e->destination;
+    char from[PATH_MAX];
+    size_t n = strlen(d->address);
+    TRY(bucket_join(from, e->spec->delta_from, "", err));
+    bool is_inside = !strncmp(from, d->address, n) && from[n] == '/';
+    if (is_inside && !from[n + 1]) return find_newest(e, d, out, err);
+    uint64_t version = is_inside ? bucket_name_parse(from + n + 1).version : 0;
+    if (!version) {
+        error_set(err, ST_USAGE, "--delta-from %s: the base of a delta must be at the address that the delta is "
+                                 "exported to", e->spec->delta_from);
+        return error_hint(err, ST_USAGE, "give %s/N for version N, or %s for its newest full version", d->address,
+                          d->address);
+    }
+    TRY(destination_fetch(d, version, err));
+    if (file_exists(version_folder_version(&d->folder, version, out))) return ST_OK;
+    return error_wrap(err, bucket_has_no_version(e->spec->delta_from, err), "--delta-from");
 }
 
 /* A bundle or the folder of a version as it is; of a folder of versions the newest complete
  * one; of a checkpoint or a run the version that was exported from it. */
 static enum status find_base(const struct export *e, char out[PATH_MAX], struct error *err)
 {
-    const char *from = e->spec->delta_from, *dir = from;
-    uint64_t version = 0;
-    char file[PATH_MAX];
-    int n = snprintf(file, sizeof file, "%s/%s", from, BUNDLE_FILE);
-    if (ckpt_is(from) || is_run(from)) {
-        TRY(version_of_checkpoint(e, &version, err));
-        dir = e->spec->dir;
-    } else if (n > 0 && (size_t)n < sizeof file && file_is_dir(from) && !file_exists(file)) {
-        TRY(newest_version(e, &version, err));
+    const char *from = e->spec->delta_from;
+    if (*e->destination->address) return find_at_address(e, out, err);
+    if (ckpt_is(from) || is_run(from)) return find_by_checkpoint(e, out, err);
+    TRY(bucket_join(out, from, BUNDLE_FILE, err));
+    if (!file_is_dir(from) || file_exists(out)) {
+        snprintf(out, PATH_MAX, "%s", from);
+        return ST_OK;
     }
-    n = version ? snprintf(out, PATH_MAX, "%s/%" PRIu64, dir, version) : snprintf(out, PATH_MAX, "%s", from);
-    return n > 0 && n < PATH_MAX ? ST_OK : error_set(err, ST_NOINPUT, "--delta-from %s: the path is too long", from);
+    struct destination folder;
+    enum status st = destination_open(&folder, from, err);
+    if (st == ST_OK) st = find_newest(e, &folder, out, err);
+    destination_close(&folder);
+    return st;
 }
 
 static size_t count_bases(const struct mtps_model *m)

@@ -10,6 +10,9 @@
 #include "serve/export/export.h"
 #include "serve/export/state_lists.h"
 #include "serve/infer/loaded.h"
+#include "serve/versions/destination.h"
+
+#define EXPORT_TRITON_FILE "config.pbtxt" /* beside the versions */
 
 /* The counters whose states the bundle has. */
 struct export_counters {
@@ -24,9 +27,20 @@ struct export_counters {
     struct state_lists states; /* of a checkpoint */
 };
 
+/* What only the header of a published version has. */
+struct export_published {
+    const char *job;       /* or "" */
+    struct buffer retired; /* that member, if it has any names */
+    struct part_ids parts;
+    const bool *withheld; /* [n_tasks] or NULL */
+};
+
+/* The description of a bundle's contents, for an export and for a published version alike. */
 struct export {
     const struct export_spec *spec;
+    struct destination *destination;
     struct ckpt *ckpt; /* NULL for a version that a running job publishes (serve/publish) */
+    struct export_published published; /* of such a version */
     struct settings *settings;
     struct schema *schema;
     struct model_tables *kinds; /* the model's tables */
@@ -56,9 +70,12 @@ enum status export_columns(struct export *e, struct error *err) MUST_USE;
 /* Makes schema, kinds, shape, used and joins from settings and columns, and checks spec.shared. */
 enum status export_describe(struct export *e, struct error *err) MUST_USE;
 void export_close(struct export *e);
-/* The members of the header; mem_free. own: those that only a published version has, else "". */
-enum status export_head(const struct export *e, bool projected, const char *own,
-                        char **out, struct error *err) MUST_USE;
+/* The members of the header; mem_free. */
+enum status export_head(const struct export *e, bool projected, char **out, struct error *err) MUST_USE;
+/* Writes the bundle of a version, and projects its rows if the spec says so. It adds the header and the catalogue
+ * to `c`. After a failure, the caller removes the folder of `path`. */
+enum status export_write_bundle(const struct export *e, struct contents c, const char *path, struct stored_part *out,
+                                struct error *err) MUST_USE;
 /* Whether a feature or a named score reads the column, or it has the seen items. */
 bool export_scoring_reads(const struct export *e, const char *column);
 /* The same without the seen items: a feature or a named score reads it. */
@@ -141,7 +158,7 @@ enum status export_vectors(const struct export *e, const char *path, const char 
 enum status export_check_project(const struct export *e, const struct model *model, const struct infer *infer,
                                  struct error *err) MUST_USE;
 /* The bundle `plain` with projected rows, as a new file that needs no parts. `plain` may have one part of rows. */
-enum status export_project(const struct export *e, const char *plain, const char *path, const char *own,
+enum status export_project(const struct export *e, const char *plain, const char *path,
                            struct stored_part *out, struct error *err) MUST_USE;
 /* Writes FOLDER/MODEL_CARD.md about this file. interface: the text of export_card_interface(). */
 enum status export_card(const struct export *e, const char *interface, const struct stored_part *file,

@@ -2,7 +2,6 @@
 #include "serve/export/export_impl.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -70,12 +69,11 @@ static enum status write_model(const struct export *e, struct mtps_model *m, con
 /* ---- a model of Triton's repository ---- */
 
 /* The folder's own name. */
-static enum status folder_name(const char *dir, char name[PATH_MAX], struct error *err)
+static enum status folder_name(const struct destination *d, char name[PATH_MAX], struct error *err)
 {
-    char *real = realpath(dir, NULL);
-    if (!real) return error_set(err, ST_IO, "%s: cannot resolve the path: %s", dir, strerror(errno));
-    snprintf(name, PATH_MAX, "%s", strrchr(real, '/') + 1);
-    free(real);
+    char real[PATH_MAX];
+    if (!realpath(d->folder.dir, real)) return file_error(ST_IO, err, "cannot resolve the path", d->folder.dir);
+    snprintf(name, PATH_MAX, "%s", strrchr(*d->address ? d->address : real, '/') + 1);
     return ST_OK;
 }
 
@@ -100,11 +98,10 @@ static enum status write_triton(const struct export *e, const char *signature, s
 {
     char path[PATH_MAX], name[PATH_MAX], *text;
     struct buffer b = {0};
-    int n = snprintf(path, sizeof path, "%s/config.pbtxt", e->spec->dir);
-    if (n < 0 || (size_t)n >= sizeof path)
-        return error_set(err, ST_CANTCREATE, "%s: the path is too long", e->spec->dir);
+    TRY(destination_fetch_file(e->destination, EXPORT_TRITON_FILE, err));
+    snprintf(path, sizeof path, "%s/" EXPORT_TRITON_FILE, e->destination->folder.dir);
     if (file_exists(path)) return check_config(path, signature, err);
-    TRY(folder_name(e->spec->dir, name, err));
+    TRY(folder_name(e->destination, name, err));
     buffer_puts(&b, "name: ");
     onnx_triton_text(&b, name);
     buffer_printf(&b, "\nplatform: \"onnxruntime_onnx\"\nmax_batch_size: 0\n%s", signature);

@@ -1,11 +1,8 @@
 /* A checkpoint as an open model, by way of a bundle that lives only as long as that model. */
-#include <errno.h>
 #include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "common/base/os/file.h"
+#include "common/base/os/scratch.h"
 #include "serve/export/export_impl.h"
 
 /* The model stays open when its file is gone. */
@@ -13,15 +10,7 @@ enum status export_open_for_tests(const struct export_opening *spec,
                                   struct mtps_model **out, struct error *err)
 {
     char folder[PATH_MAX];
-    const char *tmp = getenv("TMPDIR");
-    snprintf(folder, sizeof folder, "%s/mtps-recommend-XXXXXX",
-             tmp && *tmp ? tmp : "/tmp");
-    if (!mkdtemp(folder)) {
-        error_set(err, ST_CANTCREATE, "%s: cannot create this folder: %s", folder,
-                  strerror(errno));
-        return error_hint(err, ST_CANTCREATE,
-                          "set TMPDIR to a folder with room for a bundle");
-    }
+    TRY(scratch_folder("recommend", folder, sizeof folder, err));
     const struct data_cfg *data = &spec->settings->data;
     const struct export_spec bundle = {.ckpt = spec->ckpt,
                                        .dir = folder,

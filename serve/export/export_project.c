@@ -74,7 +74,7 @@ static enum status project_all(const void *model, struct bundle_writer *w, struc
     return st;
 }
 
-enum status export_project(const struct export *e, const char *plain, const char *path, const char *own,
+enum status export_project(const struct export *e, const char *plain, const char *path,
                            struct stored_part *out, struct error *err)
 {
     char *head = NULL;
@@ -83,7 +83,7 @@ enum status export_project(const struct export *e, const char *plain, const char
     TRY(loaded_open(plain, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, err));
     enum status st = export_check_project(e, m->model, m->infer, err);
     if (st == ST_OK) st = make_plan(&plan, m, err);
-    if (st == ST_OK) st = export_head(e, true, own, &head, err);
+    if (st == ST_OK) st = export_head(e, true, &head, err);
     if (st == ST_OK) st = bundle_write(path, &plan, head, project_all, m, out, err);
     mem_free(head);
     bundle_plan_close(&plan);

@@ -13,7 +13,7 @@ mtps_library(http
     protocol/members.c protocol/params_json.c protocol/rank_json.c protocol/recommend_json.c protocol/rows_json.c
     protocol/tensor.c
     transport/closing.c transport/deadlines.c transport/door.c transport/head.c transport/target.c
-  PUBLIC mtps::bucket mtps::infer_core Threads::Threads)
+  PUBLIC mtps::versions mtps::infer_core Threads::Threads)
 if(MICROHTTPD_FOUND)
   target_sources(mtps_http PRIVATE transport/http.c)
   target_link_libraries(mtps_http PRIVATE PkgConfig::MICROHTTPD)

@@ -15,7 +15,7 @@
 #include "common/base/clock.h"
 #include "common/base/hash.h"
 #include "common/base/os/file.h"
-#include "serve/bucket/bucket_cache.h"
+#include "serve/versions/bucket_cache.h"
 #include "serve/infer/bundle.h"
 
 enum {
@@ -236,7 +236,7 @@ static enum status fetch_first(struct bucket_watch *w, struct error *err)
     struct first_update update = {.watch = w, .err = err};
     struct pollfd done = {w->requests, POLLIN, 0};
     eventfd_t count;
-    bool has_version = bundle_newest_version(w->cache.files.dir) != 0;
+    bool has_version = bundle_newest_version(w->cache.files.folder.dir) != 0;
     TRY(background_start(&w->thread, "fetch", "the thread that fetches new versions",
                          update_first, &update, err));
     bool is_late = has_version && poll(&done, 1, START_WAIT_MS) == 0;
@@ -245,7 +245,8 @@ static enum status fetch_first(struct bucket_watch *w, struct error *err)
     atomic_store(&w->stop, false);
     (void)eventfd_read(w->requests, &count);
     if (update.status != ST_OK && !has_version) return update.status;
-    say(w, false, "%s: versions are kept in %s", w->spec.address, w->cache.files.dir);
+    say(w, false, "%s: versions are kept in %s", w->spec.address,
+        w->cache.files.folder.dir);
     if (!is_late) report(w, update.status, err);
     if (is_late && update.status != ST_OK)
         say(w, true,
@@ -283,7 +284,7 @@ enum status bucket_watch_open(const struct bucket_watch_spec *spec,
 
 const char *bucket_watch_folder(const struct bucket_watch *w)
 {
-    return w->cache.files.dir;
+    return w->cache.files.folder.dir;
 }
 
 void bucket_watch_close(struct bucket_watch *w)

@@ -1,6 +1,5 @@
 #include "serve/http/models.h"
 
-#include <dirent.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <sched.h>
@@ -12,11 +11,11 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "serve/infer/bundle.h"
 #include "serve/infer/loaded.h"
+#include "serve/versions/version_folder.h"
 
 enum { MAX_BROKEN = 256 };
 
@@ -29,8 +28,7 @@ struct models_broken {
 
 /* A folder of versions at one look. */
 struct folder {
-    uint64_t *versions;
-    size_t n, capacity;
+    struct version_numbers versions;
     uint64_t state; /* changes with any bundle in it, its parts and the warm-up file */
 };
 
@@ -76,29 +74,6 @@ void models_destroy(struct models *m)
 static void version_path(const struct models_item *item, uint64_t version, const char *file, char *out, size_t size)
 {
     snprintf(out, size, "%s/%" PRIu64 "%s%s", item->path, version, file ? "/" : "", file ? file : "");
-}
-
-static int newest_first(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x < y) - (x > y);
-}
-
-/* Appends the numbers of the folder's versions to *f, newest first. */
-static enum status list_versions(const char *path, struct folder *f, struct error *err)
-{
-    enum status st = ST_OK;
-    const struct dirent *e;
-    DIR *d = opendir(path);
-    while (d && st == ST_OK && (e = readdir(d))) {
-        uint64_t v = bundle_version_of(e->d_name);
-        if (!v) continue;
-        st = ARRAY_NEED(f->versions, f->capacity, f->n + 1, path, err);
-        if (st == ST_OK) f->versions[f->n++] = v;
-    }
-    if (d) closedir(d);
-    if (f->n) qsort(f->versions, f->n, sizeof *f->versions, newest_first);
-    return st;
 }
 
 /* A place that is itself a bundle has one version for good. */
@@ -150,19 +125,23 @@ static bool same_file(struct served_stamp a, struct served_stamp b)
     return stamp_hash(a, 0) == stamp_hash(b, 0);
 }
 
-/* The caller frees f->versions, even after a failure. */
+/* A folder that cannot be listed has no versions. The caller frees f->versions.v. */
 static enum status read_folder(const struct models_item *item, struct folder *f, struct error *err)
 {
     char rows[PATH_MAX];
     struct served_stamp t;
     struct stat s;
-    TRY(list_versions(item->path, f, err));
+    struct error why;
+    if (version_folder_list(item->path, &f->versions, &why) == ST_NOMEM) {
+        if (err) *err = why;
+        return ST_NOMEM;
+    }
     snprintf(rows, sizeof rows, "%s/" BUNDLE_WARM_UP, item->path);
     if (lstat(rows, &s) == 0) f->state = stamp_hash(stamp_of(&s), 0);
     snprintf(rows, sizeof rows, "%s/" PARTS_FOLDER, item->path);
     if (lstat(rows, &s) == 0) f->state = stamp_hash(stamp_of(&s), f->state);
-    for (size_t i = 0; i < f->n; i++)
-        if (stamp(item, f->versions[i], &t)) f->state = stamp_hash(t, f->state + f->versions[i]);
+    for (size_t i = 0; i < f->versions.n; i++)
+        if (stamp(item, f->versions.v[i], &t)) f->state = stamp_hash(t, f->state + f->versions.v[i]);
     return ST_OK;
 }
 
@@ -345,10 +324,10 @@ static void put_versions(struct models *m, struct models_item *item, struct serv
 static bool is_newest_broken(const struct models_item *item, const struct folder *f)
 {
     struct served_stamp t;
-    for (size_t i = 0; i < f->n; i++) {
-        if (!stamp(item, f->versions[i], &t)) continue;
-        const struct served *v = open_one(item, f->versions[i]);
-        return find_broken(item, f->versions[i]) && !(v && same_file(v->file, t));
+    for (size_t i = 0; i < f->versions.n; i++) {
+        if (!stamp(item, f->versions.v[i], &t)) continue;
+        const struct served *v = open_one(item, f->versions.v[i]);
+        return find_broken(item, f->versions.v[i]) && !(v && same_file(v->file, t));
     }
     return false;
 }
@@ -361,16 +340,13 @@ enum status models_look_at(struct models *m, struct models_item *item, bool agai
     struct served *v[MODELS_MAX_VERSIONS];
     size_t n = 0;
     if (again) item->n_broken = 0;
-    enum status st = read_folder(item, &f, err);
-    if (st != ST_OK) {
-        mem_free(f.versions);
-        return st;
-    }
-    for (size_t i = 0; i < f.n && n < m->spec.n_versions && st != ST_USAGE; i++)
-        if ((v[n] = get_version(m, item, &f, f.versions[i], &st, err))) n++;
+    TRY(read_folder(item, &f, err));
+    enum status st = ST_OK;
+    for (size_t i = 0; i < f.versions.n && n < m->spec.n_versions && st != ST_USAGE; i++)
+        if ((v[n] = get_version(m, item, &f, f.versions.v[i], &st, err))) n++;
     if (n) put_versions(m, item, v, n);
     atomic_store(&item->newest_is_broken, is_newest_broken(item, &f));
-    mem_free(f.versions);
+    mem_free(f.versions.v);
     return n ? ST_OK : st == ST_USAGE ? st : ST_NOINPUT;
 }
 

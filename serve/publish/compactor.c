@@ -121,7 +121,7 @@ void compactor_collect(struct compactor *c)
             LOG_WARN, "publish",
             "%s: a file of embedding rows is damaged or missing, so the next version "
             "is a full one",
-            version_folder_path(c->folder));
+            c->folder->dir);
     if (!intact || c->n >= PARTS_MAX_OF_ROWS) compactor_clear(c);
 }
 

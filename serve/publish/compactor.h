@@ -28,7 +28,7 @@ struct compaction {
 };
 
 struct compactor { /* zeroed, with the folder set */
-    struct version_folder *folder;
+    const struct version_folder *folder;
     struct row_shape shape; /* may change only while the chain is empty */
     struct stored_part chain[PARTS_MAX_OF_ROWS];
     size_t n;

@@ -4,7 +4,7 @@
 #define MTPS_SERVE_PUBLISH_ROW_MERGE_H
 
 #include "serve/export/contents.h"
-#include "serve/publish/version_folder.h"
+#include "serve/versions/version_folder.h"
 
 #define ROW_PART_HEAD "\"part\": \"rows\""
 

@@ -13,7 +13,7 @@
 struct side_job {
     struct export *model;
     const struct side_source *source;
-    struct version_folder *folder;
+    const struct version_folder *folder;
     size_t join;
     struct join_cfg cfg; /* with its statistics of lists */
     struct arena arena;
@@ -86,7 +86,7 @@ static enum status update(struct side_part *part, struct side_job *job, struct e
 
 enum status side_parts_update(struct side_part *parts, struct export *model,
                               const struct side_source *source,
-                              struct version_folder *folder, struct error *err)
+                              const struct version_folder *folder, struct error *err)
 {
     for (size_t j = 0; j < source->data->n_joins; j++) {
         struct side_job job = {.model = model,

@@ -5,7 +5,7 @@
 #define MTPS_SERVE_PUBLISH_SIDE_PARTS_H
 
 #include "serve/export/export_impl.h"
-#include "serve/publish/version_folder.h"
+#include "serve/versions/version_folder.h"
 
 struct side_part {
     struct stored_part stored; /* an empty id: none */
@@ -22,6 +22,7 @@ struct side_source {
  * the version, because the model was checked with these tables and no others. */
 enum status side_parts_update(struct side_part *parts, struct export *model,
                               const struct side_source *source,
-                              struct version_folder *folder, struct error *err) MUST_USE;
+                              const struct version_folder *folder,
+                              struct error *err) MUST_USE;
 
 #endif

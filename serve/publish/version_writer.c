@@ -3,7 +3,6 @@
 #include "serve/publish/version_writer.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -11,17 +10,15 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/os/file.h"
-#include "common/config/tree/flow.h"
 #include "data/prepared/retrieval/histories.h"
 #include "data/counters/followed/followed_counts.h"
 #include "data/raw/raw.h"
-#include "serve/publish/bucket_publisher.h"
 #include "serve/publish/compactor.h"
 
 struct version_writer {
     const char *build;
-    struct version_folder *folder;
-    struct bucket_publisher *bucket; /* or NULL */
+    struct destination destination;
+    const struct version_folder *folder; /* of the destination */
     struct served_version served;
     struct compactor rows;
     /* The model, as last described. */
@@ -33,7 +30,6 @@ struct version_writer {
     /* What clients see of it, as long as the withheld tasks have this hash. */
     uint64_t withheld;
     struct buffer interface; /* a part of every model card; empty: to be found out */
-    struct buffer retired;   /* a member of every header */
 };
 
 /* ---- the model ---- */
@@ -44,15 +40,13 @@ static void forget_model(struct version_writer *w)
     export_close(&w->model);
     mem_free(w->sides);
     buffer_close(&w->interface);
-    buffer_close(&w->retired);
     w->model = (struct export){.spec = &w->spec};
     w->sides = NULL;
     w->described = false;
 }
 
-static void warn(void *unused, const char *text)
+static void warn(UNUSED void *arg, const char *text)
 {
-    (void)unused;
     log_line(LOG_WARN, "publish", "%s", text);
 }
 
@@ -137,7 +131,7 @@ enum status version_writer_prepare(struct version_writer *w,
                                    const struct side_source *sides, bool *needs_all,
                                    struct error *err)
 {
-    TRY(version_folder_restore(w->folder, err));
+    TRY(destination_restore(&w->destination, err));
     compactor_collect(&w->rows);
     /* Every projected row changes with the dense parameters. */
     *needs_all = w->rows.n == 0 || w->spec.project;
@@ -213,43 +207,6 @@ static void list_parts(const struct version_writer *w, struct part_ids *out)
         if (*w->sides[j].stored.id) out->v[out->n++] = w->sides[j].stored.id;
 }
 
-static void put_ids(struct buffer *b, const char *key, const char *const *ids, size_t n)
-{
-    buffer_printf(b, "\"%s\": [", key);
-    for (size_t i = 0; i < n; i++) buffer_printf(b, "%s\"%s\"", i ? ", " : "", ids[i]);
-    buffer_puts(b, "],\n");
-}
-
-static void put_withheld(struct buffer *b, const struct settings *s, const bool *withheld)
-{
-    const char *before = "";
-    buffer_puts(b, "\"withheld\": [");
-    for (size_t k = 0; withheld && k < s->n_tasks; k++) {
-        if (!withheld[k]) continue;
-        buffer_puts(b, before);
-        flow_put_string(b, s->tasks[k].name);
-        before = ", ";
-    }
-    buffer_puts(b, "],\n");
-}
-
-/* The members of the header that an export does not have. A version is known as a published
- * one by its list of parts, so it has that list even if it is empty. */
-static enum status own_members(const struct version_writer *w,
-                               const struct version_contents *v, bool with_parts,
-                               char **out, struct error *err)
-{
-    struct buffer b = {0};
-    struct part_ids ids = {0};
-    if (with_parts) list_parts(w, &ids);
-    if (*v->job) export_put_member(&b, "job", v->job);
-    if (w->retired.n) buffer_puts(&b, w->retired.text);
-    put_ids(&b, PARTS_OF_ROWS, ids.v, ids.n_of_rows);
-    put_ids(&b, PARTS_OF_SIDE_TABLES, ids.v + ids.n_of_rows, ids.n - ids.n_of_rows);
-    put_withheld(&b, w->model.settings, v->withheld);
-    return buffer_take(&b, out, err);
-}
-
 static enum status check_finite(const struct dense_arrays *dense, struct error *err)
 {
     for (const struct named_array *a = dense->tensors;
@@ -264,40 +221,13 @@ static enum status check_finite(const struct dense_arrays *dense, struct error *
     return ST_OK;
 }
 
-static enum status write_plain(const struct version_writer *w,
-                               const struct version_contents *v, const char *path,
-                               struct stored_part *out, struct error *err)
-{
-    char *own, *head = NULL;
-    TRY(own_members(w, v, true, &own, err));
-    enum status st = export_head(&w->model, false, own, &head, err);
-    const struct contents version = {
-        .head = head,
-        .shares = true,
-        .dense = v->dense,
-        .catalogue = &w->model.catalogue,
-        .counters_until = w->model.counters.n ? &v->counters->until : NULL};
-    if (st == ST_OK) st = contents_write(&version, path, out, err);
-    mem_free(own);
-    mem_free(head);
-    return st;
-}
-
-/* Servers do not accept projected rows in parts. A projected version is therefore made from
- * a plain one, and takes in all that its parts hold. */
 static enum status write_bundle(const struct version_writer *w,
                                 const struct version_contents *v, const char *path,
                                 struct stored_part *out, struct error *err)
 {
-    if (!w->spec.project) return write_plain(w, v, path, out, err);
-    char plain[PATH_MAX + 64], *own;
-    snprintf(plain, sizeof plain, "%s.plain", path);
-    TRY(write_plain(w, v, plain, out, err));
-    TRY(own_members(w, v, false, &own, err));
-    enum status st = export_project(&w->model, plain, path, own, out, err);
-    version_folder_discard(plain);
-    mem_free(own);
-    return st;
+    struct contents own = {.shares = true, .dense = v->dense};
+    if (w->model.counters.n) own.counters_until = &v->counters->until;
+    return export_write_bundle(&w->model, own, path, out, err);
 }
 
 /* Opening the first version of a model also proves that a server can. */
@@ -305,28 +235,16 @@ static enum status describe_interface(struct version_writer *w, const char *bund
                                       struct error *err)
 {
     struct mtps_model *m;
+    struct buffer *retired = &w->model.published.retired;
     TRY(loaded_open(bundle, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, err));
-    buffer_close(&w->retired);
-    served_check_clients(version_folder_path(w->folder), m, &w->retired);
+    buffer_close(retired);
+    served_check_clients(w->folder->dir, m, retired);
     export_card_interface(&w->model, m, &w->interface);
     loaded_release(m);
-    if (!w->interface.failed && !w->retired.failed) return ST_OK;
+    if (!w->interface.failed && !retired->failed) return ST_OK;
     buffer_close(&w->interface);
-    buffer_close(&w->retired);
+    buffer_close(retired);
     return mem_error(err, "model card", sizeof *m);
-}
-
-static enum status upload_version(const struct version_writer *w,
-                                  const struct version_contents *v, const char *temp,
-                                  struct error *err)
-{
-    struct part_ids parts = {0};
-    if (!w->spec.project) list_parts(w, &parts);
-    const struct bucket_publication publication = {.number = v->number,
-                                                   .temp = temp,
-                                                   .parts = &parts,
-                                                   .is_tried_again = v->is_tried_again};
-    return bucket_publisher_upload(w->bucket, &publication, err);
 }
 
 static enum status write_version(struct version_writer *w,
@@ -336,15 +254,18 @@ static enum status write_version(struct version_writer *w,
     char path[PATH_MAX + 32];
     struct served_version next = {
         .number = v->number, .step = v->step, .written = clock_unix_seconds()};
+    struct export_published *published = &w->model.published;
     memcpy(next.job, v->job, sizeof next.job);
     w->model.version = v->number;
     w->model.step = v->step;
+    published->job = v->job;
+    published->withheld = v->withheld;
+    list_parts(w, &published->parts);
     TRY(check_finite(&v->dense, err));
     TRY(file_mkdirs(temp, err));
     snprintf(path, sizeof path, "%s/" BUNDLE_FILE, temp);
     TRY(write_bundle(w, v, path, file, err));
-    if (v->comparison)
-        return served_compare(version_folder_path(w->folder), path, v->comparison, err);
+    if (v->comparison) return served_compare(w->folder->dir, path, v->comparison, err);
 
     size_t n_tasks = w->model.settings->n_tasks;
     uint64_t withheld = v->withheld ? hash_bytes(v->withheld, n_tasks, 0) : 0;
@@ -353,12 +274,16 @@ static enum status write_version(struct version_writer *w,
     if (!w->interface.n) {
         TRY(describe_interface(w, path, err));
         /* The header lists the retired inputs, which only the opened model can tell. */
-        if (w->retired.n) version_folder_discard(path);
-        if (w->retired.n) TRY(write_bundle(w, v, path, file, err));
+        if (published->retired.n) version_folder_discard(path);
+        if (published->retired.n) TRY(write_bundle(w, v, path, file, err));
     }
     TRY(export_card(&w->model, w->interface.text, file, temp, err));
-    if (w->bucket) TRY(upload_version(w, v, temp, err));
-    TRY(version_folder_commit(w->folder, temp, v->number, err));
+    const struct new_version version = {.number = v->number,
+                                        .temp = temp,
+                                        .parts =
+                                            w->spec.project ? NULL : &published->parts,
+                                        .is_tried_again = v->is_tried_again};
+    TRY(destination_commit(&w->destination, &version, err));
     memcpy(next.id, file->id, sizeof next.id);
     w->served = next;
     return ST_OK;
@@ -371,11 +296,8 @@ static void remove_old(struct version_writer *w, bool has_published,
                        const struct part_ids *in_use)
 {
     struct error why;
-    size_t keep = has_published ? w->model.settings->publish.keep : SIZE_MAX;
-    enum status st = version_folder_trim(w->folder, keep, in_use, &why);
-    if (st == ST_OK && has_published && w->bucket)
-        st = bucket_publisher_trim(w->bucket, keep, &why);
-    if (st != ST_OK)
+    size_t keep = has_published ? w->model.settings->publish.keep : DESTINATION_KEEP_ALL;
+    if (destination_trim(&w->destination, keep, in_use, &why) != ST_OK)
         log_line(LOG_WARN, "publish", "old versions could not be removed: %s", why.text);
 }
 
@@ -404,33 +326,30 @@ enum status version_writer_write(struct version_writer *w,
 
 uint64_t version_writer_newest(const struct version_writer *w)
 {
-    return bundle_newest_version(version_folder_path(w->folder));
+    return destination_newest(&w->destination);
 }
 
 const struct served_version *version_writer_served(struct version_writer *w)
 {
     if (!*w->served.id || w->served.number != version_writer_newest(w)) {
-        served_read(version_folder_path(w->folder), &w->served);
+        served_read(w->folder->dir, &w->served);
         buffer_close(&w->interface); /* it may have other clients */
     }
     return &w->served;
 }
 
-enum status version_writer_open(const char *dir, const char *address, const char *build,
+enum status version_writer_open(const char *place, const char *copy, const char *build,
                                 struct version_writer **out, struct error *err)
 {
     struct version_writer *w = mem_zeroed(1, sizeof *w);
-    if (!w) return mem_error(err, dir, sizeof *w);
-    enum status st =
-        address ? bucket_publisher_open(address, dir, &w->bucket, err) : ST_OK;
-    if (st == ST_OK) st = version_folder_open(dir, &w->folder, err);
+    if (!w) return mem_error(err, place, sizeof *w);
+    enum status st = destination_claim(&w->destination, place, copy, err);
     if (st != ST_OK) {
-        bucket_publisher_close(w->bucket);
-        mem_free(w);
+        version_writer_close(w);
         return st;
     }
     w->build = build;
-    w->rows.folder = w->folder;
+    w->rows.folder = w->folder = &w->destination.folder;
     *out = w;
     return ST_OK;
 }
@@ -441,8 +360,7 @@ void version_writer_close(struct version_writer *w)
     bool has_written = w->rows.n > 0;
     forget_model(w);
     /* No version may have come to use the last merged part. */
-    if (has_written) remove_old(w, false, &(struct part_ids){0});
-    version_folder_close(w->folder);
-    bucket_publisher_close(w->bucket);
+    if (has_written) remove_old(w, false, NULL);
+    destination_close(&w->destination);
     mem_free(w);
 }

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "serve/bucket/bucket_index.h"
+#include "serve/versions/bucket_index.h"
 #include "tests/fuzz/fuzz.h"
 
 /* What follows the folder with which the name must begin. */

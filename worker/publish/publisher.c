@@ -10,7 +10,6 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/notice.h"
-#include "common/base/os/address.h"
 #include "common/store/mirror/mirror.h"
 #include "model/assemble/calibration.h"
 #include "serve/publish/version_writer.h"
@@ -49,12 +48,10 @@ enum status publisher_open(const char *place, const char *run_dir, const char *b
                            struct publisher **out, struct error *err)
 {
     char local[PATH_MAX];
-    const char *address = address_is(place) ? place : NULL;
     snprintf(local, sizeof local, "%s/" PUBLISHER_LOCAL_FOLDER, run_dir);
     struct publisher *p = mem_zeroed(1, sizeof *p);
     if (!p) return mem_error(err, place, sizeof *p);
-    enum status st =
-        version_writer_open(address ? local : place, address, build, &p->writer, err);
+    enum status st = version_writer_open(place, local, build, &p->writer, err);
     if (st != ST_OK) {
         mem_free(p);
         return error_wrap(err, st, "--publish");

@@ -22,3 +22,15 @@ enum status scratch_open(const char *dir, int *fd, struct error *err)
     unlink(path);
     return ST_OK;
 }
+
+enum status scratch_folder(const char *word, char *out, size_t size, struct error *err)
+{
+    const char *dir = getenv("TMPDIR");
+    if (!dir || !*dir) dir = "/tmp";
+    snprintf(out, size, "%s/mtps-%s-XXXXXX", dir, word);
+    if (mkdtemp(out)) return ST_OK;
+    *out = '\0';
+    error_set(err, ST_CANTCREATE, "%s: cannot make a temporary folder: %s", dir,
+              strerror(errno));
+    return error_hint(err, ST_CANTCREATE, "set TMPDIR to a writable folder with room");
+}

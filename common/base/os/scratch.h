@@ -1,10 +1,18 @@
-/* Temporary files without a name. They vanish when closed, or when the process is killed. */
+/* Temporary files and folders. */
 #ifndef MTPS_BASE_OS_SCRATCH_H
 #define MTPS_BASE_OS_SCRATCH_H
 
+#include <stddef.h>
+
 #include "common/base/status.h"
 
-/* Creates an empty file in dir, open to read and write. ST_CANTCREATE leaves *fd at -1. */
+/* Creates an empty file in dir, open to read and write. It has no name, so it vanishes when it is
+ * closed or the process is killed. ST_CANTCREATE leaves *fd at -1. */
 enum status scratch_open(const char *dir, int *fd, struct error *err) MUST_USE;
+
+/* Creates the private folder mtps-WORD-XXXXXX in $TMPDIR or /tmp, which the caller removes.
+ * ST_CANTCREATE leaves `out` empty. */
+enum status scratch_folder(const char *word, char *out, size_t size,
+                           struct error *err) MUST_USE;
 
 #endif

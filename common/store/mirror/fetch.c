@@ -9,6 +9,7 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "common/base/os/scratch.h"
 #include "common/remote/remote.h"
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/journal.h"
@@ -247,14 +248,8 @@ static void remove_scratch(void)
 
 static enum status make_scratch(struct error *err)
 {
-    const char *base = getenv("TMPDIR");
     if (scratch_owner) return ST_OK;
-    snprintf(scratch, sizeof scratch, "%s/mtps-checkpoint-XXXXXX",
-             base && *base ? base : "/tmp");
-    if (!mkdtemp(scratch)) {
-        file_error(ST_CANTCREATE, err, "cannot be created", scratch);
-        return error_hint(err, ST_CANTCREATE, "set TMPDIR to a folder with room for it");
-    }
+    TRY(scratch_folder("checkpoint", scratch, sizeof scratch, err));
     scratch_owner = getpid();
     atexit(remove_scratch);
     return ST_OK;

@@ -41,6 +41,9 @@ def check_writing(store):
         delta = export("late", "--delta-from", MODELS, "--version", 20)
         assert delta["id"] == ask("export", "late", "-o", "local", "--delta-from", "local", "--version", 20)["id"]
         assert export("late", "--delta-from", f"{MODELS}/20")["rows"] == 0
+        again = export("late", "--delta-from", MODELS, "--version", 40)  # its base is 10, since 20 and 32 are deltas
+        assert again["rows"] == delta["rows"] > 0
+        store.remove(f"{MODELS}/40")
         refused(64, "must be at the address", "export", "late", "-o", MODELS, "--delta-from", "local/10")
         refused(64, "-o must be that address", "export", "late", "-o", "local", "--delta-from", MODELS)
 

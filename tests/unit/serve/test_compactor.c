@@ -14,6 +14,7 @@
 #include "serve/export/state_lists.h"
 #include "serve/infer/lookup.h"
 #include "serve/publish/compactor.h"
+#include "serve/versions/destination.h"
 #include "tests/lib/tmpdir.h"
 
 enum { KEYS = 2000, DIM = 8 };
@@ -25,6 +26,7 @@ static const struct counter_cfg *const counters[] = {&counter};
 
 struct fixture {
     struct tmpdir dir;
+    struct destination destination;
     struct compactor compactor;
     uint64_t keys[KEYS]; /* in the order of their mixed hash */
     float value[KEYS];   /* of all weights of the row; 0: it has none */
@@ -42,7 +44,8 @@ static int setup(void **state)
     struct fixture *f = *state = mem_zeroed(1, sizeof *f);
     assert_non_null(f);
     tmpdir_create(&f->dir);
-    assert_int_equal(version_folder_open(f->dir.path, &f->compactor.folder, NULL), ST_OK);
+    assert_int_equal(destination_claim(&f->destination, f->dir.path, NULL, NULL), ST_OK);
+    f->compactor.folder = &f->destination.folder;
     f->compactor.shape = (struct row_shape){2, names, dims, SECTION_F32, 1, counters};
     for (size_t i = 0; i < KEYS; i++) f->keys[i] = i;
     qsort(f->keys, KEYS, sizeof *f->keys, by_mixed_hash);
@@ -53,7 +56,7 @@ static int teardown(void **state)
 {
     struct fixture *f = *state;
     compactor_clear(&f->compactor);
-    version_folder_close(f->compactor.folder);
+    destination_close(&f->destination);
     tmpdir_remove(&f->dir);
     mem_free(f);
     return 0;

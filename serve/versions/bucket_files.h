@@ -6,17 +6,18 @@
  * versions, and the next fetch uses the files that have arrived.
  *
  * One process holds the folder, and one of its threads at a time calls these functions. */
-#ifndef MTPS_SERVE_BUCKET_BUCKET_FILES_H
-#define MTPS_SERVE_BUCKET_BUCKET_FILES_H
+#ifndef MTPS_SERVE_VERSIONS_BUCKET_FILES_H
+#define MTPS_SERVE_VERSIONS_BUCKET_FILES_H
 
 #include "common/base/containers/sets.h"
-#include "serve/bucket/bucket_index.h"
+#include "serve/versions/bucket_index.h"
+#include "serve/versions/version_folder.h"
 
 /* The file by which such a folder is known and locked. */
 #define BUCKET_FILES_MARK ".fetched"
 
 struct bucket_files {
-    char dir[PATH_MAX];
+    struct version_folder folder;
     unsigned mode;          /* its permissions */
     int lock;               /* a descriptor, or -1 */
     struct key_set damaged; /* hashes of objects that are not worth another download */
@@ -35,12 +36,6 @@ enum status bucket_files_restore(struct bucket_files *f, struct error *err) MUST
  * version, since readers would take that base instead. */
 enum status bucket_files_fetch(struct bucket_files *f, const struct bucket_version *v,
                                bool is_alone, struct error *err) MUST_USE;
-
-/* Removes the versions for which is_wanted() is false, unless they are the bases of others, and
- * then the parts that no version names. */
-typedef bool bucket_files_filter(void *arg, uint64_t version);
-enum status bucket_files_keep(struct bucket_files *f, bucket_files_filter *is_wanted,
-                              void *arg, struct error *err) MUST_USE;
 
 /* Rewrites an error about a local copy so that it names the original. Gives st back. */
 enum status bucket_name_original(struct error *err, enum status st, const char *copy,

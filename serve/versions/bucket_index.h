@@ -10,8 +10,8 @@
  * starts, and the random R tells simultaneous ones apart. The first version of a generation hides
  * all versions of earlier generations from that number on. So whatever a replaced job still
  * writes, it neither overwrites nor outranks the work of its successor. */
-#ifndef MTPS_SERVE_BUCKET_BUCKET_INDEX_H
-#define MTPS_SERVE_BUCKET_BUCKET_INDEX_H
+#ifndef MTPS_SERVE_VERSIONS_BUCKET_INDEX_H
+#define MTPS_SERVE_VERSIONS_BUCKET_INDEX_H
 
 #include <limits.h>
 

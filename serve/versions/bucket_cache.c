@@ -1,4 +1,4 @@
-#include "serve/bucket/bucket_cache.h"
+#include "serve/versions/bucket_cache.h"
 
 #include "common/base/os/file.h"
 #include "serve/infer/bundle.h"
@@ -48,7 +48,7 @@ static enum status update_warm_up(struct bucket_cache *c, const struct bucket_in
     char path[PATH_MAX], address[PATH_MAX];
     const struct remote_entry *rows =
         x->is_one_version ? NULL : bucket_index_object(x, BUNDLE_WARM_UP);
-    TRY(bucket_join(path, c->files.dir, BUNDLE_WARM_UP, err));
+    TRY(bucket_join(path, c->files.folder.dir, BUNDLE_WARM_UP, err));
     TRY(bucket_join(address, c->address, BUNDLE_WARM_UP, err));
     if (!rows || !x->n_versions) {
         c->warm_up = 0;
@@ -99,8 +99,8 @@ static enum status take_next_version(struct round *r, bool *is_usable, struct er
     const struct bucket_version *v = &r->index->versions[r->n_tried++];
     enum status st = bucket_files_fetch(files, v, r->index->is_one_version, &why);
     if (st == ST_OK) {
-        if (bundle_newest_version(files->dir) > v->number)
-            TRY(bucket_files_keep(files, is_not_in_the_way, r, err));
+        if (bundle_newest_version(files->folder.dir) > v->number)
+            TRY(version_folder_keep(&files->folder, is_not_in_the_way, r, err));
         *is_usable = !reader->can_use || reader->can_use(reader->arg, v->number);
         return ST_OK;
     }
@@ -129,7 +129,7 @@ static enum status run_round(struct round *r, struct error *err)
         if (r->is_outdated) return ST_OK;
         n_usable += is_usable;
     }
-    TRY(bucket_files_keep(&c->files, is_wanted, r, err));
+    TRY(version_folder_keep(&c->files.folder, is_wanted, r, err));
     c->state = r->index->state;
     return ST_OK;
 }
@@ -148,4 +148,15 @@ enum status bucket_cache_update(struct bucket_cache *c,
     error_set(err, ST_IO, "%s: versions are removed faster than they can be fetched",
               c->address);
     return error_hint(err, ST_IO, "raise publish.keep in the job that publishes them");
+}
+
+enum status bucket_copy(const char *address, const char *dir, struct error *err)
+{
+    struct bucket_cache cache;
+    enum status st = bucket_cache_open(&cache, address, dir, err);
+    if (st == ST_OK)
+        st = bucket_cache_update(&cache, &(struct bucket_reader){.n_versions = 1}, err);
+    if (st == ST_OK && !cache.newest) st = bucket_has_no_version(address, err);
+    bucket_cache_close(&cache);
+    return st;
 }

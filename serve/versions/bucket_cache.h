@@ -3,10 +3,10 @@
  * store fails, the folder stays as it is.
  *
  * One thread at a time uses a cache. Its patience (common/remote/remote.h) applies. */
-#ifndef MTPS_SERVE_BUCKET_BUCKET_CACHE_H
-#define MTPS_SERVE_BUCKET_BUCKET_CACHE_H
+#ifndef MTPS_SERVE_VERSIONS_BUCKET_CACHE_H
+#define MTPS_SERVE_VERSIONS_BUCKET_CACHE_H
 
-#include "serve/bucket/bucket_files.h"
+#include "serve/versions/bucket_files.h"
 
 struct bucket_cache {
     const char *address; /* borrowed */
@@ -28,7 +28,7 @@ struct bucket_reader {
     /* The version has arrived. If this gives false, an older one is fetched in its place. */
     bool (*can_use)(void *arg, uint64_t version);
     /* True keeps a version that would be removed. */
-    bucket_files_filter *is_in_use;
+    version_filter *is_in_use;
     /* The version is damaged or incomplete in the store, so an older one is fetched. Without this
      * function, the update fails instead. */
     void (*refuse)(void *arg, uint64_t version, const struct error *why);
@@ -42,6 +42,10 @@ enum status bucket_cache_update(struct bucket_cache *c,
                                 struct error *err) MUST_USE;
 /* Makes the next update try everything again, including damaged objects. */
 void bucket_cache_forget(struct bucket_cache *c);
+
+/* For a command that opens a bundle once: fills an empty folder so that its newest version is the one
+ * that the address names, or the newest there. */
+enum status bucket_copy(const char *address, const char *dir, struct error *err) MUST_USE;
 
 /* ST_NOINPUT with the message for an address without versions. */
 enum status bucket_has_no_version(const char *address, struct error *err);

@@ -1,4 +1,4 @@
-#include "serve/bucket/bucket_index.h"
+#include "serve/versions/bucket_index.h"
 
 #include <inttypes.h>
 #include <stdio.h>

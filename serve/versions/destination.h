@@ -1,0 +1,96 @@
+/* Where an export or a running job puts its versions: a folder, or an address in an object store.
+ *
+ * In both cases the writer fills a temporary subfolder of `folder`, and calls destination_commit().
+ * For an address, `folder` is a local copy, and a version is uploaded before it gets its number
+ * there. A job's newest local version is therefore always the one that the store serves, and a store
+ * that fails is handled like a full disk: the next version makes up for it.
+ *
+ * One thread at a time calls these functions. An open destination must not be moved. */
+#ifndef MTPS_SERVE_VERSIONS_DESTINATION_H
+#define MTPS_SERVE_VERSIONS_DESTINATION_H
+
+#include "common/base/background.h"
+#include "serve/versions/bucket_cache.h"
+
+/* After the store has failed, a thread waits for it to answer again. Until then uploads fail at once,
+ * since each could otherwise stop training for as long as a silent store takes to time out. */
+struct store_outage {
+    struct background thread; /* runs during an outage, and until its end is noticed */
+    atomic_bool is_over, stop;
+    struct error why;
+};
+
+/* Callers may read the first two members. */
+struct destination {
+    struct version_folder folder;
+    char address[PATH_MAX]; /* without a final slash; empty for a folder */
+
+    struct lock *lock;           /* of a job's folder */
+    struct known_versions known; /* in it */
+    bool is_temporary;           /* the folder is an export's copy of the address */
+    struct bucket_cache cache;   /* fetches into the folder */
+    struct bucket_index index;   /* from the start, or from just before the last upload */
+    uint64_t generation;         /* of a job; 0 for an export */
+    char target[PATH_MAX];       /* the address, or the folder of the generation there */
+    uint64_t uploaded;           /* the number of the last upload */
+    struct store_outage outage;
+};
+
+/* For an export. A folder is not created yet, and the copy of an address lies in $TMPDIR. Close *d
+ * also after a failure. */
+enum status destination_open(struct destination *d, const char *place,
+                             struct error *err) MUST_USE;
+/* For a job, which holds its folder alone; ST_BUSY if another job does. At an address it begins a
+ * generation, which ends the publishing of any earlier job. `copy` is then the local folder, and is
+ * left with only the version that the store serves. Close *d also after a failure. */
+enum status destination_claim(struct destination *d, const char *place, const char *copy,
+                              struct error *err) MUST_USE;
+/* Creates a job's folder again if somebody has removed it. ST_BUSY if another job took it. */
+enum status destination_restore(struct destination *d, struct error *err) MUST_USE;
+void destination_close(struct destination *d);
+
+/* ---- the versions that are there, whoever wrote them ---- */
+
+/* The highest number, or 0. In a job, any thread may ask. */
+uint64_t destination_newest(const struct destination *d);
+/* ST_CANTCREATE if there is a version with this number. */
+enum status destination_check_free(const struct destination *d, uint64_t version,
+                                   struct error *err) MUST_USE;
+/* Lists the versions, but leaves out those that an address shows to be no exported bundles. */
+enum status destination_list_exports(const struct destination *d,
+                                     struct version_numbers *out,
+                                     struct error *err) MUST_USE;
+/* Makes sure that `folder` has this version, if the destination has it. ST_DATA or ST_NOINPUT if it
+ * is damaged or incomplete at the address. */
+enum status destination_fetch(struct destination *d, uint64_t version,
+                              struct error *err) MUST_USE;
+/* The same for a file beside the versions. */
+enum status destination_fetch_file(const struct destination *d, const char *name,
+                                   struct error *err) MUST_USE;
+
+/* ---- writing ---- */
+
+struct new_version {
+    uint64_t number;
+    const char *temp; /* from version_folder_temp(); it has the version's files */
+    const struct part_ids *parts; /* that it names, or NULL */
+    const char *beside;           /* a file beside the versions that it needs, or NULL */
+    bool is_tried_again;          /* by the caller if it fails, so it is given up early */
+};
+/* Makes the version appear, whole or not at all. After a failure at an address, it may exist there
+ * all the same. ST_CANTCREATE if its number is taken, and ST_BUSY if a later job has taken the
+ * address over. err must not be NULL. */
+enum status destination_commit(struct destination *d, const struct new_version *v,
+                               struct error *err) MUST_USE;
+
+/* A job removes all but the newest `keep` published versions after each commit. Then it removes the
+ * parts that neither a version nor in_use names; in_use may be NULL. Exported versions stay. At
+ * any other time pass DESTINATION_KEEP_ALL, which leaves an address alone. */
+#define DESTINATION_KEEP_ALL SIZE_MAX
+enum status destination_trim(struct destination *d, size_t keep,
+                             const struct part_ids *in_use, struct error *err) MUST_USE;
+
+/* Training waits for the store, so work that can be tried again later ends after this time. */
+enum { DESTINATION_PATIENCE_S = 5 };
+
+#endif

@@ -1,0 +1,89 @@
+/* Removes a job's old versions. The local folder is trimmed first, and then tells which parts the
+ * job's generation at an address still needs. */
+#include <string.h>
+
+#include "common/base/os/file.h"
+#include "serve/versions/destination.h"
+
+/* The published versions from before the upload that stay. */
+struct kept_versions {
+    struct key_set numbers, generations;
+};
+
+static bool is_in_local_folder(const struct destination *d, const char *object)
+{
+    char path[PATH_MAX];
+    const char *name = strchr(object, '/') + 1;
+    return bucket_join(path, d->folder.dir, name, NULL) != ST_OK || file_exists(path);
+}
+
+/* The local folder vouches for the parts of this generation, so a version that it lacks must go.
+ * That is one whose upload has succeeded after it was given up. */
+static bool list_kept(const struct destination *d, size_t keep, struct kept_versions *out)
+{
+    for (size_t i = 0; i < d->index.n_versions && out->numbers.n + 1 < keep; i++) {
+        const struct bucket_version *v = &d->index.versions[i];
+        if (!v->generation || v->number >= d->uploaded) continue;
+        const char *object = v->file + strlen(d->address) + 1;
+        if (v->generation == d->generation && !is_in_local_folder(d, object)) continue;
+        if (key_set_add(&out->numbers, v->number) == SET_NONE ||
+            key_set_add(&out->generations, v->generation) == SET_NONE)
+            return false;
+    }
+    return true;
+}
+
+/* Versions never share parts across generations, so those of an earlier one go with its last
+ * version. */
+static bool is_needed(const struct destination *d, const struct kept_versions *kept,
+                      const char *object, struct bucket_name name)
+{
+    bool is_own = name.generation == d->generation;
+    if (!name.generation) return true;
+    if (is_own && name.version == d->uploaded) return true;
+    if (name.version)
+        return key_set_find(&kept->numbers, name.version) != SET_NONE &&
+               bucket_index_version(&d->index, name.version)->generation ==
+                   name.generation;
+    if (is_own) return !name.part || is_in_local_folder(d, object);
+    return key_set_find(&kept->generations, name.generation) != SET_NONE;
+}
+
+static enum status remove_objects(const struct destination *d,
+                                  const struct kept_versions *kept, bool model_files,
+                                  struct error *err)
+{
+    char address[PATH_MAX];
+    for (size_t i = 0; i < d->index.objects.n; i++) {
+        const char *object = d->index.objects.v[i].name;
+        const struct bucket_name name = bucket_name_parse(object);
+        if (name.is_model != model_files || is_needed(d, kept, object, name)) continue;
+        TRY(bucket_join(address, d->address, object, err));
+        TRY(remote_remove(address, err));
+    }
+    return ST_OK;
+}
+
+/* The model files go first, so that every version that is listed has all its parts. */
+static enum status trim_address(const struct destination *d, size_t keep,
+                                struct error *err)
+{
+    struct kept_versions kept = {0};
+    struct remote_patience before =
+        remote_set_patience((struct remote_patience){.seconds = DESTINATION_PATIENCE_S});
+    enum status st = list_kept(d, keep, &kept) ? ST_OK : mem_error(err, d->address, keep);
+    if (st == ST_OK) st = remove_objects(d, &kept, true, err);
+    if (st == ST_OK) st = remove_objects(d, &kept, false, err);
+    remote_set_patience(before);
+    key_set_close(&kept.numbers);
+    key_set_close(&kept.generations);
+    return st;
+}
+
+enum status destination_trim(struct destination *d, size_t keep,
+                             const struct part_ids *in_use, struct error *err)
+{
+    TRY(version_folder_trim(&d->folder, &d->known, keep, in_use, err));
+    if (!*d->address || keep == DESTINATION_KEEP_ALL) return ST_OK;
+    return trim_address(d, keep, err);
+}
