@@ -188,7 +188,7 @@ static enum status open_newest(const char *run_dir, struct ckpt **out, struct er
 
 /* ---- a finished run ---- */
 
-/* A damaged checkpoint cannot be rewritten, and must not keep the others from it. */
+/* A damaged checkpoint cannot be rewritten. It only gets a warning, so that the others still are. */
 static enum status rewrite_one(struct forgetting *f, const struct erasure *e,
                                const char *path, struct error *err)
 {

@@ -245,7 +245,8 @@ static void conclude(struct attempt *a, const struct job_status *s,
     if (a->st == ST_OK) return;
     const char *reason = own && *s->message ? s->message : last_error;
     a->message_printed = *reason || a->st == ST_BUSY;
-    /* Only the job knows what another one has taken: it may be the mirror or the versions. */
+    /* The job's own message comes first, because another job may hold its mirror or its versions, and
+     * not its run directory. */
     if (*reason)
         snprintf(a->message, sizeof a->message, "%s", reason);
     else if (a->st == ST_BUSY)

@@ -209,8 +209,8 @@ static bool locked_by_other_job(struct launch *l, const struct attempt *a)
     return a->st == ST_BUSY && strcmp(a->owner, l->owner) != 0;
 }
 
-/* A number that grows unless the job fails in the same way again. A job that follows a log loses
- * nothing of what its journal has, and may have no new checkpoint for lack of files. */
+/* A measure of progress, which stays the same if the job keeps failing at one place. A followed job may
+ * write no checkpoint for lack of files, so its passes and its long idle attempts count too. */
 static uint64_t progress_of(struct launch *l, const struct attempt *a)
 {
     if (!l->settings->follow.enabled) return a->pretrain_checkpoint + a->checkpoint;

@@ -138,7 +138,8 @@ static struct dataset *data_of(const struct job *j, size_t split)
     return split == SPLIT_VALID ? j->session->valid : j->session->eval;
 }
 
-/* The leader reads what is stored. *missing is then NULL if that is all, and any text if not. */
+/* The leader reads the stored scores. If some are not stored, it sets *missing to a text that the
+ * caller frees. */
 static enum status open_rows(struct weights *w, const struct job *j, char **missing,
                              struct error *err)
 {

@@ -120,16 +120,16 @@ static struct time_track *find_rival(struct log_clock *c, double time)
         nearest = distance;
         found = c->rivals[i = k];
     }
-    /* A long step may as well be another wrong time, so the rival that it leaves is kept. */
+    /* A long step may be another wrong time, so it gets a new track and the old one is kept. */
     if (nearest > reach_of(&found)) i = LOG_CLOCK_RIVALS - 1;
     memmove(c->rivals + 1, c->rivals, i * sizeof *c->rivals);
     c->rivals[0] = found;
     return c->rivals;
 }
 
-/* A jump has lasted when several deliveries have advanced from it for some hours. So the many
- * files of one hour prove nothing, nor does a time that stands still, such as 0. Only a clock that
- * was never confirmed goes back sooner, which makes nothing older. */
+/* Whether a jump in time is real: several deliveries must have advanced from it, over some hours. Many
+ * files of one hour do not prove it, nor does a constant time such as 0. A clock that was never
+ * confirmed may go back without the hours, because going back expires nothing. */
 static bool has_lasted(const struct log_clock *c, const struct time_track *rival)
 {
     double proof = fmin(jump_to(c, rival) / PARTS_OF_JUMP, MOST_PROOF_S);
@@ -198,7 +198,7 @@ static enum time_verdict advance(struct log_clock *c, double time, double most_p
     bool is_usual_step = time > rival->now && time - rival->now <= reach_of(rival);
     if (time > rival->now) step_to(rival, time);
     if (!is_usual_step || !has_lasted(c, rival)) return verdict;
-    /* After a backfill, the way back to the present is no time that has passed. */
+    /* Only time beyond the highest so far counts as passed, so the end of a backfill adds none. */
     double passed = fmax(time - fmax(track.now, c->highest), 0);
     believe(c, *rival, fmin(passed, most_passed + (time - rival->first)));
     c->unbroken = time;

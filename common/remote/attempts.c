@@ -119,7 +119,8 @@ static enum status judge(const struct call *c, struct rclone_reply *reply,
     return remote_explain(c->location, f, cure, err);
 }
 
-/* A refusal stands only after its cure has been tried. With ST_IO the text is only the cause. */
+/* Makes a request. If the store refuses it and there is a cure, such as new keys, each cure is tried
+ * once. With ST_IO, the message has only the cause, and the caller adds the address. */
 static enum status attempt(struct call *c, struct rclone_reply *reply, struct error *err)
 {
     for (;; totals.retries++) {

@@ -325,7 +325,8 @@ static enum status compute_checksum(const struct place *p,
     if (now.bytes != version->bytes || now.modified != version->modified)
         return changed(address, err);
     *out = now.tag;
-    /* Without a tag, a file may be replaced unseen until its second is over. */
+    /* Without a tag, a change within the same second would go unnoticed, so the checksum of a new file
+     * is not cached. */
     if (!version->tag && fabs(clock_unix_seconds() - (double)now.modified) < 2)
         return ST_OK;
     pthread_mutex_lock(&computed.lock);

@@ -259,7 +259,8 @@ bool history_undoes(const struct history *h, struct journal_position at)
     return false;
 }
 
-/* Every erasure before a checkpoint's last pass is in it. Of later ones, it names the newest. */
+/* A checkpoint includes all erasures before its last pass. If it includes later ones too, its state
+ * names the newest of them. */
 enum status history_lacked_erasure(const struct history *h, struct ckpt *c,
                                    const struct journal_record **out, struct error *err)
 {

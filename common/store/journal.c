@@ -233,7 +233,7 @@ static enum status recover(struct journal *j, struct error *err)
     atomic_file_sweep(folder);
     file_path(j->run_dir, 1, r.path);
     TRY(read_files(j->run_dir, &r, err));
-    /* A later file appears with its snapshot, which so cannot have been cut short. */
+    /* Every file but the first is created atomically with a snapshot, so an empty one is damaged. */
     if (r.next > 1 && !r.bytes) return damaged(&r, NULL, err);
     memcpy(j->path, r.path, sizeof j->path);
     j->bytes = r.bytes;

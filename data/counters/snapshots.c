@@ -368,7 +368,8 @@ struct erasing {
     struct key_set keys; /* of the erased groups, if the counter has one `of` */
 };
 
-/* The state of such a group does not have its part. */
+/* With a single `of`, a state does not store the value of its group. So the groups to erase are found
+ * by their keys. */
 static enum status list_keys(struct erasing *g, struct error *err)
 {
     uint64_t seed = counter_key_begin(g->cfg->name);

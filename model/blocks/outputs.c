@@ -36,8 +36,8 @@ static void give_base(struct builder *b, size_t task)
         b->blocks[block->index]->base_task = task;
 }
 
-/* Another task's block is a term of a logit only under its full name. An entry's name in
- * model.output would otherwise give one task's head to every task that has none. */
+/* A task may use another task's block as its output only under the full name, NAME/TASK. With NAME
+ * alone, a task that lacks its own copy would silently get that of another. */
 static enum status check_owner(const struct builder *b, const char *what, size_t task,
                                const struct block *block)
 {

@@ -21,8 +21,8 @@ static enum status plan_blocks(struct plan *p, const bool *only)
     return ST_OK;
 }
 
-/* A mix turns its gate into weights in place, which only a linear layer that nobody else reads can
- * bear. Any other gate is copied. */
+/* A mix overwrites its gate's output with the weights. That is safe only for a linear layer without
+ * other readers, so any other gate is copied. */
 static void separate_gates(struct plan *p)
 {
     for (size_t i = 0; i < p->n_nodes && p->status == ST_OK; i++) {

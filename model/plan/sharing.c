@@ -75,7 +75,7 @@ static void find_readers(const struct plan *p, struct plan_piece piece, struct r
         }
 }
 
-/* A value that a shared node reads is not the last thing that the tasks share. */
+/* A fork belongs where the tasks part. If a shared node reads the value too, they part later. */
 static bool needs_fork(const struct readers *r)
 {
     bool one_stack_each = r->n_stacks == r->n && r->n_tasks == r->n;

@@ -12,7 +12,8 @@ static const char WHAT[] = "a lane's buffers";
 /* A thread's rows of a round. Fewer cost more barriers and more passes over the gradients of
  * the weights; more cost only memory. */
 enum { THREAD_ROWS = 2 * SUMS_ROUND };
-/* Every chunk reads more weights than these from beyond the second-level cache, so it is long. */
+/* A model with more weights than this does not fit into the second-level cache. It gets long chunks, so
+ * that the weights are fetched less often. */
 enum { CACHED_WEIGHTS = 128 * 1024, LONG_CHUNK = 2 * NET_CHUNK };
 
 /* Surgery compares the gradients of a whole lane, so it has one round. */

@@ -108,7 +108,8 @@ static void point_at_rows(struct embeddings *e, const struct lookup_request *r,
 
 enum { NEAR_ROWS = 512 }; /* tables up to this size stay in caches */
 
-/* The row is not there, and is none that was made when the model was opened. */
+/* Whether the key's embedding row must be made now, because the table lacks it. The row of a missing
+ * value was made when the model was opened. */
 static bool is_born(const struct mtps_model *m, const struct lookup_request *r, size_t j)
 {
     return r->place[j] == SIZE_MAX && r->keys[j] != m->tables.missing_key;

@@ -26,7 +26,8 @@ struct remembered_value {
     double prior_value, prior_time;
 };
 
-/* The key of the prior is that of no group, but a chosen id could collide with it. */
+/* The prior is stored under a key like a group's. An id whose key collides with it must not get that
+ * state. */
 static bool is_group(const struct loaded_counter *c, uint64_t key)
 {
     return key && !(counter_learns_prior(c->cfg) && key == counter_prior_key(c->cfg));
@@ -59,7 +60,7 @@ void row_history_narrow(struct row_history *h, struct valid_times span)
     if (span.until < h->span.until) h->span.until = span.until;
 }
 
-/* A list without times is asked after all events, whatever the time of the row is. */
+/* A list without times always includes all events, so it is read at a fixed time after them. */
 static double asked_time(const struct row_history *h, const struct loaded_counter *c)
 {
     return c->clock == SIZE_MAX ? COUNTER_UNTIMED + 1 : h->times[c->clock];

@@ -283,7 +283,8 @@ static void judge_round(const struct settings *s, struct round *r)
         if (matches || !counts) continue;
         snprintf(r->why, sizeof r->why, "%stask %s %s", r->contest.change, name, why);
     }
-    /* A job that has replaced all its tasks could never show more. */
+    /* A job that has replaced all its tasks is exempt, because it can never be compared with its own
+     * version. */
     if (needs_proof && !has_evidence && (shares_task || r->contest.is_other_job))
         snprintf(r->why, sizeof r->why, "the two models have no labelled task in common");
     r->outcome.matches = !*r->why;

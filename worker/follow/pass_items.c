@@ -86,7 +86,8 @@ static bool is_old(void *least_step, const struct catalogue *c, size_t place)
     return catalogue_step(c, place) < *(const uint64_t *)least_step;
 }
 
-/* An item of the log leaves when its embedding row would, had it not been a negative. */
+/* With `catalogue: log`, an item is removed once it has had no row for its table's evict.unseen. Being
+ * drawn as a negative does not keep it. */
 static enum status remove_old_items(struct follow_run *f, struct error *err)
 {
     struct session *s = f->spec->session;

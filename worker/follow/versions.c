@@ -27,7 +27,8 @@ enum version_decision version_decide(struct version_facts facts)
     /* The journal's decisions hold, but were not made about another job's version. */
     if (facts.is_recorded && !facts.serves_other_job) return VERSION_RECORDED;
     if (facts.is_past) return VERSION_NONE;
-    /* A rollback is the rescue. Its model is older by design, and need only be sound. */
+    /* After a rollback the model is older on purpose, so it need not match the served version. It must
+     * only be sound. */
     if (facts.serves_dropped_passes && !facts.serves_other_job)
         return facts.is_sound ? VERSION_NEW : if_poor;
     if (facts.loses && if_poor == VERSION_HELD) return VERSION_HELD;
@@ -247,7 +248,7 @@ static enum status offer_version(struct follow_run *f,
         .is_past = replayed != NULL,
         .is_fit = review->fit,
         .is_sound = review->sound,
-        /* The guard reports a model that it holds back for nothing else. */
+        /* If the model is only unfit, the guard has reported that already. */
         .loses = contest.is_open && (review->fit || *contest.change),
         .serves_other_job = contest.is_other_job,
         .serves_dropped_passes = has_learnt_dropped_passes(f)};

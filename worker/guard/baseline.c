@@ -8,7 +8,8 @@
 #include "common/base/containers/array.h"
 
 enum { PERIOD_BITS = 64 };
-/* A model is of no use until it has learnt a new catalogue, so that must not wait long. */
+/* A change of all items is accepted after so few periods, because the model is useless until it has
+ * learnt the new ones. */
 enum { TURNOVER_PATIENCE = 2 };
 
 /* The history of one measurement. */

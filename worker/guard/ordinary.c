@@ -125,7 +125,8 @@ static struct unknown_ids explain_new_ids(struct guard *g, const struct pass_fil
     return found;
 }
 
-/* Random items also make the earlier favourites fade, but they leave none in their place. */
+/* Whether other items have become popular. Random ids make the old favourites fade too, but then no new
+ * favourites appear. */
 static bool has_demand_moved(const struct guard *g, const struct readings *all)
 {
     const struct demand *now = profile_demand(g->profile);
@@ -139,7 +140,8 @@ struct text_list guard_explain_readings(struct guard *g, const struct pass_files
 {
     for (size_t i = 0; i < all->n; i++) all->v[i].gap = gap;
     const struct unknown_ids ids = explain_new_ids(g, files, all);
-    /* An excuse ends the model's usual level, which a pass with faulty ids must not do. */
+    /* Explaining a reading resets the usual level of the model's measures, so that is not done if some
+     * new ids are unexplained. */
     bool has_moved_on = ids.n ? ids.n_explained == ids.n : has_demand_moved(g, all);
     for (struct reading *r = all->v; r < all->v + all->n; r++)
         if (rule_needs_model(r->rule)) r->is_explained = gap >= LONG_GAP || has_moved_on;

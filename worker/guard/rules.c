@@ -12,8 +12,8 @@
  * they are few and their damage is the hardest to see. */
 static const double LABEL_CHANCE = 1e-3, OTHER_CHANCE = 1e-5;
 
-/* Sound passes cannot show how far a level drifts while passes are set aside. If its allowance
- * grew for longer than so many periods, any damage would pass in the end. */
+/* The allowance for drift grows while passes are set aside, but for at most so many periods. Otherwise
+ * any damage would be accepted in the end. */
 enum { MOST_DRIFT = 8 };
 
 /* The fewest points that are left of a history when its rise is taken off. */
@@ -157,8 +157,8 @@ static struct finding check_level(const struct reading *r, const struct series *
 {
     const struct finding holds = {0};
     if (!may_be_broken(r, history)) return holds;
-    /* No drift leads to equal labels. The correlation drifts because the model learns, which it
-     * does not from passes that are set aside. */
+    /* Two cases get no allowance for drift. Labels never drift until all are equal. And the measures of
+     * the model drift only while it learns, which it does not while passes are set aside. */
     bool is_of_model = rule_needs_model(r->rule);
     uint32_t most = r->all_equal || is_of_model ? 1 : MOST_DRIFT;
     uint32_t last = history->points[history->n - 1].turn;

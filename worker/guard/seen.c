@@ -70,7 +70,8 @@ static void find_own_rows(struct seen_rows *s, float rate)
     }
 }
 
-/* Rows that repeat within a pass by chance are twice as likely to be in another one like it. */
+/* Raises the chance that a row is also in another pass. If the share `copied` repeats within one pass
+ * by chance, about twice that share is in another pass of the same size. */
 static double add_chance(double chance, double copied)
 {
     return 1 - (1 - chance) * (1 - copied) * (1 - copied);

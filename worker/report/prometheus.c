@@ -132,7 +132,8 @@ static void take_notices(struct prometheus *p)
         double last = count.total ? count.last : value_of(p, PROM_NOTICE_TIME, name);
         prometheus_set(p, PROM_NOTICES, name, value_of(p, PROM_NOTICES, name) + news);
         prometheus_set(p, PROM_NOTICE_TIME, name, last);
-        /* A job from cron goes on with a wait if that is the first of its kind since the start. */
+        /* A job that cron restarts keeps the start time of a wait, if this is its first wait of that
+         * kind. */
         bool goes_on = count.since > 0 && count.total == 1 && p->earlier_since[kind] > 0;
         prometheus_set(p, PROM_WAITING_SINCE, name,
                        goes_on ? p->earlier_since[kind] : count.since);

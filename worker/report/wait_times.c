@@ -46,9 +46,9 @@ struct wait_diagnosis wait_times_diagnose(const struct stage_times *workers,
     }
     for (size_t i = 0; i < n_servers; i++)
         if (servers[i].busy_s > servers[busiest].busy_s) busiest = i;
-    /* The slowest worker sets the pace. What the others wait beyond its wait is due to
-     * it. Its own wait is due to the busiest server as far as that was busy, and
-     * otherwise to the network. The largest part wins, if it exceeds MIN_SHARE of the
+    /* Divides the waiting time among its causes. The slowest worker is to blame for the time that the
+     * others wait longer than it does. Its own wait goes to the busiest server, up to that server's
+     * busy time, and the rest to the network. The largest part wins, if it exceeds MIN_SHARE of the
      * time. */
     due[WAIT_NOTHING] = MIN_SHARE * all;
     due[WAIT_READING] = workers[slowest].read;

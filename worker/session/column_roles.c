@@ -15,9 +15,9 @@
 
 #define WHAT "the checks of the columns"
 
-/* How often an item's rows may differ in a column that it decides, relative to other rows. The
- * kind of a user's previous item is often that of the next, and is no leak. A column that ranking
- * misses may well change now and then. */
+/* A column depends on the item if two rows of one item differ in it at most this often, relative to
+ * other pairs of rows. The limit for a leak is strict, because a user's previous item often resembles
+ * the next. That for a property of the item is loose, because properties change now and then. */
 static const double LEAK_SHARE = 0.05, PROPERTY_SHARE = 0.2;
 
 enum role { ROLE_USER_SIDE, ROLE_ITEM, ROLE_RANKING };

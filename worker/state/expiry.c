@@ -26,7 +26,8 @@ bool timeline_read(struct timeline *t, const void *bytes, size_t n)
     return fits;
 }
 
-/* Without a mark, its steps count as trained at the next one, which only delays eviction. */
+/* Removes marks, and more of them the older they are. The steps of a removed mark get the time of the
+ * next one, which only delays eviction. */
 static void thin_out(struct timeline *t)
 {
     double now = t->marks[t->n - 1].time;

@@ -71,7 +71,7 @@ static enum status upload(struct haul *h, struct error *err)
     return ST_OK;
 }
 
-/* Keys that may not delete must not keep a checkpoint from being stored. */
+/* The upload runs even if deleting old objects fails, since the access keys may not allow deleting. */
 static void *run(void *haul)
 {
     struct haul *h = haul;

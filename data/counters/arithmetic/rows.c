@@ -122,7 +122,8 @@ struct counter_row counter_record_row_of(struct counter_family family, size_t i,
         }
         id += stored[k].id_length;
     }
-    /* The zeros after the ids are fewer than the bytes of a fingerprint. */
+    /* The padding after the ids is shorter than a fingerprint, so this much room means that there is
+     * one. */
     if ((size_t)(end - id) >= sizeof row.fingerprint)
         memcpy(&row.fingerprint, end - sizeof row.fingerprint, sizeof row.fingerprint);
     return row;

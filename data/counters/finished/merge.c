@@ -138,8 +138,8 @@ static size_t era_of_event(const struct counter_merge *m, const struct merged_gr
 typedef enum status record_visitor(struct counter_merge *m, const struct counter_row *row,
                                    uint64_t tag, struct error *err);
 
-/* A row that comes before all that count is not held back from them, and only an earlier run can
- * have counted it. */
+/* Whether `where` has left the row out, and it is older than all selected rows. Only an earlier run can
+ * have counted such a row, and that count stays. */
 static bool is_ignored(const struct counter_merge *m, const struct counter_record *r)
 {
     return r->tag == COUNTER_WITHHELD &&

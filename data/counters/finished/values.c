@@ -128,7 +128,7 @@ enum status counter_values_send(struct counter_values *v, struct record_exchange
     size_t size = fixed;
     for (size_t i = 0; i < f->family.n; i++) {
         if (f->family.counters[i]->kind != COUNTER_LIST) continue;
-        /* All that the members have been sent belongs to other groups then. */
+        /* A new group begins, so none of its ids has been sent to any member yet. */
         if (!values[i].is_continued)
             for (size_t m = 0; m < v->n_members; m++)
                 shared_with(v, f->first + i, m)->sent = 0;

@@ -163,7 +163,8 @@ void followed_counts_add_row(const struct counter_cfg *cfg, const struct counter
 {
     size_t at = set->n;
     counter_record_add(family_of(&cfg), row, tag, set);
-    /* Also if it is 0: a job that resumes without its past must have changes of the same size. */
+    /* A fingerprint of 0 is stored too, so that the changes have the same size when a job resumes
+     * without the snapshots of its hot start. */
     counter_record_add_fingerprint(set, at, row->fingerprint);
 }
 

@@ -11,7 +11,8 @@
 #include "data/counters/followed/parts.h"
 #include "data/counters/snapshots.h"
 
-/* More of a delivery's rows than this are not late, but read again. */
+/* If a snapshot has folded a larger share of a delivery's rows, the log is being read again. Fewer are
+ * taken to be late rows. */
 static const double LATE_SHARE = 0.01;
 
 static const struct counter_record *record_at(struct text set, size_t at)

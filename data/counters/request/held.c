@@ -13,7 +13,8 @@ struct unmatched {
     bool has_next;
 };
 
-/* Seconds and sessions are the same however many rows a moment has, so they need no number. */
+/* The number of events of the latest moment that the state has folded already. It is 0 unless the
+ * counter counts rows, because a repeated row changes neither seconds nor sessions. */
 static double n_folded_last(const struct counter_cfg *cfg, struct text state)
 {
     const struct counter_head *head = counter_layout_of(cfg, state).head;
@@ -48,9 +49,9 @@ static double last_known(const struct counter_holding *h)
     return n ? fmax(l.head->last, l.pending[n - 1].known) : l.head->last;
 }
 
-/* A finished log ends while its last rows still wait for their late events. Such an event is new
- * if the state ends before both times at which it could have its row: that of the event, and that
- * of the event's absence. An absence cannot be taken out of a state, and no row may count twice. */
+/* Whether the state lacks a late event, as it may for the last rows of a finished log. The state counts
+ * a row when its event happens, or when the wait for it ends. The event is new only if the state ends
+ * before both times, because no row may count twice. */
 static bool is_new_late_event(const struct counter_holding *h,
                               const struct counter_event *event)
 {

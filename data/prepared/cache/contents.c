@@ -71,7 +71,8 @@ void contents_remember(const struct contents_key *key, const struct source_guard
     if (!source_sample(key->path, &m.sample) ||
         source_guard_check(before, key->path, NULL) != ST_OK)
         return;
-    /* Without a time the memo says that the file was read, and it is hashed once more. */
+    /* A file that has just changed may change again within the same second. So its time is not stored,
+     * and the next run hashes it again. */
     int64_t modified = before->modified_ns / 1000000000;
     if (llabs((long long)clock_unix_seconds() - modified) > SETTLED_S)
         m.times[m.n_times++] = modified;

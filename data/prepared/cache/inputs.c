@@ -187,8 +187,8 @@ static void pack_files(const struct dataset_spec *spec, const char *const *paths
         uint64_t sample = 0;
         bool regular =
             strcmp(paths[i], "-") != 0 && source_guard_of_file(paths[i], &guard);
-        /* The other workers compare their copies with a sample. One pass goes without: it
-         * must start at once, however many files there are. */
+        /* The other workers check their copies of the file against a sample. data.one_pass skips this,
+         * because it must start at once, however many files there are. */
         bool wants_sample = regular && team_size(spec->team) > 1 && !spec->one_pass;
         if (wants_sample && i + SOURCE_FILES_AHEAD < n)
             source_expect(paths[i + SOURCE_FILES_AHEAD], 0, 0);
@@ -282,8 +282,8 @@ static enum status make_list(const struct dataset_spec *spec, struct buffer *out
 
 /* ---- every worker ---- */
 
-/* It names the segments, but is no part of the digest, so that a run which an earlier release has
- * begun with unaligned lists can be resumed. */
+/* The alignment of lists goes into the names of segments, but not into the digest. So a run that an
+ * earlier release began with unaligned lists can be resumed. */
 static void hash_alignment(struct source_hash *h, const struct data_cfg *data)
 {
     for (size_t i = 0; i < data->n_counters; i++) {

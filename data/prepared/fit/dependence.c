@@ -10,7 +10,8 @@
 enum {
     LEAST_EVIDENCE = 50, /* pairs that differ */
     MOST_STEPS = 64,     /* in the search for a partner or a control */
-    /* An item tells something about a column if its partners are so many times as often the nearer. */
+    /* A column depends on the item if the partner is nearer than the control so many times as often as
+     * the reverse. */
     TELLING_RATIO = 3
 };
 static const double USER_SHARE = 0.1;

@@ -130,7 +130,7 @@ static enum status skip_file(struct intake *in, const char *path, enum status st
     struct journal_record *record;
     bool retries = st != ST_DATA && st != ST_USAGE,
          named = strstr(why->text, path) != NULL;
-    /* A store that was away while the job stopped has said nothing of the file. */
+    /* The job was stopped while it waited for a store, which is no fault of the file. */
     if (st == ST_STOPPED) return error_set(err, st, "%s", why->text);
     if (!watch_fail(in->watch, retries)) return ST_OK;
     notice(NOTICE_FILE_SKIPPED, "%s%s%s; the file is left out until %s",
@@ -166,7 +166,8 @@ static enum status skip_renamed(struct intake *in, const struct arrival *a,
     return hand_over_renames(in, err);
 }
 
-/* A file that has been read further must not fall back to what its rename said. */
+/* Drops the queued records of a file's renames once more of it has been read. They have an older
+ * position, to which the journal would otherwise go back. */
 static void forget_renames(struct intake *in, uint64_t id)
 {
     for (size_t i = 0; i < in->n_renames; i++) {

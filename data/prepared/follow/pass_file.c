@@ -93,7 +93,8 @@ static void count_selected(struct parse_report *r, uint64_t selected)
     double accepted = (double)r->summary.rows;
     r->summary.rows = r->bad.n_good = selected;
     r->summary.skipped = r->bad.n_bad;
-    /* Matches are not known by row, so the selected rows get the same share. */
+    /* It is not known which rows matched a side table, so the matches are scaled to the selected
+     * rows. */
     for (size_t j = 0; j < r->schema->settings->data.n_joins; j++)
         if (r->joined[j] && r->joined[j] != JOIN_UNREAD)
             r->joined[j] =

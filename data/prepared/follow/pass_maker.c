@@ -20,7 +20,8 @@
 #include "data/raw/convert/raw_convert.h"
 #include "data/raw/io/source_guard.h"
 
-/* A share as the limit of bad rows must not cost a small file for a single line. */
+/* If data.bad_rows is a share, so many bad rows are allowed in any file. One bad line would otherwise
+ * reject a small file. */
 enum { ALWAYS_TOLERATED = 10 };
 
 struct pass_maker {

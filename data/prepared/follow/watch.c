@@ -452,7 +452,8 @@ static enum status fill_arrival(struct log_watch *w, struct entry *e, struct arr
     struct log_file *f = &out->file, known;
     *f = file_of(e);
     e->pending = e->retries = false;
-    /* The guard finds a reordered copy that has a pass to itself, but not one among other rows. */
+    /* The guard notices a reordered copy of a file only if it fills a pass. If files share passes, such
+     * copies must be recognised here. */
     bool shares_passes = w->cfg->min_rows > 1, is_copy;
     out->status =
         known_files_recognise(&w->known, shares_passes, f, &known, &is_copy, &out->why);

@@ -21,8 +21,8 @@ void earlier_rows_close(struct earlier_rows *e)
     e->repeated = NULL;
 }
 
-/* The catalogue knows only its latest rows. An older one is repeated unless it is later than all of
- * its item's. */
+/* Whether the earlier run has counted this row. The catalogue remembers only its latest rows, so an
+ * older row counts as a repeat unless it is later than all known rows of its item. */
 static bool is_repeated(const struct earlier_rows *e, const struct positive_row *row,
                         uint32_t place)
 {

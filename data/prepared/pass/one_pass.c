@@ -66,8 +66,9 @@ static const struct raw_range *range_of(const struct one_pass *f, const struct s
 
 /* ---- planning ---- */
 
-/* The accepted rows of the next pass. A filter makes that more, but only with shuffling: in the
- * order of the files, its rows may all come together. */
+/* The number of rows to read for the next pass. With a filter and shuffling, more are read to make up
+ * for the dropped ones. Without shuffling that is unsafe, because the selected rows may all lie
+ * together. */
 static uint64_t pass_rows(const struct one_pass *f)
 {
     uint64_t rows =

@@ -209,7 +209,8 @@ static enum status set_moment(struct group_history *g, size_t j, double moment,
     return ST_OK;
 }
 
-/* A row that no source selects comes before those of data.eval, as a validation row does. */
+/* The earlier of two moments. A row that no source selects counts as earlier than data.eval, so that
+ * pair gives the moment of a validation row. */
 static double earlier_moment(double a, double b)
 {
     bool is_seen_before_eval = fmin(a, b) == MOMENT_EVAL && fmax(a, b) == MOMENT_LEFT_OUT;

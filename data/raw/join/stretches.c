@@ -23,8 +23,8 @@ static double long_silence(const struct time_list *times)
     return fmax(LEAST_SILENCE_S, EVENTS_MISSED * seconds / fmax((double)times->n - 1, 1));
 }
 
-/* Clocks that are some minutes ahead must not move the end of a stretch, unless many are. Among few
- * times, a silence shows nothing. */
+/* The end of a stretch. Its last few times are ignored if they lie far after the others, since they
+ * come from clocks that are ahead. A stretch with few times is taken as it is. */
 static double reached_by(const double *sorted, size_t n)
 {
     size_t n_doubted = n < FEW ? 0 : 1 + n / SMALL;

@@ -74,7 +74,8 @@ static enum status unreadable(const struct walk *w, bool is_root, bool by_glob, 
 
 /* ---- tables ---- */
 
-/* Who selects files by a glob may know that the table's rows were only ever appended. */
+/* A table whose log cannot be read is refused. With a glob it only gets a warning, because the user may
+ * know that its rows were only ever appended. */
 static enum status without_log(const struct walk *w, const char *root, const char *why,
                                struct error *err)
 {

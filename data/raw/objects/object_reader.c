@@ -19,8 +19,8 @@ enum {
     WINDOW_GROWTH = 8,        /* times what it has read in order */
     MOST_AWAITED_BYTES = 256 << 20,
     MOST_AWAITED = 1024,
-    /* Spent bytes stay in case they are read again. Ranges share their header and their ends, so
-     * these must outlast the ranges that one pass expects ahead, or each miss stalls a reader. */
+    /* Bytes that have been read are kept for a while, because ranges share the header and their ends.
+     * There must be room for all ranges that one pass fetches ahead, or readers stall. */
     MOST_SPENT_BYTES = 96 << 20,
     MOST_SPENT = 512,
     FORGOTTEN_SECONDS = 120 /* after which nobody seems to come for expected bytes */
@@ -151,7 +151,8 @@ static enum status request_range(void *arg, struct error *err)
 {
     const struct range_request *r = arg;
     const struct extent *e = r->extent;
-    /* Without a tag, only its second tells a version from the next, so that must be over. */
+    /* Without a tag, versions differ only in their time, in whole seconds. So the read waits until that
+     * second is over. */
     const double left = (double)r->info.modified + 2 - clock_unix_seconds();
     if (!r->info.tag && left > 0 && left <= 2) usleep((useconds_t)(1e6 * left));
     return remote_read(e->object->address, &r->info, e->begin, e->bytes,

@@ -390,8 +390,8 @@ static enum status run(struct job *j, size_t n_values, struct mtps_recommendatio
     return write_list(j, out);
 }
 
-/* What a scorer is given back with. Meanwhile its rows are wide, since an item's column may
- * be an optional input. */
+/* The scorer's settings that are restored after recommending. Meanwhile its rows include the optional
+ * inputs, since an item's column may be one. */
 struct borrowed_scorer {
     size_t width;
     locale_t locale;

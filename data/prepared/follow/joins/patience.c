@@ -11,7 +11,8 @@ static double present(const struct waiting_rows *w)
     return isnan(now) ? w->watermark : now;
 }
 
-/* A host whose clock is behind the whole log proves nothing. */
+/* Whether the rows are far ahead of both the log and the host's clock. That clock is ignored if the log
+ * is ahead of it too. */
 static bool is_ahead_of_host(const struct waiting_rows *w, double seconds)
 {
     return w->rows.first > present(w) + log_clock_reach(w->clock) &&
@@ -19,7 +20,9 @@ static bool is_ahead_of_host(const struct waiting_rows *w, double seconds)
            present(w) <= w->time_of_day + seconds;
 }
 
-/* In a pause the event log would have stood still too. Rows of the host's present are never wrong. */
+/* Whether the rows' times are wrong: the event log has advanced, but is still far behind them. In a
+ * real pause of the traffic it would have stood still. Rows whose time agrees with the host's clock are
+ * always believed. */
 static bool has_log_gone_on_elsewhere(const struct waiting_rows *w)
 {
     double reach = log_clock_reach(w->clock);

@@ -287,7 +287,8 @@ static enum status check_whole(const struct side_files *f,
                          "it has %" PRIu64 " rows instead of %" PRIu64 " and may be cut "
                          "off; if it is whole, create %s.done",
                          rows, before, f->v[0]);
-    /* The newest rows of a long history are far fewer than a tenth, and usually come last. */
+    /* A dated table that is cut off may lose too few rows for the check above, but they are usually its
+     * newest. */
     if (next->latest < current->latest)
         return error_set(err, ST_DATA,
                          "it has lost its newest rows and may be cut off; if it is "

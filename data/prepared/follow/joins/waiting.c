@@ -105,7 +105,8 @@ static void sleep_until(struct waiting *w, struct event_log *log, double until)
                 (now < overdue ? fmin(overdue, until) : until) - now);
 }
 
-/* It waits like rows of the earliest time, so the first rows do not wait out the timeout again. */
+/* The wait is recorded as one for rows of the earliest possible time. It then counts for the first real
+ * rows too, which do not wait for the whole timeout again. */
 enum status waiting_for_sample(struct waiting *w, struct event_log *log,
                                const char **path, struct error *err)
 {
