@@ -60,7 +60,8 @@ static enum status enter_job_directory(const struct letter *l, struct error *err
     TRY(journal_read(l->run_dir, note_directory, directory, err));
     if (*directory && chdir(directory))
         log_line(LOG_WARN, "passes",
-                 "the job was started in %s (%s); its relative paths are looked up here",
+                 "the job was started in %s, which cannot be entered (%s); "
+                 "its relative paths now start at the current folder",
                  directory, strerror(errno));
     return ST_OK;
 }
@@ -92,7 +93,8 @@ static enum status run_job(struct letter *l, struct error *err)
                                    .out.path = "/dev/null",
                                    .death_signal = SIGTERM};
     pid_t pid = 0;
-    log_line(LOG_INFO, "passes", "the job is not running, so its model is loaded here");
+    log_line(LOG_INFO, "passes",
+             "the job is not running, so this command loads its model");
     TRY(start_job(l, &job, &pid, err));
     struct child_exit end = child_wait(pid);
     if (end.code == status_exit_code(ST_BUSY) && lock_is_held(l->run_dir)) return ST_OK;

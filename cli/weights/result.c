@@ -202,7 +202,7 @@ static void warn_of_noise(const struct search *s)
     struct change c = s->cross_validated;
     if (s->valid[0].change.mean == 0 && s->valid[0].change.error == 0)
         log_line(LOG_WARN, "weights",
-                 "no weights were found that improve %s on the baseline", m->name);
+                 "no weights were found that improve %s over the baseline", m->name);
     else if (m->sign * s->valid[0].change.mean > 0 &&
              m->sign * c.mean <= CLEAR_GAIN * c.error)
         log_line(LOG_WARN, "weights",

@@ -105,7 +105,8 @@ static enum status explain_place(const struct remote_location *l, struct remote_
         return error_set(err, ST_NOINPUT, "%s: there is no such object", l->address);
     if (mentions(f.message, archived))
         return refusal(l, "the object is archived", f.message,
-                       "restore it, and keep what mtps reads out of the archive classes",
+                       "restore it, and do not move the objects that mtps reads to an "
+                       "archive storage class",
                        err);
     if (l->parts.store == ADDRESS_HDFS && mentions(f.message, unknown_host) &&
         !f.has_worked)

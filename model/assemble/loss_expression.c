@@ -42,7 +42,7 @@ static enum status find_variable(const struct translation *t, size_t column, siz
                 "but not '%.60s'",
                 t->task->name, name);
     return error_hint(t->err, ST_USAGE,
-                      "columns go into the task's `label` or `row_weight`");
+                      "to use a column, read it in the task's `label` or `row_weight`");
 }
 
 static enum status take_constants(struct translation *t, size_t first, size_t n,

@@ -95,7 +95,8 @@ static void note_damage(struct bucket_watch *w)
 static void report(struct bucket_watch *w, enum status st, const struct error *why)
 {
     if (st != ST_OK && st != w->failure)
-        say(w, true, "new versions cannot be fetched, and the present ones stay: %s%s%s",
+        say(w, true,
+            "new versions cannot be fetched, and the current ones stay in use: %s%s%s",
             why->text, *why->hint ? "; " : "", why->hint);
     if (st == ST_OK && w->failure != ST_OK)
         say(w, false, "%s: versions can be fetched again", w->spec.address);

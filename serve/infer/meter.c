@@ -146,8 +146,8 @@ enum status meter_refuse(const struct meter *m, struct error *err)
     for (size_t i = 1; i < METER_PARTS; i++)
         if (m->parts[i] > m->parts[most]) most = i;
     error_set(err, ST_DATA,
-              "the request needs more than %g million steps of work, which is the limit, "
-              "mostly for %s",
+              "the request needs more than %g million steps of work, which is the limit; "
+              "most of them are for %s",
               (double)m->limit / 1e6, parts[most].name);
     return error_hint(err, ST_DATA, "%s, or raise --max-work", parts[most].advice);
 }

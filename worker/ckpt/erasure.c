@@ -88,7 +88,8 @@ static void warn_of_remains(const struct erasure_model *m, const char *column)
         if (s->plan->features[i].store != STORE_NUMBER && reads_column(s, i, column) &&
             !is_keyed_by(s, i, column))
             log_line(LOG_WARN, "forget",
-                     "feature %s is computed from %s, and what it has learnt remains",
+                     "feature %s is computed from %s, "
+                     "so what it has learnt about these ids is not erased",
                      s->features[i].name, column);
     for (const struct counter_cfg *c = data->counters;
          c < data->counters + data->n_counters; c++)

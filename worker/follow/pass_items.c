@@ -111,8 +111,8 @@ static enum status limit_histories(struct follow_run *f, struct error *err)
         TRY(histories_limit(c, f->settings->data.join_memory / h->n, err));
         if (c->groups.n < n && leads(&f->run))
             notice(NOTICE_COUNTERS_FULL,
-                   "counter %s has reached data.join_memory, so the %zu groups that had "
-                   "a row least recently are forgotten",
+                   "counter %s has reached data.join_memory, "
+                   "so the %zu least recently seen groups are forgotten",
                    c->cfg->name, n - c->groups.n);
     }
     return ST_OK;

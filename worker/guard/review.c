@@ -37,7 +37,8 @@ static void keep_scores(struct guard *g)
         if (!task || !is_relied_on) continue;
         g->review.fit = false;
         snprintf(g->review.why, VERDICT_TEXT,
-                 "clients need the score %s, but its new task %s is not fit yet",
+                 "clients need the score %s, but it reads the new task %s, "
+                 "which is not fit to be served yet",
                  g->settings->ranking.scores.key[i], task);
     }
     if (!g->review.fit) return;

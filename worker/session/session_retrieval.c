@@ -102,7 +102,8 @@ static enum status check_catalogue(const struct session *s, struct error *err)
                       r->item_column);
 }
 
-/* A run of one pass opens data.eval last, unless the seen items or the catalogue need its rows. */
+/* Collects the catalogue and the histories. data.eval is opened here only if the seen items need its
+ * rows, because data.one_pass otherwise opens it after training. */
 static enum status read_log(struct session *s, struct inheritance *earlier,
                             struct error *err)
 {

@@ -68,7 +68,8 @@ static enum status refuse_strings(const struct compiler *c)
                           name);
     }
     config_fail(c->err, cfg->expr[c->score].at,
-                "ranking.scores.%s: a string or a time depends on a task or a parameter",
+                "ranking.scores.%s: a string or a time cannot be computed from a "
+                "task or a parameter",
                 name);
     return error_hint(c->err, ST_USAGE,
                       "compute strings and times from columns and constants only");

@@ -66,9 +66,9 @@ static enum status unreadable(const struct walk *w, bool is_root, bool by_glob, 
     struct error why;
     bool is_missing = code == ENOENT || code == ENOTDIR;
     /* A prefix exists only while there are objects below it. */
-    if (w->l->followed ? is_missing && (!is_root || address_is(w->path))
-                       : by_glob && (is_missing || code == EACCES))
-        return ST_OK;
+    bool may_vanish = !is_root || address_is(w->path);
+    if (w->l->followed && is_missing && may_vanish) return ST_OK;
+    if (!w->l->followed && by_glob && (is_missing || code == EACCES)) return ST_OK;
     return report(w, storage_error(*w->path ? w->path : ".", code, &why), &why, err);
 }
 

@@ -96,7 +96,7 @@ static struct sources sources_of(const struct roles *r, const struct mtps_model 
     return s;
 }
 
-/* The input whose value alone decides something, or SIZE_MAX. */
+/* The only input among the sources; SIZE_MAX if there are several, or if one is unsteady. */
 static size_t deciding_input(const struct sources *s)
 {
     return s->several || s->is_unsteady ? SIZE_MAX : s->first;

@@ -214,7 +214,8 @@ enum status loaded_catalogue_check(const struct mtps_model *m, struct error *err
     if (!m->catalogue.is_there) {
         error_set(err, ST_USAGE,
                   "the model cannot recommend, because it has no catalogue");
-        return error_hint(err, ST_USAGE, "export a checkpoint that training has written");
+        return error_hint(err, ST_USAGE,
+                          "export it from a checkpoint that mtps train has written");
     }
     if (m->outputs.index[m->outputs.n - 1] == s->n_ranking_tasks) return ST_OK;
     return error_set(
