@@ -340,9 +340,18 @@ size_t model_layer1_width(const struct model *m)
     return m->net.x_block != NET_NONE ? m->net.blocks[m->net.x_block].n : 0;
 }
 
-size_t model_vector_width(const struct model *m)
+struct model_vectors model_vectors(const struct model *m)
 {
-    return m->net.vectors.width;
+    const size_t d = model_retrieval_width(m), width = m->net.vectors.width;
+    if (d > 0) return (struct model_vectors){m->n_ranking, 1, d + 1, d + 1, .is_apart = true};
+    return (struct model_vectors){0, m->n_tasks, width, m->n_tasks * width, .is_apart = false};
+}
+
+enum status model_check_vectors(const struct model *m, struct error *err)
+{
+    if (model_vectors(m).floats > 0) return ST_OK;
+    error_set(err, ST_USAGE, "this model has no user or item vectors");
+    return error_hint(err, ST_USAGE, "they need a task with `retrieve`, the model type two_tower, or blocks of kind match");
 }
 
 bool model_has_dropout(const struct model *m)

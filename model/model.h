@@ -247,24 +247,27 @@ void infer_forward(const struct infer *f, const struct batch *b,
 /* Of several members (number: 0 when there is one): logits[B, K] of each, of the last forward. */
 size_t model_n_members(const struct model *m);
 const float *infer_member(const struct infer_work *w, size_t member);
-/* Of a graph_has_vectors(): the vectors of one side, of unit length, vectors[B, K, width]; the logits of
- * infer_forward are <user, item> / temperature + match/TASK/b, in the same chains of
- * sums. */
-size_t model_vector_width(const struct model *m); /* 0: it has no such vectors */
+
+/* The vectors of users and items. A row has one for each of some tasks, side by side.
+ *
+ *   retrieval task   One vector of d + 1 numbers. A user's is divided by the temperature and ends with 1,
+ *                    and an item's ends with its bias. Their dot product is the task's logit, but for rounding.
+ *   two towers       A vector of unit length for each task. The task's logit is
+ *                    <user, item> / temperature + match/TASK/b, with the same bits. */
+struct model_vectors {
+    size_t first_task, n_tasks;
+    size_t width;  /* floats of one vector */
+    size_t floats; /* of a row; 0: the model has no vectors */
+    bool is_apart; /* a side reads only its own inputs, so the others may be empty or NULL */
+};
+struct model_vectors model_vectors(const struct model *m);
+/* ST_USAGE if the model has no vectors. */
+enum status model_check_vectors(const struct model *m, struct error *err) MUST_USE;
+size_t model_retrieval_width(const struct model *m); /* d; 0: there is no such task */
+/* Writes vectors[B, floats] of one side. */
 void infer_vectors(const struct infer *f, const struct batch *b,
                    const struct model_rows *rows, enum model_side side, struct infer_work *w,
                    float *vectors);
-
-/* The retrieval task (docs/internals/retrieval.md). Its logit, the last of infer_forward, is
- * <user's vector, item's vector> + item's bias, but for rounding. */
-size_t model_retrieval_width(const struct model *m); /* d; 0: there is no such task */
-/* Whether a side is computed from this input. An item's bias belongs to the item's side. */
-bool model_side_reads(const struct model *m, enum model_side side, size_t input);
-/* One side alone, for at most the work's max_rows. Of b and rows it reads only the inputs of that
- * side, so the others may be empty or NULL. It writes vectors[B, d], and for SIDE_ITEM bias[B],
- * which is 0 in a model without biases. The user's vector is already divided by the temperature. */
-void infer_side(const struct infer *f, const struct batch *b, const struct model_rows *rows,
-                enum model_side side, struct infer_work *w, float *vectors, float *bias);
 
 /* Layer 1 ahead of time. It is linear in the rows of a table: a row times the weights of
  * one input may be computed once, and scoring then adds such projected rows up. The sums

@@ -67,7 +67,7 @@ static const struct cli_option options[] = {
      .help = "with --bundle: " CLI_PRECISION_HELP},
     {"mmap", AS_FLAG(mmap), .needs = "bundle", .help = CLI_MMAP_HELP},
     {"vectors", 0, "user|item", AS_CHOICE(vectors),
-     .help = "two_tower models: write the user or item vector of each task instead of scores"},
+     .help = "write the user's or the item's vectors instead of scores; needs a retrieval task or two towers"},
     {0}};
 
 static const struct cli_syntax command_line = {
@@ -96,16 +96,8 @@ static struct source_cfg input_source(struct args *a, const struct settings *s)
 static enum status check_vectors(const struct args *a, const struct model *m,
                                  struct error *err)
 {
-    if (a->vectors == N_SIDES || model_vector_width(m) > 0) return ST_OK;
-    if (model_retrieval_width(m)) {
-        error_set(err, ST_USAGE, "--vectors does not write those of a retrieval task");
-        return error_hint(err, ST_USAGE,
-                          "'mtps export --item-vectors' writes the items' vectors, and "
-                          "the server and the libraries give a user's");
-    }
-    error_set(err, ST_USAGE, "--vectors: this model has no user or item vectors");
-    return error_hint(err, ST_USAGE, "only two_tower models and blocks of kind match have vectors; omit --vectors to "
-                                     "get scores");
+    if (a->vectors == N_SIDES || model_check_vectors(m, err) == ST_OK) return ST_OK;
+    return error_wrap(err, ST_USAGE, "--vectors");
 }
 
 /* Describes the file. Only a process that writes it checks that it can. model: its path. */
@@ -122,7 +114,7 @@ static enum status plan_file(struct args *a, const struct settings *s, const str
                                      .n_keep = a->n_keep,
                                      .vectors = a->vectors == N_SIDES ? NULL : &a->vectors,
                                      .every_row = !selects};
-    TRY(score_file_name_kept(file, &a->arena, err));
+    TRY(score_file_check_kept(file, err));
     return writes
                ? scoring_check_output(a->output, &a->scoring.common, s, input, model, err)
                : ST_OK;

@@ -12,9 +12,12 @@ struct score_file {
     const struct score_file_spec *spec;
     const struct team *team;
     size_t n_fields, field_width; /* a field is a score, or a task's vector */
+    size_t first_task;            /* of the vectors */
+    const char **keep_as;         /* the names of the kept columns in the file */
     size_t n_kept;                /* of the current row, so far */
     float *no_values;             /* [width] NaN */
     struct score_text text;
+    struct arena arena;
     struct output *output; /* only the leader has one */
     enum status written;   /* the first failure of its writes */
     struct error write_error;
@@ -32,9 +35,10 @@ static const char *score_name(const struct settings *s, size_t k)
     return k < s->n_scores ? s->scores[k].name : s->ranking.scores.key[k - s->n_scores];
 }
 
-static const char *field_name(const struct score_file_spec *spec, size_t k)
+static const char *field_name(const struct score_file *f, size_t k)
 {
-    return spec->vectors ? spec->settings->tasks[k].name : score_name(spec->settings, k);
+    const struct settings *s = f->spec->settings;
+    return f->spec->vectors ? s->tasks[f->first_task + k].name : score_name(s, k);
 }
 
 /* TASK_0 up to its vector's width. */
@@ -46,15 +50,14 @@ static bool is_column_of(const char *name, const char *task, size_t width)
     return digits && !name[n + 1 + digits] && strtoul(name + n + 1, NULL, 10) < width;
 }
 
-static bool is_score_column(const struct score_file_spec *spec, const char *name)
+static bool is_score_column(const struct score_file *f, const char *name)
 {
-    const struct settings *s = spec->settings;
-    const struct sizes_cfg *layers = &s->model.user.mlp.layers;
+    const struct settings *s = f->spec->settings;
     for (size_t k = 0; k < n_scores(s); k++)
         if (!strcmp(name, score_name(s, k))) return true;
-    if (!spec->vectors) return false;
-    for (size_t k = 0; k < s->n_tasks; k++)
-        if (is_column_of(name, s->tasks[k].name, layers->v[layers->n - 1])) return true;
+    if (!f->spec->vectors) return false;
+    for (size_t k = 0; k < f->n_fields; k++)
+        if (is_column_of(name, field_name(f, k), f->field_width)) return true;
     return false;
 }
 
@@ -65,25 +68,30 @@ static bool is_among(const char *name, const char *const *names, size_t n)
     return false;
 }
 
+enum status score_file_check_kept(const struct score_file_spec *spec, struct error *err)
+{
+    for (size_t i = 0; i < spec->n_keep; i++)
+        if (is_among(spec->keep[i], spec->keep, i))
+            return error_set(err, ST_USAGE, "--keep: column \"%s\" is given twice",
+                             spec->keep[i]);
+    return ST_OK;
+}
+
 /* Scores always have their own names, so a kept column with such a name, usually the label, is
  * the one that gets a suffix. */
-enum status score_file_name_kept(struct score_file_spec *spec, struct arena *arena,
-                                 struct error *err)
+static enum status name_kept(struct score_file *f, struct error *err)
 {
-    ARENA_ARRAY(arena, spec->keep_as, spec->n_keep + 1);
-    TRY(arena_status(arena, "--keep", err));
+    const struct score_file_spec *spec = f->spec;
     for (size_t i = 0; i < spec->n_keep; i++) {
         const char *name = spec->keep[i];
-        if (is_among(name, spec->keep, i))
-            return error_set(err, ST_USAGE, "--keep: column \"%s\" is given twice", name);
-        for (bool taken = is_score_column(spec, name); taken;) {
-            name = arena_printf(arena, "%s_input", name);
+        for (bool taken = is_score_column(f, name); taken;) {
+            name = arena_printf(&f->arena, "%s_input", name);
             if (!name) return mem_error(err, "--keep", strlen(spec->keep[i]));
-            taken = is_score_column(spec, name) ||
+            taken = is_score_column(f, name) ||
                     is_among(name, spec->keep, spec->n_keep) ||
-                    is_among(name, spec->keep_as, i);
+                    is_among(name, f->keep_as, i);
         }
-        spec->keep_as[i] = name;
+        f->keep_as[i] = name;
     }
     return ST_OK;
 }
@@ -92,13 +100,12 @@ enum status score_file_name_kept(struct score_file_spec *spec, struct arena *are
 
 static void put_header(struct score_file *f)
 {
-    for (size_t i = 0; i < f->spec->n_keep; i++)
-        score_text_name(&f->text, f->spec->keep_as[i]);
+    for (size_t i = 0; i < f->spec->n_keep; i++) score_text_name(&f->text, f->keep_as[i]);
     for (size_t k = 0; k < f->n_fields; k++) {
         if (f->spec->vectors)
-            score_text_vector_name(&f->text, field_name(f->spec, k), f->field_width);
+            score_text_vector_name(&f->text, field_name(f, k), f->field_width);
         else
-            score_text_name(&f->text, field_name(f->spec, k));
+            score_text_name(&f->text, field_name(f, k));
     }
     score_text_end(&f->text);
 }
@@ -111,7 +118,7 @@ size_t score_file_width(const struct score_file *f)
 void score_file_put_kept(struct score_file *f, struct text text)
 {
     assert(f->n_kept < f->spec->n_keep);
-    score_text_field(&f->text, f->spec->keep_as[f->n_kept++], text);
+    score_text_field(&f->text, f->keep_as[f->n_kept++], text);
 }
 
 void score_file_put_values(struct score_file *f, const float *values)
@@ -120,9 +127,9 @@ void score_file_put_values(struct score_file *f, const float *values)
     if (!values) values = f->no_values;
     for (size_t k = 0; k < f->n_fields; k++, values += f->field_width) {
         if (f->spec->vectors)
-            score_text_vector(&f->text, field_name(f->spec, k), values, f->field_width);
+            score_text_vector(&f->text, field_name(f, k), values, f->field_width);
         else
-            score_text_value(&f->text, field_name(f->spec, k), *values);
+            score_text_value(&f->text, field_name(f, k), *values);
     }
     score_text_end(&f->text);
     f->n_kept = 0;
@@ -189,8 +196,10 @@ static enum status warn_not_utf8(struct score_file *f, struct error *err)
 static enum status open_file(struct score_file *f, struct error *err)
 {
     size_t width = score_file_width(f);
-    f->no_values = mem_array(width, sizeof *f->no_values);
-    if (!f->no_values) return mem_error(err, "scores", width * sizeof *f->no_values);
+    ARENA_ARRAY(&f->arena, f->no_values, width);
+    ARENA_ARRAY(&f->arena, f->keep_as, f->spec->n_keep + 1);
+    TRY(arena_status(&f->arena, "scores", err));
+    TRY(name_kept(f, err));
     for (size_t i = 0; i < width; i++) f->no_values[i] = NAN;
     if (team_self(f->team) != 0) return ST_OK;
     put_header(f);
@@ -200,11 +209,13 @@ static enum status open_file(struct score_file *f, struct error *err)
 enum status score_file_make(const struct score_file_spec *spec,
                             const struct score_source *source, struct error *err)
 {
+    const struct model_vectors vectors = model_vectors(source->model);
     struct score_file f = {
         .spec = spec,
         .team = source->team,
-        .n_fields = spec->vectors ? spec->settings->n_tasks : n_scores(spec->settings),
-        .field_width = spec->vectors ? model_vector_width(source->model) : 1,
+        .n_fields = spec->vectors ? vectors.n_tasks : n_scores(spec->settings),
+        .field_width = spec->vectors ? vectors.width : 1,
+        .first_task = vectors.first_task,
         .text = score_text_for(spec->path, spec->format, spec->escape_formulas)};
     enum status st = team_agree(f.team, open_file(&f, err), err);
     if (st == ST_OK) st = source->give_rows(source->arg, &f, err);
@@ -212,6 +223,6 @@ enum status score_file_make(const struct score_file_spec *spec,
     if (st == ST_OK) st = warn_not_utf8(&f, err);
     if (f.output) st = output_close(f.output, st, err);
     score_text_close(&f.text);
-    mem_free(f.no_values);
+    arena_close(&f.arena);
     return st;
 }

@@ -20,17 +20,14 @@ struct score_file_spec {
     enum score_format format;
     bool escape_formulas;
     const char *const *keep;
-    const char **keep_as; /* their names in the file: score_file_name_kept() */
     size_t n_keep;
-    const enum model_side
-        *vectors;   /* two_tower: this side's vectors in place of scores; or NULL */
-    bool every_row; /* rows that cannot be scored have a line, too */
+    const enum model_side *vectors; /* this side's vectors in place of scores; or NULL */
+    bool every_row;                 /* rows that cannot be scored have a line, too */
 };
 
-/* Sets spec->keep_as, in the arena, so that no two columns have one name. ST_USAGE if a column is
- * kept twice. */
-enum status score_file_name_kept(struct score_file_spec *spec, struct arena *arena,
-                                 struct error *err) MUST_USE;
+/* ST_USAGE if a column is kept twice. */
+enum status score_file_check_kept(const struct score_file_spec *spec,
+                                  struct error *err) MUST_USE;
 
 struct score_file;
 

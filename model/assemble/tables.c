@@ -21,8 +21,8 @@ static void choose_readers(const struct schema *schema, struct model_tables *t)
     for (size_t i = 0; i < schema->n_features; i++) {
         const struct schema_feature *f = &schema->features[i];
         if (f->cfg->training_only) continue;
-        for (size_t side = 0; side < N_SIDES && t->graph->retrieval.reads[side]; side++)
-            t->side[side][i] = t->graph->retrieval.reads[side][use - t->graph->uses];
+        for (size_t side = 0; side < N_SIDES && t->graph->side_reads[side]; side++)
+            t->side[side][i] = t->graph->side_reads[side][use - t->graph->uses];
         t->deep[i] = *use & (USE_VALUE | USE_OWN_WEIGHTS);
         t->wide[i] = *use & USE_WIDE_WEIGHTS;
         t->own[i] = *use++ & USE_OWN_WEIGHTS;

@@ -23,7 +23,7 @@ struct model_tables {
     size_t *deep_input, *wide_input;
     size_t n_inputs;
     bool *own;           /* [n_features] deep, but an id's rows are a weight for each task */
-    bool *side[N_SIDES]; /* [n_features] this side of the retrieval task reads the feature */
+    bool *side[N_SIDES]; /* [n_features] this side's vectors are computed from the feature */
     struct graph *graph; /* the model's, without the numbers of levels */
     size_t *deep_table;  /* [n tables of the schema] place among these; SIZE_MAX: none */
     size_t *wide_table;

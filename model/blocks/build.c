@@ -411,7 +411,7 @@ static enum status build(struct builder *b)
     TRY(scope_open(b));
     for (size_t i = 0; i < b->definition.n_blocks; i++) TRY(add_entry(b, i));
     TRY(outputs_finish(b));
-    return b->graph->n_outputs > b->graph->n_tasks ? retrieval_finish(b) : ST_OK;
+    return retrieval_finish(b);
 }
 
 enum status graph_build(const struct graph_spec *spec, struct graph **out,

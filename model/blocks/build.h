@@ -57,7 +57,7 @@ enum status scope_resolve(struct builder *b, struct reader *reader,
 /* outputs.c */
 enum status outputs_finish(struct builder *b) MUST_USE;
 
-/* retrieval.c: fills graph.retrieval of a finished graph that has such a task. */
+/* retrieval.c: fills graph.retrieval and graph.side_reads of a finished graph. */
 enum status retrieval_finish(struct builder *b) MUST_USE;
 
 /* options.c: an entry's kind, and its options as that kind's struct. *effective also has the

@@ -54,7 +54,6 @@ struct graph_task {
 struct graph_retrieval {
     const struct block *vector[N_SIDES]; /* NULL: there is no such task */
     const struct block *bias;            /* a feature, or NULL */
-    bool *reads[N_SIDES];                /* [n_blocks] what a side is computed from */
 };
 
 struct graph {
@@ -69,6 +68,8 @@ struct graph {
     struct graph_task *tasks;
     size_t n_tasks, n_outputs;
     struct graph_retrieval retrieval;
+    /* [n_blocks] what the vectors of each side are computed from; NULL if the model has none. */
+    bool *side_reads[N_SIDES];
     struct sizes_cfg steps; /* tasks of model.funnel */
     size_t default_dim;
     /* Weight of the penalty on a funnel step that is likelier than the step before it. */

@@ -1,5 +1,5 @@
-/* Finds the two sides of the retrieval task in a graph, and checks that each can be computed
- * without the other. */
+/* Finds the user's side and the item's side in a graph. Those of a retrieval task must be such that
+ * each can be computed without the other. */
 #include <string.h>
 
 #include "model/blocks/build.h"
@@ -34,9 +34,8 @@ static enum status check_apart(const struct builder *b, const struct task_cfg *t
     const struct graph *g = b->graph;
     for (size_t i = 0; i < g->n_features; i++) {
         const char *name = g->features[i].name;
-        if (!g->retrieval.reads[SIDE_USER][i]) continue;
-        if (!g->retrieval.reads[SIDE_ITEM][i] &&
-            strcmp(name, task->retrieve.item.text) != 0)
+        if (!g->side_reads[SIDE_USER][i]) continue;
+        if (!g->side_reads[SIDE_ITEM][i] && strcmp(name, task->retrieve.item.text) != 0)
             continue;
         config_fail(
             b->err, task->retrieve.side[SIDE_USER].of.at,
@@ -49,7 +48,7 @@ static enum status check_apart(const struct builder *b, const struct task_cfg *t
     return ST_OK;
 }
 
-enum status retrieval_finish(struct builder *b)
+static enum status find_sides_of_task(struct builder *b)
 {
     struct graph *g = b->graph;
     struct graph_retrieval *r = &g->retrieval;
@@ -58,8 +57,7 @@ enum status retrieval_finish(struct builder *b)
     const struct block *dot = task->retrieve.bias ? score->of.v[0] : score;
     r->bias = task->retrieve.bias ? score->of.v[1] : NULL;
     for (enum model_side side = 0; side < N_SIDES; side++) {
-        bool *reads = r->reads[side] = arena_take(g->arena, g->n_blocks, sizeof *reads);
-        if (!reads) return config_no_memory(b->err);
+        bool *reads = g->side_reads[side];
         r->vector[side] = dot->of.v[side];
         reads[r->vector[side]->index] = true;
         if (side == SIDE_ITEM && r->bias) reads[r->bias->index] = true;
@@ -68,4 +66,22 @@ enum status retrieval_finish(struct builder *b)
             if (reads[i]) TRY(check_source(b, task, side, g->blocks[i]));
     }
     return check_apart(b, task);
+}
+
+enum status retrieval_finish(struct builder *b)
+{
+    struct graph *g = b->graph;
+    const bool has_task = g->n_outputs > g->n_tasks;
+    if (!has_task && !graph_has_vectors(g)) return ST_OK;
+    for (enum model_side side = 0; side < N_SIDES; side++)
+        if (!ARENA_ARRAY(g->arena, g->side_reads[side], g->n_blocks))
+            return config_no_memory(b->err);
+    if (has_task) return find_sides_of_task(b);
+    /* A match reads the user first. */
+    for (enum model_side side = 0; side < N_SIDES; side++) {
+        for (size_t k = 0; k < g->n_tasks; k++)
+            g->side_reads[side][g->tasks[k].output.v[0]->of.v[side]->index] = true;
+        graph_mark_sources(g, g->side_reads[side]);
+    }
+    return ST_OK;
 }

@@ -346,7 +346,11 @@ void infer_vectors(const struct infer *f, const struct batch *b,
                    float *vectors)
 {
     const struct net *net = &f->m->net;
-    size_t K = f->m->n_tasks, width = model_vector_width(f->m);
+    if (f->m->sides != NULL) {
+        infer_side(f, b, rows, side, w, vectors);
+        return;
+    }
+    size_t K = f->m->n_tasks, width = net->vectors.width;
     size_t buf = net->vectors.buf[side];
     size_t ld = net->buffers[buf].width;
     for (size_t first = 0; first < b->n_rows; first += NET_CHUNK) {

@@ -88,6 +88,9 @@ void infer_ensemble_forward(const struct infer *f, const struct batch *b, const 
 /* infer_sides.c. Both do nothing for a model without a retrieval task. */
 enum status infer_sides_create(struct infer *f, struct error *err) MUST_USE;
 enum status infer_sides_work_create(struct infer_work *w, size_t max_rows, struct error *err) MUST_USE;
+/* infer_vectors() of a model with such a task. */
+void infer_side(const struct infer *f, const struct batch *b, const struct model_rows *rows,
+                enum model_side side, struct infer_work *w, float *vectors);
 
 /* infer_project.c. A failure shows in arena_status(). */
 struct infer_lists *infer_lists_create(struct arena *arena);

@@ -28,22 +28,20 @@ enum status infer_sides_work_create(struct infer_work *w, size_t max_rows,
 
 void infer_side(const struct infer *f, const struct batch *b,
                 const struct model_rows *rows, enum model_side side, struct infer_work *w,
-                float *vectors, float *bias)
+                float *vectors)
 {
     const struct side *s = &f->m->sides[side];
     const struct net *net = &s->m.net;
     const struct net_retrieval *at = &net->retrieval;
+    const size_t d = at->vector.width;
     struct level_chunk *c = w->side_chunk[side];
     for (size_t first = 0; first < b->n_rows; first += c->max) {
         c->n = smaller(b->n_rows - first, c->max);
         side_forward(s, f->side_params[side], PRODUCT_SCORING, b, rows, first, c);
-        for (size_t r = 0; r < c->n; r++) {
-            memcpy(vectors + (first + r) * at->vector.width,
-                   net_row(net, c->act, at->vector, r),
-                   at->vector.width * sizeof *vectors);
-            if (side == SIDE_ITEM)
-                bias[first + r] =
-                    at->bias.width > 0 ? *net_row(net, c->act, at->bias, r) : 0;
+        for (size_t r = 0; r < c->n; r++, vectors += d + 1) {
+            memcpy(vectors, net_row(net, c->act, at->vector, r), d * sizeof *vectors);
+            vectors[d] = side == SIDE_USER ? 1 : 0;
+            if (at->bias.width > 0) vectors[d] = *net_row(net, c->act, at->bias, r);
         }
     }
 }

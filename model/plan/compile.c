@@ -127,7 +127,7 @@ enum status compile_model(struct model *m, struct error *err)
 enum status compile_side(struct model *m, enum model_side side, struct error *err)
 {
     struct plan p = {.m = m, .err = err};
-    enum status st = plan_blocks(&p, m->graph->retrieval.reads[side]);
+    enum status st = plan_blocks(&p, m->graph->side_reads[side]);
     if (st == ST_OK) {
         outputs_add_side(&p, side);
         separate_gates(&p);

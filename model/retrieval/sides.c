@@ -93,12 +93,3 @@ size_t model_retrieval_width(const struct model *m)
 {
     return m->net.retrieval.vector.width;
 }
-
-bool model_side_reads(const struct model *m, enum model_side side, size_t input)
-{
-    if (m->sides == NULL) return false;
-    const struct net *net = &m->sides[side].m.net;
-    for (size_t i = 0; i < net->n_parts; i++)
-        if (net_depends_on(net, net->parts[i].buf, input)) return true;
-    return false;
-}

@@ -260,7 +260,7 @@ static void put_vectors(struct buffer *b, const struct export *e, const struct m
         return;
     }
     buffer_printf(b, "%zu tasks x %zu float32, each of unit length, with the tasks in the order above. The logit of a "
-                     "task is dot(user, item) / ", s->n_tasks, model_vector_width(m->model));
+                     "task is dot(user, item) / ", s->n_tasks, model_vectors(m->model).width);
     if (s->model.item.mlp.layers.n)
         buffer_printf(b, "%g plus a constant.\n", s->model.temperature);
     else

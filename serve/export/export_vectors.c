@@ -8,7 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "serve/infer/recommend/sides.h"
 #include "serve/score/score_rows.h"
 
 struct writing {
@@ -91,7 +90,7 @@ static enum status write_rows(const struct export *e, struct mtps_model *m,
                                    .vectors = &side,
                                    .take = take_block,
                                    .arg = w};
-    w->width = sides_width(m);
+    w->width = mtps_vector_width(m);
     TRY(score_rows(&spec, &bad, &rows, err));
     warn_bad_rows(e->spec, &bad);
     return ST_OK;

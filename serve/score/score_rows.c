@@ -240,7 +240,7 @@ static enum status make_block(struct scoring *s, struct error *err)
     ARENA_ARRAY(&s->arena, s->n_matched, s->files.data.n_joins);
     ARENA_WITH(mem_array, &s->arena, s->kept, n * (s->spec->n_keep + 1));
     ARENA_ARRAY(&s->arena, s->row, s->n_values + 1);
-    s->width = s->spec->vectors ? sides_width(s->model) : 0;
+    s->width = s->spec->vectors ? mtps_vector_width(s->model) : 0;
     ARENA_WITH(mem_array, &s->arena, s->vectors, n * s->width + 1);
     if (s->spec->values) ARENA_ARRAY(&s->arena, s->values, n * (s->n_values + 1));
     score_warnings_init(&s->warnings, s->model, &s->arena);

@@ -318,7 +318,7 @@ static double dot(size_t n, const double *a, const double *b)
 static void two_tower(const struct ref *r, double *z)
 {
     char name[NAME];
-    size_t width = model_vector_width(r->m), n = r->m->n_tasks * width;
+    size_t width = model_vectors(r->m).width, n = r->m->n_tasks * width;
     double *user = take(n), *item = take(n);
     struct ref of_item = *r;
     of_item.of_item = true;

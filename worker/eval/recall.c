@@ -162,13 +162,15 @@ static enum status make_threads(struct recall *r, struct error *err)
     return ST_OK;
 }
 
-static enum status compute_side(const struct recall *r, struct rows_of_side rows,
-                                float *vectors, float *bias, struct error *err)
+static enum status compute_side(const struct recall *r, enum model_side side,
+                                struct rows_of_side rows, float *vectors, float *bias,
+                                struct error *err)
 {
     const struct scorer_spec spec = {.session = r->spec->session,
                                      .client = r->spec->client,
                                      .crew = r->spec->crew,
                                      .threads = r->spec->threads,
+                                     .vectors = &side,
                                      .side_rows = &rows};
     return scorer_side(&spec, vectors, bias, err);
 }
@@ -190,11 +192,11 @@ static enum status compute_vectors(struct recall *r, struct error *err)
     if (n_packed) r->items.packed = ARENA_WITH(mem_huge, &r->arena, r->packed, n_packed);
     ARENA_WITH(mem_array, &r->arena, r->users, r->queries.n * width);
     TRY(arena_status(&r->arena, WHAT, err));
-    const struct rows_of_side items = {r->spec->session->items->store, SIDE_ITEM, NULL};
-    TRY(compute_side(r, items, vectors, bias, err));
+    const struct rows_of_side items = {r->spec->session->items->store, NULL};
+    TRY(compute_side(r, SIDE_ITEM, items, vectors, bias, err));
     if (n_packed) threads_run(r->spec->threads, "retrieve", pack_items, r);
-    const struct rows_of_side users = {r->queries.store, SIDE_USER, r->is_known};
-    TRY(compute_side(r, users, r->users, NULL, err));
+    const struct rows_of_side users = {r->queries.store, r->is_known};
+    TRY(compute_side(r, SIDE_USER, users, r->users, NULL, err));
     r->totals.not_finite = !optim_is_finite(n * width, vectors) ||
                            !optim_is_finite(n, bias) ||
                            !optim_is_finite(r->queries.n * width, r->users);

@@ -49,8 +49,7 @@ size_t scorer_n_blocks(const struct dataset *d)
 size_t scorer_width(const struct scorer_spec *spec)
 {
     const struct model *m = spec->session->model;
-    if (spec->side_rows) return model_retrieval_width(m) + 1;
-    return model_n_tasks(m) * (spec->vectors ? model_vector_width(m) : 1);
+    return spec->vectors ? model_vectors(m).floats : model_n_tasks(m);
 }
 
 float scorer_value(const struct session *s, const struct batch *b, size_t row, size_t task, float z)
@@ -205,29 +204,18 @@ static void read_phase(void *arg, size_t thread)
     }
 }
 
-/* The biases of a block follow its vectors. */
-static size_t biases_at(const struct scorer_spec *spec)
-{
-    return SCORE_BLOCK * model_retrieval_width(spec->session->model);
-}
-
 static void infer_phase(void *arg, size_t thread)
 {
     struct scorer *s = arg;
     struct scorer_thread *h = &s->hands[thread];
     if (!h->batch) return;
     struct model_rows rows = {.rows = (const float *const *)h->rows, .place = s->nowhere};
-    if (s->spec->side_rows) {
-        infer_side(s->infer, h->batch, &rows, s->spec->side_rows->side, h->work,
-                   h->logits, h->logits + biases_at(s->spec));
+    if (s->spec->vectors) {
+        infer_vectors(s->infer, h->batch, &rows, *s->spec->vectors, h->work, h->logits);
         return;
     }
-    if (s->spec->vectors)
-        infer_vectors(s->infer, h->batch, &rows, *s->spec->vectors, h->work, h->logits);
-    else
-        infer_forward(s->infer, h->batch, &rows, h->work, h->logits);
-    if (!s->spec->vectors && !s->spec->uncalibrated)
-        session_calibrate(s->spec->session, h->batch, h->logits);
+    infer_forward(s->infer, h->batch, &rows, h->work, h->logits);
+    if (!s->spec->uncalibrated) session_calibrate(s->spec->session, h->batch, h->logits);
     size_t n_members = s->spec->members ? model_n_members(s->spec->session->model) : 0;
     for (size_t i = 0; i < n_members; i++)
         memcpy((float *)(uintptr_t)scorer_member(h->batch, h->logits, i), infer_member(h->work, i),
@@ -294,7 +282,7 @@ static enum status open_scan(struct scorer *s, size_t thread, struct range block
     if (end > n) end = n;
     if (stored)
         return scan_open_stored(stored->store,
-                                s->spec->session->tables->side[stored->side], first, end,
+                                s->spec->session->tables->side[*s->spec->vectors], first, end,
                                 SCORE_BLOCK, &h->scan, err);
     return s->what ? scan_open_exchanged(data, fit, first, end, SCORE_BLOCK, s->what,
                                          &h->scan, err)
@@ -330,11 +318,11 @@ static enum status copy_side(void *side_output, uint64_t block, const struct bat
                              const float *z, UNUSED struct error *err)
 {
     const struct side_output *to = side_output;
-    size_t width = model_retrieval_width(to->spec->session->model),
-           first = block * SCORE_BLOCK;
-    memcpy(to->vectors + first * width, z, b->n_rows * width * sizeof *z);
-    if (to->bias)
-        memcpy(to->bias + first, z + biases_at(to->spec), b->n_rows * sizeof *z);
+    const size_t d = model_retrieval_width(to->spec->session->model), first = block * SCORE_BLOCK;
+    for (size_t row = first; row < first + b->n_rows; row++, z += d + 1) {
+        memcpy(to->vectors + row * d, z, d * sizeof *z);
+        if (to->bias) to->bias[row] = z[d];
+    }
     return ST_OK;
 }
 

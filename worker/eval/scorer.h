@@ -17,7 +17,6 @@ enum { SCORE_BLOCK = 1024 };
 /* Rows in memory, whose vectors of one side of the retrieval task are wanted. */
 struct rows_of_side {
     const struct store *store;
-    enum model_side side;
     bool *is_known; /* [rows] gets whether the model knows each user (known_users.h); or NULL */
 };
 
@@ -27,10 +26,8 @@ struct scorer_spec {
     struct client *client;
     const struct crew *crew;
     struct threads *threads;
-    const enum model_side
-        *vectors; /* two_tower: this side's vectors in place of logits; or NULL */
-    const struct rows_of_side
-        *side_rows; /* in place of `data` and of logits: scorer_side(); or NULL */
+    const enum model_side *vectors; /* this side's vectors in place of logits; or NULL */
+    const struct rows_of_side *side_rows; /* in place of `data`: scorer_side(); or NULL */
     struct health
         *health; /* gets every block that this worker scores; NULL: nobody asks */
     bool
@@ -43,7 +40,7 @@ struct scorer_spec {
     size_t cache_bytes;
 };
 
-/* Floats of a row's result: a logit per task, or a vector per task. */
+/* Floats of a row's result: a logit per task, or its vectors. */
 size_t scorer_width(const struct scorer_spec *spec);
 
 /* Outputs [b->n_rows, n_tasks] of a member, from those that `take` is given. */

@@ -8,7 +8,7 @@
 #include "serve/http/protocol/params_json.h"
 #include "serve/http/protocol/rank_json.h"
 #include "serve/http/protocol/rows_json.h"
-#include "serve/infer/recommend/sides.h"
+#include "serve/infer/loaded.h"
 
 enum member {
     USER,
@@ -187,10 +187,11 @@ enum ask_status recommend_json_read_vector(struct ask *a, const struct ask_body 
                                            struct error *err)
 {
     struct members m = {0};
-    if (sides_check(a->names->model, err) != ST_OK) return ASK_BAD;
+    if (model_check_vectors(a->names->model->model, err) != ST_OK) return ASK_BAD;
     ASK_TRY(members_find(&vector_form, body, &m, err));
     ASK_TRY(read_user(a, &m, err));
-    a->recommend->vector = pad_take(a->pad, sides_width(a->names->model), sizeof(float));
+    a->recommend->vector =
+        pad_take(a->pad, mtps_vector_width(a->names->model), sizeof(float));
     return a->recommend->vector ? ASK_OK : ask_no_memory(err);
 }
 
@@ -235,7 +236,7 @@ static void write_vector(const struct ask *a, struct jsonout *out)
 {
     jsonout_key(out, "vector");
     jsonout_begin(out, '[');
-    for (size_t i = 0; i < sides_width(a->names->model); i++)
+    for (size_t i = 0; i < mtps_vector_width(a->names->model); i++)
         jsonout_float(out, a->recommend->vector[i]);
     jsonout_finish(out, ']');
 }

@@ -163,7 +163,7 @@ struct embedding {
     struct mtps_scorer *scorer;
     struct row_part part;
     struct mtps_value *row;      /* [n_wide] */
-    float *vectors;              /* [CHUNK_ROWS, sides_width()] */
+    float *vectors;              /* [CHUNK_ROWS, mtps_vector_width()] */
     size_t in_chunk[CHUNK_ROWS]; /* the item of each row */
     struct arena arena;
 };

@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "serve/infer/recommend/recommender.h"
-#include "serve/infer/recommend/sides.h"
 
 static enum status check_query(const struct mtps_scorer *s, const struct mtps_query *q,
                                const struct mtps_recommendations *out, struct error *err)
@@ -92,7 +91,7 @@ enum mtps_status mtps_recommend(struct mtps_scorer *scorer,
 
 size_t mtps_vector_width(const struct mtps_model *model)
 {
-    return model ? sides_width(model) : 0;
+    return model ? model_vectors(model->model).floats : 0;
 }
 
 enum mtps_status mtps_user_vector(struct mtps_scorer *scorer,

@@ -443,10 +443,11 @@ enum status recommender_user_vector(struct mtps_scorer *s, const struct mtps_val
                                     float *vector, struct error *err)
 {
     struct borrowed_scorer before = {0};
-    TRY(sides_check(s->model, err));
+    TRY(model_check_vectors(s->model->model, err));
     TRY(borrow(s, &before, err));
     struct asking_user *u = &s->recommender->user;
     enum status st = user_read(u, s, user, before.width, err);
-    if (st == ST_OK) memcpy(vector, u->vector, sides_width(s->model) * sizeof *vector);
+    if (st == ST_OK)
+        memcpy(vector, u->vector, mtps_vector_width(s->model) * sizeof *vector);
     return give_back(s, before, st);
 }

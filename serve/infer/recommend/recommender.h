@@ -26,7 +26,7 @@ enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *quer
  * with wide rows. It is valid as long as that list and its query. */
 enum status recommender_last_list(struct mtps_scorer *s, struct mtps_request *out,
                                   struct error *err) MUST_USE;
-/* Fills vector[sides_width()]. */
+/* Fills vector[mtps_vector_width()]. */
 enum status recommender_user_vector(struct mtps_scorer *s, const struct mtps_value *user,
                                     float *vector, struct error *err) MUST_USE;
 

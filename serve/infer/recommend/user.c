@@ -13,7 +13,7 @@ static enum status open_user(struct asking_user *u, const struct mtps_model *m,
 {
     ARENA_ARRAY(&u->arena, u->row, m->inputs.n_wide);
     ARENA_ARRAY(&u->arena, u->id_row, m->inputs.n_wide);
-    ARENA_ARRAY(&u->arena, u->vector, sides_width(m));
+    ARENA_ARRAY(&u->arena, u->vector, mtps_vector_width(m));
     size_t widest = 1;
     for (size_t t = 0; t < m->kinds->n; t++)
         if (m->kinds->dim[t] > widest) widest = m->kinds->dim[t];

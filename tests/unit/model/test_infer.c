@@ -473,7 +473,7 @@ static void test_vectors_give_the_logits(void **state)
         struct toy t;
         toy_create(&t, &every_type[i]);
         toy_randomise(&t);
-        size_t K = t.cfg.n_tasks, width = model_vector_width(t.model);
+        size_t K = t.cfg.n_tasks, width = model_vectors(t.model).width;
         float inverse = (float)(1 / t.spec.cfg.temperature);
         infer(&t, &t.batch, &t.rows, z);
         vectors(&t, &t.batch, SIDE_USER, user);

@@ -402,25 +402,20 @@ static void each_side_alone_gives_the_score(UNUSED void **state)
     const struct batch items = item_rows(t, t->item, ROWS);
     const struct batch_id of_user[N_IDS] = {
         [USER] = t->batch.ids[USER], [HISTORY] = t->batch.ids[HISTORY]};
-    float u[ROWS][WIDTH], v[ROWS][WIDTH], bias[ROWS];
+    float u[ROWS][WIDTH + 1], v[ROWS][WIDTH + 1];
     struct infer *f;
     struct infer_work *w;
     assert_int_equal(model_retrieval_width(t->model), WIDTH);
-    for (size_t i = 0; i < N_INPUTS; i++) {
-        assert_int_equal(model_side_reads(t->model, SIDE_USER, i),
-                         i == USER || i == HISTORY);
-        assert_int_equal(model_side_reads(t->model, SIDE_ITEM, i),
-                         i == ITEM || i == BIAS || i == PRICE);
-    }
+    assert_int_equal(model_vectors(t->model).floats, WIDTH + 1);
     assert_int_equal(infer_create(t->model, t->params, &f, NULL), ST_OK);
     assert_int_equal(infer_work_create(f, ROWS, &w, NULL), ST_OK);
     infer_forward(f, &t->batch, &rows, w, t->logits);
-    infer_side(f, &(struct batch){.n_rows = ROWS, .ids = of_user}, &rows, SIDE_USER, w,
-               u[0], NULL);
-    infer_side(f, &items, &rows, SIDE_ITEM, w, v[0], bias);
+    infer_vectors(f, &(struct batch){.n_rows = ROWS, .ids = of_user}, &rows, SIDE_USER, w,
+                  u[0]);
+    infer_vectors(f, &items, &rows, SIDE_ITEM, w, v[0]);
     for (size_t r = 0; r < ROWS; r++) {
-        double score = bias[r];
-        for (size_t j = 0; j < WIDTH; j++) score += (double)u[r][j] * (double)v[r][j];
+        double score = 0;
+        for (size_t j = 0; j <= WIDTH; j++) score += (double)u[r][j] * (double)v[r][j];
         expect_near(t->logits[r * 2 + 1], score, 1e-5);
     }
     infer_work_destroy(w);

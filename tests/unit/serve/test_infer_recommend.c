@@ -111,7 +111,7 @@ static void misuse_is_named(UNUSED void **state)
     assert_non_null(strstr(err.text, "query.limits is NULL"));
     assert_int_equal(mtps_recommend(NULL, NULL, NULL, NULL), MTPS_USAGE);
     assert_int_equal(mtps_user_vector(scorer, NULL, vector, &err), MTPS_USAGE);
-    assert_non_null(strstr(err.text, "no vectors"));
+    assert_non_null(strstr(err.text, "no user or item vectors"));
     mtps_scorer_destroy(scorer);
     mtps_close(model);
 }
