@@ -162,6 +162,11 @@ void onnx_output(struct onnx *o, const char *name, const char *what, const char 
     note_value(o, (struct onnx_value){name, what, owner, ONNX_FLOAT, cols, .output = true});
 }
 
+void onnx_declare_shape(struct onnx *o, const char *name, const char *batch, size_t cols)
+{
+    put_value(&o->outputs, 13, name, ONNX_FLOAT, batch, cols); /* GraphProto.value_info */
+}
+
 /* ---- constants ---- */
 
 static const char *put_named_tensor(struct onnx *o, const char *name, int type, size_t rows, size_t cols,

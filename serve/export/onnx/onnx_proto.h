@@ -55,6 +55,8 @@ void onnx_input(struct onnx *o, const char *name, const char *what, const char *
 /* An input double [1] that has this value unless the caller gives another. */
 void onnx_optional_input(struct onnx *o, const char *name, const char *what, const char *owner, double value);
 void onnx_output(struct onnx *o, const char *name, const char *what, const char *owner, const char *batch, size_t cols);
+/* States that a result is float [batch, cols], where a runtime cannot infer it. */
+void onnx_declare_shape(struct onnx *o, const char *name, const char *batch, size_t cols);
 
 /* Constants. Give their names. cols 0: one-dimensional; rows 0 and cols 0: a scalar.
  * stride: floats from row to row. */

@@ -274,5 +274,14 @@ void onnx_rows(struct onnx_graph *g)
         if (m->kinds->wide[i])
             add_input(g, m->kinds->wide_input[i], f->name, tables, &all);
     }
-    if (all.n > 0) put_branches(g, &all, rows);
+    if (all.n == 0) return;
+    put_branches(g, &all, rows);
+    /* Without these shapes, ONNX Runtime does not fuse the first layer's products and sums. */
+    for (size_t i = 0; i < m->schema->n_features; i++) {
+        const struct schema_feature *f = &m->schema->features[i];
+        const size_t input = m->kinds->deep_input[i];
+        if (m->kinds->deep[i] && g->rows[input] && !f->multi)
+            onnx_declare_shape(g->o, g->rows[input], "batch",
+                               m->kinds->dim[m->model->inputs[input].table]);
+    }
 }

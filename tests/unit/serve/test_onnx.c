@@ -99,6 +99,25 @@ static void define_all(struct names *s, struct message graph, unsigned kind, uns
         if (f.number == kind) define(s, find(f.bytes, name));
 }
 
+static void define_outputs(struct names *s, struct message node)
+{
+    struct field f;
+    while (next(&node, &f))
+        if (f.number == 2) define(s, f.bytes);
+}
+
+static void walk(struct names *s, struct message graph);
+
+/* An attribute may be a graph, whose names are gone after it. */
+static void walk_branch(struct names *s, struct message attribute)
+{
+    const size_t outer = s->n;
+    struct field f;
+    while (next(&attribute, &f))
+        if (f.number == 6) walk(s, f.bytes);
+    s->n = outer;
+}
+
 /* Node by node: what it reads is there, what it gives is new. */
 static void walk(struct names *s, struct message graph)
 {
@@ -108,7 +127,9 @@ static void walk(struct names *s, struct message graph)
         for (struct message m = node.bytes; next(&m, &f);)
             if (f.number == 1 && !knows(s, f.bytes))
                 fail_msg("nothing gives %.*s", (int)(f.bytes.end - f.bytes.at), (const char *)f.bytes.at);
-        define(s, find(node.bytes, 2));
+        for (struct message m = node.bytes; next(&m, &f);)
+            if (f.number == 5) walk_branch(s, f.bytes);
+        define_outputs(s, node.bytes);
     }
 }
 
