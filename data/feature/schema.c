@@ -547,7 +547,6 @@ static void place_id(struct schema *s, struct schema_feature *f, struct feature_
     if (c->bucketize) {
         p->store = STORE_NUMBER; /* placed behind the dense columns */
         p->width = 1;
-        plan->n_bucket++;
     } else if (f->multi) {
         p->store = STORE_MULTI;
         p->at = plan->n_multi;

@@ -53,7 +53,7 @@ struct schema_plan {
     struct task_plan *tasks;       /* [n_tasks] */
     struct schema_column *columns;
     size_t n_columns, max_columns;
-    size_t n_single, n_multi, n_one_hot, n_number, n_bucket;
+    size_t n_single, n_multi, n_one_hot, n_number;
     size_t *single;           /* [S] features */
     size_t *multi;            /* [M] */
     size_t *one_hot;          /* [O] */

@@ -176,11 +176,6 @@ const struct parse_report *dataset_report(const struct dataset *d)
     return &d->report;
 }
 
-uint64_t dataset_raw_bytes(const struct dataset *d)
-{
-    return d->inputs.bytes;
-}
-
 const char *dataset_path(const struct dataset *d)
 {
     return d->path;

@@ -64,8 +64,7 @@ uint64_t dataset_rows_all(const struct dataset *d); /* accepted */
 uint64_t dataset_expected_rows(const struct dataset *d);
 /* Counts over all accepted rows that were parsed. */
 const struct parse_report *dataset_report(const struct dataset *d);
-/* The size of the raw files, and the cache's file that lists the segments ("" if none). */
-uint64_t dataset_raw_bytes(const struct dataset *d);
+/* The cache's file that lists the segments ("" if none). */
 const char *dataset_path(const struct dataset *d);
 
 /* Names the schema and the contents of the files, for checkpoints. */

@@ -52,11 +52,6 @@ const struct text *named_texts(struct mtps_scorer *s)
     return s->named.texts;
 }
 
-enum status named_term(struct mtps_scorer *s, size_t term, double *out, struct error *err)
-{
-    return ranking_term(s->named.work, term, named_texts(s), out, err);
-}
-
 /* ---- scores ---- */
 
 /* Moves the tasks of at most CHUNK_ROWS rows to the places that they have in the settings. */

@@ -32,9 +32,6 @@ enum status named_check_params(const struct mtps_model *m, const double *params,
 
 /* The texts of ranking.columns on the row that is in s->parser.fields. */
 const struct text *named_texts(struct mtps_scorer *s);
-/* One term of that row. ST_DATA says what does not fit. */
-enum status named_term(struct mtps_scorer *s, size_t term, double *out,
-                       struct error *err) MUST_USE;
 
 /* Gives the scores[n, n_named] of at most CHUNK_ROWS rows, which stay in s->named.exact until
  * the next call. rows->tasks begins with the n_outputs tasks that callers see. */

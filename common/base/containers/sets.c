@@ -190,71 +190,34 @@ static bool same_bytes(const char *a, const char *b, size_t n)
     return x[0] == y[0] && x[1] == y[1];
 }
 
-static uint32_t find_text(const struct text_set *s, const struct hashed_text *t)
+static uint32_t find_text(const struct text_set *s, struct text t, uint64_t hash)
 {
     if (!s->n_slots) return SET_NONE;
-    size_t i = t->hash & (s->n_slots - 1);
+    size_t i = hash & (s->n_slots - 1);
     for (; s->slots[i]; i = (i + 1) & (s->n_slots - 1)) {
-        if (s->slots[i] >> HALF != t->hash >> HALF) continue;
+        if (s->slots[i] >> HALF != hash >> HALF) continue;
         uint32_t index = (uint32_t)s->slots[i] - 1;
         struct text have = text_set_get(s, index);
-        if (have.n == t->n && same_bytes(have.s, t->s, t->n)) return index;
+        if (have.n == t.n && same_bytes(have.s, t.s ? t.s : "", t.n)) return index;
     }
     return SET_NONE;
 }
 
-static uint32_t add_text(struct text_set *s, const struct hashed_text *t)
-{
-    uint32_t index = find_text(s, t);
-    if (index != SET_NONE || !grow_texts(s, t->n)) return index;
-    place_text(s, t->hash, (uint32_t)s->n);
-    memcpy(s->bytes + s->n_bytes, t->s, t->n);
-    s->n_bytes += t->n;
-    s->start[++s->n] = s->n_bytes;
-    return (uint32_t)(s->n - 1);
-}
-
-static struct hashed_text hashed(struct text t)
-{
-    return (struct hashed_text){t.s ? t.s : "", t.n, hash_id(t.s, t.n)};
-}
-
 uint32_t text_set_find(const struct text_set *s, struct text t)
 {
-    const struct hashed_text h = hashed(t);
-    return find_text(s, &h);
+    return find_text(s, t, hash_id(t.s, t.n));
 }
 
 uint32_t text_set_add(struct text_set *s, struct text t)
 {
-    const struct hashed_text h = hashed(t);
-    return add_text(s, &h);
-}
-
-/* For prefetching: index + 1 of the text in t's first slot if the hashes agree, else 0. */
-static uint32_t likely(const struct text_set *s, const struct hashed_text *t)
-{
-    uint64_t slot = s->slots[t->hash & (s->n_slots - 1)];
-    return slot >> HALF == t->hash >> HALF ? (uint32_t)slot : 0;
-}
-
-bool text_set_add_all(struct text_set *s, const struct hashed_text *texts, size_t n,
-                      uint32_t *codes)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (s->n_slots && i + 3 * AHEAD < n) {
-            PREFETCH(&s->slots[texts[i + 3 * AHEAD].hash & (s->n_slots - 1)]);
-            uint32_t number = likely(s, &texts[i + 2 * AHEAD]);
-            if (number) PREFETCH(&s->start[number - 1]);
-            number = likely(s, &texts[i + AHEAD]);
-            if (number) PREFETCH(&s->bytes[s->start[number - 1]]);
-        }
-        codes[i] = TEXT_MISSING;
-        if (!texts[i].s) continue;
-        codes[i] = add_text(s, &texts[i]);
-        if (codes[i] == SET_NONE) return false;
-    }
-    return true;
+    uint64_t hash = hash_id(t.s, t.n);
+    uint32_t index = find_text(s, t, hash);
+    if (index != SET_NONE || !grow_texts(s, t.n)) return index;
+    place_text(s, hash, (uint32_t)s->n);
+    if (t.n) memcpy(s->bytes + s->n_bytes, t.s, t.n);
+    s->n_bytes += t.n;
+    s->start[++s->n] = s->n_bytes;
+    return (uint32_t)(s->n - 1);
 }
 
 void text_set_clear(struct text_set *s)

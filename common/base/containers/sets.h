@@ -51,17 +51,6 @@ uint32_t text_set_find(const struct text_set *s, struct text t);
 /* The index of the text, which is copied if it is new. */
 uint32_t text_set_add(struct text_set *s, struct text t);
 
-/* A text with its hash_id(). With s NULL it is a missing value, which is never added. */
-struct hashed_text {
-    const char *s;
-    size_t n;
-    uint64_t hash;
-};
-enum { TEXT_MISSING = UINT32_MAX };
-/* codes[i] = the index of texts[i], or TEXT_MISSING. False when memory is short. */
-bool text_set_add_all(struct text_set *s, const struct hashed_text *texts, size_t n,
-                      uint32_t *codes) MUST_USE;
-
 /* Valid until the next text is added. */
 static inline struct text text_set_get(const struct text_set *s, size_t i)
 {

@@ -150,12 +150,6 @@ enum status file_fsync(const char *path, struct error *err)
     return st;
 }
 
-void file_write_out(int fd)
-{
-    /* It promises nothing, so a failure is file_fsync()'s to find. */
-    if (fd >= 0) sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
-}
-
 enum status file_fsync_parent(const char *path, struct error *err)
 {
     char parent[PATH_BYTES];

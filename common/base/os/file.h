@@ -16,8 +16,6 @@ enum status file_fsync(const char *path, struct error *err) MUST_USE;     /* fil
 enum status file_fsync_parent(const char *path, struct error *err) MUST_USE;
 /* All n bytes, however many calls it takes; path is for the message. */
 enum status file_write_all(int fd, const char *path, const void *data, size_t n, struct error *err) MUST_USE;
-/* Have the disk begin with what was written so far, so that a later file_fsync() finds little left. Does not wait. */
-void file_write_out(int fd);
 enum status file_mkdirs(const char *path, struct error *err) MUST_USE;    /* like mkdir -p */
 enum status file_remove_tree(const char *path, struct error *err) MUST_USE; /* gone already = ST_OK */
 /* After error_set: what to do about a write that failed with this errno, where

@@ -39,7 +39,7 @@ static struct h5 *file_new(const char *path, bool writing)
     return f;
 }
 
-static enum status create_file(const char *path, bool over, struct h5 **out, struct error *err)
+enum status h5_create(const char *path, struct h5 **out, struct error *err)
 {
     if (!memory_use_can_map(H5_WORK_BYTES)) return mem_error(err, path, H5_WORK_BYTES);
     h5_enter();
@@ -47,7 +47,7 @@ static enum status create_file(const char *path, bool over, struct h5 **out, str
     if (!f) return h5_leave(mem_error(err, path, sizeof *f));
     hid_t access = access_list(), creation = h5_plain_creation_list(H5P_FILE_CREATE);
     if (access >= 0 && creation >= 0)
-        f->id = H5Fcreate(path, over ? H5F_ACC_TRUNC : H5F_ACC_EXCL, creation, access);
+        f->id = H5Fcreate(path, H5F_ACC_EXCL, creation, access);
     enum status st =
         f->id < 0 ? h5_fail(f, ST_CANTCREATE, err, "cannot create the file") : ST_OK;
     H5Pclose(access);
@@ -57,16 +57,6 @@ static enum status create_file(const char *path, bool over, struct h5 **out, str
     else
         *out = f;
     return h5_leave(st);
-}
-
-enum status h5_create(const char *path, struct h5 **out, struct error *err)
-{
-    return create_file(path, false, out, err);
-}
-
-enum status h5_create_over(const char *path, struct h5 **out, struct error *err)
-{
-    return create_file(path, true, out, err);
 }
 
 struct link_check {

@@ -22,8 +22,6 @@ struct h5;      /* an open file */
 struct h5_data; /* an open dataset */
 
 enum status h5_create(const char *path, struct h5 **out, struct error *err) MUST_USE; /* must not exist */
-/* The same in a file that exists, such as the empty one of atomic_file_open(). */
-enum status h5_create_over(const char *path, struct h5 **out, struct error *err) MUST_USE;
 enum status h5_open(const char *path, struct h5 **out, struct error *err) MUST_USE;   /* read-only */
 /* Its bytes have been compared with a hash: checksums of chunks are not computed again. */
 void h5_trust(struct h5 *f);
@@ -65,11 +63,6 @@ enum status h5_get_u64(struct h5 *f, const char *object, const char *name, uint6
 /* Fixed-length strings up to 60 KiB; longer texts go into a u8 dataset. */
 enum status h5_set_text(struct h5 *f, const char *object, const char *name, const char *v, struct error *err) MUST_USE;
 enum status h5_get_text(struct h5 *f, const char *object, const char *name, char **v, struct error *err) MUST_USE;
-
-/* Texts of any number and length: a u8 dataset NAME/bytes and a u64 dataset
- * NAME/offsets [n + 1]. Reading gives one block with pointers and strings. */
-enum status h5_write_texts(struct h5 *f, const char *name, const char *const *v, size_t n, struct error *err) MUST_USE;
-enum status h5_read_texts(struct h5 *f, const char *name, const char ***v, size_t *n, struct error *err) MUST_USE;
 
 /* Call visit for every dataset below a group ("" = all), full names, sorted. Of a file that was opened. */
 enum status h5_visit(struct h5 *f, const char *group,

@@ -11,6 +11,7 @@
 #define WHAT "the catalogue"
 
 enum { RELEASED_FORMAT = 1, FORMAT = 2 };
+static const uint32_t TEXT_MISSING = UINT32_MAX;
 
 struct item {
     uint64_t count, step;

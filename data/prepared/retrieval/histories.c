@@ -241,12 +241,6 @@ enum status histories_add_seen(struct counter_histories *c, const struct counter
     return add_code(c, g, code, moment, err);
 }
 
-enum status histories_add(struct counter_histories *c, const struct counter_row *row,
-                          struct error *err)
-{
-    return histories_add_seen(c, row, MOMENT_LEARNT, false, err);
-}
-
 void histories_end_holding(struct histories *h)
 {
     for (struct counter_histories *c = h->v; c < h->v + h->n; c++)

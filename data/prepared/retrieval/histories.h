@@ -96,11 +96,7 @@ void histories_state(const struct counter_histories *c, size_t i, double moment,
 
 /* ---- changing ---- */
 
-/* Adds the event of a row, which is the latest so far. */
-enum status histories_add(struct counter_histories *c, const struct counter_row *row,
-                          struct error *err) MUST_USE;
-
-/* The same for the seen items. is_tested: the row is one of data.eval. */
+/* Adds the event of a row, which is the latest so far. is_tested: the row is one of data.eval. */
 enum status histories_add_seen(struct counter_histories *c, const struct counter_row *row,
                                double moment, bool is_tested, struct error *err) MUST_USE;
 /* For a hot start, to which the earlier run's held-out rows are rows like any other. */

@@ -15,7 +15,7 @@
 #include "data/raw/format/plain_row.h"
 #include "data/raw/format/raw_split.h"
 
-enum { FIRST_CELLS = 64, NAME_IN_MESSAGE = 64, HEADER_LINES = 256 };
+enum { FIRST_CELLS = 64, HEADER_LINES = 256 };
 
 struct raw_csv {
     struct arena arena; /* owns the arrays */

@@ -128,18 +128,13 @@ static void test_empty_arrays_round_trip(void **state)
     struct fixture *f = *state;
     struct h5 *h = create(f);
     assert_int_equal(h5_write(h, "none", DTYPE_F32, 0, 4, NULL, &f->err), ST_OK);
-    assert_int_equal(h5_write_texts(h, "texts", NULL, 0, &f->err), ST_OK);
     h = open_again(f, h);
-    size_t rows = 1, cols = 0, n = 1;
+    size_t rows = 1, cols = 0;
     void *back;
-    const char **texts;
     assert_int_equal(h5_read(h, "none", DTYPE_F32, &rows, &cols, &back, &f->err), ST_OK);
     assert_int_equal(rows, 0);
     assert_int_equal(cols, 4);
     mem_free(back);
-    assert_int_equal(h5_read_texts(h, "texts", &texts, &n, &f->err), ST_OK);
-    assert_int_equal(n, 0);
-    mem_free(texts);
     close_file(f, h);
 }
 
@@ -180,47 +175,14 @@ static void test_attributes_round_trip(void **state)
     close_file(f, h);
 }
 
-/* A list of texts keeps order, empty ones and long ones. */
-static void test_texts_round_trip(void **state)
+/* A text that is too long for an attribute is refused. */
+static void test_long_attribute_is_refused(void **state)
 {
     struct fixture *f = *state;
     static char big[200000];
     memset(big, 'x', sizeof big - 1);
-    const char *const in[] = {"", "one", big, "", "\xc3\xa9t\xc3\xa9"};
     struct h5 *h = create(f);
-    assert_int_equal(h5_write_texts(h, "a/list", in, 5, &f->err), ST_OK);
     assert_int_equal(h5_set_text(h, "", "too_long", big, &f->err), ST_IO);
-    h = open_again(f, h);
-    const char **out;
-    size_t n;
-    assert_int_equal(h5_read_texts(h, "a/list", &out, &n, &f->err), ST_OK);
-    assert_int_equal(n, 5);
-    for (size_t i = 0; i < n; i++) assert_string_equal(out[i], in[i]);
-    mem_free(out);
-    close_file(f, h);
-}
-
-/* Offsets that fall, or do not end at the last byte, are refused. */
-static void test_texts_with_wrong_offsets_are_refused(void **state)
-{
-    struct fixture *f = *state;
-    static const uint64_t bad[][3] = {
-        {0, 9, 4}, {1, 2, 4}, {0, 2, 5}, {0, UINT64_MAX, 4}};
-    struct h5 *h = create(f);
-    char name[32];
-    for (size_t i = 0; i < 4; i++) {
-        snprintf(name, sizeof name, "list%zu/bytes", i);
-        assert_int_equal(h5_write(h, name, DTYPE_U8, 4, 0, "abcd", &f->err), ST_OK);
-        snprintf(name, sizeof name, "list%zu/offsets", i);
-        assert_int_equal(h5_write(h, name, DTYPE_U64, 3, 0, bad[i], &f->err), ST_OK);
-    }
-    h = open_again(f, h);
-    for (size_t i = 0; i < 4; i++) {
-        const char **out;
-        size_t n;
-        snprintf(name, sizeof name, "list%zu", i);
-        assert_int_equal(h5_read_texts(h, name, &out, &n, &f->err), ST_NOINPUT);
-    }
     close_file(f, h);
 }
 
@@ -426,19 +388,18 @@ static void test_failing_allocations(void **state)
 {
     struct fixture *f = *state;
     struct h5 *h = create(f);
-    const char *const texts[] = {"a", "b"};
-    assert_int_equal(h5_write_texts(h, "t", texts, 2, &f->err), ST_OK);
+    assert_int_equal(h5_write(h, "t", DTYPE_U8, 2, 0, "ab", &f->err), ST_OK);
     h = open_again(f, h);
     close_file(f, h);
     uint64_t live = mem_live_bytes();
     for (uint64_t k = 1;; k++) {
-        const char **out = NULL;
+        void *out = NULL;
         size_t n;
         char all[64] = "";
         h = NULL;
         mem_fail_at(k);
         enum status st = h5_open(f->path, &h, &f->err);
-        if (st == ST_OK) st = h5_read_texts(h, "t", &out, &n, &f->err);
+        if (st == ST_OK) st = h5_read(h, "t", DTYPE_U8, &n, NULL, &out, &f->err);
         if (st == ST_OK) st = h5_visit(h, "", collect, all, &f->err);
         bool over = st == ST_OK;
         mem_fail_at(0);
@@ -522,8 +483,7 @@ int main(void)
         T(test_checksums_are_the_librarys),
         T(test_empty_arrays_round_trip),
         T(test_attributes_round_trip),
-        T(test_texts_round_trip),
-        T(test_texts_with_wrong_offsets_are_refused),
+        T(test_long_attribute_is_refused),
         T(test_visit_lists_sorted_full_names),
         T(test_errors_name_file_and_array),
         T(test_unusable_names_are_refused),
