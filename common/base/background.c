@@ -77,3 +77,20 @@ void background_join(struct background *t)
     pthread_join(t->id, NULL);
     t->running = false;
 }
+
+void background_condition_init(pthread_cond_t *condition)
+{
+    pthread_condattr_t monotonic;
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(condition, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+}
+
+void background_wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex,
+                           double seconds)
+{
+    const time_t whole = (time_t)seconds;
+    const struct timespec at = {whole, (long)(1e9 * (seconds - (double)whole))};
+    pthread_cond_timedwait(condition, mutex, &at);
+}

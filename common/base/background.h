@@ -41,4 +41,10 @@ void background_join(struct background *t);
  * NULL if it is none. A child process gets these, or it could not be stopped. */
 const sigset_t *background_outer_mask(void);
 
+/* A condition on which a thread can wait until a time of clock_seconds(). The waiter holds the
+ * mutex, and may also wake early. */
+void background_condition_init(pthread_cond_t *condition);
+void background_wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex,
+                           double seconds);
+
 #endif

@@ -64,11 +64,8 @@ static bool nap(struct transport *t, bool moving)
         interval = fmin(interval, moving ? TRANSFER_INTERVAL
                                          : fmin(p->first_interval + now - p->busy_since,
                                                 AWAIT_INTERVAL));
-    for (p->nap_end = now + interval; !p->stopping && clock_seconds() < p->nap_end;) {
-        struct timespec at = {(time_t)p->nap_end,
-                              (long)(1e9 * (p->nap_end - floor(p->nap_end)))};
-        pthread_cond_timedwait(&p->wake, &p->mutex, &at);
-    }
+    for (p->nap_end = now + interval; !p->stopping && clock_seconds() < p->nap_end;)
+        background_wait_until(&p->wake, &p->mutex, p->nap_end);
     bool stopping = p->stopping;
     pthread_mutex_unlock(&p->mutex);
     return !stopping;
@@ -124,13 +121,9 @@ void transport_async_progress(struct transport *t, bool on)
 enum status transport_start_progress(struct transport *t, struct error *err)
 {
     struct progress_thread *p = &t->progress_thread;
-    pthread_condattr_t attr;
     assert(!p->thread.running);
     pthread_getcpuclockid(pthread_self(), &p->owner);
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    pthread_cond_init(&p->wake, &attr);
-    pthread_condattr_destroy(&attr);
+    background_condition_init(&p->wake);
     pthread_mutex_init(&p->mutex, NULL);
     return background_start(&p->thread, "progress",
                             "the thread that sends heartbeats to the other ranks", run, t,

@@ -173,11 +173,8 @@ static void *beat(void *lock)
     struct lock *l = lock;
     pthread_mutex_lock(&l->mutex);
     while (!l->stops) {
-        struct timespec next;
         (void)futimens(l->fd, NULL); /* if it fails for long, lock_is_ours() will tell */
-        clock_gettime(CLOCK_MONOTONIC, &next);
-        next.tv_sec += BEAT_S;
-        pthread_cond_timedwait(&l->wake, &l->mutex, &next);
+        background_wait_until(&l->wake, &l->mutex, clock_seconds() + BEAT_S);
     }
     pthread_mutex_unlock(&l->mutex);
     return NULL;
@@ -185,11 +182,7 @@ static void *beat(void *lock)
 
 static enum status start_beating(struct lock *l, struct error *err)
 {
-    pthread_condattr_t monotonic;
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&l->wake, &monotonic);
-    pthread_condattr_destroy(&monotonic);
+    background_condition_init(&l->wake);
     pthread_mutex_init(&l->mutex, NULL);
     l->thread.stack_bytes = BEAT_STACK_BYTES;
     return background_start(&l->thread, "lock", "the thread that keeps the lock",

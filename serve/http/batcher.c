@@ -197,16 +197,12 @@ static enum status start(struct batcher *b, struct error *err)
 
 enum status batcher_create(const struct batcher_spec *spec, struct batcher **out, struct error *err)
 {
-    pthread_condattr_t attr;
     struct batcher *b = *out = mem_zeroed(1, sizeof *b);
     if (!b) return mem_error(err, "batches", sizeof *b);
     b->spec = *spec;
     b->end = &b->first;
     pthread_mutex_init(&b->lock, NULL);
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    pthread_cond_init(&b->more, &attr);
-    pthread_condattr_destroy(&attr);
+    background_condition_init(&b->more);
     enum status st = start(b, err);
     if (st == ST_OK) return ST_OK;
     batcher_destroy(b);

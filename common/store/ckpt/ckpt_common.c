@@ -1,16 +1,12 @@
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <inttypes.h>
-#include <pthread.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/os/control_group.h"
 #include "common/base/parallel.h"
-#include "common/base/threads.h"
 #include "common/store/sha256.h"
 
 enum status ckpt_mark_file(struct h5 *f, const char *format, struct error *err)
@@ -192,51 +188,4 @@ bool ckpt_parse_name(const char *name, uint64_t *step)
     if (n < 12 || n > 19 || name[5 + n]) return false;
     *step = strtoull(name + 5, NULL, 10);
     return true;
-}
-
-struct items {
-    enum status (*work)(void *arg, size_t i, struct error *err);
-    void *arg;
-    size_t end;
-    atomic_size_t next;
-    pthread_mutex_t lock; /* of the failure of the least item: */
-    size_t failed;
-    enum status status;
-    struct error err;
-};
-
-static void do_items(void *arg, size_t thread)
-{
-    struct items *t = arg;
-    (void)thread;
-    for (size_t i; (i = atomic_fetch_add(&t->next, 1)) < t->end;) {
-        struct error err;
-        enum status st = t->work(t->arg, i, &err);
-        if (st == ST_OK) continue;
-        pthread_mutex_lock(&t->lock);
-        if (i < t->failed) {
-            t->failed = i;
-            t->status = st;
-            t->err = err;
-        }
-        pthread_mutex_unlock(&t->lock);
-    }
-}
-
-enum status ckpt_in_threads(size_t first, size_t end,
-                            enum status (*work)(void *arg, size_t i, struct error *err),
-                            void *arg, struct error *err)
-{
-    struct items t = {.work = work, .arg = arg, .end = end, .next = first, .failed = SIZE_MAX};
-    size_t n = end - first, cores = usable_cores();
-    if (n == 0) return ST_OK;
-    if (n > cores) n = cores;
-    struct threads *threads;
-    TRY(threads_create(n, &threads, err));
-    pthread_mutex_init(&t.lock, NULL);
-    threads_run(threads, "checkpoint", do_items, &t);
-    pthread_mutex_destroy(&t.lock);
-    threads_destroy(threads);
-    if (t.status != ST_OK && err) *err = t.err;
-    return t.status;
 }

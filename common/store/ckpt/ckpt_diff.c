@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <math.h>
 
+#include "common/base/parallel.h"
 #include "common/store/ckpt/ckpt_internal.h"
 
 enum { PARTS = 16 }; /* a table is compared in this many parallel parts */
@@ -88,7 +89,8 @@ static enum status merge(struct diff_part *p, struct cursor *a, struct cursor *b
     return ST_OK;
 }
 
-static enum status compare_part(void *arg, size_t i, struct error *err)
+static enum status compare_part(void *arg, UNUSED size_t thread, size_t i,
+                                struct error *err)
 {
     struct diff_part *p = (struct diff_part *)arg + i;
     struct cursor a = {0}, b = {0};
@@ -114,7 +116,7 @@ enum status ckpt_diff_rows(struct ckpt *a, size_t table_a, struct ckpt *b, size_
         parts[i].b = (struct diff_side){b, table_b};
         parts[i].buckets = partition_part(N_BUCKETS, i, PARTS);
     }
-    enum status st = ckpt_in_threads(0, PARTS, compare_part, parts, err);
+    enum status st = parallel_for(0, PARTS, compare_part, parts, err);
     for (size_t i = 0; i < PARTS && st == ST_OK; i++) {
         const struct ckpt_changes *c = &parts[i].changes;
         out->added += c->added;

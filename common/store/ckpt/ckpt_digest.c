@@ -3,6 +3,8 @@
 
 #include <pthread.h>
 
+#include "common/base/parallel.h"
+
 enum {
     MAX_PARTS = 64,             /* parallel parts of a table */
     PART_ROWS = CKPT_CHUNK_ROWS /* smaller parts take longer to open than to read */
@@ -34,7 +36,8 @@ static enum status add_rows(struct ckpt_walk *w, const struct ckpt_table *t,
     return st;
 }
 
-static enum status add_part(void *arg, size_t item, struct error *err)
+static enum status add_part(void *arg, UNUSED size_t thread, size_t item,
+                            struct error *err)
 {
     struct summing *s = arg;
     size_t table = item / MAX_PARTS, part = item % MAX_PARTS,
@@ -63,7 +66,7 @@ enum status ckpt_digest(struct ckpt *c, struct digest *d, struct error *err)
     digest_number(&s.sum, "step", m->meta.step);
     digest_number(&s.sum, "updates", m->meta.updates);
     pthread_mutex_init(&s.lock, NULL);
-    enum status st = ckpt_in_threads(0, m->n_tables * MAX_PARTS, add_part, &s, err);
+    enum status st = parallel_for(0, m->n_tables * MAX_PARTS, add_part, &s, err);
     pthread_mutex_destroy(&s.lock);
     m->state = *d = s.sum;
     m->has_state = st == ST_OK;

@@ -70,11 +70,6 @@ size_t ckpt_tensor_name_length(const char *dataset);
 /* Index of the first value that is infinite or not a number, or n. */
 size_t ckpt_find_nonfinite(const float *v, size_t n);
 
-/* Items [first, end) in all threads; of several that fail the first counts. */
-enum status ckpt_in_threads(size_t first, size_t end,
-                            enum status (*work)(void *arg, size_t i, struct error *err), void *arg,
-                            struct error *err) MUST_USE;
-
 /* "step-" and at least 12 digits; gives the step. */
 bool ckpt_parse_name(const char *name, uint64_t *step);
 

@@ -1,6 +1,7 @@
 /* Writing a checkpoint and its bases as one full checkpoint (ckpt_merge.h). */
 #include "common/store/ckpt/ckpt_merge.h"
 
+#include "common/base/parallel.h"
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <stdio.h>
@@ -117,7 +118,8 @@ static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows,
     return ST_OK;
 }
 
-static enum status merge_file(void *arg, size_t i, struct error *err)
+static enum status merge_file(void *arg, UNUSED size_t thread, size_t i,
+                              struct error *err)
 {
     struct merging *m = arg;
     struct merged_file g = {.m = m, .buckets = partition_buckets(i, m->n_files)};
@@ -136,7 +138,7 @@ static enum status merge_all(struct merging *m, struct ckpt_save *save, char **p
     meta.config = m->changes->config;
     for (size_t t = 0; t < m->n_tables; t++) m->tables[t] = *ckpt_table(m->ckpt, t);
     m->temp = ckpt_save_path(save);
-    TRY(ckpt_in_threads(0, m->n_files, merge_file, m, err));
+    TRY(parallel_for(0, m->n_files, merge_file, m, err));
     TRY(ckpt_check_rest(m->ckpt, err));
     TRY(ckpt_copy_dense(m->ckpt, m->temp, &m->files[m->n_files], err));
     TRY(ckpt_state_write(m->temp, m->changes->state, m->changes->n_state,

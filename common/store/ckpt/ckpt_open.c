@@ -1,5 +1,6 @@
 /* An open checkpoint: manifest, tensors and state. */
 #include "common/base/containers/array.h"
+#include "common/base/parallel.h"
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include <inttypes.h>
@@ -61,10 +62,16 @@ static enum status check_name(const struct ckpt *c, struct error *err)
                      c->m.meta.step);
 }
 
-static enum status compare_hash(void *arg, size_t i, struct error *err)
+static enum status compare_hash(void *arg, UNUSED size_t thread, size_t i, struct error *err)
 {
     struct ckpt *c = arg;
     return manifest_check_file(c->path, &c->m.files[i], true, err);
+}
+
+static enum status compare_hash_unless_sparse(void *arg, size_t thread, size_t i, struct error *err)
+{
+    const struct ckpt *c = arg;
+    return i < c->m.n_sparse ? ST_OK : compare_hash(arg, thread, i, err);
 }
 
 static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *err)
@@ -79,7 +86,7 @@ static enum status open_files(struct ckpt *c, enum hashes hashes, struct error *
     uint64_t bytes = 0;
     for (size_t i = 0; i < c->m.n_sparse; i++) bytes += c->m.files[i].info.bytes;
     bool all = hashes == HASH_ALL || (hashes == HASH_SMALL && bytes <= SMALL_BYTES);
-    return ckpt_in_threads(all ? 0 : c->m.n_sparse, c->m.n_files, compare_hash, c, err);
+    return parallel_for(0, c->m.n_files, all ? compare_hash : compare_hash_unless_sparse, c, err);
 }
 
 void ckpt_trust(struct ckpt *c)

@@ -2,6 +2,8 @@
  * threads and servers can add up what they read in any order. */
 #include "common/store/ckpt/ckpt_internal.h"
 
+#include "common/base/parallel.h"
+
 size_t ckpt_n_sums(const struct ckpt *c)
 {
     size_t n = 0;
@@ -65,7 +67,8 @@ static enum status read_gaps(const struct unread_rows *rest, struct ckpt_span s,
 }
 
 /* The item is file * n_tables + table. */
-static enum status sum_table(void *arg, size_t item, struct error *err)
+static enum status sum_table(void *arg, UNUSED size_t thread, size_t item,
+                             struct error *err)
 {
     const struct unread_rows *rest = arg;
     size_t n = ckpt_n_tables(rest->link);
@@ -83,7 +86,7 @@ enum status ckpt_sum_rest(struct ckpt *c, struct range buckets,
         const struct manifest *m = ckpt_manifest(c);
         struct unread_rows rest = {c, buckets, seen, arg};
         for (size_t i = 0; i < m->n_sparse * m->n_tables; i++)
-            TRY(sum_table(&rest, i, err));
+            TRY(sum_table(&rest, 0, i, err));
     }
     return ST_OK;
 }
@@ -111,7 +114,8 @@ enum status ckpt_check_sums(struct ckpt *c, const struct digest *sums, struct er
 }
 
 /* If no row of a file was read, its SHA-256 is checked instead, which is faster. */
-static enum status hash_unread(void *arg, size_t file, struct error *err)
+static enum status hash_unread(void *arg, UNUSED size_t thread, size_t file,
+                               struct error *err)
 {
     struct manifest_file *f = &ckpt_manifest(arg)->files[file];
     if (!f->hashed && f->sum && !digest_equal(f->sum, &(struct digest){0})) return ST_OK;
@@ -124,8 +128,8 @@ enum status ckpt_check_rest(struct ckpt *c, struct error *err)
     for (; c; c = ckpt_below(c)) {
         const struct manifest *m = ckpt_manifest(c);
         struct unread_rows rest = {.link = c, .buckets = {0, N_BUCKETS}};
-        TRY(ckpt_in_threads(0, m->n_sparse, hash_unread, c, err));
-        TRY(ckpt_in_threads(0, m->n_sparse * m->n_tables, sum_table, &rest, err));
+        TRY(parallel_for(0, m->n_sparse, hash_unread, c, err));
+        TRY(parallel_for(0, m->n_sparse * m->n_tables, sum_table, &rest, err));
         for (size_t i = 0; i < m->n_sparse; i++)
             if (m->files[i].sum) TRY(check_sum(c, i, m->files[i].sum, err));
     }

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/parallel.h"
+
 struct row_check {
     const struct ckpt_table *table;
     const char *file;
@@ -71,7 +73,7 @@ struct table_checks {
 };
 
 /* Item: file times number of tables, and table. */
-static enum status check_table(void *arg, size_t item, struct error *err)
+static enum status check_table(void *arg, UNUSED size_t thread, size_t item, struct error *err)
 {
     struct table_checks *checks = arg;
     struct ckpt *c = checks->ckpt;
@@ -125,7 +127,7 @@ static enum status check_sparse(struct ckpt *c, struct error *err)
     checks.sums = mem_zeroed(m->n_sparse, sizeof *checks.sums);
     if (!checks.sums) return mem_error(err, "digests", m->n_sparse * sizeof *checks.sums);
     pthread_mutex_init(&checks.lock, NULL);
-    enum status st = ckpt_in_threads(0, m->n_sparse * m->n_tables, check_table, &checks, err);
+    enum status st = parallel_for(0, m->n_sparse * m->n_tables, check_table, &checks, err);
     for (size_t i = 0; i < m->n_sparse && st == ST_OK; i++)
         st = check_digest(&m->files[i], &checks.sums[i], err);
     pthread_mutex_destroy(&checks.lock);
@@ -185,7 +187,7 @@ static enum status check_dense(struct ckpt *c, struct error *err)
 }
 
 /* With its bases an incremental checkpoint has the rows that its manifest says. */
-static enum status check_merged(void *arg, size_t table, struct error *err)
+static enum status check_merged(void *arg, UNUSED size_t thread, size_t table, struct error *err)
 {
     struct ckpt *c = arg;
     const struct range all = {0, N_BUCKETS};
@@ -208,7 +210,7 @@ static enum status check_one(struct ckpt *c, struct error *err)
     TRY(check_sparse(c, err));
     TRY(check_dense(c, err));
     TRY(ckpt_read_state(c, err));
-    return ckpt_base(c) ? ckpt_in_threads(0, ckpt_n_tables(c), check_merged, c, err) : ST_OK;
+    return ckpt_base(c) ? parallel_for(0, ckpt_n_tables(c), check_merged, c, err) : ST_OK;
 }
 
 static enum status verify(const char *path, bool bases, struct error *err)

@@ -38,13 +38,6 @@ struct mirror {
     struct mirror_pins pins;
 };
 
-/* The caller holds the mutex. */
-static void wait_until(struct mirror *m, double seconds)
-{
-    const struct timespec t = {(time_t)seconds, (long)(1e9 * (seconds - floor(seconds)))};
-    pthread_cond_timedwait(&m->changed, &m->mutex, &t);
-}
-
 /* ---- the thread ---- */
 
 static void note_haul(void *mirror)
@@ -81,7 +74,7 @@ static bool await_round(struct mirror *m, double pause_s, struct round *out)
         bool has_records = m->drawn > m->tried && m->journal.status == ST_OK;
         bool has_haul = m->haul_is_over && m->all.status == ST_OK;
         if (has_records || has_haul || m->urgent > m->tried) break;
-        wait_until(m, until);
+        background_wait_until(&m->changed, &m->mutex, until);
     }
     *out = (struct round){.ticket = m->drawn,
                           .tidies = m->urgent > m->has_all,
@@ -152,16 +145,6 @@ static void *run(void *mirror)
 
 /* ---- the job's side ---- */
 
-static void init_locks(struct mirror *m)
-{
-    pthread_condattr_t attributes;
-    pthread_condattr_init(&attributes);
-    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-    pthread_cond_init(&m->changed, &attributes);
-    pthread_condattr_destroy(&attributes);
-    pthread_mutex_init(&m->mutex, NULL);
-}
-
 static enum status start(struct mirror *m, const struct mirror_spec *spec,
                          struct error *err)
 {
@@ -185,7 +168,8 @@ enum status mirror_open(const struct mirror_spec *spec, struct mirror **out,
 {
     struct mirror *m = mem_zeroed(1, sizeof *m);
     if (!m) return mem_error(err, "the mirror", sizeof *m);
-    init_locks(m);
+    background_condition_init(&m->changed);
+    pthread_mutex_init(&m->mutex, NULL);
     enum status st = start(m, spec, err);
     if (st != ST_OK) {
         mirror_close(m);
@@ -254,7 +238,8 @@ static enum status await_all(struct mirror *m, uint64_t ticket, bool *is_done,
                              struct error *err)
 {
     pthread_mutex_lock(&m->mutex);
-    if (m->has_all < ticket) wait_until(m, clock_seconds() + PULSE_S);
+    if (m->has_all < ticket)
+        background_wait_until(&m->changed, &m->mutex, clock_seconds() + PULSE_S);
     *is_done = m->has_all >= ticket;
     bool is_known = m->tried >= ticket || atomic_load(&m->is_lost);
     enum status st = !*is_done && is_known ? give(&m->all, err) : ST_OK;

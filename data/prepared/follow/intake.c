@@ -60,9 +60,7 @@ struct intake {
 /* The caller holds the lock. */
 static void wait_for_change(struct intake *in, double seconds)
 {
-    double end = clock_seconds() + seconds;
-    const struct timespec at = {(time_t)end, (long)(1e9 * (end - floor(end)))};
-    pthread_cond_timedwait(&in->changed, &in->lock, &at);
+    background_wait_until(&in->changed, &in->lock, clock_seconds() + seconds);
 }
 
 /* Puts an item into the slot, and waits until the caller has taken it or has cancelled the
@@ -504,17 +502,13 @@ static enum status start_thread(struct intake *in, struct error *err)
 enum status intake_open(const struct intake_spec *spec, struct intake **out,
                         struct error *err)
 {
-    pthread_condattr_t monotonic;
     struct intake *in = mem_zeroed(1, sizeof *in);
     if (!in) return mem_error(err, "passes", sizeof *in);
     in->spec = *spec;
     in->next_pass = spec->next_pass;
     in->part = spec->next_part;
     pthread_mutex_init(&in->lock, NULL);
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&in->changed, &monotonic);
-    pthread_condattr_destroy(&monotonic);
+    background_condition_init(&in->changed);
     enum status st = start_thread(in, err);
     if (st == ST_OK)
         *out = in;

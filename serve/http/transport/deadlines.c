@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "common/base/background.h"
+#include "common/base/clock.h"
 #include "common/base/mem.h"
 
 enum { LOOK_MS = 100, AT_ONCE = 64 };
@@ -59,7 +60,6 @@ static void wake_all(struct deadline *const *due, size_t n)
 static void *watch(void *arg)
 {
     struct deadlines *d = arg;
-    struct timespec t;
     struct deadline *due[AT_ONCE];
     pthread_mutex_lock(&d->lock);
     for (bool last = false; !last;) {
@@ -72,11 +72,7 @@ static void *watch(void *arg)
         }
         last = stop && !n;
         if (d->stop || n == AT_ONCE) continue;
-        clock_gettime(CLOCK_MONOTONIC, &t);
-        t.tv_nsec += LOOK_MS * 1000000L;
-        t.tv_sec += t.tv_nsec / 1000000000L;
-        t.tv_nsec %= 1000000000L;
-        pthread_cond_timedwait(&d->stopping, &d->lock, &t);
+        background_wait_until(&d->stopping, &d->lock, clock_seconds() + LOOK_MS / 1000.0);
     }
     pthread_mutex_unlock(&d->lock);
     return NULL;
@@ -84,16 +80,12 @@ static void *watch(void *arg)
 
 enum status deadlines_create(const unsigned *seconds, _Atomic uint64_t *cut, struct deadlines **out, struct error *err)
 {
-    pthread_condattr_t attr;
     struct deadlines *d = *out = mem_zeroed(1, sizeof *d);
     if (!d) return mem_error(err, "time limits", sizeof *d);
     memcpy(d->seconds, seconds, sizeof d->seconds);
     d->cut = cut;
     pthread_mutex_init(&d->lock, NULL);
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    pthread_cond_init(&d->stopping, &attr);
-    pthread_condattr_destroy(&attr);
+    background_condition_init(&d->stopping);
     enum status st = background_start(&d->thread, "deadlines", "the thread that enforces time limits",
                                       watch, d, err);
     if (st == ST_OK) return ST_OK;
