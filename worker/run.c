@@ -238,14 +238,6 @@ static enum status train(struct train_run *r, struct error *err)
 
 /* ---- the end ---- */
 
-static json_t *metrics_json(const struct train_run *r, const struct metric_result *results)
-{
-    json_t *tasks = json_object();
-    for (size_t k = 0; k < r->settings->n_scores; k++)
-        json_object_set_new(tasks, r->settings->scores[k].name, report_metric_json(&results[k]));
-    return tasks;
-}
-
 /* Evaluation rows in the files of one pass would have all of these prepared, so such a run often
  * has validation rows alone. Their metrics are then its result. */
 static bool ends_with_validation(const struct train_run *r)
@@ -280,7 +272,7 @@ static json_t *result_json(const struct train_run *r)
     if (doc && r->calibrated) json_object_set(doc, "calibrated", r->calibrated);
     if (doc && r->spec->session->eval) {
         json_object_set_new(doc, "calibration", report_calibration_json(r->settings, r->results));
-        json_object_set_new(doc, "eval", metrics_json(r, r->results)); /* last, where scripts look for it */
+        json_object_set_new(doc, "eval", report_scores_json(r->settings, r->results)); /* last, where scripts look for it */
     }
     return doc;
 }
@@ -343,7 +335,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     *result = result_json(r);
     if (!*result) return mem_error(err, "result", 1024);
     if (ends_with_validation(r) && scored && r->valid_step == scored)
-        json_object_set_new(*result, "valid", metrics_json(r, r->valid));
+        json_object_set_new(*result, "valid", report_scores_json(r->settings, r->valid));
     if (!trained) keep_speed(r, *result);
     TRY(report_result(r->spec->report, *result, err));
     report_state(r->spec->report, "done", r->state.step, NULL);

@@ -102,12 +102,12 @@ static void print_json(const struct settings *s, uint64_t rows, const struct met
                        size_t n_members, const struct health_result *health, bool by, const struct slice *slices,
                        size_t n, json_t *calibrated)
 {
-    json_t *doc = json_pack("{s:I, s:o}", "rows", (json_int_t)rows, "eval", scoring_metrics_json(s, results));
+    json_t *doc = json_pack("{s:I, s:o}", "rows", (json_int_t)rows, "eval", report_scores_json(s, results));
     if (n_members) json_object_set_new(doc, "members", report_members_json(s, results, n_members));
     if (calibrated) json_object_set(doc, "calibrated", calibrated);
     json_t *values = json_object();
     for (size_t i = 0; i < n; i++)
-        json_object_set_new(values, slices[i].value, scoring_metrics_json(s, slices[i].results));
+        json_object_set_new(values, slices[i].value, report_scores_json(s, slices[i].results));
     if (by) json_object_set(doc, "by", values);
     json_decref(values);
     json_t *found = json_object();

@@ -193,14 +193,6 @@ enum status scoring_load(struct job *j, const char *path, const char *given, str
     return st;
 }
 
-json_t *scoring_metrics_json(const struct settings *s, const struct metric_result *results)
-{
-    json_t *tasks = json_object();
-    for (size_t k = 0; k < s->n_scores; k++)
-        json_object_set_new(tasks, s->scores[k].name, report_metric_json(&results[k]));
-    return tasks;
-}
-
 void scoring_print_metrics(const struct settings *s, const struct metric_result *results, const char *indent)
 {
     for (size_t k = 0; k < s->n_scores; k++) {
@@ -218,6 +210,6 @@ void scoring_print_result(const struct common_args *c, const struct settings *s,
         return;
     }
     json_t *doc = json_pack("{s:I}", "rows", (json_int_t)rows);
-    if (results) json_object_set_new(doc, "eval", scoring_metrics_json(s, results));
+    if (results) json_object_set_new(doc, "eval", report_scores_json(s, results));
     cli_print_json(doc, JSON_REAL_PRECISION(12), NULL);
 }

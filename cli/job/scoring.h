@@ -61,8 +61,7 @@ enum status scoring_open(struct job *j, const struct session_spec *data, const c
 enum status scoring_load(struct job *j, const char *path, const char *given,
                          struct error *err) MUST_USE;
 
-/* results[n_scores] as an object with a key for each score, or as a line for each. */
-json_t *scoring_metrics_json(const struct settings *s, const struct metric_result *results);
+/* Prints a line for each of results[n_scores]. */
 void scoring_print_metrics(const struct settings *s, const struct metric_result *results, const char *indent);
 /* Prints those lines, or with --json an object that also has the number of rows. results may be NULL. */
 void scoring_print_result(const struct common_args *c, const struct settings *s, uint64_t rows,

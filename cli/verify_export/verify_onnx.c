@@ -13,6 +13,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
 #include "common/base/os/file.h"
+#include "common/base/os/scratch.h"
 #include "serve/export/onnx/onnx.h"
 #include "serve/infer/scorer.h"
 
@@ -155,7 +156,6 @@ static enum status open_streams(struct verify_onnx *v, struct error *err)
 static enum status make(struct verify_onnx *v, char why[256], struct error *err)
 {
     size_t features = mtps_n_features(v->m), tasks = mtps_n_tasks(v->m);
-    const char *dir = getenv("TMPDIR");
     ARENA_ARRAY(&v->arena, v->features, features + 1);
     ARENA_ARRAY(&v->arena, v->durations, tasks);
     ARENA_ARRAY(&v->arena, v->row_durations, tasks);
@@ -164,11 +164,7 @@ static enum status make(struct verify_onnx *v, char why[256], struct error *err)
     ARENA_ARRAY(&v->arena, v->row_got, tasks + v->m->named.n);
     ARENA_ARRAY(&v->arena, v->row_named, v->m->named.n + 1);
     TRY(arena_status(&v->arena, "comparison with ONNX Runtime", err));
-    snprintf(v->folder, sizeof v->folder, "%s/mtps-onnx-XXXXXX", dir && *dir ? dir : "/tmp");
-    if (!mkdtemp(v->folder)) {
-        *v->folder = '\0';
-        return error_set(err, ST_CANTCREATE, "cannot make a temporary folder in %s", dir && *dir ? dir : "/tmp");
-    }
+    TRY(scratch_folder("onnx", v->folder, sizeof v->folder, err));
     TRY(write_graph(v, why, err));
     return *why ? ST_OK : open_streams(v, err);
 }

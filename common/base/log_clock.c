@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/order.h"
+
 enum {
     HOUR_S = 3600,
     LEAST_REACH_S = 2 * HOUR_S,
@@ -26,17 +28,11 @@ enum { LEAST_FOR_BULK = 32 }; /* times whose quartiles mean something */
 
 /* ---- the times of one delivery ---- */
 
-static int compare_times(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
-}
-
 void times_sort(double *times, size_t n)
 {
     size_t i = 1;
     while (i < n && times[i - 1] <= times[i]) i++;
-    if (i < n) qsort(times, n, sizeof *times, compare_times);
+    if (i < n) qsort(times, n, sizeof *times, order_doubles);
 }
 
 struct time_span times_span(const double *sorted, size_t n, double slack)

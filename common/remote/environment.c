@@ -7,6 +7,7 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/base/log.h"
+#include "common/base/text/raw_text.h"
 
 #define RCLONE_PREFIX "RCLONE_"
 
@@ -44,20 +45,15 @@ const char *remote_variable(const char *name, const char *other_name)
     return value && *value ? value : NULL;
 }
 
-static bool begins_with(const char *entry, const char *beginning)
-{
-    return !strncmp(entry, beginning, strlen(beginning));
-}
-
 static bool is_listed(const char *entry, const char *const *list)
 {
-    while (*list && !begins_with(entry, *list)) list++;
+    while (*list && !raw_text_begins_with(entry, *list)) list++;
     return *list;
 }
 
 static bool is_withheld(const char *entry)
 {
-    if (!begins_with(entry, RCLONE_PREFIX)) return false;
+    if (!raw_text_begins_with(entry, RCLONE_PREFIX)) return false;
     const char *option = entry + strlen(RCLONE_PREFIX);
     return !is_listed(option, configuration) && !is_listed(option, connection) &&
            !is_listed(option, back_ends);
@@ -65,7 +61,7 @@ static bool is_withheld(const char *entry)
 
 bool remote_needs_variable(const char *entry)
 {
-    if (begins_with(entry, RCLONE_PREFIX)) return !is_withheld(entry);
+    if (raw_text_begins_with(entry, RCLONE_PREFIX)) return !is_withheld(entry);
     return is_listed(entry, of_stores);
 }
 

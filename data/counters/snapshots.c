@@ -9,6 +9,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/containers/sets.h"
 #include "common/base/hash.h"
+#include "common/base/order.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
 
@@ -27,17 +28,11 @@ struct listed_group {
 
 enum { GROUP_BYTES = 2 * sizeof(uint64_t) }; /* a key and an end */
 
-static int compare_u64(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static int compare_marks(const void *a, const void *b)
 {
     const struct counter_mark *x = a, *y = b;
-    int order = compare_u64(&x->event, &y->event);
-    return order ? order : compare_u64(&x->row, &y->row);
+    int order = order_u64(&x->event, &y->event);
+    return order ? order : order_u64(&x->row, &y->row);
 }
 
 static size_t padding_of(size_t bytes)
@@ -139,7 +134,7 @@ struct text counter_past_columns(struct text past)
 
 size_t counter_snapshot_place(const struct counter_snapshot *s, uint64_t key)
 {
-    const uint64_t *found = bsearch(&key, s->keys, s->n, sizeof key, compare_u64);
+    const uint64_t *found = bsearch(&key, s->keys, s->n, sizeof key, order_u64);
     return found ? (size_t)(found - s->keys) : SIZE_MAX;
 }
 
@@ -275,7 +270,7 @@ void counter_groups_add(struct buffer *groups, uint64_t key, struct text state)
 }
 
 struct sorted_group {
-    uint64_t key; /* first, for compare_u64() */
+    uint64_t key; /* first, for order_u64() */
     struct text state;
 };
 
@@ -294,7 +289,7 @@ static enum status sort_groups(struct text list, struct sorted_groups *out,
             (struct sorted_group){g->key, {(const char *)(g + 1), g->size}};
         at += sizeof *g + g->size;
     }
-    if (out->n) qsort(out->v, out->n, sizeof *out->v, compare_u64);
+    if (out->n) qsort(out->v, out->n, sizeof *out->v, order_u64);
     return ST_OK;
 }
 
@@ -387,7 +382,7 @@ static bool is_erased(const struct erasing *g, uint64_t key, struct text state)
     const uint64_t *parts = counter_state_parts(g->cfg, state);
     for (size_t k = 0; parts && k < g->cfg->of.n; k++)
         if (!strcmp(g->cfg->of.v[k], e->column) &&
-            bsearch(&parts[k], e->sorted, e->n, sizeof *parts, compare_u64))
+            bsearch(&parts[k], e->sorted, e->n, sizeof *parts, order_u64))
             return true;
     return key_set_find(&g->keys, key) != SET_NONE;
 }

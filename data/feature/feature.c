@@ -69,11 +69,6 @@ uint64_t feature_bucket_key(size_t bucket)
 
 /* ---- values of columns and expressions ---- */
 
-static struct text first_text(const struct raw_field *f)
-{
-    return f->n ? f->v[0] : (struct text){NULL, 0};
-}
-
 /* The column that kept an expression from its value. */
 static size_t not_a_number(const struct values_cfg *values, const struct schema_expr *e,
                            const struct feature_scratch *x)
@@ -106,7 +101,7 @@ static enum status evaluate(const struct schema *s, const struct schema_expr *e,
 {
     bool typed = false;
     for (size_t i = 0; i < e->n; i++) {
-        x->inputs[i] = first_text(&fields[e->inputs[i]]);
+        x->inputs[i] = raw_field_first(&fields[e->inputs[i]]);
         typed |= fields[e->inputs[i]].typed != NULL;
     }
     enum status st = typed ? evaluate_typed(e, fields, x, out, err)
@@ -153,7 +148,7 @@ static enum status feature_text(const struct schema *s, size_t feature,
 {
     const struct feature_plan *p = &s->plan->features[feature];
     if (p->from == FROM_COLUMN) {
-        *out = first_text(&fields[p->column]);
+        *out = raw_field_first(&fields[p->column]);
         if (!out->s || !values_normalized(values_of(s))) return ST_OK;
         struct text id = values_id_by(values_of(s), *out, buf);
         if (id.s == buf && !values_of(s)->hex_ids) feature_note_hex(s, x, p->column, *out);
@@ -260,7 +255,7 @@ enum status feature_group(const struct schema *s, const struct raw_field *fields
     char buf[ID_TEXT];
     struct text t;
     if (expr_is_column(e->expr)) {
-        t = first_text(&fields[e->inputs[0]]);
+        t = raw_field_first(&fields[e->inputs[0]]);
         if (t.s) t = values_id_by(values_of(s), t, buf);
     } else {
         TRY(expression_id(s, e, fields, x, buf, &t, err));
@@ -608,7 +603,7 @@ static enum status label_float(const struct schema *s, size_t task, const struct
     const struct schema_expr *e = &s->plan->tasks[task].label;
     enum status st = expr_float(s, e, fields, t->name, x, out, err);
     if (st != ST_DATA || t->loss != LOSS_BCE || !expr_is_column(e->expr)) return st;
-    int truth = values_truth(first_text(&fields[e->inputs[0]]));
+    int truth = values_truth(raw_field_first(&fields[e->inputs[0]]));
     if (truth < 0) return st;
     *out = (float)truth;
     return ST_OK;
@@ -621,7 +616,7 @@ static enum status is_present(const struct schema *s, const struct schema_expr *
     if (!e->expr) return ST_OK;
     struct value v;
     if (expr_is_column(e->expr)) {
-        struct text t = first_text(&fields[e->inputs[0]]);
+        struct text t = raw_field_first(&fields[e->inputs[0]]);
         v = (struct value){.kind = t.s ? VALUE_STRING : VALUE_MISSING, .s = t};
     } else {
         TRY(evaluate(s, e, fields, x, &v, err));

@@ -1,3 +1,4 @@
+#include "common/base/order.h"
 #include "common/config/config.h"
 #include "data/feature/schema_plan.h"
 
@@ -467,14 +468,9 @@ static enum status expand(struct schema *s, enum purpose purpose, struct error *
 
 /* ---- tables ---- */
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static size_t table_index(const struct schema *s, const char *name)
 {
-    const char **found = bsearch(&name, s->table_names, s->n_tables, sizeof name, by_name);
+    const char **found = bsearch(&name, s->table_names, s->n_tables, sizeof name, order_strings);
     return (size_t)(found - s->table_names);
 }
 
@@ -491,7 +487,7 @@ static enum status build_tables(struct schema *s, struct error *err)
     size_t n = 0;
     for (size_t i = 0; i < s->n_features; i++)
         if (s->features[i].cfg->kind == FEATURE_ID) s->table_names[n++] = table_of(&s->features[i]);
-    qsort(s->table_names, n, sizeof *s->table_names, by_name);
+    qsort(s->table_names, n, sizeof *s->table_names, order_strings);
     for (size_t i = 0; i < n; i++)
         if (!i || strcmp(s->table_names[i], s->table_names[s->n_tables - 1]) != 0)
             s->table_names[s->n_tables++] = s->table_names[i];

@@ -19,6 +19,11 @@ struct raw_field {
      * and the text is empty. */
     const struct raw_typed *typed;
 };
+/* Its first value, or a text whose s is NULL. */
+static inline struct text raw_field_first(const struct raw_field *f)
+{
+    return f->n ? f->v[0] : (struct text){NULL, 0};
+}
 
 /* Columns that rows have. owner[i]: -1 the main rows, else the join that brings it, or
  * COLUMN_OF_PATH or COLUMN_OF_COUNTER. Arrays and strings are one block: mem_free(*names). */

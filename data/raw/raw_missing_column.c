@@ -60,12 +60,6 @@ static const char *other_separator(const struct file_start *h, const char *confi
     return NULL;
 }
 
-static bool ends_with(const char *line, const char *end)
-{
-    size_t n = strlen(line), m = strlen(end);
-    return n >= m && !strcmp(line + n - m, end);
-}
-
 /* A title has fewer values than the rows, or is padded with empty ones, as spreadsheets do.
  * Gives the number of such lines and comments above the header. */
 static size_t count_titles(const struct file_start *h, const char *separator)
@@ -74,7 +68,7 @@ static size_t count_titles(const struct file_start *h, const char *separator)
     size_t of_rows = count(h->line[h->n - 1], separator), n = 0;
     if (!of_rows || of_rows != count(h->line[h->n - 2], separator)) return 0;
     while (n < h->n && (count(h->line[n], separator) < of_rows || *h->line[n] == '#' ||
-                        ends_with(h->line[n], separator)))
+                        raw_text_ends_with(h->line[n], separator)))
         n++;
     return n + 1 < h->n ? n : 0;
 }

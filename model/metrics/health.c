@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/order.h"
 #include "common/math/fmath.h"
 #include "model/metrics/watch.h"
 
@@ -123,16 +124,10 @@ enum status health_take(struct health *h, uint64_t block, struct watch *w,
 
 /* ---- results ---- */
 
-static int by_index(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
-}
-
 static void add_blocks(struct health *h, double *sum)
 {
     if (h->n_blocks > 1)
-        qsort(h->blocks, h->n_blocks, stride(h) * sizeof(double), by_index);
+        qsort(h->blocks, h->n_blocks, stride(h) * sizeof(double), order_doubles);
     for (size_t i = 0; i < h->n_blocks; i++)
         for (size_t v = 0; v < h->n_values; v++) sum[v] += h->blocks[i * stride(h) + 1 + v];
 }

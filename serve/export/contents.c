@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/text/raw_text.h"
 #include "data/feature/skew.h"
 #include "data/prepared/fit/lists.h"
 #include "model/assemble/calibration.h"
@@ -12,17 +13,13 @@
 
 enum { SIDE_NAME = 64, OFFSETS_AT_ONCE = 512 };
 
-static bool begins_with(const char *name, const char *prefix)
-{
-    return !strncmp(name, prefix, strlen(prefix));
-}
-
 /* Statistics of lists go with the side tables instead, as they may be counted anew. */
 static bool serving_needs(const char *state)
 {
-    if (begins_with(state, LISTS_PREFIX)) return false;
-    return begins_with(state, "fit/") || begins_with(state, CALIBRATION_PREFIX) ||
-           begins_with(state, SKEW_PREFIX);
+    if (raw_text_begins_with(state, LISTS_PREFIX)) return false;
+    return raw_text_begins_with(state, "fit/") ||
+           raw_text_begins_with(state, CALIBRATION_PREFIX) ||
+           raw_text_begins_with(state, SKEW_PREFIX);
 }
 
 static enum status plan_array(struct bundle_plan *p, const char *prefix,

@@ -40,15 +40,11 @@ enum status named_check_params(const struct mtps_model *m, const double *params,
 
 /* ---- terms ---- */
 
-static struct text first_text(const struct raw_field *f)
-{
-    return f->n ? f->v[0] : (struct text){NULL, 0};
-}
-
 const struct text *named_texts(struct mtps_scorer *s)
 {
     for (size_t i = 0; i < s->model->named.ranking->n_columns; i++)
-        s->named.texts[i] = first_text(&s->parser.fields[s->model->named.columns[i]]);
+        s->named.texts[i] =
+            raw_field_first(&s->parser.fields[s->model->named.columns[i]]);
     return s->named.texts;
 }
 

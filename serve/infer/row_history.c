@@ -35,18 +35,13 @@ static bool is_group(const struct loaded_counter *c, uint64_t key)
 
 /* ---- times ---- */
 
-static struct text first_text(const struct raw_field *f)
-{
-    return f->n ? f->v[0] : (struct text){NULL, 0};
-}
-
 enum status row_history_read_clock(struct row_history *h, size_t clock,
                                    const struct raw_field *fields, struct error *err)
 {
     const struct loaded_clock *c = &h->model->history.clocks[clock];
     struct value v;
     for (size_t i = 0; i < c->time.n; i++)
-        h->texts[i] = first_text(&fields[c->time.inputs[i]]);
+        h->texts[i] = raw_field_first(&fields[c->time.inputs[i]]);
     enum status st = expr_eval(c->time.expr, h->texts, h->scratch, &v, err);
     if (st == ST_OK) st = counter_time(c->text->values, &v, &h->times[clock], err);
     if (st != ST_OK) return error_wrap(err, st, "%s", c->text->text);
@@ -229,7 +224,7 @@ static const char *name_of(const struct row_history *h, size_t column)
 static struct value value_of(const struct raw_field *f)
 {
     return (struct value){.kind = f->n ? VALUE_STRING : VALUE_MISSING,
-                          .s = first_text(f)};
+                          .s = raw_field_first(f)};
 }
 
 /* Without its flag, a row has a late event if it has the time or a column of that event. */

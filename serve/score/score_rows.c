@@ -342,17 +342,12 @@ static void close_rows(struct scoring *s)
 
 /* ---- a row ---- */
 
-static struct text first_text(const struct raw_field *f)
-{
-    return f->n ? f->v[0] : (struct text){NULL, 0};
-}
-
 static enum status is_selected(struct scoring *s, const struct raw_row *row, bool *out,
                                size_t *column, struct error *err)
 {
     *out = true;
     if (!s->where.expr) return ST_OK;
-    for (size_t i = 0; i < s->where.n; i++) s->where_inputs[i] = first_text(&row->fields[s->where.inputs[i]]);
+    for (size_t i = 0; i < s->where.n; i++) s->where_inputs[i] = raw_field_first(&row->fields[s->where.inputs[i]]);
     struct value v;
     *column = s->where.n == 1 ? s->where.inputs[0] : SIZE_MAX;
     TRY(expr_eval(s->where.expr, s->where_inputs, s->where_scratch, &v, err));

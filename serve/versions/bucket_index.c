@@ -8,6 +8,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/os/unique.h"
+#include "common/base/text/raw_text.h"
 #include "serve/infer/version_parts.h"
 
 #define GENERATION_PREFIX "generation-"
@@ -71,12 +72,6 @@ enum status bucket_join(char out[PATH_MAX], const char *folder, const char *name
     return error_set(err, ST_USAGE, "%.200s: the name is too long", folder);
 }
 
-static bool ends_with(const char *text, const char *end)
-{
-    size_t n = strlen(text), n_end = strlen(end);
-    return n >= n_end && !strcmp(text + n - n_end, end);
-}
-
 static uint64_t hash_object(const char *name, struct remote_info info, uint64_t seed)
 {
     const uint64_t numbers[] = {info.bytes, (uint64_t)info.modified, info.tag};
@@ -95,7 +90,7 @@ static enum status add_version(struct bucket_index *x, struct bucket_version v,
 {
     if (!v.file || !v.folder) return mem_error(err, "versions", PATH_MAX);
     TRY(ARRAY_NEED(x->versions, x->capacity, x->n_versions + 1, "versions", err));
-    v.is_onnx = ends_with(v.file, "/" BUCKET_ONNX_FILE);
+    v.is_onnx = raw_text_ends_with(v.file, "/" BUCKET_ONNX_FILE);
     x->versions[x->n_versions++] = v;
     return ST_OK;
 }
@@ -254,9 +249,9 @@ enum status bucket_index_find(const char *address, struct bucket_index *out,
     *out = (struct bucket_index){0};
     TRY(bucket_join(place, address, "", err));
     place[strlen(place) - 1] = '\0';
-    if (ends_with(place, "/" BUNDLE_FILE)) {
+    if (raw_text_ends_with(place, "/" BUNDLE_FILE)) {
         cut_last_name(place);
-    } else if (ends_with(place, PARTS_SUFFIX)) {
+    } else if (raw_text_ends_with(place, PARTS_SUFFIX)) {
         enum status st = remote_stat(place, &info, err);
         if (st == ST_OK) return keep_file(out, place, info, err);
         if (st != ST_NOINPUT) return st;

@@ -5,6 +5,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/mem.h"
+#include "common/base/order.h"
 #include "common/math/gemm/blas.h"
 #include "worker/bench/bench_phases.h"
 #include "worker/report/report.h"
@@ -91,15 +92,9 @@ static double bound_rate(const struct bound *b, double seconds)
 
 /* ---- rounds ---- */
 
-static int by_value(const void *a, const void *b)
-{
-    double x = *(const double *)a, y = *(const double *)b;
-    return (x > y) - (x < y);
-}
-
 double bench_median(double *v, size_t n)
 {
-    qsort(v, n, sizeof *v, by_value);
+    qsort(v, n, sizeof *v, order_doubles);
     return n % 2 ? v[n / 2] : (v[n / 2 - 1] + v[n / 2]) / 2;
 }
 

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "common/base/order.h"
 #include "common/base/smaller.h"
 
 /* The demand has moved if fewer than this share of the expected pairs are left. */
@@ -20,16 +21,10 @@ void demand_add_all(struct demand *d, const struct demand *more)
         demand_add(d, more->items[i]);
 }
 
-static int compare_keys(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static void sort_items(struct demand *d)
 {
     d->n = smaller(d->n, DEMAND_ROWS);
-    qsort(d->items, d->n, sizeof *d->items, compare_keys);
+    qsort(d->items, d->n, sizeof *d->items, order_u64);
 }
 
 /* The pairs of a row of `a` and a row of `b` that have the same item. Both are sorted. */

@@ -388,6 +388,14 @@ json_t *report_metric_json(const struct metric_result *m)
     return o;
 }
 
+json_t *report_scores_json(const struct settings *s, const struct metric_result *results)
+{
+    json_t *tasks = json_object();
+    for (size_t k = 0; k < s->n_scores; k++)
+        json_object_set_new(tasks, s->scores[k].name, report_metric_json(&results[k]));
+    return tasks;
+}
+
 json_t *report_members_json(const struct settings *s, const struct metric_result *results, size_t n)
 {
     json_t *all = json_object();

@@ -58,6 +58,8 @@ void report_trim(struct report *r, uint64_t max_bytes);
 
 /* One result as JSON: {"auc":…,"logloss":…,…}; absent metrics are left out. New reference. */
 json_t *report_metric_json(const struct metric_result *m);
+/* The same for results[n_scores], by the names of the scores. */
+json_t *report_scores_json(const struct settings *s, const struct metric_result *results);
 /* {"click": [{"auc":…}, …], …}: metrics of each member. New reference. */
 json_t *report_members_json(const struct settings *s, const struct metric_result *results, size_t n);
 /* What it says for people, a line per score: "click  members auc 0.7481 0.7479". NULL: out of

@@ -11,6 +11,7 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
+#include "common/base/order.h"
 #include "common/base/os/address.h"
 #include "common/base/os/atomic_file.h"
 
@@ -257,11 +258,6 @@ enum status file_remove_tree(const char *path, struct error *err)
     return remove_at(AT_FDCWD, path, path, 0, err);
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* all: n names, each with its 0. */
 static enum status sorted_names(const struct buffer *all, size_t n, const char *dir,
                                 const char ***names, struct error *err)
@@ -271,7 +267,7 @@ static enum status sorted_names(const struct buffer *all, size_t n, const char *
     char *at = (char *)(list + n);
     if (n) memcpy(at, all->text, all->n);
     for (size_t i = 0; i < n; i++, at += strlen(at) + 1) list[i] = at;
-    if (n) qsort(list, n, sizeof *list, by_text);
+    if (n) qsort(list, n, sizeof *list, order_strings);
     *names = list;
     return ST_OK;
 }

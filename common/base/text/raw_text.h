@@ -23,6 +23,17 @@ static inline struct text raw_text_of(const char *s)
     return (struct text){s, strlen(s)};
 }
 
+static inline bool raw_text_begins_with(const char *s, const char *beginning)
+{
+    return !strncmp(s, beginning, strlen(beginning));
+}
+
+static inline bool raw_text_ends_with(const char *s, const char *end)
+{
+    size_t n = strlen(s), n_end = strlen(end);
+    return n >= n_end && !strcmp(s + n - n_end, end);
+}
+
 static inline bool raw_text_is_ascii(struct text t)
 {
     size_t i = 0;

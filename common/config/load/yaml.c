@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/os/input.h"
+#include "common/base/text/raw_text.h"
 
 enum { MAX_ANCHORS = 256 };
 
@@ -48,15 +49,7 @@ static size_t utf8_length(const unsigned char *s, size_t n)
 {
     if (s[0] < 0x80)
         return s[0] >= 0x20 ? s[0] != 0x7f : s[0] == '\t' || s[0] == '\n' || s[0] == '\r';
-    size_t length = s[0] >= 0xf0 ? 4 : s[0] >= 0xe0 ? 3 : 2;
-    if (s[0] < 0xc2 || s[0] > 0xf4 || length > n) return 0;
-    for (size_t i = 1; i < length; i++)
-        if ((s[i] & 0xc0) != 0x80) return 0;
-    if (s[0] == 0xe0 && s[1] < 0xa0) return 0;
-    if (s[0] == 0xed && s[1] > 0x9f) return 0;
-    if (s[0] == 0xf0 && s[1] < 0x90) return 0;
-    if (s[0] == 0xf4 && s[1] > 0x8f) return 0;
-    return length;
+    return raw_text_character((struct text){(const char *)s, n});
 }
 
 /* libfyaml stops quietly at a byte it cannot decode, so that is checked before. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/hash.h"
+#include "common/base/order.h"
 
 #define ERASED_IDS_ARRAY "erased_ids"
 #define ERASED_UNTIL_ARRAY "erased_until"
@@ -56,16 +57,10 @@ uint64_t erased_id_fingerprint(const char *column, uint64_t id_hash)
     return hash_bytes(&id_hash, sizeof id_hash, hash_id(column, strlen(column)));
 }
 
-static int ascending(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 size_t erased_sort(uint64_t *hashes, size_t n)
 {
     size_t kept = 0;
-    if (n) qsort(hashes, n, sizeof *hashes, ascending);
+    if (n) qsort(hashes, n, sizeof *hashes, order_u64);
     for (size_t i = 0; i < n; i++)
         if (!kept || hashes[i] != hashes[kept - 1]) hashes[kept++] = hashes[i];
     return kept;
@@ -73,14 +68,14 @@ size_t erased_sort(uint64_t *hashes, size_t n)
 
 bool erased_has(const uint64_t *sorted, size_t n, uint64_t hash)
 {
-    return n && bsearch(&hash, sorted, n, sizeof *sorted, ascending);
+    return n && bsearch(&hash, sorted, n, sizeof *sorted, order_u64);
 }
 
 double erased_until(const struct erased_ids *ids, uint64_t fingerprint)
 {
     if (!ids->n) return NAN;
     const uint64_t *found =
-        bsearch(&fingerprint, ids->fingerprints, ids->n, sizeof fingerprint, ascending);
+        bsearch(&fingerprint, ids->fingerprints, ids->n, sizeof fingerprint, order_u64);
     if (!found) return NAN;
     return ids->until ? ids->until[found - ids->fingerprints] : (double)INFINITY;
 }

@@ -6,6 +6,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
+#include "common/base/order.h"
 
 bool h5_name_ok(const char *name)
 {
@@ -40,14 +41,9 @@ bool h5_names_add(struct h5_names *l, const char *prefix, const char *name)
     return true;
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 void h5_names_sort(struct h5_names *l)
 {
-    if (l->n) qsort(l->v, l->n, sizeof *l->v, by_name);
+    if (l->n) qsort(l->v, l->n, sizeof *l->v, order_strings);
 }
 
 void h5_names_free(struct h5_names *l)

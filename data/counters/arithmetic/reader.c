@@ -466,7 +466,7 @@ static enum status evaluate_anew(struct counter_reading *x, const struct read_co
     }
     for (size_t i = 0, n = expr_n_columns(t->expr); i < n; i++) {
         const struct raw_field *f = &x->fields[t->columns[i]];
-        x->inputs[i] = f->n ? f->v[0] : (struct text){NULL, 0};
+        x->inputs[i] = raw_field_first(f);
     }
     enum status st = expr_eval(t->expr, x->inputs, x->scratch, &v, err);
     if (st == ST_OK)

@@ -7,6 +7,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/notice.h"
+#include "common/base/order.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/arithmetic/prior.h"
 #include "data/counters/followed/parts.h"
@@ -161,12 +162,6 @@ void followed_counts_restart_changes(struct followed_counts *c)
 
 /* ---- erasing ---- */
 
-static int compare_u64(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 struct erasure {
     const char *column;
     const uint64_t *sorted_parts;
@@ -198,7 +193,7 @@ static bool is_erased(const struct followed_counts *c, const struct erasure *e,
     const uint64_t *parts = counter_state_parts(cfg, group_record_bytes(r));
     for (size_t k = 0; parts && k < cfg->of.n; k++)
         if (!strcmp(cfg->of.v[k], e->column) &&
-            bsearch(&parts[k], e->sorted_parts, e->n, sizeof *parts, compare_u64))
+            bsearch(&parts[k], e->sorted_parts, e->n, sizeof *parts, order_u64))
             return true;
     return false;
 }

@@ -10,6 +10,7 @@
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/base/containers/buffer.h"
+#include "common/base/order.h"
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
@@ -169,12 +170,6 @@ static enum status flush(struct items_writer *w, size_t threshold, struct error 
 
 /* ---- rows ---- */
 
-static int compare_ids(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static uint64_t id_of(const struct items_writer *w, struct text item)
 {
     char buf[VALUES_ID];
@@ -194,7 +189,7 @@ static enum status read_ids(struct items_writer *w, const struct raw_field *f,
         TRY(ARRAY_NEED(ids->v, ids->capacity, ids->n + 1, "items", err));
         ids->v[ids->n++] = id_of(w, item);
     }
-    if (ids->n) qsort(ids->v, ids->n, sizeof *ids->v, compare_ids);
+    if (ids->n) qsort(ids->v, ids->n, sizeof *ids->v, order_u64);
     return ST_OK;
 }
 
@@ -220,7 +215,7 @@ static enum status write_row(struct items_writer *w, const struct raw_field *fie
         put_cell(&w->out, item);
         for (size_t i = 1; i < w->n_lists; i++) {
             const struct ids *in = &w->in[i];
-            bool is_in = in->n && bsearch(&id, in->v, in->n, sizeof id, compare_ids);
+            bool is_in = in->n && bsearch(&id, in->v, in->n, sizeof id, order_u64);
             buffer_puts(&w->out, is_in ? ",1" : ",0");
         }
         if (w->row_tail.n) buffer_add(&w->out, w->row_tail.text, w->row_tail.n);

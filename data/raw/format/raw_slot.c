@@ -9,6 +9,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/base/order.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
 #include "data/raw/format/raw_cells.h"
@@ -93,12 +94,6 @@ static enum status count_ignored(struct raw_slot *s, struct text name, struct er
     return add_ignored(s, h ? h : 1, err);
 }
 
-static int by_value(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-    return x < y ? -1 : x > y;
-}
-
 enum status raw_slot_ignored(const struct raw_slot *s, uint64_t **hashes, size_t *n,
                              struct error *err)
 {
@@ -106,7 +101,7 @@ enum status raw_slot_ignored(const struct raw_slot *s, uint64_t **hashes, size_t
     *hashes = mem_array(s->ignored.n + 1, sizeof **hashes);
     if (!*hashes) return mem_error(err, "slot names", s->ignored.n * sizeof **hashes);
     for (; *n < s->ignored.n; ++*n) (*hashes)[*n] = s->ignored.keys[*n];
-    qsort(*hashes, *n, sizeof **hashes, by_value);
+    qsort(*hashes, *n, sizeof **hashes, order_u64);
     return ST_OK;
 }
 

@@ -112,7 +112,7 @@ static enum status evaluate(const struct moment_expr *e, const struct raw_field 
 {
     for (size_t i = 0; i < expr_n_columns(e->expr); i++) {
         const struct raw_field *f = &fields[e->columns[i]];
-        s->inputs[i] = f->n ? f->v[0] : (struct text){NULL, 0};
+        s->inputs[i] = raw_field_first(f);
     }
     return expr_eval(e->expr, s->inputs, s->expr, out, err);
 }

@@ -76,7 +76,7 @@ enum status row_time_read(struct row_time *t, const struct raw_field *main, doub
     struct value v;
     for (size_t i = 0; i < t->n; i++) {
         const struct raw_field *field = &main[t->places[i]];
-        t->inputs[i] = field->n ? field->v[0] : (struct text){NULL, 0};
+        t->inputs[i] = raw_field_first(field);
     }
     enum status st = expr_eval(t->expr, t->inputs, t->scratch, &v, err);
     if (st == ST_OK) st = counter_time(t->data->time.values, &v, out, err);

@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "common/base/text/raw_text.h"
+
 static const char HEX_DIGITS[] = "0123456789abcdefABCDEF";
 
 static const struct {
@@ -28,12 +30,6 @@ static const struct {
     {"_$folder$", NAME_AUXILIARY},   /* Hadoop's stand-in for a folder in a bucket */
     {"lost+found", NAME_AUXILIARY},
 };
-
-static bool ends_with(const char *name, const char *ending)
-{
-    size_t n = strlen(name), k = strlen(ending);
-    return n >= k && !strcmp(name + n - k, ending);
-}
 
 /* A folder of partitions may be called _day=5. */
 static bool is_hidden(const char *name)
@@ -63,11 +59,11 @@ static bool is_fluentd_buffer(const char *name)
 enum name_kind name_kind_of(const char *name, const char *pattern)
 {
     bool start_is_free = !pattern || strchr("*?[", pattern[0]);
-    bool end_is_free = !pattern || ends_with(pattern, "*");
+    bool end_is_free = !pattern || raw_text_ends_with(pattern, "*");
     if (start_is_free && is_hidden(name)) return NAME_AUXILIARY;
     if (is_fluentd_buffer(name)) return NAME_TEMPORARY;
     if (!end_is_free) return NAME_DATA;
     for (size_t i = 0; i < sizeof endings / sizeof *endings; i++)
-        if (ends_with(name, endings[i].text)) return endings[i].kind;
+        if (raw_text_ends_with(name, endings[i].text)) return endings[i].kind;
     return is_aws_download(name) ? NAME_TEMPORARY : NAME_DATA;
 }

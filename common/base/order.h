@@ -1,0 +1,27 @@
+/* Comparisons of plain values, for qsort() and bsearch(). Each sorts in ascending order. */
+#ifndef MTPS_BASE_ORDER_H
+#define MTPS_BASE_ORDER_H
+
+#include <stdint.h>
+#include <string.h>
+
+static inline int order_u64(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return (x > y) - (x < y);
+}
+
+/* Neither may be NaN. */
+static inline int order_doubles(const void *a, const void *b)
+{
+    double x = *(const double *)a, y = *(const double *)b;
+    return (x > y) - (x < y);
+}
+
+/* The elements are pointers to strings. */
+static inline int order_strings(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+#endif
