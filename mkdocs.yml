@@ -51,7 +51,7 @@ nav:
       - Serving: [ranking.md, recommend.md, deployment.md]
       - Production: [follow.md, object-storage.md, erasing.md]
   - Reference:
-      - The program: [commands.md, configuration.md, block-kinds.md, configs.md, packages.md]
+      - The program: [commands.md, configuration.md, block-kinds.md, combinations.md, configs.md, packages.md]
       - Data: [values.md, expressions.md, counter-rules.md, storage-rules.md, synth.md]
       - Training: [metrics.md, hot-start-rules.md, follow-rules.md, cluster-rules.md]
       - Interfaces: [serving.md, python-api.md]

@@ -202,7 +202,7 @@ static enum status lock_run_dir(const struct args *a, struct job *j, struct plac
 static enum status take_place(const struct args *a, struct job *j, struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
-    TRY(train_check_finished_log(s, err));
+    TRY(train_check_job(s, err));
     TRY(lock_run_dir(a, j, p, err));
     if (!a->dry_run && journal_exists(s->run_dir)) {
         error_set(err, ST_MISMATCH, "%s belongs to a job that follows a log", s->run_dir);

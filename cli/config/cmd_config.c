@@ -37,7 +37,7 @@ static const struct cli_syntax command_line = {
     .usage = "check -c FILE\nshow -c FILE\nblocks -c FILE\ndefinition -c FILE\nexplain [KEY]\nschema",
     .about = "Check, show and explain configurations.\v"
              "check       check FILE, the files it includes and the header lines of its data, and report "
-             "what 'mtps train' would refuse\n"
+             "what 'mtps train' would refuse, and whether the model can be exported to ONNX\n"
              "show        print every value and where it was set: FILE:LINE, --set or default\n"
              "blocks      list the model's blocks with their inputs, shapes and parameters\n"
              "definition  print the model, of any type, as YAML in blocks, to paste and edit\n"
@@ -72,16 +72,23 @@ static enum status print_check(const struct args *a, const struct settings *s,
                                const char *unread, struct error *err)
 {
     const struct list_cfg *warnings = settings_warnings(s);
+    struct error obstacle;
+    bool has_onnx = model_view_onnx(s, &obstacle) == ST_OK;
     if (!a->common.json) {
         size_t n_names = 0; /* a pattern is one name */
         for (size_t i = 0; i < s->n_features; i++) n_names += s->features[i].names.n;
         if (unread) fprintf(stderr, "warning: columns were not checked: %s\n", unread);
         printf("%s: OK (%zu features, %zu tasks, %zu warnings)\n", a->common.config, n_names,
                s->n_tasks, warnings->n + (unread != NULL));
+        if (has_onnx)
+            puts("The model can be exported to ONNX.");
+        else
+            printf("The model cannot be exported to ONNX: %s\n", obstacle.text);
         return ST_OK;
     }
-    json_t *doc = json_pack("{s:s, s:s, s:o}", "config", a->common.config, "name", s->name,
-                            "warnings", warnings_json(warnings, unread));
+    json_t *doc = json_pack("{s:s, s:s, s:o, s:b, s:s*}", "config", a->common.config, "name", s->name,
+                            "warnings", warnings_json(warnings, unread), "onnx", has_onnx,
+                            "onnx_refusal", has_onnx ? NULL : obstacle.text);
     return cli_print_json(doc, 0, err);
 }
 

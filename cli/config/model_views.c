@@ -6,9 +6,11 @@
 
 #include "cli/cli.h"
 #include "data/raw/raw.h"
+#include "data/raw/schema_check.h"
 #include "model/assemble/count.h"
 #include "model/assemble/describe.h"
 #include "model/blocks/build.h"
+#include "serve/export/export.h"
 
 enum { MOST_INPUTS_SHOWN = 4 };
 
@@ -45,6 +47,19 @@ static void view_close(struct view *v)
     graph_destroy(v->graph);
     schema_destroy(v->schema);
     arena_close(&v->arena);
+}
+
+enum status model_view_onnx(const struct settings *s, struct error *err)
+{
+    const struct export_spec onnx = {.onnx = true, .rows = SECTION_F32};
+    struct view v = {0};
+    /* Patterns need the header lines, which may be on another machine. The graph is NULL then. */
+    enum status st = schema_can_read_header(s, &s->data.train)
+                         ? view_open(&v, s, err)
+                         : assemble_graph(s, NULL, &v.graph, err);
+    if (st != ST_NOMEM) st = export_check_rules(&onnx, false, s, v.graph, err);
+    view_close(&v);
+    return st;
 }
 
 /* ---- the table ---- */

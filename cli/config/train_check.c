@@ -3,6 +3,7 @@
 #include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "common/config/config.h"
+#include "common/config/rules/rules.h"
 #include "common/math/optim.h"
 #include "data/feature/user_side.h"
 #include "data/raw/raw.h"
@@ -11,17 +12,23 @@
 #include "model/assemble/trial.h"
 #include "ps/table/table.h"
 #include "serve/publish/version_writer.h"
-#include "worker/follow/stage.h"
 #include "worker/hot/plan/hot_plan.h"
 
-enum status train_check_finished_log(const struct settings *s, struct error *err)
+static void log_ignored(const char *text, bool is_usual)
+{
+    log_line(is_usual ? LOG_INFO : LOG_WARN, "config", "%s", text);
+}
+
+enum status train_check_job(const struct settings *s, struct error *err)
 {
     if (!s->data.train.files.n)
         return error_set(err, ST_USAGE,
                          "data.train is not set: list its files in the configuration");
-    if (!s->calibration.given || s->data.valid.given) return ST_OK;
-    error_set(err, ST_USAGE, "calibration needs data.valid or --follow");
-    return error_hint(err, ST_USAGE, "for example data.valid: {fraction: 0.1}");
+    TRY(rules_check(RULES_TRAINING, s, &(struct rule_facts){.note = log_ignored}, err));
+    /* The compiler would refuse this balance only after the data have been prepared. */
+    bool has_surgery =
+        s->model.balance.kind == BALANCE_PCGRAD || s->model.balance.kind == BALANCE_MGDA;
+    return has_surgery ? assemble_try_named(s, err) : ST_OK;
 }
 
 /* ---- the steps that need a model ---- */
@@ -139,9 +146,11 @@ static bool may_follow(const struct settings *s)
 
 static enum status check_kind_of_job(const struct settings *s, struct error *err)
 {
-    if (s->follow.enabled) return stage_check_settings(s, err);
-    enum status st = train_check_finished_log(s, err);
-    if (st == ST_OK || !s->data.train.files.n || !may_follow(s)) return st;
+    enum status st = train_check_job(s, err);
+    if (st == ST_OK || !may_follow(s)) return st;
+    struct settings followed = *s;
+    followed.follow.enabled = true;
+    if (train_check_job(&followed, &(struct error){0}) != ST_OK) return st;
     log_line(LOG_WARN, "config",
              "%s, so only 'mtps train --follow' takes this configuration", err->text);
     return ST_OK;

@@ -9,9 +9,8 @@
 #include "common/base/status.h"
 #include "common/config/settings.h"
 
-/* The rules for a job that does not follow a log. Other commands accept such settings. */
-enum status train_check_finished_log(const struct settings *s,
-                                     struct error *err) MUST_USE;
+/* The rules that only training applies. Other commands accept such settings. Logs the keys that are ignored. */
+enum status train_check_job(const struct settings *s, struct error *err) MUST_USE;
 
 /* All steps. *unread (free it with mem_free) is NULL, or says why the columns of some source could
  * not be checked. */

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "build_id.h"
+#include "cli/config/train_check.h"
 #include "cli/job/job_mirror.h"
 #include "cli/job/layout.h"
 #include "common/base/log.h"
@@ -328,7 +329,7 @@ static enum status open_journal(struct following *g, struct error *err)
         .replay = g->f->replay,
         .follows = g->f->follows,
         .requests_only = g->f->requests_only};
-    TRY(stage_check_settings(g->wanted, err));
+    TRY(train_check_job(g->wanted, err));
     TRY(stage_open_journal(&g->request, &g->journal, err));
     TRY(prometheus_open(g->wanted, g->f->run.publisher, &g->prometheus, err));
     /* Lanes may grow only after an orderly stop, so that a kill never changes the bits. */

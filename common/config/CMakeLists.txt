@@ -5,6 +5,7 @@ mtps_library(config_core
     check/check_calibration.c table/option_calibration.c
     check/check.c check/check_bias.c check/check_columns.c check/check_features.c check/check_funnel.c check/check_hot_start.c
     check/check_metrics.c check/check_unused.c check/check_values.c check/check_blocks.c check/command.c
+    rules/rules.c
     presets/check_keys.c presets/check_sides.c presets/check_wide.c presets/define.c
     check/check_retrieve.c check/check_sequences.c check/check_seen.c table/option_retrieve.c
     check/check_counters.c check/check_paths.c check/check_ranking.c table/option_ranking.c

@@ -159,8 +159,13 @@ enum status element_own(struct arena *a, const struct option_group *keys,
                         struct node *list, size_t *at, const struct name_list *names,
                         size_t k, struct error *err) MUST_USE;
 
-/* check.c: rules between keys; fills what depends on several of them. */
+/* check.c: checks names and entries, applies the rules (rules/rules.h), and fills what depends on several keys. */
 enum status check_settings(struct settings *s, struct error *err) MUST_USE;
+/* check.c: whether early stopping watches a metric that is computed within groups of rows. */
+bool settings_stop_by_group(const struct settings *s);
+/* check.c: the error of `key`, which names no task. `other` is a word that it also takes, or NULL. */
+enum status config_unknown_task(const struct settings *s, struct origin at, const char *key, const char *name,
+                                const char *other, struct error *err);
 /* check_values.c, called by it: every source and expression reads as data.values says. */
 void check_values(struct settings *s);
 /* check_counters.c, called by it: also fills the time, kind and `settles` of each counter. */
@@ -171,8 +176,6 @@ const struct counter_cfg *counter_named(const struct data_cfg *data, const char 
 enum status counters_set_bundled(struct settings *s, bool bundled, struct error *err) MUST_USE;
 /* check_blocks.c, called by it: the names of blocks and their tasks. */
 enum status check_blocks(struct settings *s, struct error *err) MUST_USE;
-/* check_unused.c, called by it: warns about keys that have no effect. */
-enum status check_unused(struct settings *s, struct error *err) MUST_USE;
 /* check_features.c, called by it. */
 enum status check_features(struct settings *s, struct error *err) MUST_USE;
 /* check_retrieve.c, called by it. The first puts the retrieval task last and sets s->retrieve. The

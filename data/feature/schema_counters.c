@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/rules/rules.h"
 #include "data/counters/arithmetic/reader.h"
 #include "data/feature/schema_plan.h"
 
@@ -67,21 +68,16 @@ static enum status check_list_feature(const struct schema *s, size_t feature,
     const struct feature_plan *p = &s->plan->features[feature];
     const size_t *columns = p->from == FROM_COLUMN ? &p->column : p->expr.inputs;
     size_t n = p->from == FROM_COLUMN ? 1 : p->from == FROM_EXPR ? p->expr.n : 0;
-    bool takes_list = f->multi && !f->weighted && !f->cfg->has_missing;
-    if (p->from == FROM_COLUMN && takes_list) return ST_OK;
-    for (size_t i = 0; i < n; i++) {
-        if (!schema_column_is_list(s, columns[i])) continue;
-        config_fail(
-            err, f->cfg->at,
-            "feature %s: the counter %s is a list of ids, so it can only be the "
-            "column of an id feature, without `bucketize`, `weight_split` or `missing`",
-            f->name, s->plan->columns[columns[i]].name);
-        return error_hint(
-            err, ST_USAGE,
-            "to leave ids out, give the counter a `where`; for a number, add a counter "
-            "without `last`");
-    }
-    return ST_OK;
+    struct rule_facts facts = {
+        .feature = f->name,
+        .at = f->cfg->at,
+        .has = {[TRAIT_BUCKETIZE] = f->cfg->bucketize,
+                [TRAIT_WEIGHT_SPLIT] = f->weighted,
+                [TRAIT_MISSING] = f->cfg->has_missing,
+                [TRAIT_NUMBER] = p->from != FROM_COLUMN || !f->multi}};
+    for (size_t i = 0; i < n; i++)
+        facts.has[TRAIT_COUNTED_LIST] |= schema_column_is_list(s, columns[i]);
+    return rules_check(RULES_COMPILING, NULL, &facts, err);
 }
 
 /* ---- outcomes ---- */

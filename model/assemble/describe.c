@@ -96,40 +96,7 @@ enum status assemble_graph_spec(struct arena *a, const struct settings *s,
     return schema ? from_schema(a, schema, fit, out, err) : from_settings(a, s, out, err);
 }
 
-/* ---- rules between the graph and other keys ---- */
-
-static enum status check_members(const struct settings *s, const struct graph *g,
-                                 struct error *err)
-{
-    bool is_default;
-    if (s->model.members <= 1 || !graph_has_vectors(g)) return ST_OK;
-    config_fail(err, config_origin(s, "model.members", &is_default),
-                "model.members: block '%s' (match) gives vectors, "
-                "and those of several members have no mean",
-                graph_first(g, &block_match)->stem);
-    return error_hint(err, ST_USAGE, "set model.members: 1");
-}
-
-/* pcgrad and mgda compare the gradients that single tasks send into a shared block. */
-static enum status check_balance(const struct settings *s, const struct graph *g,
-                                 struct error *err)
-{
-    enum balance_kind kind = s->model.balance.kind;
-    bool is_default;
-    if ((kind != BALANCE_PCGRAD && kind != BALANCE_MGDA) || g->n_tasks == 1) return ST_OK;
-    for (size_t i = g->n_features; i < g->n_blocks; i++) {
-        const struct block *b = g->blocks[i];
-        if (!(b->kind->flags & BLOCK_COUPLES_TASKS)) continue;
-        config_fail(
-            err, config_origin(s, "model.balance", &is_default),
-            "model.balance: %s needs each task's own gradient, but through block "
-            "'%s' (%s) a task's gradient also flows into the blocks of other tasks",
-            kind == BALANCE_MGDA ? "mgda" : "pcgrad", b->stem, b->kind->name);
-        return error_hint(err, ST_USAGE,
-                          "use fixed, uncertainty or dwa, which work with every model");
-    }
-    return ST_OK;
-}
+/* ---- the graph ---- */
 
 static enum status build_checked(struct arena *a, const struct settings *s,
                                  const struct schema *schema, struct graph **out,
@@ -144,9 +111,7 @@ static enum status build_checked(struct arena *a, const struct settings *s,
     if (!spec.features) return ST_OK;
     TRY(graph_preset_features(a, &spec, &features, err));
     TRY(preset_check_features(s, &features, err));
-    TRY(graph_build(&spec, out, err));
-    TRY(check_members(s, *out, err));
-    return check_balance(s, *out, err);
+    return graph_build(&spec, out, err);
 }
 
 enum status assemble_graph(const struct settings *s, const struct schema *schema,
@@ -156,9 +121,6 @@ enum status assemble_graph(const struct settings *s, const struct schema *schema
     *out = NULL;
     enum status st = build_checked(&a, s, schema, out, err);
     arena_close(&a);
-    if (st == ST_OK) return ST_OK;
-    graph_destroy(*out);
-    *out = NULL;
     return st;
 }
 

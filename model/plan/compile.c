@@ -1,6 +1,7 @@
 /* Runs the passes of the compiler (compile.h). */
 #include "model/plan/compile.h"
 
+#include "common/config/rules/rules.h"
 #include "model/blocks/graph.h"
 #include "model/layers/attention.h"
 
@@ -69,11 +70,11 @@ static void place_other_params(struct plan *p)
 
 static enum status find_meetings(struct plan *p)
 {
-    if (sharing_mark_meetings(p) || !model_has_surgery(p->m)) return ST_OK;
-    return error_set(p->err, ST_USAGE,
-                     "model.balance: %s needs a layer that the tasks share (a bottom "
-                     "network, a gate or experts), but this model has none",
-                     p->m->cfg.balance.kind == BALANCE_MGDA ? "mgda" : "pcgrad");
+    const struct rule_facts facts = {
+        .has = {[TRAIT_SURGERY] = model_has_surgery(p->m),
+                [TRAIT_COUPLED_TASKS] = sharing_couples_tasks(p->m->graph),
+                [TRAIT_SEPARATE_TASKS] = !sharing_mark_meetings(p)}};
+    return rules_check(RULES_COMPILING, NULL, &facts, p->err);
 }
 
 /* The flow of gradients is worked out column by column, so a model that no machine could run is

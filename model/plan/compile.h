@@ -151,6 +151,8 @@ void sharing_find_tasks(struct plan *p);
 void sharing_add_forks(struct plan *p);
 /* Sets `meeting` in the net. Tells whether tasks meet anywhere. */
 bool sharing_mark_meetings(struct plan *p);
+/* Whether one task's loss trains another's blocks, so that no gradient is one task's alone. */
+bool sharing_couples_tasks(const struct graph *g);
 
 void schedule_levels(struct plan *p);
 void schedule_layer1(struct plan *p);

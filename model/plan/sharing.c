@@ -37,8 +37,7 @@ void sharing_find_tasks(struct plan *p)
     }
 }
 
-/* Where one task's loss trains another's blocks, no gradient is one task's alone. */
-static bool tasks_are_coupled(const struct graph *g)
+bool sharing_couples_tasks(const struct graph *g)
 {
     for (size_t i = 0; i < g->n_blocks; i++)
         if (g->blocks[i]->kind != NULL &&
@@ -121,7 +120,7 @@ static bool can_meet_at(const struct plan *p, struct plan_piece piece)
 void sharing_add_forks(struct plan *p)
 {
     struct readers r = {.reads = plan_scratch(p, p->m->n_tasks, sizeof *r.reads)};
-    if (r.reads == NULL || tasks_are_coupled(p->m->graph)) return;
+    if (r.reads == NULL || sharing_couples_tasks(p->m->graph)) return;
     for (size_t i = 0, n = p->n_nodes; i < n && p->status == ST_OK; i++)
         if (p->nodes[i].sort != NODE_PART)
             for (size_t j = 0; j < p->nodes[i].n_in; j++) {
@@ -167,7 +166,7 @@ bool sharing_mark_meetings(struct plan *p)
 {
     struct net *net = &p->m->net;
     bool any = false;
-    if (tasks_are_coupled(p->m->graph)) return false;
+    if (sharing_couples_tasks(p->m->graph)) return false;
     for (struct net_block *b = net->blocks; b < net->blocks + net->n_blocks; b++) {
         bool reads_features = b->src == NET_X || is_part(net, b->src);
         b->meeting =

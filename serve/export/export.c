@@ -97,13 +97,6 @@ static enum status check_shared(const struct export *e, struct error *err)
 {
     const struct list_cfg *all = &e->spec->shared;
     const char *option = e->ckpt ? "--shared" : "publish.shared";
-    const struct graph *g = e->kinds->graph;
-    const struct block *obstacle = graph_has_vectors(g) ? graph_first(g, &block_match) : graph_first(g, &block_linear);
-    if (all->n && obstacle) {
-        error_set(err, ST_USAGE, "%s is not supported for model type %s, because of its block '%s' (%s)", option,
-                  settings_model_name(e->settings), obstacle->stem, obstacle->kind->name);
-        return error_hint(err, ST_USAGE, "remove %s", option);
-    }
     for (size_t i = 0; i < all->n; i++) {
         const struct list_cfg one = {.v = all->v + i, .n = 1};
         size_t f = 0;
@@ -120,6 +113,7 @@ enum status export_describe(struct export *e, struct error *err)
     export_choose_seen(e);
     TRY(schema_build(e->settings, &e->columns, true, &e->schema, err));
     TRY(model_tables_make(e->settings, e->schema, &e->kinds, err));
+    TRY(export_check_rules(e->spec, !e->ckpt, e->settings, e->kinds->graph, err));
     e->shape = (struct row_shape){
         .n_tables = e->kinds->n, .name = e->kinds->name, .dim = e->kinds->dim, .type = e->spec->rows};
     TRY(ranking_create(e->settings, e->schema->plan->known, e->schema->plan->n_known, &e->ranking, err));
@@ -521,65 +515,6 @@ static enum status check_sets(const struct export_spec *s, struct error *err)
     return ST_OK;
 }
 
-#define VECTORS_NEED_BOTH                                                                \
-    "--item-vectors (the files of items) and --item-key (their id column) must be "      \
-    "given together"
-
-/* What does not go together. */
-static enum status check_spec(const struct export_spec *s, struct error *err)
-{
-    const enum status wrong = ST_USAGE;
-    if (s->project && s->delta_from) {
-        error_set(err, wrong, "--project cannot be combined with --delta-from, because every projected embedding row "
-                              "changes in each training step");
-        return error_hint(err, wrong, "remove either --project or --delta-from");
-    }
-    if (s->project && s->rows != SECTION_F32) {
-        error_set(err, wrong, "--project supports only f32 embedding rows, but --rows is %s", section_type_name(s->rows));
-        return error_hint(err, wrong, "remove either --project or --rows");
-    }
-    if (s->onnx && s->rows != SECTION_F32) {
-        error_set(err, wrong, "--to onnx supports only f32 embedding rows, but --rows is %s", section_type_name(s->rows));
-        return error_hint(err, wrong, "remove --rows");
-    }
-    if (s->onnx && (s->project || s->delta_from || s->with_joins)) {
-        error_set(err, wrong, "--to onnx cannot be combined with --project, --delta-from or --with-joins");
-        return error_hint(err, wrong, "remove these options, or remove --to to export a bundle");
-    }
-    if (s->onnx && s->with_counters) {
-        error_set(err, wrong, "--to onnx cannot be combined with --with-counters");
-        return error_hint(err, wrong, "remove this option, or remove --to to export a bundle");
-    }
-    if (s->onnx && s->shared.n) {
-        error_set(err, wrong, "--to onnx cannot be combined with --shared");
-        return error_hint(err, wrong, "remove this option, or remove --to to export a bundle");
-    }
-    if (s->onnx && s->n_item_files) {
-        error_set(err, wrong, "--to onnx cannot be combined with --item-vectors");
-        return error_hint(err, wrong, "remove this option, or remove --to to export a bundle");
-    }
-    if (s->item_key && !s->n_item_files) {
-        error_set(err, wrong, VECTORS_NEED_BOTH);
-        return error_hint(err, wrong, "add --item-vectors FILE...");
-    }
-    return ST_OK;
-}
-
-static enum status check_vectors(const struct export *e, struct error *err)
-{
-    if (!e->spec->n_item_files || e->settings->retrieve) return ST_OK;
-    if (!e->spec->item_key) {
-        error_set(err, ST_USAGE, VECTORS_NEED_BOTH);
-        return error_hint(err, ST_USAGE, "add --item-key COLUMN");
-    }
-    if (graph_has_vectors(e->kinds->graph)) return ST_OK;
-    error_set(err, ST_USAGE, "--item-vectors: this model does not compute item vectors");
-    return error_hint(
-        err, ST_USAGE,
-        "remove --item-vectors, which needs model type two_tower, a block of kind match "
-        "or a task with `retrieve`");
-}
-
 struct request {
     const struct export_spec *spec;
     struct export_result *out;
@@ -594,7 +529,6 @@ static enum status export_from(void *arg, struct ckpt *ckpt, struct error *err)
     struct export e = {.spec = spec, .destination = &r->destination, .ckpt = ckpt};
     *out = (struct export_result){0};
     enum status st = open_export(&e, err);
-    if (st == ST_OK) st = check_vectors(&e, err);
     if (st == ST_OK) {
         out->version = e.version;
         out->step = ckpt_meta(e.ckpt)->step;
@@ -618,7 +552,6 @@ enum status export_bundle(const struct export_spec *spec, struct export_result *
                           struct error *err)
 {
     *out = (struct export_result){0};
-    TRY(check_spec(spec, err));
     TRY(check_sets(spec, err));
     struct request r = {.spec = spec, .out = out};
     struct destination *d = &r.destination;

@@ -55,6 +55,11 @@ struct export_result {
     double counters_until;   /* the time of their latest row, or -INFINITY */
 };
 
+/* ST_USAGE if the table of rules refuses this export. It needs no trained model, and checks less if g is NULL. */
+struct graph;
+enum status export_check_rules(const struct export_spec *spec, bool is_published, const struct settings *s,
+                               const struct graph *g, struct error *err) MUST_USE;
+
 /* ST_CANTCREATE when the version is there already. But with spec.sets and without spec.version,
  * the export then follows the highest version. For an address, the version is written into $TMPDIR and then
  * uploaded, and a delta's base must be named by its address. */

@@ -318,9 +318,7 @@ static enum status read_timed(struct export *e, struct error *err)
         TRY(carried_attach(e->settings, e->ckpt, err));
         return export_states_of_files(e, &e->settings->data, states, err);
     }
-    if (!e->spec->counters_before) return states_of_job(e, saved, states, err);
-    error_set(err, ST_USAGE, "--counters-before applies only to a finished run");
-    return error_hint(err, ST_USAGE, "export an earlier checkpoint of this followed job");
+    return states_of_job(e, saved, states, err);
 }
 
 enum status export_read_counters(struct export *e, struct error *err)

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "common/config/rules/rules.h"
 #include "serve/infer/loaded.h"
 
 static const char *section_name(const struct mtps_model *m, size_t feature, char *out, size_t size)
@@ -13,20 +14,13 @@ static const char *section_name(const struct mtps_model *m, size_t feature, char
     return out;
 }
 
-enum status export_check_project(const struct export *e, const struct model *model, const struct infer *infer,
-                                 struct error *err)
+enum status export_check_project(const struct export *e, const struct infer *infer, struct error *err)
 {
-    const char *option = e->ckpt ? "--project" : "publish.project";
     for (size_t i = 0; i < e->schema->n_features; i++)
         if (loaded_can_project(e->kinds, infer, i)) return ST_OK;
-    if (model_n_members(model)) {
-        error_set(err, ST_USAGE, "%s is not supported for ensembles, and this model has %zu members", option,
-                  model_n_members(model));
-        return error_hint(err, ST_USAGE, "remove %s, or train with model.members=1", option);
-    }
-    error_set(err, ST_USAGE, "%s needs a model whose embeddings go directly into its first dense layer", option);
-    return error_hint(err, ST_USAGE, "remove %s; it does not support lr, two_tower, wide parts, cross layers, "
-                                     "attention pooling, or embeddings that blocks such as gates read", option);
+    const struct rule_facts facts = {.has = {[TRAIT_PROJECT] = true, [TRAIT_INDIRECT_INPUTS] = true},
+                                     .is_published = !e->ckpt};
+    return rules_check(RULES_EXPORTING, NULL, &facts, err);
 }
 
 static enum status plan_copy(struct bundle_plan *plan, const struct bundle *b, struct error *err)
@@ -81,7 +75,7 @@ enum status export_project(const struct export *e, const char *plain, const char
     struct mtps_model *m;
     struct bundle_plan plan = {0};
     TRY(loaded_open(plain, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &m, err));
-    enum status st = export_check_project(e, m->model, m->infer, err);
+    enum status st = export_check_project(e, m->infer, err);
     if (st == ST_OK) st = make_plan(&plan, m, err);
     if (st == ST_OK) st = export_head(e, true, &head, err);
     if (st == ST_OK) st = bundle_write(path, &plan, head, project_all, m, out, err);

@@ -101,16 +101,12 @@ enum status version_writer_check(const struct version_writer *w,
                                  const struct model *model, struct error *err)
 {
     if (!w->spec.project) return ST_OK;
-    if (w->spec.rows != SECTION_F32) {
-        error_set(err, ST_USAGE, "publish.project supports only f32 embedding rows");
-        return error_hint(err, ST_USAGE, "remove either publish.project or publish.rows");
-    }
     struct infer *infer = NULL;
     float *zeros = mem_zeroed(model_n_params(model), sizeof *zeros);
     if (!zeros)
         return mem_error(err, "parameters", model_n_params(model) * sizeof *zeros);
     enum status st = infer_create(model, zeros, &infer, err);
-    if (st == ST_OK) st = export_check_project(&w->model, model, infer, err);
+    if (st == ST_OK) st = export_check_project(&w->model, infer, err);
     infer_destroy(infer);
     mem_free(zeros);
     return st;

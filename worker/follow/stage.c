@@ -23,33 +23,6 @@ static enum status no_memory(struct error *err)
 
 /* ---- configurations ---- */
 
-enum status stage_check_settings(const struct settings *s, struct error *err)
-{
-    const struct source_cfg *train = &s->data.train;
-    bool is_stream = !train->files.n || source_is_command(train);
-    for (size_t i = 0; i < train->files.n; i++)
-        is_stream |= !strcmp(train->files.v[i], SOURCE_STREAM);
-    if (is_stream) {
-        error_set(err, ST_USAGE, "--follow needs a folder as data.train");
-        return error_hint(err, ST_USAGE, "write the stream to files (docs/follow.md)");
-    }
-    if (s->train.schedule.decay == DECAY_COSINE) {
-        error_set(
-            err, ST_USAGE,
-            "train.schedule.decay: cosine needs the last step, but --follow has none");
-        return error_hint(err, ST_USAGE, "set it to none, or to step with a floor");
-    }
-    for (size_t t = 0; t < s->n_tables; t++)
-        if (s->tables[t].evict.each_epoch)
-            return config_fail(err, s->tables[t].at,
-                               "evict.each_epoch needs epochs, but --follow has none");
-    if (s->data.valid.given || s->data.eval.files.n || s->train.epochs != 1)
-        log_line(LOG_INFO, "follow",
-                 "each row is scored and then trained on once; data.valid, data.eval, "
-                 "train.epochs and train.early_stop are ignored");
-    return ST_OK;
-}
-
 /* The assignment of a text, or of null. The arena remembers a failure. */
 static const char *assign(struct arena *arena, const char *key, const char *value)
 {

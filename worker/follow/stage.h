@@ -24,8 +24,6 @@ struct follow_request {
     bool requests_only; /* but the job ends once it has served the requests */
 };
 
-/* ST_USAGE if the configuration cannot follow a log. Logs the keys that are ignored. */
-enum status stage_check_settings(const struct settings *s, struct error *err) MUST_USE;
 /* Opens the run's journal. For a replay, a run without one gets a copy. */
 enum status stage_open_journal(const struct follow_request *r, struct journal **out,
                                struct error *err) MUST_USE;

@@ -94,17 +94,6 @@ static const struct source_cfg *source_of(const struct session_spec *spec, enum 
                                                           : &data->train;
 }
 
-static void warn_no_clock(const struct settings *settings)
-{
-    for (size_t i = 0; i < settings->n_tables; i++) {
-        if (!(settings->tables[i].evict.unseen > 0)) continue;
-        log_line(LOG_WARN, "config",
-                 "tables.%s.evict.unseen has no effect without --follow",
-                 settings->tables[i].name);
-        return;
-    }
-}
-
 static void warn_source(const struct session *s, enum use use, const struct dataset *d)
 {
     const struct raw_columns columns = schema_columns(s->schema);
@@ -112,7 +101,6 @@ static void warn_source(const struct session *s, enum use use, const struct data
     if (use == USE_TRAIN) {
         counter_warn_labels(s->schema);
         counter_warn_hidden(s->schema);
-        warn_no_clock(s->spec.settings);
     } else {
         counter_warn_restart(s->schema, source_of(&s->spec, use), &columns);
     }

@@ -5,6 +5,7 @@
 #include "common/config/check/command.h"
 #include "common/config/config.h"
 #include "common/config/presets/presets.h"
+#include "common/config/rules/rules.h"
 #include "common/base/text/nearest.h"
 
 enum { MAX_KNOWN = 256 };
@@ -50,30 +51,6 @@ static enum status check_valid(struct settings *s, struct error *err)
     return check_layout(&v->source, "data.valid", err);
 }
 
-static enum status check_events(const struct data_cfg *d, struct join_cfg *join, struct error *err)
-{
-    if (!join->events.given) return ST_OK;
-    if (join->source.items.given)
-        return config_fail(err, join->source.at, "data.joins: 'events' cannot be used with 'items'");
-    if (!d->time.text) {
-        config_fail(err, join->source.at, "data.joins: an event log needs data.time");
-        return error_hint(err, ST_USAGE, "set data.time to the column with the time of a row");
-    }
-    if (!join->events.time.text) join->events.time = d->time;
-    return ST_OK;
-}
-
-static enum status check_as_of(const struct data_cfg *d, const struct join_cfg *join, struct error *err)
-{
-    if (!join->as_of.text) return ST_OK;
-    if (join->events.given || join->source.items.given)
-        return config_fail(err, join->as_of.at, "data.joins: 'as_of' cannot be used with '%s'",
-                           join->events.given ? "events" : "items");
-    if (d->time.text) return ST_OK;
-    config_fail(err, join->as_of.at, "data.joins: a side table with as_of needs data.time");
-    return error_hint(err, ST_USAGE, "set data.time to the column with the time of a row");
-}
-
 static enum status check_key_column(const struct join_cfg *join, size_t k, struct error *err)
 {
     const struct list_cfg *keys = &join->keys;
@@ -93,9 +70,6 @@ static enum status check_key(struct settings *s, struct join_cfg *join, struct e
     if (keys->n > JOIN_MAX_KEYS)
         return config_fail(err, keys->at, "data.joins.key: a key may have %d columns, but this one has %zu",
                            JOIN_MAX_KEYS, keys->n);
-    if (keys->n > 1 && (join->source.items.given || join->source.format == SOURCE_ALICCP))
-        return config_fail(err, keys->at, "data.joins.key: a side table with %s has a key of one column",
-                           join->source.items.given ? "'items'" : "format: aliccp");
     const char *names = keys->v[0];
     for (size_t k = 0; k < keys->n; k++) {
         TRY(check_key_column(join, k, err));
@@ -113,8 +87,8 @@ static enum status check_data(struct settings *s, struct error *err)
     for (size_t i = 0; i < d->n_joins; i++) {
         TRY(check_layout(&d->joins[i].source, "data.joins", err));
         TRY(check_key(s, &d->joins[i], err));
-        TRY(check_as_of(d, &d->joins[i], err));
-        TRY(check_events(d, &d->joins[i], err));
+        struct events_cfg *events = &d->joins[i].events;
+        if (events->given && !events->time.text) events->time = d->time;
     }
     TRY(check_counters(s, err));
     return check_valid(s, err);
@@ -174,21 +148,6 @@ static enum status warn_unused(struct settings *s, const struct task_cfg *t, str
     return ST_OK;
 }
 
-static enum status check_duration(const struct task_cfg *t, struct error *err)
-{
-    if (t->loss == LOSS_COMPLETION && !t->duration.text) {
-        config_fail(err, t->at, "tasks.%s: loss completion needs `duration`", t->name);
-        return error_hint(err, ST_USAGE, "for example duration: duration_ms / 1000");
-    }
-    if (t->loss != LOSS_COMPLETION && t->duration.text) {
-        config_fail(err, t->duration.at, "tasks.%s.duration: this key is only used with loss: "
-                                         "completion",
-                    t->name);
-        return error_hint(err, ST_USAGE, "remove it, or set loss: completion");
-    }
-    return ST_OK;
-}
-
 static enum status check_tasks(struct settings *s, struct error *err)
 {
     for (size_t k = 0; k < s->n_tasks; k++) {
@@ -198,7 +157,6 @@ static enum status check_tasks(struct settings *s, struct error *err)
             config_fail(err, t->at, "tasks: '%s' is a reserved name", t->name);
             return error_hint(err, ST_USAGE, "choose another name for the task");
         }
-        TRY(check_duration(t, err));
         TRY(warn_unused(s, t, err));
     }
     return ST_OK;
@@ -275,19 +233,17 @@ static bool metric_fits(const char *metric, const struct task_cfg *t)
     return regression == (t->loss != LOSS_BCE);
 }
 
-static enum status unknown_task(const struct settings *s, struct error *err)
+enum status config_unknown_task(const struct settings *s, struct origin at, const char *key, const char *name,
+                                const char *other, struct error *err)
 {
     const char *known[MAX_KNOWN + 1];
     size_t n = 0;
-    for (; n < s->n_scores && n < MAX_KNOWN; n++) known[n] = s->scores[n].name;
-    known[n++] = "mean";
-    bool is_default;
-    struct origin at = config_origin(s, "train.early_stop.task", &is_default);
-    config_fail(err, at, "train.early_stop.task: there is no task '%s'",
-                s->train.early_stop_task);
-    const char *nearest = nearest_word(s->train.early_stop_task, known, n);
+    for (; n < s->n_tasks && n < MAX_KNOWN; n++) known[n] = s->tasks[n].name;
+    if (other) known[n++] = other;
+    config_fail(err, at, "%s: there is no task '%.60s'", key, name);
+    const char *nearest = nearest_word(name, known, n);
     if (nearest) return error_hint(err, ST_USAGE, "did you mean '%s'?", nearest);
-    return error_hint(err, ST_USAGE, "write the name of a task, or mean");
+    return error_hint(err, ST_USAGE, "write the name of a task%s%s", other ? ", or " : "", other ? other : "");
 }
 
 /* The mean over tasks leaves the retrieval task out, unless there is no other. */
@@ -297,6 +253,13 @@ static bool watches_retrieval(const struct settings *s)
     if (!s->retrieve) return false;
     return strcmp(task, "mean") ? !strcmp(task, s->tasks[s->n_ranking_tasks].name)
                                 : !s->n_ranking_tasks;
+}
+
+bool settings_stop_by_group(const struct settings *s)
+{
+    const char *metric = s->train.early_stop_metric;
+    if (!s->train.early_stop || watches_retrieval(s)) return false;
+    return !strcmp(metric, "gauc") || !strcmp(metric, "gxauc") || strchr(metric, '@');
 }
 
 static enum status choose_metric(struct settings *s, struct error *err)
@@ -332,10 +295,6 @@ static enum status check_metric(const struct settings *s, struct error *err)
         if (!mean && strcmp(task, s->scores[i].name) != 0) continue;
         if (t->loss == LOSS_SOFTMAX && !watches_retrieval(s)) continue;
         found = true;
-        if (t->loss != LOSS_SOFTMAX && strchr(metric, '@') && !s->data.group.text)
-            return config_fail(err, at,
-                               "train.early_stop.metric: %s of task %s needs data.group",
-                               metric, t->name);
         if (metric_fits(metric, t)) continue;
         config_fail(err, at, "train.early_stop.metric: %s is not available for the loss of task "
                              "%s",
@@ -348,60 +307,15 @@ static enum status check_metric(const struct settings *s, struct error *err)
             "gxauc for the other losses%s",
             mean ? "; name one task in train.early_stop.task" : "");
     }
-    if (!found) return unknown_task(s, err);
-    if ((!strcmp(metric, "gauc") || !strcmp(metric, "gxauc")) && !s->data.group.text)
-        return config_fail(err, at, "train.early_stop.metric: %s needs data.group", metric);
-    return ST_OK;
-}
-
-/* A table that is emptied in each epoch holds what the last one has taught it. */
-static enum status check_last_epoch(const struct settings *s, struct error *err)
-{
-    double epochs = s->train.epochs;
-    if (epochs < 1 || epochs == (double)(uint64_t)epochs) return ST_OK;
-    for (size_t i = 0; i < s->n_tables; i++) {
-        if (!s->tables[i].evict.each_epoch) continue;
-        config_fail(err, config_node(s, "train.epochs")->at,
-                    "tables.%s.evict.each_epoch: the table is reset in every epoch, so with "
-                    "train.epochs %g it would end up trained on only a part of the data",
-                    s->tables[i].name, epochs);
-        return error_hint(err, ST_USAGE, "set train.epochs to a whole number");
-    }
-    return ST_OK;
-}
-
-static enum status check_one_pass(const struct settings *s, struct error *err)
-{
-    bool is_default;
-    struct origin at = config_origin(s, "data.one_pass", &is_default);
-    if (!s->data.one_pass || s->train.epochs <= 1) return ST_OK;
-    config_fail(err, at, "data.one_pass trains on each row once, but train.epochs is %g",
-                s->train.epochs);
-    return error_hint(err, ST_USAGE, "set train.epochs: 1, or data.one_pass: false");
+    at = config_origin(s, "train.early_stop.task", &is_default);
+    return found ? ST_OK : config_unknown_task(s, at, "train.early_stop.task", task, "mean", err);
 }
 
 static enum status check_train(struct settings *s, struct error *err)
 {
     TRY(check_lanes(s, err));
-    TRY(check_last_epoch(s, err));
-    TRY(check_one_pass(s, err));
-    bool is_default;
-    bool every = config_given(s, "train.eval_every");
-    if (!every && s->data.valid.given) s->train.eval_every.epochs = 1;
-    if (every && !s->data.valid.given)
-        TRY(config_warn(s, err, config_origin(s, "train.eval_every", &is_default),
-                        "train.eval_every has no effect without data.valid"));
+    if (!config_given(s, "train.eval_every") && s->data.valid.given) s->train.eval_every.epochs = 1;
     if (!s->train.early_stop) return ST_OK;
-    struct origin at = config_origin(s, "train.early_stop", &is_default);
-    if (!s->data.valid.given) {
-        config_fail(err, at, "train.early_stop needs data.valid");
-        return error_hint(err, ST_USAGE, "for example data.valid: {fraction: 0.1}");
-    }
-    if (every && s->train.eval_every.epochs == 0 && !s->train.eval_every.steps &&
-        s->train.eval_every.seconds == 0)
-        return config_fail(err, at,
-                           "train.early_stop needs validation, but train.eval_every is "
-                           "never");
     TRY(choose_metric(s, err));
     return check_metric(s, err);
 }
@@ -413,6 +327,7 @@ enum status check_settings(struct settings *s, struct error *err)
     TRY(check_features(s, err));
     TRY(check_retrieve(s, err));
     TRY(check_seen(s, err));
+    TRY(rules_check_settings(s, err));
     check_values(s);
     TRY(check_tables(s, err));
     TRY(check_tasks(s, err));
@@ -426,6 +341,5 @@ enum status check_settings(struct settings *s, struct error *err)
     TRY(check_ranking(s, err));
     TRY(check_train(s, err));
     TRY(check_hot_start(s, err));
-    TRY(check_unused(s, err));
     return check_columns(s, err);
 }

@@ -1,10 +1,7 @@
 /* Validates calibration.tasks. Only a schema knows the feature of calibration.by. */
 #include <string.h>
 
-#include "common/base/text/nearest.h"
 #include "common/config/config.h"
-
-enum { MAX_KNOWN = 256 };
 
 static bool is_listed(const struct list_cfg *list, const char *name)
 {
@@ -17,20 +14,14 @@ static enum status check_task(const struct settings *s, const char *name,
                               struct error *err)
 {
     const struct origin at = s->calibration.tasks.at;
-    const char *known[MAX_KNOWN];
-    size_t n = 0;
     for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++) {
-        if (n < MAX_KNOWN) known[n++] = t->name;
         if (strcmp(t->name, name) != 0) continue;
         if (t->loss == LOSS_BCE) return ST_OK;
         config_fail(err, at, "calibration.tasks: the loss of task '%s' is not bce", name);
         return error_hint(err, ST_USAGE,
                           "only probabilities are calibrated: remove it from the list");
     }
-    config_fail(err, at, "calibration.tasks: there is no task '%s'", name);
-    const char *nearest = nearest_word(name, known, n);
-    if (nearest) return error_hint(err, ST_USAGE, "did you mean '%s'?", nearest);
-    return error_hint(err, ST_USAGE, "list names from `tasks`");
+    return config_unknown_task(s, at, "calibration.tasks", name, NULL, err);
 }
 
 static enum status check_whole_funnel(const struct settings *s, struct error *err)
@@ -50,14 +41,7 @@ static enum status check_whole_funnel(const struct settings *s, struct error *er
 enum status check_calibration(const struct settings *s, struct error *err)
 {
     const struct calibration_cfg *c = &s->calibration;
-    bool is_default;
     if (!c->given) return ST_OK;
     for (size_t i = 0; i < c->tasks.n; i++) TRY(check_task(s, c->tasks.v[i], err));
-    TRY(check_whole_funnel(s, err));
-    for (size_t k = 0; k < s->n_tasks; k++)
-        if (s->tasks[k].loss == LOSS_BCE) return ST_OK;
-    config_fail(err, config_origin(s, "calibration", &is_default),
-                "calibration: no task has the loss bce");
-    return error_hint(err, ST_USAGE,
-                      "only probabilities are calibrated: remove `calibration`");
+    return check_whole_funnel(s, err);
 }

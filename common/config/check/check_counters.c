@@ -90,15 +90,6 @@ static enum status check_counter(const struct data_cfg *d, struct counter_cfg *c
         return config_fail(err, c->at, "data.counters: \"%s\" is given twice", c->name);
     if (counter_is_untimed(c)) return check_untimed(c, err);
     if (!c->time.text) c->time = d->time;
-    if (!c->time.text && c->last)
-        return refuse(c, "the time of a row is not known",
-                      "set data.time or the counter's 'time'; in a log without times, "
-                      "set 'others'",
-                      err);
-    if (!c->time.text)
-        return refuse(c, "the time of a row is not known",
-                      "set data.time, or the counter's 'time', to the column that has it",
-                      err);
     c->settles = c->delay + longest_wait(d);
     TRY(choose_kind(c, err));
     return check_periods(c, err);

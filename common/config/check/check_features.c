@@ -69,12 +69,6 @@ static enum status check_origin_of_value(const struct feature_cfg *f, struct err
                                        "'cross'", name);
     if (f->except.n && !f->is_group)
         return config_fail(err, f->at, "features.%s: 'except' can only be used with 'names'", name);
-    if (f->bucketize && (f->cross.n || f->split))
-        return config_fail(err, f->at, "features.%s: 'bucketize' needs a single number, so it "
-                                       "cannot be combined with 'cross' or 'split'", name);
-    if (f->cross.n && f->split)
-        return config_fail(err, f->at, "features.%s: 'cross' gives a single id, so it cannot be "
-                                       "combined with 'split'", name);
     if (f->cross.n && f->cross.n != 2)
         return config_fail(err, f->cross.at, "features.%s.cross: expected two names, not %zu",
                            name, f->cross.n);
@@ -85,9 +79,6 @@ static enum status check_weights(struct feature_cfg *f, struct error *err)
 {
     if (f->weight_split && !f->weight_split[0]) f->weight_split = NULL;
     if (!f->weight_split) return ST_OK;
-    if (!f->split && !f->multi)
-        return config_fail(err, f->at, "features.%s: 'weight_split' applies to the items of a "
-                                       "list, so it needs 'split'", first_name(f));
     if (!f->split || !strstr(f->weight_split, f->split)) return ST_OK;
     return config_fail(err, f->at, "features.%s: 'weight_split' must not contain '%s', which is "
                                    "the list separator ('split')", first_name(f), f->split);

@@ -3,9 +3,6 @@
 #include <string.h>
 
 #include "common/config/config.h"
-#include "common/base/text/nearest.h"
-
-enum { MAX_KNOWN = 256 };
 
 /* Where step i was written: in the list, or the list itself. */
 static struct origin step_at(const struct settings *s, size_t i)
@@ -15,23 +12,12 @@ static struct origin step_at(const struct settings *s, size_t i)
     return has ? list->items[i]->at : s->model.funnel.at;
 }
 
-static enum status unknown_step(const struct settings *s, size_t i, struct error *err)
-{
-    const char *known[MAX_KNOWN], *name = s->model.funnel.v[i];
-    size_t n = 0;
-    for (; n < s->n_tasks && n < MAX_KNOWN; n++) known[n] = s->tasks[n].name;
-    config_fail(err, step_at(s, i), "model.funnel: there is no task '%s'", name);
-    const char *nearest = nearest_word(name, known, n);
-    if (nearest) return error_hint(err, ST_USAGE, "did you mean '%s'?", nearest);
-    return error_hint(err, ST_USAGE, "list task names in funnel order, for example [click, buy]");
-}
-
 static enum status check_step(const struct settings *s, size_t i, struct error *err)
 {
     const struct list_cfg *f = &s->model.funnel;
     size_t k = 0;
     while (k < s->n_tasks && strcmp(s->tasks[k].name, f->v[i]) != 0) k++;
-    if (k == s->n_tasks) return unknown_step(s, i, err);
+    if (k == s->n_tasks) return config_unknown_task(s, step_at(s, i), "model.funnel", f->v[i], NULL, err);
     for (size_t j = 0; j < i; j++) {
         if (s->model.steps.v[j] != k) continue;
         config_fail(err, step_at(s, i), "model.funnel: task '%s' is given twice", f->v[i]);

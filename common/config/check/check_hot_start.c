@@ -2,10 +2,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
-#include "common/base/text/nearest.h"
 #include "common/base/text/number.h"
-
-enum { MAX_KNOWN = 256 };
 
 /* What the mode decides unless it is written. */
 static void fill_by_mode(struct settings *s)
@@ -36,20 +33,13 @@ static enum status read_factors(struct settings *s, struct error *err)
 /* The gate of a task that is itself new cannot be known here: the plan looks it up. */
 static enum status check_gate(const struct settings *s, struct error *err)
 {
-    const char *gate = s->hot_start.new_task.gate, *known[MAX_KNOWN + 1];
+    const char *gate = s->hot_start.new_task.gate;
     if (!strcmp(gate, "uniform")) return ST_OK;
-    size_t n = 0;
-    for (; n < s->n_tasks && n < MAX_KNOWN; n++) {
-        if (!strcmp(s->tasks[n].name, gate)) return ST_OK;
-        known[n] = s->tasks[n].name;
-    }
-    known[n++] = "uniform";
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (!strcmp(s->tasks[k].name, gate)) return ST_OK;
     bool is_default;
-    config_fail(err, config_origin(s, "hot_start.new_task.gate", &is_default),
-                "hot_start.new_task.gate: there is no task '%.60s'", gate);
-    const char *nearest = nearest_word(gate, known, n);
-    if (nearest) return error_hint(err, ST_USAGE, "did you mean '%s'?", nearest);
-    return error_hint(err, ST_USAGE, "write the name of a task, or uniform");
+    struct origin at = config_origin(s, "hot_start.new_task.gate", &is_default);
+    return config_unknown_task(s, at, "hot_start.new_task.gate", gate, "uniform", err);
 }
 
 enum status check_hot_start(struct settings *s, struct error *err)

@@ -34,7 +34,5 @@ enum status check_metrics(struct settings *s, struct error *err)
             if (top_k->v[i] == top_k->v[j])
                 return config_fail(err, at, "metrics.top_k: %zu is given twice",
                                    top_k->v[i]);
-    if (top_k->n == 0 || s->data.group.text != NULL || s->retrieve) return ST_OK;
-    config_fail(err, at, "metrics.top_k needs data.group");
-    return error_hint(err, ST_USAGE, "for example data.group: user_id");
+    return ST_OK;
 }

@@ -72,8 +72,5 @@ enum status check_ranking(struct settings *s, struct error *err)
     for (size_t i = 0; i < r->scores.n; i++)
         r->expr[i] =
             (struct text_cfg){r->scores.value[i], r->scores.where[i], &s->data.values};
-    TRY(read_params(r, err));
-    if (r->scores.n || !r->params.n) return ST_OK;
-    return config_warn(s, err, r->params.where[0],
-                       "ranking.params has no effect without ranking.scores");
+    return read_params(r, err);
 }

@@ -8,36 +8,6 @@
 
 /* ---- the task ---- */
 
-static enum status check_loss(const struct task_cfg *t, struct error *err)
-{
-    if (t->retrieve.given == (t->loss == LOSS_SOFTMAX)) return ST_OK;
-    if (t->retrieve.given) {
-        config_fail(err, t->at, "tasks.%s: the loss of a task with `retrieve` is softmax",
-                    t->name);
-        return error_hint(err, ST_USAGE, "remove `loss`");
-    }
-    config_fail(err, t->at, "tasks.%s: loss softmax needs `retrieve`", t->name);
-    return error_hint(err, ST_USAGE, "for example retrieve: {item: item_id}");
-}
-
-static enum status check_ranking_keys(const struct settings *s, const struct task_cfg *t,
-                                      struct error *err)
-{
-    static const char *const keys[] = {"loss_expression", "output", "tower", "gate",
-                                       "own"};
-    const struct node *written = node_get(config_node(s, "tasks"), t->name);
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-        const struct node *value = node_get(written, keys[i]);
-        if (!value) continue;
-        config_fail(err, value->at, "tasks.%s: `%s` cannot be used with `retrieve`",
-                    t->name, keys[i]);
-        return error_hint(err, ST_USAGE,
-                          "remove it; retrieve.user_side and retrieve.item_side "
-                          "describe this task's layers");
-    }
-    return ST_OK;
-}
-
 /* Retrieval needs the user's column for its seen items, its metrics and its requests. A group that
  * is an expression cannot stand in for it. */
 static void default_user(struct data_cfg *d)
@@ -54,7 +24,6 @@ enum status check_retrieve_task(struct settings *s, struct error *err)
     size_t n = 0;
     for (size_t k = 0; k < s->n_tasks; k++) {
         const struct task_cfg t = s->tasks[k];
-        TRY(check_loss(&t, err));
         if (t.retrieve.given && found.name) {
             config_fail(err, t.at,
                         "tasks: both '%s' and '%s' have `retrieve`, but a model has "
@@ -77,7 +46,7 @@ enum status check_retrieve_task(struct settings *s, struct error *err)
     found.output = (struct list_cfg){0};
     s->tasks[n] = found;
     s->retrieve = &s->tasks[n].retrieve;
-    return check_ranking_keys(s, &found, err);
+    return ST_OK;
 }
 
 /* ---- features ---- */
@@ -243,46 +212,10 @@ static enum status add_bias_feature(struct settings *s, const char *task,
     return ST_OK;
 }
 
-/* ---- other keys ---- */
-
-static enum status check_model(const struct settings *s, const char *task,
-                               struct error *err)
-{
-    bool is_default;
-    enum balance_kind balance = s->model.balance.kind;
-    if (s->model.members > 1) {
-        config_fail(
-            err, config_origin(s, "model.members", &is_default),
-            "model.members: task '%s' retrieves by vectors, and those of several members "
-            "have no mean",
-            task);
-        return error_hint(err, ST_USAGE,
-                          "set model.members: 1, and use wider vectors instead");
-    }
-    for (const struct feature_cfg *f = s->features; f < s->features + s->n_features;
-         f++) {
-        if (!f->training_only || s->n_ranking_tasks > 0) continue;
-        config_fail(err, f->at,
-                    "features.%s: training_only feeds the bias tower of the ranking "
-                    "tasks, but there are none",
-                    f->names.n ? f->names.v[0] : "");
-        return error_hint(err, ST_USAGE, "remove the feature");
-    }
-    if (s->n_tasks == 1 || (balance != BALANCE_PCGRAD && balance != BALANCE_MGDA))
-        return ST_OK;
-    config_fail(
-        err, config_origin(s, "model.balance", &is_default),
-        "model.balance: %s compares the tasks' gradients row by row, but that of the "
-        "retrieval task '%s' also reaches items outside the row",
-        balance == BALANCE_MGDA ? "mgda" : "pcgrad", task);
-    return error_hint(err, ST_USAGE, "use fixed, uncertainty or dwa");
-}
-
 enum status check_retrieve(struct settings *s, struct error *err)
 {
     if (!s->retrieve) return ST_OK;
     struct task_cfg *t = &s->tasks[s->n_ranking_tasks];
-    TRY(check_model(s, t->name, err));
     TRY(check_item(s, t->name, &t->retrieve, err));
     TRY(fill_sides(s, t->name, &t->retrieve, err));
     return t->retrieve.bias ? add_bias_feature(s, t->name, &t->retrieve, err) : ST_OK;

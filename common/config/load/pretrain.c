@@ -128,7 +128,9 @@ static enum status rewrite(const struct rewrite *w)
         TRY(set_apply(w->arena, w->root, &change, w->err));
     }
     struct node *model = node_get(w->root, "model");
-    TRY(put(w, model, "members", config_node(w->main, "model.members")));
+    /* A rule may have reset the members that are written. */
+    if (w->main->model.members > 1)
+        TRY(put(w, model, "members", config_node(w->main, "model.members")));
     TRY(copy_key(w, node_get(model, "bottom"), "layers"));
     TRY(copy_key(w, node_get(w->root, "train"), "epochs"));
     TRY(copy_key(w, node_get(w->root, "train"), "batch_size"));
@@ -139,21 +141,6 @@ static enum status rewrite(const struct rewrite *w)
     if (dir == NULL) return config_no_memory(w->err);
     return put(w, w->root, "run_dir",
                node_scalar(w->arena, dir, strlen(dir), false, w->pretrain->at));
-}
-
-static enum status check_applicable(const struct settings *s, struct error *err)
-{
-    struct origin at = config_node(s, "pretrain")->at;
-    if (preset_lacks_embeddings(&s->model)) {
-        config_fail(err, at, "pretrain: model type lr has no embeddings to pretrain");
-        return error_hint(err, ST_USAGE,
-                          "set pretrain=null, or choose another model.type");
-    }
-    if (s->hot_start.mode == HOT_SPARSE) return ST_OK;
-    config_fail(err, at,
-                "pretrain: only embeddings are pretrained, but hot_start.mode is %s",
-                hot_mode_name(s->hot_start.mode));
-    return error_hint(err, ST_USAGE, "set hot_start.mode=sparse, or give hot_start.from");
 }
 
 static enum status check_dependency(const struct settings *s, const char *feature,
@@ -200,7 +187,6 @@ enum status pretrain_derive(struct settings *s, const struct node *written,
     if (!s->pretrain.given) return ST_OK;
     TRY(names_expand_list(s->arena, &s->pretrain.features, err));
     if (s->hot_start.from != NULL || s->hot_start.mode == HOT_COLD) return ST_OK;
-    TRY(check_applicable(s, err));
     TRY(check_dependencies(s, err));
 
     struct rewrite w = {s->arena, s, config_node(s, "pretrain"),

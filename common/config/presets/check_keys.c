@@ -1,4 +1,4 @@
-/* The keys that each model type needs, and those that it would ignore without a word. */
+/* The keys that each model type needs. */
 #include "common/config/presets/presets.h"
 
 static enum status missing_part(const struct settings *s, const char *key,
@@ -37,55 +37,6 @@ static enum status check_own(const struct settings *s, struct error *err)
                           "set model.experts.shared or model.experts.own to at least 1");
     }
     return ST_OK;
-}
-
-/* Why the tasks of such a model do not meet in one layer. */
-static const char *apart(enum model_type type)
-{
-    switch (type) {
-    case MODEL_TWO_TOWER:
-        return "the tasks share two separate towers";
-    case MODEL_ESMM:
-    case MODEL_AITM:
-        return "a task's gradient also flows through the towers of other tasks";
-    default:
-        return "the tasks share no layer";
-    }
-}
-
-/* pcgrad and mgda work where several tasks read one layer. */
-static enum status check_balance(const struct settings *s, struct error *err)
-{
-    const struct model_cfg *m = &s->model;
-    if (m->balance.kind != BALANCE_PCGRAD && m->balance.kind != BALANCE_MGDA)
-        return ST_OK;
-    bool meet = false;
-    switch (m->type) {
-    case MODEL_SHARE_BOTTOM:
-        meet = m->bottom.layers.n > 0;
-        break;
-    case MODEL_CGC:
-    case MODEL_PLE:
-        meet = m->expert_shared > 0;
-        break;
-    case MODEL_OMOE:
-    case MODEL_MMOE:
-        meet = true;
-        break;
-    default:
-        break;
-    }
-    if (meet || s->n_ranking_tasks == 1) return ST_OK;
-    bool is_default;
-    config_fail(
-        err, config_origin(s, "model.balance", &is_default),
-        "model.balance: %s needs one layer at which the gradients of all tasks meet, but "
-        "in this %s model %s",
-        m->balance.kind == BALANCE_MGDA ? "mgda" : "pcgrad", model_type_name(m->type),
-        apart(m->type));
-    return error_hint(err, ST_USAGE,
-                      "use fixed, uncertainty or dwa, which work with every "
-                      "model, or a type with shared experts, such as mmoe");
 }
 
 /* Experts that are their input are all equal, and so is every mixture of them. */
@@ -175,38 +126,7 @@ static enum status check_keys(struct settings *s, struct error *err)
         return missing_part(s, "model.funnel", "funnel: [click, buy]", err);
     if (m->type == MODEL_AITM) TRY(check_widths(s, err));
     if (m->type == MODEL_BLOCKS) return check_outputs(s, err);
-    TRY(check_balance(s, err));
     return m->type == MODEL_TWO_TOWER ? preset_check_sides(s, err) : ST_OK;
-}
-
-/* ---- keys without effect ---- */
-
-static enum status warn(struct settings *s, const char *path, const char *reason,
-                        struct error *err)
-{
-    bool is_default;
-    return config_warn(s, err, config_origin(s, path, &is_default), "%s has no effect %s",
-                       path, reason);
-}
-
-/* These keys add a part to the model, unlike the sizes that a file keeps for other types. */
-static enum status check_parts(struct settings *s, struct error *err)
-{
-    struct model_cfg *m = &s->model;
-    const char *reason =
-        arena_printf(s->arena, "with model type %s", model_type_name(m->type));
-    if (!reason) return config_no_memory(err);
-    const struct option *cross =
-        option_find(option_find(&option_root, "model")->group, "cross");
-    if (m->cross_layers && !preset_uses(m, cross))
-        TRY(warn(s, "model.cross.layers", reason, err));
-    if (m->cross_rank && !m->cross_layers && m->type != MODEL_LR)
-        TRY(warn(s, "model.cross.rank", "without model.cross.layers", err));
-    if (m->n_blocks && !preset_reads_blocks(m, s->tasks, s->n_tasks))
-        TRY(warn(s, "model.blocks", reason, err));
-    if (m->type != MODEL_TWO_TOWER || m->members == 1) return ST_OK;
-    m->members = 1; /* vectors of several have no mean */
-    return warn(s, "model.members", reason, err);
 }
 
 /* ---- lists of features ---- */
@@ -247,6 +167,5 @@ enum status preset_check(struct settings *s, struct error *err)
     TRY(check_keys(s, err));
     TRY(names_expand_list(s->arena, &s->model.wide_features, err));
     TRY(names_expand_list(s->arena, &s->model.wide_only, err));
-    TRY(check_named_features(s, err));
-    return check_parts(s, err);
+    return check_named_features(s, err);
 }

@@ -534,6 +534,34 @@ bool preset_lacks_embeddings(const struct model_cfg *model)
     return model->type == MODEL_LR;
 }
 
+bool preset_lacks_cross(const struct model_cfg *model)
+{
+    return !preset_uses(model,
+                        option_find(option_find(&option_root, "model")->group, "cross"));
+}
+
+/* An output names an entry, or one copy of it as NAME/TASK. A later entry hides an earlier one. */
+static bool is_match(const struct model_cfg *model, const char *output)
+{
+    for (size_t i = model->n_blocks; i-- > 0;) {
+        const struct block_cfg *b = &model->blocks[i];
+        size_t n = strlen(b->name);
+        if (strncmp(output, b->name, n) != 0 || (output[n] && output[n] != '/')) continue;
+        return b->kind.key && !strcmp(b->kind.key, "match") &&
+               (output[n] || b->count <= 1);
+    }
+    return false;
+}
+
+bool preset_has_vectors(const struct settings *s)
+{
+    if (s->retrieve) return false;
+    if (s->model.type != MODEL_BLOCKS) return s->model.type == MODEL_TWO_TOWER;
+    for (const struct task_cfg *t = s->tasks; t < s->tasks + s->n_tasks; t++)
+        if (t->output.n != 1 || !is_match(&s->model, t->output.v[0])) return false;
+    return true;
+}
+
 enum status preset_define(struct arena *a, const struct model_cfg *model,
                           const struct task_cfg *tasks, size_t n_tasks,
                           const struct preset_features *features, struct definition *out,

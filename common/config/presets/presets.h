@@ -49,6 +49,10 @@ bool preset_reads_blocks(const struct model_cfg *model, const struct task_cfg *t
 bool preset_uses(const struct model_cfg *model, const struct option *key);
 /* Whether the type is known to have no embeddings, whatever its features are. */
 bool preset_lacks_embeddings(const struct model_cfg *model);
+/* Whether the type ignores model.cross. */
+bool preset_lacks_cross(const struct model_cfg *model);
+/* What graph_has_vectors() will say of the model, for rules that apply before it has a graph. */
+bool preset_has_vectors(const struct settings *s);
 
 /* Called by check_settings(): the type has the keys that it needs, and they fit together. */
 enum status preset_check(struct settings *s, struct error *err) MUST_USE;

@@ -8,6 +8,7 @@
 
 #include "common/base/text/nearest.h"
 #include "common/config/config.h"
+#include "common/config/rules/rules.h"
 
 struct part {
     size_t begin, end; /* its instructions */
@@ -58,14 +59,10 @@ static enum status refuse_strings(const struct compiler *c)
     const struct ranking_cfg *cfg = &c->r->settings->ranking;
     const char *name = cfg->scores.key[c->score];
     if (c->numeric) {
-        error_set(c->err, ST_USAGE,
-                  "ranking.scores.%s: it uses strings or times, but an ONNX graph takes "
-                  "columns only as numbers",
-                  name);
-        return error_hint(c->err, ST_USAGE,
-                          "export a bundle, or leave this score out with --set "
-                          "ranking.scores.%s=null, and likewise its own parameters",
-                          name);
+        const struct rule_facts facts = {
+            .has = {[TRAIT_ONNX] = true, [TRAIT_TEXT_SCORE] = true}};
+        return error_wrap(c->err, rules_check(RULES_EXPORTING, NULL, &facts, c->err),
+                          "ranking.scores.%s", name);
     }
     config_fail(c->err, cfg->expr[c->score].at,
                 "ranking.scores.%s: a string or a time cannot be computed from a "

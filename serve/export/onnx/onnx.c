@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/config/rules/rules.h"
 #include "common/math/target.h"
 #include "model/ensemble.h"
 #include "model/layers/norm.h"
@@ -338,13 +339,9 @@ static enum status check(const struct mtps_model *m, struct error *err)
         return error_hint(err, ST_USAGE, "export a bundle instead, or train a model without attention pooling");
     }
     if (m->parts.n) return error_set(err, ST_USAGE, "a published version cannot be exported to ONNX");
-    if (m->base) return error_set(err, ST_USAGE, "a delta cannot be exported to ONNX, because it contains only some "
-                                                 "of the embedding rows");
-    for (size_t t = 0; t < m->kinds->n; t++)
-        if (m->tables.v[t].type != SECTION_F32)
-            return error_set(err, ST_USAGE, "ONNX export supports only f32 embedding rows, not %s",
-                                            section_type_name(m->tables.v[t].type));
-    return ST_OK;
+    struct rule_facts facts = {.has = {[TRAIT_ONNX] = true, [TRAIT_DELTA] = m->base}};
+    for (size_t t = 0; t < m->kinds->n; t++) facts.has[TRAIT_ROUNDED_ROWS] |= m->tables.v[t].type != SECTION_F32;
+    return rules_check(RULES_EXPORTING, NULL, &facts, err);
 }
 
 /* Inputs and outputs are named after these, some with a word behind or `wide/` before. */

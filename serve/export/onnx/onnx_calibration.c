@@ -1,4 +1,5 @@
 /* The model's calibration (model/assemble/calibration.h) as nodes of a graph. */
+#include "common/config/rules/rules.h"
 #include "data/feature/feature.h"
 #include "model/assemble/calibration.h"
 #include "serve/export/onnx/onnx_impl.h"
@@ -20,14 +21,10 @@ enum status onnx_check_calibration(const struct mtps_model *m,
     const struct calibration *c = m->calibration;
     if (!c || !c->n_segments || opt->tables) return ST_OK;
     const struct schema_feature *f = &m->schema->features[c->by];
-    if (f->kind != FEATURE_ID || f->cfg->bucketize) return ST_OK;
-    error_set(err, ST_USAGE,
-              "the scores are calibrated by the ids of feature %s, but a graph without "
-              "embedding tables gets no ids",
-              f->name);
-    return error_hint(err, ST_USAGE,
-                      "raise --onnx-rows so that the tables go inside, calibrate by a "
-                      "one_hot feature, or export a bundle");
+    const struct rule_facts facts = {
+        .has = {[TRAIT_TABLES_OUTSIDE] = true,
+                [TRAIT_ID_CALIBRATION] = f->kind == FEATURE_ID && !f->cfg->bucketize}};
+    return rules_check(RULES_EXPORTING, NULL, &facts, err);
 }
 
 /* The logit of the members' mean score, [batch, 1]. */

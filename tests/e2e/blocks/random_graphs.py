@@ -285,7 +285,7 @@ def check_routes(folder, seed, args):
     ][seed % 5]
     config[part][key] = value
     (folder / "one.yaml").write_text(json.dumps(config))
-    refusal = "needs a layer that the tasks share"
+    refusal = "do not branch off a shared layer"
     is_accepted = mtps(folder, "config", "check", "one.yaml", may_refuse=refusal) is not None
     is_trained = mtps(folder, "train", "one.yaml", "--run-dir", "one", "-q", may_refuse=refusal) is not None
     if is_accepted != is_trained:

@@ -38,7 +38,7 @@ check "and which are not" grep -q '^| buy | probability' band/bundle/*/MODEL_CAR
 check "the settings of a bundle have the key, by which older libraries refuse it" grep -aq 'calibration: {' overall/bundle/*/model.mtps
 "$MTPS" export id -o projected --project >/dev/null
 expect_exit 0 "a projected bundle is calibrated too" "$MTPS" verify-export --ckpt id --bundle projected
-expect_error 64 'calibrated by the ids of feature page' "a graph without ids is refused" "$MTPS" export id -o onnx --to onnx --onnx-rows 0
+expect_error 64 'calibration.by an id feature cannot be combined' "a graph without ids is refused" "$MTPS" export id -o onnx --to onnx --onnx-rows 0
 expect_exit 0 "but one by levels needs no tables" "$MTPS" export level -o onnx --to onnx --onnx-rows 0
 
 printf 'user,item,page,price\nu3,i30,a,2\n' >one.csv

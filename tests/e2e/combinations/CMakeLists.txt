@@ -9,3 +9,6 @@ mtps_e2e(routes_more combinations ARGS routes 8..15 EXTENDED "more seeds" COST 1
 mtps_e2e(routes_onnx combinations ARGS routes 16..21 --onnx EXTENDED "needs ONNX Runtime" COST 15)
 mtps_e2e(forms_long combinations ARGS forms 100..4999 THOROUGH TIMEOUT 1800 ROOMS common/config)
 mtps_e2e(routes_long combinations ARGS routes 22..1999 --onnx THOROUGH TIMEOUT 7200)
+mtps_e2e(rules combinations ARGS pairs rules COST 5 ROOMS common/config docs)
+mtps_e2e(pairs combinations ARGS pairs 0 COST 20 TIMEOUT 300 ROOMS common/config)
+mtps_e2e(pairs_long combinations ARGS pairs 1 2 3 4 5 6 7 8 9 THOROUGH TIMEOUT 1800)

@@ -4,6 +4,7 @@
 #   combinations.sh forms SEEDS             every way to write a configuration means the same
 #   combinations.sh routes SEEDS [--onnx]   it is refused, or trains and scores alike by every route
 #   combinations.sh refusals SEEDS          with a mistake in it, config check and train agree
+#   combinations.sh pairs rules|SEED...     the table of rules says which pairs of features work
 #
 # SEEDS is FIRST..LAST or one seed. With --keep DIR, the files of each failing seed are left there.
 . "${TOP:?}/tests/e2e/lib.sh"

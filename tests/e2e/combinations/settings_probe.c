@@ -1,6 +1,7 @@
 /* Shows the property tests what the library knows of configurations.
  *
  *   settings_probe table                     the option table, as JSON
+ *   settings_probe rules                     the traits and the rules, as JSON
  *   settings_probe values FILE [KEY=VALUE]   every value of the loaded settings
  *   settings_probe stored FILE [KEY=VALUE]   the same, after storing and reading them
  *                                            as a checkpoint does */
@@ -49,9 +50,21 @@ static json_t *rows_of(const struct option_group *group)
     return rows;
 }
 
-static int print_table(void)
+static json_t *all_rules(void)
 {
-    json_t *table = rows_of(&option_root);
+    json_t *traits = json_array(), *rules = json_array();
+#define TRAIT(name, scope, label, condition)                                             \
+    json_array_append_new(traits, json_pack("[sss]", #name, #scope, label));
+#include "common/config/rules/traits.def"
+#define RULE(stage, subjects, effect, objects, reason, hint)                             \
+    json_array_append_new(rules, json_pack("[ssssss]", #stage, #subjects, #effect,       \
+                                           #objects, reason, hint));
+#include "common/config/rules/rules.def"
+    return json_pack("{so so}", "traits", traits, "rules", rules);
+}
+
+static int print_table(json_t *table)
+{
     int failed = json_dumpf(table, stdout, 0);
     json_decref(table);
     return failed ? EX_IOERR : EX_OK;
@@ -72,7 +85,8 @@ static enum status store_and_read(struct settings **s, struct error *err)
 
 int main(int argc, char **argv)
 {
-    if (argc < 3) return print_table();
+    if (argc == 2 && !strcmp(argv[1], "rules")) return print_table(all_rules());
+    if (argc < 3) return print_table(rows_of(&option_root));
     struct settings *s = NULL;
     struct buffer values = {0};
     struct error err;

@@ -35,13 +35,13 @@ refused "only one of 'gap'" "of: user, window: 1 d, half_life: 1 d"
 refused "apply only to counts" "of: user, last: 3, value: item, window: 1 d"
 refused "'prior' can only" "of: user, sum: play, prior: 1"
 refused "needs the pause" "of: user, gives: session"
-refused "time of a row is not known" "of: user" --set data.time=null
+refused "needs data.time or" "of: user" --set data.time=null
 refused 'data.user: column "usr" is not in the data' "of: user" --set data.user=usr
 expect_exit 0 "data.user names a column" with "of: user" --set data.user=user
 refused "no column 'clik'" "of: user, where: clik"
 refused "is a counter itself" "of: user, sum: x"
 refused "is a list of ids" "of: user, last: 3, value: item"
-refused "without .bucketize" "of: user, last: 3, value: item" --set "features=[{name: x, missing: [i1]}]"
+refused "features.x: .* cannot be combined with missing" "of: user, last: 3, value: item" --set "features=[{name: x, missing: [i1]}]"
 refused "reads click, which the label of task click" "of: [user, click], window: 1 d"
 refused "reads play, which the label of task finish" "of: user, time: t + play, delay: 1"
 refused "column of an event log" "of: [user, liked], sum: play" "${likes[@]}"

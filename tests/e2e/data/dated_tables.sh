@@ -176,5 +176,5 @@ refuses 65 "dated rows without as_of" "name their column in as_of" --set data.jo
 refuses 64 "an as_of that the table lacks" "'when'" --set data.joins.0.as_of=when
 refuses 64 "as_of without data.time" "needs data.time" --set data.time=null
 refuses 64 "a time from a side table" "the main rows have no column 'at'" --set data.time=at
-refuses 64 "as_of in an event log" "cannot be used with 'events'" --set 'data.joins.1.events={wait: 1 min}'
+refuses 64 "as_of in an event log" "cannot be combined with events" --set 'data.joins.1.events={wait: 1 min}'
 finish

@@ -247,7 +247,7 @@ check "but for some bits" test "$(json different <"$out")" -gt 0
 expect_exit 0 "also with a dozen kinds of features" "$MTPS" export --ckpt runs/ple -o b/projected-ple --project
 expect_exit 0 "and shared tables" "$MTPS" verify-export --ckpt runs/ple --bundle b/projected-ple
 expect_error 64 'directly into its first dense layer' "a model without such a layer" "$MTPS" export --ckpt runs/lr -o b/unprojected --project
-expect_error 64 'project supports only f32' "other rows" "$MTPS" export --ckpt runs/small -o b/unprojected --project --rows f16
+expect_error 64 'project cannot be combined with --rows' "other rows" "$MTPS" export --ckpt runs/small -o b/unprojected --project --rows f16
 check "leave nothing" test -z "$(ls -A b/unprojected 2>/dev/null)"
 expect_exit 0 "f16 rows" "$MTPS" export --ckpt runs/small -o bundles --rows f16 --version 1000 --json
 check "are about half as large" test "$(json bytes <"$out")" -lt "$(stat -c %s "bundles/$step/model.mtps")"

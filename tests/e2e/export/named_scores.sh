@@ -136,7 +136,7 @@ expect_exit 0 "because they read the calibrated tasks" compare file calibrated.c
 same "in a bundle too" "$(checksum <calibrated.csv)" "$(scores --bundle calibrated)"
 
 # ---- graphs
-expect_error 64 'ranking.scores.ads: it uses strings or times' "a graph takes no strings" "$MTPS" export runs/small -o triton --to triton
+expect_error 64 'ranking.scores.ads: .* uses strings or times' "a graph takes no strings" "$MTPS" export runs/small -o triton --to triton
 expect_exit 0 "but the other scores" "$MTPS" export runs/small -o triton --to triton --set ranking.scores.ads=null
 same "with optional parameters" 'name: "params/a" data_type: TYPE_FP64 dims: [ 1 ] optional: true' \
     "$(grep -A 3 params/a triton/config.pbtxt | tr -s ' \n' ' ' | sed 's/^ //; s/ $//')"

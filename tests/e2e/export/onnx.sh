@@ -17,8 +17,8 @@ same "are files of keys and vectors" "0-day.ids.bin 0-day.vectors.bin" "$(ls onn
 same "one vector for each key" "$(($(stat -c %s onnx/2/3-user.ids.bin) / 8 * 8 * 4))" "$(stat -c %s onnx/2/3-user.vectors.bin)"
 expect_error 64 'not one of bundle, onnx' "another form" "$MTPS" export --ckpt runs/small -o onnx --to pickle
 expect_error 64 'onnx-rows requires --to onnx' "rows of ONNX in a bundle" "$MTPS" export --ckpt runs/small -o b --onnx-rows 100
-expect_error 64 'cannot be combined with --project, --delta-from or --with-joins' "options of bundles" "$MTPS" export --ckpt runs/small -o onnx --to onnx --with-joins
-expect_error 64 'supports only f32 embedding rows' "other rows" "$MTPS" export --ckpt runs/small -o onnx --to onnx --rows int8
+expect_error 64 'cannot be combined with --with-joins' "options of bundles" "$MTPS" export --ckpt runs/small -o onnx --to onnx --with-joins
+expect_error 64 'cannot be combined with --rows' "other rows" "$MTPS" export --ckpt runs/small -o onnx --to onnx --rows int8
 
 # ---- a model of Triton's repository
 expect_exit 0 "export for Triton" "$MTPS" export --ckpt runs/small -o repository/small --to triton --version 1

@@ -57,7 +57,7 @@ export MTPS_PYTHON=/nowhere/python
 expect_exit 0 "without a Python" "$MTPS" verify-export --ckpt runs/small --bundle b/f32
 check "it is said that ONNX Runtime is not compared" grep -q '^ONNX Runtime was not checked: /nowhere/python' "$out"
 expect_exit 0 "as JSON" "$MTPS" verify-export --ckpt runs/small --bundle b/int8 --json
-check "rounded rows are not written as ONNX" grep -q '"onnx_skipped":"ONNX export supports only f32 embedding rows, not i8"' "$out"
+check "rounded rows are not written as ONNX" grep -q '"onnx_skipped":"--to onnx cannot be combined with --rows other than f32' "$out"
 cat >python <<'SH'
 #!/bin/sh
 # python -c SCRIPT FOLDER ROWS: scores of 0 for three tasks

@@ -53,7 +53,7 @@ same "and each needs no parts" "$(scores all)" "$(scores alone)"
 
 expect_exit 64 "publish.project of an ensemble" "${follow[@]}" --run-dir runs/no --publish no --set publish.project=true \
     --set model.members=2
-check "is refused before training" grep -q 'publish.project is not supported for ensembles' "$err"
+check "is refused before training" grep -q 'publish.project cannot be combined with model.members' "$err"
 expect_exit 64 "publish.project of f16 rows" "${follow[@]}" --run-dir runs/f16 --publish no --set publish.project=true \
     --set publish.rows=f16
 finish

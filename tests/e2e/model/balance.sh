@@ -53,12 +53,12 @@ for type in share_bottom omoe cgc ple; do
     train "$type-pcgrad" pcgrad --set "model.type=$type"
     different "pcgrad changes $type" "$(scores "runs/$type")" "$(scores "runs/$type-pcgrad")"
 done
-expect_error 64 '--set.*model.balance: pcgrad needs one layer .* in this dnn model the tasks share no layer' "pcgrad of dnn is refused" \
+expect_error 64 'model.balance: pcgrad .* tasks do not branch off a shared layer' "pcgrad of dnn is refused" \
     "$MTPS" config check -c small.yaml --set model.type=dnn --set model.balance=pcgrad
-expect_error 64 'model.balance: mgda .* this cgc' "mgda without shared experts is refused" \
+expect_error 64 'model.balance: .*mgda .* do not branch off' "mgda without shared experts is refused" \
     "$MTPS" config check -c small.yaml --set model.type=cgc --set model.experts.shared=0 --set model.balance=mgda
 for type in esmm aitm; do
-    expect_error 64 "in this $type model a task's gradient also flows through the towers of other tasks" "pcgrad of $type is refused" \
+    expect_error 64 "cannot be combined with chained tasks" "pcgrad of $type is refused" \
         "$MTPS" config check -c small.yaml --set "model={type: $type, funnel: [click, like], balance: pcgrad}" --set 'model.towers.layers=[8]'
 done
 expect_error 64 'pcgrd' "a word that is none is refused" "$MTPS" config check -c small.yaml --set model.balance=pcgrd

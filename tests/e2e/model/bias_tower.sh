@@ -85,7 +85,7 @@ expect_exit 0 "a hot start adds the tower" "${train[@]}" --run-dir added --set h
     --set hot_start.mode=all --set train.max_steps=0
 same "  without changing a score" "$("$MTPS" predict -q --ckpt added -i items.csv)" "$("$MTPS" predict -q --ckpt plain -i items.csv)"
 
-expect_error 64 'cannot be of kind id' "an id for training only" "${short[@]}" --set features.position.kind=id
+expect_error 64 'training_only cannot be combined with kind: id' "an id for training only" "${short[@]}" --set features.position.kind=id
 expect_error 64 'nothing is left to score' "no other feature" "${short[@]}" \
     --set 'features=[{name: position, kind: one_hot, training_only: true}]'
 expect_error 64 "'position' is for training only" "its importance" "$MTPS" importance one --feature position

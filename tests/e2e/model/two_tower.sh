@@ -39,6 +39,13 @@ expect_error 64 'pattern.yaml:[0-9]+:5: features.user: the feature is in neither
 # ---- training: every key does something
 scores() { "$MTPS" predict --ckpt "$1" --input eval.csv -o - -q 2>/dev/null | checksum; }
 short=(--set train.max_steps=12 --set data.eval=null)
+# Two towers ignore members, however they are written, and so does their pretraining.
+{ sed '/^model:/,/^[a-z]/{/^model:/d; /^ /d}' towers.yaml; "$MTPS" config definition -c towers.yaml; } >as-blocks.yaml
+for form in towers as-blocks; do
+    expect_exit 0 "$form with members trains" "$MTPS" train -c $form.yaml --run-dir runs/members-$form "${short[@]}" --set model.members=4
+    check "  after a warning" grep -q 'model.members has no effect with two towers' "$err"
+done
+same "both give the same scores" "$(scores runs/members-towers)" "$(scores runs/members-as-blocks)"
 all=()
 for set in name=a model.temperature=0.2 'model.user.layers=[9, 8]' 'model.item.layers=[8]' model.user.activation=tanh \
     model.item.norm=layer model.user.dropout=0.5 'model.cross={layers: 1}' 'model.cross={layers: 2, rank: 2}'; do
@@ -118,8 +125,8 @@ check "the card says what they are" grep -q '3 tasks x 8 float32' b/1/MODEL_CARD
 awk -F, -v OFS=, 'NR == 5 { $3 = "" } 1' eval.csv >gap.csv
 expect_error 65 'the item id in row 3 is missing' "an item without an id" "$MTPS" export --ckpt runs/whole -o b --version 2 --item-vectors gap.csv --item-key item
 check "leaves nothing" test ! -e b/2
-expect_error 64 'must be given together' "files without their key" "$MTPS" export --ckpt runs/whole -o b --version 2 --item-vectors eval.csv
-expect_error 64 'does not compute item vectors' "vectors of another type" "$MTPS" export --ckpt runs/mmoe -o b --version 2 --item-vectors eval.csv --item-key item
+expect_error 64 'item-vectors needs --item-key' "files without their key" "$MTPS" export --ckpt runs/whole -o b --version 2 --item-vectors eval.csv
+expect_error 64 'no other model computes item vectors' "vectors of another type" "$MTPS" export --ckpt runs/mmoe -o b --version 2 --item-vectors eval.csv --item-key item
 { cat eval.csv; echo '12,u1,i1,t1'; } >short.csv
 expect_exit 0 "a row that cannot be read" "$MTPS" export --ckpt runs/whole -o b --version 3 --item-vectors short.csv --item-key item
 same "is left out" 1000 "$(grep -c . b/3/item_ids.txt)"

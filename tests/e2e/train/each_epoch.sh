@@ -59,6 +59,6 @@ expect_exit 0 "a table that is frozen" "${train[@]}" --run-dir frozen --set trai
     --set 'hot_start={from: anew, freeze: [{names: [table/id]}]}'
 same "keeps its rows" 1024 "$(ids frozen | wc -l)"
 
-expect_error 64 'each_epoch: .* with train.epochs 2.5 ' "a last epoch in part is refused" \
+expect_error 64 'each_epoch cannot be combined with train.epochs with a partial' "a last epoch in part is refused" \
     "${train[@]}" --set train.epochs=2.5
 finish

@@ -109,6 +109,6 @@ same "  gives the same model" "$(digest replayed)" "$(digest smaller)"
 
 expect_error 64 'data.negatives.keep' "a share of 0" "${short[@]}" --set data.negatives.keep=0
 expect_error 64 "no task 'clik'" "an unknown task" "${short[@]}" --set 'data.negatives.tasks=[clik]'
-expect_error 64 'no task has the loss bce' "no binary task" "${short[@]}" --set model.type=lr --set model.funnel= \
+expect_error 64 'needs a task with the loss bce' "no binary task" "${short[@]}" --set model.type=lr --set model.funnel= \
     --set tasks.click.loss=mse --set tasks.buy.loss=mse
 finish

@@ -258,8 +258,7 @@ static void features_do_not_contradict_themselves(void **state)
                     "c.yaml:6:46: features.a.transform: clip: the lower bound must be less than "
                     "the upper bound", NULL);
     feature_refused("{name: a, weight_split: ':'}",
-                    "c.yaml:6:5: features.a: 'weight_split' applies to the items of a list, so "
-                    "it needs 'split'", NULL);
+                    "c.yaml:6:5: features.a: weight_split needs split, because it applies to the items of a list", NULL);
     feature_refused("{name: a, split: ',', weight_split: ', '}",
                     "c.yaml:6:5: features.a: 'weight_split' must not contain ',', which is the "
                     "list separator ('split')", NULL);
@@ -289,7 +288,8 @@ static void early_stop_needs_what_it_watches(void **state)
 {
     (void)state;
     config_more_refused("train: {early_stop: {}}\n",
-                        "c.yaml:5:21: train.early_stop needs data.valid", "fraction");
+                        "c.yaml:5:21: train.early_stop needs data.valid, because it watches a metric of the "
+                        "validation rows", "fraction");
     static const char with_valid[] =
         "data: {train: {files: a}, valid: {fraction: 0.1}}\nfeatures: [{name: u}]\n"
         "tasks: {click: {label: y}, time: {label: z, loss: mse}}\nmodel: {type: lr}\n";
@@ -312,7 +312,8 @@ static void early_stop_needs_what_it_watches(void **state)
                    "name one task in train.early_stop.task");
     strcpy(text, with_valid);
     strcat(text, "train: {early_stop: {task: click, metric: gauc}}\n");
-    config_refused(text, NULL, "c.yaml:5:43: train.early_stop.metric: gauc needs data.group",
+    config_refused(text, NULL, "c.yaml:5:43: train.early_stop.metric by group (gauc, gxauc or a top K) needs "
+                               "data.group, because it compares the rows of one group",
                    NULL);
 }
 
@@ -325,12 +326,13 @@ static void duration_belongs_to_completion(void **state)
     char text[512];
     strcpy(text, head);
     strcat(text, "tasks: {time: {label: y, loss: completion}}\n");
-    config_refused(text, NULL, "c.yaml:4:15: tasks.time: loss completion needs `duration`",
+    config_refused(text, NULL, "c.yaml:4:15: tasks.time: loss: completion needs duration, because it learns the share "
+                               "that was watched",
                    "duration_ms");
     strcpy(text, head);
     strcat(text, "tasks: {time: {label: y, loss: log_mse, duration: d}}\n");
     config_refused(text, NULL,
-                   "c.yaml:4:51: tasks.time.duration: this key is only used with loss: completion",
+                   "c.yaml:4:15: tasks.time: duration needs loss: completion, because no other loss reads it",
                    "remove it");
 }
 

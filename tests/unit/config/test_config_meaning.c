@@ -143,16 +143,16 @@ static void keys_without_effect_get_a_warning(void **state)
 {
     (void)state;
     static const char *const cases[][3] = {
-        {"model.cross.layers has no effect with model type fm",
+        {"model.cross.layers has no effect with model type lr, fm or blocks",
          "model={type: fm, cross: {layers: 2}}"},
         {"data.decimal has no effect with data.values: as_written", "data.decimal=comma"},
         {"data.slot has no effect without format: slot", "data.slot.fixed=[a]"},
-        {"data.quotes has no effect in formats",
+        {"data.quotes has no effect without csv",
          "data={train: a, format: jsonl, quotes: none}"},
-        {"features.user.pool has no effect without `split`", "features.user.pool=mean"},
-        {"features.user.keep has no effect without max_len",
+        {"features.user: pool has no effect without split", "features.user.pool=mean"},
+        {"features.user: keep has no effect without max_len",
          "features.user={split: ' ', keep: last}"},
-        {"tasks.click.huber_delta has no effect", "tasks.click.huber_delta=3"},
+        {"tasks.click: huber_delta has no effect", "tasks.click.huber_delta=3"},
         {NULL, "features.user={split: ' ', keep: last, max_len: 3, pool: mean}"},
         {NULL, "tasks.click.label=is user"}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

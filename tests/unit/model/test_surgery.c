@@ -330,7 +330,7 @@ static void test_types_without_a_shared_layer_are_refused(void **state)
         toy_create(&t, &none[i]);
         t.spec.cfg.balance.kind = BALANCE_PCGRAD;
         assert_int_equal(model_create(&t.spec, &m, &err), ST_USAGE);
-        assert_non_null(strstr(err.text, "but this model has none"));
+        assert_non_null(strstr(err.text, "do not branch off a shared layer"));
         toy_destroy(&t);
     }
 }

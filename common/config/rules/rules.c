@@ -1,0 +1,250 @@
+/* Turns traits.def and rules.def into tables, and applies them. */
+#include "common/config/rules/rules.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/config/presets/presets.h"
+
+/* ---- conditions that do not fit into a row ---- */
+
+static bool is_stream(const struct source_cfg *source)
+{
+    for (size_t i = 0; i < source->files.n; i++)
+        if (!strcmp(source->files.v[i], SOURCE_STREAM)) return true;
+    return false;
+}
+
+static bool reads_format(const struct settings *s, enum source_format format)
+{
+    const struct data_cfg *d = &s->data;
+    for (size_t j = 0; j < d->n_joins; j++)
+        if (d->joins[j].source.format == format) return true;
+    return d->train.format == format || (d->eval.files.n && d->eval.format == format) ||
+           (d->valid.source.files.n && d->valid.source.format == format) ||
+           (s->pretrain.given && s->pretrain.data.format == format);
+}
+
+static bool is_counted_list(const struct settings *s, const struct feature_cfg *f)
+{
+    for (size_t i = 0; i < f->names.n; i++) {
+        const struct counter_cfg *c =
+            counter_named(&s->data, f->column ? f->column : f->names.v[i]);
+        if (c && c->kind == COUNTER_LIST) return true;
+    }
+    return false;
+}
+
+/* A task inherits these keys, so only the tree shows whether it has its own. */
+static bool has_own_layers(const struct settings *s, const struct task_cfg *t)
+{
+    const struct node *written = node_get(config_node(s, "tasks"), t->name);
+    return node_get(written, "tower") || node_get(written, "gate") ||
+           node_get(written, "own") || node_get(written, "output");
+}
+
+static bool has_binary_task(const struct settings *s)
+{
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (s->tasks[k].loss == LOSS_BCE) return true;
+    return false;
+}
+
+static bool never_validates(const struct settings *s)
+{
+    const struct every_cfg *every = &s->train.eval_every;
+    return config_given(s, "train.eval_every") && every->epochs == 0 && !every->steps &&
+           every->seconds == 0;
+}
+
+/* ---- the tables ---- */
+
+#define TOLD false
+#define TRAIT(name, scope, label, condition)                                             \
+    static bool has_##name(UNUSED const struct settings *s, UNUSED size_t i)             \
+    {                                                                                    \
+        return condition;                                                                \
+    }
+#include "common/config/rules/traits.def"
+#undef TRAIT
+
+static const struct {
+    enum scope { OF_JOB, OF_FEATURE, OF_TASK, OF_TABLE, OF_JOIN, OF_COUNTER } scope;
+    const char *label;
+    bool (*holds)(const struct settings *s, size_t element);
+} traits[N_TRAITS] = {
+#define TRAIT(name, scope, label, condition)                                             \
+    [TRAIT_##name] = {OF_##scope, label, has_##name},
+#include "common/config/rules/traits.def"
+#undef TRAIT
+};
+
+/* The rows name traits without their prefix. */
+enum {
+#define TRAIT(name, scope, label, condition) name = TRAIT_##name,
+#include "common/config/rules/traits.def"
+};
+
+enum { MOST_TRAITS = 15 };
+
+struct rule {
+    enum rule_stage stage;
+    enum { EXCLUDES, NEEDS, IGNORED_WITH, IGNORED_WITHOUT, SKIPPED_WITH } effect;
+    int subjects[MOST_TRAITS + 1],
+        objects[MOST_TRAITS + 1]; /* both end with TRAIT_NONE */
+    const char *reason, *hint;
+};
+
+static const struct rule rules[] = {
+#define LIST(...) __VA_ARGS__
+#define RULE(stage, subjects, effect, objects, reason, hint)                             \
+    {RULES_##stage, effect, {LIST subjects}, {LIST objects}, reason, hint},
+#include "common/config/rules/rules.def"
+};
+
+static const char *const verbs[] = {[EXCLUDES] = "cannot be combined with",
+                                    [NEEDS] = "needs",
+                                    [IGNORED_WITH] = "has no effect with",
+                                    [IGNORED_WITHOUT] = "has no effect without",
+                                    [SKIPPED_WITH] = "is ignored with"};
+
+/* ---- the subject of a rule ---- */
+
+struct check {
+    const struct settings *s;
+    struct settings *loading; /* the same at the stage LOADING, else NULL */
+    const struct rule_facts *facts;
+    struct error *err;
+};
+
+/* What a subject belongs to: the job, or an element of one of its lists. */
+struct owner {
+    size_t index;
+    char path[300]; /* such as "features.price: "; empty for the job */
+    struct origin at;
+};
+
+static bool set_owner(struct owner *o, const char *list, const char *name,
+                      struct origin at)
+{
+    snprintf(o->path, sizeof o->path, "%s%s: ", list, name);
+    o->at = at;
+    return true;
+}
+
+/* Fills in the element o->index. False after the last one. */
+static bool find_owner(const struct check *c, enum scope scope, struct owner *o)
+{
+    const size_t i = o->index;
+    const struct settings *s = c->s;
+    if (c->facts->feature)
+        return i == 0 && set_owner(o, "features.", c->facts->feature, c->facts->at);
+    if (!s || scope == OF_JOB) return i == 0;
+    const struct data_cfg *d = &s->data;
+    if (scope == OF_FEATURE && i < s->n_features)
+        return set_owner(o, "features.", s->features[i].names.v[0], s->features[i].at);
+    if (scope == OF_TASK && i < s->n_tasks)
+        return set_owner(o, "tasks.", s->tasks[i].name, s->tasks[i].at);
+    if (scope == OF_TABLE && i < s->n_tables)
+        return set_owner(o, "tables.", s->tables[i].name, s->tables[i].at);
+    if (scope == OF_JOIN && i < d->n_joins)
+        return set_owner(o, "data.joins", "", d->joins[i].source.at);
+    if (scope == OF_COUNTER && i < d->n_counters)
+        return set_owner(o, "data.counters, ", d->counters[i].name, d->counters[i].at);
+    return false;
+}
+
+static bool holds(const struct check *c, enum trait t, size_t element)
+{
+    return c->facts->has[t] || (c->s && traits[t].holds(c->s, element));
+}
+
+/* ---- messages ---- */
+
+static void put_label(const struct check *c, enum trait t, struct buffer *out)
+{
+    const char *label = traits[t].label;
+    if (c->facts->is_published && !strncmp(label, "`--", 3)) {
+        buffer_puts(out, "publish.");
+        label += 3;
+    }
+    for (; *label; label++)
+        if (*label != '`') buffer_add(out, label, 1);
+}
+
+/* Where the subject was written. The file is NULL if the configuration does not have it. */
+static struct origin place_of(const struct check *c, enum trait t, const struct owner *o)
+{
+    char key[64];
+    bool has_key = sscanf(traits[t].label, "`%63[^`:]", key) == 1;
+    if (*o->path || !has_key || !c->s || !config_given(c->s, key)) return o->at;
+    return config_node(c->s, key)->at;
+}
+
+static enum status report(const struct check *c, const struct rule *r, struct origin at,
+                          const char *text)
+{
+    if (r->effect == EXCLUDES || r->effect == NEEDS) {
+        if (at.file)
+            config_fail(c->err, at, "%s", text);
+        else
+            error_set(c->err, ST_USAGE, "%s", text);
+        return error_hint(c->err, ST_USAGE, "%s", r->hint);
+    }
+    if (c->facts->note) c->facts->note(text, r->effect == SKIPPED_WITH);
+    if (!c->loading || !at.file) return ST_OK;
+    return config_warn(c->loading, c->err, at, "%s; %s", text, r->hint);
+}
+
+/* ---- applying ---- */
+
+static enum status apply(const struct check *c, const struct rule *r, enum trait subject,
+                         const struct owner *o)
+{
+    const int *found = r->objects;
+    while (*found && !holds(c, *found, o->index)) found++;
+    bool wants_object = r->effect == NEEDS || r->effect == IGNORED_WITHOUT;
+    if (wants_object == (*found != TRAIT_NONE)) return ST_OK;
+    if (subject == TRAIT_MEMBERS && c->loading) c->loading->model.members = 1;
+
+    struct buffer b = {0};
+    char *text;
+    buffer_puts(&b, o->path);
+    put_label(c, subject, &b);
+    buffer_printf(&b, " %s ", verbs[r->effect]);
+    put_label(c, wants_object ? r->objects[0] : *found, &b);
+    for (const int *t = r->objects + 1; wants_object && *t; t++) {
+        buffer_puts(&b, " or ");
+        put_label(c, *t, &b);
+    }
+    buffer_printf(&b, ", because %s", r->reason);
+    TRY(buffer_take(&b, &text, c->err));
+    enum status st = report(c, r, place_of(c, subject, o), text);
+    mem_free(text);
+    return st;
+}
+
+static enum status apply_stage(const struct check *c, enum rule_stage stage)
+{
+    for (const struct rule *r = rules; r < rules + sizeof rules / sizeof *rules; r++) {
+        if (r->stage != stage) continue;
+        for (const int *t = r->subjects; *t; t++)
+            for (struct owner o = {0}; find_owner(c, traits[*t].scope, &o); o.index++)
+                if (holds(c, *t, o.index)) TRY(apply(c, r, *t, &o));
+    }
+    return ST_OK;
+}
+
+enum status rules_check(enum rule_stage stage, const struct settings *s,
+                        const struct rule_facts *facts, struct error *err)
+{
+    assert(stage != RULES_LOADING);
+    return apply_stage(&(struct check){s, NULL, facts, err}, stage);
+}
+
+enum status rules_check_settings(struct settings *s, struct error *err)
+{
+    static const struct rule_facts none;
+    return apply_stage(&(struct check){s, s, &none, err}, RULES_LOADING);
+}

@@ -1,0 +1,40 @@
+/* The one table of what does not go together.
+ *
+ * A *trait* is something that a job or an export may have, such as a key, a kind of model or an option
+ * (traits.def). A *rule* says that one trait excludes another, needs it, or has no effect with it
+ * (rules.def). Loading, training, the compiler and exports apply these rules, and docs/combinations.md
+ * and the test e2e.pairs are made from them. */
+#ifndef MTPS_CONFIG_RULES_RULES_H
+#define MTPS_CONFIG_RULES_RULES_H
+
+#include "common/config/settings.h"
+
+enum trait {
+    TRAIT_NONE,
+#define TRAIT(name, scope, label, condition) TRAIT_##name,
+#include "common/config/rules/traits.def"
+#undef TRAIT
+    N_TRAITS
+};
+
+/* Checkpoints and bundles are loaded too, so a new refusal at LOADING can lock stored models out. */
+enum rule_stage { RULES_LOADING, RULES_COMPILING, RULES_TRAINING, RULES_EXPORTING };
+
+/* What the caller knows beyond the settings. */
+struct rule_facts {
+    bool has[N_TRAITS];
+    const char *feature; /* that the facts are about, and where it is written; or NULL */
+    struct origin at;
+    bool is_published; /* messages then name publish.rows in place of --rows */
+    /* Gets a sentence for each ignored key; or NULL. A usual one deserves no warning. */
+    void (*note)(const char *text, bool is_usual);
+};
+
+/* Applies the rules of a stage. Without settings, only the facts count. ST_USAGE with the place, the
+ * reason and the hint of the first rule that refuses. */
+enum status rules_check(enum rule_stage stage, const struct settings *s,
+                        const struct rule_facts *facts, struct error *err) MUST_USE;
+/* The stage LOADING. It adds to the settings' warnings, and resets an ignored model.members. */
+enum status rules_check_settings(struct settings *s, struct error *err) MUST_USE;
+
+#endif

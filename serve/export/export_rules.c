@@ -1,0 +1,46 @@
+/* Tells the table of rules what an export has (common/config/rules/). */
+#include "serve/export/export_impl.h"
+
+#include <string.h>
+
+#include "common/config/config.h"
+#include "common/config/rules/rules.h"
+
+/* Tasks and named scores are the outputs of an ONNX graph. */
+static bool is_output(const struct settings *s, const char *name)
+{
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (!strcmp(s->tasks[k].name, name)) return true;
+    for (size_t k = 0; k < s->ranking.scores.n; k++)
+        if (!strcmp(s->ranking.scores.key[k], name)) return true;
+    return false;
+}
+
+enum status export_check_rules(const struct export_spec *spec, bool is_published,
+                               const struct settings *s, const struct graph *g,
+                               struct error *err)
+{
+    struct rule_facts facts = {
+        .is_published = is_published,
+        .has = {[TRAIT_ONNX] = spec->onnx,
+                [TRAIT_ROUNDED_ROWS] = spec->rows != SECTION_F32,
+                [TRAIT_PROJECT] = spec->project,
+                [TRAIT_SHARED] = spec->shared.n,
+                [TRAIT_DELTA] = spec->delta_from,
+                [TRAIT_WITH_JOINS] = spec->with_joins,
+                [TRAIT_WITH_COUNTERS] = spec->with_counters,
+                [TRAIT_COUNTERS_BEFORE] =
+                    spec->counters_before && counters_read_earlier_rows(&s->data),
+                [TRAIT_ITEM_VECTORS] = spec->n_item_files,
+                [TRAIT_ITEM_KEY] = spec->item_key,
+                [TRAIT_LINEAR] = g && graph_first(g, &block_linear)}};
+    for (size_t i = 0; g && i < g->n_features; i++)
+        facts.has[TRAIT_NAME_CLASH] |= g->uses[i] && is_output(s, g->features[i].name);
+    TRY(rules_check(RULES_EXPORTING, s, &facts, err));
+    if (!spec->onnx) return ST_OK;
+    /* Only the compiler of named scores finds TRAIT_TEXT_SCORE. */
+    struct ranking *ranking;
+    TRY(ranking_create_numeric(s, &ranking, err));
+    ranking_destroy(ranking);
+    return ST_OK;
+}
