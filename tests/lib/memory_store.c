@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
@@ -229,4 +230,12 @@ enum status remote_remove(const char *address, struct error *err)
 struct remote_patience remote_set_patience(struct remote_patience patience)
 {
     return patience;
+}
+
+/* ---- the local disk ---- */
+
+/* These tests replay a story hundreds of times and lose no power, so they do not wait for the disk. */
+int fsync(UNUSED int fd)
+{
+    return 0;
 }

@@ -1,5 +1,6 @@
 /* An object store in memory, in which any request can be made to fail. A test that links it gets
- * these objects through common/remote/remote.h, and needs no rclone. Any thread may make requests. */
+ * these objects through common/remote/remote.h, and needs no rclone. Any thread may make requests.
+ * It also turns fsync() off. */
 #ifndef MTPS_TESTS_MEMORY_STORE_H
 #define MTPS_TESTS_MEMORY_STORE_H
 

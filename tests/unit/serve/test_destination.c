@@ -30,6 +30,7 @@ struct world {
 static void begin_world(struct world *w)
 {
     *w = (struct world){0};
+    memory_store_clear();
     tmpdir_create(&w->dir);
 }
 
