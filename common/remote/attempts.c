@@ -119,7 +119,8 @@ static enum status judge(const struct call *c, struct rclone_reply *reply,
     return remote_explain(c->location, f, cure, err);
 }
 
-/* A refusal stands only after its cure has been tried. With ST_IO the text is only the cause. */
+/* Makes a request. If the store refuses it and there is a cure, such as new keys, each cure is tried
+ * once. With ST_IO, the message has only the cause, and the caller adds the address. */
 static enum status attempt(struct call *c, struct rclone_reply *reply, struct error *err)
 {
     for (;; totals.retries++) {
@@ -241,7 +242,8 @@ void remote_write_metrics(struct buffer *out, const char *labels)
         {"failures", "Requests that were refused or given up.", c.failures},
         {"read_bytes", "Bytes read from object stores.", c.bytes_read},
         {"written_bytes", "Bytes written to object stores.", c.bytes_written}};
-    for (size_t i = 0; c.requests && i < sizeof series / sizeof *series; i++) {
+    if (!c.requests) return;
+    for (size_t i = 0; i < sizeof series / sizeof *series; i++) {
         const char *name = series[i].name;
         buffer_printf(out, "# HELP mtps_store_%s_total %s\n", name, series[i].help);
         buffer_printf(out, "# TYPE mtps_store_%s_total counter\n", name);

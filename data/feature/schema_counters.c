@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/rules/rules.h"
 #include "data/counters/arithmetic/reader.h"
 #include "data/feature/schema_plan.h"
 
@@ -18,7 +19,8 @@ bool schema_computes(const struct schema *s, const char *counter)
     bool is_read = false;
     for (size_t i = 0; i < p->n_columns; i++)
         is_read |= !strcmp(p->columns[i].name, counter);
-    for (size_t i = 0; is_read && i < p->n_known; i++)
+    if (!is_read) return false;
+    for (size_t i = 0; i < p->n_known; i++)
         if (!strcmp(p->known[i], counter)) return p->known_owner[i] == COLUMN_OF_COUNTER;
     return false;
 }
@@ -66,28 +68,24 @@ static enum status check_list_feature(const struct schema *s, size_t feature,
     const struct feature_plan *p = &s->plan->features[feature];
     const size_t *columns = p->from == FROM_COLUMN ? &p->column : p->expr.inputs;
     size_t n = p->from == FROM_COLUMN ? 1 : p->from == FROM_EXPR ? p->expr.n : 0;
-    bool takes_list = f->multi && !f->weighted && !f->cfg->has_missing;
-    if (p->from == FROM_COLUMN && takes_list) return ST_OK;
-    for (size_t i = 0; i < n; i++) {
-        if (!schema_column_is_list(s, columns[i])) continue;
-        config_fail(
-            err, f->cfg->at,
-            "feature %s: the counter %s is a list of ids, so it can only be the "
-            "column of an id feature, without `bucketize`, `weight_split` or `missing`",
-            f->name, s->plan->columns[columns[i]].name);
-        return error_hint(
-            err, ST_USAGE,
-            "to leave ids out, give the counter a `where`; for a number, add a counter "
-            "without `last`");
-    }
-    return ST_OK;
+    struct rule_facts facts = {
+        .feature = f->name,
+        .at = f->cfg->at,
+        .has = {[TRAIT_BUCKETIZE] = f->cfg->bucketize,
+                [TRAIT_WEIGHT_SPLIT] = f->weighted,
+                [TRAIT_MISSING] = f->cfg->has_missing,
+                [TRAIT_NUMBER] = p->from != FROM_COLUMN || !f->multi}};
+    for (size_t i = 0; i < n; i++)
+        facts.has[TRAIT_COUNTED_LIST] |= schema_column_is_list(s, columns[i]);
+    return rules_check(RULES_COMPILING, NULL, &facts, err);
 }
 
 /* ---- outcomes ---- */
 
 static bool reads(const struct expr *e, const char *column)
 {
-    for (size_t i = 0; e && i < expr_n_columns(e); i++)
+    if (!e) return false;
+    for (size_t i = 0; i < expr_n_columns(e); i++)
         if (!strcmp(expr_column(e, i), column)) return true;
     return false;
 }
@@ -151,8 +149,8 @@ static enum status check_query(const struct schema *s, const struct counter_cfg 
 enum status schema_check_counters(const struct schema *s, struct error *err)
 {
     const struct data_cfg *data = &s->settings->data;
-    for (size_t i = 0; data->n_counters && i < s->n_features; i++)
-        TRY(check_list_feature(s, i, err));
+    if (data->n_counters)
+        for (size_t i = 0; i < s->n_features; i++) TRY(check_list_feature(s, i, err));
     for (const struct counter_cfg *c = data->counters;
          c < data->counters + data->n_counters; c++) {
         /* For a plain counter this is a warning, as in the releases that have only those. */

@@ -188,7 +188,8 @@ static enum status resolve_options(struct builder *b, struct reader *reader,
                                    struct shaping *s)
 {
     const struct option_group *rows = s->block->kind->options;
-    for (size_t i = 0; rows && i < option_count(rows); i++) {
+    if (!rows) return ST_OK;
+    for (size_t i = 0; i < option_count(rows); i++) {
         struct option_row row = option_row(rows, i);
         void *field = (char *)s->options + row.base + row.o->offset;
         if (row.o->role == OPTION_ROLE_WIDTH)
@@ -410,7 +411,7 @@ static enum status build(struct builder *b)
     TRY(scope_open(b));
     for (size_t i = 0; i < b->definition.n_blocks; i++) TRY(add_entry(b, i));
     TRY(outputs_finish(b));
-    return b->graph->n_outputs > b->graph->n_tasks ? retrieval_finish(b) : ST_OK;
+    return retrieval_finish(b);
 }
 
 enum status graph_build(const struct graph_spec *spec, struct graph **out,

@@ -26,7 +26,8 @@ struct remembered_value {
     double prior_value, prior_time;
 };
 
-/* The key of the prior is that of no group, but a chosen id could collide with it. */
+/* The prior is stored under a key like a group's. An id whose key collides with it must not get that
+ * state. */
 static bool is_group(const struct loaded_counter *c, uint64_t key)
 {
     return key && !(counter_learns_prior(c->cfg) && key == counter_prior_key(c->cfg));
@@ -34,18 +35,13 @@ static bool is_group(const struct loaded_counter *c, uint64_t key)
 
 /* ---- times ---- */
 
-static struct text first_text(const struct raw_field *f)
-{
-    return f->n ? f->v[0] : (struct text){NULL, 0};
-}
-
 enum status row_history_read_clock(struct row_history *h, size_t clock,
                                    const struct raw_field *fields, struct error *err)
 {
     const struct loaded_clock *c = &h->model->history.clocks[clock];
     struct value v;
     for (size_t i = 0; i < c->time.n; i++)
-        h->texts[i] = first_text(&fields[c->time.inputs[i]]);
+        h->texts[i] = raw_field_first(&fields[c->time.inputs[i]]);
     enum status st = expr_eval(c->time.expr, h->texts, h->scratch, &v, err);
     if (st == ST_OK) st = counter_time(c->text->values, &v, &h->times[clock], err);
     if (st != ST_OK) return error_wrap(err, st, "%s", c->text->text);
@@ -59,7 +55,7 @@ void row_history_narrow(struct row_history *h, struct valid_times span)
     if (span.until < h->span.until) h->span.until = span.until;
 }
 
-/* A list without times is asked after all events, whatever the time of the row is. */
+/* A list without times always includes all events, so it is read at a fixed time after them. */
 static double asked_time(const struct row_history *h, const struct loaded_counter *c)
 {
     return c->clock == SIZE_MAX ? COUNTER_UNTIMED + 1 : h->times[c->clock];
@@ -228,7 +224,7 @@ static const char *name_of(const struct row_history *h, size_t column)
 static struct value value_of(const struct raw_field *f)
 {
     return (struct value){.kind = f->n ? VALUE_STRING : VALUE_MISSING,
-                          .s = first_text(f)};
+                          .s = raw_field_first(f)};
 }
 
 /* Without its flag, a row has a late event if it has the time or a column of that event. */
@@ -278,8 +274,10 @@ static void set_joined_fields(struct row_history *h, const struct loaded_event_l
         size_t column = history->reader_columns[i];
         if (column == log->flag)
             h->reader_fields[i] = (struct raw_field){.v = &flags[has_event], .n = 1};
-        for (size_t k = 0; !has_event && k < log->n_columns; k++)
-            if (column == log->columns[k]) h->reader_fields[i] = (struct raw_field){0};
+        if (!has_event)
+            for (size_t k = 0; k < log->n_columns; k++)
+                if (column == log->columns[k])
+                    h->reader_fields[i] = (struct raw_field){0};
     }
 }
 

@@ -60,9 +60,7 @@ struct intake {
 /* The caller holds the lock. */
 static void wait_for_change(struct intake *in, double seconds)
 {
-    double end = clock_seconds() + seconds;
-    const struct timespec at = {(time_t)end, (long)(1e9 * (end - floor(end)))};
-    pthread_cond_timedwait(&in->changed, &in->lock, &at);
+    background_wait_until(&in->changed, &in->lock, clock_seconds() + seconds);
 }
 
 /* Puts an item into the slot, and waits until the caller has taken it or has cancelled the
@@ -130,7 +128,7 @@ static enum status skip_file(struct intake *in, const char *path, enum status st
     struct journal_record *record;
     bool retries = st != ST_DATA && st != ST_USAGE,
          named = strstr(why->text, path) != NULL;
-    /* A store that was away while the job stopped has said nothing of the file. */
+    /* The job was stopped while it waited for a store, which is no fault of the file. */
     if (st == ST_STOPPED) return error_set(err, st, "%s", why->text);
     if (!watch_fail(in->watch, retries)) return ST_OK;
     notice(NOTICE_FILE_SKIPPED, "%s%s%s; the file is left out until %s",
@@ -166,7 +164,8 @@ static enum status skip_renamed(struct intake *in, const struct arrival *a,
     return hand_over_renames(in, err);
 }
 
-/* A file that has been read further must not fall back to what its rename said. */
+/* Drops the queued records of a file's renames once more of it has been read. They have an older
+ * position, to which the journal would otherwise go back. */
 static void forget_renames(struct intake *in, uint64_t id)
 {
     for (size_t i = 0; i < in->n_renames; i++) {
@@ -193,7 +192,8 @@ static bool postpones_change(struct intake *in, struct text path)
     if (!is_first_time) return false;
     notice_begin(
         NOTICE_CONFIG_POSTPONED,
-        "%s; the old configuration continues until a file has the columns of the new one",
+        "%s; the job keeps its old configuration until a file has the columns that "
+        "the new one needs",
         c->why.text);
     return true;
 }
@@ -502,17 +502,13 @@ static enum status start_thread(struct intake *in, struct error *err)
 enum status intake_open(const struct intake_spec *spec, struct intake **out,
                         struct error *err)
 {
-    pthread_condattr_t monotonic;
     struct intake *in = mem_zeroed(1, sizeof *in);
     if (!in) return mem_error(err, "passes", sizeof *in);
     in->spec = *spec;
     in->next_pass = spec->next_pass;
     in->part = spec->next_part;
     pthread_mutex_init(&in->lock, NULL);
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&in->changed, &monotonic);
-    pthread_condattr_destroy(&monotonic);
+    background_condition_init(&in->changed);
     enum status st = start_thread(in, err);
     if (st == ST_OK)
         *out = in;

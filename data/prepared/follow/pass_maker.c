@@ -20,7 +20,8 @@
 #include "data/raw/convert/raw_convert.h"
 #include "data/raw/io/source_guard.h"
 
-/* A share as the limit of bad rows must not cost a small file for a single line. */
+/* If data.bad_rows is a share, so many bad rows are allowed in any file. One bad line would otherwise
+ * reject a small file. */
 enum { ALWAYS_TOLERATED = 10 };
 
 struct pass_maker {
@@ -156,8 +157,9 @@ static bool has_feature(const struct settings *s, const struct raw_columns *c)
 {
     for (size_t i = 0; i < c->n; i++) {
         bool is_joined = c->owner[i] != -1;
-        for (size_t k = 0; !is_joined && k < s->n_features; k++)
-            if (reads_column(&s->features[k], c->names[i])) return true;
+        if (!is_joined)
+            for (size_t k = 0; k < s->n_features; k++)
+                if (reads_column(&s->features[k], c->names[i])) return true;
     }
     return false;
 }

@@ -145,7 +145,7 @@ static enum status note_listed(void *watch, const struct listed_file *f,
     bool is_missing = is_new && !e->state.changed_ns && !known_files_at(&w->known, path);
     if (is_missing && f->table && may_warn(w, e))
         notice(NOTICE_FILE_SKIPPED,
-               "%s is missing, though %s lists it; it is read if it comes", path,
+               "%s is missing, though %s lists it; it will be read if it appears", path,
                f->table->log);
     return ST_OK;
 }
@@ -275,8 +275,8 @@ static bool awaits_done_file(struct log_watch *w, const struct queued *q, size_t
     w->is_late = true;
     notice_begin(
         NOTICE_FILE_INCOMPLETE,
-        "%s waits for a done file (follow.done_files); if its writer leaves none, "
-        "set follow.complete to rename or unchanged",
+        "%s waits for a done file (follow.done_files); "
+        "if the log has no done files, set follow.complete to rename or unchanged",
         q->e->listed.path);
     return true;
 }
@@ -452,7 +452,8 @@ static enum status fill_arrival(struct log_watch *w, struct entry *e, struct arr
     struct log_file *f = &out->file, known;
     *f = file_of(e);
     e->pending = e->retries = false;
-    /* The guard finds a reordered copy that has a pass to itself, but not one among other rows. */
+    /* The guard notices a reordered copy of a file only if it fills a pass. If files share passes, such
+     * copies must be recognised here. */
     bool shares_passes = w->cfg->min_rows > 1, is_copy;
     out->status =
         known_files_recognise(&w->known, shares_passes, f, &known, &is_copy, &out->why);

@@ -58,7 +58,7 @@ struct toy {
     uint32_t user[MOST_ROWS], item[MOST_ROWS], history[MOST_ROWS * LIST],
         drawn[MOST_ROWS];
     float labels[MOST_ROWS * MOST_TASKS], weights[MOST_ROWS * MOST_TASKS];
-    float log_q[MOST_ROWS], logits[MOST_ROWS * MOST_TASKS];
+    float log_q[MOST_ROWS], trend[MOST_ROWS], logits[MOST_ROWS * MOST_TASKS];
     uint64_t numbers[MOST_ROWS];
     double loss[MOST_TASKS];
 };
@@ -209,6 +209,7 @@ static void make_pool(struct toy *t, size_t spread, double luck)
     t->pool = (struct batch_pool){.items = item_rows(t, t->drawn, n),
                                   .item = t->drawn,
                                   .row_item = t->item,
+                                  .row_trend = t->trend,
                                   .log_q = t->log_q};
 }
 
@@ -402,25 +403,20 @@ static void each_side_alone_gives_the_score(UNUSED void **state)
     const struct batch items = item_rows(t, t->item, ROWS);
     const struct batch_id of_user[N_IDS] = {
         [USER] = t->batch.ids[USER], [HISTORY] = t->batch.ids[HISTORY]};
-    float u[ROWS][WIDTH], v[ROWS][WIDTH], bias[ROWS];
+    float u[ROWS][WIDTH + 1], v[ROWS][WIDTH + 1];
     struct infer *f;
     struct infer_work *w;
     assert_int_equal(model_retrieval_width(t->model), WIDTH);
-    for (size_t i = 0; i < N_INPUTS; i++) {
-        assert_int_equal(model_side_reads(t->model, SIDE_USER, i),
-                         i == USER || i == HISTORY);
-        assert_int_equal(model_side_reads(t->model, SIDE_ITEM, i),
-                         i == ITEM || i == BIAS || i == PRICE);
-    }
+    assert_int_equal(model_vectors(t->model).floats, WIDTH + 1);
     assert_int_equal(infer_create(t->model, t->params, &f, NULL), ST_OK);
     assert_int_equal(infer_work_create(f, ROWS, &w, NULL), ST_OK);
     infer_forward(f, &t->batch, &rows, w, t->logits);
-    infer_side(f, &(struct batch){.n_rows = ROWS, .ids = of_user}, &rows, SIDE_USER, 0, w,
-               u[0], NULL);
-    infer_side(f, &items, &rows, SIDE_ITEM, 0, w, v[0], bias);
+    infer_vectors(f, &(struct batch){.n_rows = ROWS, .ids = of_user}, &rows, SIDE_USER, w,
+                  u[0]);
+    infer_vectors(f, &items, &rows, SIDE_ITEM, w, v[0]);
     for (size_t r = 0; r < ROWS; r++) {
-        double score = bias[r];
-        for (size_t j = 0; j < WIDTH; j++) score += (double)u[r][j] * (double)v[r][j];
+        double score = 0;
+        for (size_t j = 0; j <= WIDTH; j++) score += (double)u[r][j] * (double)v[r][j];
         expect_near(t->logits[r * 2 + 1], score, 1e-5);
     }
     infer_work_destroy(w);
@@ -440,19 +436,18 @@ static void what_cannot_work_is_refused_by_name(UNUSED void **state)
         {PLAIN, "tasks.next.retrieve.user_side.of=[user, item]",
          "it reads 'item', which belongs to the item"},
         {PLAIN, "tasks.next.retrieve.item_side.layers=[4]", "retrieve/dot"},
-        {PLAIN, "tasks.next.loss=bce", "is softmax"},
+        {PLAIN, "tasks.next.loss=bce", "needs loss: softmax"},
         {PLAIN, "tasks.next.tower={layers: [4]}",
-         "`tower` cannot be used with `retrieve`"},
+         "retrieve cannot be combined with tower"},
         {PLAIN, "tasks.other={retrieve: {item: item}}", "one retrieval task"},
         {PLAIN, "features.history.pool={attention: {target: user}}",
          "pooled by attention"},
         {PLAIN, "features.price.training_only=true", "bias tower"},
         {PLAIN, "features.history.table=item_bias", "'item_bias' is needed"},
-        {PLAIN, "model.members=2", "model.members"},
         {RICH, "model.balance=pcgrad", "model.balance: pcgrad"},
         {RICH, "model.funnel=[click, next]", "model.funnel"},
         {RICH, "calibration.tasks=[next]", "calibration.tasks"},
-        {RICH, "tasks.click.loss=softmax", "needs `retrieve`"},
+        {RICH, "tasks.click.loss=softmax", "needs retrieve"},
         {RICH, "tasks.next.retrieve.user_side.of=[logit]",
          "belongs to the ranking tasks"},
     };
