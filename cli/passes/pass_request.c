@@ -47,7 +47,8 @@ static enum status note_directory(void *directory, const struct journal_record *
 {
     if (r->kind == RECORD_START && r->start.directory)
         snprintf(directory, PATH_MAX, "%s", r->start.directory);
-    for (size_t i = 0; r->kind == RECORD_SNAPSHOT && i < r->snapshot.last.n; i++)
+    if (r->kind != RECORD_SNAPSHOT) return ST_OK;
+    for (size_t i = 0; i < r->snapshot.last.n; i++)
         TRY(note_directory(directory, &r->snapshot.last.v[i].record, err));
     return ST_OK;
 }
@@ -59,7 +60,8 @@ static enum status enter_job_directory(const struct letter *l, struct error *err
     TRY(journal_read(l->run_dir, note_directory, directory, err));
     if (*directory && chdir(directory))
         log_line(LOG_WARN, "passes",
-                 "the job was started in %s (%s); its relative paths are looked up here",
+                 "the job was started in %s, which cannot be entered (%s); "
+                 "its relative paths now start at the current folder",
                  directory, strerror(errno));
     return ST_OK;
 }
@@ -91,7 +93,8 @@ static enum status run_job(struct letter *l, struct error *err)
                                    .out.path = "/dev/null",
                                    .death_signal = SIGTERM};
     pid_t pid = 0;
-    log_line(LOG_INFO, "passes", "the job is not running, so its model is loaded here");
+    log_line(LOG_INFO, "passes",
+             "the job is not running, so this command loads its model");
     TRY(start_job(l, &job, &pid, err));
     struct child_exit end = child_wait(pid);
     if (end.code == status_exit_code(ST_BUSY) && lock_is_held(l->run_dir)) return ST_OK;
@@ -133,7 +136,7 @@ static enum status await_answer(struct letter *l, struct error *err)
     double deadline = clock_seconds() + l->spec->timeout_s;
     while (!file_exists(l->answer)) {
         if (l->ran_job || clock_seconds() > deadline) {
-            error_set(err, ST_BUSY, "%s: the job has not served the request yet",
+            error_set(err, ST_BUSY, "%s: the job has not carried out the request yet",
                       l->spec->run_dir);
             return error_hint(err, ST_BUSY,
                               "the request is kept; 'mtps top %s' shows the job",

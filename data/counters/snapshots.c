@@ -54,7 +54,8 @@ bool counter_snapshot_has_columns(const struct counter_snapshot *s, struct text 
 bool counter_past_skips(const struct counter_past *past, const struct counter_cfg *cfg,
                         const uint64_t *parts, double time)
 {
-    for (size_t k = 0; past && past->skips && k < cfg->of.n; k++)
+    if (!past || !past->skips) return false;
+    for (size_t k = 0; k < cfg->of.n; k++)
         if (past->skips(past->arg, cfg->of.v[k], parts[k], time)) return true;
     return false;
 }
@@ -367,7 +368,8 @@ struct erasing {
     struct key_set keys; /* of the erased groups, if the counter has one `of` */
 };
 
-/* The state of such a group does not have its part. */
+/* With a single `of`, a state does not store the value of its group. So the groups to erase are found
+ * by their keys. */
 static enum status list_keys(struct erasing *g, struct error *err)
 {
     uint64_t seed = counter_key_begin(g->cfg->name);

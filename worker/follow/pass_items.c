@@ -86,7 +86,8 @@ static bool is_old(void *least_step, const struct catalogue *c, size_t place)
     return catalogue_step(c, place) < *(const uint64_t *)least_step;
 }
 
-/* An item of the log leaves when its embedding row would, had it not been a negative. */
+/* With `catalogue: log`, an item is removed once it has had no row for its table's evict.unseen. Being
+ * drawn as a negative does not keep it. */
 static enum status remove_old_items(struct follow_run *f, struct error *err)
 {
     struct session *s = f->spec->session;
@@ -110,8 +111,8 @@ static enum status limit_histories(struct follow_run *f, struct error *err)
         TRY(histories_limit(c, f->settings->data.join_memory / h->n, err));
         if (c->groups.n < n && leads(&f->run))
             notice(NOTICE_COUNTERS_FULL,
-                   "counter %s has reached data.join_memory, so the %zu groups that had "
-                   "a row least recently are forgotten",
+                   "counter %s has reached data.join_memory, "
+                   "so the %zu least recently seen groups are forgotten",
                    c->cfg->name, n - c->groups.n);
     }
     return ST_OK;

@@ -71,7 +71,8 @@ void contents_remember(const struct contents_key *key, const struct source_guard
     if (!source_sample(key->path, &m.sample) ||
         source_guard_check(before, key->path, NULL) != ST_OK)
         return;
-    /* Without a time the memo says that the file was read, and it is hashed once more. */
+    /* A file that has just changed may change again within the same second. So its time is not stored,
+     * and the next run hashes it again. */
     int64_t modified = before->modified_ns / 1000000000;
     if (llabs((long long)clock_unix_seconds() - modified) > SETTLED_S)
         m.times[m.n_times++] = modified;
@@ -79,8 +80,9 @@ void contents_remember(const struct contents_key *key, const struct source_guard
     /* The same contents keep their earlier times too. */
     bool same = read_memo(path, &old) && old.bytes == m.bytes;
     if (same) same = old.hash.a == hash.a && old.hash.b == hash.b;
-    for (size_t i = 0; same && i < old.n_times && m.n_times < MOST_TIMES; i++)
-        if (!has_time(&m, old.times[i])) m.times[m.n_times++] = old.times[i];
+    if (same)
+        for (size_t i = 0; i < old.n_times && m.n_times < MOST_TIMES; i++)
+            if (!has_time(&m, old.times[i])) m.times[m.n_times++] = old.times[i];
     if (same && !memcmp(&m, &old, sizeof m)) return;
     cache_file_write(path, &(struct buffer){.text = (char *)&m, .n = sizeof m});
 }
