@@ -251,7 +251,7 @@ static json_t *metrics_json(const struct train_run *r, const struct metric_resul
 static bool ends_with_validation(const struct train_run *r)
 {
     const struct session *s = r->spec->session;
-    return r->settings->data.one_pass && s->valid && !session_has_eval(s);
+    return r->settings->data.one_pass && s->valid && !session_has_eval(s) && !r->settings->holdout;
 }
 
 static json_t *times_json(const struct train_run *r)
@@ -283,6 +283,18 @@ static json_t *result_json(const struct train_run *r)
         json_object_set_new(doc, "eval", metrics_json(r, r->results)); /* last, where scripts look for it */
     }
     return doc;
+}
+
+/* The first training's metrics stand for this model, which has learnt the rows that they are about. */
+static void add_held_out(const struct train_run *r, uint64_t step, json_t *doc)
+{
+    const json_t *first = r->spec->held_out;
+    const char *where = r->settings->data.holdout.text;
+    json_t *eval = json_object_get(first, "eval");
+    json_object_set_new(doc, "holdout", json_pack("{s:s, s:s}", "where", where, "run_dir", r->settings->holdout->run_dir));
+    json_object_set(doc, "calibration", json_object_get(first, "calibration"));
+    json_object_set(doc, "eval", eval);
+    report_line(r->spec->report, "holdout", step, json_pack("{s:s, s:O}", "where", where, "tasks", eval));
 }
 
 /* A finished run that is started again keeps the speed of its training. */
@@ -344,6 +356,7 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     if (!*result) return mem_error(err, "result", 1024);
     if (ends_with_validation(r) && scored && r->valid_step == scored)
         json_object_set_new(*result, "valid", metrics_json(r, r->valid));
+    if (r->spec->held_out) add_held_out(r, scored, *result);
     if (!trained) keep_speed(r, *result);
     TRY(report_result(r->spec->report, *result, err));
     report_state(r->spec->report, "done", r->state.step, NULL);

@@ -29,6 +29,7 @@ struct run_spec {
     bool starts_trained;      /* a hot start has loaded every table and tensor, unchanged */
     const char *start_path;   /* the checkpoint it came from, or NULL */
     struct ckpt *start_ckpt; /* the same, open, its state read */
+    json_t *held_out; /* leader: the result of the first training of data.holdout, or NULL */
     uint64_t until; /* stop as on request after this step, with metrics on data.valid; 0: do not */
     int pause_fd;   /* wait there instead (pause.h), in a job of one process; 0: do not */
 };

@@ -21,6 +21,7 @@ struct args {
     struct export_spec spec;
     const char *item_files[MAX_FILES], *shared[MAX_SHARED], *sets[MAX_SETS];
     enum { TO_BUNDLE, TO_ONNX, TO_TRITON } to;
+    bool without_counters;
 };
 
 #define ITEM_FILES AS_LIST(item_files, spec.n_item_files, "files for --item-vectors"), .address = true
@@ -41,6 +42,9 @@ static enum status check_options(struct cli_parser *p)
     if (run_is_last) s->ckpt = a->item_files[--s->n_item_files];
     s->onnx = a->to != TO_BUNDLE;
     s->triton = a->to == TO_TRITON;
+    s->may_add_counters = !s->with_counters && !a->without_counters && !s->onnx;
+    if (s->with_counters && a->without_counters)
+        return cli_refuse(p, "give only one of --with-counters and --without-counters");
     if (!s->ckpt) return cli_refuse(p, "--ckpt is missing: name a checkpoint or a run directory");
     if (!s->dir)
         return cli_refuse(p, "-o is missing: name the output folder, which gets one "
@@ -85,6 +89,8 @@ static const struct cli_option options[] = {
     {"with-counters", AS_FLAG(spec.with_counters),
      .help = "include the states of data.counters in the bundle, so that requests do not have to send their "
              "values. The bundle then holds the histories of users. A finished run's files are read again"},
+    {"without-counters", AS_FLAG(without_counters),
+     .help = "leave those states out, although the run has publish.with_counters: always"},
     {"counters-before", 0, "TIME", AS_TEXT(spec.counters_before), .needs = "with-counters",
      .help = "with --with-counters: count only the rows before this time, for example to compare served "
              "scores with those of later rows (finished runs only)"},
@@ -139,8 +145,20 @@ static void print_counters(const struct export_result *r)
     printf("%llu states of counters%s, ", (unsigned long long)r->counter_states, has_time ? text : "");
 }
 
+/* For a user who has not asked for them on the command line. */
+static void tell_of_histories(const struct args *a)
+{
+    const char *text = "The bundle holds users' histories, because the run has publish.with_counters: always; "
+                       "--without-counters leaves them out.";
+    if (a->common.json)
+        log_line(LOG_WARN, "export", "%s", text);
+    else
+        puts(text);
+}
+
 static void print_result(const struct args *a, const struct export_result *r)
 {
+    if (r->has_counters && !a->spec.with_counters) tell_of_histories(a);
     if (!a->common.json) {
         printf("%llu of %llu embedding rows, ", (unsigned long long)r->rows, (unsigned long long)r->rows_all);
         if (r->has_counters) print_counters(r);

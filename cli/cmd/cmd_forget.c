@@ -332,15 +332,15 @@ static enum status print_outcome(const struct forgetting *f, struct error *err)
     return ST_OK;
 }
 
-static void warn_of_pretraining(const char *run_dir)
+static void warn_of_earlier_training(const char *run_dir, const char *name)
 {
     char folder[PATH_MAX];
-    snprintf(folder, sizeof folder, "%s/pretrain/checkpoints", run_dir);
+    snprintf(folder, sizeof folder, "%s/%s/checkpoints", run_dir, name);
     if (file_is_dir(folder))
         log_line(
             LOG_WARN, "forget",
-            "%s/pretrain is a separate run and still has the ids; run mtps forget on it too",
-            run_dir);
+            "%s/%s is a separate run and still has the ids; run mtps forget on it too",
+            run_dir, name);
 }
 
 static void warn_of_no_match(const struct forgetting *f)
@@ -364,7 +364,8 @@ static enum status run(struct forgetting *f, struct error *err)
     TRY(st);
     TRY(erasure_check(&f->model, f->args->column, err));
     TRY(read_ids(f, err));
-    warn_of_pretraining(run_dir);
+    warn_of_earlier_training(run_dir, "pretrain");
+    warn_of_earlier_training(run_dir, SETTINGS_HOLDOUT_DIR);
     TRY(journal_exists(run_dir) ? forget_followed(f, err) : forget_finished(f, err));
     warn_of_no_match(f);
     return print_outcome(f, err);

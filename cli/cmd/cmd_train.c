@@ -9,6 +9,7 @@
 #include "cli/config/train_check.h"
 #include "cli/plan/estimate.h"
 #include "cli/job/follow_job.h"
+#include "cli/job/holdout.h"
 #include "cli/job/job.h"
 #include "cli/job/job_mirror.h"
 #include "cli/job/layout.h"
@@ -37,7 +38,7 @@ struct args {
     const char *replay;
     uint64_t until; /* 0: the end */
     uint64_t pause_fd; /* 0: none */
-    bool pretraining; /* its result is not printed */
+    bool is_earlier; /* a training before the run's own: it neither prints nor publishes */
 };
 
 /* A replay usually has the file of a served job, so only the command line makes it publish or gives
@@ -95,7 +96,8 @@ static const struct cli_syntax command_line = {
     .check = check_options,
     .usage = "FILE",
     .about = "Train a model. If the run directory contains a checkpoint of the same configuration, training "
-             "resumes from it. If data.eval is given, the model is evaluated at the end.\v"
+             "resumes from it. If data.eval is given, the model is evaluated at the end. With "
+             "data.holdout, a first training gives the metrics, and the model then learns all rows.\v"
              "Examples:\n"
              "  mtps train my.yaml\n"
              "  mtps train my.yaml --set train.epochs=2 --run-dir runs/longer"};
@@ -109,6 +111,7 @@ struct place {
     char uuid[40];
     char *resume; /* checkpoint to go on from, or NULL */
     struct hot_start hot;
+    json_t *held_out; /* the result of the first training of data.holdout */
     struct settings *stage_settings; /* of a job that follows a log, or NULL */
 };
 
@@ -191,7 +194,7 @@ static enum status lock_run_dir(const struct args *a, struct job *j, struct plac
     p->hot.in_run_dir = true;
     const struct job_mirror_spec mirror = {p->lock, a->resume, a->is_restart};
     if (!a->dry_run) TRY(job_mirror_open(j, mirror, &p->mirror, err));
-    if (s->follow.publish && !p->publisher && !a->dry_run && !a->pretraining)
+    if (s->follow.publish && !p->publisher && !a->dry_run && !a->is_earlier)
         TRY(publisher_open(s->follow.publish, s->run_dir, MTPS_BUILD_ID, &p->publisher, err));
     if (p->publisher) publisher_await_mirror(p->publisher, p->mirror);
     make_uuid(p->uuid);
@@ -208,7 +211,8 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
         error_set(err, ST_MISMATCH, "%s belongs to a job that follows a log", s->run_dir);
         return error_hint(err, ST_MISMATCH, "add --follow, or name another folder with --run-dir");
     }
-    TRY(resume_find(s->run_dir, a->resume, &p->resume, err));
+    bool has_begun = a->resume == RESUME_REQUIRE && s->holdout && holdout_has_begun(s);
+    TRY(resume_find(s->run_dir, has_begun ? RESUME_AUTO : a->resume, &p->resume, err));
     TRY(choose_lanes(j, p->resume, err));
     if (p->resume) TRY(resume_check_settings(s, p->resume, err));
     if (!p->resume && s->hot_start.from) TRY(hot_start_find(s, a->dry_run, &p->hot, err));
@@ -253,6 +257,7 @@ static void leave_place(const struct job *j, struct place *p, enum status st,
     if (p->lock) hot_start_discard_fetched(j->settings->run_dir);
     lock_release(p->lock);
     mem_free(p->resume);
+    json_decref(p->held_out);
 }
 
 static void print_result(const struct args *a, json_t *result)
@@ -263,7 +268,9 @@ static void print_result(const struct args *a, json_t *result)
     }
     const char *task;
     json_t *metrics, *value, *valid = json_object_get(result, "valid");
+    const char *held_out = json_string_value(json_object_get(json_object_get(result, "holdout"), "where"));
     if (valid) puts("on data.valid:");
+    if (held_out) printf("on the rows where %s, from a first training that held them out:\n", held_out);
     json_object_foreach(valid ? valid : json_object_get(result, "eval"), task, metrics)
     {
         const char *name;
@@ -273,6 +280,7 @@ static void print_result(const struct args *a, json_t *result)
         putchar('\n');
     }
     calibrator_print(json_object_get(result, "calibrated"), stdout);
+    if (held_out) puts("The saved model has learnt those rows too.");
     printf("checkpoint    %s\n", json_string_value(json_object_get(result, "checkpoint")));
     json_t *version = json_object_get(result, "version");
     if (version) printf("version       %lld\n", (long long)json_integer_value(version));
@@ -301,11 +309,13 @@ static enum status work(const struct args *a, struct job *j, struct place *p,
                             .starts_trained = hot_start_is_whole(&p->hot),
                             .start_path = resume,
                             .start_ckpt = ckpt,
+                            .held_out = p->held_out,
                             .until = a->until,
                             .pause_fd = j->net ? 0 : (int)a->pause_fd};
     json_t *result = NULL;
     enum status st = job_mirror_finish(p->mirror, run_train(&spec, &result, err), err);
-    if (st == ST_OK && result && !a->pretraining) print_result(a, result);
+    if (p->held_out && (st == ST_OK || st == ST_STOPPED)) holdout_drop_checkpoints(j->settings);
+    if (st == ST_OK && result && !a->is_earlier) print_result(a, result);
     json_decref(result);
     return st;
 }
@@ -337,6 +347,7 @@ static enum status dry_run(struct job *j, struct error *err)
     struct estimate e;
     enum status st = ST_OK;
     TRY(job_make_model(j, NULL, err));
+    if (j->settings->split_by) return ST_OK; /* the run's own training needs more */
     if (j->leader)
         st = estimate_make(j->session, j->crew.n_workers, threads_size(j->threads), &e, err);
     if (j->leader && st == ST_OK) {
@@ -366,26 +377,81 @@ static enum status make_model(struct job *j, struct place *p, const char *resume
 
 static enum status train(const struct args *a, struct job *j, struct place *p, struct error *err);
 
-/* A whole training on the same ranks, which resumes as any other; then the leader finds its
- * checkpoint for the hot start. */
-static enum status pretrain(const struct args *a, struct job *j, struct place *p, struct error *err)
+/* A whole training before the run's own, on the same ranks. It resumes as any other. */
+static enum status train_earlier(const struct args *a, struct job *j, struct settings *earlier,
+                                 struct error *err)
 {
     struct settings *s = j->settings;
     struct args own = *a;
     struct place place = {0};
     own.until = 0;
     own.pause_fd = 0;
-    own.pretraining = true;
-    j->settings = s->pretrain.settings;
-    if (j->leader) log_line(LOG_INFO, "train", "pretraining in %s", j->settings->run_dir);
+    own.is_earlier = true;
+    if (own.resume == RESUME_REQUIRE) own.resume = RESUME_AUTO; /* the run has met that */
+    j->settings = earlier;
     enum status st = job_outcome(j, train(&own, j, &place, err), err);
     st = job_reset(j, st, err);
     leave_place(j, &place, st, err);
     j->settings = s;
     open_log_file(j);
+    return st;
+}
+
+/* After the pretraining, the leader finds its checkpoint for the hot start. */
+static enum status pretrain(const struct args *a, struct job *j, struct place *p, struct error *err)
+{
+    const struct settings *s = j->settings;
+    struct args own = *a;
+    if (s->holdout) own.resume = RESUME_AUTO; /* the first training has pretrained already */
+    if (j->leader) log_line(LOG_INFO, "train", "pretraining in %s", s->pretrain.settings->run_dir);
+    enum status st = train_earlier(&own, j, s->pretrain.settings, err);
     if (st != ST_OK) return error_wrap(err, st, "pretrain");
     if (j->leader && !a->dry_run) st = hot_start_find(s, false, &p->hot, err);
     return job_agree(j, st, "opening the pretrained checkpoint", err);
+}
+
+/* Leader. *trains is any text (mem_free) if the first training has to run. */
+static enum status plan_holdout(const struct args *a, const struct settings *s, struct place *p,
+                                char **trains, struct error *err)
+{
+    if (a->dry_run && holdout_has_begun(s)) return ST_OK;
+    TRY(holdout_find(s, p->resume != NULL, &p->held_out, err));
+    if (p->held_out) return ST_OK;
+    log_line(LOG_INFO, "train", "data.holdout: a first training in %s has the rows where %s as its data.eval",
+             s->holdout->run_dir, s->data.holdout.text);
+    report_state(p->report, "preparing", 0, "the first training of data.holdout is running");
+    *trains = mem_strdup("yes");
+    return *trains ? ST_OK : mem_error(err, "data.holdout", sizeof "yes");
+}
+
+static enum status take_held_out(const struct settings *s, struct place *p, struct error *err)
+{
+    p->held_out = report_last_result(s->holdout->run_dir);
+    if (!p->held_out) return error_set(err, ST_IO, "%s/result.json cannot be read", s->holdout->run_dir);
+    log_line(LOG_INFO, "train", "data.holdout: the run's own model now learns all rows");
+    report_state(p->report, "preparing", 0, NULL);
+    return report_settings(p->report, err); /* for the lanes */
+}
+
+/* Gives the leader p->held_out. Lanes shape the bits, so both trainings have those of the one that
+ * began first, whatever ranks they resume on. */
+static enum status hold_out(const struct args *a, struct job *j, struct place *p, bool resumes,
+                            struct error *err)
+{
+    struct settings *s = j->settings;
+    char *trains = NULL;
+    enum status st = resumes ? settings_set_lanes(s->holdout, s->train.lanes, err) : ST_OK;
+    if (st == ST_OK && j->leader) st = plan_holdout(a, s, p, &trains, err);
+    st = job_agree(j, st, "data.holdout", err);
+    if (st == ST_OK) st = job_tell(j, &trains, err);
+    bool has_figures = !trains;
+    mem_free(trains);
+    if (st != ST_OK || has_figures) return st;
+    st = train_earlier(a, j, s->holdout, err);
+    if (st != ST_OK) return st == ST_STOPPED ? error_wrap(err, st, "the first training") : st;
+    st = settings_set_lanes(s, s->holdout->train.lanes, err);
+    if (st == ST_OK && j->leader && !a->dry_run) st = take_held_out(s, p, err);
+    return job_agree(j, st, "data.holdout", err);
 }
 
 /* One pass needs the cache only for its other sources. */
@@ -393,7 +459,7 @@ static enum status check_cache(struct job *j, struct error *err)
 {
     const struct data_cfg *data = &j->settings->data;
     if (data->one_pass && !data->eval.files.n && !data->valid.source.files.n &&
-        !j->settings->pretrain.settings)
+        !j->settings->pretrain.settings && !j->settings->holdout)
         return ST_OK;
     enum status st = j->leader ? file_mkdirs(data->cache, err) : ST_OK;
     TRY(job_agree(j, st, "creating the data cache folder", err));
@@ -464,6 +530,7 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     if (!j->leader) open_log_file(j);
     char *resume = p->resume ? mem_strdup(p->resume) : NULL;
     st = job_tell(j, &resume, err);
+    if (st == ST_OK && s->holdout) st = hold_out(a, j, p, resume != NULL, err);
     if (st == ST_OK && !resume && s->pretrain.settings) st = pretrain(a, j, p, err);
     struct ckpt *ckpt = NULL;
     struct carried *carried = NULL;

@@ -116,7 +116,7 @@ static enum status add_set(struct planner *p, struct compare_cell *cell, const c
 static enum status load_cell(struct planner *p, const struct compare_cell *cell,
                              struct settings **out)
 {
-    enum status st = settings_load(cell->file, cell->sets, cell->n_sets, out, p->err);
+    enum status st = settings_load_to_measure(cell->file, cell->sets, cell->n_sets, out, p->err);
     if (st != ST_OK) return p->c->n_keys ? error_wrap(p->err, st, "variant %s", cell->label) : st;
     st = settings_check_paths(*out, p->err);
     if (st == ST_OK) st = assemble_check(*out, p->err);
@@ -623,7 +623,7 @@ static enum status read_base(struct planner *p)
     struct compare *c = p->c;
     const struct compare_args *args = c->args;
     struct settings *s;
-    TRY(settings_load(args->files[0], args->sets, args->n_sets, &s, p->err));
+    TRY(settings_load_to_measure(args->files[0], args->sets, args->n_sets, &s, p->err));
     c->first_seed = s->seed;
     c->name = arena_strdup(c->arena, s->name);
     c->out = args->out ? args->out : arena_printf(c->arena, "runs/%s-compare", s->name);

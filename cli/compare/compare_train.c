@@ -132,7 +132,7 @@ static enum status write_config(struct crowd *w, const struct compare_run *r)
         if (!sets[i]) return mem_error(w->err, "run", n);
     struct settings *s;
     char *text = NULL;
-    TRY(settings_load(cell->file, sets, n, &s, w->err));
+    TRY(settings_load_to_measure(cell->file, sets, n, &s, w->err));
     enum status st = assemble_check(s, w->err);
     /* All runs are compared with the same lanes. */
     if (st == ST_OK) st = settings_set_lanes(s, s->train.lanes, w->err);

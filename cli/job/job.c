@@ -277,6 +277,14 @@ static size_t wide_part(const json_t *plan, size_t i)
     return (size_t)json_integer_value(json_array_get(json_object_get(plan, "wide"), i));
 }
 
+/* A followed job has no last step, so its rates stay constant in place of a cosine decay. */
+static struct schedule_cfg schedule_of(const struct settings *s)
+{
+    struct schedule_cfg schedule = s->train.schedule;
+    if (s->follow.enabled && schedule.decay == DECAY_COSINE) schedule.decay = DECAY_NONE;
+    return schedule;
+}
+
 static enum status make_server(struct job *j, const json_t *plan, struct error *err)
 {
     const struct settings *s = j->settings;
@@ -312,7 +320,7 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
         .n_dense = (size_t)json_integer_value(json_object_get(plan, "n_dense")),
         .dense_optimizer = s->train.optimizer,
         .dense_part = {{wide_part(plan, 0), wide_part(plan, 1)}, wide_part(plan, 2), s->model.wide_optimizer},
-        .schedule = s->train.schedule,
+        .schedule = schedule_of(s),
         .total_steps = (uint64_t)json_integer_value(json_object_get(plan, "total_steps")),
         .table_memory = s->train.table_memory,
         .clip_norm = s->train.clip_norm,

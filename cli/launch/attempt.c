@@ -20,6 +20,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
 #include "common/base/os/file.h"
+#include "common/config/settings.h"
 #include "common/store/journal.h"
 
 static const double EXIT_WAIT_S =
@@ -198,15 +199,16 @@ static int supervise(struct attempt *a, pid_t mpirun, struct stderr_relay *relay
     return mpirun_exit_code(a->mpirun, end.code);
 }
 
-/* Pretraining has its own status and checkpoints. */
-static void add_pretraining(struct attempt *a, bool own)
+/* A training that comes before the run's own has its status and checkpoints in this folder. */
+static void add_earlier_training(struct attempt *a, const char *folder, bool own)
 {
     char dir[4000];
     struct job_status first;
-    snprintf(dir, sizeof dir, "%s/pretrain", a->run_dir);
-    a->pretrain_checkpoint = attempt_checkpoint(dir);
+    snprintf(dir, sizeof dir, "%s/%s", a->run_dir, folder);
+    uint64_t checkpoint = attempt_checkpoint(dir);
+    a->earlier_checkpoints += checkpoint;
     if (own && a->checkpoint == 0 && read_status(dir, &first))
-        a->trained |= first.step > 0 || a->pretrain_checkpoint > 0;
+        a->trained |= first.step > 0 || checkpoint > 0;
 }
 
 /* Whether a job that has left no final status was cut off, whatever mpirun says. */
@@ -228,7 +230,9 @@ static void conclude(struct attempt *a, const struct job_status *s,
     if (own && a->step < a->checkpoint && (a->step || previous < a->checkpoint))
         a->step = a->checkpoint;
     a->trained = a->step > 0;
-    add_pretraining(a, own);
+    a->earlier_checkpoints = 0;
+    add_earlier_training(a, "pretrain", own);
+    add_earlier_training(a, SETTINGS_HOLDOUT_DIR, own);
     bool failed = own && !strcmp(s->name, "failed");
     a->st = restart_policy_status(a->code);
     bool done = own && !strcmp(s->name, "done");

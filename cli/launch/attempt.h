@@ -26,8 +26,8 @@ struct attempt {
     int code;                     /* mpirun's exit code, or 128 + signal */
     uint64_t step;                /* the last training step; 0 if there was none */
     uint64_t checkpoint;          /* step of the newest checkpoint */
-    uint64_t pretrain_checkpoint; /* step of the newest pretraining checkpoint */
-    bool trained;                 /* training or pretraining has begun */
+    uint64_t earlier_checkpoints; /* the sum of those of `pretrain` and data.holdout */
+    bool trained;                 /* one of these trainings has begun */
     double seconds, idle_s; /* in all, and waiting for the files of a followed log */
     char message[600];      /* why it ended */
     bool message_printed;   /* the job has already printed that message */

@@ -213,9 +213,9 @@ static bool locked_by_other_job(struct launch *l, const struct attempt *a)
  * write no checkpoint for lack of files, so its passes and its long idle attempts count too. */
 static uint64_t progress_of(struct launch *l, const struct attempt *a)
 {
-    if (!l->settings->follow.enabled) return a->pretrain_checkpoint + a->checkpoint;
+    if (!l->settings->follow.enabled) return a->earlier_checkpoints + a->checkpoint;
     l->n_healthy += a->idle_s >= HEALTHY_IDLE_S;
-    return a->pretrain_checkpoint + a->checkpoint + attempt_passes(l->settings->run_dir) +
+    return a->earlier_checkpoints + a->checkpoint + attempt_passes(l->settings->run_dir) +
            l->n_healthy;
 }
 

@@ -14,8 +14,8 @@ mtps_library(config_core
   PUBLIC mtps::base)
 mtps_library(config
   SOURCES
-    load/dims.c load/elements.c load/include.c load/merge.c load/pretrain.c load/ranges.c load/set.c
-    load/settings_load.c load/vars.c load/yaml.c
+    load/derived.c load/dims.c load/elements.c load/holdout.c load/include.c load/merge.c load/pretrain.c
+    load/ranges.c load/set.c load/settings_load.c load/vars.c load/yaml.c
     print/diff.c print/docs.c print/docs_schema.c print/flat.c print/print.c
   PUBLIC mtps::base mtps::config_core
   PRIVATE PkgConfig::FYAML PkgConfig::JANSSON)

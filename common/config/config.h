@@ -202,6 +202,23 @@ enum status check_bias(struct settings *s, struct error *err) MUST_USE;
 /* Warn about features that read what a label reads (check_columns.c). */
 enum status check_columns(struct settings *s, struct error *err) MUST_USE;
 
+/* derived.c: the steps that make the settings of another training from a copy of the written tree. */
+enum status derived_assign(struct arena *a, struct node *root, const char *const *sets,
+                           size_t n, struct error *err) MUST_USE;
+/* A NULL text is a failed allocation. */
+enum status derived_put_text(struct arena *a, struct node *map, const char *key,
+                             const char *text, struct origin at, struct error *err) MUST_USE;
+/* Binds and checks. `start` has the arena, and the members that say what the training is for. */
+enum status derived_bind(const struct settings *start, const struct node *root,
+                         struct settings **out, struct error *err) MUST_USE;
+
+/* holdout.c, after pretrain_derive(). The first fills s->holdout. The second makes *s the first
+ * training, if there is one, and changes the tree. */
+enum status holdout_derive(struct settings *s, const struct node *written,
+                           struct error *err) MUST_USE;
+enum status holdout_replace(struct settings **s, struct node *written,
+                            struct error *err) MUST_USE;
+
 /* pretrain.c. Before binding: a tree with `pretrain` gets a `hot_start`, which loads the
  * pretrained tables. After checking: fills s->pretrain.settings. */
 enum status pretrain_imply_hot_start(struct arena *a, struct node *written,

@@ -245,6 +245,7 @@ struct negatives_cfg {
 
 struct data_cfg {
     struct source_cfg train, eval;
+    struct text_cfg holdout; /* chooses the rows of train that settings.holdout is measured on */
     struct valid_cfg valid;
     struct join_cfg *joins;
     size_t n_joins;
@@ -566,6 +567,7 @@ struct publish_cfg {
     size_t keep; /* versions */
     enum publish_rows rows;
     bool with_joins, with_counters;
+    bool exports_counters; /* with_counters: always */
     struct list_cfg shared; /* names and patterns of features */
     size_t min_count;
     size_t max_age; /* steps; 0: any age */
@@ -704,6 +706,8 @@ struct calibration_cfg {
     size_t min_rows;       /* with which a segment is calibrated on its own */
 };
 
+#define SETTINGS_HOLDOUT_DIR "holdout"
+
 enum { SETTINGS_VERSION = 2 }; /* the newest version of the configuration format */
 
 struct settings {
@@ -712,6 +716,10 @@ struct settings {
     uint64_t seed;
     const char *run_dir; /* default runs/NAME */
     const struct pretrain_cfg *made_of; /* in the settings of a pretraining; else NULL */
+    /* The first training of data.holdout, in RUN_DIR/holdout. Owned by these settings. NULL without
+     * that key, with --follow, and in bundles. */
+    struct settings *holdout;
+    const struct text_cfg *split_by; /* in the settings of a first training: that key; else NULL */
     struct data_cfg data;
     struct feature_cfg *features;
     size_t n_features;
@@ -752,6 +760,11 @@ struct settings {
  * collected: see settings_warnings(). */
 enum status settings_load(const char *file, const char *const *sets, size_t n_sets,
                           struct settings **out, struct error *err) MUST_USE;
+
+/* The same for a caller that wants only figures. With data.holdout, it gives the first training
+ * in place of the run, with the run's own directory. */
+enum status settings_load_to_measure(const char *file, const char *const *sets, size_t n_sets,
+                                     struct settings **out, struct error *err) MUST_USE;
 
 /* The same from text in memory (the config kept in a checkpoint); name is used
  * in messages instead of a file name. Relative includes are not allowed. */

@@ -154,6 +154,7 @@ enum status schema_check(const struct settings *s, char **unread, struct error *
     for (size_t i = 0; i < d->n_joins; i++) TRY(check_syntax(&d->joins[i].source.where, err));
     TRY(check_source(s, &d->train, unread, err));
     TRY(check_source(s, &d->eval, unread, err));
+    if (s->holdout) TRY(check_source(s->holdout, &s->holdout->data.eval, unread, err));
     return check_source(s, &d->valid.source, unread, err);
 }
 

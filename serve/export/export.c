@@ -174,10 +174,13 @@ static void warn_uncalibrated(const struct export *e)
     e->spec->warn(NULL, text);
 }
 
-static enum status open_export(struct export *e, struct error *err)
+/* `spec` is e->spec, which the run's configuration completes. */
+static enum status open_export(struct export *e, struct export_spec *spec, struct error *err)
 {
     TRY(settings_parse(ckpt_meta(e->ckpt)->config, ckpt_path(e->ckpt), e->spec->sets, e->spec->n_sets, &e->settings,
                        err));
+    if (spec->may_add_counters && e->settings->publish.exports_counters && e->settings->data.n_counters)
+        spec->with_counters = true;
     TRY(ckpt_read_state(e->ckpt, err));
     warn_uncalibrated(e);
     TRY(export_columns(e, err));
@@ -589,11 +592,11 @@ struct request {
 static enum status export_from(void *arg, struct ckpt *ckpt, struct error *err)
 {
     struct request *r = arg;
-    const struct export_spec *spec = r->spec;
+    struct export_spec own = *r->spec, *spec = &own;
     struct export_result *out = r->out;
     struct export e = {.spec = spec, .destination = &r->destination, .ckpt = ckpt};
     *out = (struct export_result){0};
-    enum status st = open_export(&e, err);
+    enum status st = open_export(&e, spec, err);
     if (st == ST_OK) st = check_vectors(&e, err);
     if (st == ST_OK) {
         out->version = e.version;

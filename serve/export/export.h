@@ -26,6 +26,7 @@ struct export_spec {
     bool with_joins; /* side tables go into the bundle */
     bool
         with_counters; /* and the states of data.counters, which are all in memory meanwhile */
+    bool may_add_counters; /* publish.with_counters: always of the checkpoint sets with_counters */
     bool
         without_eval; /* counters leave out the rows of data.eval, so that these can test recommendations */
     const char *

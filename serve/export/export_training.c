@@ -101,8 +101,8 @@ void export_card_training(const struct export *e, struct buffer *b)
 /* ---- metrics ---- */
 
 /* Kinds of evaluations, in the order of the card; of each the last line of this step. */
-enum { EVAL, VALID, KINDS };
-static const char *const kinds[KINDS] = {"eval", "valid"};
+enum { EVAL, HOLDOUT, VALID, KINDS };
+static const char *const kinds[KINDS] = {"eval", "holdout", "valid"};
 
 struct evaluations {
     uint64_t step;
@@ -151,12 +151,23 @@ static void put_metrics(struct buffer *b, json_t *results)
     }
 }
 
+static void put_holdout(struct buffer *b, const json_t *line)
+{
+    const char *where = json_string_value(json_object_get(line, "where"));
+    buffer_puts(b, "rows of data.train where ");
+    export_put_code(b, where ? where : "?");
+    buffer_puts(b, ". These metrics are those of a first training that held the rows out. "
+                   "This model has learnt them too");
+}
+
 static void put_kind(struct buffer *b, const struct export *e, size_t kind, const json_t *line)
 {
     const struct data_cfg *d = &e->settings->data;
     buffer_printf(b, "\nOn data.%s: ", kinds[kind]);
     if (kind == EVAL)
         put_source(b, &d->eval);
+    else if (kind == HOLDOUT)
+        put_holdout(b, line);
     else
         put_valid(b, &d->valid);
     buffer_puts(b, ".\n\n| task | metrics |\n| --- | --- |\n");
@@ -175,7 +186,7 @@ void export_card_metrics(const struct export *e, struct buffer *b)
     struct evaluations v = {.step = ckpt_meta(e->ckpt)->step};
     bool found = read_evaluations(ckpt_path(e->ckpt), &v);
     buffer_puts(b, "\n## Metrics\n\n");
-    if (v.line[EVAL] || v.line[VALID])
+    if (v.line[EVAL] || v.line[HOLDOUT] || v.line[VALID])
         buffer_printf(b, "Measured after step %" PRIu64 ", from the run's `metrics.jsonl`.\n", v.step);
     else if (found)
         buffer_printf(b, "Unknown: the run's `metrics.jsonl` has no evaluation at step %" PRIu64 ".\n", v.step);

@@ -106,7 +106,7 @@ static void write_environment(struct report *r)
     json_decref(doc);
 }
 
-static enum status write_config(struct report *r, struct error *err)
+enum status report_settings(struct report *r, struct error *err)
 {
     char path[4096], *text;
     TRY(settings_print(r->settings, false, &text, err));
@@ -126,7 +126,7 @@ enum status report_open(const char *run_dir, const struct settings *s, struct re
     }
     r->settings = s;
     atomic_file_sweep(run_dir); /* a killed job may have left a temporary status.json */
-    enum status st = write_config(r, err);
+    enum status st = report_settings(r, err);
     if (st != ST_OK) {
         report_close(r);
         return st;

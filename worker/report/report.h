@@ -31,6 +31,8 @@ struct report;
 enum status report_open(const char *run_dir, const struct settings *s, struct report **out,
                         struct error *err) MUST_USE;
 void report_close(struct report *r);
+/* Writes config.yaml again, after the settings have changed. r must not be NULL. */
+enum status report_settings(struct report *r, struct error *err) MUST_USE;
 
 /* status.json: state is preparing, running, idle, saving, stopped, done or failed; with the last
  * three, code is the exit code. From the first progress on it has total_steps, and while the

@@ -129,6 +129,17 @@ static void log_sample(const struct session *s, enum use use, const struct datas
         (unsigned long long)dataset_expected_rows(d));
 }
 
+static enum status refuse_holdout(const struct settings *s, enum use use, uint64_t n_rows,
+                                  struct error *err)
+{
+    const char *outcome = "chooses no row";
+    if (use != USE_EVAL) outcome = use == USE_TRAIN ? "leaves no row to train on" : "leaves no row for data.valid";
+    error_set(err, ST_DATA, "data.holdout: '%.200s' %s (the files have %llu rows)", s->split_by->text,
+              outcome, (unsigned long long)n_rows);
+    return error_hint(err, ST_DATA, "change it so that it holds for a part of the rows, such as the last day, "
+                                    "or set data.holdout=null");
+}
+
 static enum status open_source(struct session *s, enum use use, struct dataset **out,
                                struct error *err)
 {
@@ -162,6 +173,8 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
     if (leads(s) && spec.one_pass) log_sample(s, use, *out);
     if (leads(s)) warn_source(s, use, *out);
     if (use == USE_INPUT || dataset_rows(*out)) return ST_OK;
+    if (s->spec.settings->split_by && (use != USE_VALID || spec.source == &data->train))
+        return refuse_holdout(s->spec.settings, use, dataset_report(*out)->summary.rows, err);
     /* Metrics of nothing would look like a success. */
     return error_set(
         err, ST_DATA,
@@ -225,6 +238,12 @@ static enum status build_schema(struct session *s, struct error *err)
     unsigned uses = s->spec.uses;
     enum use use = use_for_schema(uses);
     const struct source_cfg *source = source_of(&s->spec, use);
+    if (!source->files.n && use == USE_EVAL && s->spec.settings->holdout) {
+        error_set(err, ST_USAGE, "there are no rows to test on, because the model has also learnt "
+                                 "those of data.holdout");
+        return error_hint(err, ST_USAGE, "the held-out metrics are in the run's result.json; for new rows, "
+                                         "add --set data.eval=FILE");
+    }
     if (!source->files.n)
         return error_set(
             err, ST_USAGE, "%s is not set: list its files in the configuration",

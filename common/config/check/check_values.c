@@ -31,7 +31,7 @@ void check_values(struct settings *s)
     link_source(&d->valid.source, s);
     d->valid.where.values = d->valid.by.values = d->group.values = d->time.values =
         values;
-    d->user.values = values;
+    d->user.values = d->holdout.values = values;
     for (size_t i = 0; i < d->n_joins; i++) {
         link_source(&d->joins[i].source, s);
         d->joins[i].as_of.values = values;

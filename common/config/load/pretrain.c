@@ -1,5 +1,4 @@
-/* Derives the settings of the pretraining run. A copy of the user's tree is rewritten and then
- * bound and checked like any other, so errors point at the lines that the user wrote. */
+/* Derives the settings of the pretraining run, with the steps of derived.c. */
 #include <string.h>
 
 #include "common/config/config.h"
@@ -24,6 +23,7 @@ static const char *const fixed_changes[] = {
     "calibration=",
     "ranking=",
     "data.eval=",
+    "data.holdout=",
     "data.valid=",
     "data.group=",
     "data.negatives=",
@@ -122,11 +122,8 @@ static enum status write_data(const struct rewrite *w)
 
 static enum status rewrite(const struct rewrite *w)
 {
-    for (size_t i = 0; i < sizeof fixed_changes / sizeof *fixed_changes; i++) {
-        struct assignment change;
-        TRY(set_parse(w->arena, fixed_changes[i], &change, w->err));
-        TRY(set_apply(w->arena, w->root, &change, w->err));
-    }
+    TRY(derived_assign(w->arena, w->root, fixed_changes,
+                       sizeof fixed_changes / sizeof *fixed_changes, w->err));
     struct node *model = node_get(w->root, "model");
     TRY(put(w, model, "members", config_node(w->main, "model.members")));
     TRY(copy_key(w, node_get(model, "bottom"), "layers"));
@@ -136,9 +133,7 @@ static enum status rewrite(const struct rewrite *w)
     TRY(write_features(w));
     TRY(write_tasks(w));
     const char *dir = arena_printf(w->arena, "%s/pretrain", w->main->run_dir);
-    if (dir == NULL) return config_no_memory(w->err);
-    return put(w, w->root, "run_dir",
-               node_scalar(w->arena, dir, strlen(dir), false, w->pretrain->at));
+    return derived_put_text(w->arena, w->root, "run_dir", dir, w->pretrain->at, w->err);
 }
 
 static enum status check_applicable(const struct settings *s, struct error *err)
@@ -205,18 +200,12 @@ enum status pretrain_derive(struct settings *s, const struct node *written,
 
     struct rewrite w = {s->arena, s, config_node(s, "pretrain"),
                         node_copy(s->arena, written), .err = err};
-    struct settings *derived = arena_take(s->arena, 1, sizeof *derived);
-    struct config *tree = arena_take(s->arena, 1, sizeof *tree);
-    if (w.root == NULL || derived == NULL || tree == NULL) return config_no_memory(err);
-    *derived =
-        (struct settings){.arena = s->arena, .tree = tree, .made_of = &s->pretrain};
+    if (w.root == NULL) return config_no_memory(err);
     enum status st = name_match_add_list(&w.features, &s->pretrain.features, err);
     if (st == ST_OK) st = rewrite(&w);
     name_match_close(&w.features);
     TRY(st);
-    st = bind_settings(derived, w.root, err);
-    if (st == ST_OK) st = check_settings(derived, err);
-    if (st != ST_OK) return error_wrap(err, st, "pretrain");
-    s->pretrain.settings = derived;
-    return ST_OK;
+    const struct settings start = {.arena = s->arena, .made_of = &s->pretrain};
+    st = derived_bind(&start, w.root, &s->pretrain.settings, err);
+    return st == ST_OK ? st : error_wrap(err, st, "pretrain");
 }

@@ -87,15 +87,17 @@ static enum status merge_layers(struct layers *l, struct node **root)
     return dims_override(l->arena, *root, l->err);
 }
 
-static enum status fill(struct settings *s, struct node *root, const char *file, bool is_file,
+/* *tree becomes the merged tree. */
+static enum status fill(struct settings *s, struct node **tree, const char *file, bool is_file,
                         const char *const *sets, size_t n_sets, struct error *err)
 {
     struct layers l = {.arena = s->arena, .n_sets = n_sets, .err = err};
-    TRY(include_read(s->arena, is_file ? file : NULL, root, &l.file, err));
+    TRY(include_read(s->arena, is_file ? file : NULL, *tree, &l.file, err));
     l.sets = arena_take(s->arena, n_sets + 1, sizeof *l.sets);
     if (!l.sets) return config_no_memory(err);
     for (size_t i = 0; i < n_sets; i++) TRY(set_parse(s->arena, sets[i], &l.sets[i], err));
-    TRY(merge_layers(&l, &root));
+    TRY(merge_layers(&l, tree));
+    struct node *root = *tree;
     TRY(ranges_expand(s->arena, root, is_file ? NULL : file, err));
     TRY(default_name(s->arena, root, file, err));
     TRY(pretrain_imply_hot_start(s->arena, root, err));
@@ -107,7 +109,8 @@ static enum status fill(struct settings *s, struct node *root, const char *file,
 }
 
 static enum status load(const char *file, const char *text, const char *const *sets,
-                        size_t n_sets, struct settings **out, struct error *err)
+                        size_t n_sets, bool only_measures, struct settings **out,
+                        struct error *err)
 {
     struct settings *s = NULL;
     TRY(config_create(&s, err));
@@ -117,7 +120,9 @@ static enum status load(const char *file, const char *text, const char *const *s
     if (st == ST_OK && !text) st = yaml_read(s->arena, name, &root, err);
     if (st == ST_OK && text)
         st = yaml_parse(s->arena, text, strlen(text), name, true, &root, err);
-    if (st == ST_OK) st = fill(s, root, name, !text, sets, n_sets, err);
+    if (st == ST_OK) st = fill(s, &root, name, !text, sets, n_sets, err);
+    if (st == ST_OK)
+        st = only_measures ? holdout_replace(&s, root, err) : holdout_derive(s, root, err);
     if (st != ST_OK) {
         settings_destroy(s);
         return st;
@@ -129,11 +134,17 @@ static enum status load(const char *file, const char *text, const char *const *s
 enum status settings_load(const char *file, const char *const *sets, size_t n_sets,
                           struct settings **out, struct error *err)
 {
-    return load(file, NULL, sets, n_sets, out, err);
+    return load(file, NULL, sets, n_sets, false, out, err);
+}
+
+enum status settings_load_to_measure(const char *file, const char *const *sets, size_t n_sets,
+                                     struct settings **out, struct error *err)
+{
+    return load(file, NULL, sets, n_sets, true, out, err);
 }
 
 enum status settings_parse(const char *text, const char *name, const char *const *sets,
                            size_t n_sets, struct settings **out, struct error *err)
 {
-    return load(name, text, sets, n_sets, out, err);
+    return load(name, text, sets, n_sets, false, out, err);
 }

@@ -92,7 +92,8 @@ static json_t *schema_value(const struct option *o)
     bool not_empty = (o->flags & OPTION_NOT_EMPTY) != 0;
     switch (o->type) {
     case OPTION_BOOL:
-        return any_of(typed("boolean"), pattern("\\$\\{"));
+        return any_of(o->word ? json_pack("{s:[b, b, s]}", "enum", 1, 0, o->word) : typed("boolean"),
+                      pattern("\\$\\{"));
     case OPTION_ENUM:
         return schema_words(o);
     case OPTION_COUNT:

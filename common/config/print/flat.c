@@ -102,7 +102,10 @@ static void put_value(struct flattening *f, const struct option *o, const void *
     if (f->style == FLAT_EXACT && may_be_unset && !flag) buffer_puts(out, "not given: ");
     switch (o->type) {
     case OPTION_BOOL:
-        buffer_puts(out, *(const bool *)field ? "true" : "false");
+        if (o->word && flag)
+            buffer_puts(out, o->word);
+        else
+            buffer_puts(out, *(const bool *)field ? "true" : "false");
         return;
     case OPTION_ENUM:
         buffer_puts(out, o->names[*(const int *)field]);

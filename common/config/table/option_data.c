@@ -343,6 +343,12 @@ static const struct option data_rows[] = {
      .flags = OPTION_SOURCE | OPTION_RESUMABLE, .def_text = "no evaluation",
      .help = "The test data for the final metrics. It never influences training: "
              "early stopping uses data.valid."},
+    {"holdout", OPTION_TEXT, .def_text = "none", AT(data_cfg, holdout),
+     .shapes = SHAPES_TRAINING, .flags = OPTION_RESUMABLE, .unhashed = UNHASHED_ALWAYS,
+     .since = "0.5.0",
+     .help = "Chooses test rows of data.train, in place of data.eval. A first training "
+             "leaves them out and is evaluated on them. The run's model then learns all "
+             "rows (docs/data.md). A missing value chooses no row."},
     {"valid", OPTION_GROUP, .group = &valid, AT(data_cfg, valid),
      FLAG(data_cfg, valid.given), .flags = OPTION_SOURCE | OPTION_REPLACED,
      .def_text = "no validation",

@@ -192,10 +192,13 @@ static const struct option publish_rows[] = {
      .help = "Includes the side tables that features read, so that requests need only their "
              "keys. false: requests must send those columns."},
     {"with_counters", OPTION_BOOL, .def = "false", AT(publish_cfg, with_counters),
+     .word = "always", FLAG(publish_cfg, exports_counters),
      .shapes = SHAPES_NOTHING, .flags = OPTION_RESUMABLE | OPTION_BUNDLED,
      .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help = "Includes the states of data.counters, so that requests need only ids, context "
-             "and time. Such versions hold users' histories (docs/follow.md)."},
+             "and time. Such versions hold users' histories (docs/follow.md). "
+             "always: `mtps export` includes the states too, unless --without-counters "
+             "is given."},
     {"shared", OPTION_STRINGS, .def = "[]", AT(publish_cfg, shared), OPERATIONAL,
      .unhashed = UNHASHED_ALWAYS,
      .help = "Features that have the same value in all rows of a ranking request, as "

@@ -87,7 +87,7 @@ struct option {
     double min, max;         /* a range when min < max */
     const char *unit;
     const char *const *names; /* OPTION_ENUM: by value, ends with NULL */
-    const char *word;        /* may stand for a number: sets the flag, the number is 0 */
+    const char *word;        /* may stand for the number 0, or for true; it sets the flag */
     const struct option_group *group;
     size_t offset;           /* in the struct of the group that holds this row */
     size_t offset_n;         /* lists: count; OPTION_CHOICE: struct of the choice's keys */

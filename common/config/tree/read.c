@@ -146,6 +146,7 @@ static enum status read_bool(const struct reading *r, const struct node *value, 
 {
     if (value->kind != NODE_SCALAR || !value->plain || !number_bool(value->text, out)) {
         wrong(r, value);
+        if (r->o->word) return error_hint(r->err, ST_USAGE, "write true, false or %s", r->o->word);
         return error_hint(r->err, ST_USAGE, "write true or false");
     }
     return ST_OK;
@@ -364,7 +365,10 @@ static bool is_word(const struct option *o, const struct node *value)
 
 static enum status read_word(const struct option *o, void *field, bool *flag)
 {
-    memset(field, 0, o->type == OPTION_REAL ? sizeof(double) : sizeof(uint64_t));
+    if (o->type == OPTION_BOOL)
+        *(bool *)field = true;
+    else
+        memset(field, 0, o->type == OPTION_REAL ? sizeof(double) : sizeof(uint64_t));
     if (flag) *flag = true;
     return ST_OK;
 }

@@ -100,6 +100,7 @@ class Run:
     def metrics(self) -> pandas.DataFrame:
         """One row per task: the metrics on the evaluation data, or else those of the validation of the kept model.
 
+        With data.holdout, they are those of the first training on the held-out rows, which attrs["holdout"] names.
         A run that `mtps calibrate` made without evaluation data has those of the rows that it was fitted on."""
         result = self._read("result.json") if self.status["state"] == "done" else {}
         tasks = result.get("eval")
@@ -110,7 +111,10 @@ class Run:
         if not tasks:
             after = _after_calibration(result)
             tasks = {task: {name: x for name, x in own.items() if name != "tenths"} for task, own in after.items()}
-        return _pandas().DataFrame.from_dict(tasks, orient="index")
+        frame = _pandas().DataFrame.from_dict(tasks, orient="index")
+        if "holdout" in result:
+            frame.attrs["holdout"] = result["holdout"]["where"]
+        return frame
 
     @property
     def calibration(self) -> pandas.DataFrame:
@@ -193,7 +197,7 @@ class Run:
         return lists.astype({names[-n_scores - 1]: int})
 
     def export(
-        self, folder: Union[str, os.PathLike[str], None] = None, *options: str, with_counters: bool = False
+        self, folder: Union[str, os.PathLike[str], None] = None, *options: str, with_counters: Optional[bool] = None
     ) -> str:
         """Exports a bundle for mtps_infer.Model and `mtps serve`, and returns its path.
 
@@ -201,9 +205,10 @@ class Run:
         version, or the one with the run's own number, is this model already, its path is returned.
         folder: a path, or an address such as s3://bucket/models/my
         options: further arguments for `mtps export`
-        with_counters: include the states of counters, and so the users' histories; requests then need only ids"""
-        if with_counters:
-            options = (*options, "--with-counters")
+        with_counters: include the states of counters, and so the users' histories; requests then need only ids.
+            By default they are included if the run has publish.with_counters: always."""
+        if with_counters is not None and "--with-counters" not in options:
+            options = (*options, "--with-counters" if with_counters else "--without-counters")
         folder = os.fspath(folder or os.path.join("bundles", os.path.basename(self._path)))
         if any(option.startswith("--version") for option in options):
             return self._export(folder, options)

@@ -103,6 +103,7 @@ VALUES = {
     "data.valid.where": ["n % 4 == 1"],
     "data.train.where": ["n % 7 != 0", 'page != "c"'],
     "data.eval.where": ["n % 5 != 0"],
+    "data.holdout": ["n % 5 == 2"],
     "data.train.items.of": ["seen"],
     "data.eval.items.of": ["seen"],
     "data.joins.items": [],
@@ -326,7 +327,7 @@ CHANCES = {
     "pretrain": 0.25, "pretrain.data.items": 1, "pretrain.data.items.in": 1,
     "hot_start": 0.25, "hot_start.from": 1, "hot_start.mode": 0.8,
     "data.train.items": 0.1, "data.eval.items": 0.1,
-    "data.eval": 0.6, "data.valid": 0.6, "*.files": 1, "data.valid.fraction": 1, "data.valid.where": 1,
+    "data.eval": 0.6, "data.holdout": 0.6, "data.valid": 0.6, "*.files": 1, "data.valid.fraction": 1, "data.valid.where": 1,
     "data.joins": 0.6, "data.counters": 0.35, "data.negatives": 0.5, "data.negatives.keep": 0.8,
     "data.one_pass": 0.5, "data.group": 0.6,
     "*.format": 0.15, "*.columns": 0.1, "*.header": 0.1, "*.command": 0.05, "*.encoding": 0.1,
@@ -477,7 +478,8 @@ def repair_needs(c, _):
         drop(data, "valid", "eval", "one_pass", "command")
         drop(data["train"], "command")
         drop(train, "epochs", "max_steps")
-        drop(train.get("schedule", {}), "decay")
+    if "eval" in data:
+        drop(data, "holdout")
     if "valid" not in data:
         drop(train, "early_stop", "eval_every")
         if "follow" not in c:

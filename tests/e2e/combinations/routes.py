@@ -39,7 +39,7 @@ TRAITS = """features.pool.attention features.training_only features.cross featur
     features.weight_split features.kind=one_hot features.table tasks.duration tasks.row_weight model.members
     model.cross model.funnel model.balance tables.admit tables.dtype=bf16 train.staleness train.precision=bf16
     data.joins data.joins.events data.counters data.negatives data.one_pass=True calibration ranking
-    checkpoint.increments hot_start pretrain follow tasks.retrieve""".split()
+    checkpoint.increments hot_start pretrain follow tasks.retrieve data.holdout""".split()
 EXCLUSIVE = {("hot_start", "pretrain"), ("data.one_pass=True", "follow"), ("model.members", "tasks.retrieve")}
 
 

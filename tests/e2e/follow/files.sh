@@ -220,7 +220,5 @@ expect_exit 0 "first files that do not fit are left out like later ones" "${catc
 same "  if another one fits" "$(passes misfits)" a.csv+b.csv
 expect_error 64 'follow.enabled' "a comparison cannot follow a log" \
     "$MTPS" compare -c job.yaml --set follow.enabled=true --vary model.type=mmoe,omoe -o study
-expect_error 64 'cosine needs the last step' "a cosine decay is refused" \
-    "${catch_up[@]}" --run-dir wrong --set train.schedule.decay=cosine
 expect_error 78 'follows a log' "the run directory needs --follow" "$MTPS" train -c job.yaml --run-dir classes
 finish

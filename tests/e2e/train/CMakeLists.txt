@@ -1,5 +1,6 @@
 mtps_e2e(configs configs COST 30 ROOMS common/config)
 mtps_e2e(train train ROOMS cli worker)
+mtps_e2e(holdout holdout COST 10 ROOMS cli common/config worker)
 mtps_e2e(each_epoch each_epoch)
 mtps_e2e(typing_habits typing_habits ROOMS cli common/config)
 mtps_e2e(precision precision ROOMS common/math model)

@@ -1,0 +1,69 @@
+/* Derives the first training of data.holdout: the configuration that a user would write to split
+ * data.train by hand. */
+#include "common/config/config.h"
+
+/* The first training only gives figures, and is repeated if they are lost. */
+static const char *const no_outputs[] = {"follow=", "checkpoint.mirror="};
+
+/* Gives the source a `where` that holds if both its own and `condition` do. */
+static enum status narrow(const struct settings *s, struct node *source,
+                          const char *condition, struct error *err)
+{
+    const char *own = s->data.train.where.text;
+    if (own && condition)
+        condition = arena_printf(s->arena, "(%s) and (%s)", own, condition);
+    return derived_put_text(s->arena, source, "where", condition, s->data.holdout.at,
+                            err);
+}
+
+static enum status split_rows(const struct settings *s, struct node *root,
+                              struct error *err)
+{
+    struct arena *a = s->arena;
+    const char *chosen = s->data.holdout.text;
+    struct node *data = node_get(root, "data"), *train = node_get(data, "train");
+    TRY(bind_long_source(a, option_find(&option_data, "train"), &train, err));
+    struct node *eval = node_copy(a, train);
+    node_take(data, "holdout");
+    if (!eval || !node_put(a, data, "train", train->at, train) ||
+        !node_put(a, data, "eval", train->at, eval))
+        return config_no_memory(err);
+    TRY(narrow(s, eval, chosen, err));
+    return narrow(s, train, arena_printf(a, "is_missing(%s) or not (%s)", chosen, chosen),
+                  err);
+}
+
+/* With data.eval, training refuses the key. Other commands set data.eval to name their input. */
+static bool holds_out(const struct settings *s)
+{
+    const struct data_cfg *d = &s->data;
+    return d->holdout.text && d->train.files.n && !d->eval.files.n && !s->follow.enabled;
+}
+
+static enum status derive(const struct settings *s, struct node *root, const char *dir,
+                          struct settings **out, struct error *err)
+{
+    const struct settings start = {.arena = s->arena, .split_by = &s->data.holdout};
+    TRY(split_rows(s, root, err));
+    TRY(derived_put_text(s->arena, root, "run_dir", dir, s->data.holdout.at, err));
+    TRY(derived_bind(&start, root, out, err));
+    (*out)->pretrain = s->pretrain; /* one pretraining serves both */
+    return ST_OK;
+}
+
+enum status holdout_derive(struct settings *s, const struct node *written,
+                           struct error *err)
+{
+    if (!holds_out(s)) return ST_OK;
+    struct node *root = node_copy(s->arena, written);
+    if (!root) return config_no_memory(err);
+    TRY(derived_assign(s->arena, root, no_outputs, sizeof no_outputs / sizeof *no_outputs,
+                       err));
+    const char *dir = arena_printf(s->arena, "%s/" SETTINGS_HOLDOUT_DIR, s->run_dir);
+    return derive(s, root, dir, &s->holdout, err);
+}
+
+enum status holdout_replace(struct settings **s, struct node *written, struct error *err)
+{
+    return holds_out(*s) ? derive(*s, written, (*s)->run_dir, s, err) : ST_OK;
+}
