@@ -60,7 +60,8 @@ like_two_runs hot 'day > 8' 'day <= 8' 'day > 8' --set hot_start.from=plain-spli
 like_two_runs pretrained 'day > 8' 'day <= 8' 'day > 8' --resume never \
     --set 'pretrain={data: new.csv, labels: {like: like}, features: [item]}'
 check "  after one pretraining" test ! -e pretrained/holdout/pretrain
-feed=(--set 'tasks={next: {label: click, retrieve: {item: item}}}' --set model=null --set data.time=day
+feed=(--set 'tasks={next: {label: click, retrieve: {item: item}}}' --set model=null
+    --set 'data.time=1700000000 + day * 86400'
     --set 'data.counters=[{name: latest, of: user, last: 5, value: item}]'
     --set 'features=[{names: [user, item]}, {name: latest, table: item}]' --set publish.with_counters=always)
 like_two_runs feed 'day > 8' 'day <= 8' 'day > 8' "${feed[@]}"
