@@ -227,10 +227,9 @@ static enum status build_schema(struct session *s, struct error *err)
     enum use use = use_for_schema(uses);
     const struct source_cfg *source = source_of(&s->spec, use);
     if (!source->files.n && use == USE_EVAL && s->spec.settings->holdout) {
-        error_set(err, ST_USAGE, "there are no rows to test on, because the model has also learnt "
-                                 "those of data.holdout");
-        return error_hint(err, ST_USAGE, "the held-out metrics are in the run's result.json; for new rows, "
-                                         "add --set data.eval=FILE");
+        error_set(err, ST_USAGE, "data.eval is not set, and the model has learnt the rows of data.holdout");
+        return error_hint(err, ST_USAGE, "the held-out metrics are in the run's result.json; "
+                                         "for new rows, name their files or set data.eval");
     }
     if (!source->files.n)
         return error_set(

@@ -48,6 +48,7 @@ RECIPES = {
     "STREAM": Recipe({"data.train": {"command": ["cat", "log/1.txt"]}}),
     "VALID": Recipe({"data.valid.fraction": 0.25}),
     "EVAL": Recipe({"data.eval.files": ["eval.txt"]}),
+    "HOLDOUT": Recipe({"data.holdout": "n % 5 == 2"}),
     "TIME": Recipe({"data.time": "ts"}),
     "GROUP": Recipe({"data.group": "user"}),
     "ONE_PASS": Recipe({"data.one_pass": True}),

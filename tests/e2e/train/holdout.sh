@@ -44,7 +44,7 @@ expect_exit 0 "the finished run starts again" "${held[@]}" --run-dir plain
 same_bytes "  and prints the same" printed "$out"
 same_bytes "  without a first training" first.jsonl plain/holdout/metrics.jsonl
 same "the result names the rows" 'day > 8' "$(json where <plain/result.json)"
-expect_error 64 'has also learnt those of data.holdout' "eval does not test on learnt rows" "$MTPS" eval plain
+expect_error 64 'has learnt the rows of data.holdout' "eval does not test on learnt rows" "$MTPS" eval plain
 rows 4001 4400 >new.csv
 expect_exit 0 "but on new ones" "$MTPS" eval plain new.csv
 expect_exit 0 "a bundle" "$MTPS" export plain -o bundles
@@ -65,6 +65,8 @@ feed=(--set 'tasks={next: {label: click, retrieve: {item: item}}}' --set model=n
     --set 'data.counters=[{name: latest, of: user, last: 5, value: item}]'
     --set 'features=[{names: [user, item]}, {name: latest, table: item}]' --set publish.with_counters=always)
 like_two_runs feed 'day > 8' 'day <= 8' 'day > 8' "${feed[@]}"
+"${held[@]}" --run-dir piped --set 'data.train="-"' -q <log/a.csv >/dev/null
+same "standard input serves both trainings" "$(metrics plain) $(digest plain)" "$(metrics piped) $(digest piped)"
 
 # ---- starting again
 
@@ -123,7 +125,7 @@ expect_exit 0 "a run with with_counters: true" "${train[@]}" "${feed[@]}" --set 
 expect_exit 0 "  is exported" "$MTPS" export true -o true-bundles
 same "  without them" 0 "$(grep -c 'histories\|states' "$out")"
 
-# ---- refusals
+# ---- mistakes
 
 expect_error 65 "data.holdout: 'day > 99' chooses no row" "no rows" \
     "${train[@]}" --run-dir wrong --set 'data.holdout=day > 99'
@@ -133,6 +135,4 @@ expect_exit 0 "the corrected key works in that folder" "${held[@]}" --run-dir wr
 expect_error 64 'dya' "config check finds an unknown column" "$MTPS" config check -c all.yaml --set 'data.holdout=dya > 8'
 expect_error 64 'data.holdout cannot be combined with data.eval' "data.eval" \
     "${held[@]}" --run-dir both --set data.eval=new.csv
-expect_error 64 'data.holdout cannot be combined with .*standard input' "standard input" \
-    "${held[@]}" --run-dir piped --set 'data.train="-"'
 finish
