@@ -18,6 +18,7 @@
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 #include "common/base/os/file.h"
+#include "common/config/rules/rules.h"
 #include "common/remote/remote.h"
 #include "common/store/journal.h"
 #include "common/store/lock.h"
@@ -498,9 +499,8 @@ static enum status take_followed_place(const struct args *a, struct job *j, stru
                                        struct error *err)
 {
     const char *dir = j->settings->run_dir;
-    if (a->until)
-        return error_set(err, ST_USAGE, "--until cannot stop a job that follows a log; set "
-                                        "train.max_steps, which ends it after that step's pass");
+    const struct rule_facts facts = {.has = {[TRAIT_UNTIL] = a->until, [TRAIT_FOLLOW] = true}};
+    TRY(rules_check(RULES_TRAINING, NULL, &facts, err));
     if (a->replay && file_is_same(a->replay, dir)) {
         error_set(err, ST_USAGE, "--replay %s: that is this job's own run directory", dir);
         return error_hint(err, ST_USAGE, "name another folder with --run-dir");

@@ -44,8 +44,8 @@ class Job:
 
     def set(self, keys, element, force=False):
         """With force, a key gets the new value, unless it must be absent."""
-        for path, value in keys.items():
-            path = path.replace("@", element)
+        for pattern, value in keys.items():
+            path = pattern.replace("@", element)
             if self.keys.get(path, value) != value and not force:
                 raise Impossible
             self.keys[path] = None if self.keys.get(path, value) is None else value
@@ -87,8 +87,9 @@ class Job:
         """Whether one element, or the job itself, has both."""
         return any((b, element) in self.traits for trait, element in self.traits if trait == a)
 
-    def options(self):
-        return [word for path, value in self.keys.items() if path.startswith("--") for word in (path, value) if word]
+    def options(self, command="export"):
+        paths = [path for path in self.keys if path.startswith("--") and (path == "--until") == (command == "train")]
+        return [word for path in paths for word in (path, self.keys[path]) if word]
 
 
 def first_of(attempts):
@@ -133,9 +134,10 @@ class Folder:
         if self.config.get("hot_start", {}).get("from"):
             earlier = copy.deepcopy(self.config)
             del earlier["hot_start"]
+            earlier.pop("pretrain", None)
             (self.path / "earlier.yaml").write_text(json.dumps(earlier))
             self.must("train", "earlier.yaml", "--run-dir", "earlier")
-        self.must("train", "job.yaml", "--run-dir", "run")
+        self.must("train", "job.yaml", "--run-dir", "run", *self.job.options("train"))
 
 
 # ---- what the table refuses or ignores
@@ -170,7 +172,9 @@ def check_case(rule, job, words):
         if job.options() == ["--to", "onnx"] and words not in folder.must("config", "check", "job.yaml"):
             raise Broken("config check does not say that the model cannot go to ONNX")
     else:
-        commands = [("config", "check", "job.yaml"), *[("train", "job.yaml")] * refuses]
+        commands = [("train", "job.yaml", *job.options("train"))] if refuses else []
+        if not job.options("train"):
+            commands.append(("config", "check", "job.yaml"))
     for command in commands:
         done = folder.run(*command)
         may_follow = "only 'mtps train --follow' takes" in done.stderr

@@ -1,6 +1,6 @@
 """How a job gets each trait of the table of rules, and the features that have no rule, for the data of dataset.py.
 
-A recipe sets keys by their paths, and options of `mtps export`. `@` stands for the name of the trait's element, and
+A recipe sets keys by their paths, and options of `mtps train` and `mtps export`. `@` stands for the name of the trait's element, and
 None for a key that must be absent. Two recipes that give one key different values are alternatives.
 """
 
@@ -114,6 +114,7 @@ RECIPES = {
     "SEPARATE_TASKS": model("dnn"),
     "INDIRECT_INPUTS": model("deepfm", "SEPARATE_TASKS"),
     "FOLLOW": Recipe({"follow": {"enabled": True, "stop_when_idle": 0, "settle": 0.01, "poll": 0.02}}),
+    "UNTIL": Recipe({"--until": "1000"}),
     "EPOCHS": Recipe({"train.epochs": 0.5}),
     "SEVERAL_EPOCHS": Recipe({"train.epochs": 2}, implies="EPOCHS"),
     "PARTIAL_EPOCH": Recipe({"train.epochs": 1.5}, implies="EPOCHS SEVERAL_EPOCHS"),
@@ -123,10 +124,13 @@ RECIPES = {
     "EVAL_EVERY": Recipe({"train.eval_every": "3 steps"}),
     "EVAL_NEVER": Recipe({"train.eval_every": "never"}, implies="EVAL_EVERY"),
     "TOP_K": Recipe({"metrics.top_k": [2]}),
-    "PRETRAINING": Recipe({"hot_start.from": None, "pretrain": {
+    "PRETRAIN": Recipe({"pretrain": {
         "data": {"files": ["history.txt"], "items": {"of": "watched", "name": "item", "in": {"loved": "favourites"}}},
         "labels": {"loves": "loved"}, "features": ["user", "item"], "batch_size": 32}}),
-    "HOT_NETWORK": Recipe({"hot_start.from": "earlier", "hot_start.mode": "all"}),
+    "PRETRAINING": Recipe({"hot_start.from": None}, "PRETRAIN"),
+    "HOT_FROM": Recipe({"hot_start.from": "earlier"}),
+    "HOT_NOTHING": Recipe({"hot_start.mode": "cold"}),
+    "HOT_NETWORK": Recipe({"hot_start.mode": "all"}, "HOT_FROM"),
     "CALIBRATION": Recipe({"calibration.min_rows": 5}),
     "ID_CALIBRATION": Recipe({"calibration.by": "item"}, "CALIBRATION"),
     "SCORES": Recipe({"ranking.scores.feed": "click * length"}),
