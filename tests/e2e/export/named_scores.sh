@@ -45,7 +45,7 @@ if [ "${1:-}" = runtime ]; then
         "$MTPS" export runs/small -o "from$first" --set "ranking.scores={$some}" >/dev/null
         expect_exit 0 "operations from $first on have the same results in ONNX Runtime" \
             env MTPS_PYTHON="$python" "$MTPS" verify-export runs/small --bundle "from$first"
-        same "which has computed each, on all rows" 15 "$(sed '1,/^ONNX Runtime, on the 1000 rows/d' "$out" | grep -c '^s[0-9]')"
+        same "which has computed each, on all rows" 15 "$(sed '1,/^ONNX Runtime, on 1000 rows/d' "$out" | grep -c '^s[0-9]')"
     done
     need_library
     "$MTPS" export runs/small -o onnx --to onnx --version 1 --set ranking.scores.ads=null >/dev/null
