@@ -16,11 +16,24 @@ static bool is_output(const struct settings *s, const char *name)
     return false;
 }
 
+static enum status check_onnx_names(const struct settings *s, const struct graph *g,
+                                    struct error *err)
+{
+    for (size_t i = 0; i < g->n_features; i++) {
+        const struct graph_feature *f = &g->features[i];
+        if (!g->uses[i] || !is_output(s, f->name)) continue;
+        const struct rule_facts facts = {
+            .has = {[TRAIT_ONNX] = true, [TRAIT_NAME_CLASH] = true}, .feature = f->name};
+        TRY(rules_check(RULES_EXPORTING, NULL, &facts, err));
+    }
+    return ST_OK;
+}
+
 enum status export_check_rules(const struct export_spec *spec, bool is_published,
                                const struct settings *s, const struct graph *g,
                                struct error *err)
 {
-    struct rule_facts facts = {
+    const struct rule_facts facts = {
         .is_published = is_published,
         .has = {[TRAIT_ONNX] = spec->onnx,
                 [TRAIT_ROUNDED_ROWS] = spec->rows != SECTION_F32,
@@ -34,10 +47,9 @@ enum status export_check_rules(const struct export_spec *spec, bool is_published
                 [TRAIT_ITEM_VECTORS] = spec->n_item_files,
                 [TRAIT_ITEM_KEY] = spec->item_key,
                 [TRAIT_LINEAR] = g && graph_first(g, &block_linear)}};
-    for (size_t i = 0; g && i < g->n_features; i++)
-        facts.has[TRAIT_NAME_CLASH] |= g->uses[i] && is_output(s, g->features[i].name);
     TRY(rules_check(RULES_EXPORTING, s, &facts, err));
     if (!spec->onnx) return ST_OK;
+    if (g) TRY(check_onnx_names(s, g, err));
     /* Only the compiler of named scores finds TRAIT_TEXT_SCORE. */
     struct ranking *ranking;
     TRY(ranking_create_numeric(s, &ranking, err));

@@ -59,9 +59,9 @@ refused() { # WHY, WHAT, FEATURES, TASKS
     named "$3" "$4"
     expect_error 64 "$1" "$2 of one name" "$MTPS" export --ckpt runs/named -o named --to triton
     check "with a hint" grep -q '^hint: .*rename one' "$err"
-    same "leave nothing" "named:" "$(ls -AR named | xargs)"
+    same "leave nothing" "named:" "$(mkdir -p named && ls -AR named | xargs)"
 }
-refused 'named click: one is feature click, the other is task click' "a feature and a task" \
+refused 'features.click: .* has the name of a task' "a feature and a task" \
     "{name: user}, {name: click, column: item}" "click: {label: click}"
 refused 'named tags.offsets: .*the offsets of feature tags' "offsets and a feature" \
     '{name: tags, split: " "}, {name: tags.offsets, column: user}' "click: {label: click}"
