@@ -125,7 +125,7 @@ rm users/* && touch users/_SUCCESS && sleep 0.02
 for i in $(seq 0 18); do part "$i" 2; done
 touch -d '1 hour ago' users/*.csv && deliver 2.csv 101 200
 expect_exit 0 "a side table that lacks one of twenty parts" "${leveled[@]}"
-check "  is refused" said 'users is not used: its done file has arrived first'
+check "  is refused" said 'users is not used: it has fewer files and rows than before'
 part 19 2 && touch -d '1 hour ago' users/19.csv && deliver 3.csv 201 300
 expect_exit 0 "once that part is there" "${leveled[@]}"
 check "  it is used" said 'users has changed, and has 211 rows'
