@@ -20,7 +20,6 @@
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
 #include "common/base/os/file.h"
-#include "common/config/settings.h"
 #include "common/store/journal.h"
 
 static const double EXIT_WAIT_S =
@@ -232,7 +231,7 @@ static void conclude(struct attempt *a, const struct job_status *s,
     a->trained = a->step > 0;
     a->earlier_checkpoints = 0;
     add_earlier_training(a, "pretrain", own);
-    add_earlier_training(a, SETTINGS_HOLDOUT_DIR, own);
+    add_earlier_training(a, "holdout", own);
     bool failed = own && !strcmp(s->name, "failed");
     a->st = restart_policy_status(a->code);
     bool done = own && !strcmp(s->name, "done");
