@@ -9,7 +9,7 @@
 #include "cli/init/guess.h"
 #include "cli/init/tune/guess_search.h"
 #include "cli/init/import/paddlerec.h"
-#include "cli/init/retrieval/guess_retrieval.h"
+#include "cli/init/retrieval/feed.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
@@ -226,7 +226,7 @@ static void tell(const struct args *a, const struct guess *g)
         if (!strcmp(c->why, GUESS_OUTCOME))
             log_line(LOG_INFO, "init", "dropped column '%s': %s", c->name, c->why);
     }
-    if (g->split_note && !g->data.eval.files.n)
+    if (g->split_note && !g->data.eval.files.n && !g->data.holdout.text)
         log_line(LOG_WARN, "init", "the draft has no evaluation rows: %s; pass --eval FILE "
                  "to get final metrics", g->split_note);
     log_line(LOG_INFO, "init",
@@ -276,6 +276,7 @@ static enum status run(const struct args *a, struct error *err)
                      : a->paddlerec ? paddlerec_draft(a->paddlerec, &q, &g, err)
                                     : guess_read(&q, &g, err);
     if (st == ST_OK && !a->paddlerec && !a->easyrec && !g->retrieval) st = guess_tune(g, !a->quick, err);
+    if (st == ST_OK && g->retrieval && !a->quick) st = feed_try_weights(g, err);
     if (st == ST_OK) st = write_top(g, a, err);
     if (st == ST_OK) st = guess_yaml(g, &text, err);
     /* Values that another trainer's file has and no option allows. */

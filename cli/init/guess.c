@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
-#include "cli/init/retrieval/guess_retrieval.h"
+#include "cli/init/retrieval/feed.h"
 
 enum status guess_create(struct guess **out, struct error *err)
 {
@@ -104,8 +104,7 @@ static enum status read_retrieval(struct guess *g, const struct guess_request *q
 {
     TRY(guess_split(g, err));
     TRY(guess_bad_values(g, q->rows, err));
-    guess_retrieval_plan(g);
-    return ST_OK;
+    return feed_plan(g, err);
 }
 
 static enum status read_all(struct guess *g, const struct guess_request *q,

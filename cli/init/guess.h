@@ -180,6 +180,7 @@ struct guess {
     struct guess_task *idle; /* labels that are one value throughout: no tasks */
     size_t n_idle;
     const struct guess_retrieval *retrieval; /* NULL: the tasks rank */
+    struct feed_plan *feed;                  /* with `retrieval` */
     const char *picked;      /* labels were chosen, not asked for: what they are */
     const char *group;       /* column, NULL = none */
     const char *weight;      /* expression for rows, NULL = none */

@@ -6,10 +6,11 @@
 #include "data/prepared/items/item_rows.h"
 #include "data/prepared/retrieval/trends.h"
 
-/* A catalogue of release 0.4.0 has no latest rows, so its run resumes as it began. */
+/* Rows in their own order already end with the present. A catalogue of release 0.4.0 has no latest rows, so its run resumes as it began. */
 static bool has_trends(const struct session *s)
 {
-    return s->catalogue && s->spec.settings->retrieve->bias &&
+    const struct settings *settings = s->spec.settings;
+    return s->catalogue && settings->retrieve->bias && settings->data.shuffle &&
            catalogue_latest(s->catalogue)->n;
 }
 

@@ -5,8 +5,8 @@
 
 #include "worker/session/session.h"
 
-/* Both are collective, and come after session_renew_items(). A model without the items' biases
- * gets no trends. */
+/* Both are collective, and come after session_renew_items(). There are no trends without the
+ * items' biases, or without data.shuffle. */
 
 /* Takes them from the training rows of a finished log. */
 enum status session_trends_of_log(struct session *s, struct error *err) MUST_USE;

@@ -11,6 +11,9 @@
 enum { ENOUGH_ROWS = 20, ENOUGH_SHARE = 2000 };
 /* From this share on, lists that leave out an item would miss too many events. */
 static const double OFTEN = 0.1;
+/* The same for a step to another behaviour, as from the cart to the purchase. It is higher, because all
+ * the items that never take that step would crowd the lists. */
+static const double OFTEN_NEXT = 0.25;
 
 /* ---- what follows what, for one user and one item ---- */
 
@@ -282,7 +285,8 @@ static bool is_come_back_to(const struct ranked_kinds *kinds, size_t place)
     uint32_t k = kinds->codes[place];
     for (size_t i = place < kinds->n_positive ? place : 0; i < kinds->n_positive; i++) {
         uint32_t j = kinds->codes[i];
-        bool is_often = (double)s->after[j][k] >= OFTEN * (double)s->rows[j];
+        double often = j == k ? OFTEN : OFTEN_NEXT;
+        bool is_often = (double)s->after[j][k] >= often * (double)s->rows[j];
         if (is_often && s->after[j][k] >= ENOUGH_ROWS) return true;
     }
     return false;

@@ -124,15 +124,4 @@ static inline bool guess_is_short_lived(const struct guess_log *log)
 enum status guess_roles(struct guess *g, const struct guess_request *q,
                         struct error *err) MUST_USE;
 
-/* ---- guess_recipe.c ---- */
-
-/* Sizes and rates, by rule. It needs the split. */
-void guess_retrieval_plan(struct guess *g);
-/* Appends the keys of `data` that only retrieval has. */
-void guess_retrieval_data(struct guess *g, struct buffer *b);
-/* Appends the entries of `features` that read the user's history. */
-void guess_retrieval_features(struct guess *g, struct buffer *b);
-/* Appends all that follows `features`. */
-void guess_retrieval_model(struct guess *g, struct buffer *b);
-
 #endif

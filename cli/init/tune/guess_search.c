@@ -287,8 +287,9 @@ static enum status search_recipe(struct guess *g, struct recipe *recipe,
 {
     struct guess trial = *g;
     const struct findings f = findings_of(g, g->shapes);
-    struct search t = {
-        .g = &trial, .best = *recipe, .result = {(double)NAN, (double)NAN}};
+    struct search t = {.g = &trial,
+                       .best = *recipe,
+                       .result = {.auc = (double)NAN, .loss = (double)NAN}};
     t.best.screened = f.weak && f.strong;
     t.best.amounts = AMOUNTS_BY_SHAPE;
     struct error why = {.text = "the first one failed"};

@@ -74,11 +74,15 @@ static void read_line(void *arg, const struct run_log_line *line)
 {
     struct score_reader *s = arg;
     if (strcmp(line->kind, "valid") != 0) return;
-    s->result = (struct trial_result){0, 0};
+    s->result = (struct trial_result){0};
     for (size_t k = 0; k < s->g->n_tasks; k++) {
         const struct guess_task *t = &s->g->tasks[k];
         const json_t *metrics =
             json_object_get(json_object_get(line->json, "tasks"), t->name);
+        if (t->loss == LOSS_SOFTMAX) {
+            s->result.recall = metric(metrics, "recall@20", NAN);
+            continue;
+        }
         double plain = plain_loss(t), n = (double)s->g->n_tasks;
         double loss = metric(metrics, t->loss == LOSS_BCE ? "logloss" : "rmse", plain);
         s->result.auc += metric(metrics, t->loss == LOSS_BCE ? "auc" : "xauc", 0.5) / n;
@@ -150,15 +154,16 @@ enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *
 {
     struct fold_run runs[TRIAL_FOLDS] = {{.pid = 0}};
     enum status st = ST_OK;
-    *out = (struct trial_result){0, 0};
+    *out = (struct trial_result){0};
     for (size_t i = 0; i < n && st == ST_OK; i++)
         st = start(r, &folds[i], i, &runs[i], err);
     for (size_t i = 0; i < n && runs[i].dir; i++) {
-        struct score_reader s = {r->g, {(double)NAN, (double)NAN}};
+        struct score_reader s = {r->g, {(double)NAN, (double)NAN, (double)NAN}};
         if (runs[i].pid && wait_for(runs[i].pid))
             run_log_read(runs[i].dir, RUN_LOG_METRICS, 0, read_line, &s);
         out->auc += s.result.auc / (double)n;
         out->loss += s.result.loss / (double)n;
+        out->recall += s.result.recall / (double)n;
         struct error ignored;
         (void)!file_remove_tree(runs[i].dir, &ignored);
     }

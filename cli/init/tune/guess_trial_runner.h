@@ -20,6 +20,7 @@ struct trial_result {
     double auc; /* XAUC for a regression task */
     double
         loss; /* log loss or RMSE, divided by that of always predicting the mean label */
+    double recall; /* at 20, of a retrieval task, which has neither of the others */
 };
 
 struct trial_runner;

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
-#include "cli/init/retrieval/guess_retrieval.h"
+#include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
 /* A name may have 255 bytes, and those of derived features add a suffix. */
@@ -486,7 +486,7 @@ void guess_features(struct guess *g, struct buffer *b)
     if (g->shapes && !g->sparse) write_indicators(g, b);
     write_vectors(g, b);
     write_time(g, b);
-    if (g->retrieval) guess_retrieval_features(g, b);
+    if (g->retrieval) feed_write_features(g, b);
     write_screened(g, b);
     write_left_out(g, b);
     buffer_puts(b, "\n");

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "cli/init/guess_impl.h"
-#include "cli/init/retrieval/guess_retrieval.h"
+#include "cli/init/retrieval/feed.h"
 #include "cli/init/write/guess_text.h"
 
 /* ---- top and data ---- */
@@ -181,7 +181,7 @@ static void write_data(struct guess *g, struct buffer *b)
         buffer_puts(b, "  one_pass: true\n");
     }
     write_source(g, "train", &g->data.train, b);
-    if (g->split_note)
+    if (g->split_note && !g->data.holdout.text)
         text_comment(b, 2,
                      g->data.eval.files.n ? "Evaluation rows, for the final metrics: %s."
                                           : "data.eval is not set: %s.",
@@ -197,7 +197,7 @@ static void write_data(struct guess *g, struct buffer *b)
         text_entry(b, "  group: ", g->group, "\n");
     }
     suggest_counters(g, b);
-    if (g->retrieval) guess_retrieval_data(g, b);
+    if (g->retrieval) feed_write_data(g, b);
     write_bad_rows(g, b);
     buffer_puts(b, "\n");
 }
@@ -394,7 +394,7 @@ enum status guess_yaml(struct guess *g, char **out, struct error *err)
     else
         guess_features(g, &b);
     if (g->retrieval) {
-        guess_retrieval_model(g, &b);
+        feed_write_model(g, &b);
     } else {
         write_tables(g, &b);
         write_tasks(g, &b);

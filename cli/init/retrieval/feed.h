@@ -1,0 +1,56 @@
+/* The draft of a feed: its plan (feed_plan.c) and its text (feed_data.c, feed_model.c). Private to
+ * cli/init.
+ *
+ * A user is described by counters alone. So a request needs only the user's id, a new user needs no
+ * training, and no id with a few rows is memorised. There are two models:
+ *
+ *   lasting items       Means of the history share the items' embeddings, and the score is a cosine.
+ *                       That learns most from the few rows that each item has.
+ *   short-lived items   Each list has a table of its own, and the score is a plain dot product. An item
+ *                       then has many rows at once, and must be learnt within minutes. */
+#ifndef MTPS_CLI_INIT_RETRIEVAL_FEED_H
+#define MTPS_CLI_INIT_RETRIEVAL_FEED_H
+
+#include "cli/init/retrieval/guess_retrieval.h"
+
+/* The lengths of the three means in a user's vector. */
+struct feed_weights {
+    double newest, recent, all; /* of the last item, the last three, and the history */
+};
+
+struct feed_plan {
+    bool is_short_lived;
+    bool
+        is_in_order; /* training reads the rows in the order of the files, which is that of time */
+    bool has_pause; /* the time since the user's last event is a feature */
+    /* The behaviours that are tasks of their own, with the goal first. */
+    const struct guess_behaviour *tasks[GUESS_BEHAVIOURS];
+    size_t n_tasks;
+    struct feed_weights weights;
+    const char *weights_why; /* a sentence */
+    bool is_trial;           /* the draft is that of a short trial run */
+};
+
+/* Makes g->feed by rule. It needs the split. */
+enum status feed_plan(struct guess *g, struct error *err) MUST_USE;
+/* Chooses the weights by short trainings on the newest training rows, if the log suits that. Gives
+ * ST_STOPPED after Ctrl-C. */
+enum status feed_try_weights(struct guess *g, struct error *err) MUST_USE;
+
+/* Appends the keys of `data` that only a feed has. */
+void feed_write_data(struct guess *g, struct buffer *b);
+/* Appends the entries of `features` that describe the user. */
+void feed_write_features(struct guess *g, struct buffer *b);
+/* The names of those features, without the ones that only the goal reads. */
+struct list_cfg feed_context(struct guess *g);
+/* Appends all that follows `features`. */
+void feed_write_model(struct guess *g, struct buffer *b);
+
+/* The name for a counter, feature or block of the draft, which no column or task has. */
+const char *feed_name(struct guess *g, const char *name);
+/* The list of the items for which the user has shown the goal. */
+const char *feed_goal_list(struct guess *g);
+/* A duration for the configuration, rounded to whole minutes or hours. */
+const char *feed_duration(struct guess *g, double seconds);
+
+#endif

@@ -1,0 +1,199 @@
+/* Writes the counters of a feed's draft, and the features that read them. */
+#include "cli/init/guess_impl.h"
+#include "cli/init/retrieval/feed.h"
+#include "cli/init/write/guess_text.h"
+
+/* An item's demand fades several times within its life. */
+static const double HALF_LIVES_IN_A_LIFE = 6;
+
+/* ---- context ---- */
+
+/* Each context column is a feature for short-lived items, which have enough rows to learn from it. */
+static size_t n_context_columns(const struct guess *g)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    return g->feed->is_short_lived ? r->user_context.n + r->event_context.n : 0;
+}
+
+static const struct guess_column *context_column(const struct guess *g, size_t i)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    return i < r->user_context.n ? r->user_context.v[i]
+                                 : r->event_context.v[i - r->user_context.n];
+}
+
+static const char *context_name(struct guess *g, size_t i)
+{
+    return feed_name(
+        g, guess_print(g, "last_%s", guess_feature_name(g, context_column(g, i))));
+}
+
+struct list_cfg feed_context(struct guess *g)
+{
+    struct list_cfg names = {
+        .v = arena_take(g->arena, n_context_columns(g) + 1, sizeof *names.v)};
+    if (!names.v) return names;
+    if (g->feed->has_pause) names.v[names.n++] = feed_name(g, "pause");
+    for (size_t i = 0; i < n_context_columns(g); i++)
+        names.v[names.n++] = context_name(g, i);
+    return names;
+}
+
+/* ---- data ---- */
+
+/* Begins a counter of the user, which the caller ends. */
+static void begin_counter(struct guess *g, const char *name, struct buffer *b)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    text_entry(b, "    - {name: ", name, "");
+    text_entry(b, ", of: ", guess_quoted(g, r->user.column->name), "");
+    if (r->file_order) text_entry(b, ", time: ", r->order, "");
+}
+
+struct user_list {
+    const char *name;
+    const char *size;                 /* keys such as "last: 50" */
+    const char *where;                /* NULL: all rows count */
+    const struct guess_column *value; /* NULL: the item */
+};
+
+static void write_list(struct guess *g, struct user_list list, struct buffer *b)
+{
+    const struct guess_column *value =
+        list.value ? list.value : g->retrieval->item.column;
+    begin_counter(g, list.name, b);
+    text_entry(b, ", value: ", guess_quoted(g, value->name), "");
+    buffer_printf(b, ", %s", list.size);
+    if (list.where) text_entry(b, ", where: ", list.where, "");
+    buffer_puts(b, "}\n");
+}
+
+static void write_histories(struct guess *g, struct buffer *b)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    const char *size = r->order ? "last: 50" : "last: 1000, others: 32";
+    text_comment(
+        b, 4,
+        r->order
+            ? "The user's latest items before each row."
+            : "The user's items. The log has no times, so a training row gets some of the others at random.");
+    write_list(g, (struct user_list){feed_name(g, "history"), size, r->positive, NULL},
+               b);
+    if (g->feed->n_tasks)
+        write_list(g, (struct user_list){feed_goal_list(g), size, r->goal->test, NULL},
+                   b);
+    if (!r->seen) return;
+    text_comment(b, 4, "The items that a user's lists leave out.");
+    size = r->order ? "last: 1000" : "last: 1000, others: 1";
+    write_list(g, (struct user_list){feed_name(g, "seen"), size, r->seen, NULL}, b);
+}
+
+static void write_short_lived_counters(struct guess *g, struct buffer *b)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    text_comment(b, 4,
+                 "The items of the current visit, and the context of the last event.");
+    write_list(g,
+               (struct user_list){feed_name(g, "visit"), "last: 20, gap: 30 min",
+                                  r->positive, NULL},
+               b);
+    for (size_t i = 0; i < n_context_columns(g); i++)
+        write_list(
+            g,
+            (struct user_list){context_name(g, i), "last: 1", NULL, context_column(g, i)},
+            b);
+    text_comment(b, 4, "How much an item is in demand right now.");
+    text_entry(b, "    - {name: ", feed_name(g, "demand"), "");
+    text_entry(b, ", of: ", guess_quoted(g, r->item.column->name), "");
+    if (r->positive) text_entry(b, ", where: ", r->positive, "");
+    buffer_printf(b, ", half_life: %s}\n",
+                  feed_duration(g, r->log.lifetime / HALF_LIVES_IN_A_LIFE));
+}
+
+static void write_time(struct guess *g, struct buffer *b)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    text_comment(
+        b, 2,
+        r->file_order
+            ? "The files are sorted by this time. A user's events have their own."
+            : "This orders a user's rows, so that a row sees only earlier items.");
+    text_entry(b, "  time: ", r->file_order ? r->file_order : r->order, "\n");
+    if (!g->data.eval.files.n) return;
+    text_comment(b, 2, "The histories of evaluation rows begin in the training files.");
+    buffer_puts(b, "  eval_counters: continued\n");
+}
+
+void feed_write_data(struct guess *g, struct buffer *b)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    if (g->data.holdout.text) {
+        text_comment(
+            b, 2,
+            "The printed figures come from a first training that leaves out %s. The model itself then learns all rows.",
+            g->split_note);
+        text_entry(b, "  holdout: ", g->data.holdout.text, "\n");
+    }
+    text_comment(b, 2, "This column is the user, because %s.", r->user.why);
+    text_entry(b, "  user: ", r->user.column->name, "\n");
+    if (r->order) write_time(g, b);
+    if (g->feed->is_in_order) {
+        text_comment(b, 2, "Items are short-lived, so the newest rows are learnt last.");
+        buffer_puts(b, "  shuffle: false\n");
+    } else {
+        buffer_puts(b, "  shuffle_window: 4M\n");
+    }
+    buffer_puts(b, "  counters:\n");
+    write_histories(g, b);
+    if (g->feed->has_pause) {
+        text_comment(b, 4, "The seconds since the user's last event.");
+        begin_counter(g, feed_name(g, "idle"), b);
+        buffer_puts(b, ", gives: seconds}\n");
+    }
+    if (g->feed->is_short_lived) write_short_lived_counters(g, b);
+}
+
+/* ---- features ---- */
+
+struct list_mean {
+    const char *name;
+    const char *table; /* NULL: it has its own */
+    size_t
+        n_last; /* 0: it reads the whole list of its name; else so many of the history */
+};
+
+static void write_mean(struct guess *g, struct list_mean mean, struct buffer *b)
+{
+    text_entry(b, "  - {name: ", mean.name, "");
+    if (mean.n_last) {
+        text_entry(b, ", column: ", feed_name(g, "history"), "");
+        buffer_printf(b, ", keep: last, max_len: %zu", mean.n_last);
+    }
+    if (mean.table) text_entry(b, ", table: ", mean.table, "");
+    buffer_puts(b, ", pool: mean}\n");
+}
+
+void feed_write_features(struct guess *g, struct buffer *b)
+{
+    const struct feed_plan *f = g->feed;
+    const char *items = guess_feature_name(g, g->retrieval->item.column);
+    const char *table = f->is_short_lived ? NULL : items;
+    text_comment(b, 2, "The means of the user's lists.");
+    write_mean(g, (struct list_mean){feed_name(g, "history"), table, 0}, b);
+    if (g->retrieval->order)
+        write_mean(g, (struct list_mean){feed_name(g, "last_1"), table, 1}, b);
+    if (f->is_short_lived)
+        write_mean(g, (struct list_mean){feed_name(g, "visit"), items, 0}, b);
+    else if (g->retrieval->order)
+        write_mean(g, (struct list_mean){feed_name(g, "last_3"), table, 3}, b);
+    if (f->n_tasks) write_mean(g, (struct list_mean){feed_goal_list(g), table, 0}, b);
+    for (size_t i = 0; i < n_context_columns(g); i++)
+        write_mean(g, (struct list_mean){context_name(g, i), NULL, 0}, b);
+    if (!f->has_pause) return;
+    text_comment(
+        b, 2,
+        "The pause tells a user who is in the middle of a visit from one who comes back.");
+    text_entry(b, "  - {name: ", feed_name(g, "pause"), "");
+    text_entry(b, ", expr: ",
+               guess_print(g, "floor(log2(%s + 1) / 3)", feed_name(g, "idle")), "}\n");
+}

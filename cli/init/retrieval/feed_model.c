@@ -1,0 +1,245 @@
+/* Writes the tables, tasks and training of a feed's draft. */
+#include "cli/init/guess_impl.h"
+#include "cli/init/retrieval/feed.h"
+#include "cli/init/write/guess_text.h"
+
+/* An item leaves a followed job after so many lifetimes without a row. */
+static const double LIVES_UNTIL_EVICTED = 4;
+/* Each behaviour's weight is this times its share of the rows, so that all rows weigh the same in
+ * the shared embeddings. */
+static const double BEHAVIOURS_WEIGHT = 0.5;
+
+static const char *item_feature(struct guess *g)
+{
+    return guess_feature_name(g, g->retrieval->item.column);
+}
+
+/* ---- tables ---- */
+
+static void write_lasting_tables(struct guess *g, struct buffer *b)
+{
+    buffer_printf(
+        b,
+        "  default: {dim: %zu, init: {normal: 0.1}, l2: 1e-6,\n"
+        "    optimizer: {rowwise_adagrad: {lr: 0.6, initial_accumulator: 0}}}\n",
+        g->plan.dim);
+    text_entry(b, "  ", guess_print(g, "%s_bias", item_feature(g)),
+               ": {l2: 0, optimizer: {rowwise_adagrad: {lr: 0.3}}}\n");
+    for (size_t k = 0; k < g->feed->n_tasks; k++)
+        text_entry(b, "  ",
+                   guess_print(g, "%s_bias_%s", item_feature(g), g->feed->tasks[k]->name),
+                   ": {l2: 0, optimizer: {rowwise_adagrad: {lr: 0.1}}}\n");
+    if (g->feed->has_pause)
+        text_entry(b, "  ", feed_name(g, "pause"),
+                   ": {init: zero, l2: 0, optimizer: {rowwise_adagrad: {lr: 0.02}}}\n");
+}
+
+static void write_short_lived_tables(struct guess *g, struct buffer *b)
+{
+    const char *period =
+        feed_duration(g, LIVES_UNTIL_EVICTED * g->retrieval->log.lifetime);
+    buffer_printf(b,
+                  "  default: {dim: %zu, init: {normal: 0.05}, l2: 0,\n"
+                  "    optimizer: {adagrad: {lr: 0.1, initial_accumulator: 1e-4}}}\n",
+                  g->plan.dim);
+    text_comment(
+        b, 2,
+        "These rates do not fall, so the items keep changing. With --follow, dead items leave.");
+    text_entry(b, "  ", item_feature(g), ": {optimizer: {adam: {lr: 0.01}}");
+    buffer_printf(b, ", evict: {unseen: %s}}\n", period);
+    text_entry(b, "  ", guess_print(g, "%s_bias", item_feature(g)),
+               ": {optimizer: {sgd: {lr: 3}}}\n");
+}
+
+/* ---- the user's side ---- */
+
+static void write_scaled(struct guess *g, const char *name, double length, const char *of,
+                         struct buffer *b)
+{
+    text_entry(b, "    - {name: ", feed_name(g, name), "");
+    buffer_printf(b, ", scale: {normalize: true, factor: %g}", length);
+    text_entry(b, ", of: ", of, "}\n");
+}
+
+static void write_blocks(struct guess *g, struct buffer *b)
+{
+    const struct feed_plan *f = g->feed;
+    buffer_puts(b, "model:\n");
+    text_comment(b, 2, "How much each mean weighs in the user's vector. %s",
+                 f->weights_why);
+    buffer_puts(b, "  blocks:\n");
+    if (g->retrieval->order) {
+        write_scaled(g, "newest", f->weights.newest, feed_name(g, "last_1"), b);
+        write_scaled(g, "recent", f->weights.recent, feed_name(g, "last_3"), b);
+    }
+    write_scaled(g, "taste", f->weights.all, feed_name(g, "history"), b);
+    if (f->n_tasks) write_scaled(g, "goal_taste", 0.3, feed_goal_list(g), b);
+    buffer_puts(b, "\n");
+}
+
+/* The goal's task also reads the user's items of that behaviour. */
+static void write_user_side(struct guess *g, const char *before, bool of_goal,
+                            const char *after, struct buffer *b)
+{
+    enum { MOST_MEANS = 4 };
+    const bool is_short_lived = g->feed->is_short_lived;
+    const struct list_cfg context = feed_context(g);
+    struct list_cfg of = {.v =
+                              arena_take(g->arena, MOST_MEANS + context.n, sizeof *of.v)};
+    if (!of.v) return;
+    if (g->retrieval->order) {
+        of.v[of.n++] = feed_name(g, is_short_lived ? "last_1" : "newest");
+        of.v[of.n++] = feed_name(g, is_short_lived ? "visit" : "recent");
+    }
+    of.v[of.n++] = feed_name(g, is_short_lived ? "history" : "taste");
+    if (of_goal)
+        of.v[of.n++] = is_short_lived ? feed_goal_list(g) : feed_name(g, "goal_taste");
+    for (size_t i = 0; i < context.n; i++) of.v[of.n++] = context.v[i];
+    text_list(b, before, &of, 8, after);
+}
+
+/* ---- tasks ---- */
+
+static void write_item_side(struct guess *g, struct buffer *b)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    struct list_cfg names = {.v = arena_take(g->arena, g->n_columns, sizeof *names.v)};
+    for (const struct guess_column *c = g->columns;
+         names.v && c < g->columns + g->n_columns; c++)
+        if (guess_is_embedded(g, c)) names.v[names.n++] = guess_feature_name(g, c);
+    if (names.n < 2) return;
+    if (r->item_features.n) {
+        text_comment(
+            b, 6,
+            "All items of the side table can be found, also before their first row.");
+        buffer_puts(b, "      catalogue: table\n");
+    }
+    text_comment(b, 6, "An item's vector is the sum of these embeddings.");
+    text_list(b, "      item_side: {of: ", &names, 12, "}\n");
+}
+
+static void write_seen(struct guess *g, struct buffer *b)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    if (r->repeats) {
+        text_comment(
+            b, 6,
+            "Users come back to items in %.0f %% of the rows, so lists may repeat them.",
+            100 * r->log.repeat_share);
+        buffer_puts(b, "      seen: none\n");
+    } else if (r->seen) {
+        text_comment(
+            b, 6, "After the other kinds of events, users often come back to the item.");
+        text_entry(b, "      seen: ", feed_name(g, "seen"), "\n");
+    } else {
+        text_comment(
+            b, 6,
+            "Lists leave out the items of all earlier rows of the user. To offer some again, such as those in the cart, see `seen` in docs/retrieval.md.");
+    }
+}
+
+static void write_search(struct guess *g, struct buffer *b)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    text_comment(
+        b, 2,
+        "This task finds the candidates in the whole catalogue (docs/retrieval.md).");
+    text_entry(b, "  ", g->tasks[0].name, ":\n");
+    if (r->positive) text_entry(b, "    label: ", r->positive, "\n");
+    buffer_puts(b, "    retrieve:\n");
+    text_comment(b, 6, "This column is the item, because %s.", r->item.why);
+    text_entry(b, "      item: ", item_feature(g), "\n");
+    write_item_side(g, b);
+    write_user_side(g, "      user_side: {of: ", false, "}\n", b);
+    write_seen(g, b);
+    if (g->feed->is_short_lived)
+        buffer_puts(
+            b, "      negatives: 256\n      normalize: false\n      temperature: 1\n");
+    else
+        buffer_printf(b, "      negatives: %d\n      temperature: 0.13\n",
+                      g->feed->is_trial ? 128 : 512);
+}
+
+static void write_behaviours(struct guess *g, struct buffer *b)
+{
+    const struct feed_plan *f = g->feed;
+    double rows = 0;
+    for (size_t k = 0; k < f->n_tasks; k++) rows += f->tasks[k]->rows;
+    if (f->n_tasks)
+        text_comment(
+            b, 2,
+            "Each of these tasks learns whether its behaviour happens. The first is the goal, because %s.",
+            g->retrieval->goal_why);
+    for (size_t k = 0; k < f->n_tasks; k++) {
+        text_entry(b, "  ", f->tasks[k]->name, ":\n");
+        text_entry(b, "    label: ", f->tasks[k]->test, "\n");
+        buffer_printf(b, "    weight: %.2g\n",
+                      BEHAVIOURS_WEIGHT * f->tasks[k]->rows / rows);
+        if (k == 0)
+            write_user_side(g, "    retrieve: {user_side: {of: ", true, "}}\n", b);
+        else
+            buffer_puts(b, "    retrieve: {}\n");
+    }
+}
+
+/* ---- the rest ---- */
+
+/* The scores of retrieval tasks are logarithms, so their sum is a product of probabilities. */
+static void write_ranking(struct guess *g, struct buffer *b)
+{
+    const struct feed_plan *f = g->feed;
+    if (!f->n_tasks && !f->is_short_lived) return;
+    const char *score = g->tasks[0].name, *params = NULL;
+    for (size_t k = 0; k < f->n_tasks; k++) {
+        const char *weight = feed_name(g, guess_print(g, "w_%s", f->tasks[k]->name));
+        score = guess_print(g, "%s + %s * %s", score, weight, f->tasks[k]->name);
+        params = guess_append(g, params, ", ", guess_print(g, "%s: %d", weight, k == 0));
+    }
+    if (f->is_short_lived) {
+        const char *weight = feed_name(g, "w_demand");
+        score = guess_print(g, "%s + %s * log(%s + 0.1)", score, weight,
+                            feed_name(g, "demand"));
+        params = guess_append(g, params, ", ",
+                              guess_print(g, "%s: %g", weight, f->n_tasks ? 0.6 : 0.3));
+    }
+    text_comment(
+        b, 0,
+        "The order of a list. An export or a single request can change the weights.");
+    text_entry(b, "ranking:\n  scores: {", feed_name(g, "feed"), "");
+    text_entry(b, ": ", score, "}\n");
+    buffer_printf(b, "  params: {%s}\n\n", params);
+}
+
+static void write_train(const struct guess *g, struct buffer *b)
+{
+    const struct guess_plan *p = &g->plan;
+    buffer_puts(b, "train:\n");
+    text_comment(b, 2,
+                 g->feed->is_short_lived
+                     ? "Small batches learn a new item sooner."
+                     : "The batch and the epochs follow from the number of rows.");
+    buffer_printf(b, "  batch_size: %zu\n  epochs: %s\n  schedule: {decay: %s}\n\n",
+                  p->batch_size, p->epochs, g->feed->is_in_order ? "none" : "cosine");
+    text_comment(
+        b, 0,
+        "served.recall@20 should end above lately.recall@20, which is that of the items that are popular lately.");
+    buffer_puts(b, "metrics: {top_k: [20]}\n\n");
+    text_comment(
+        b, 0,
+        "Bundles hold the users' histories, so a request needs only the user's id. They are personal data (docs/erasing.md).");
+    buffer_puts(b, "publish: {with_counters: always}\n");
+}
+
+void feed_write_model(struct guess *g, struct buffer *b)
+{
+    buffer_puts(b, "tables:\n");
+    (g->feed->is_short_lived ? write_short_lived_tables : write_lasting_tables)(g, b);
+    buffer_puts(b, "\n");
+    if (!g->feed->is_short_lived) write_blocks(g, b);
+    buffer_puts(b, "tasks:\n");
+    write_search(g, b);
+    write_behaviours(g, b);
+    buffer_puts(b, "\n");
+    write_ranking(g, b);
+    write_train(g, b);
+}
