@@ -20,8 +20,6 @@ struct feed_weights {
 
 struct feed_plan {
     bool is_short_lived;
-    bool
-        is_in_order; /* training reads the rows in the order of the files, which is that of time */
     bool has_pause; /* the time since the user's last event is a feature */
     /* The behaviours that are tasks of their own, with the goal first. */
     const struct guess_behaviour *tasks[GUESS_BEHAVIOURS];

@@ -137,12 +137,7 @@ void feed_write_data(struct guess *g, struct buffer *b)
     text_comment(b, 2, "This column is the user, because %s.", r->user.why);
     text_entry(b, "  user: ", r->user.column->name, "\n");
     if (r->order) write_time(g, b);
-    if (g->feed->is_in_order) {
-        text_comment(b, 2, "Items are short-lived, so the newest rows are learnt last.");
-        buffer_puts(b, "  shuffle: false\n");
-    } else {
-        buffer_puts(b, "  shuffle_window: 4M\n");
-    }
+    buffer_puts(b, "  shuffle_window: 4M\n");
     buffer_puts(b, "  counters:\n");
     write_histories(g, b);
     if (g->feed->has_pause) {

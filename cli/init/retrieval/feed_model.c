@@ -218,8 +218,8 @@ static void write_train(const struct guess *g, struct buffer *b)
                  g->feed->is_short_lived
                      ? "Small batches learn a new item sooner."
                      : "The batch and the epochs follow from the number of rows.");
-    buffer_printf(b, "  batch_size: %zu\n  epochs: %s\n  schedule: {decay: %s}\n\n",
-                  p->batch_size, p->epochs, g->feed->is_in_order ? "none" : "cosine");
+    buffer_printf(b, "  batch_size: %zu\n  epochs: %s\n  schedule: {decay: cosine}\n\n",
+                  p->batch_size, p->epochs);
     text_comment(
         b, 0,
         "served.recall@20 should end above lately.recall@20, which is that of the items that are popular lately.");

@@ -18,8 +18,6 @@ enum {
 static const struct feed_weights WEIGHTS[] = {
     {0.2, 0.3, 0.6}, {0.5, 0.35, 0.3}, {0.05, 0.15, 0.9}};
 enum { N_WEIGHTS = sizeof WEIGHTS / sizeof *WEIGHTS };
-/* A trial is noisy, so other weights must beat the usual ones by this factor. */
-static const double CLEAR_LEAD = 1.03;
 
 /* ---- names ---- */
 
@@ -70,17 +68,13 @@ static size_t batch_for(double rows)
     return batch;
 }
 
-/* Without an order, each epoch draws other items into a row's history, so more epochs pay. */
+/* Without an order, each epoch draws other items into a row's history, so more epochs pay. Short-lived
+ * items have many rows each, and are soon learnt. */
 static double epochs_for(const struct guess_retrieval *r)
 {
     const double most_rows = 3e7;
-    return fmax(1, fmin(r->order ? 5 : 10, floor(most_rows / r->log.rows)));
-}
-
-static bool is_sorted_by_time(const struct guess_retrieval *r)
-{
-    const struct guess_profile *p = r->time.column->profile;
-    return r->file_order || (p->numbers > 0 && p->falls <= p->numbers / 100);
+    double epochs = guess_is_short_lived(&r->log) ? 3 : r->order ? 5 : 10;
+    return fmax(1, fmin(epochs, floor(most_rows / r->log.rows)));
 }
 
 /* Held-out rows of the training files are learnt in the end. Those of --eval are not. */
@@ -98,16 +92,15 @@ enum status feed_plan(struct guess *g, struct error *err)
     struct feed_plan *f = g->feed = arena_take(g->arena, 1, sizeof *f);
     if (!f) return guess_no_memory(err);
     f->is_short_lived = guess_is_short_lived(&r->log);
-    f->is_in_order = f->is_short_lived && is_sorted_by_time(r);
     f->has_pause = r->is_real_time && !r->user_is_session;
     f->weights = WEIGHTS[0];
     f->weights_why = "These factors suit most logs.";
     choose_tasks(r, f);
-    g->plan = (struct guess_plan){
-        .type = "blocks",
-        .dim = f->is_short_lived ? 64 : 128,
-        .batch_size = f->is_short_lived ? 128 : batch_for(r->log.rows),
-        .epochs = guess_number(g, f->is_short_lived ? 1 : epochs_for(r))};
+    g->plan = (struct guess_plan){.type = "blocks",
+                                  .dim = f->is_short_lived ? 64 : 128,
+                                  .batch_size =
+                                      f->is_short_lived ? 128 : batch_for(r->log.rows),
+                                  .epochs = guess_number(g, epochs_for(r))};
     for (size_t i = 0; i < r->item_columns.n; i++) r->item_columns.v[i]->kind = GUESS_ID;
     /* The recall levels off rather than falls, so more training rows gain more than early stopping.
      * Validation rows stay only as the sole source of metrics. */
@@ -165,9 +158,9 @@ static void shrink(struct guess *trial, struct trial_fold *fold)
     trial->feed->n_tasks = 0;
 }
 
-/* Fills scores[N_WEIGHTS]. They stay NaN if the trials cannot run. */
-static enum status run_trials(const struct guess *g, double *scores, struct error *why,
-                              struct error *err)
+/* Fills results[N_WEIGHTS]. The first stays as it is if the trials cannot run. */
+static enum status run_trials(const struct guess *g, struct trial_result *results,
+                              struct error *why, struct error *err)
 {
     struct guess trial = *g;
     struct feed_plan plan = *g->feed;
@@ -178,14 +171,26 @@ static enum status run_trials(const struct guess *g, double *scores, struct erro
     if (trial_runner_open(&trial, &runner, why) != ST_OK) return ST_OK;
     enum status st = ST_OK;
     for (size_t i = 0; st == ST_OK && i < N_WEIGHTS; i++) {
-        struct trial_result result;
         plan.weights = WEIGHTS[i];
-        st = trial_runner_train(runner, &fold, 1, &result, err);
-        scores[i] = result.recall;
-        if (isnan(scores[0])) break;
+        st = trial_runner_train(runner, &fold, 1, &results[i], err);
+        if (isnan(results[0].recall)) break;
     }
     trial_runner_close(runner);
     return st;
+}
+
+/* Trials are noisy, so other weights must beat the usual ones by a standard error. */
+static size_t best_of(const struct trial_result *results)
+{
+    const double usual = results[0].recall;
+    double least = usual + sqrt(usual * (1 - usual) / fmax(1, results[0].users));
+    size_t best = 0;
+    for (size_t i = 1; i < N_WEIGHTS; i++) {
+        if (!(results[i].recall > least)) continue;
+        least = results[i].recall;
+        best = i;
+    }
+    return best;
 }
 
 enum status feed_try_weights(struct guess *g, struct error *err)
@@ -194,21 +199,18 @@ enum status feed_try_weights(struct guess *g, struct error *err)
     bool has_weights = r->order && !g->feed->is_short_lived;
     if (!has_weights || r->log.rows < FEWEST_TRIAL_ROWS || !guess_is_small(g))
         return ST_OK;
-    double scores[N_WEIGHTS] = {NAN, NAN, NAN};
+    struct trial_result results[N_WEIGHTS] = {{.recall = NAN}};
     struct error why = {.text = "the first one failed"};
-    TRY(run_trials(g, scores, &why, err));
-    if (isnan(scores[0])) {
+    TRY(run_trials(g, results, &why, err));
+    if (isnan(results[0].recall)) {
         log_line(LOG_WARN, "init",
                  "skipping the trial runs, so rules choose the settings: %s", why.text);
         return ST_OK;
     }
-    size_t best = 0;
-    for (size_t i = 1; i < N_WEIGHTS; i++)
-        if (scores[i] > CLEAR_LEAD * scores[0] && scores[i] > scores[best]) best = i;
-    g->feed->weights = WEIGHTS[best];
+    g->feed->weights = WEIGHTS[best_of(results)];
     g->feed->weights_why = guess_print(
         g,
-        "Short trial runs chose these factors. Their recall was %.4f with the usual ones, %.4f with more weight on the newest item, and %.4f with less.",
-        scores[0], scores[1], scores[2]);
+        "Short trial runs chose these factors. Their recall was %.4f with the usual ones, %.4f with more weight on the newest item, and %.4f with less. A lead within the noise does not count.",
+        results[0].recall, results[1].recall, results[2].recall);
     return guess_status(g, ST_OK, err);
 }

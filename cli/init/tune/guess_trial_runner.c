@@ -81,6 +81,7 @@ static void read_line(void *arg, const struct run_log_line *line)
             json_object_get(json_object_get(line->json, "tasks"), t->name);
         if (t->loss == LOSS_SOFTMAX) {
             s->result.recall = metric(metrics, "recall@20", NAN);
+            s->result.users = metric(metrics, "users", 0);
             continue;
         }
         double plain = plain_loss(t), n = (double)s->g->n_tasks;
@@ -158,11 +159,12 @@ enum status trial_runner_train(struct trial_runner *r, const struct trial_fold *
     for (size_t i = 0; i < n && st == ST_OK; i++)
         st = start(r, &folds[i], i, &runs[i], err);
     for (size_t i = 0; i < n && runs[i].dir; i++) {
-        struct score_reader s = {r->g, {(double)NAN, (double)NAN, (double)NAN}};
+        struct score_reader s = {r->g, {(double)NAN, (double)NAN, (double)NAN, 0}};
         if (runs[i].pid && wait_for(runs[i].pid))
             run_log_read(runs[i].dir, RUN_LOG_METRICS, 0, read_line, &s);
         out->auc += s.result.auc / (double)n;
         out->loss += s.result.loss / (double)n;
+        out->users += s.result.users;
         out->recall += s.result.recall / (double)n;
         struct error ignored;
         (void)!file_remove_tree(runs[i].dir, &ignored);

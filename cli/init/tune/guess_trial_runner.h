@@ -20,7 +20,8 @@ struct trial_result {
     double auc; /* XAUC for a regression task */
     double
         loss; /* log loss or RMSE, divided by that of always predicting the mean label */
-    double recall; /* at 20, of a retrieval task, which has neither of the others */
+    /* A retrieval task has these instead: its recall at 20, and the users behind it. */
+    double recall, users;
 };
 
 struct trial_runner;
