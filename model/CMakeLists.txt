@@ -12,7 +12,7 @@ mtps_library(model
     infer/infer_sides.c infer/infer_split_nodes.c
     layer1/layer1.c layer1/layer1_kernels_avx2.c layer1/layer1_kernels_avx512.c
     layer1/layer1_kernels_neon.c layer1/layer1_kernels_plain.c layer1/layer1_forms.c layer1/layer1_project.c
-    layers/attention.c layers/attention_network.c layers/attention_train.c layers/dropout.c layers/gather.c layers/layers.c
+    layers/attention_network.c layers/dropout.c layers/gather.c layers/layers.c
     layers/matrix.c layers/mix.c layers/norm.c layers/row_grads.c layers/sums.c layers/weights.c
     metrics/health.c metrics/metric.c metrics/metric_pairs.c metrics/metric_parts.c metrics/metric_rank.c
     metrics/metric_top.c metrics/progressive.c metrics/watch.c

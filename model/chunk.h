@@ -6,6 +6,12 @@
 #include "model/layers/mix.h"
 #include "model/layers/weights.h"
 
+/* The gradients of the items that a list has in a whole lane. */
+struct item_grads {
+    float *v; /* [max_items, dim] */
+    size_t max_items;
+};
+
 /* Each buffer is [n, buffer.width]. Those of NET_Y are set by the caller; grad is all NULL
  * when there is no backward pass. */
 struct level_chunk {
@@ -22,8 +28,14 @@ struct level_chunk {
     struct mix_rows *rows; /* scratch: [most experts of a mix] */
     struct mix_use *uses;  /* scratch: [most uses of an expert] */
     float *scratch;        /* [net.scratch] for ops */
-    const struct weights *weights; /* the caller's packed weights; NULL: none */
-    struct surgery *surgery;       /* the caller's, for pcgrad and mgda; NULL: none */
+    /* Attention reads a list where it lies, so a list may have any length. The chunk's rows begin
+     * at example `first` of the batch. */
+    const struct batch *batch;
+    const struct model_rows *embeddings;
+    size_t first;
+    const struct item_grads *item_grads; /* [net.n_attentions]; NULL in scoring */
+    const struct weights *weights;       /* the caller's packed weights; NULL: none */
+    struct surgery *surgery; /* the caller's, for pcgrad and mgda; NULL: none */
 };
 
 /* Allocates every buffer but NET_Y for `rows` rows, zeroed so that padding stays 0. With 0

@@ -333,6 +333,16 @@ void level_forward(const struct net *net, const struct net_level *level,
     }
 }
 
+void level_forward_early(const struct net *net, const float *params, enum product kind, struct level_chunk *c)
+{
+    for (size_t i = 0; i < net_early_levels(net); i++) level_forward(net, &net->levels[i], params, kind, c);
+}
+
+void level_forward_later(const struct net *net, const float *params, enum product kind, struct level_chunk *c)
+{
+    for (size_t i = net_early_levels(net); i < net->n_levels; i++) level_forward(net, &net->levels[i], params, kind, c);
+}
+
 void level_backward(const struct net *net, const struct net_level *level,
                     const float *params, struct level_chunk *c)
 {

@@ -12,6 +12,10 @@
 void level_forward(const struct net *net, const struct net_level *level,
                    const float *params, enum product kind, struct level_chunk *c);
 
+/* The same for the early levels (net.h), which come before layer 1, and for all later ones. */
+void level_forward_early(const struct net *net, const float *params, enum product kind, struct level_chunk *c);
+void level_forward_later(const struct net *net, const float *params, enum product kind, struct level_chunk *c);
+
 /* From the gradients of the level's outputs to those of its inputs. Levels go backwards;
  * the block that reads x is left at its output's gradient, for layer 1. */
 void level_backward(const struct net *net, const struct net_level *level,

@@ -1,5 +1,4 @@
 /* A model's creation from its specification, and small questions about it. */
-#include "model/layers/attention.h"
 #include "model/blocks/graph.h"
 #include "model/ensemble.h"
 #include "model/layers/weights.h"
@@ -49,29 +48,10 @@ static enum status check_input(const struct model_spec *s, const struct model_in
     return ST_OK;
 }
 
-/* Who says POOL_ATTENTION says how: all of them, in order. */
-static enum status check_attention(const struct model_spec *s, struct error *err)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < s->n_inputs; i++) {
-        const struct model_input *in = &s->inputs[i];
-        if (in->kind != INPUT_ID || in->pool != POOL_ATTENTION || in->direct) continue;
-        const struct model_attention *a = n < s->n_attention ? &s->attention[n++] : NULL;
-        if (a == NULL || a->input != i || a->target >= s->n_inputs ||
-            s->inputs[a->target].kind != INPUT_ID ||
-            s->inputs[a->target].width != in->width)
-            return error_set(err, ST_USAGE,
-                             "feature %s: attention pooling needs a target that is an id feature of the same dim",
-                             in->name);
-    }
-    return ST_OK;
-}
-
 static enum status check_inputs(const struct model_spec *s, struct error *err)
 {
     if (s->n_inputs == 0)
         return error_set(err, ST_USAGE, "features: the model needs at least one feature");
-    TRY(check_attention(s, err));
     for (size_t i = 0; i < s->n_bias_inputs; i++) {
         assert(s->bias_inputs[i].kind != INPUT_ID);
         TRY(check_input(s, &s->bias_inputs[i], err));
@@ -115,25 +95,18 @@ static void copy_tasks(struct model *m, const struct model_spec *s)
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) copy_sizes(m->arena, sizes[i]);
 }
 
-/* A view of a batch must hold every column that an input reads (attention.h). */
-static void note_place(struct model *m, const struct model_input *in)
-{
-    if (in->kind == INPUT_ID && in->place >= m->n_ids) m->n_ids = in->place + 1;
-    if (in->kind == INPUT_ONE_HOT && in->place >= m->n_one_hot) m->n_one_hot = in->place + 1;
-}
-
 static void copy_inputs(struct model *m, const struct model_spec *s)
 {
     for (size_t i = 0; i < s->n_inputs; i++) {
         struct model_input *in = &m->inputs[i];
         *in = s->inputs[i];
         in->name = arena_strdup(m->arena, in->name);
-        note_place(m, in);
+        if (in->kind == INPUT_ID && in->place >= m->n_ids) m->n_ids = in->place + 1;
+        if (model_input_attends(in)) in->project = false;
     }
     for (size_t i = 0; i < s->n_bias_inputs; i++) {
         m->bias_inputs[i] = s->bias_inputs[i];
         m->bias_inputs[i].name = arena_strdup(m->arena, s->bias_inputs[i].name);
-        note_place(m, &m->bias_inputs[i]);
     }
     if (s->n_tables > 0)
         memcpy(m->table_dim, s->table_dim, s->n_tables * sizeof *m->table_dim);
@@ -160,8 +133,7 @@ static enum status copy_spec(struct model *m, const struct model_spec *s,
     m->direct = arena_take(m->arena, s->n_inputs, sizeof *m->direct);
     m->direct_row = arena_take(m->arena, s->n_inputs, sizeof *m->direct_row);
     m->tasks = arena_take(m->arena, s->n_tasks, sizeof *m->tasks);
-    m->table_dim =
-        arena_take(m->arena, s->n_tables + s->n_attention + 1, sizeof *m->table_dim);
+    m->table_dim = arena_take(m->arena, s->n_tables + 1, sizeof *m->table_dim);
     TRY(arena_status(m->arena, "the model", err));
     copy_tasks(m, s);
     copy_inputs(m, s);
@@ -252,7 +224,6 @@ static enum status model_build(struct model *m, const struct model_spec *s,
         m->x_offset[i] = NET_NONE;
         if (m->inputs[i].direct) TRY(place_direct(m, i, err));
     }
-    TRY(attention_inputs(m, s, err));
     TRY(compile_model(m, err));
     if (m->n_ranking < m->n_tasks) TRY(sides_create(m, err));
     return make_layer1(m, err);

@@ -41,13 +41,11 @@ struct model_input {
         direct; /* bypasses x; an id's rows have a weight per task. Ids of a linear block always do */
 };
 
-/* An input with pool: attention: the list, what it is pooled against, and the network that
- * weighs its rows (attention.h). Ids of both, of one width, the target single-valued. */
-struct model_attention {
-    size_t input, target; /* in inputs */
-    struct sizes_cfg layers;
-    enum activation activation;
-};
+/* Whether its value is the result of an op (net.attentions), and so is not gathered. */
+static inline bool model_input_attends(const struct model_input *in)
+{
+    return in->kind == INPUT_ID && in->pool == POOL_ATTENTION;
+}
 
 struct loss_formula;
 struct model_task {
@@ -85,8 +83,6 @@ struct model_spec {
     size_t n_dense; /* columns of batch.dense */
     uint64_t seed;  /* of dropout and pcgrad's order */
     const struct bf16_kernels *bf16; /* model_step multiplies on bf16 by these (bf16.h); NULL: f32 */
-    const struct model_attention *attention; /* inputs with POOL_ATTENTION, in order */
-    size_t n_attention;
     /* Building ends with ST_DATA once the model has more tensors. It keeps a few untrusted words
      * from taking much time and memory. 0: no limit. */
     size_t most_tensors;

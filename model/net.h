@@ -17,6 +17,9 @@
  * features, x, without gathering them. Every other list that is read is a part, whose gradient is
  * scattered to the embedding rows. A feature may be in x and in any number of parts.
  *
+ * A list with `pool: attention` is a feature like any other, but an op computes its value. These ops
+ * form the *early* level, which runs before layer 1. Their results are copied into x and into parts.
+ *
  * A column may have many readers. The one that comes first on the way back overwrites its gradient,
  * and the others add to it. Where that cannot be, as for a column that nobody reads, the gradient
  * is cleared before the way back begins. */
@@ -139,7 +142,7 @@ struct net_op {
     const char *block; /* the name of the graph's block that made it */
     const char *text;  /* for model_describe, or NULL */
     struct net_columns *in;        /* [n_in] */
-    const struct net_columns *out; /* [n_out] each is a buffer of its own */
+    const struct net_columns *out; /* [n_out] buffers of its own; an early copy writes into a part */
     size_t n_in, n_out;
     const void *spec; /* the kind's: shapes and places of parameters */
 };
@@ -149,6 +152,21 @@ struct net_matrix {
     size_t in, out, w, ldw;
     size_t per_row; /* vectors of one row that it multiplies */
     bool f32; /* it never runs on bf16 */
+};
+
+/* The network that weighs an item of `dim` floats for a target: layers/attention_network.h. */
+struct attention_mlp {
+    size_t dim;
+    enum activation activation;
+    struct net_layer *layers; /* in, out and places of parameters */
+    size_t n_layers;
+};
+
+/* A list with `pool: attention`. */
+struct net_attention {
+    size_t input;
+    const char *target;
+    struct attention_mlp mlp;
 };
 
 struct net_level {
@@ -178,7 +196,8 @@ struct net {
     struct net_part *parts;
     struct net_matrix *matrices;
     struct net_columns *cleared; /* gradients that are set to 0 before the way back */
-    size_t n_parts, n_matrices, n_cleared;
+    struct net_attention *attentions; /* ops[i] computes attentions[i] */
+    size_t n_parts, n_matrices, n_cleared, n_attentions;
     size_t n_buffers, n_layers, n_units, n_blocks, n_mixes, n_experts, n_ops, n_levels;
     size_t scratch;   /* floats of op_scratch() */
     size_t n_norms;   /* layers with a norm */
@@ -210,21 +229,6 @@ struct net {
     } bias;
 };
 
-/* The network that weighs an item of `dim` floats for a target: attention.h. */
-struct attention_mlp {
-    size_t dim;
-    enum activation activation;
-    struct net_layer *layers; /* in, out and places of parameters */
-    size_t n_layers;
-};
-
-/* A list pooled by attention: attention.h. */
-struct attention {
-    const char *name;
-    struct model_input list, target; /* as the specification has them */
-    struct attention_mlp mlp;
-};
-
 struct model {
     struct arena *arena; /* owns everything below but layer1, tensors and ensemble */
     struct model_cfg cfg;
@@ -243,12 +247,10 @@ struct model {
     size_t n_ranking; /* the tasks but the retrieval task, which is the last */
     struct side *sides; /* [N_SIDES] of the retrieval task (retrieval/sides.h); NULL: none */
     size_t *table_dim;
-    size_t n_tables, n_ids, n_one_hot, n_dense;
+    size_t n_tables, n_ids, n_dense;
     size_t *x_inputs; /* [n_x_inputs] the inputs of x, in their order there */
     size_t n_x_inputs;
     size_t n_x; /* D */
-    struct attention *attention;
-    size_t n_attention; /* their results are tables n_tables, n_tables + 1, ... */
     uint64_t seed;
     const struct bf16_kernels *bf16; /* of training; NULL: f32 */
     struct layer1 *layer1;
@@ -278,6 +280,20 @@ static inline float *net_row(const struct net *net, float *const *base, struct n
     return base[at.buf] + r * net->buffers[at.buf].width + at.col;
 }
 
+/* The levels that run before layer 1. */
+static inline size_t net_early_levels(const struct net *net)
+{
+    return net->n_attentions > 0;
+}
+
+/* The op that computes an input for which model_input_attends() holds. */
+static inline const struct net_op *net_attention_op(const struct net *net, size_t input)
+{
+    size_t i = 0;
+    while (net->attentions[i].input != input) i++;
+    return &net->ops[i];
+}
+
 /* Tells whether training compares the tasks' gradients (model/train/surgery.h). */
 static inline bool model_has_surgery(const struct model *m)
 {
@@ -285,8 +301,7 @@ static inline bool model_has_surgery(const struct model *m)
     return (kind == BALANCE_PCGRAD || kind == BALANCE_MGDA) && m->n_tasks > 1;
 }
 
-/* Tells whether a buffer is computed from an input, at once or through other buffers. The input of
- * a list that attention pools stands for the list and its target. */
+/* Tells whether a buffer is computed from an input, at once or through other buffers. */
 static inline bool net_depends_on(const struct net *net, size_t buf, size_t input)
 {
     return (net->buffers[buf].inputs[input / 64] >> input % 64 & 1) != 0;

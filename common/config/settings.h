@@ -276,7 +276,7 @@ enum feature_kind { FEATURE_ID, FEATURE_DENSE, FEATURE_ONE_HOT };
 enum keep_side { KEEP_FIRST, KEEP_LAST };
 enum pool { POOL_SUM, POOL_MEAN, POOL_SQRTN, POOL_ATTENTION };
 enum activation { ACT_RELU, ACT_GELU, ACT_SILU, ACT_TANH };
-/* How a list is pooled against another feature (model/layers/attention.h). */
+/* How a list is pooled against another feature (model/blocks/kinds/attention.c). */
 struct attention_cfg {
     const char *target; /* name of a single-valued id feature */
     struct sizes_cfg layers;

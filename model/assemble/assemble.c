@@ -98,21 +98,6 @@ static void fill_tasks(const struct assembly *a, struct model_task *tasks)
     }
 }
 
-static size_t fill_attention(const struct assembly *a, struct model_attention *out)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < a->schema->n_features; i++) {
-        const struct schema_feature *f = &a->schema->features[i];
-        if (f->kind != FEATURE_ID || f->pool != POOL_ATTENTION || !a->tables->deep[i])
-            continue;
-        const struct attention_cfg *how = &f->cfg->attention;
-        out[n++] = (struct model_attention){a->tables->deep_input[i],
-                                            a->tables->deep_input[f->target], how->layers,
-                                            how->activation};
-    }
-    return n;
-}
-
 static enum status assemble(const struct assembly *a, struct arena *arena,
                             struct model **out, struct error *err)
 {
@@ -121,8 +106,7 @@ static enum status assemble(const struct assembly *a, struct arena *arena,
     struct model_input *bias_inputs = arena_take(arena, n, sizeof *bias_inputs);
     struct model_task *tasks = arena_take(arena, a->settings->n_tasks, sizeof *tasks);
     const char **names = make_wide_names(arena, a);
-    struct model_attention *attention = arena_take(arena, n, sizeof *attention);
-    if (!inputs || !bias_inputs || !tasks || !names || !attention)
+    if (!inputs || !bias_inputs || !tasks || !names)
         return mem_error(err, "model", n * sizeof *inputs);
     struct graph_spec graph;
     TRY(assemble_graph_spec(arena, a->settings, a->schema, a->fit, &graph, err));
@@ -145,8 +129,6 @@ static enum status assemble(const struct assembly *a, struct arena *arena,
                               .n_dense = a->schema->n_dense,
                               .seed = a->settings->seed,
                               .bf16 = a->settings->train.precision == PRECISION_BF16 ? bf16_pick(NULL) : NULL,
-                              .attention = attention,
-                              .n_attention = fill_attention(a, attention),
                               .most_tensors = a->most_tensors};
     return model_create(&spec, out, err);
 }

@@ -17,6 +17,8 @@ static struct graph_feature feature_of(const char *name, const struct feature_cf
                                              (cfg->split || cfg->multi),
                                   .max_len = cfg->max_len,
                                   .target = attends ? cfg->attention.target : NULL,
+                                  .network = {.layers = cfg->attention.layers,
+                                              .activation = cfg->attention.activation},
                                   .is_cross = cfg->cross.n > 0,
                                   .is_item_bias = cfg->is_item_bias,
                                   .at = cfg->at};

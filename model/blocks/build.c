@@ -32,6 +32,13 @@ static const char *copy_text(struct arena *a, const char *text)
     return text ? arena_strdup(a, text) : NULL;
 }
 
+static struct sizes_cfg copy_sizes(struct arena *a, struct sizes_cfg sizes)
+{
+    size_t *v = arena_take(a, sizes.n + 1, sizeof *v);
+    for (size_t i = 0; v && i < sizes.n; i++) v[i] = sizes.v[i];
+    return (struct sizes_cfg){v, sizes.n};
+}
+
 /* node_copy() shares the texts, and decoded options point at them. */
 static void copy_texts(struct arena *a, struct node *node)
 {
@@ -50,6 +57,7 @@ static enum status add_feature(struct builder *b, size_t i)
     f->target = copy_text(g->arena, f->target);
     f->table = copy_text(g->arena, f->table);
     f->at = copy_origin(g->arena, f->at);
+    f->network.layers = copy_sizes(g->arena, f->network.layers);
     struct block *block = arena_take(g->arena, 1, sizeof *block);
     struct shape_field *field = arena_take(g->arena, 1, sizeof *field);
     TRY(arena_status(g->arena, "the model's blocks", b->err));
@@ -95,7 +103,6 @@ static enum status count_blocks(const struct builder *b, size_t *n)
 static enum status begin_graph(struct builder *b)
 {
     const struct graph_spec *spec = b->spec;
-    const struct sizes_cfg *steps = &spec->model->steps;
     struct graph *g = b->graph;
     size_t n;
     g->n_features = spec->n_features;
@@ -106,15 +113,13 @@ static enum status begin_graph(struct builder *b)
     g->features = arena_take(g->arena, g->n_features + 1, sizeof *g->features);
     g->uses = arena_take(g->arena, g->n_features + 1, sizeof *g->uses);
     g->tasks = arena_take(g->arena, g->n_outputs, sizeof *g->tasks);
-    g->steps =
-        (struct sizes_cfg){arena_take(g->arena, steps->n + 1, sizeof(size_t)), steps->n};
+    g->steps = copy_sizes(g->arena, spec->model->steps);
     b->blocks = arena_take(g->arena, g->n_features + n + 1, sizeof(struct block *));
     b->entry_end =
         arena_take(b->scratch, b->definition.n_blocks + 1, sizeof *b->entry_end);
     if (!b->entry_end) return config_no_memory(b->err);
     TRY(arena_status(g->arena, "the model's blocks", b->err));
     g->blocks = (const struct block **)b->blocks;
-    for (size_t i = 0; i < steps->n; i++) g->steps.v[i] = steps->v[i];
     for (size_t k = 0; k < g->n_outputs; k++)
         g->tasks[k].name = copy_text(g->arena, spec->tasks[k].name);
     for (size_t i = 0; i < g->n_features; i++) TRY(add_feature(b, i));

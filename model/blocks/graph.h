@@ -16,8 +16,9 @@ struct graph_feature {
     size_t
         width; /* dim of one member, levels, or numbers; 0: levels that are not known yet */
     bool is_list;
-    size_t max_len;     /* of a list; 0: no limit */
-    const char *target; /* of pool: attention; else NULL */
+    size_t max_len;         /* of a list; 0: no limit */
+    const char *target;     /* of pool: attention; else NULL */
+    struct mlp_cfg network; /* the hidden layers of that attention */
     bool is_cross;
     bool is_item_bias; /* only its name finds it, and no pattern */
     const char *table; /* of an id, for hints; may be NULL */

@@ -4,10 +4,10 @@
  * the row and the parameters alone. */
 #include <string.h>
 
+#include "common/base/smaller.h"
 #include "common/math/gemm/gemm.h"
 #include "common/math/vec.h"
 #include "model/ensemble.h"
-#include "model/layers/attention.h"
 #include "model/layers/gather.h"
 #include "model/infer/infer_impl.h"
 
@@ -152,7 +152,6 @@ enum status infer_work_create(const struct infer *f, size_t max_rows,
     enum status st = arena_status(&w->arena, "buffers for scoring", err);
     if (st == ST_OK) st = level_chunk_create(&f->m->net, false, NET_CHUNK, &w->chunk, err);
     if (st == ST_OK) st = level_chunk_use(w->chunk, &f->m->net, f->rounded, err);
-    if (st == ST_OK) st = attention_work_create(f->m, NET_CHUNK, &w->attention, err);
     if (st == ST_OK) st = infer_sides_work_create(w, max_rows, err);
     if (st == ST_OK && f->m->ensemble != NULL)
         st = infer_ensemble_work_create(f->m->ensemble, max_rows, &w->arena, &w->ensemble, err);
@@ -169,7 +168,6 @@ void infer_work_destroy(struct infer_work *w)
     if (w == NULL) return;
     level_chunk_destroy(w->chunk);
     for (size_t i = 0; i < N_SIDES; i++) level_chunk_destroy(w->side_chunk[i]);
-    attention_work_destroy(w->attention);
     arena_close(&w->arena);
     mem_free(w);
 }
@@ -189,20 +187,13 @@ enum status infer_work_show(struct infer_work *w, infer_see *see, void *arg,
 
 /* ---- rows [first, first + n) ---- */
 
-static void gather_segment(const struct infer *f, const struct segment *s,
-                           const struct batch *b, const struct model_rows *rows,
-                           size_t first, size_t n, float *x)
+static void gather_segment(const struct infer *f, const struct segment *s, struct infer_work *w)
 {
     const struct model *m = f->m;
     size_t col = s->row;
     for (size_t i = s->first; i < s->first + s->n_inputs; i++) {
-        const struct model_input *in = &m->inputs[f->order[i]];
-        if (in->kind == INPUT_ID)
-            gather_pooled_rows(&b->ids[in->place], in, rows, first, n, x + col, m->n_x);
-        for (size_t r = 0; r < n && in->kind != INPUT_ID; r++)
-            memcpy(x + r * m->n_x + col, b->dense + (first + r) * b->n_dense + in->place,
-                   in->width * sizeof *x);
-        col += in->width;
+        gather_for_x(m, f->order[i], w->chunk, w->x + col, m->n_x);
+        col += m->inputs[f->order[i]].width;
     }
 }
 
@@ -239,18 +230,17 @@ static void multiply_segment(const struct infer *f, const struct segment *s, siz
         gemm_chain(&g);
 }
 
-void infer_add_segment(const struct infer *f, const struct segment *s, const struct batch *b,
-                       const struct model_rows *rows, size_t first, size_t n, bool go_on,
-                       struct infer_work *w)
+void infer_add_segment(const struct infer *f, const struct segment *s, bool go_on, struct infer_work *w)
 {
+    const struct level_chunk *c = w->chunk;
     size_t ld = f->m->net.buffers[NET_Y].width;
     if (s->kind == SEGMENT_DENSE) {
-        gather_segment(f, s, b, rows, first, n, w->x);
-        multiply_segment(f, s, n, w, go_on);
+        gather_segment(f, s, w);
+        multiply_segment(f, s, c->n, w, go_on);
         return;
     }
-    if (!go_on) memset(w->y, 0, n * ld * sizeof *w->y);
-    add_levels(f, s, b, first, n, w->y, ld);
+    if (!go_on) memset(w->y, 0, c->n * ld * sizeof *w->y);
+    add_levels(f, s, c->batch, c->first, c->n, w->y, ld);
 }
 
 void infer_add_bias(const struct infer *f, size_t n, struct infer_work *w)
@@ -259,14 +249,11 @@ void infer_add_bias(const struct infer *f, size_t n, struct infer_work *w)
     for (size_t r = 0; r < n; r++) vec_add(ld, f->bias, w->y + r * ld);
 }
 
-static void layer1_chain(const struct infer *f, const struct batch *b,
-                         const struct model_rows *rows, size_t first, size_t n,
-                         struct infer_work *w)
+static void layer1_chain(const struct infer *f, struct infer_work *w)
 {
-    size_t ld = f->m->net.buffers[NET_Y].width;
+    size_t n = w->chunk->n, ld = f->m->net.buffers[NET_Y].width;
     if (f->n_segments == 0) memset(w->y, 0, n * ld * sizeof *w->y);
-    for (size_t i = 0; i < f->n_segments; i++)
-        infer_add_segment(f, &f->segments[i], b, rows, first, n, i > 0, w);
+    for (size_t i = 0; i < f->n_segments; i++) infer_add_segment(f, &f->segments[i], i > 0, w);
     infer_add_bias(f, n, w);
 }
 
@@ -280,49 +267,29 @@ void infer_copy_logits(const struct model *m, const struct level_chunk *c, float
     }
 }
 
-/* From layer 1's output, w->y, to the last buffer. */
-static void levels_forward(const struct infer *f, const struct batch *b,
-                         const struct model_rows *rows, size_t first,
-                         struct infer_work *w)
+void infer_before_layer1(const struct infer *f, const struct batch *b, const struct model_rows *rows,
+                         size_t first, struct infer_work *w)
 {
-    const struct net *net = &f->m->net;
+    w->chunk->n = smaller(b->n_rows - first, NET_CHUNK);
+    w->chunk->act[NET_Y] = w->y;
     gather_parts(f->m, b, rows, first, w->chunk);
-    for (size_t i = 0; i < net->n_levels; i++)
-        level_forward(net, &net->levels[i], f->params, PRODUCT_SCORING, w->chunk);
-    gather_direct_forward(f->m, f->direct, f->m->n_direct, f->params, b, rows, first,
-                          w->chunk);
+    level_forward_early(&f->m->net, f->params, PRODUCT_SCORING, w->chunk);
 }
 
-void infer_after_layer1(const struct infer *f, const struct batch *b, const struct model_rows *rows,
-                        size_t first, struct infer_work *w, float *logits)
+void infer_after_layer1(const struct infer *f, struct infer_work *w)
 {
-    levels_forward(f, b, rows, first, w);
-    infer_copy_logits(f->m, w->chunk, logits + first * f->m->n_tasks);
-}
-
-/* Rows [first, first + w->chunk->n) of the batch. */
-static void chunk_forward(const struct infer *f, const struct batch *b,
-                          const struct model_rows *rows, size_t first,
-                          struct infer_work *w)
-{
-    const struct net *net = &f->m->net;
-    if (net->x_block != NET_NONE) layer1_chain(f, b, rows, first, w->chunk->n, w);
-    levels_forward(f, b, rows, first, w);
+    struct level_chunk *c = w->chunk;
+    level_forward_later(&f->m->net, f->params, PRODUCT_SCORING, c);
+    gather_direct_forward(f->m, f->direct, f->m->n_direct, f->params, c->batch, c->embeddings, c->first, c);
 }
 
 /* Rows from `first` on, as many as a chunk takes, up to the last buffer. */
 static void next_chunk(const struct infer *f, const struct batch *b,
                        const struct model_rows *rows, size_t first, struct infer_work *w)
 {
-    size_t left = b->n_rows - first, n = left < NET_CHUNK ? left : NET_CHUNK;
-    w->chunk->n = n;
-    w->chunk->act[NET_Y] = w->y;
-    if (w->attention == NULL) {
-        chunk_forward(f, b, rows, first, w);
-        return;
-    }
-    const struct attention_view *v = attention_score(f->m, f->params, b, rows, first, n, w->attention);
-    chunk_forward(f, &v->batch, &v->rows, 0, w);
+    infer_before_layer1(f, b, rows, first, w);
+    if (f->m->net.x_block != NET_NONE) layer1_chain(f, w);
+    infer_after_layer1(f, w);
 }
 
 void infer_one_model(const struct infer *f, const struct batch *b, const struct model_rows *rows,

@@ -19,7 +19,7 @@ enum status infer_ensemble_work_create(const struct ensemble *e, size_t max_rows
     for (size_t i = 0; i < m->n_inputs; i++)
         if (m->inputs[i].kind == INPUT_ID) width += m->inputs[i].width;
     w->max_rows = max_rows;
-    ARENA_ARRAY(arena, w->pooled, m->n_ids + m->n_attention);
+    ARENA_ARRAY(arena, w->pooled, m->n_ids);
     ARENA_WITH(mem_array, arena, w->pooled_floats, max_rows * e->n * width);
     ARENA_ARRAY(arena, w->logits, e->n);
     for (size_t i = 0; w->logits != NULL && i < e->n; i++)
@@ -28,15 +28,15 @@ enum status infer_ensemble_work_create(const struct ensemble *e, size_t max_rows
 }
 
 /* Pooling is elementwise, so pooling full rows gives each member the bits that it would
- * compute itself. A model with attention reads a batch of its own and pools by itself. */
+ * compute itself. */
 static void pool_lists(const struct ensemble *e, const struct batch *b,
                        const struct model_rows *rows, struct infer_ensemble_work *w)
 {
     const struct model *m = e->members[0];
     float *to = w->pooled_floats;
-    for (size_t i = 0; i < m->n_inputs && m->n_attention == 0; i++) {
+    for (size_t i = 0; i < m->n_inputs; i++) {
         struct model_input full = m->inputs[i];
-        if (full.kind != INPUT_ID || full.direct) continue;
+        if (full.kind != INPUT_ID || full.direct || model_input_attends(&full)) continue;
         const struct batch_id *id = &b->ids[full.place];
         w->pooled[full.place] = id->off != NULL ? to : NULL;
         if (id->off == NULL) continue;

@@ -2,7 +2,6 @@
 #ifndef MTPS_MODEL_INFER_INFER_IMPL_H
 #define MTPS_MODEL_INFER_INFER_IMPL_H
 
-#include "model/layers/attention.h"
 #include "model/metrics/watch.h"
 
 /* A stretch of the chain. */
@@ -55,7 +54,6 @@ struct infer_work {
     struct arena arena;
     struct infer_ensemble_work *ensemble; /* NULL unless the model owns an ensemble */
     struct level_chunk *chunk;
-    struct attention_work *attention; /* NULL: none */
     float *x; /* [NET_CHUNK, D] pooled rows and numbers in name order */
     float *y; /* [NET_CHUNK, N] */
     struct infer_lists *lists; /* NULL: the model has no projected rows */
@@ -64,14 +62,14 @@ struct infer_work {
     struct level_chunk *side_chunk[N_SIDES]; /* NULL without a retrieval task */
 };
 
-/* Segment s of rows [first, first + n), added to w->y; go_on false: as the first, to +0. */
-void infer_add_segment(const struct infer *f, const struct segment *s, const struct batch *b,
-                       const struct model_rows *rows, size_t first, size_t n, bool go_on,
-                       struct infer_work *w);
+/* Makes w->chunk the rows from `first` on, as many as it takes, and computes what comes before layer 1. */
+void infer_before_layer1(const struct infer *f, const struct batch *b, const struct model_rows *rows,
+                         size_t first, struct infer_work *w);
+/* Segment s of the chunk's rows, added to w->y; go_on false: as the first, to +0. */
+void infer_add_segment(const struct infer *f, const struct segment *s, bool go_on, struct infer_work *w);
 void infer_add_bias(const struct infer *f, size_t n, struct infer_work *w);
-/* From w->y of rows [first, first + w->chunk->n) to their logits. */
-void infer_after_layer1(const struct infer *f, const struct batch *b, const struct model_rows *rows,
-                        size_t first, struct infer_work *w, float *logits);
+/* From w->y to the chunk's last buffer. */
+void infer_after_layer1(const struct infer *f, struct infer_work *w);
 
 /* From the chunk's last buffers to logits[c->n, K]. */
 void infer_copy_logits(const struct model *m, const struct level_chunk *c, float *logits);

@@ -38,7 +38,7 @@ static bool only_layer1_reads(const struct model *m, size_t input)
 size_t infer_projected_width(const struct infer *f)
 {
     const struct model *m = f->m;
-    if (m->net.x_block == NET_NONE || m->n_attention > 0 || m->ensemble != NULL) return 0;
+    if (m->net.x_block == NET_NONE || m->net.n_attentions > 0 || m->ensemble != NULL) return 0;
     bool any = m->net.n_parts == 0;
     for (size_t i = 0; i < m->n_inputs && !any; i++) any = m->inputs[i].kind == INPUT_ID && only_layer1_reads(m, i);
     return any ? m->net.buffers[NET_Y].width : 0;
@@ -171,8 +171,7 @@ void infer_add_projected(const struct infer *f, const struct batch *b,
     add_tables(f, b, projected, to, true, first, n, w->lists);
 }
 
-static void sum_projected(const struct infer *f, const struct batch *b,
-                        const struct model_rows *rows, const struct infer_projected *projected,
+static void sum_projected(const struct infer *f, const struct batch *b, const struct infer_projected *projected,
                         size_t first, size_t n, struct infer_work *w)
 {
     size_t row = 0, ld = f->m->net.buffers[NET_Y].width;
@@ -182,7 +181,7 @@ static void sum_projected(const struct infer *f, const struct batch *b,
         const struct model_input *in = &f->m->inputs[f->order[i]];
         enum segment_kind kind = in->kind == INPUT_ONE_HOT ? SEGMENT_ONE_HOT : SEGMENT_DENSE;
         const struct segment s = {kind, i, 1, row, in->width, false, 0};
-        if (projected[f->order[i]].row == NULL) infer_add_segment(f, &s, b, rows, first, n, true, w);
+        if (projected[f->order[i]].row == NULL) infer_add_segment(f, &s, true, w);
         row += in->width;
     }
     infer_add_bias(f, n, w);
@@ -194,10 +193,9 @@ void infer_forward_projected(const struct infer *f, const struct batch *b,
                              float *logits)
 {
     for (size_t first = 0; first < b->n_rows; first += NET_CHUNK) {
-        size_t left = b->n_rows - first, n = left < NET_CHUNK ? left : NET_CHUNK;
-        w->chunk->n = n;
-        w->chunk->act[NET_Y] = w->y;
-        sum_projected(f, b, rows, projected, first, n, w);
-        infer_after_layer1(f, b, rows, first, w, logits);
+        infer_before_layer1(f, b, rows, first, w);
+        sum_projected(f, b, projected, first, w->chunk->n, w);
+        infer_after_layer1(f, w);
+        infer_copy_logits(f->m, w->chunk, logits + first * f->m->n_tasks);
     }
 }

@@ -18,7 +18,7 @@ struct pass {
     size_t member;
     const struct role_plan *role;
     struct infer_work *w;
-    struct batch batch;
+    const struct batch *batch;
     struct model_rows rows;
     const struct infer_projected *projected;
     size_t first, n;
@@ -60,19 +60,6 @@ static void clear_rows(size_t n, size_t width, struct columns c)
 
 /* ---- what all roles do ---- */
 
-/* From here on, the pass reads the pooled lists as rows of a batch of their own. */
-static void attend(struct pass *p)
-{
-    const struct model *m = p->f->m;
-    const struct attention_view *view =
-        attention_view_of(m, &p->batch, &p->rows, p->first, p->n, p->w->attention);
-    for (size_t i = 0; i < p->role->attended.n; i++)
-        attention_pool(m, p->role->attended.v[i], p->f->params, p->w->attention);
-    p->batch = view->batch;
-    p->rows = view->rows;
-    p->first = 0;
-}
-
 static struct pass begin_pass(const struct infer_split *s, enum infer_role role,
                               size_t member, const struct infer_split_rows *in,
                               struct infer_work *w)
@@ -83,7 +70,7 @@ static struct pass begin_pass(const struct infer_split *s, enum infer_role role,
                      .member = member,
                      .role = &s->roles[role],
                      .w = w,
-                     .batch = *in->batch,
+                     .batch = in->batch,
                      .rows = e != NULL ? ensemble_rows(e, member, in->rows) : *in->rows,
                      .projected = in->projected,
                      .first = in->first,
@@ -92,7 +79,6 @@ static struct pass begin_pass(const struct infer_split *s, enum infer_role role,
     w->chunk->n = in->n;
     w->chunk->act[NET_Y] = w->y;
     w->chunk->weights = p.f->rounded;
-    if (p.role->attended.n > 0) attend(&p);
     return p;
 }
 
@@ -100,29 +86,34 @@ static void gather_side_by_side(const struct pass *p, const struct input_list *i
                                 struct columns to)
 {
     for (size_t i = 0; i < inputs->n; i++) {
-        gather_input(&p->f->m->inputs[inputs->v[i]], &p->batch, &p->rows, p->first, p->n,
-                     to.v, to.ld);
+        gather_for_x(p->f->m, inputs->v[i], p->w->chunk, to.v, to.ld);
         to.v += p->f->m->inputs[inputs->v[i]].width;
     }
 }
 
-/* Gathers the role's inputs into the parts, and runs its nodes. */
-static void run_nodes(const struct pass *p)
+static void run_steps(const struct pass *p, size_t first, size_t end)
+{
+    for (size_t i = first; i < end; i++)
+        level_forward(&p->f->m->net, &p->role->steps[i], p->f->params, PRODUCT_SCORING,
+                      p->w->chunk);
+}
+
+/* Gathers the role's inputs into the parts, and runs its early nodes. */
+static void before_layer1(const struct pass *p)
 {
     const struct model *m = p->f->m;
+    gather_begin(p->batch, &p->rows, p->first, p->w->chunk);
     for (size_t i = 0; i < p->role->n_gathered; i++) {
         const struct role_gathered *g = &p->role->gathered[i];
         const struct model_input *in = &m->inputs[g->at->input];
         const struct columns to = from_column(buffer_of(p, g->part->buf), g->at->col);
         if (g->part->items.max_len > 0)
-            gather_sequences(in, g->part->items, &p->batch, &p->rows, p->first, p->n,
+            gather_sequences(in, g->part->items, p->batch, &p->rows, p->first, p->n,
                              false, to.v, to.ld);
         else
-            gather_input(in, &p->batch, &p->rows, p->first, p->n, to.v, to.ld);
+            gather_input(in, p->batch, &p->rows, p->first, p->n, to.v, to.ld);
     }
-    for (size_t i = 0; i < p->role->n_steps; i++)
-        level_forward(&m->net, &p->role->steps[i], p->f->params, PRODUCT_SCORING,
-                      p->w->chunk);
+    run_steps(p, 0, p->role->n_early_steps);
 }
 
 /* The same chain of sums as with packed weights, an input at a time. It is faster for one row. */
@@ -163,7 +154,7 @@ static void add_products(const struct pass *p, bool goes_on, struct columns y)
 
 static void add_levels(const struct pass *p, size_t input, struct columns y)
 {
-    const uint32_t *level = p->batch.one_hot[p->f->m->inputs[input].place] + p->first;
+    const uint32_t *level = p->batch->one_hot[p->f->m->inputs[input].place] + p->first;
     const float *weights = split_weights(p->f, input);
     size_t width = p->s->n_sums;
     for (size_t r = 0; r < p->n; r++)
@@ -183,7 +174,7 @@ static void add_layer1(const struct pass *p, bool goes_on, struct columns y)
     if (role->projected.n > 0) {
         const struct infer_summed summed = {role->projected.v, role->projected.n, y.v,
                                             y.ld};
-        infer_add_projected(p->f, &p->batch, p->projected, &summed, p->first, p->n, p->w);
+        infer_add_projected(p->f, p->batch, p->projected, &summed, p->first, p->n, p->w);
     }
     for (size_t i = 0; i < role->levels.n; i++) add_levels(p, role->levels.v[i], y);
 }
@@ -191,7 +182,7 @@ static void add_layer1(const struct pass *p, bool goes_on, struct columns y)
 static void add_direct(const struct pass *p)
 {
     gather_direct_forward(p->f->m, p->role->direct.v, p->role->direct.n, p->f->params,
-                          &p->batch, &p->rows, p->first, p->w->chunk);
+                          p->batch, &p->rows, p->first, p->w->chunk);
 }
 
 /* ---- partials ---- */
@@ -220,8 +211,9 @@ static void begin_layer1(const struct pass *p, enum infer_role role,
 
 static void store_partials(const struct pass *p, enum infer_role role, struct columns to)
 {
+    before_layer1(p);
     begin_layer1(p, role, to);
-    run_nodes(p);
+    run_steps(p, p->role->n_early_steps, p->role->n_steps);
     for (size_t i = 0, at = p->role->at_kept; i < p->role->n_kept;
          at += p->role->kept[i++].width) {
         const struct net_columns *c = &p->role->kept[i];
@@ -309,13 +301,14 @@ static void load_direct(const struct pass *p, const struct infer_partials *parti
 static void finish_member(const struct pass *p, const struct infer_partials *partials,
                           float *logits)
 {
+    load_kept(p, partials, ROLE_USER);
+    load_kept(p, partials, ROLE_ITEM);
+    before_layer1(p);
     if (p->s->n_sums > 0 && p->s->x_role == ROLE_PAIR) {
         load_sums(p, partials);
         add_layer1(p, true, buffer_of(p, NET_Y));
     }
-    load_kept(p, partials, ROLE_USER);
-    load_kept(p, partials, ROLE_ITEM);
-    run_nodes(p);
+    run_steps(p, p->role->n_early_steps, p->role->n_steps);
     load_direct(p, partials, ROLE_USER);
     load_direct(p, partials, ROLE_ITEM);
     add_direct(p);

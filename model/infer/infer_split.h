@@ -25,8 +25,9 @@ enum infer_role {
 enum { INFER_SPLIT_ROWS = 128 }; /* of a call, at most */
 
 struct infer_split_spec {
-    const enum infer_role *role; /* [n_inputs] */
-    const bool *projected;       /* [n_inputs] the input comes as projected rows */
+    /* [n_inputs] A list that attention pools has its target's role, or else ROLE_PAIR. */
+    const enum infer_role *role;
+    const bool *projected; /* [n_inputs] the input comes as projected rows */
     bool many_users; /* a call may have many users, so their weights are worth packing */
 };
 
@@ -39,8 +40,7 @@ void infer_split_destroy(struct infer_split *s);
 /* The floats of a partial: a multiple of 16, and possibly 0. */
 size_t infer_split_width(const struct infer_split *s, enum infer_role role);
 
-/* Rows [first, first + n) of a batch. Only the inputs of the role that is computed need values,
- * and the targets of those that attention pools. */
+/* Rows [first, first + n) of a batch. Only the inputs of the role that is computed need values. */
 struct infer_split_rows {
     const struct batch *batch;
     const struct model_rows *rows;

@@ -26,13 +26,14 @@ struct role_gathered {
 struct role_plan {
     /* The inputs of layer 1, by the way in which they enter its sums. */
     struct input_list multiplied, projected, levels;
-    struct role_weights *weights;       /* [members] of `multiplied` */
-    struct input_list direct, attended; /* `attended` indexes model.attention */
+    struct role_weights *weights; /* [members] of `multiplied` */
+    struct input_list direct;
     struct role_gathered *gathered;
     struct net_level *steps; /* the nodes that the role runs, in order */
     struct net_columns
         *kept; /* its columns that the nodes of pairs read, or that are logits */
     size_t n_gathered, n_steps, n_kept;
+    size_t n_early_steps; /* those before layer 1 */
     /* Where things begin in a member's partial. Sums of layer 1, if any, come first. */
     size_t at_kept, at_logits, width;
 };

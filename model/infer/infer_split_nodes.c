@@ -112,10 +112,11 @@ static void sort_mixes(const struct sorting *g, const struct net_level *level)
     }
 }
 
+/* The op of a pooled list reads the list from the batch, so its result has been marked before. */
 static void sort_op(const struct sorting *g, size_t i)
 {
     const struct net_op *op = &g->net->ops[i];
-    unsigned roles = 0;
+    unsigned roles = roles_in(g, op->out[0]);
     for (size_t j = 0; j < op->n_in; j++) roles |= roles_in(g, op->in[j]);
     enum infer_role role = role_of(roles);
     for (size_t j = 0; j < op->n_in; j++) mark_read(g, op->in[j], role);
@@ -168,12 +169,17 @@ static void sort_all(const struct sorting *g, const enum infer_role *roles)
     for (size_t i = 0; i < m->n_x_inputs; i++) x_roles |= 1U << roles[m->x_inputs[i]];
     g->s->x_role = x_roles == 0 ? ROLE_PAIR : role_of(x_roles);
     for (size_t i = 0; i < net->n_parts; i++) sort_part(g, &net->parts[i], roles);
+    for (size_t i = 0; i < net->n_attentions; i++)
+        mark(g, net->ops[i].out[0], 1U << roles[net->attentions[i].input]);
     for (const struct net_level *level = net->levels; level < net->levels + net->n_levels;
          level++) {
         for (size_t i = 0; i < level->n_blocks; i++)
             sort_block(g, level->first_block + i);
         sort_mixes(g, level);
         for (size_t i = 0; i < level->n_ops; i++) sort_op(g, level->first_op + i);
+        if (level >= net->levels + net_early_levels(net)) continue;
+        for (struct role_plan *p = g->s->roles; p < g->s->roles + N_ROLES; p++)
+            p->n_early_steps = p->n_steps;
     }
     for (size_t k = 0; k < m->n_tasks; k++)
         mark(g, columns_at(net->heads[k].buf, net->heads[k].col, 1), READ_BY_PAIR);

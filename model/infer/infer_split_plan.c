@@ -10,8 +10,7 @@ enum { PARTIAL_PAD = 16 }; /* floats of a cache line */
 
 static void make_lists(struct infer_split *s, struct role_plan *p)
 {
-    struct input_list *lists[] = {&p->multiplied, &p->projected, &p->levels, &p->direct,
-                                  &p->attended};
+    struct input_list *lists[] = {&p->multiplied, &p->projected, &p->levels, &p->direct};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         ARENA_WITH(mem_array, &s->arena, lists[i]->v, s->f->m->n_inputs);
     ARENA_ARRAY(&s->arena, p->weights, s->n_members);
@@ -31,8 +30,6 @@ static void add_input(const struct model *m, size_t input, bool projected,
         list_add(&p->direct, input, in->width);
         return;
     }
-    if (in->kind == INPUT_ID && in->place >= m->n_ids)
-        list_add(&p->attended, in->place - m->n_ids, in->width);
     if (m->x_offset[input] == NET_NONE) return;
     if (in->kind == INPUT_ONE_HOT)
         list_add(&p->levels, input, in->width);

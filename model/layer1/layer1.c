@@ -126,8 +126,10 @@ static enum status allocate_run(struct layer1_work *w, struct layer1_run *r, str
     for (size_t j = r->first, column = 0; j < r->end; j++) {
         const struct model_input *in = &l->inputs[j];
         if (!in_run(l, j)) continue;
-        if (in->kind == INPUT_ID)
-            TRY(row_grads_add(row_grads, row_source_pooled(in, r->dx + (column - r->id_columns.first), r->ld), err));
+        if (in->kind == INPUT_ID) {
+            w->columns[j] = (struct layer1_columns){r->x + column, r->dx + (column - r->id_columns.first), r->ld};
+            if (!model_input_attends(in)) TRY(row_grads_add(row_grads, row_source_pooled(in, w->columns[j].dx, r->ld), err));
+        }
         column += in->width;
     }
     return ST_OK;
@@ -137,6 +139,7 @@ static enum status allocate(struct layer1_work *w, const struct model_caps *caps
                             struct row_grads *row_grads, struct error *err)
 {
     ARENA_ARRAY(&w->arena, w->runs, w->l->n_inputs);
+    ARENA_ARRAY(&w->arena, w->columns, w->l->n_inputs);
     TRY(arena_status(&w->arena, "layer 1", err));
     find_runs(w);
     for (size_t i = 0; i < w->n_runs; i++) TRY(allocate_run(w, &w->runs[i], row_grads, err));
@@ -164,6 +167,11 @@ void layer1_work_destroy(struct layer1_work *w)
 {
     if (w) arena_close(&w->arena);
     mem_free(w);
+}
+
+struct layer1_columns layer1_columns_of(const struct layer1_work *w, size_t input)
+{
+    return w->columns[input];
 }
 
 /* ---- forward ---- */
@@ -199,7 +207,7 @@ static void fill_x(const struct layer1_work *w, size_t i, struct range examples)
         size_t width = in->width;
         if (!in_run(l, j - 1)) continue;
         if (in->kind == INPUT_ID) {
-            gather_pooled_rows(&b->ids[in->place], in, w->rows, examples.first, n, x, ld);
+            if (!model_input_attends(in)) gather_pooled_rows(&b->ids[in->place], in, w->rows, examples.first, n, x, ld);
         } else {
             while (j < run->end && l->inputs[j].kind == INPUT_DENSE && l->inputs[j].place == in->place + width)
                 width += l->inputs[j++].width;

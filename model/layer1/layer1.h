@@ -38,6 +38,14 @@ enum status layer1_work_create(const struct layer1 *l, const struct model_caps *
                                struct error *err) MUST_USE;
 void layer1_work_destroy(struct layer1_work *w);
 
+/* Where the lane keeps the values of an input that model_input_attends(), and their gradients. The
+ * caller writes the values before layer1_forward(), and reads the gradients after layer1_backward(). */
+struct layer1_columns {
+    float *x, *dx; /* [B, ld] */
+    size_t ld;
+};
+struct layer1_columns layer1_columns_of(const struct layer1_work *w, size_t input);
+
 /* A step consists of these stages. Each must be complete on all threads before the next begins,
  * except that backward needs only the forward of the same examples. */
 

@@ -75,6 +75,7 @@ struct layer1_work {
     const struct batch *b;
     const struct model_rows *rows;
     struct layer1_run *runs;         /* [n_runs] */
+    struct layer1_columns *columns;  /* [n_inputs] of the ids in runs */
     struct layer1_feature *features; /* [n_project] */
     struct layer1_scratch *scratch;  /* [n_threads] */
     size_t n_runs, n_blocks;

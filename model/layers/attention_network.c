@@ -51,6 +51,7 @@ struct attention_network {
     const struct attention_mlp *mlp;
     const float *params;
     void (*multiply)(const struct gemm *g);
+    bool as_written;
     size_t dim, ld, h, ldh;
     float *a, *b, *p;    /* [dim, ldh]: A, B and W_p */
     float *a_t, *p_t;    /* [h, ld] transposed */
@@ -60,6 +61,7 @@ struct attention_network {
     float *pooled;       /* [BLOCK, ld] or its gradient */
     float *base, *dbase; /* [BLOCK, ldh] q B + b */
     float *e, *de;       /* [PIECE, ld] */
+    float *x;            /* [PIECE, 4 dim] the input of the formula */
     struct layer *layers;
     struct segment segments[BLOCK]; /* the piece */
     size_t n_segments, n_items;
@@ -87,6 +89,7 @@ static struct attention_network *lay_out(const struct attention_mlp *mlp,
     t.dbase = carve(c, BLOCK * ldh);
     t.e = carve(c, PIECE * ld);
     t.de = carve(c, PIECE * ld);
+    t.x = carve(c, PIECE * 4 * mlp->dim);
     t.layers = carve_bytes(c, mlp->n_layers * sizeof *t.layers);
     for (size_t j = 0; j < mlp->n_layers; j++) {
         const struct net_layer *l = &mlp->layers[j];
@@ -138,6 +141,13 @@ void attention_network_prepare(struct attention_network *t, const float *params,
         w.trans = true;
         if (backward) gemm_pack(w, l->out, l->in, 0, 1, t->layers[j].backward);
     }
+}
+
+void attention_network_prepare_as_written(struct attention_network *t,
+                                          const float *params)
+{
+    t->params = params;
+    t->as_written = true;
 }
 
 /* Sets t->own to A + diag(q) W_p. */
@@ -202,14 +212,15 @@ static struct block begin_block(struct attention_network *t,
 {
     for (size_t r = 0; r < lists->n; r++)
         copy_row(t->dim, lists->of[r].target, t->q + r * t->ld);
-    t->multiply(&(struct gemm){.m = lists->n,
-                               .n = t->h,
-                               .k = t->dim,
-                               .a = {t->q, t->ld, false},
-                               .b = {t->b, t->ldh, false},
-                               .c = t->base,
-                               .ldc = t->ldh,
-                               .bias = t->params + t->mlp->layers[0].b});
+    if (!t->as_written)
+        t->multiply(&(struct gemm){.m = lists->n,
+                                   .n = t->h,
+                                   .k = t->dim,
+                                   .a = {t->q, t->ld, false},
+                                   .b = {t->b, t->ldh, false},
+                                   .c = t->base,
+                                   .ldc = t->ldh,
+                                   .bias = t->params + t->mlp->layers[0].b});
     return (struct block){.lists = lists, .a = t->mlp, .t = t, .n = lists->n};
 }
 
@@ -282,6 +293,40 @@ static void score(const struct block *k)
     }
 }
 
+VECTOR_CLONES static void write_inputs(const struct attention_network *t,
+                                       const struct segment *s)
+{
+    const size_t dim = t->dim;
+    const float *restrict q = t->q + s->example * t->ld;
+    for (size_t o = s->first; o < s->first + s->n; o++) {
+        const float *restrict e = t->e + o * t->ld;
+        float *restrict x = t->x + o * 4 * dim;
+        for (size_t i = 0; i < dim; i++) {
+            x[i] = e[i];
+            x[dim + i] = q[i];
+            x[2 * dim + i] = e[i] - q[i];
+            x[3 * dim + i] = e[i] * q[i];
+        }
+    }
+}
+
+static void score_as_written(const struct block *k)
+{
+    const struct attention_network *t = k->t;
+    const float *x = t->x;
+    for (size_t i = 0; i < t->n_segments; i++) write_inputs(t, &t->segments[i]);
+    for (size_t j = 0, ldx = 4 * t->dim; j < k->a->n_layers; j++) {
+        const struct net_layer *l = &k->a->layers[j];
+        const struct layer *y = &t->layers[j];
+        layers_product(PRODUCT_SCORING, t->n_items, l->in, l->out, x, ldx,
+                       t->params + l->w, l->ldw, t->params + l->b, y->y, y->ld);
+        if (j + 1 < k->a->n_layers)
+            layers_activate(k->a->activation, t->n_items, l->out, y->y, NULL, y->ld);
+        x = y->y;
+        ldx = y->ld;
+    }
+}
+
 VECTOR_CLONES static void pool_forward(const struct block *k, const struct segment *s)
 {
     const struct attention_network *t = k->t;
@@ -306,7 +351,7 @@ void attention_network_forward(struct attention_network *t,
     struct block k = begin_block(t, lists);
     memset(t->pooled, 0, k.n * t->ld * sizeof *t->pooled);
     while (next_piece(&k)) {
-        score(&k);
+        (t->as_written ? score_as_written : score)(&k);
         for (size_t i = 0; i < t->n_segments; i++) pool_forward(&k, &t->segments[i]);
     }
     for (size_t r = 0; r < k.n; r++)

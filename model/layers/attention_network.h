@@ -1,6 +1,11 @@
-/* The network of DIN (attention.h has its formula) over a block of examples, forward and backward.
- * It serves lists with `pool: attention` (attention_train.h) and blocks of the kind attention, which
- * differ only in where their items come from. An example's bits do not depend on the others. */
+/* The network of DIN (Zhou et al. 2018, sec. 4.3) over a block of examples, forward and backward.
+ * With e_j the items of an example and q its target,
+ *
+ *   a_j = MLP([e_j, q, e_j - q, e_j q])        pooled = sum_j a_j e_j
+ *
+ * The a_j get no softmax, so the result also tells how many items fit the target. An item with a
+ * weight of its own counts a_j times that weight, and an empty list gives zeros. An example's bits do
+ * not depend on the others. */
 #ifndef MTPS_MODEL_LAYERS_ATTENTION_NETWORK_H
 #define MTPS_MODEL_LAYERS_ATTENTION_NETWORK_H
 
@@ -22,6 +27,10 @@ struct attention_network *attention_network_in(const struct attention_mlp *mlp,
 /* Takes the weights for the calls that follow. They must not change in between. */
 void attention_network_prepare(struct attention_network *t, const float *params,
                                enum product kind, bool backward);
+/* The same for scoring in the order of the formula, which takes about twice as long. Stored models
+ * with `pool: attention` need it, because another order moves their scores by more than 1e-6. */
+void attention_network_prepare_as_written(struct attention_network *t,
+                                          const float *params);
 
 /* Up to NET_BLOCK examples. Items and targets have mlp->dim floats. */
 struct attention_lists {

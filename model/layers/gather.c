@@ -5,6 +5,7 @@
 #include "common/base/compiler.h"
 #include "common/base/smaller.h"
 #include "common/math/vec.h"
+#include "model/ops/op.h"
 
 enum { AHEAD = 12, LIST_AHEAD = 32 }; /* rows between a prefetch and its use */
 enum { TILE = 64 };                   /* floats; rows of so many are wide */
@@ -151,10 +152,27 @@ void gather_input(const struct model_input *in, const struct batch *b, const str
     }
 }
 
+void gather_begin(const struct batch *b, const struct model_rows *rows, size_t first, struct level_chunk *c)
+{
+    c->batch = b;
+    c->embeddings = rows;
+    c->first = first;
+}
+
+void gather_for_x(const struct model *m, size_t input, const struct level_chunk *c, float *out, size_t ld)
+{
+    const struct model_input *in = &m->inputs[input];
+    if (model_input_attends(in))
+        op_copy(c->n, op_attention_result(&m->net, c, input), (struct op_rows){.act = out, .ld = ld});
+    else
+        gather_input(in, c->batch, c->embeddings, c->first, c->n, out, ld);
+}
+
 void gather_parts(const struct model *m, const struct batch *b, const struct model_rows *rows,
                   size_t first, struct level_chunk *c)
 {
     const struct net *net = &m->net;
+    gather_begin(b, rows, first, c);
     for (const struct net_part *part = net->parts; part < net->parts + net->n_parts; part++)
         for (const struct net_gathered *g = part->inputs; g < part->inputs + part->n_inputs; g++) {
             const struct model_input *in = &m->inputs[g->input];

@@ -311,13 +311,3 @@ bool row_grads_of_table(const struct row_grads *g, const struct batch *b, size_t
             sum_rows(&job, (struct range){first, smaller(first + most, own.end)}, to);
     return moderate;
 }
-
-void row_grads_of_examples(const struct row_grads *g, size_t table, size_t dim,
-                           struct range examples, float *rows)
-{
-    const struct table_sources *t = &g->tables[table];
-    for (size_t r = examples.first; r < examples.end; r++) {
-        float *row = memset(rows + r * dim, 0, dim * sizeof *rows);
-        for (size_t i = 0; i < t->n; i++) vec_add(dim, t->v[i].d + r * t->v[i].ld, row);
-    }
-}

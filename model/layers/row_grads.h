@@ -54,9 +54,4 @@ void row_grads_set_pool(struct row_grads *g, const struct row_grads *pool);
 bool row_grads_of_table(const struct row_grads *g, const struct batch *b, size_t table,
                         size_t dim, struct row_target to, struct share *share);
 
-/* For a table that has one row for each example and only pooled sources, as the results of
- * attention have: overwrites the gradients of these examples' rows. */
-void row_grads_of_examples(const struct row_grads *g, size_t table, size_t dim,
-                           struct range examples, float *rows);
-
 #endif

@@ -54,6 +54,12 @@ static inline size_t op_n_rows(const struct op_run *r)
 struct op_rows op_in(const struct op_run *r, size_t i);
 struct op_rows op_out(const struct op_run *r, size_t i);
 
+/* The value of an input with `pool: attention`, once the early level has run. */
+static inline struct op_rows op_attention_result(const struct net *net, const struct level_chunk *c, size_t input)
+{
+    return op_out(&(struct op_run){.net = net, .op = net_attention_op(net, input), .chunk = c}, 0);
+}
+
 static inline struct op_rows op_columns(struct op_rows x, size_t col, size_t width)
 {
     return (struct op_rows){x.act + col, x.grad != NULL ? x.grad + col : NULL, x.ld, width, x.add};
@@ -125,7 +131,7 @@ static inline op_value trace_in_columns(const struct op_trace *t, const struct n
 static inline void trace_out_columns(const struct op_trace *t, const struct net_op *op, size_t i,
                                      size_t col, size_t width, op_value v)
 {
-    t->write(t->arg, op->out[i].buf, col, width, v);
+    t->write(t->arg, op->out[i].buf, op->out[i].col + col, width, v);
 }
 static inline void trace_out(const struct op_trace *t, const struct net_op *op, size_t i, op_value v)
 {

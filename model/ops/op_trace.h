@@ -38,6 +38,13 @@ struct trace_heads {
     op_value length;  /* [rows, 1] the keys that exist */
 };
 
+/* The items of a list feature in all rows, one after the other. Each value is [items, width]. */
+struct trace_list {
+    op_value items;
+    op_value weighted; /* times their own weights */
+    op_value spread;   /* each item has the vector of its row */
+};
+
 struct op_trace {
     const float *params; /* the whole vector */
     void *arg;
@@ -58,6 +65,10 @@ struct op_trace {
     /* From lengths [rows, 1] to [rows, n, 1], which is 1 where an item exists and else 0. */
     op_value (*mask)(void *arg, op_value length, size_t n);
     op_value (*heads)(void *arg, const struct trace_heads *h);
+    /* The list that is model.inputs[input], with x [rows, width] spread over its items. */
+    struct trace_list (*list)(void *arg, size_t input, op_value x);
+    /* From [items, width] of that list to the sum for each row. */
+    op_value (*list_sums)(void *arg, size_t input, op_value x);
 };
 
 /* One number. */

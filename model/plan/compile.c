@@ -3,7 +3,21 @@
 
 #include "common/config/rules/rules.h"
 #include "model/blocks/graph.h"
-#include "model/layers/attention.h"
+
+/* The only features that read something are the lists that attention pools. */
+static void plan_attentions(struct plan *p)
+{
+    const struct graph *g = p->m->graph;
+    struct net *net = &p->m->net;
+    net->attentions = plan_take(p, g->n_features, sizeof *net->attentions);
+    for (size_t i = 0; i < g->n_features && p->status == ST_OK; i++) {
+        p->block = g->blocks[i];
+        if (p->block->reads.n == 0) continue;
+        size_t number = net->n_attentions++;
+        net->attentions[number] = plan_attention_of(p, p->block, number);
+    }
+    p->n_early_nodes = p->n_nodes;
+}
 
 /* only[n_blocks] marks the blocks to plan; NULL stands for all. */
 static enum status plan_blocks(struct plan *p, const bool *only)
@@ -58,7 +72,6 @@ static void place_other_params(struct plan *p)
 {
     const struct model *m = p->m;
     struct net *net = &p->m->net;
-    attention_plan(p);
     if (m->n_direct > 0) {
         net->direct.ld = net_round(m->n_ranking, NET_PAD);
         net->direct.w = plan_params(p, net->direct.n * net->direct.ld);
@@ -120,6 +133,7 @@ static enum status finish(struct plan *p, enum status st)
 enum status compile_model(struct model *m, struct error *err)
 {
     struct plan p = {.m = m, .err = err};
+    plan_attentions(&p);
     enum status st = plan_blocks(&p, NULL);
     if (st == ST_OK) schedule(&p);
     return finish(&p, st);

@@ -82,6 +82,7 @@ struct plan {
     size_t n_nodes, n_outputs, n_tensors, n_matrices;
     size_t max_nodes, max_outputs, max_tensors, max_matrices;
     size_t n_layers;
+    size_t n_early_nodes;      /* the first ones make up the early level (net.h) */
     size_t *order;             /* [n_nodes] each node after those that it reads */
     struct plan_piece *logits; /* [K] */
     size_t *bias_outputs;      /* [K] in outputs; NULL: there is no bias tower */

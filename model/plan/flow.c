@@ -89,6 +89,11 @@ void flow_gradients(struct plan *p)
     const struct net_retrieval *r = &net->retrieval;
     write_gradient(state, r->vector.buf, r->vector.col, r->vector.width);
     write_gradient(state, r->bias.buf, r->bias.col, r->bias.width);
+    for (size_t i = 0; i < net->n_attentions; i++) { /* layer 1 comes before the copies */
+        const struct net_columns *result = net->ops[i].out;
+        if (p->m->x_offset[net->attentions[i].input] != NET_NONE)
+            write_gradient(state, result->buf, result->col, result->width);
+    }
     for (size_t i = net->n_levels; i-- > 0;) follow_level(net, &net->levels[i], state);
     clear_unread(p, state);
     net->cleared = plan_take(p, list_cleared(net, state, NULL), sizeof *net->cleared);
@@ -149,5 +154,7 @@ void flow_dependencies(struct plan *p)
          part++)
         for (size_t i = 0; i < part->n_inputs; i++)
             depend_on_input(m, part->buf, part->inputs[i].input);
+    for (size_t i = 0; i < net->n_attentions; i++)
+        depend_on_input(m, net->ops[i].out->buf, net->attentions[i].input);
     for (size_t i = 0; i < net->n_levels; i++) spread_level(m, &net->levels[i]);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/smaller.h"
+#include "model/ops/own_ops.h"
 #include "model/plan/compile.h"
 
 static size_t add_buffer(struct net *net, size_t width)
@@ -31,6 +32,13 @@ static struct net_columns columns_of(const struct plan *p, struct plan_piece pie
 
 /* ---- parts ---- */
 
+/* Whether piece i of a node is a feature of a part that an early op computes. */
+static bool is_computed(const struct plan *p, const struct plan_node *node, size_t i)
+{
+    if (node->sort != NODE_PART || node->is_bias) return false;
+    return model_input_attends(&p->m->inputs[node->in[i].input]);
+}
+
 static void place_part(struct plan *p, const struct plan_node *node)
 {
     struct net *net = &p->m->net;
@@ -42,11 +50,37 @@ static void place_part(struct plan *p, const struct plan_node *node)
         return;
     }
     struct net_gathered *inputs = plan_take(p, node->n_in, sizeof *inputs);
+    size_t n = 0;
     for (size_t i = 0, col = 0; inputs != NULL && i < node->n_in;
          col += node->in[i++].width)
-        inputs[i] = (struct net_gathered){node->in[i].input, col, node->in[i].stops};
+        if (!is_computed(p, node, i))
+            inputs[n++] =
+                (struct net_gathered){node->in[i].input, col, node->in[i].stops};
     net->parts[net->n_parts++] =
-        (struct net_part){buf, inputs, node->n_in, node->items, node->name};
+        (struct net_part){buf, inputs, n, node->items, node->name};
+}
+
+/* Adds the ops that copy the results of attention into a part. */
+static void place_copies(struct plan *p, const struct plan_node *node)
+{
+    struct net *net = &p->m->net;
+    const struct plan_output *part = &p->outputs[node->first_out];
+    for (size_t i = 0, col = 0; i < node->n_in; col += node->in[i++].width) {
+        if (!is_computed(p, node, i) || part->n_reads == 0) continue;
+        struct net_columns *from = plan_take(p, 1, sizeof *from);
+        struct net_columns *to = plan_take(p, 1, sizeof *to);
+        if (from == NULL || to == NULL) return;
+        const struct net_op *attention = net_attention_op(net, node->in[i].input);
+        *from = attention->out[0];
+        from->stops = node->in[i].stops;
+        *to = (struct net_columns){.buf = part->at.buf, .col = col, .width = from->width};
+        net->ops[net->n_ops++] = (struct net_op){.kind = &op_join,
+                                                 .block = attention->block,
+                                                 .in = from,
+                                                 .out = to,
+                                                 .n_in = 1,
+                                                 .n_out = 1};
+    }
 }
 
 /* ---- units ---- */
@@ -309,6 +343,8 @@ static void place_level(struct plan *p, size_t level, size_t *place)
         const struct plan_node *node = &p->nodes[p->order[i]];
         if (node->sort == NODE_OP && node->level == level) place_op(p, node);
     }
+    for (size_t i = 0; level < net_early_levels(net) && i < p->n_nodes; i++)
+        place_copies(p, &p->nodes[i]);
     l->n_blocks = net->n_blocks - l->first_block;
     l->n_units = net->n_units - l->first_unit;
     l->n_mixes = net->n_mixes - l->first_mix;
@@ -323,6 +359,7 @@ static void reserve(struct plan *p)
     for (const struct plan_node *node = p->nodes; node < p->nodes + p->n_nodes; node++) {
         n[node->sort]++;
         if (node->sort == NODE_MIX) mixed += node->n_in;
+        for (size_t i = 0; i < node->n_in; i++) n[NODE_OP] += is_computed(p, node, i);
     }
     net->buffers = plan_take(p, 2 + p->n_outputs + p->n_layers, sizeof *net->buffers);
     net->layers = plan_take(p, p->n_layers, sizeof *net->layers);

@@ -222,7 +222,7 @@ static size_t task_of_block(const struct plan *p)
 /* The name of the block that a tensor belongs to. A kind of all tasks names them after its siblings. */
 static const char *owner_of(const struct plan *p, const char *tensor)
 {
-    if (p->block == NULL) return NULL;
+    if (p->block == NULL || p->block->kind == NULL) return NULL;
     const struct block *named =
         p->block->kind->flags & BLOCK_ALL_TASKS ? graph_owner(p->m->graph, tensor) : NULL;
     return named != NULL && named->siblings == p->block->siblings ? named->name

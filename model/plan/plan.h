@@ -142,6 +142,10 @@ struct plan_value plan_op(struct plan *p, const struct plan_op *op);
 /* Result i of the op that was added last. */
 struct plan_value plan_result(struct plan *p, size_t i);
 
+/* Adds the op of a list feature with `pool: attention`, which becomes net.attentions[number]. The
+ * kind attention defines it. */
+struct net_attention plan_attention_of(struct plan *p, const struct block *list, size_t number);
+
 /* Says that two outputs of the op that was added last are net.vectors. */
 void plan_vectors(struct plan *p, size_t user, size_t item, size_t width);
 

@@ -22,7 +22,7 @@ static void visit(struct plan *p, size_t i, size_t *n_ordered)
 {
     struct plan_node *node = &p->nodes[i];
     if (node->level != NET_NONE) return;
-    node->level = 0;
+    node->level = i < p->n_early_nodes ? 0 : net_early_levels(&p->m->net);
     if (node->sort != NODE_PART)
         for (size_t j = 0; j < node->n_in; j++) {
             visit(p, p->outputs[node->in[j].output].node, n_ordered);

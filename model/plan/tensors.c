@@ -2,7 +2,6 @@
  * layers are fused; and the description that a log shows. */
 #include "common/base/containers/array.h"
 #include "common/base/containers/name_index.h"
-#include "model/layers/attention.h"
 #include "model/ensemble.h"
 #include "model/plan/compile.h"
 
@@ -332,6 +331,14 @@ static size_t print_unit(FILE *f, const struct net *net, size_t i)
     return n;
 }
 
+/* "attention watched to video_id [64 36 1]" */
+static void print_attention(FILE *f, const struct model *m, const struct net_attention *a)
+{
+    fprintf(f, "attention %s to %s [%zu", m->inputs[a->input].name, a->target, a->mlp.layers[0].in);
+    for (size_t i = 0; i < a->mlp.n_layers; i++) fprintf(f, " %zu", a->mlp.layers[i].out);
+    fputs("]\n", f);
+}
+
 static size_t count_params(const struct model *m)
 {
     size_t n, sum = 0;
@@ -356,7 +363,7 @@ enum status model_describe(const struct model *m, char **out, struct error *err)
     for (size_t i = 0; i < m->net.n_units;) i += print_unit(f, &m->net, i);
     for (size_t i = 0; i < m->net.n_ops; i++)
         if (m->net.ops[i].text != NULL) fprintf(f, "%s\n", m->net.ops[i].text);
-    for (size_t i = 0; i < m->n_attention; i++) attention_print(f, &m->attention[i]);
+    for (size_t i = 0; i < m->net.n_attentions; i++) print_attention(f, m, &m->net.attentions[i]);
     if (m->ensemble != NULL) fprintf(f, "ensemble of %zu such models with different seeds\n", m->ensemble->n);
     fprintf(f, "inputs %zu, total input width %zu, tasks %zu, dense parameters %zu", m->n_inputs,
             input_width(m), m->n_tasks, count_params(m));
@@ -388,12 +395,11 @@ static size_t member_products(const struct model *m, struct model_product *out, 
     for (size_t i = 0; i < net->n_matrices; i++)
         for (size_t j = 0; j < net->matrices[i].per_row; j++)
             put_product((struct model_product){.in = net->matrices[i].in, .out = net->matrices[i].out}, out, max, &n);
-    for (size_t i = 0; i < m->n_attention; i++)
-        for (size_t j = 0; j < m->attention[i].mlp.n_layers; j++) {
-            const struct net_layer *l = &m->attention[i].mlp.layers[j];
-            put_product((struct model_product){l->in, l->out, &m->attention[i].list}, out,
-                        max, &n);
-        }
+    for (size_t i = 0; i < net->n_attentions; i++) {
+        const struct net_attention *a = &net->attentions[i];
+        for (const struct net_layer *l = a->mlp.layers; l < a->mlp.layers + a->mlp.n_layers; l++)
+            put_product((struct model_product){l->in, l->out, &m->inputs[a->input]}, out, max, &n);
+    }
     return n;
 }
 

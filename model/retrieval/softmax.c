@@ -71,7 +71,7 @@ static enum status make_side(struct softmax *s, struct error *err)
         t->view->weights = s->weights;
         t->view->keys = m->net.dropout ? t->keys : NULL;
     }
-    TRY(row_grads_create(s->m->n_tables + s->m->n_attention, &s->row_grads, err));
+    TRY(row_grads_create(s->m->n_tables, &s->row_grads, err));
     return gather_add_sources(m, s->items, s->row_grads, err);
 }
 

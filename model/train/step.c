@@ -21,6 +21,7 @@
 #include "common/math/vec.h"
 #include "model/ensemble.h"
 #include "model/layers/gather.h"
+#include "model/ops/op.h"
 #include "model/retrieval/sides.h"
 #include "model/train/balance.h"
 #include "model/train/bias_tower.h"
@@ -89,18 +90,43 @@ static void set_factors(const struct member_step *s, double *factor)
 
 /* ---- examples ---- */
 
+/* Gives layer 1 the results of attention, or takes their gradients from it. */
+static void pass_attentions(const struct member_step *s, const struct level_chunk *c, bool backward)
+{
+    const struct model *m = s->m;
+    for (size_t i = 0; m->net.n_attentions > 0 && i < m->n_x_inputs; i++) {
+        if (!model_input_attends(&m->inputs[m->x_inputs[i]])) continue;
+        const struct layer1_columns lane = layer1_columns_of(s->w->layer1, i);
+        const size_t at = c->first * lane.ld;
+        const struct op_rows x = {.act = lane.x + at, .grad = lane.dx + at, .ld = lane.ld};
+        (backward ? op_copy_backward : op_copy)(c->n, op_attention_result(&m->net, c, m->x_inputs[i]), x);
+    }
+}
+
 static void input_forward(const struct member_step *s, struct range examples,
                           struct level_chunk *c)
 {
     const struct net *net = &s->m->net;
+    gather_parts(s->m, s->b, s->rows, examples.first, c);
+    level_forward_early(net, s->params, PRODUCT_TRAINING, c);
     if (s->w->layer1 != NULL) {
+        pass_attentions(s, c, false);
         layer1_forward(s->w->layer1, examples, c->act[NET_Y], c->act16[NET_Y]);
     } else if (net->x_block != NET_NONE) { /* x is empty */
         const struct net_block *x = &net->blocks[net->x_block];
         for (size_t r = 0; r < c->n; r++)
             memcpy(c->act[NET_Y] + r * x->n, s->params + x->b, x->n * sizeof(float));
     }
-    gather_parts(s->m, s->b, s->rows, examples.first, c);
+}
+
+static void input_backward(const struct member_step *s, struct range examples, struct level_chunk *c)
+{
+    const struct net *net = &s->m->net;
+    if (s->w->layer1 != NULL) {
+        layer1_backward(s->w->layer1, examples, dy_of(s));
+        pass_attentions(s, c, true);
+    }
+    for (size_t i = net_early_levels(net); i-- > 0;) level_backward(net, &net->levels[i], s->params, c);
 }
 
 /* The last member of an ensemble combines the logits of all. */
@@ -149,17 +175,13 @@ static void chunk_step(const struct member_step *s, size_t thread, size_t round,
         const struct surgery_turn turn = {m->seed, b->step, b->n_rows > 0 ? b->row[0] : 0};
         surgery_begin(c->surgery, &turn, first, b->n_rows);
     }
-    struct attention_scratch *scratch = w->thread[thread].attention;
-    if (w->attention != NULL) attention_forward(w->attention, first, c->n, scratch);
     input_forward(s, examples, c);
-    for (size_t i = 0; i < net->n_levels; i++)
-        level_forward(net, &net->levels[i], s->params, PRODUCT_TRAINING, c);
+    level_forward_later(net, s->params, PRODUCT_TRAINING, c);
     gather_direct_forward(m, m->direct, m->n_direct, s->params, b, s->rows, first, c);
     keep_logits(s, first, c);
     chunk_gradients(s, thread, first, c);
-    level_backward_from(net, 0, s->params, c);
-    if (w->layer1 != NULL) layer1_backward(w->layer1, examples, dy_of(s));
-    if (w->attention != NULL) attention_backward(w->attention, first, c->n, scratch);
+    level_backward_from(net, net_early_levels(net), s->params, c);
+    input_backward(s, examples, c);
 }
 
 static struct range examples_of(struct range round, struct range blocks)
@@ -191,7 +213,6 @@ static void walk_levels(const struct member_step *s, size_t thread, struct sums 
     const struct level_chunk *round = s->w->thread[thread].view;
     for (size_t i = 0; i < net->n_levels; i++) level_sums(net, &net->levels[i], s->params, round, sums);
     if (net->bias.heads != NULL) bias_tower_sums(s->m, round, sums);
-    if (s->w->attention != NULL) attention_sums(s->w->attention, round->n, sums);
     if (!sums->last) return;
     /* The rest has all rows of the lane at once. */
     bool resume = sums->resume;
@@ -354,11 +375,6 @@ static void begin_member(struct member_step *s)
     if (s->member == 0) memset(lane->loss, 0, s->m->n_tasks * sizeof *lane->loss);
     assert((s->w->softmax != NULL) == (s->m->sides != NULL));
     if (s->w->softmax != NULL) softmax_begin(s->w->softmax, s->params, s->b, &s->member_rows);
-    if (s->w->attention != NULL) {
-        const struct attention_view *view = attention_lane_begin(s->m, s->params, s->b, s->rows, s->w->attention);
-        s->b = &view->batch;
-        s->rows = &view->rows;
-    }
     if (s->w->layer1 != NULL) layer1_begin(s->w->layer1, s->params, s->b, s->rows);
 }
 

@@ -105,11 +105,11 @@ static enum status make_threads(struct lane_work *w, struct error *err)
     for (size_t i = 0; i < w->group.n; i++) {
         struct work_thread *t = &w->thread[i];
         TRY(level_chunk_create(&m->net, true, 0, &t->view, err));
-        TRY(attention_scratch_create(m, &t->attention, err));
         ARENA_ARRAY(&w->arena, t->keys, w->chunk_rows);
         ARENA_ARRAY(&w->arena, t->factor, m->n_tasks);
         if (m->bf16 != NULL) ARENA_WITH(mem_array, &w->arena, t->scratch, SUMS_SCRATCH);
         t->view->weights = w->weights;
+        t->view->item_grads = w->item_grads;
         t->view->keys = m->net.dropout ? t->keys : NULL;
         t->view->surgery = w->surgery != NULL ? surgery_of(w->surgery, i) : NULL;
     }
@@ -127,33 +127,45 @@ static enum status make_results(struct lane_work *w, struct error *err)
     return arena_status(&w->arena, WHAT, err);
 }
 
+/* Each list that attention pools is a source of the gradients of its embedding rows. */
+static enum status make_item_grads(struct lane_work *w, const struct model_caps *caps,
+                                   struct error *err)
+{
+    const struct net *net = &w->m->net;
+    ARENA_ARRAY(&w->arena, w->item_grads, net->n_attentions + 1);
+    for (size_t i = 0; w->item_grads != NULL && i < net->n_attentions; i++) {
+        const struct model_input *list = &w->m->inputs[net->attentions[i].input];
+        struct item_grads *g = &w->item_grads[i];
+        g->max_items = caps->max_distinct[list->place];
+        ARENA_WITH(mem_array, &w->arena, g->v, g->max_items * list->width);
+        TRY(row_grads_add(w->row_grads, row_source_items(list, g->v), err));
+    }
+    return arena_status(&w->arena, WHAT, err);
+}
+
 static enum status fill(struct lane_work *w, const struct model_caps *caps,
                         struct error *err)
 {
     const struct model *m = w->m;
     choose_rows(w);
     TRY(make_chunks(w, err));
-    TRY(make_threads(w, err));
     TRY(make_results(w, err));
-    TRY(row_grads_create(m->n_tables + m->n_attention, &w->row_grads, err));
+    TRY(row_grads_create(m->n_tables, &w->row_grads, err));
     TRY(gather_add_sources(m, w->lane, w->row_grads, err));
     if (m->layer1 != NULL)
         TRY(layer1_work_create(m->layer1, caps, w->group.n, w->row_grads, &w->layer1,
                                err));
-    return attention_lane_create(m, caps, w->round_rows, w->row_grads, &w->attention,
-                                 err);
+    TRY(make_item_grads(w, caps, err));
+    return make_threads(w, err);
 }
 
 static void lane_work_close(struct lane_work *w)
 {
-    for (size_t i = 0; w->thread != NULL && i < w->group.n; i++) {
+    for (size_t i = 0; w->thread != NULL && i < w->group.n; i++)
         level_chunk_destroy(w->thread[i].view);
-        attention_scratch_destroy(w->thread[i].attention);
-    }
     level_chunk_destroy(w->round);
     level_chunk_destroy(w->lane);
     layer1_work_destroy(w->layer1);
-    attention_lane_destroy(w->attention);
     row_grads_destroy(w->row_grads);
     surgery_destroy(w->surgery);
     softmax_destroy(w->softmax);
@@ -231,7 +243,7 @@ static size_t input_floats(const struct model *m, const struct model_input *in,
     if (in->direct || in->kind == INPUT_ONE_HOT) return 0;
     if (in->kind == INPUT_DENSE) return caps->max_rows * in->width;
     size_t distinct = caps->max_distinct[in->place];
-    size_t items = in->pool == POOL_ATTENTION ? distinct * in->width : 0;
+    size_t items = model_input_attends(in) ? distinct * in->width : 0;
     if (!in->project) return items + 2 * caps->max_rows * in->width;
     return items + distinct * (2 * in->width + m->net.buffers[NET_Y].width);
 }

@@ -3,7 +3,7 @@
 #define MTPS_MODEL_TRAIN_WORK_H
 
 #include "common/base/threads.h"
-#include "model/layers/attention_train.h"
+#include "model/layers/row_grads.h"
 #include "model/level.h"
 #include "model/retrieval/softmax.h"
 #include "model/train/steal.h"
@@ -14,7 +14,6 @@ struct work_thread {
     _Alignas(64) struct level_chunk *view; /* of the rows that it works on */
     uint64_t *keys;                        /* [chunk_rows] of dropout */
     double *factor;                        /* [K] what multiplies a task's gradient */
-    struct attention_scratch *attention;   /* NULL: none */
     uint32_t *scratch;                     /* of struct sums; NULL in f32 */
     bool moderate; /* all gradients that it wrote in this step are */
 };
@@ -33,8 +32,8 @@ struct lane_work {
      * layer 1 if the project form begins it. */
     struct level_chunk *round, *lane;
     struct weights *weights;
-    struct layer1_work *layer1;       /* NULL: none */
-    struct attention_lane *attention; /* NULL: none */
+    struct layer1_work *layer1;    /* NULL: none */
+    struct item_grads *item_grads; /* [net.n_attentions] */
     struct row_grads *row_grads;
     struct surgery_lane *surgery; /* NULL: balance does without */
     struct softmax *softmax; /* of the retrieval task, from model_work_reserve() on */
@@ -51,7 +50,7 @@ struct member_step {
     const float *params;
     const double *scale, *weight;
     float *grad;
-    const struct batch *b; /* as the model sees them: with the results of attention */
+    const struct batch *b;
     const struct model_rows *rows;
     struct model_rows member_rows;
     size_t rounds;

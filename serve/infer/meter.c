@@ -70,13 +70,13 @@ static void price_keys(struct meter *m, const struct mtps_model *model)
 
 static void price_pooling_by_attention(struct meter *m, const struct model *model)
 {
-    for (size_t i = 0; i < model->n_attention; i++) {
-        const struct attention *a = &model->attention[i];
+    for (size_t i = 0; i < model->net.n_attentions; i++) {
+        const struct net_attention *a = &model->net.attentions[i];
         uint64_t steps = KEY_STEPS + 2 * a->mlp.dim;
         for (const struct net_layer *l = a->mlp.layers;
              l < a->mlp.layers + a->mlp.n_layers; l++)
             steps += l->out + l->in * l->out / PRODUCTS_PER_STEP;
-        m->keys[a->list.place].per_candidate += n_members(model) * steps;
+        m->keys[model->inputs[a->input].place].per_candidate += n_members(model) * steps;
     }
 }
 
@@ -88,7 +88,7 @@ static void price_sequences(struct meter *m, const struct model *model)
     bool has_attention = false;
     for (size_t i = 0; i < net->n_matrices; i++)
         products += net->matrices[i].in * net->matrices[i].out;
-    for (size_t i = 0; i < net->n_ops; i++)
+    for (size_t i = net->n_attentions; i < net->n_ops; i++)
         has_attention |= strcmp(net->ops[i].kind->name, "attention") == 0;
     for (const struct net_part *p = net->parts; p < net->parts + net->n_parts; p++) {
         if (!p->items.max_len) continue;

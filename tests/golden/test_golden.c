@@ -329,7 +329,6 @@ static void make_model(struct golden_case *c)
                             .aitm_constraint = 0.6,
                             .aitm_stop_gradient = line(c, "number", "stop")->v[0] > 0};
     struct mlp_cfg attention = sizes(c, "attention", memory[4]);
-    const struct model_attention seen = {2, 0, attention.layers, attention.activation};
     struct model_spec spec = {.cfg = cfg,
                               .inputs = inputs,
                               .n_inputs = n_inputs,
@@ -340,12 +339,10 @@ static void make_model(struct golden_case *c)
                               .n_dense = 2,
                               .default_dim = 3,
                               .seed = SEED,
-                              .bf16 = c->bf16,
-                              .attention = &seen,
-                              .n_attention = attention.layers.n > 0};
+                              .bf16 = c->bf16};
     struct graph_feature features[2 * N_INPUTS];
     spec_set_features(&spec, features);
-    if (spec.n_attention > 0) inputs[2].pool = POOL_ATTENTION;
+    if (attention.layers.n > 0) spec_set_attention(&inputs[2], features, inputs[0].name, attention);
     if (model_create(&spec, &c->model, &err) != ST_OK) fail_msg("%s", err.text);
 }
 

@@ -2,6 +2,8 @@
 #ifndef MTPS_TESTS_LIB_FEATURES_OF_H
 #define MTPS_TESTS_LIB_FEATURES_OF_H
 
+#include <string.h>
+
 #include "model/blocks/graph.h"
 #include "model/model.h"
 
@@ -20,6 +22,17 @@ static inline void spec_set_features(struct model_spec *spec,
         if (!in->direct)
             features[spec->n_features++] = (struct graph_feature){
                 .name = in->name, .kind = kinds[in->kind], .width = in->width};
+}
+
+/* After that: pools a list by attention to the feature `target`. */
+static inline void spec_set_attention(struct model_input *list,
+                                      struct graph_feature *features, const char *target,
+                                      struct mlp_cfg network)
+{
+    while (strcmp(features->name, list->name) != 0) features++;
+    list->pool = POOL_ATTENTION;
+    features->target = target;
+    features->network = network;
 }
 
 #endif

@@ -540,22 +540,23 @@ static const float *row_of(const struct model_input *in, const struct batch *b,
 }
 
 /* out = sum_j w_j MLP([e_j, q, e_j - q, e_j q]) e_j, w_j the item's weight */
-static void attention(const struct ref *ref, const struct attention *a,
+static void attention(const struct ref *ref, const struct net_attention *a,
                       const struct batch *b, const struct model_rows *rows, size_t r,
                       double *out)
 {
     char name[NAME];
-    size_t dim = a->list.width, widths[MOST_LAYERS];
-    const uint32_t *off = b->ids[a->list.place].off;
+    const struct model_input *list = &ref->m->inputs[a->input];
+    size_t dim = list->width, widths[MOST_LAYERS];
+    const uint32_t *off = b->ids[list->place].off;
     if (a->mlp.n_layers > MOST_LAYERS) abort();
     struct mlp_cfg mlp = {.layers = {widths, a->mlp.n_layers - 1},
                           .activation = a->mlp.activation};
     for (size_t i = 0; i + 1 < a->mlp.n_layers; i++) widths[i] = a->mlp.layers[i].out;
-    print_name(name, "attention/%s", a->name);
-    const float *q = row_of(&a->target, b, rows, r);
+    print_name(name, "attention/%s", list->name);
+    const float *q = row_of(&ref->m->inputs[model_find_input(ref->m, a->target)], b, rows, r);
     double *x = take(4 * dim), *weight = take(ref->width);
     for (size_t o = off ? off[r] : r; o < (off ? off[r + 1] : r + 1); o++) {
-        const float *e = row_of(&a->list, b, rows, o);
+        const float *e = row_of(list, b, rows, o);
         for (size_t k = 0; k < dim; k++) {
             x[k] = (double)e[k];
             x[dim + k] = (double)q[k];
@@ -563,7 +564,7 @@ static void attention(const struct ref *ref, const struct attention *a,
             x[3 * dim + k] = (double)e[k] * (double)q[k];
         }
         stack(ref, name, &mlp, true, x, weight);
-        const float *factor = b->ids[a->list.place].factor;
+        const float *factor = b->ids[list->place].factor;
         if (factor != NULL) weight[0] *= (double)factor[o];
         for (size_t k = 0; k < dim; k++) out[k] += weight[0] * (double)e[k];
     }
@@ -571,11 +572,10 @@ static void attention(const struct ref *ref, const struct attention *a,
     mem_free(x);
 }
 
-static const struct attention *attention_of(const struct model *m,
-                                            const struct model_input *in)
+static const struct net_attention *attention_of(const struct model *m, size_t input)
 {
-    for (size_t i = 0; i < m->n_attention; i++)
-        if (in->kind == INPUT_ID && in->table == m->n_tables + i) return &m->attention[i];
+    for (size_t i = 0; i < m->net.n_attentions; i++)
+        if (m->net.attentions[i].input == input) return &m->net.attentions[i];
     return NULL;
 }
 
@@ -588,7 +588,7 @@ static void input_row(const struct ref *ref, const struct batch *b,
         const struct model_input *in = &m->inputs[i];
         if (in->direct) continue;
         double *at = x + ref->col[i];
-        const struct attention *a = attention_of(m, in);
+        const struct net_attention *a = attention_of(m, i);
         if (a != NULL) attention(ref, a, b, rows, r, at);
         if (in->kind == INPUT_ID && a == NULL) add_pooled(in, b, rows, r, at);
         if (in->kind == INPUT_ONE_HOT && b->one_hot[in->place][r] != ONE_HOT_NONE)
@@ -663,10 +663,10 @@ void reference_logits(const struct model *m, const float *params, const struct b
     struct ref ref = {m, params, x, x0, 1, &last, training && m->net.dropout ? &key : NULL, col, items, false};
     for (size_t i = 0; i < m->net.n_layers; i++)
         if (m->net.layers[i].out > ref.width) ref.width = m->net.layers[i].out;
-    for (size_t i = 0; i < m->n_attention; i++)
-        for (size_t j = 0; j < m->attention[i].mlp.n_layers; j++)
-            if (m->attention[i].mlp.layers[j].out > ref.width)
-                ref.width = m->attention[i].mlp.layers[j].out;
+    for (size_t i = 0; i < m->net.n_attentions; i++)
+        for (size_t j = 0; j < m->net.attentions[i].mlp.n_layers; j++)
+            if (m->net.attentions[i].mlp.layers[j].out > ref.width)
+                ref.width = m->net.attentions[i].mlp.layers[j].out;
     for (size_t r = 0; r < b->n_rows; r++) {
         input_row(&ref, b, rows, r, x);
         if (ref.key != NULL) dropout_keys(m->seed, b->step, 1, b->row + r, &key);

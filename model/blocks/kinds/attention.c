@@ -1,12 +1,13 @@
-/* The kind attention: the items of a sequence, summed with weights that a target decides. */
+/* The kind attention: the items of a sequence, summed with weights that a target decides. A list
+ * feature with `pool: attention` compiles to the same op, which then reads its items from the batch. */
 #include <string.h>
 
 #include "common/base/smaller.h"
 #include "common/math/vec.h"
 #include "model/blocks/graph.h"
-#include "model/layers/attention.h"
 #include "model/layers/attention_network.h"
 #include "model/layers/carver.h"
+#include "model/layers/gather.h"
 #include "model/sequence/heads.h"
 #include "model/sequence/sequence.h"
 
@@ -59,20 +60,28 @@ static enum status shape(struct shaping *s)
     return shape_set_vector(s, in.width, false);
 }
 
+/* The op of a list feature has only the target. */
 enum { ITEMS, TARGET, N_INPUTS };
 enum { RESULT, PARTIALS };
 
 struct attending {
     struct sequence is;
-    size_t heads;             /* of dot products */
-    struct attention_mlp mlp; /* of the network */
+    size_t heads;                   /* of dot products */
+    struct attention_mlp mlp;       /* of the network */
+    const struct model_input *list; /* of `pool: attention`; else NULL */
+    size_t input, number;           /* its places in model.inputs and net.attentions */
 };
+
+static size_t target_input(const struct net_op *op)
+{
+    return op->n_in - 1;
+}
 
 /* The gradients of some targets, which are given after those of the items: a target may be an item. */
 static void give_target_gradients(const struct op_run *r, size_t first, size_t n,
                                   float *d)
 {
-    struct op_rows target = op_in(r, TARGET);
+    struct op_rows target = op_in(r, target_input(r->op));
     target.grad += first * target.ld;
     op_copy_backward(
         n, target,
@@ -171,36 +180,75 @@ static struct attention_network *begin_network(const struct op_run *r, bool back
     float *memory =
         memset(op_scratch(r), 0, attention_network_floats(&a->mlp) * sizeof *memory);
     struct attention_network *t = attention_network_in(&a->mlp, memory);
-    attention_network_prepare(t, r->params, r->product, backward);
+    if (a->list && r->product == PRODUCT_SCORING)
+        attention_network_prepare_as_written(t, r->params);
+    else
+        attention_network_prepare(t, r->params, r->product, backward);
     return t;
 }
 
-static void read_items(const void *arg, size_t example, struct range items, float *to,
-                       size_t ld)
+/* The rows of a chunk from `first` on, which go through the network together. */
+struct examples {
+    const struct op_run *r;
+    size_t first;
+};
+
+static void read_sequence(const void *arg, size_t example, struct range items, float *to,
+                          size_t ld)
 {
-    const struct op_rows *block = arg;
-    float *first = block->act + example * block->ld + items.first * block->width;
+    const struct examples *k = arg;
+    const struct attending *a = k->r->op->spec;
+    const size_t width = a->is.width;
+    float *x = sequence_items(a->is, op_in(k->r, ITEMS), k->first + example).act;
     op_copy(items.end - items.first,
-            (struct op_rows){.act = first, .ld = block->width, .width = block->width},
-            (struct op_rows){.act = to, .ld = ld, .width = block->width});
+            (struct op_rows){.act = x + items.first * width, .ld = width, .width = width},
+            (struct op_rows){.act = to, .ld = ld, .width = width});
 }
 
-/* The block of rows from `first` on. The lists point to `items`, which gets the width of an item. */
-static struct attention_lists lists_of(const struct op_run *r, size_t first,
-                                       struct op_rows *items)
+static void read_feature(const void *arg, size_t example, struct range items, float *to,
+                         size_t ld)
+{
+    const struct examples *k = arg;
+    const struct attending *a = k->r->op->spec;
+    const struct level_chunk *c = k->r->chunk;
+    const struct batch_id *id = &c->batch->ids[a->list->place];
+    const size_t first = gather_first(id, c->first + k->first + example);
+    gather_occurrences(id, a->list, c->embeddings,
+                       (struct range){first + items.first, first + items.end}, to,
+                       (ptrdiff_t)ld);
+}
+
+static struct attention_list list_of_sequence(const struct op_run *r, size_t row)
 {
     const struct attending *a = r->op->spec;
-    const struct op_rows in = op_in(r, ITEMS), target = op_in(r, TARGET);
-    *items = (struct op_rows){
-        .act = in.act + first * in.ld, .ld = in.ld, .width = a->is.width};
-    struct attention_lists lists = {
-        .n = smaller(op_n_rows(r) - first, NET_BLOCK), .read = read_items, .arg = items};
-    for (size_t i = 0; i < lists.n; i++) {
-        const struct items x = sequence_items(a->is, in, first + i);
-        lists.of[i] =
-            (struct attention_list){.length = x.n,
-                                    .target = target.act + (first + i) * target.ld,
-                                    .item_grads = x.grad};
+    const struct items x = sequence_items(a->is, op_in(r, ITEMS), row);
+    return (struct attention_list){.length = x.n, .item_grads = x.grad};
+}
+
+static struct attention_list list_of_feature(const struct op_run *r, size_t row)
+{
+    const struct attending *a = r->op->spec;
+    const struct level_chunk *c = r->chunk;
+    const struct batch_id *id = &c->batch->ids[a->list->place];
+    const size_t first = gather_first(id, c->first + row);
+    struct attention_list list = {.length = gather_first(id, c->first + row + 1) - first};
+    if (id->factor != NULL) list.factors = id->factor + first;
+    if (c->item_grads == NULL) return list;
+    assert(id->n <= c->item_grads[a->number].max_items);
+    list.item_grads = c->item_grads[a->number].v + first * a->is.width;
+    return list;
+}
+
+static struct attention_lists lists_of(const struct examples *k)
+{
+    const struct attending *a = k->r->op->spec;
+    const struct op_rows target = op_in(k->r, target_input(k->r->op));
+    struct attention_lists lists = {.n = smaller(op_n_rows(k->r) - k->first, NET_BLOCK),
+                                    .read = a->list ? read_feature : read_sequence,
+                                    .arg = k};
+    for (size_t i = 0, row = k->first; i < lists.n; i++, row++) {
+        lists.of[i] = a->list ? list_of_feature(k->r, row) : list_of_sequence(k->r, row);
+        lists.of[i].target = target.act + row * target.ld;
     }
     return lists;
 }
@@ -209,10 +257,9 @@ static void network_forward(const struct op_run *r)
 {
     struct attention_network *t = begin_network(r, false);
     const struct op_rows y = op_out(r, RESULT);
-    for (size_t first = 0; first < op_n_rows(r); first += NET_BLOCK) {
-        struct op_rows items;
-        const struct attention_lists lists = lists_of(r, first, &items);
-        attention_network_forward(t, &lists, y.act + first * y.ld, y.ld);
+    for (struct examples k = {r, 0}; k.first < op_n_rows(r); k.first += NET_BLOCK) {
+        const struct attention_lists lists = lists_of(&k);
+        attention_network_forward(t, &lists, y.act + k.first * y.ld, y.ld);
     }
 }
 
@@ -220,18 +267,18 @@ static void network_backward(const struct op_run *r)
 {
     const struct attending *a = r->op->spec;
     struct attention_network *t = begin_network(r, true);
-    const struct op_rows in = op_in(r, ITEMS), y = op_out(r, RESULT);
+    const struct op_rows y = op_out(r, RESULT);
     float *targets = op_scratch(r) + attention_network_floats(&a->mlp);
-    for (size_t first = 0; first < op_n_rows(r); first += NET_BLOCK) {
-        struct op_rows items;
-        const struct attention_lists lists = lists_of(r, first, &items);
-        const struct attention_grads d = {.pooled = y.grad + first * y.ld,
+    for (struct examples k = {r, 0}; k.first < op_n_rows(r); k.first += NET_BLOCK) {
+        const struct attention_lists lists = lists_of(&k);
+        const struct attention_grads d = {.pooled = y.grad + k.first * y.ld,
                                           .ld = y.ld,
-                                          .adds_to_items = in.add,
+                                          .adds_to_items =
+                                              !a->list && op_in(r, ITEMS).add,
                                           .targets = targets,
-                                          .params = op_partial(r, PARTIALS, first)};
+                                          .params = op_partial(r, PARTIALS, k.first)};
         attention_network_backward(t, &lists, &d);
-        give_target_gradients(r, first, lists.n, targets);
+        give_target_gradients(r, k.first, lists.n, targets);
     }
 }
 
@@ -241,7 +288,7 @@ static void network_sums(const struct op_run *r, struct sums *s)
     op_partials_sums(r, PARTIALS, attention_mlp_params(&a->mlp), s);
 }
 
-/* The weights [rows, n, 1] of items e for the target q, which is one item. */
+/* The weight of each item of e. The target q is one item for each row, or as many as e has. */
 static op_value trace_weights(const struct op_trace *t, const struct attention_mlp *mlp,
                               op_value e, op_value q)
 {
@@ -261,7 +308,17 @@ static op_value trace_weights(const struct op_trace *t, const struct attention_m
     return y;
 }
 
-static void network_trace(const struct net_op *op, const struct op_trace *t)
+static void trace_feature(const struct net_op *op, const struct op_trace *t)
+{
+    const struct attending *a = op->spec;
+    const struct trace_list x =
+        t->list(t->arg, a->input, trace_in(t, op, target_input(op)));
+    op_value terms =
+        trace_step(t, STEP_MUL, x.weighted, trace_weights(t, &a->mlp, x.items, x.spread));
+    trace_out(t, op, RESULT, t->list_sums(t->arg, a->input, terms));
+}
+
+static void trace_sequence(const struct net_op *op, const struct op_trace *t)
 {
     const struct attending *a = op->spec;
     op_value e = sequence_trace_in(t, op, ITEMS, a->is, a->is.max_len).items;
@@ -270,6 +327,12 @@ static void network_trace(const struct net_op *op, const struct op_trace *t)
     trace_out(
         t, op, RESULT,
         trace_step(t, STEP_FLATTEN, trace_step(t, STEP_ROW_SUM, weighted, NULL), NULL));
+}
+
+static void network_trace(const struct net_op *op, const struct op_trace *t)
+{
+    const struct attending *a = op->spec;
+    (a->list ? trace_feature : trace_sequence)(op, t);
 }
 
 static const struct op_kind op_network = {"attention", network_forward, network_backward,
@@ -288,6 +351,45 @@ static struct plan_value target_value(struct plan *p, const struct block *b)
                       target);
 }
 
+/* The last bias starts at 1, so a fresh model pools by sum. With weights near 0, the items would
+ * get hardly any gradient. */
+static struct attention_mlp plan_mlp(struct plan *p, const char *name, size_t dim,
+                                     const struct mlp_cfg *hidden)
+{
+    const size_t n = hidden->layers.n + 1;
+    struct net_layer *layers = plan_take(p, n, sizeof *layers);
+    for (size_t i = 0, in = 4 * dim; layers != NULL && i < n; in = layers[i++].out) {
+        const bool is_last = i + 1 == n;
+        const size_t out = is_last ? 1 : hidden->layers.v[i];
+        struct op_matrix m = {
+            .in = in, .out = out, .ldw = out == 1 ? 1 : net_round(out, NET_PAD)};
+        m.w = plan_params(p, in * m.ldw);
+        m.b = plan_params(p, out);
+        plan_tensor(p, tensor_of_weights(&m, 0, in, 0, out), "%s/layer%zu/w", name, i);
+        plan_tensor(p, tensor_of_vector(m.b, out, is_last ? 1 : 0), "%s/layer%zu/b", name,
+                    i);
+        layers[i] =
+            (struct net_layer){.in = in, .out = out, .w = m.w, .ldw = m.ldw, .b = m.b};
+    }
+    return (struct attention_mlp){dim, hidden->activation, layers, n};
+}
+
+/* `op` has its inputs, and `a` its network. */
+static struct plan_value plan_network(struct plan *p, const struct attending *a,
+                                      struct plan_op op)
+{
+    if (a->mlp.layers == NULL) return (struct plan_value){0};
+    const size_t widths[] = {[RESULT] = a->is.width,
+                             [PARTIALS] =
+                                 op_partials_width(attention_mlp_params(&a->mlp))};
+    op.kind = &op_network;
+    op.spec = a;
+    op.widths = widths;
+    op.n_out = sizeof widths / sizeof *widths;
+    plan_op_scratch(p, attention_network_floats(&a->mlp) + NET_BLOCK * a->is.width);
+    return plan_op(p, &op);
+}
+
 static enum status plan(struct plan *p, const struct block *b)
 {
     const struct attention_options *o = b->options;
@@ -297,23 +399,42 @@ static enum status plan(struct plan *p, const struct block *b)
     struct attending *a = plan_take(p, 1, sizeof *a);
     if (a == NULL) return plan_status(p);
     *a = (struct attending){.is = items.is, .heads = o->heads};
-    size_t widths[] = {[RESULT] = a->is.width, [PARTIALS] = 0};
-    struct plan_op op = {.spec = a, .in = in, .n_in = N_INPUTS, .widths = widths};
-    if (o->score == SCORE_DOT) {
-        struct carver scratch = {0};
-        lay_out_dots(a->is, &scratch);
-        op.kind = &op_dots;
-        op.n_out = 1;
-        plan_op_scratch(p, scratch.used);
-    } else {
-        a->mlp = attention_plan_mlp(p, b->name, a->is.width, &o->layers, o->activation);
-        if (a->mlp.layers == NULL) return plan_status(p);
-        widths[PARTIALS] = op_partials_width(attention_mlp_params(&a->mlp));
-        op.kind = &op_network;
-        op.n_out = 2;
-        plan_op_scratch(p, attention_network_floats(&a->mlp) + NET_BLOCK * a->is.width);
+    if (o->score == SCORE_NETWORK) {
+        const struct mlp_cfg hidden = {.layers = o->layers, .activation = o->activation};
+        a->mlp = plan_mlp(p, b->name, a->is.width, &hidden);
+        return plan_give(
+            p, b, plan_network(p, a, (struct plan_op){.in = in, .n_in = N_INPUTS}));
     }
+    struct carver scratch = {0};
+    lay_out_dots(a->is, &scratch);
+    plan_op_scratch(p, scratch.used);
+    const struct plan_op op = {.kind = &op_dots,
+                               .spec = a,
+                               .in = in,
+                               .n_in = N_INPUTS,
+                               .widths = &a->is.width,
+                               .n_out = 1};
     return plan_give(p, b, plan_op(p, &op));
+}
+
+struct net_attention plan_attention_of(struct plan *p, const struct block *list,
+                                       size_t number)
+{
+    const struct model *m = plan_model(p);
+    const struct graph_feature *f = &m->graph->features[list->index];
+    const size_t input = model_find_input(m, list->name), dim = m->inputs[input].width;
+    const struct plan_value target = plan_of(p, list->reads.v[0]);
+    struct attending *a = plan_take(p, 1, sizeof *a);
+    if (a == NULL) return (struct net_attention){0};
+    assert(model_input_attends(&m->inputs[input]) && target.width == dim);
+    *a = (struct attending){
+        .is = {.width = dim},
+        .mlp = plan_mlp(p, plan_text(p, "attention/%s", f->name), dim, &f->network),
+        .list = &m->inputs[input],
+        .input = input,
+        .number = number};
+    plan_network(p, a, (struct plan_op){.in = &target, .n_in = 1});
+    return (struct net_attention){input, f->target, a->mlp};
 }
 
 const struct block_kind block_attention = {

@@ -116,6 +116,8 @@ static const char *product_of_x(struct onnx_graph *g, const struct net_block *b)
     for (size_t j = 0; j < m->n_inputs; j++) {
         size_t i = m->by_name[j];
         if (m->x_offset[i] == NET_NONE) continue;
+        if (model_input_attends(&m->inputs[i]))
+            g->x[i] = read_columns(g, net_attention_op(&m->net, i)->out->buf, 0, m->inputs[i].width);
         const char *share = onnx_product_of(g, i, g->params + b->w + m->x_offset[i] * b->n, b->n, b->n);
         y = y ? add(g, y, share) : share;
     }
@@ -225,13 +227,14 @@ static void put_op(struct onnx_graph *g, const struct net_op *op)
                          .norm = norm,
                          .items = onnx_trace_items,
                          .mask = onnx_trace_mask,
-                         .heads = onnx_trace_heads};
+                         .heads = onnx_trace_heads,
+                         .list = onnx_trace_list,
+                         .list_sums = onnx_trace_list_sums};
     assert(op->kind->trace != NULL);
     op->kind->trace(op, &t);
 }
 
-/* The columns of the member that is being written, out of the embedding rows of all members. */
-static const char *own_columns(struct onnx_graph *g, const char *rows, size_t width)
+const char *onnx_own_columns(struct onnx_graph *g, const char *rows, size_t width)
 {
     return g->m->model->ensemble ? onnx_columns(g, rows, g->member * width, (g->member + 1) * width) : rows;
 }
@@ -242,7 +245,7 @@ static void put_sequence(struct onnx_graph *g, const struct net_part *part)
     const size_t width = g->model->inputs[at->input].width, floats = part->items.max_len * width;
     struct onnx_lists lists = g->lists[at->input];
     const char *length;
-    lists.rows = own_columns(g, lists.rows, width);
+    lists.rows = onnx_own_columns(g, lists.rows, width);
     add_piece(g, part->buf, at->col, floats, onnx_sequence(g, &lists, part->items, &length));
     add_piece(g, part->buf, at->col + floats, 1, length);
 }
@@ -334,10 +337,6 @@ static void put_outputs(struct onnx_graph *g, const char *const *sum)
 
 static enum status check(const struct mtps_model *m, struct error *err)
 {
-    if (m->model->n_attention > 0) {
-        error_set(err, ST_USAGE, "attention pooling cannot be exported to ONNX");
-        return error_hint(err, ST_USAGE, "export a bundle instead, or train a model without attention pooling");
-    }
     if (m->parts.n) return error_set(err, ST_USAGE, "a published version cannot be exported to ONNX");
     struct rule_facts facts = {.has = {[TRAIT_ONNX] = true, [TRAIT_DELTA] = m->base}};
     for (size_t t = 0; t < m->kinds->n; t++) facts.has[TRAIT_ROUNDED_ROWS] |= m->tables.v[t].type != SECTION_F32;
@@ -363,7 +362,7 @@ static void choose(struct onnx_graph *g, size_t member, const float *params)
     for (size_t i = 0; i < g->model->n_inputs; i++) {
         const struct model_input *in = &g->model->inputs[i];
         bool has_rows = in->kind == INPUT_ID && g->of_all[i];
-        g->x[i] = has_rows ? own_columns(g, g->of_all[i], in->width) : g->of_all[i];
+        g->x[i] = has_rows ? onnx_own_columns(g, g->of_all[i], in->width) : g->of_all[i];
     }
 }
 

@@ -16,7 +16,8 @@ struct onnx_piece {
 /* The lists of one feature in a batch. Every tensor is linear in the number of items. */
 struct onnx_lists {
     const char *starts, *ends; /* int64 [batch] */
-    const char *rows;          /* [items, dim] embedding rows, times their weights */
+    const char *items;         /* [items, dim] embedding rows */
+    const char *rows;          /* the same, times their weights */
     const char *divisor;       /* [batch, 1] of the weights of a mean or sqrtn; or NULL */
 };
 
@@ -54,6 +55,8 @@ const char *onnx_range(struct onnx_graph *g, size_t n);
 const char *onnx_cast(struct onnx_graph *g, const char *value, int type);
 const char *onnx_concat(struct onnx_graph *g, int axis, const char *a, const char *b);
 const char *onnx_columns(struct onnx_graph *g, const char *value, size_t first, size_t end);
+/* The columns of the member that is being written, out of the embedding rows of all members. */
+const char *onnx_own_columns(struct onnx_graph *g, const char *rows, size_t width);
 /* 1 / (1 + e^-z), with all digits of a small result. */
 const char *onnx_probability(struct onnx_graph *g, const char *z);
 /* For a feature with one key in each row, int64 [batch]: its level, its bucket, or the place of its id among
@@ -73,6 +76,8 @@ const char *onnx_sequence(struct onnx_graph *g, const struct onnx_lists *l, stru
 op_value onnx_trace_items(void *graph, op_value x, size_t n, size_t width, size_t padded);
 op_value onnx_trace_mask(void *graph, op_value length, size_t n);
 op_value onnx_trace_heads(void *graph, const struct trace_heads *h);
+struct trace_list onnx_trace_list(void *graph, size_t input, op_value x);
+op_value onnx_trace_list_sums(void *graph, size_t input, op_value x);
 
 /* ST_USAGE if the graph lacks an input that the model's calibration needs. */
 enum status onnx_check_calibration(const struct mtps_model *m, const struct onnx_options *opt,

@@ -108,16 +108,38 @@ static const char *scatter_add(struct onnx_graph *g, const char *to, const char 
     return onnx_node(g->o, "ScatterElements", NULL, &add, to, index, values, NULL);
 }
 
-/* From values [items, width] to their sum in each list, [batch, width]. The example of item j is the number of
- * lists that end at or before j. */
-static const char *list_sums(struct onnx_graph *g, const struct onnx_lists *l, const char *values, size_t width)
+/* The example of each item of values [items, width], as int64 [items]. That of item j is the number of lists
+ * that end at or before j. */
+static const char *examples_of(struct onnx_graph *g, const struct onnx_lists *l, const char *values)
 {
     const char *positions = ONNX_NODE(g, "Add", slice(g, shape_of(g, values), 0, 1), onnx_int(g, 1));
     const char *ended = scatter_add(g, expand(g, onnx_int(g, 0), positions), l->ends,
                                     expand(g, onnx_int(g, 1), shape_of(g, l->ends)));
-    const char *example = unsqueeze(g, slice(g, ONNX_NODE(g, "CumSum", ended, onnx_int(g, 0)), 0, -1), g->axis1);
+    return slice(g, ONNX_NODE(g, "CumSum", ended, onnx_int(g, 0)), 0, -1);
+}
+
+/* From values [items, width] to their sum in each list, [batch, width]. */
+static const char *list_sums(struct onnx_graph *g, const struct onnx_lists *l, const char *values, size_t width)
+{
+    const char *example = unsqueeze(g, examples_of(g, l, values), g->axis1);
     const char *shape = onnx_concat(g, 0, shape_of(g, l->ends), ONNX_INTS(g, (int64_t)width));
     return scatter_add(g, expand(g, onnx_number(g, 0), shape), expand(g, example, shape_of(g, values)), values);
+}
+
+struct trace_list onnx_trace_list(void *graph, size_t input, op_value x)
+{
+    struct onnx_graph *g = graph;
+    const struct onnx_lists *l = &g->lists[input];
+    const size_t width = g->model->inputs[input].width;
+    return (struct trace_list){.items = onnx_own_columns(g, l->items, width),
+                               .weighted = onnx_own_columns(g, l->rows, width),
+                               .spread = ONNX_NODE(g, "Gather", x, examples_of(g, l, l->items))};
+}
+
+op_value onnx_trace_list_sums(void *graph, size_t input, op_value x)
+{
+    struct onnx_graph *g = graph;
+    return list_sums(g, &g->lists[input], x, g->model->inputs[input].width);
 }
 
 /* What the sum of each list is divided by, [batch, 1]. weights: [items, 1], or NULL. */
@@ -161,11 +183,12 @@ static bool is_in_part(const struct net *net, size_t input, bool as_items)
 
 bool onnx_reads_items(const struct mtps_model *m, size_t input)
 {
-    return is_in_part(&m->model->net, input, true);
+    return model_input_attends(&m->model->inputs[input]) || is_in_part(&m->model->net, input, true);
 }
 
 static bool reads_pooled(const struct model *m, size_t input)
 {
+    if (model_input_attends(&m->inputs[input])) return false;
     return m->x_offset[input] != NET_NONE || m->inputs[input].direct || is_in_part(&m->net, input, false);
 }
 
@@ -246,7 +269,7 @@ static const char *list_input(struct onnx_graph *g, size_t input, size_t i)
     struct onnx_lists *l = &g->lists[input];
     l->starts = slice(g, offsets, 0, -1);
     l->ends = slice(g, offsets, 1, INT64_MAX);
-    l->rows = has_keys ? g->rows[input] : f->name;
+    l->rows = l->items = has_keys ? g->rows[input] : f->name;
     if (weights) weigh(g, in->pool, l, weights);
     return reads_pooled(g->m->model, input) ? pool(g, in->pool, l, dim) : NULL;
 }

@@ -27,11 +27,6 @@ static void visit_feature(const struct mtps_model *m, size_t feature, column_vis
     for (size_t i = 0; i < 2; i++) visit_feature(m, p->cross[i], visit, arg);
 }
 
-static bool is_attended(const struct schema_feature *f)
-{
-    return f->kind == FEATURE_ID && f->pool == POOL_ATTENTION;
-}
-
 /* The inputs that something reads. */
 struct sources {
     const struct roles *roles;
@@ -78,21 +73,11 @@ static void add_source(const struct mtps_model *m, size_t column, void *sources)
     for (size_t k = 0; k < c->counter->n_of; k++) add_source(m, c->counter->of[k], s);
 }
 
-static struct sources sources_of_keys(const struct roles *r, const struct mtps_model *m,
-                                      size_t feature)
-{
-    struct sources s = {.roles = r, .first = SIZE_MAX};
-    visit_feature(m, feature, add_source, &s);
-    return s;
-}
-
-/* A list under attention depends on its target, too. */
 static struct sources sources_of(const struct roles *r, const struct mtps_model *m,
                                  size_t feature)
 {
-    const struct schema_feature *f = &m->schema->features[feature];
-    struct sources s = sources_of_keys(r, m, feature);
-    if (is_attended(f)) visit_feature(m, f->target, add_source, &s);
+    struct sources s = {.roles = r, .first = SIZE_MAX};
+    visit_feature(m, feature, add_source, &s);
     return s;
 }
 
@@ -120,13 +105,23 @@ static size_t find_item_input(const struct roles *r, const struct mtps_model *m,
     return best;
 }
 
-static enum infer_role role_of(const struct roles *r, const struct mtps_model *m,
-                               size_t feature)
+static enum infer_role role_of_keys(const struct roles *r, const struct mtps_model *m,
+                                    size_t feature)
 {
     const struct sources s = sources_of(r, m, feature);
     if (!s.any_varies) return ROLE_USER;
     bool is_item = r->item_input != SIZE_MAX && deciding_input(&s) == r->item_input;
     return is_item ? ROLE_ITEM : ROLE_PAIR;
+}
+
+/* A list under attention depends on its target, too. */
+static enum infer_role role_of(const struct roles *r, const struct mtps_model *m,
+                               size_t feature)
+{
+    const struct schema_feature *f = &m->schema->features[feature];
+    enum infer_role own = role_of_keys(r, m, feature);
+    bool attends = f->kind == FEATURE_ID && f->pool == POOL_ATTENTION;
+    return attends && role_of_keys(r, m, f->target) != own ? ROLE_PAIR : own;
 }
 
 /* An item's lists are short, such as its tags. Others are often histories, whose many projected
@@ -176,18 +171,14 @@ static void choose_keys(const struct mtps_model *m, size_t feature, struct choic
 void roles_choose_feature(const struct mtps_model *m, size_t feature, bool *features,
                           bool *columns)
 {
-    const struct schema_feature *f = &m->schema->features[feature];
-    struct choice c = {columns, features};
-    if (is_attended(f)) choose_keys(m, f->target, &c);
-    choose_keys(m, feature, &c);
+    choose_keys(m, feature, &(struct choice){columns, features});
 }
 
 static void choose_feature(struct roles *r, const struct mtps_model *m, size_t feature,
                            enum infer_role role, struct choice *choices)
 {
     const struct schema_feature *f = &m->schema->features[feature];
-    if (is_attended(f)) choose_keys(m, f->target, &choices[role]);
-    if (role == ROLE_PAIR && !sources_of_keys(r, m, feature).any_varies) {
+    if (role == ROLE_PAIR && !sources_of(r, m, feature).any_varies) {
         r->lists[r->n_lists++] = f->place;
         role = ROLE_USER;
     }

@@ -47,8 +47,7 @@ enum status roles_open(struct roles *r, const struct mtps_model *m, const bool *
                        struct error *err) MUST_USE;
 void roles_close(struct roles *r);
 
-/* Adds a feature and the target of its attention to features[n_features], and what they
- * read to columns[n_columns]. */
+/* Adds a feature to features[n_features], and what it reads to columns[n_columns]. */
 void roles_choose_feature(const struct mtps_model *m, size_t feature, bool *features,
                           bool *columns);
 

@@ -42,10 +42,6 @@ expect_exit 0 "another version" "$MTPS" export --ckpt runs/small -o repository/s
 check "leaves what a site added" grep -q '^instance_group' repository/small/config.pbtxt
 expect_error 78 'inputs or outputs in this file differ' "a version with other inputs" "$MTPS" export --ckpt runs/small -o repository/small --to triton --onnx-rows 0 --version 3
 same "does not appear" "1 2 config.pbtxt" "$(ls -A repository/small | xargs)"
-"$MTPS" train -c small.yaml --set 'features.tags.pool={attention: {target: user, layers: [4]}}' --run-dir runs/attention >/dev/null 2>&1
-expect_error 64 'attention pooling cannot be exported to ONNX' "a model with parts that it does not know" \
-    "$MTPS" export --ckpt runs/attention -o onnx --to onnx --version 9
-check "leaves nothing" test ! -e onnx/9
 
 # ---- names: of two inputs or outputs, and of values inside
 named() { # FEATURES, TASKS: trains runs/named

@@ -37,6 +37,12 @@ def weighted(pool):
     return listed(pool, column="rated", weight_split=":", pool=pool)
 
 
+def attended(name, **keys):
+    """A list of any length."""
+    pool = {"attention": {"target": "item", "layers": [12, 5], "activation": "tanh"}}
+    return {"name": name, "split": " ", "table": "item", "pool": pool, **keys}
+
+
 HISTORIES = [listed("seen"), listed("authors", "author", max_len=4)]
 MODELS = {
     "din": ranker(HISTORIES, [
@@ -81,6 +87,10 @@ MODELS = {
         block("encoded", "self_attention", "seen"),
         block("interest", "attention", "encoded", target="item"),
     ], ["interest"], members=3),
+    "pooled": ranker([attended("seen")], [], ["seen"]),
+    "pooled_parts": ranker([attended("seen"), attended("rated", weight_split=":")], [
+        block("crossed", "cross", ["author", "seen", "rated"], layers=1),
+    ], ["crossed"], members=2),
 }
 
 

@@ -6,7 +6,7 @@
 # output of e2e.golden_digests, and say so in CHANGELOG.md.
 # shellcheck shell=bash
 declare -A golden=(
-    [mmoe]=f9f1e0a01e39d2e4723187ca33292fe9
+    [mmoe]=3fae03361483e2b905f13d1eb888ddaf
     [ple]=160d76c22c683130c340c8ca5b8c3ebb
     [cgc]=c2377b824865c7f08ec1ab30b40f6d70
     [deepfm]=83dfe6c3d071b774f856db38b9fd6d78
@@ -17,7 +17,7 @@ declare -A golden=(
     [bf16]=18ad4a9574ee69897b239c7dbe4592e2
 )
 # shellcheck disable=SC2034
-golden_scores=dbe904dd55486de166f390cfa052a9ed # the SHA-256 of mmoe's scores, shortened
+golden_scores=5d1b71e102dab97a68842c60ac408d87 # the SHA-256 of mmoe's scores, shortened
 # shellcheck disable=SC2034
 f32_models=(mmoe ple cgc deepfm wide_deep two_tower aitm esmm)
 

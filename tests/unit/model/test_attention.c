@@ -1,4 +1,4 @@
-/* Training through attention: against the formula in double, and for any division of a lane. */
+/* The op of a list with `pool: attention`: against the formula in double, and for any division of a lane. */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,8 +8,9 @@
 #include <cmocka.h>
 
 #include "common/base/rng.h"
-#include "model/layers/attention_train.h"
+#include "common/base/smaller.h"
 #include "model/layers/gather.h"
+#include "model/ops/op.h"
 #include "tests/lib/features_of.h"
 #include "tests/lib/random_batch.h"
 
@@ -50,11 +51,11 @@ static void open_fixture(struct fixture *f, struct lists_cfg shape)
     const struct random_id ids[] = {{0, 40, 2, 0, false},
                                     {0, 90, 2, shape.longest, shape.weighted}};
     random_batch_make(&f->batch, ROWS, ids, 2, &shape.dim, 1, NULL, 0, 0, 5);
-    const struct model_input inputs[] = {
+    struct model_input inputs[] = {
         {"target", INPUT_ID, TARGET, shape.dim, 0, POOL_SUM, false, false},
         {"list", INPUT_ID, LIST, shape.dim, 0, POOL_ATTENTION, false, false}};
-    const struct model_attention attention = {
-        LIST, TARGET, {f->shape.layers, shape.n_layers}, shape.activation};
+    const struct mlp_cfg network = {.layers = {f->shape.layers, shape.n_layers},
+                                    .activation = shape.activation};
     const struct model_task task = {.name = "click", .weight = 1};
     struct model_spec spec = {.cfg.type = MODEL_DNN,
                               .inputs = inputs,
@@ -62,11 +63,10 @@ static void open_fixture(struct fixture *f, struct lists_cfg shape)
                               .tasks = &task,
                               .n_tasks = 1,
                               .table_dim = &shape.dim,
-                              .n_tables = 1,
-                              .attention = &attention,
-                              .n_attention = 1};
+                              .n_tables = 1};
     struct graph_feature features[2];
     spec_set_features(&spec, features);
+    spec_set_attention(&inputs[LIST], features, "target", network);
     struct error err;
     assert_int_equal(model_create(&spec, &f->m, &err), ST_OK);
     f->n_params = f->m->net.n_params;
@@ -82,52 +82,80 @@ static void close_fixture(struct fixture *f)
     arena_close(&f->arena);
 }
 
-/* Takes ranges of `step` examples, and `step` shares of the embedding rows, from the last to the
- * first. */
+static void view_rows(const struct fixture *f, const struct level_chunk *lane,
+                      size_t first, size_t n, struct level_chunk *view)
+{
+    level_chunk_view(view, &f->m->net, lane, first);
+    view->n = n;
+}
+
+/* Takes the rows of a view through the early level and back. */
+static void there_and_back(const struct fixture *f, size_t first, struct level_chunk *c,
+                           float *pooled)
+{
+    const struct net *net = &f->m->net;
+    const size_t dim = f->shape.dim;
+    gather_parts(f->m, &f->batch.batch, &f->batch.model_rows, first, c);
+    level_forward_early(net, f->params, PRODUCT_TRAINING, c);
+    const struct op_rows result = op_attention_result(net, c, LIST);
+    const struct op_rows own = {pooled + first * dim, f->d + first * dim, dim, dim,
+                                false};
+    op_copy(c->n, result, own);
+    op_copy_backward(c->n, result, own);
+    level_backward(net, net->levels, f->params, c);
+}
+
+/* Takes `step` shares of the embedding rows, from the last to the first. */
+static void sum_row_gradients(const struct fixture *f, const struct level_chunk *lane,
+                              const float *items, size_t step, struct row_target to)
+{
+    struct row_grads *sources;
+    struct error err;
+    assert_int_equal(row_grads_create(1, &sources, &err), ST_OK);
+    assert_int_equal(gather_add_sources(f->m, lane, sources, &err), ST_OK);
+    assert_int_equal(
+        row_grads_add(sources, row_source_items(&f->m->inputs[LIST], items), &err),
+        ST_OK);
+    struct share all = {0};
+    row_grads_of_table(sources, &f->batch.batch, 0, to.ld, to, &all);
+    for (size_t i = step; i-- > 0;) {
+        struct share share = share_of(&all, i, step);
+        assert_true(row_grads_of_table(sources, &f->batch.batch, 0, to.ld, to, &share));
+    }
+    row_grads_destroy(sources);
+}
+
+/* Takes ranges of `step` examples, from the last of a round to the first. */
 static struct result train(struct fixture *f, size_t step, size_t round_rows)
 {
-    const size_t dim = f->shape.dim, caps[] = {ROWS, f->batch.ids[LIST].n};
-    struct attention_lane *lane;
-    struct attention_scratch *scratch;
+    const struct net *net = &f->m->net;
+    const size_t dim = f->shape.dim;
+    struct item_grads items = {.max_items = f->batch.ids[LIST].n};
+    struct level_chunk *lane, *view;
     struct result r;
     struct error err;
     assert_non_null(ARENA_ARRAY(&f->arena, r.pooled, ROWS * dim));
     assert_non_null(ARENA_ARRAY(&f->arena, r.grad, f->n_params));
     assert_non_null(ARENA_ARRAY(&f->arena, r.row_grad, f->n_table));
-    const struct model_input pooled = {.table = 1, .width = dim};
-    struct row_grads *sources;
-    assert_int_equal(row_grads_create(2, &sources, &err), ST_OK);
-    assert_int_equal(row_grads_add(sources, row_source_pooled(&pooled, f->d, dim), &err),
-                     ST_OK);
-    assert_int_equal(attention_lane_create(f->m, &(struct model_caps){ROWS, caps},
-                                           round_rows, sources, &lane, &err),
-                     ST_OK);
-    assert_int_equal(attention_scratch_create(f->m, &scratch, &err), ST_OK);
-    const struct attention_view *v = attention_lane_begin(
-        f->m, f->params, &f->batch.batch, &f->batch.model_rows, lane);
+    assert_non_null(ARENA_ARRAY(&f->arena, items.v, items.max_items * dim));
+    assert_int_equal(
+        level_chunk_create(net, true, net_round(ROWS, NET_BLOCK), &lane, &err), ST_OK);
+    assert_int_equal(level_chunk_create(net, true, 0, &view, &err), ST_OK);
+    view->item_grads = &items;
     for (size_t round = 0; round < ROWS; round += round_rows) {
-        size_t rows = ROWS - round < round_rows ? ROWS - round : round_rows;
+        const size_t rows = smaller(ROWS - round, round_rows);
         for (size_t i = (rows + step - 1) / step; i-- > 0;) {
-            size_t first = round + i * step,
-                   n = rows - i * step < step ? rows - i * step : step;
-            attention_forward(lane, first, n, scratch);
-            attention_backward(lane, first, n, scratch);
+            view_rows(f, lane, round + i * step, smaller(rows - i * step, step), view);
+            there_and_back(f, round + i * step, view, r.pooled);
         }
-        attention_sums(
-            lane, rows,
+        view_rows(f, lane, round, rows, view);
+        level_sums(
+            net, net->levels, f->params, view,
             &(struct sums){.share.end = UINT64_MAX, .grad = r.grad, .resume = round > 0});
     }
-    const struct row_target to = {r.row_grad, dim};
-    struct share all = {0};
-    row_grads_of_table(sources, &f->batch.batch, 0, dim, to, &all);
-    for (size_t i = step; i-- > 0;) {
-        struct share share = share_of(&all, i, step);
-        assert_true(row_grads_of_table(sources, &f->batch.batch, 0, dim, to, &share));
-    }
-    memcpy(r.pooled, v->pooled[0], ROWS * dim * sizeof *r.pooled);
-    attention_scratch_destroy(scratch);
-    attention_lane_destroy(lane);
-    row_grads_destroy(sources);
+    sum_row_gradients(f, lane, items.v, step, (struct row_target){r.row_grad, dim});
+    level_chunk_destroy(view);
+    level_chunk_destroy(lane);
     return r;
 }
 
@@ -147,7 +175,7 @@ static double value(struct point p, const float *x)
 static double weight_of(const struct fixture *f, struct point p, const float *e,
                         const float *q)
 {
-    const struct attention *a = f->m->attention;
+    const struct net_attention *a = f->m->net.attentions;
     double x[WIDEST], y[WIDEST];
     for (size_t i = 0, dim = f->shape.dim; i < dim; i++) {
         x[i] = value(p, e + i);
@@ -227,8 +255,8 @@ static void test_results_and_gradients_follow_the_formula(void **state)
         loss_at(&f, (struct point){0}, pooled);
         for (size_t i = 0; i < ROWS * f.shape.dim; i++)
             check_close(r.pooled[i], pooled[i]);
-        for (size_t j = 0; j < f.m->attention->mlp.n_layers; j++) {
-            const struct net_layer *l = &f.m->attention->mlp.layers[j];
+        for (size_t j = 0; j < f.m->net.attentions->mlp.n_layers; j++) {
+            const struct net_layer *l = &f.m->net.attentions->mlp.layers[j];
             for (size_t i = 0; i < 8; i++) { /* two in each quarter of the first layer */
                 size_t at = l->w + i * l->in / 8 * l->ldw + i * 5 % l->out;
                 check_slope(&f, f.params + at, r.grad[at]);

@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/base/smaller.h"
 #include "common/math/vec.h"
+#include "model/infer/infer_impl.h"
 #include "model/infer/infer_split.h"
 #include "tests/lib/reference.h"
 #include "tests/unit/model/test_model_toy.h"
@@ -218,6 +219,10 @@ static void infer_split(const struct infer *f, struct how how, struct infer_spli
     for (size_t i = 0; i < TOY_INPUTS + TOY_WIDE; i++) {
         role[i] = how.user >> i & 1 ? ROLE_USER : how.item >> i & 1 ? ROLE_ITEM : ROLE_PAIR;
         projected[i] = in.projected != NULL && in.projected[i].row != NULL;
+    }
+    for (size_t i = 0; i < f->m->net.n_attentions; i++) {
+        const struct net_attention *a = &f->m->net.attentions[i];
+        if (role[a->input] != role[model_find_input(f->m, a->target)]) role[a->input] = ROLE_PAIR;
     }
     assert_int_equal(infer_split_create(f, &(struct infer_split_spec){role, projected, how.packed}, &s, &err), ST_OK);
     size_t user_width = infer_split_width(s, ROLE_USER), item_width = infer_split_width(s, ROLE_ITEM);

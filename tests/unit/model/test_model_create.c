@@ -54,26 +54,6 @@ static void test_wrong_inputs_are_refused(void **state)
     toy_destroy(&t);
 }
 
-/* Attention without a target, to a row of another width, or to numbers, is refused. */
-static void test_wrong_attention_is_refused(void **state)
-{
-    (void)state;
-    struct toy t;
-    toy_create(&t, &(struct toy_cfg){ALL_OPTIONS});
-    struct model_spec s = t.spec;
-    s.n_attention = 1;
-    expect_usage(&t, &s, "list_sqrtn");
-    t.attention[1].target = 99;
-    expect_usage(&t, &t.spec, "list_sqrtn");
-    t.attention[1].target = 2;
-    expect_usage(&t, &t.spec, "list_sqrtn");
-    t.attention[1].target = 0;
-    t.inputs[0].width = t.table_dim[0] = 4;
-    t.inputs[4].width = 4;
-    expect_usage(&t, &t.spec, "list_mean");
-    toy_destroy(&t);
-}
-
 static void check_failing_allocations(const struct toy_cfg *cfg)
 {
     struct toy t;
@@ -189,7 +169,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rows_of_weights_need_one_for_each_task),
         cmocka_unit_test(test_wrong_inputs_are_refused),
-        cmocka_unit_test(test_wrong_attention_is_refused),
         cmocka_unit_test(test_every_failing_allocation_is_survived),
         cmocka_unit_test(test_description_shows_shapes),
         cmocka_unit_test(test_products_are_those_of_the_layers),

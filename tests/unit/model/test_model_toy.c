@@ -214,17 +214,12 @@ static size_t input_of(const struct toy *t, size_t n, const char *name)
     return i;
 }
 
-/* Of those lists that are among the n inputs, in their order. */
-static void make_attention(struct toy *t, size_t n)
+static void make_attention(struct toy *t)
 {
     struct mlp_cfg m = mlp_of(t, t->cfg.attention);
-    for (size_t i = 0; i < n; i++) {
-        bool mean = strcmp(t->inputs[i].name, "list_mean") == 0;
-        if (!mean && strcmp(t->inputs[i].name, "list_sqrtn") != 0) continue;
-        size_t target = input_of(t, n, mean ? "z_user" : "a_shared");
-        t->attention[t->n_attention++] =
-            (struct model_attention){i, target, m.layers, m.activation};
-        t->inputs[i].pool = POOL_ATTENTION;
+    for (struct model_input *in = t->inputs; in < t->inputs + t->spec.n_inputs; in++) {
+        if (strcmp(in->name, "list_mean") == 0) spec_set_attention(in, t->features, "z_user", m);
+        if (strcmp(in->name, "list_sqrtn") == 0) spec_set_attention(in, t->features, "a_shared", m);
     }
 }
 
@@ -268,7 +263,6 @@ static void make_inputs(struct toy *t)
         enum model_side side = side_of(in[i].name);
         if (input_of(t, n, in[i].name) < n) t->sides[side][t->n_side[side]++] = in[i].name;
     }
-    if (t->cfg.attends) make_attention(t, n);
     for (size_t i = 0; i < TOY_WIDE; i++)
         t->inputs[n + i] = wide[(i + t->cfg.rotate) % TOY_WIDE];
     const size_t dims[TOY_TABLES] = {d0, d1, K, K};
@@ -330,10 +324,9 @@ static void make_spec(struct toy *t)
                                   .n_dense = 2,
                                   .default_dim = 3,
                                   .seed = c->seed,
-                                  .bf16 = c->bf16 ? bf16_pick(NULL) : NULL,
-                                  .attention = t->attention,
-                                  .n_attention = t->n_attention};
+                                  .bf16 = c->bf16 ? bf16_pick(NULL) : NULL};
     spec_set_features(&t->spec, t->features);
+    if (c->attends) make_attention(t);
 }
 
 static void make_work(struct toy *t)

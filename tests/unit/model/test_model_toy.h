@@ -64,8 +64,6 @@ struct toy {
     struct model_spec spec;
     struct model_input inputs[TOY_INPUTS + TOY_WIDE];
     struct model_task tasks[TOY_TASKS];
-    struct model_attention attention[2];
-    size_t n_attention;
     struct graph_feature features[TOY_INPUTS + TOY_WIDE];
     const char *sides[N_SIDES][TOY_INPUTS];
     size_t n_side[N_SIDES];
