@@ -167,7 +167,7 @@ RECIPES = {
 }
 
 # Only the rules of these traits are tested.
-NOT_TRAINED = {"SLOT_FILES": "dataset.py writes no sparse formats", "ALICCP": "likewise", "attention": "it has no ONNX form"}
+NOT_TRAINED = {"SLOT_FILES": "dataset.py writes no sparse formats", "ALICCP": "likewise"}
 
 # How a job gets rid of a trait that it would have anyway.
 WITHOUT = {
