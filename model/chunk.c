@@ -32,7 +32,8 @@ static size_t place_buffers(const struct net *net, bool backward, float *block,
         if (net->buffers[i].pre) c->pre[i] = carve(&carver, n);
         if (i != NET_Y && backward) c->grad[i] = carve(&carver, n);
     }
-    for (size_t i = 0; i < net->n_layers && backward; i++) {
+    if (!backward) return carver.used;
+    for (size_t i = 0; i < net->n_layers; i++) {
         const struct net_layer *l = &net->layers[i];
         if (l->norm != NET_NONE)
             c->norm[l->norm] = carve(&carver, c->max * NORM_MEMORY(l->out));
@@ -101,7 +102,8 @@ void level_chunk_view(struct level_chunk *view, const struct net *net,
         if (of->grad16[i] != NULL) view->grad16[i] = of->grad16[i] + at;
         if (of->pre[i] != NULL) view->pre[i] = of->pre[i] + at;
     }
-    for (size_t i = 0; i < net->n_layers && net->n_norms > 0; i++) {
+    if (net->n_norms == 0) return;
+    for (size_t i = 0; i < net->n_layers; i++) {
         const struct net_layer *l = &net->layers[i];
         if (l->norm != NET_NONE && of->norm[l->norm] != NULL)
             view->norm[l->norm] = of->norm[l->norm] + first * NORM_MEMORY(l->out);

@@ -320,7 +320,8 @@ void server_mark_tables(struct server *s)
 {
     s->marked = s->past.steps + s->step;
     for (size_t i = 0; i < s->spec.n_shards; i++) s->shards[i].changed_bytes = 0;
-    for (size_t i = 0; i < s->spec.n_shards && s->spec.increments; i++)
+    if (!s->spec.increments) return;
+    for (size_t i = 0; i < s->spec.n_shards; i++)
         for (size_t t = 0; t < s->spec.n_tables; t++) {
             const struct shard *h = &s->shards[i];
             table_mark(h->tables[t], s->marked);

@@ -273,7 +273,8 @@ void loss_warn_training(const struct session *s, const double *loss, uint64_t ro
                         .session = s,
                         .data = s->train,
                         .what = settings_train_key(settings)};
-    for (size_t k = 0; k < settings->n_tasks && rows >= MIN_ROWS; k++) {
+    if (rows < MIN_ROWS) return;
+    for (size_t k = 0; k < settings->n_tasks; k++) {
         double constant = entropy(fit_base(s->fit, k));
         if (target_is_share(settings->tasks[k].loss) &&
             is_absurd_logloss(loss[k], constant))

@@ -50,7 +50,8 @@ static enum status check_table_memory(const struct settings *s,
                                       const struct model_tables *tables,
                                       struct error *err)
 {
-    for (size_t t = 0; s->train.table_memory && t < tables->n; t++) {
+    if (!s->train.table_memory) return ST_OK;
+    for (size_t t = 0; t < tables->n; t++) {
         const struct table_cfg cfg = model_tables_cfg(s, tables->name[t]);
         const struct table_shape shape = {
             .name = tables->name[t],

@@ -65,7 +65,8 @@ double exact_sum_value(const struct exact_sum *s)
     struct exact_sum t = *s;
     carry(&t);
     bool negative = t.digits[EXACT_SUM_DIGITS - 1] < 0;
-    for (size_t i = 0; negative && i < EXACT_SUM_DIGITS; i++) t.digits[i] = -t.digits[i];
+    if (negative)
+        for (size_t i = 0; i < EXACT_SUM_DIGITS; i++) t.digits[i] = -t.digits[i];
     carry(&t);
     int top = EXACT_SUM_DIGITS - 1;
     while (top > 2 && !t.digits[top]) top--;

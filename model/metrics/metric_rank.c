@@ -80,7 +80,8 @@ enum status metric_rank_auc(struct metric_share *s, struct metric_result *out,
     TRY(metric_split_by_key(s, WORD_SCORE, WORD_SCORE, err));
     TRY(metric_reduce(s, &reducer, err));
     out->auc = auc_of(total.pairs);
-    for (size_t t = 0; t < METRIC_TENTHS && s->total >= METRIC_TENTHS; t++) {
+    if (s->total < METRIC_TENTHS) return ST_OK;
+    for (size_t t = 0; t < METRIC_TENTHS; t++) {
         const struct tenth_sums *sums = &total.tenths[t];
         out->tenths[t] = (struct metric_tenth){ratio(sums->predictions, sums->weight),
                                                ratio(sums->labels, sums->weight)};

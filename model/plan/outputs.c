@@ -57,7 +57,8 @@ static bool need_no_sum(const struct plan *p, const struct terms *t)
             if (pieces_are_equal(t->piece[j], t->piece[k])) return false;
     }
     /* Direct inputs are added to the logits of all tasks at once. */
-    for (size_t k = 1; k < t->n && p->m->n_direct > 0; k++)
+    if (p->m->n_direct == 0) return true;
+    for (size_t k = 1; k < t->n; k++)
         if (!are_side_by_side(node_of(p, t->piece[k - 1]), node_of(p, t->piece[k])))
             return false;
     return true;

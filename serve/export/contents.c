@@ -33,9 +33,10 @@ static enum status plan_array(struct bundle_plan *p, const char *prefix,
     bool is_padded = a->stride && a->stride != cols;
     char *packed = is_padded ? arena_take(&p->arena, a->rows * cols + 1, size) : NULL;
     TRY(arena_status(&p->arena, a->name, err));
-    for (size_t r = 0; is_padded && r < a->rows; r++)
-        memcpy(packed + r * cols * size, (const char *)a->data + r * a->stride * size,
-               cols * size);
+    if (is_padded)
+        for (size_t r = 0; r < a->rows; r++)
+            memcpy(packed + r * cols * size, (const char *)a->data + r * a->stride * size,
+                   cols * size);
     return bundle_plan_put(p, name, types[a->type], a->rows, a->cols,
                            is_padded ? packed : a->data, err);
 }

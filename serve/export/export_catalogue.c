@@ -25,8 +25,9 @@ static bool item_side_reads(const struct export *e, const char *column)
         if (!e->kinds->side[SIDE_ITEM][i]) continue;
         if (f->from == FROM_COLUMN && !strcmp(p->columns[f->column].name, column))
             return true;
-        for (size_t k = 0; f->from == FROM_EXPR && k < f->expr.n; k++)
-            if (!strcmp(p->columns[f->expr.inputs[k]].name, column)) return true;
+        if (f->from == FROM_EXPR)
+            for (size_t k = 0; k < f->expr.n; k++)
+                if (!strcmp(p->columns[f->expr.inputs[k]].name, column)) return true;
     }
     return false;
 }
@@ -145,9 +146,9 @@ static void warn_of_learnt_rows(const struct export *e, const struct catalogue *
     if (e->spec->counters_before && e->spec->warn &&
         catalogue_last_time(from) >= e->counters.before)
         e->spec->warn(NULL,
-                      "--counters-before: the model has learnt later rows, and these "
-                      "still count for the seen items and the popular items; to test "
-                      "recommendations, give a time after the training rows");
+                      "--counters-before: the model was trained on rows after this time, "
+                      "and its seen items and popular items still include them; "
+                      "to test recommendations, give a time after the training rows");
 }
 
 enum status export_take_catalogue(struct export *e, const struct catalogue *from,
@@ -192,7 +193,7 @@ static void warn_of_held_out(const struct export *e, const char *seen)
     snprintf(text, sizeof text,
              "the list %.200s has only the training rows, "
              "so the bundle will recommend items that users have seen in held-out rows; "
-             "train without retrieve.seen to leave out those of all rows",
+             "to exclude those items too, train without setting retrieve.seen",
              seen);
     e->spec->warn(NULL, text);
 }

@@ -97,7 +97,8 @@ static enum status find_columns(struct export *e, struct error *err)
         .data = &e->settings->data, .which = c->which, .n = c->n, .known = &e->columns};
     TRY(counter_reader_create(&spec, &c->reader, err));
     c->columns = counter_reader_columns(c->reader, &c->n_columns);
-    for (size_t i = 0; !e->spec->with_joins && i < c->n_columns; i++)
+    if (e->spec->with_joins) return ST_OK;
+    for (size_t i = 0; i < c->n_columns; i++)
         if (export_side_table_of(e, c->columns[i]) >= 0)
             warn(e, "a counter reads the column ", c->columns[i],
                  " of a side table, which the bundle lacks; requests must send that "

@@ -32,9 +32,11 @@ enum status export_add_histories(const struct export *e, const struct histories 
         if (!counter_is_untimed(e->counters.v[i])) continue;
         const struct counter_histories *c = histories_named(h, e->counters.v[i]->name);
         TRY(list_groups(e, c, only_changed ? c->changed_since : 0, i, out, err));
-        for (size_t k = 0; only_changed && k < c->forgotten.n; k++)
-            if (!histories_find(c, c->forgotten.keys[k])->n)
-                TRY(state_lists_add(out, i, c->forgotten.keys[k], (struct text){0}, err));
+        if (only_changed)
+            for (size_t k = 0; k < c->forgotten.n; k++)
+                if (!histories_find(c, c->forgotten.keys[k])->n)
+                    TRY(state_lists_add(out, i, c->forgotten.keys[k], (struct text){0},
+                                        err));
     }
     return ST_OK;
 }

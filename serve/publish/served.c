@@ -88,7 +88,8 @@ static bool check_inputs(const struct mtps_model *served, const struct mtps_mode
     if (mtps_n_event_inputs(served) && !mtps_n_event_inputs(next))
         warn("member", "events", "is gone, and requests that have it will be refused");
     if (served->inputs.n == 1 && next->inputs.n > 1)
-        warn("input", served->inputs.v[0].name, "must be named, since there are others");
+        warn("input", served->inputs.v[0].name,
+             "must now be named in requests, because the model has several inputs");
     return has_new;
 }
 
@@ -105,11 +106,12 @@ static void retire_inputs(const struct mtps_model *served, const struct mtps_mod
 {
     struct buffer names = {0};
     const struct node *earlier = node_get(served->bundle->header, "retired");
-    for (size_t i = 0; earlier && earlier->kind == NODE_LIST && i < earlier->n; i++) {
-        const struct node *name = earlier->items[i];
-        if (name->kind == NODE_SCALAR && mtps_find_input(next, name->text) < 0)
-            retire(&names, name->text);
-    }
+    if (earlier && earlier->kind == NODE_LIST)
+        for (size_t i = 0; i < earlier->n; i++) {
+            const struct node *name = earlier->items[i];
+            if (name->kind == NODE_SCALAR && mtps_find_input(next, name->text) < 0)
+                retire(&names, name->text);
+        }
     for (size_t i = 0; i < served->inputs.n; i++) {
         const char *name = served->inputs.v[i].name;
         if (find_place(next, name) >= 0) continue;

@@ -157,8 +157,8 @@ static enum status fetch_base(struct bucket_files *f, const struct bucket_versio
                          delta->file, LOADED_MOST_BASES);
     if (number >= chain.limit)
         return error_set(err, ST_DATA,
-                         "%s: this delta can be fetched only under a higher number than "
-                         "that of its base, version %" PRIu64,
+                         "%s: a delta needs a higher version number than its base, "
+                         "which is version %" PRIu64,
                          delta->file, number);
     snprintf(name, sizeof name, "%" PRIu64 "/" BUNDLE_FILE, number);
     TRY(bucket_join(file, delta->folder, name, err));

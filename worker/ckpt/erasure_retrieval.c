@@ -49,8 +49,9 @@ static enum status rewrite_catalogue(struct erasure e, const struct settings *s,
     TRY(catalogue_unpack(bytes, &c, err));
     enum status st = erase_items(&e, s, c, err);
     bool are_items = catalogue_column(c, e.column) == 0;
-    for (size_t i = 0; st == ST_OK && are_items && i < e.n; i++)
-        st = catalogue_add_erased(c, side_table_erased_mark(e.hashes[i]), err);
+    if (are_items)
+        for (size_t i = 0; st == ST_OK && i < e.n; i++)
+            st = catalogue_add_erased(c, side_table_erased_mark(e.hashes[i]), err);
     for (enum rest_kind k = 0; st == ST_OK && k < N_RESTS && catalogue_rest(c, k); k++)
         st = erase_items(&e, s, catalogue_rest(c, k), err);
     catalogue_pack(c, out);

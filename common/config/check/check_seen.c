@@ -141,8 +141,9 @@ static bool reads_released_list(const struct settings *s, const struct retrieve_
     for (const struct feature_cfg *f = s->features; f < s->features + s->n_features;
          f++) {
         if (f->column && !strcmp(f->column, ADDED_NAME)) return true;
-        for (size_t i = 0; !f->column && i < f->names.n; i++)
-            if (!strcmp(f->names.v[i], ADDED_NAME)) return true;
+        if (!f->column)
+            for (size_t i = 0; i < f->names.n; i++)
+                if (!strcmp(f->names.v[i], ADDED_NAME)) return true;
     }
     return false;
 }

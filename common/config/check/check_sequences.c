@@ -67,8 +67,9 @@ static bool sequence_has_list(const struct alignment *a, const struct counter_cf
          f++) {
         if (!entry_reads(f, c->name)) continue;
         if (!f->column && sequence_reads(a, c->name)) return true;
-        for (size_t k = 0; f->column && k < f->names.n; k++)
-            if (sequence_reads(a, f->names.v[k])) return true;
+        if (f->column)
+            for (size_t k = 0; k < f->names.n; k++)
+                if (sequence_reads(a, f->names.v[k])) return true;
     }
     return false;
 }

@@ -77,7 +77,8 @@ static enum status expand_value(const struct expansion *x, struct node **value)
 static enum status expand_group(const struct expansion *x,
                                 const struct option_group *group, struct node *map)
 {
-    for (size_t i = 0; map->kind == NODE_MAP && i < map->n; i++) {
+    if (map->kind != NODE_MAP) return ST_OK;
+    for (size_t i = 0; i < map->n; i++) {
         const struct option *o = option_find(group, map->keys[i]->text);
         struct node *value = map->items[i];
         if (!o) continue;

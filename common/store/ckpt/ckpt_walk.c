@@ -55,8 +55,8 @@ static bool has_removed(struct ckpt *c, size_t table)
 {
     const struct manifest *m = ckpt_manifest(c);
     bool any = false;
-    for (size_t i = 0; i < m->n_sparse && m->meta.base; i++)
-        any |= m->files[i].removed[table] > 0;
+    if (!m->meta.base) return false;
+    for (size_t i = 0; i < m->n_sparse; i++) any |= m->files[i].removed[table] > 0;
     return any;
 }
 

@@ -121,12 +121,12 @@ static void add_tensors(struct plan *p, const struct cross_layer *s, const char 
             plan_tensor(p, tensor_of_weights(&s->w, 0, s->w.in, f->col, f->width),
                         "%s/u/%s", name, f->name);
         }
-        for (size_t j = 0; j < x.n_fields && !s->has_factors && plan_status(p) == ST_OK;
-             j++)
-            plan_tensor(p,
-                        tensor_of_weights(&s->w, f->col, f->width, x.fields[j].col,
-                                          x.fields[j].width),
-                        "%s/w/%s/%s", name, f->name, x.fields[j].name);
+        if (!s->has_factors)
+            for (size_t j = 0; j < x.n_fields && plan_status(p) == ST_OK; j++)
+                plan_tensor(p,
+                            tensor_of_weights(&s->w, f->col, f->width, x.fields[j].col,
+                                              x.fields[j].width),
+                            "%s/w/%s/%s", name, f->name, x.fields[j].name);
         plan_tensor(p, tensor_of_vector(s->w.b + f->col, f->width, 0), "%s/b/%s", name,
                     f->name);
     }

@@ -237,8 +237,8 @@ static enum status run_ranker(const struct job *j, float *scores)
     TRY(ARRAY_NEED(r->keys, r->max_keys, j->n, "candidates", j->err));
     const struct ranker_keys keys = {j->by, r->keys};
     enum status st = ranker_score(j->s, &q, scores, &keys, &at, j->err);
-    for (size_t i = 0; st == ST_OK && !j->keeps_order && i < j->n; i++)
-        round_of(j)[i].key = r->keys[i];
+    if (!j->keeps_order)
+        for (size_t i = 0; st == ST_OK && i < j->n; i++) round_of(j)[i].key = r->keys[i];
     if (st == ST_OK || at == SIZE_MAX) return st;
     raw_text_print(items_id(j->items, round_of(j)[at].item), 40, shown, sizeof shown);
     return error_wrap(j->err, st, "item %s", shown);

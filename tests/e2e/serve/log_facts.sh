@@ -44,7 +44,7 @@ knows_the_log held.published
 expect_exit 0 "an export of an earlier time" "$MTPS" export held -o cut.bundle --with-counters --counters-before $((last_hour + 1800))
 holds "has not seen the later rows" seen_before_cut cut.bundle
 expect_exit 0 "a time among the training rows" "$MTPS" export held -o early.bundle --with-counters --counters-before $((last_hour - 7200))
-check "  gets a warning" grep -q "the model has learnt later rows" "$err"
+check "  gets a warning" grep -q "was trained on rows after this time" "$err"
 expect_exit 0 "the same in one pass" exported one_pass "${held[@]}" --set data.one_pass=true
 holds "leaves out the items of all rows" seen one_pass.bundle
 expect_exit 0 "a user with 12,000 items" exported collector --set data.train=collector.csv
