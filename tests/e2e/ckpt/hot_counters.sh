@@ -86,7 +86,7 @@ expect_exit 0 "a finished run goes on from a followed job" hot after f12 day3.cs
 values after day3.csv
 served after
 expect_exit 0 "also if it reads that job's rows" hot over f12 days.csv
-check "and then says that it cannot tell them apart" has_warning 'counter/seen .* older'
+check "and then says that it cannot tell them apart" has_warning 'counter/seen .* not counted again'
 values over days.csv
 served over
 expect_exit 0 "a followed job goes on from another" hot ff f12 new "${follow[@]}"

@@ -114,7 +114,7 @@ with_scores 34 "a new score reads the withheld task" 'feed: click, ad: like, lat
 check "and does not stop the versions" test "$(newest_version scored_versions)" -gt "$version"
 version=$(newest_version scored_versions)
 with_scores 35 "a served score begins to read it" 'feed: click, ad: like * noise'
-check "a line says what is awaited" grep -q 'is not published: clients need the score ad, but its new task noise' "$err"
+check "a line says what is awaited" grep -q 'is not published: clients need the score ad, but it reads the new task noise' "$err"
 with_scores 36 "a new default score reads it" 'first: noise, feed: click, ad: like'
 same "neither model is published" "$version" "$(newest_version scored_versions)"
 with_scores 37 "the scores do without the task" 'feed: click, ad: like'

@@ -179,7 +179,7 @@ go_on "  whose last hours are not learnt"
 for h in 10 11 12; do
     both $h
     go_on "  goes on in hour $h"
-    same "  with no word of a wrong time" 0 "$(grep -c 'clock of the log' "$err")"
+    same "  with no word of a wrong time" 0 "$(grep -cE 'clock of the log|far from that of the other rows' "$err")"
 done
 
 begin away
@@ -257,5 +257,5 @@ expect_exit 0 "finished logs" "${finished[@]}" --run-dir finished/run --set data
 same "  have the same labels" "3 4 6 8 9 10 11" "$(labelled)"
 check "  with a few false ones only at the edges of the missing file" test "$(false_labels)" -le 20
 check "  and the same warning" grep -q 'rows get no labels from the event log order/likes' "$err"
-check "counters of sampled files are a warning" grep -q 'data.counters: since .* data.negatives.sampled' "$err"
+check "counters of sampled files are a warning" grep -q 'data.counters: since .*(data.negatives.sampled)' "$err"
 finish
