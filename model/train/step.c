@@ -107,7 +107,7 @@ static void input_forward(const struct member_step *s, struct range examples,
                           struct level_chunk *c)
 {
     const struct net *net = &s->m->net;
-    gather_parts(s->m, s->b, s->rows, examples.first, c);
+    gather_parts(s->m, s->b, &s->rows, examples.first, c);
     level_forward_early(net, s->params, PRODUCT_TRAINING, c);
     if (s->w->layer1 != NULL) {
         pass_attentions(s, c, false);
@@ -177,7 +177,7 @@ static void chunk_step(const struct member_step *s, size_t thread, size_t round,
     }
     input_forward(s, examples, c);
     level_forward_later(net, s->params, PRODUCT_TRAINING, c);
-    gather_direct_forward(m, m->direct, m->n_direct, s->params, b, s->rows, first, c);
+    gather_direct_forward(m, m->direct, m->n_direct, s->params, b, &s->rows, first, c);
     keep_logits(s, first, c);
     chunk_gradients(s, thread, first, c);
     level_backward_from(net, net_early_levels(net), s->params, c);
@@ -369,13 +369,12 @@ static void begin_member(struct member_step *s)
     s->params += at;
     s->grad = lane->grad + at;
     s->b = lane->batch;
-    s->member_rows = e != NULL ? ensemble_rows(e, s->member, &lane->rows) : lane->rows;
-    s->rows = &s->member_rows;
+    s->rows = e != NULL ? ensemble_rows(e, s->member, &lane->rows) : lane->rows;
     assert(s->b->n_rows <= s->w->max_rows);
     if (s->member == 0) memset(lane->loss, 0, s->m->n_tasks * sizeof *lane->loss);
     assert((s->w->softmax != NULL) == (s->m->sides != NULL));
-    if (s->w->softmax != NULL) softmax_begin(s->w->softmax, s->params, s->b, &s->member_rows);
-    if (s->w->layer1 != NULL) layer1_begin(s->w->layer1, s->params, s->b, s->rows);
+    if (s->w->softmax != NULL) softmax_begin(s->w->softmax, s->params, s->b, &s->rows);
+    if (s->w->layer1 != NULL) layer1_begin(s->w->layer1, s->params, s->b, &s->rows);
 }
 
 /* Adds the member's share of the losses. Returns whether everything is finite. */

@@ -51,8 +51,7 @@ struct member_step {
     const double *scale, *weight;
     float *grad;
     const struct batch *b;
-    const struct model_rows *rows;
-    struct model_rows member_rows;
+    struct model_rows rows; /* the member's part of the lane's */
     size_t rounds;
     bool packs; /* the packed weights are out of date */
 };
