@@ -4,9 +4,11 @@
 #
 #   mtps train -c configs/blocks/bst.yaml
 #
-# It differs from the paper in three ways. A position is an item's place in the list and is added to it,
-# where the paper joins an embedding of the item's age. The activation is relu, not leaky relu. The paper
-# has one task, and here each task has its own last layer.
+# It differs from the paper in these ways:
+# - A position is an item's place in the list and is added to it. The paper joins an embedding of the item's age.
+# - Dropout also applies to the input items, as in SASRec. The paper has it only inside the layer.
+# - The activation is relu, not leaky relu.
+# - The paper has one task, and here each task has its own last layer.
 version: 2
 name: kuairand-bst
 include: ../kuairand-mmoe.yaml

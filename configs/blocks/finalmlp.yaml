@@ -4,18 +4,24 @@
 #
 #   mtps train -c configs/blocks/finalmlp.yaml
 #
-# It differs from the paper in two ways. The streams have no batch norm, which mtps lacks, and no dropout.
-# The paper has one task, and here each task fuses the streams with its own weights.
+# It follows the authors' code in FuxiCTR, but for two things. Batch norm is an option of the streams there,
+# and mtps lacks it. That code has one task, and here each task fuses the streams with its own weights.
 version: 2
 name: kuairand-finalmlp
 include: ../kuairand-mmoe.yaml
 
+features:                         # the gates have embedding tables of their own
+  - {name: gate_user_id, column: user_id}
+  - {name: gate_tab, column: tab}
+  - {name: gate_video_id, column: video_id}
+  - {name: gate_author_id, column: author_id}
+
 model:
   type: blocks
   blocks:
-    - {name: x, concat: ["*"]}
-    - {name: selected1, gate: {by: [user_id, tab], layers: [64]}, of: x}
-    - {name: selected2, gate: {by: [video_id, author_id], layers: [64]}, of: x}
+    - {name: x, concat: ["*"], except: ["gate_*"]}
+    - {name: selected1, gate: {by: [gate_user_id, gate_tab], layers: [64]}, of: x}
+    - {name: selected2, gate: {by: [gate_video_id, gate_author_id], layers: [64]}, of: x}
     - {name: stream1, mlp: {layers: [256, 128, 64]}, of: selected1}
     - {name: stream2, mlp: {layers: [256, 128, 64]}, of: selected2}
     - {name: tower, mlp: {out: 1}, of: [stream1, stream2], for: tasks}

@@ -103,18 +103,26 @@ class PEPNet(Model):
 
 
 class STAR(Model):
-    """A layer of domain p has the weights W_p * W and the bias b_p + b. Other domains have W and b."""
+    """A layer of domain p has the weights W_p * W and the bias b_p + b. Other domains have W and b.
+
+    Each domain also scales and shifts the result of the shared norm."""
 
     inputs = tuple(f for f in FEATURES if f != "tab")
 
     def __init__(self, n_ids):
         super().__init__(n_ids)
         self.norm = self.store_norm(nn.LayerNorm(WIDTH - DIM), "normal", self.inputs)
+        self.gain, self.shift = (self.by_domain(name) for name in ("gain", "shift"))
         self.first = self.star_layer("star/layer0", WIDTH - DIM, 128, self.inputs)
         self.second = self.star_layer("star/layer1", 128, 64)
         self.last = [self.star_layer(f"tower/{task}/layer0", 64, 1) for task in TASKS]
-        self.auxiliary = self.mlp("auxiliary", [WIDTH, 32], ["tab", *self.inputs])
+        self.auxiliary = self.mlp("auxiliary", [WIDTH, 32], FEATURES)
         self.offsets = self.heads("offset", 32)
+
+    def by_domain(self, name):
+        own = self.parameter((N_LEVELS, WIDTH - DIM), f"{name}/layer0/w/scenario")
+        shared = self.parameter((1, WIDTH - DIM), f"{name}/layer0/b")
+        return lambda p: shared + own[p] if p < N_LEVELS else shared
 
     def star_layer(self, name, n, m, fields=WHOLE):
         w, b = self.parameter((n, m), f"{name}/w", fields), self.parameter((1, m), f"{name}/b")
@@ -132,9 +140,9 @@ class STAR(Model):
         main = torch.zeros(len(z), len(TASKS))
         for p in batch["tab"].unique().tolist():
             rows = batch["tab"] == p
-            h = self.second(self.first(z[rows], p).relu(), p).relu()
+            h = self.second(self.first(z[rows] * self.gain(p) + self.shift(p), p).relu(), p).relu()
             main[rows] = torch.cat([last(h, p) for last in self.last], 1)
-        return main + self.offsets(self.auxiliary(torch.cat([e["tab"], z], 1)))
+        return main + self.offsets(self.auxiliary(join(e)))
 
 
 class MaskNet(Model):
@@ -165,7 +173,11 @@ class FinalMLP(Model):
 
     def __init__(self, n_ids):
         super().__init__(n_ids)
-        self.gates = [self.mlp(f"selected{i}", [2 * DIM, 64, WIDTH], by, nn.Sigmoid) for i, by in enumerate(self.conditions, 1)]
+        self.gate_tables = {name: self.parameter((n_ids, DIM), f"table/gate_{name}") for by in self.conditions for name in by}
+        self.gates = [
+            self.mlp(f"selected{i}", [2 * DIM, 64, WIDTH], [f"gate_{name}" for name in by], nn.Sigmoid)
+            for i, by in enumerate(self.conditions, 1)
+        ]
         self.streams = [self.mlp(f"stream{i}", [WIDTH, 256, 128, 64], FEATURES) for i in (1, 2)]
         self.linear = self.heads("tower", 128, ["", "stream2"])
         self.fusions = [nn.Bilinear(64 // self.n_heads, 64 // self.n_heads, len(TASKS), bias=False) for _ in range(self.n_heads)]
@@ -174,8 +186,9 @@ class FinalMLP(Model):
 
     def forward(self, batch):
         e = self.embed(batch)
+        of_gates = {name: table[batch[name]] for name, table in self.gate_tables.items()}
         parts = zip(self.streams, self.gates, self.conditions, strict=True)
-        o1, o2 = (stream(2 * gate(join(e, by)) * join(e)) for stream, gate, by in parts)
+        o1, o2 = (stream(2 * gate(join(of_gates, by)) * join(e)) for stream, gate, by in parts)
         heads = zip(self.fusions, o1.chunk(self.n_heads, 1), o2.chunk(self.n_heads, 1), strict=True)
         return self.linear(torch.cat([o1, o2], 1)) + sum(fusion(a, b) for fusion, a, b in heads)
 

@@ -43,11 +43,14 @@ def write_rows(path):
 def config_of(shipped):
     for block in shipped["model"]["blocks"]:
         block.get("self_attention", {}).pop("dropout", None)
+    own = shipped.get("features", [])
+    added = [f for f in own if f.get("kind") == "one_hot"]
+    added += [f | {"key": "uint64"} for f in own if f["name"].startswith("gate_")]
     return {
         "version": 2,
         "name": "paper",
         "data": {"train": "rows.csv", "cache": "cache"},
-        "features": FEATURES + [f for f in shipped.get("features", []) if f.get("kind") == "one_hot"],
+        "features": FEATURES + added,
         "tables": {"default": {"dim": DIM, "init": {"uniform": 0.6}}},
         "tasks": {task: {"label": task} for task in TASKS},
         "model": shipped["model"],
