@@ -10,6 +10,7 @@
 #include "model/ensemble.h"
 #include "model/layers/gather.h"
 #include "model/infer/infer_impl.h"
+#include "model/ops/op.h"
 
 enum { PACKED_FROM = 8 }; /* rows of a product that reads packed weights */
 
@@ -187,12 +188,21 @@ enum status infer_work_show(struct infer_work *w, infer_see *see, void *arg,
 
 /* ---- rows [first, first + n) ---- */
 
+void infer_gather(const struct model *m, size_t input, const struct level_chunk *c, float *out, size_t ld)
+{
+    const struct model_input *in = &m->inputs[input];
+    if (model_input_attends(in))
+        op_copy(c->n, op_attention_result(&m->net, c, input), (struct op_rows){.act = out, .ld = ld});
+    else
+        gather_input(in, c->batch, c->embeddings, c->first, c->n, out, ld);
+}
+
 static void gather_segment(const struct infer *f, const struct segment *s, struct infer_work *w)
 {
     const struct model *m = f->m;
     size_t col = s->row;
     for (size_t i = s->first; i < s->first + s->n_inputs; i++) {
-        gather_for_x(m, f->order[i], w->chunk, w->x + col, m->n_x);
+        infer_gather(m, f->order[i], w->chunk, w->x + col, m->n_x);
         col += m->inputs[f->order[i]].width;
     }
 }

@@ -65,6 +65,8 @@ struct infer_work {
 /* Makes w->chunk the rows from `first` on, as many as it takes, and computes what comes before layer 1. */
 void infer_before_layer1(const struct infer *f, const struct batch *b, const struct model_rows *rows,
                          size_t first, struct infer_work *w);
+/* The chunk's values of an input of x, into rows with stride ld. The early level must have run. */
+void infer_gather(const struct model *m, size_t input, const struct level_chunk *c, float *out, size_t ld);
 /* Segment s of the chunk's rows, added to w->y; go_on false: as the first, to +0. */
 void infer_add_segment(const struct infer *f, const struct segment *s, bool go_on, struct infer_work *w);
 void infer_add_bias(const struct infer *f, size_t n, struct infer_work *w);

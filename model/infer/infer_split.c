@@ -86,7 +86,7 @@ static void gather_side_by_side(const struct pass *p, const struct input_list *i
                                 struct columns to)
 {
     for (size_t i = 0; i < inputs->n; i++) {
-        gather_for_x(p->f->m, inputs->v[i], p->w->chunk, to.v, to.ld);
+        infer_gather(p->f->m, inputs->v[i], p->w->chunk, to.v, to.ld);
         to.v += p->f->m->inputs[inputs->v[i]].width;
     }
 }

@@ -5,7 +5,6 @@
 #include "common/base/compiler.h"
 #include "common/base/smaller.h"
 #include "common/math/vec.h"
-#include "model/ops/op.h"
 
 enum { AHEAD = 12, LIST_AHEAD = 32 }; /* rows between a prefetch and its use */
 enum { TILE = 64 };                   /* floats; rows of so many are wide */
@@ -157,15 +156,6 @@ void gather_begin(const struct batch *b, const struct model_rows *rows, size_t f
     c->batch = b;
     c->embeddings = rows;
     c->first = first;
-}
-
-void gather_for_x(const struct model *m, size_t input, const struct level_chunk *c, float *out, size_t ld)
-{
-    const struct model_input *in = &m->inputs[input];
-    if (model_input_attends(in))
-        op_copy(c->n, op_attention_result(&m->net, c, input), (struct op_rows){.act = out, .ld = ld});
-    else
-        gather_input(in, c->batch, c->embeddings, c->first, c->n, out, ld);
 }
 
 void gather_parts(const struct model *m, const struct batch *b, const struct model_rows *rows,

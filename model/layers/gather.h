@@ -89,8 +89,6 @@ void gather_input(const struct model_input *in, const struct batch *b, const str
 
 /* Tells the chunk where its rows come from: they are examples [first, first + c->n). */
 void gather_begin(const struct batch *b, const struct model_rows *rows, size_t first, struct level_chunk *c);
-/* After that and the early level: the chunk's values of an input of x, into rows with stride ld. */
-void gather_for_x(const struct model *m, size_t input, const struct level_chunk *c, float *out, size_t ld);
 
 /* Calls gather_begin(), and fills all parts of the net. */
 void gather_parts(const struct model *m, const struct batch *b, const struct model_rows *rows,
