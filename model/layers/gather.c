@@ -151,10 +151,18 @@ void gather_input(const struct model_input *in, const struct batch *b, const str
     }
 }
 
+void gather_begin(const struct batch *b, const struct model_rows *rows, size_t first, struct level_chunk *c)
+{
+    c->batch = b;
+    c->embeddings = rows;
+    c->first = first;
+}
+
 void gather_parts(const struct model *m, const struct batch *b, const struct model_rows *rows,
                   size_t first, struct level_chunk *c)
 {
     const struct net *net = &m->net;
+    gather_begin(b, rows, first, c);
     for (const struct net_part *part = net->parts; part < net->parts + net->n_parts; part++)
         for (const struct net_gathered *g = part->inputs; g < part->inputs + part->n_inputs; g++) {
             const struct model_input *in = &m->inputs[g->input];
