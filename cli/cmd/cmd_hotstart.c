@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/job/inherit.h"
 #include "common/base/mem.h"
 #include "worker/hot/hot_report.h"
 
@@ -74,6 +75,7 @@ static enum status plan(const struct args *a, struct settings *s, struct hot_sta
         return error_hint(err, ST_USAGE, "name the checkpoint to start from with --from PATH");
     }
     TRY(hot_start_find(s, true, h, err));
+    TRY(inherit_from_checkpoint(s, NULL, h, err));
     struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
     TRY(carried_create(&s->data, s->arena, &spec.carried, err));
     TRY(hot_state_inherit(s, h->ckpt, spec.carried, err));

@@ -9,6 +9,7 @@
 #include "cli/config/train_check.h"
 #include "cli/plan/estimate.h"
 #include "cli/job/follow_job.h"
+#include "cli/job/inherit.h"
 #include "cli/job/job.h"
 #include "cli/job/job_mirror.h"
 #include "cli/job/layout.h"
@@ -209,9 +210,10 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
         return error_hint(err, ST_MISMATCH, "add --follow, or name another folder with --run-dir");
     }
     TRY(resume_find(s->run_dir, a->resume, &p->resume, err));
+    if (!p->resume && s->hot_start.from) TRY(hot_start_find(s, a->dry_run, &p->hot, err));
+    TRY(inherit_from_checkpoint(j->settings, p->resume, &p->hot, err));
     TRY(choose_lanes(j, p->resume, err));
     if (p->resume) TRY(resume_check_settings(s, p->resume, err));
-    if (!p->resume && s->hot_start.from) TRY(hot_start_find(s, a->dry_run, &p->hot, err));
     if (!a->dry_run) TRY(report_open(s->run_dir, s, &p->report, err)); /* it leaves what a run said */
     report_state(p->report, "preparing", 0, NULL);
     return ST_OK;
@@ -457,6 +459,7 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     bool lanes_open = settings_lanes_auto(s);
     enum status st = j->leader ? take_place(a, j, p, err) : ST_OK;
     TRY(job_agree(j, st, "run directory", err));
+    TRY(inherit_share(j, p->mirror, err));
     if (lanes_open) TRY(tell_lanes(j, err));
     TRY(start_check_clocks(j, err));
     TRY(start_check_shared(j, s->run_dir, "the run directory", err));
@@ -510,7 +513,7 @@ static enum status take_followed_place(const struct args *a, struct job *j, stru
         return error_set(err, ST_CANTCREATE, "--resume never: %s already contains a journal", dir);
     if (a->resume == RESUME_REQUIRE && !journal_exists(dir))
         return error_set(err, ST_NOINPUT, "--resume require: no journal in %s", dir);
-    return ST_OK;
+    return inherit_from_journal(j->settings, a->replay, &p->hot, err);
 }
 
 static enum status follow(const struct args *a, struct job *j, struct place *p, struct error *err)
@@ -518,6 +521,7 @@ static enum status follow(const struct args *a, struct job *j, struct place *p, 
     const char *run_dir = j->settings->run_dir;
     json_t *result = NULL;
     TRY(job_agree(j, j->leader ? take_followed_place(a, j, p, err) : ST_OK, "run directory", err));
+    TRY(inherit_share(j, p->mirror, err));
     TRY(start_check_clocks(j, err));
     TRY(start_check_shared(j, run_dir, "the run directory", err));
     if (!j->leader) open_log_file(j);

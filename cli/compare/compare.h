@@ -138,4 +138,8 @@ enum status compare_read(struct compare *c, struct error *err) MUST_USE;
 /* Number of runs in a state. */
 size_t compare_count(const struct compare *c, enum run_state state);
 
+/* A run is trained from a file that has every key, so a cell with a hot start takes from that
+ * checkpoint now what `mtps train` would take. */
+enum status compare_inherit(struct settings *s, struct error *err) MUST_USE;
+
 #endif

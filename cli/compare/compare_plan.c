@@ -6,6 +6,7 @@
 #include "cli/compare/compare_vary.h"
 #include "common/base/log.h"
 #include "common/base/containers/buffer.h"
+#include "common/config/load/retrieval_defaults.h"
 #include "common/config/print/flat.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/base/os/file.h"
@@ -113,12 +114,30 @@ static enum status add_set(struct planner *p, struct compare_cell *cell, const c
     return ST_OK;
 }
 
+/* A checkpoint that cannot be opened is left for the run to report. */
+enum status compare_inherit(struct settings *s, struct error *err)
+{
+    const struct hot_start_cfg *h = &s->hot_start;
+    struct error ignored;
+    struct ckpt *c = NULL;
+    char *path = NULL;
+    if (!s->retrieve || !h->from || h->mode == HOT_COLD) return ST_OK;
+    enum status st = ckpt_resolve_to_load(h->from, NULL, NULL, &path, &ignored);
+    if (st == ST_OK) st = ckpt_open(path, false, &c, &ignored);
+    mem_free(path);
+    if (st != ST_OK) return ST_OK;
+    st = settings_inherit(s, ckpt_meta(c)->config, INHERIT_WEIGHTS, err);
+    ckpt_close(c);
+    return st;
+}
+
 static enum status load_cell(struct planner *p, const struct compare_cell *cell,
                              struct settings **out)
 {
     enum status st = settings_load(cell->file, cell->sets, cell->n_sets, out, p->err);
     if (st != ST_OK) return p->c->n_keys ? error_wrap(p->err, st, "variant %s", cell->label) : st;
     st = settings_check_paths(*out, p->err);
+    if (st == ST_OK) st = compare_inherit(*out, p->err);
     if (st == ST_OK) st = assemble_check(*out, p->err);
     if (st != ST_OK) {
         settings_destroy(*out);

@@ -133,7 +133,8 @@ static enum status write_config(struct crowd *w, const struct compare_run *r)
     struct settings *s;
     char *text = NULL;
     TRY(settings_load(cell->file, sets, n, &s, w->err));
-    enum status st = assemble_check(s, w->err);
+    enum status st = compare_inherit(s, w->err);
+    if (st == ST_OK) st = assemble_check(s, w->err);
     /* All runs are compared with the same lanes. */
     if (st == ST_OK) st = settings_set_lanes(s, s->train.lanes, w->err);
     if (st == ST_OK) st = settings_print(s, false, &text, w->err);

@@ -5,11 +5,12 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/config/load/retrieval_defaults.h"
 #include "common/remote/remote.h"
 #include "worker/session/signals.h"
 
 struct claimant {
-    const struct settings *settings;
+    struct settings *settings;
     enum resume_mode resume;
 };
 
@@ -56,7 +57,10 @@ static enum status accept_copy(void *claimant, const char *config, struct error 
         return error_hint(err, ST_CANTCREATE, "name another address");
     }
     TRY(parse_mirrored(config, &then, err));
-    enum status st = compare_jobs(then, c->settings, err);
+    enum status st = settings_inherit(c->settings, config, INHERIT_RUN, err);
+    if (st == ST_OK) st = compare_jobs(then, c->settings, err);
+    /* What the job inherits is decided once it has the copy's checkpoints. */
+    if (st == ST_OK) st = settings_inherit(c->settings, NULL, INHERIT_RUN, err);
     bool may_change = then->follow.enabled && c->settings->follow.enabled;
     settings_destroy(then);
     if (st != ST_MISMATCH) return st;
@@ -94,7 +98,7 @@ enum status job_mirror_open(struct job *j, struct job_mirror_spec spec,
                                        .lock = spec.lock,
                                        .config = config,
                                        .accepts = accept_copy,
-                                       .arg = &(struct claimant){s, spec.resume},
+                                       .arg = &(struct claimant){j->settings, spec.resume},
                                        .yields = spec.is_restart && !s->made_of,
                                        .pulse = {beat, j}};
     enum status st = mirror_open(&mirror, out, err);

@@ -7,6 +7,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
 #include "common/base/os/launcher.h"
+#include "common/config/load/retrieval_defaults.h"
 #include "common/store/output.h"
 #include "data/raw/raw.h"
 #include "model/assemble/describe.h"
@@ -60,6 +61,7 @@ static enum status settings_from(const struct common_args *c, bool calibrates, c
     if (st == ST_OK)
         st = c->config ? settings_load(c->config, c->sets, c->n_sets, &now, err)
                        : settings_parse(text, what, c->sets, c->n_sets, &now, err);
+    if (st == ST_OK) st = settings_inherit(now, text, INHERIT_RUN, err);
     if (st == ST_OK && c->config) st = settings_check_paths(now, err);
     if (st == ST_OK) st = assemble_check(now, err);
     if (st == ST_OK) st = check_model(then, now, what, err);

@@ -1,6 +1,6 @@
 /* What the stages of loading share. Inside common/config only.
  *
- *   yaml -> tree -> vars -> merge (include) -> set (--set) -> ranges -> bind -> check
+ *   yaml -> tree -> vars -> merge (include) -> set (--set) -> ranges -> retrieval_defaults -> bind -> check
  *
  * bind fills struct settings and the effective tree: the written keys with the
  * defaults of all others, in table order. */
@@ -13,6 +13,7 @@
 
 struct config {
     struct node *root; /* effective tree */
+    const struct node *written; /* what a file and --set say, or NULL; for settings_inherit() */
     struct list_cfg warnings;
     size_t warning_capacity;
 };

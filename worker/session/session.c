@@ -4,6 +4,7 @@
 
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/config/auto_epochs.h"
 #include "data/prepared/stream/stream.h"
 #include "model/assemble/assemble.h"
 #include "model/layer1/layer1_forms.h"
@@ -223,7 +224,8 @@ uint64_t session_epoch_steps(const struct session *s)
 uint64_t session_total_steps(const struct session *s)
 {
     const struct train_cfg *t = &s->spec.settings->train;
-    uint64_t steps = epochs_steps(t->epochs, session_epoch_steps(s));
+    double epochs = auto_epochs_for(s->spec.settings, dataset_expected_rows(s->train));
+    uint64_t steps = epochs_steps(epochs, session_epoch_steps(s));
     return t->has_max_steps && t->max_steps < steps ? t->max_steps : steps;
 }
 

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/config/auto_epochs.h"
 #include "common/config/check/command.h"
 #include "common/config/config.h"
 #include "common/config/presets/presets.h"
@@ -452,6 +453,7 @@ static enum status check_train(struct settings *s, struct error *err)
 enum status check_settings(struct settings *s, struct error *err)
 {
     TRY(check_retrieve_task(s, err));
+    if (auto_epochs_is_set(s)) s->train.epochs = auto_epochs_most(s);
     TRY(check_data(s, err));
     TRY(check_features(s, err));
     TRY(check_retrieve(s, err));

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/load/retrieval_defaults.h"
 #include "common/config/load/yaml.h"
 
 /* configs/kuairand-w2.yaml -> name: kuairand-w2 */
@@ -87,6 +88,16 @@ static enum status merge_layers(struct layers *l, struct node **root)
     return dims_override(l->arena, *root, l->err);
 }
 
+/* From the whole tree to the settings. */
+static enum status settle(struct settings *s, const struct node *root, struct error *err)
+{
+    TRY(bind_settings(s, root, err));
+    if (!s->run_dir) s->run_dir = arena_printf(s->arena, "runs/%s", s->name);
+    if (!s->run_dir) return config_no_memory(err);
+    TRY(check_settings(s, err));
+    return pretrain_derive(s, root, err);
+}
+
 static enum status fill(struct settings *s, struct node *root, const char *file, bool is_file,
                         const char *const *sets, size_t n_sets, struct error *err)
 {
@@ -99,11 +110,12 @@ static enum status fill(struct settings *s, struct node *root, const char *file,
     TRY(ranges_expand(s->arena, root, is_file ? NULL : file, err));
     TRY(default_name(s->arena, root, file, err));
     TRY(pretrain_imply_hot_start(s->arena, root, err));
-    TRY(bind_settings(s, root, err));
-    if (!s->run_dir) s->run_dir = arena_printf(s->arena, "runs/%s", s->name);
-    if (!s->run_dir) return config_no_memory(err);
-    TRY(check_settings(s, err));
-    return pretrain_derive(s, root, err);
+    if (is_file) {
+        s->tree->written = node_copy(s->arena, root);
+        if (!s->tree->written) return config_no_memory(err);
+        TRY(retrieval_defaults_add(s->arena, root, NULL, INHERIT_RUN, err));
+    }
+    return settle(s, root, err);
 }
 
 static enum status load(const char *file, const char *text, const char *const *sets,
@@ -136,4 +148,25 @@ enum status settings_parse(const char *text, const char *name, const char *const
                            size_t n_sets, struct settings **out, struct error *err)
 {
     return load(name, text, sets, n_sets, out, err);
+}
+
+/* Settings point into themselves, so they are made anew in their place. */
+enum status settings_inherit(struct settings *s, const char *config, enum inheritance how,
+                             struct error *err)
+{
+    if (!s->retrieve || !s->tree->written) return ST_OK;
+    const struct settings before = *s;
+    struct node *earlier = NULL, *root = node_copy(s->arena, s->tree->written);
+    struct config *tree = arena_take(s->arena, 1, sizeof *tree);
+    if (!root || !tree) return config_no_memory(err);
+    if (config)
+        TRY(yaml_parse(s->arena, config, strlen(config), "the checkpoint's configuration", true,
+                       &earlier, err));
+    TRY(retrieval_defaults_add(s->arena, root, earlier, how, err));
+    tree->written = before.tree->written;
+    *s = (struct settings){.arena = before.arena, .tree = tree};
+    enum status st = settle(s, root, err);
+    s->log = before.log;
+    if (st != ST_OK) *s = before;
+    return st;
 }

@@ -5,6 +5,7 @@
 
 #include "common/base/containers/buffer.h"
 #include "common/config/config.h"
+#include "common/config/load/retrieval_defaults.h"
 #include "common/config/table/key_search.h"
 
 enum { WIDTH = 80, MAX_TEXT = 600 };
@@ -76,6 +77,25 @@ static const char *shapes_text(struct option_effect effect, char *out, size_t si
     return words_text(effect.decided ? effect.shapes : 0, words, out, size);
 }
 
+/* "alone, untuned": when a default of retrieval holds. */
+static const char *traits_text(unsigned traits, char *out, size_t size)
+{
+    size_t used = 0;
+    snprintf(out, size, "always");
+    for (size_t i = 0; retrieval_traits[i].name && used < size; i++)
+        if (traits & FOR(i))
+            used += (size_t)snprintf(out + used, size - used, "%s%s", used ? ", " : "",
+                                     retrieval_traits[i].name);
+    return out;
+}
+
+static bool has_retrieval_default(const struct option *o, const struct retrieval_default *row)
+{
+    const struct option_group *group;
+    char bad[64];
+    return option_path(row->key, &group, bad, sizeof bad) == o;
+}
+
 /* ---- explain ---- */
 
 static void put_wrapped(struct buffer *out, const char *text, const char *indent)
@@ -114,6 +134,26 @@ static void put_facts(struct buffer *out, const struct option *o, bool inherits,
     if (o->kinds)
         buffer_printf(out, "  only for: features of kind %s\n",
                       set_text(o->kinds, "features.kind", text, sizeof text));
+}
+
+static void put_retrieval_defaults(struct buffer *out, const struct option *o)
+{
+    char text[MAX_TEXT];
+    unsigned traits = 0;
+    size_t n = 0;
+    for (const struct retrieval_default *row = retrieval_defaults; row->key; row++) {
+        if (!has_retrieval_default(o, row)) continue;
+        if (n++ == 0)
+            buffer_puts(out, "\n  defaults with a retrieval task, unless a checkpoint has a value:\n");
+        buffer_printf(out, "    %s: %s\n        (%s)\n", row->key, row->value,
+                      traits_text(row->traits, text, sizeof text));
+        traits |= row->traits;
+    }
+    for (size_t i = 0; retrieval_traits[i].name; i++) {
+        if (!(traits & FOR(i))) continue;
+        snprintf(text, sizeof text, "%s: %s", retrieval_traits[i].name, retrieval_traits[i].meaning);
+        put_wrapped(out, text, "  ");
+    }
 }
 
 static void put_keys(struct buffer *out, const char *title, const struct option_group *group)
@@ -203,6 +243,7 @@ enum status docs_explain(const char *key, const struct option_group *kinds, char
     }
     buffer_printf(&b, "%s\n", key);
     put_facts(&b, o, (o->flags & OPTION_INHERITS) != 0, option_path_effect(key));
+    put_retrieval_defaults(&b, o);
     if (o->group) put_keys(&b, "keys", o->group);
     if (o->group && o->group->open) put_keys(&b, "kinds", kinds);
     return buffer_take(&b, out, err);
@@ -235,6 +276,9 @@ static void put_row(struct buffer *out, const struct option_place *place)
     buffer_printf(out, " | %s | %s | ", shapes_text(place->effect, text, sizeof text),
                   place->effect.resumable ? "may change" : "");
     put_cell(out, o->help, false);
+    const struct retrieval_default *row = retrieval_defaults;
+    while (row->key && !has_retrieval_default(o, row)) row++;
+    if (row->key) buffer_puts(out, " Retrieval has [its own default](#defaults-of-retrieval).");
     if (o->group && o->group->shared && o->group->shared_inherits)
         buffer_puts(out, " Also accepts the file format keys, `data.format` to `data.command`.");
     if (o->models)
@@ -262,6 +306,27 @@ static bool visit_markdown(void *context, const struct option_place *place)
         buffer_puts(out, head);
     put_row(out, place);
     return true;
+}
+
+static void put_retrieval_section(struct buffer *out)
+{
+    char text[MAX_TEXT];
+    buffer_puts(
+        out,
+        "\n## Defaults of retrieval\n\n"
+        "A model with a [retrieval task](retrieval.md) has its own defaults for these keys. The first row\n"
+        "whose conditions all hold gives the value. `ITEM_bias` is the table of the first retrieval task's\n"
+        "biases, and `ITEM_bias_TASK` that of a later one's.\n\n"
+        "If a file leaves one of these keys out, a resume, a replay, a hot start and scoring take it from\n"
+        "the checkpoint, and `RUN/config.yaml` shows the result. A hot start does not take the keys of\n"
+        "*finished* jobs, and a task that the checkpoint lacks gets the defaults.\n\n"
+        "| key | default | conditions |\n| --- | --- | --- |\n");
+    for (const struct retrieval_default *row = retrieval_defaults; row->key; row++)
+        buffer_printf(out, "| `%s` | `%s` | %s |\n", row->key, row->value,
+                      traits_text(row->traits, text, sizeof text));
+    buffer_puts(out, "\n| condition | meaning |\n| --- | --- |\n");
+    for (const struct retrieval_trait_text *t = retrieval_traits; t->name; t++)
+        buffer_printf(out, "| %s | %s |\n", t->name, t->meaning);
 }
 
 enum status docs_markdown(char **out, struct error *err)
@@ -296,6 +361,7 @@ enum status docs_markdown(char **out, struct error *err)
         "`mtps train` resumes from a checkpoint only if all keys match, except those marked *may change*\n"
         "in the column *on resume*.\n\n");
     option_walk(visit_markdown, &b);
+    put_retrieval_section(&b);
     return buffer_take(&b, out, err);
 }
 

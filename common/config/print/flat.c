@@ -1,3 +1,4 @@
+#include "common/config/auto_epochs.h"
 #include "common/config/print/flat.h"
 
 #include <stdio.h>
@@ -344,6 +345,7 @@ static enum status flat_option(struct flattening *f, const struct option_row *ro
     case OPTION_NAMED:
         return flat_list(f, o, base, key);
     default:
+        if (!strcmp(key, "train.epochs")) flag = auto_epochs_is_set(f->s);
         put_value(f, o, o->type == OPTION_TRANSFORMS ? base : base + o->offset, flag);
         return add(f, key);
     }

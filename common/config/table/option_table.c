@@ -80,9 +80,11 @@ static const struct option train_rows[] = {
              "starts (1 for a single process), and stored in the checkpoints. Set it if the run "
              "may later resume on more workers."},
     {"epochs", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, .unit = "epochs",
-     AT(train_cfg, epochs),
+     AT(train_cfg, epochs), .word = "auto",
      .flags = OPTION_RESUMABLE,
-     .help = "Number of passes over the training rows. Fractions such as 0.5 are allowed."},
+     .help = "Number of passes over the training rows. Fractions such as 0.5 are allowed. "
+             "auto: 1 with ranking tasks or data.one_pass. A model that only retrieves gets 5 with "
+             "data.time and 12 without, or as many as fit into 50 million examples, but at least 1."},
     {"max_steps", OPTION_COUNT, .max = 1e15, .unit = "steps", .def_text = "no limit",
      AT(train_cfg, max_steps), FLAG(train_cfg, has_max_steps),
      .flags = OPTION_RESUMABLE,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
+#include "common/config/auto_epochs.h"
 #include "common/config/presets/presets.h"
 #include "common/config/tree/flow.h"
 
@@ -110,6 +111,8 @@ enum status settings_print_flow(const struct settings *s, char **out, struct err
     struct buffer b = {0};
     struct node *root = node_copy(&a, s->tree->root);
     if (root) drop_unread_blocks(s, root);
+    /* Older readers do not know this word, and scoring has no epochs. */
+    if (root && auto_epochs_is_set(s)) node_take(node_get(root, "train"), "epochs");
     enum status st =
         root ? config_drop_new_keys(&a, &option_root, root, err) : config_no_memory(err);
     if (st == ST_OK) flow_put(&b, root);

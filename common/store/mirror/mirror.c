@@ -2,8 +2,10 @@
  * serves all tickets that were drawn before it began. */
 #include "common/store/mirror/mirror.h"
 
+#include <assert.h>
 #include <math.h>
 #include <pthread.h>
+#include <string.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -208,6 +210,17 @@ void mirror_close(struct mirror *m)
     pthread_cond_destroy(&m->changed);
     pthread_mutex_destroy(&m->mutex);
     mem_free(m);
+}
+
+enum status mirror_set_config(struct mirror *m, const char *config, struct error *err)
+{
+    if (!m) return ST_OK;
+    pthread_mutex_lock(&m->mutex);
+    assert(m->drawn == 0); /* so the thread does not read the tenure yet */
+    const char *copy = arena_strdup(&m->tenure.arena, config);
+    if (copy) m->tenure.config = copy;
+    pthread_mutex_unlock(&m->mutex);
+    return copy ? ST_OK : mem_error(err, "the mirror", strlen(config) + 1);
 }
 
 /* The caller holds the mutex. */

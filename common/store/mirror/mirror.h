@@ -41,6 +41,10 @@ void mirror_close(struct mirror *m);
 enum status mirror_address_of(const char *run_dir, char **out,
                               struct error *err) MUST_USE;
 
+/* Replaces mirror_spec.config. It must come before the first mirror_update(). */
+enum status mirror_set_config(struct mirror *m, const char *config,
+                              struct error *err) MUST_USE;
+
 /* Says that the run directory has changed. It does not wait. */
 void mirror_update(struct mirror *m);
 

@@ -1,0 +1,16 @@
+/* train.epochs: auto. The configuration keeps the word, and the number follows from the training
+ * rows, so every rank and every resume finds the same one. */
+#ifndef MTPS_CONFIG_AUTO_EPOCHS_H
+#define MTPS_CONFIG_AUTO_EPOCHS_H
+
+#include "common/config/settings.h"
+
+bool auto_epochs_is_set(const struct settings *s);
+
+/* The epochs of the smallest logs. With auto, s->train.epochs has this number. */
+double auto_epochs_most(const struct settings *s);
+
+/* The epochs of a training on so many rows, with or without auto. */
+double auto_epochs_for(const struct settings *s, uint64_t rows);
+
+#endif

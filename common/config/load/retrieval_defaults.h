@@ -1,0 +1,68 @@
+/* The defaults of a model with a retrieval task, for keys that a configuration file leaves out.
+ *
+ * They are added to the written tree before it is bound. The effective configuration therefore has
+ * every value, and a stored one, which settings_parse() reads, never depends on them.
+ *
+ * A run that continues from a checkpoint takes these keys from the checkpoint instead. So it keeps
+ * the settings with which it began, whichever release began it. */
+#ifndef MTPS_CONFIG_LOAD_RETRIEVAL_DEFAULTS_H
+#define MTPS_CONFIG_LOAD_RETRIEVAL_DEFAULTS_H
+
+#include "common/config/settings.h"
+
+/* ---- for commands ---- */
+
+enum inheritance {
+    INHERIT_RUN,    /* a resume, a replay, or scoring */
+    INHERIT_WEIGHTS /* a hot start, which has its own epochs and schedule */
+};
+
+/* Makes the settings anew, with the values of the stored configuration `config` for the keys of
+ * retrieval_defaults[] that the file leaves out. A NULL `config` gives the defaults back.
+ *
+ * Of what the caller has changed in `s`, only s->log is kept. Texts and arrays of the earlier
+ * settings stay valid. Nothing happens after a failure, without a retrieval task, or to settings
+ * that settings_load() has not made. */
+enum status settings_inherit(struct settings *s, const char *config, enum inheritance how,
+                             struct error *err) MUST_USE;
+
+/* ---- inside common/config ---- */
+
+/* A row holds if a configuration has all of its traits. */
+enum retrieval_trait {
+    RETRIEVES_ALONE = 1 << 0,
+    RETRIEVES_BESIDE_RANKING = 1 << 1,
+    RETRIEVES_FINISHED = 1 << 2,
+    RETRIEVES_FOLLOWED = 1 << 3,
+    /* The remaining traits describe the file, and a checkpoint's value holds without them. */
+    RETRIEVES_UNTUNED = 1 << 4,
+    RETRIEVES_AT_USUAL_RATES = 1 << 5,
+    RETRIEVES_WITH_OTHER_OPTIMIZER = 1 << 6,
+    RETRIEVES_WITH_FREE_WIDTH = 1 << 7,
+    RETRIEVES_IN_EPOCHS = 1 << 8,
+    RETRIEVES_WITH_FREE_LANES = 1 << 9,
+    RETRIEVES_WITH_BARE_SIDES = 1 << 10,
+};
+
+struct retrieval_default {
+    /* In a key, TASK is each retrieval task, ITEM_bias the table of the first one's biases, and
+     * ITEM_bias_TASK that of each later one's. */
+    const char *key;
+    const char *value; /* flow text */
+    unsigned traits;
+};
+extern const struct retrieval_default retrieval_defaults[]; /* ends with a NULL key */
+
+/* By the number of a trait's bit; each ends with NULL. Documents show a row with the names. */
+struct retrieval_trait_text {
+    const char *name, *meaning;
+};
+extern const struct retrieval_trait_text retrieval_traits[];
+
+/* Adds the missing keys to the written tree. `earlier` is the tree of a stored configuration, or
+ * NULL. The tree is not checked yet, and whatever is wrong in it is left for binding to report. */
+enum status retrieval_defaults_add(struct arena *a, struct node *written,
+                                   const struct node *earlier, enum inheritance how,
+                                   struct error *err) MUST_USE;
+
+#endif
