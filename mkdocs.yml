@@ -44,14 +44,14 @@ markdown_extensions:
 nav:
   - Home: index.md
   - Guide:
-      - Get started: [tutorial.md, install.md, init.md, python.md]
+      - Get started: [tutorial.md, essentials.md, install.md, init.md, python.md]
       - Data: [data.md, joins.md, counters.md]
       - Models: [features.md, models.md, blocks.md, sequences.md, retrieval.md, tuning.md, compare.md]
       - Training: [running.md, hot-start.md, tables.md, cluster.md]
       - Serving: [ranking.md, recommend.md, deployment.md]
       - Production: [follow.md, object-storage.md, erasing.md]
   - Reference:
-      - The program: [commands.md, configuration.md, block-kinds.md, configs.md, packages.md]
+      - The program: [commands.md, configuration.md, block-kinds.md, combinations.md, configs.md, packages.md]
       - Data: [values.md, expressions.md, counter-rules.md, storage-rules.md, synth.md]
       - Training: [metrics.md, hot-start-rules.md, follow-rules.md, cluster-rules.md]
       - Interfaces: [serving.md, python-api.md]

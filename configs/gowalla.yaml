@@ -11,7 +11,6 @@ data:
   train: {files: ["${dir}/train.csv*"]}
   eval: {files: ["${dir}/test.csv*"]}
   user: user
-  shuffle_window: 4M              # shuffles all rows, because the file is sorted by user
   counters:
     - {name: visited, of: user, last: 10000, value: item, others: 32}
 
@@ -19,9 +18,8 @@ features:
   - {names: [user, item]}
   - {name: visited, table: item, pool: mean}
 
-tables:
-  default: {dim: 128, init: {normal: 0.1}, optimizer: {rowwise_adagrad: {lr: 0.6, initial_accumulator: 0}}, l2: 1e-6}
-  item_bias: {l2: 0}
+tables:                           # the rest are the defaults of retrieval (docs/configuration.md)
+  item_bias: {optimizer: {rowwise_adagrad: {lr: 0.6}}}
 
 model:
   blocks:
@@ -34,7 +32,4 @@ tasks:
 
 metrics: {top_k: [20]}
 
-train:
-  batch_size: 2048
-  epochs: 12
-  schedule: {decay: cosine}
+train: {batch_size: 2048}

@@ -188,7 +188,7 @@ static enum status open_newest(const char *run_dir, struct ckpt **out, struct er
 
 /* ---- a finished run ---- */
 
-/* A damaged checkpoint cannot be rewritten, and must not keep the others from it. */
+/* A damaged checkpoint cannot be rewritten. It only gets a warning, so that the others still are. */
 static enum status rewrite_one(struct forgetting *f, const struct erasure *e,
                                const char *path, struct error *err)
 {
@@ -238,8 +238,8 @@ static enum status rewrite_with_mirror(struct forgetting *f, const struct lock *
     enum status st = address ? mirror_open(&spec, &mirror, err) : ST_OK;
     if (st != ST_OK)
         error_hint(err, st,
-                   "nothing is erased; if the run no longer has that mirror, delete "
-                   "mirror.json in its directory");
+                   "nothing was erased; if the run no longer uses that mirror, "
+                   "delete mirror.json in its directory");
     if (st == ST_OK) st = rewrite_all(f, err);
     if (st == ST_OK && (st = mirror_secure_all(mirror, err)) != ST_OK)
         error_hint(err, st, "the mirror still has the ids; run the command again");
@@ -320,7 +320,7 @@ static enum status print_outcome(const struct forgetting *f, struct error *err)
                       number_if(f->version, f->version), "queued", a->request.queues),
             0, err);
     if (a->request.queues) {
-        puts("the request waits for the job");
+        puts("the request is queued until the job carries it out");
         return ST_OK;
     }
     printf("%zu %s erased", f->n, f->n == 1 ? "id is" : "ids are");
@@ -332,15 +332,15 @@ static enum status print_outcome(const struct forgetting *f, struct error *err)
     return ST_OK;
 }
 
-static void warn_of_pretraining(const char *run_dir)
+static void warn_of_earlier_training(const char *run_dir, const char *name)
 {
     char folder[PATH_MAX];
-    snprintf(folder, sizeof folder, "%s/pretrain/checkpoints", run_dir);
+    snprintf(folder, sizeof folder, "%s/%s/checkpoints", run_dir, name);
     if (file_is_dir(folder))
         log_line(
             LOG_WARN, "forget",
-            "%s/pretrain is a run of its own, and keeps the ids until you erase them there too",
-            run_dir);
+            "%s/%s is a separate run and still has the ids; run mtps forget on it too",
+            run_dir, name);
 }
 
 static void warn_of_no_match(const struct forgetting *f)
@@ -364,7 +364,8 @@ static enum status run(struct forgetting *f, struct error *err)
     TRY(st);
     TRY(erasure_check(&f->model, f->args->column, err));
     TRY(read_ids(f, err));
-    warn_of_pretraining(run_dir);
+    warn_of_earlier_training(run_dir, "pretrain");
+    warn_of_earlier_training(run_dir, SETTINGS_HOLDOUT_DIR);
     TRY(journal_exists(run_dir) ? forget_followed(f, err) : forget_finished(f, err));
     warn_of_no_match(f);
     return print_outcome(f, err);

@@ -138,7 +138,8 @@ static struct dataset *data_of(const struct job *j, size_t split)
     return split == SPLIT_VALID ? j->session->valid : j->session->eval;
 }
 
-/* The leader reads what is stored. *missing is then NULL if that is all, and any text if not. */
+/* The leader reads the stored scores. If some are not stored, it sets *missing to a text that the
+ * caller frees. */
 static enum status open_rows(struct weights *w, const struct job *j, char **missing,
                              struct error *err)
 {
@@ -163,7 +164,8 @@ static enum status open_rows(struct weights *w, const struct job *j, char **miss
 static enum status score_rows_once(struct weights *w, struct job *j, struct error *err)
 {
     TRY(scoring_load(j, w->ckpt, w->args->scoring.ckpt, err));
-    for (size_t i = 0; !j->is_server && i < w->n_splits; i++) {
+    if (j->is_server) return ST_OK;
+    for (size_t i = 0; i < w->n_splits; i++) {
         const struct scorer_spec scorer = {.session = j->session,
                                            .data = data_of(j, i),
                                            .client = j->client,

@@ -5,6 +5,7 @@ mtps_library(config_core
     check/check_calibration.c table/option_calibration.c
     check/check.c check/check_bias.c check/check_columns.c check/check_features.c check/check_funnel.c check/check_hot_start.c
     check/check_metrics.c check/check_unused.c check/check_values.c check/check_blocks.c check/command.c
+    rules/rules.c
     presets/check_keys.c presets/check_sides.c presets/check_wide.c presets/define.c
     check/check_retrieve.c check/check_sequences.c check/check_seen.c table/option_retrieve.c
     check/check_counters.c check/check_paths.c check/check_ranking.c table/option_ranking.c
@@ -14,9 +15,8 @@ mtps_library(config_core
   PUBLIC mtps::base)
 mtps_library(config
   SOURCES
-    load/dims.c load/elements.c load/include.c load/merge.c load/pretrain.c load/ranges.c load/set.c
-    load/settings_load.c load/vars.c load/yaml.c
-    load/retrieval_defaults.c
+    load/derived.c load/dims.c load/elements.c load/holdout.c load/include.c load/merge.c load/pretrain.c
+    load/ranges.c load/retrieval_defaults.c load/set.c load/settings_load.c load/vars.c load/yaml.c
     print/diff.c print/docs.c print/docs_schema.c print/flat.c print/print.c
   PUBLIC mtps::base mtps::config_core
   PRIVATE PkgConfig::FYAML PkgConfig::JANSSON)

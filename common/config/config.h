@@ -160,8 +160,13 @@ enum status element_own(struct arena *a, const struct option_group *keys,
                         struct node *list, size_t *at, const struct name_list *names,
                         size_t k, struct error *err) MUST_USE;
 
-/* check.c: rules between keys; fills what depends on several of them. */
+/* check.c: checks names and entries, applies the rules (rules/rules.h), and fills what depends on several keys. */
 enum status check_settings(struct settings *s, struct error *err) MUST_USE;
+/* check.c: whether early stopping watches a metric that is computed within groups of rows. */
+bool settings_stop_by_group(const struct settings *s);
+/* check.c: the error of `key`, which names no task. `other` is a word that it also takes, or NULL. */
+enum status config_unknown_task(const struct settings *s, struct origin at, const char *key, const char *name,
+                                const char *other, struct error *err);
 /* check_values.c, called by it: every source and expression reads as data.values says. */
 void check_values(struct settings *s);
 /* check_counters.c, called by it: also fills the time, kind and `settles` of each counter. */
@@ -172,8 +177,6 @@ const struct counter_cfg *counter_named(const struct data_cfg *data, const char 
 enum status counters_set_bundled(struct settings *s, bool bundled, struct error *err) MUST_USE;
 /* check_blocks.c, called by it: the names of blocks and their tasks. */
 enum status check_blocks(struct settings *s, struct error *err) MUST_USE;
-/* check_unused.c, called by it: warns about keys that have no effect. */
-enum status check_unused(struct settings *s, struct error *err) MUST_USE;
 /* check_features.c, called by it. */
 enum status check_features(struct settings *s, struct error *err) MUST_USE;
 /* check_retrieve.c, called by it. The first puts the retrieval task last and sets s->retrieve. The
@@ -202,6 +205,23 @@ enum status check_funnel(struct settings *s, struct error *err) MUST_USE;
 enum status check_bias(struct settings *s, struct error *err) MUST_USE;
 /* Warn about features that read what a label reads (check_columns.c). */
 enum status check_columns(struct settings *s, struct error *err) MUST_USE;
+
+/* derived.c: the steps that make the settings of another training from a copy of the written tree. */
+enum status derived_assign(struct arena *a, struct node *root, const char *const *sets,
+                           size_t n, struct error *err) MUST_USE;
+/* A NULL text is a failed allocation. */
+enum status derived_put_text(struct arena *a, struct node *map, const char *key,
+                             const char *text, struct origin at, struct error *err) MUST_USE;
+/* Binds and checks. `start` has the arena, and the members that say what the training is for. */
+enum status derived_bind(const struct settings *start, const struct node *root,
+                         struct settings **out, struct error *err) MUST_USE;
+
+/* holdout.c, after pretrain_derive(). The first fills s->holdout. The second makes *s the first
+ * training, if there is one, and changes the tree. */
+enum status holdout_derive(struct settings *s, const struct node *written,
+                           struct error *err) MUST_USE;
+enum status holdout_replace(struct settings **s, struct node *written,
+                            struct error *err) MUST_USE;
 
 /* pretrain.c. Before binding: a tree with `pretrain` gets a `hot_start`, which loads the
  * pretrained tables. After checking: fills s->pretrain.settings. */

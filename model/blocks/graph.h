@@ -53,12 +53,8 @@ struct graph_task {
 /* A retrieval task's score is <vector[SIDE_USER], vector[SIDE_ITEM]> + bias. All of them have the
  * same vector of the item. */
 struct graph_retrieval {
-    struct graph_score {
-        const struct block *vector[N_SIDES];
-        const struct block *bias; /* or NULL */
-    } * scores;                   /* [n_outputs - n_tasks] */
-    bool *reads
-        [N_SIDES]; /* [n_blocks] what a side is computed from; NULL: there is no such task */
+    const struct block *vector[N_SIDES];
+    const struct block *bias; /* or NULL */
 };
 
 struct graph {
@@ -72,7 +68,9 @@ struct graph {
      * n_tasks have blocks of their own, and only they are what `for: tasks` means. */
     struct graph_task *tasks;
     size_t n_tasks, n_outputs;
-    struct graph_retrieval retrieval;
+    struct graph_retrieval *retrieval; /* [n_outputs - n_tasks] */
+    /* [n_blocks] what the vectors of each side are computed from; NULL if the model has none. */
+    bool *side_reads[N_SIDES];
     struct sizes_cfg steps; /* tasks of model.funnel */
     size_t default_dim;
     /* Weight of the penalty on a funnel step that is likelier than the step before it. */

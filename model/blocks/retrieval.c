@@ -1,5 +1,5 @@
-/* Finds the two sides of the retrieval task in a graph, and checks that each can be computed
- * without the other. */
+/* Finds the user's side and the item's side in a graph. Those of a retrieval task must be such that
+ * each can be computed without the other. */
 #include <string.h>
 
 #include "model/blocks/build.h"
@@ -34,9 +34,8 @@ static enum status check_apart(const struct builder *b, const struct task_cfg *t
     const struct graph *g = b->graph;
     for (size_t i = 0; i < g->n_features; i++) {
         const char *name = g->features[i].name;
-        if (!g->retrieval.reads[SIDE_USER][i]) continue;
-        if (!g->retrieval.reads[SIDE_ITEM][i] &&
-            strcmp(name, task->retrieve.item.text) != 0)
+        if (!g->side_reads[SIDE_USER][i]) continue;
+        if (!g->side_reads[SIDE_ITEM][i] && strcmp(name, task->retrieve.item.text) != 0)
             continue;
         config_fail(
             b->err, task->retrieve.side[SIDE_USER].of.at,
@@ -49,19 +48,19 @@ static enum status check_apart(const struct builder *b, const struct task_cfg *t
     return ST_OK;
 }
 
-/* Adds the blocks of one task to the sides, and checks them with those of the tasks before. */
-static enum status add_task(const struct builder *b, size_t k, struct graph_score *out)
+static enum status find_sides_of_task(struct builder *b, size_t k)
 {
-    const struct graph *g = b->graph;
+    struct graph *g = b->graph;
+    struct graph_retrieval *r = &g->retrieval[k - g->n_tasks];
     const struct task_cfg *task = &b->spec->tasks[k];
     const struct block *score = g->tasks[k].output.v[0];
     const struct block *dot = task->retrieve.bias ? score->of.v[0] : score;
-    out->bias = task->retrieve.bias ? score->of.v[1] : NULL;
+    r->bias = task->retrieve.bias ? score->of.v[1] : NULL;
     for (enum model_side side = 0; side < N_SIDES; side++) {
-        bool *reads = g->retrieval.reads[side];
-        out->vector[side] = dot->of.v[side];
-        reads[out->vector[side]->index] = true;
-        if (side == SIDE_ITEM && out->bias) reads[out->bias->index] = true;
+        bool *reads = g->side_reads[side];
+        r->vector[side] = dot->of.v[side];
+        reads[r->vector[side]->index] = true;
+        if (side == SIDE_ITEM && r->bias) reads[r->bias->index] = true;
         graph_mark_sources(g, reads);
         for (size_t i = 0; i < g->n_blocks; i++)
             if (reads[i]) TRY(check_source(b, task, side, g->blocks[i]));
@@ -69,15 +68,29 @@ static enum status add_task(const struct builder *b, size_t k, struct graph_scor
     return check_apart(b, task);
 }
 
+static enum status find_sides_of_tasks(struct builder *b)
+{
+    struct graph *g = b->graph;
+    if (!ARENA_ARRAY(g->arena, g->retrieval, g->n_outputs - g->n_tasks))
+        return config_no_memory(b->err);
+    for (size_t k = g->n_tasks; k < g->n_outputs; k++) TRY(find_sides_of_task(b, k));
+    return ST_OK;
+}
+
 enum status retrieval_finish(struct builder *b)
 {
     struct graph *g = b->graph;
-    struct graph_retrieval *r = &g->retrieval;
-    ARENA_ARRAY(g->arena, r->scores, g->n_outputs - g->n_tasks);
+    const bool has_task = g->n_outputs > g->n_tasks;
+    if (!has_task && !graph_has_vectors(g)) return ST_OK;
     for (enum model_side side = 0; side < N_SIDES; side++)
-        ARENA_ARRAY(g->arena, r->reads[side], g->n_blocks);
-    TRY(arena_status(g->arena, "the model's blocks", b->err));
-    for (size_t k = g->n_tasks; k < g->n_outputs; k++)
-        TRY(add_task(b, k, &r->scores[k - g->n_tasks]));
+        if (!ARENA_ARRAY(g->arena, g->side_reads[side], g->n_blocks))
+            return config_no_memory(b->err);
+    if (has_task) return find_sides_of_tasks(b);
+    /* A match reads the user first. */
+    for (enum model_side side = 0; side < N_SIDES; side++) {
+        for (size_t k = 0; k < g->n_tasks; k++)
+            g->side_reads[side][g->tasks[k].output.v[0]->of.v[side]->index] = true;
+        graph_mark_sources(g, g->side_reads[side]);
+    }
     return ST_OK;
 }

@@ -1,6 +1,7 @@
 /* Runs the passes of the compiler (compile.h). */
 #include "model/plan/compile.h"
 
+#include "common/config/rules/rules.h"
 #include "model/blocks/graph.h"
 #include "model/layers/attention.h"
 
@@ -21,8 +22,8 @@ static enum status plan_blocks(struct plan *p, const bool *only)
     return ST_OK;
 }
 
-/* A mix turns its gate into weights in place, which only a linear layer that nobody else reads can
- * bear. Any other gate is copied. */
+/* A mix overwrites its gate's output with the weights. That is safe only for a linear layer without
+ * other readers, so any other gate is copied. */
 static void separate_gates(struct plan *p)
 {
     for (size_t i = 0; i < p->n_nodes && p->status == ST_OK; i++) {
@@ -69,11 +70,11 @@ static void place_other_params(struct plan *p)
 
 static enum status find_meetings(struct plan *p)
 {
-    if (sharing_mark_meetings(p) || !model_has_surgery(p->m)) return ST_OK;
-    return error_set(p->err, ST_USAGE,
-                     "model.balance: %s needs a layer that the tasks share (a bottom "
-                     "network, a gate or experts), but this model has none",
-                     p->m->cfg.balance.kind == BALANCE_MGDA ? "mgda" : "pcgrad");
+    const struct rule_facts facts = {
+        .has = {[TRAIT_SURGERY] = model_has_surgery(p->m),
+                [TRAIT_COUPLED_TASKS] = sharing_couples_tasks(p->m->graph),
+                [TRAIT_SEPARATE_TASKS] = !sharing_mark_meetings(p)}};
+    return rules_check(RULES_COMPILING, NULL, &facts, p->err);
 }
 
 /* The flow of gradients is worked out column by column, so a model that no machine could run is
@@ -127,7 +128,7 @@ enum status compile_model(struct model *m, struct error *err)
 enum status compile_side(struct model *m, enum model_side side, struct error *err)
 {
     struct plan p = {.m = m, .err = err};
-    enum status st = plan_blocks(&p, m->graph->retrieval.reads[side]);
+    enum status st = plan_blocks(&p, m->graph->side_reads[side]);
     if (st == ST_OK) {
         outputs_add_side(&p, side);
         separate_gates(&p);

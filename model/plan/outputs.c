@@ -123,7 +123,7 @@ void outputs_add_side(struct plan *p, enum model_side side)
     const size_t n = p->m->net.n_retrieval = g->n_outputs - g->n_tasks;
     p->retrieval = plan_scratch(p, n, sizeof *p->retrieval);
     for (size_t t = 0; t < n && p->status == ST_OK; t++) {
-        const struct graph_score *score = &g->retrieval.scores[t];
+        const struct graph_retrieval *score = &g->retrieval[t];
         struct plan_retrieval *to = &p->retrieval[t];
         bool is_shared = side == SIDE_ITEM && t > 0;
         to->vector =

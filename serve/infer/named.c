@@ -40,21 +40,12 @@ enum status named_check_params(const struct mtps_model *m, const double *params,
 
 /* ---- terms ---- */
 
-static struct text first_text(const struct raw_field *f)
-{
-    return f->n ? f->v[0] : (struct text){NULL, 0};
-}
-
 const struct text *named_texts(struct mtps_scorer *s)
 {
     for (size_t i = 0; i < s->model->named.ranking->n_columns; i++)
-        s->named.texts[i] = first_text(&s->parser.fields[s->model->named.columns[i]]);
+        s->named.texts[i] =
+            raw_field_first(&s->parser.fields[s->model->named.columns[i]]);
     return s->named.texts;
-}
-
-enum status named_term(struct mtps_scorer *s, size_t term, double *out, struct error *err)
-{
-    return ranking_term(s->named.work, term, named_texts(s), out, err);
 }
 
 /* ---- scores ---- */
@@ -129,7 +120,8 @@ static enum status combine(struct batch_of_rows *b, const float *tasks, size_t s
     struct mtps_scorer *s = b->scorer;
     size_t n_terms = s->model->named.ranking->n_terms;
     TRY(named_check_params(s->model, params, &b->err));
-    for (size_t first = 0; s->model->named.n && first < b->n; first += CHUNK_ROWS) {
+    if (!s->model->named.n) return ST_OK;
+    for (size_t first = 0; first < b->n; first += CHUNK_ROWS) {
         struct ranking_rows some = {smaller(b->n - first, CHUNK_ROWS),
                                     tasks + first * stride, stride, s->named.terms};
         for (b->row = first; n_terms && b->row < first + some.n; b->row++) {
@@ -209,7 +201,8 @@ const struct mtps_param *mtps_param(const struct mtps_model *model, size_t i)
 
 ptrdiff_t mtps_find_param(const struct mtps_model *model, const char *name)
 {
-    for (size_t i = 0; name && i < mtps_n_params(model); i++)
+    if (!name) return -1;
+    for (size_t i = 0; i < mtps_n_params(model); i++)
         if (!strcmp(model->named.params[i].name, name)) return (ptrdiff_t)i;
     return -1;
 }

@@ -27,13 +27,16 @@ static const struct {
 } families[N_PROM_FAMILIES] = {
     [PROM_PASS] = {"pass", NULL, "The number of the latest pass."},
     [PROM_PASS_TIME] = {"pass_timestamp_seconds", NULL, "When the latest pass ended."},
-    [PROM_LAG] = {"lag_seconds", NULL, "The age of its newest file at that time."},
-    [PROM_BACKLOG] = {"backlog_files", NULL, "Complete files that were waiting then."},
+    [PROM_LAG] = {"lag_seconds", NULL,
+                  "The age of the latest pass's newest file when the pass ended."},
+    [PROM_BACKLOG] = {"backlog_files", NULL,
+                      "Complete files that were waiting when the latest pass ended."},
     [PROM_LEARNT] = {"passes_learnt_total", NULL, "Passes that were learnt."},
     [PROM_SET_ASIDE] = {"passes_set_aside_total", NULL, "Passes that were set aside."},
     [PROM_ROWS] = {"rows_total", NULL, "Rows that were learnt."},
-    [PROM_SET_ASIDE_IN_A_ROW] = {"set_aside_in_a_row", NULL,
-                                 "Passes set aside since one was learnt."},
+    [PROM_SET_ASIDE_IN_A_ROW] =
+        {"set_aside_in_a_row", NULL,
+         "Passes that were set aside since the last learnt pass."},
     [PROM_HELD_IN_A_ROW] = {"held_in_a_row", NULL,
                             "Passes learnt since the model was last fit."},
     [PROM_AUC] = {"auc", "task", HELD_OUT},
@@ -54,9 +57,9 @@ static const struct {
         {"notices_total", "kind",
          "How often the job has waited, skipped or accepted something by itself."},
     [PROM_NOTICE_TIME] = {"notice_timestamp_seconds", "kind",
-                          "When it last did so; 0 if never."},
+                          "When the job last gave this notice; 0 if never."},
     [PROM_WAITING_SINCE] = {"waiting_since_timestamp_seconds", "kind",
-                            "Since when it waits; 0 if it does not."},
+                            "When the job began to wait; 0 if it is not waiting."},
     [PROM_HEARTBEAT] = {"heartbeat_timestamp_seconds", NULL,
                         "When this file was written."},
 };
@@ -129,7 +132,8 @@ static void take_notices(struct prometheus *p)
         double last = count.total ? count.last : value_of(p, PROM_NOTICE_TIME, name);
         prometheus_set(p, PROM_NOTICES, name, value_of(p, PROM_NOTICES, name) + news);
         prometheus_set(p, PROM_NOTICE_TIME, name, last);
-        /* A job from cron goes on with a wait if that is the first of its kind since the start. */
+        /* A job that cron restarts keeps the start time of a wait, if this is its first wait of that
+         * kind. */
         bool goes_on = count.since > 0 && count.total == 1 && p->earlier_since[kind] > 0;
         prometheus_set(p, PROM_WAITING_SINCE, name,
                        goes_on ? p->earlier_since[kind] : count.since);

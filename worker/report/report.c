@@ -106,7 +106,7 @@ static void write_environment(struct report *r)
     json_decref(doc);
 }
 
-static enum status write_config(struct report *r, struct error *err)
+enum status report_settings(struct report *r, struct error *err)
 {
     char path[4096], *text;
     TRY(settings_print(r->settings, false, &text, err));
@@ -126,7 +126,7 @@ enum status report_open(const char *run_dir, const struct settings *s, struct re
     }
     r->settings = s;
     atomic_file_sweep(run_dir); /* a killed job may have left a temporary status.json */
-    enum status st = write_config(r, err);
+    enum status st = report_settings(r, err);
     if (st != ST_OK) {
         report_close(r);
         return st;
@@ -386,6 +386,14 @@ json_t *report_metric_json(const struct metric_result *m)
     for (size_t i = 0; i < m->n_named; i++) set_named(o, m, &m->named[i]);
     json_object_set_new(o, "rows", json_integer((json_int_t)m->rows));
     return o;
+}
+
+json_t *report_scores_json(const struct settings *s, const struct metric_result *results)
+{
+    json_t *tasks = json_object();
+    for (size_t k = 0; k < s->n_scores; k++)
+        json_object_set_new(tasks, s->scores[k].name, report_metric_json(&results[k]));
+    return tasks;
 }
 
 json_t *report_members_json(const struct settings *s, const struct metric_result *results, size_t n)

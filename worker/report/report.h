@@ -31,6 +31,8 @@ struct report;
 enum status report_open(const char *run_dir, const struct settings *s, struct report **out,
                         struct error *err) MUST_USE;
 void report_close(struct report *r);
+/* Writes config.yaml again, after the settings have changed. r must not be NULL. */
+enum status report_settings(struct report *r, struct error *err) MUST_USE;
 
 /* status.json: state is preparing, running, idle, saving, stopped, done or failed; with the last
  * three, code is the exit code. From the first progress on it has total_steps, and while the
@@ -58,6 +60,8 @@ void report_trim(struct report *r, uint64_t max_bytes);
 
 /* One result as JSON: {"auc":…,"logloss":…,…}; absent metrics are left out. New reference. */
 json_t *report_metric_json(const struct metric_result *m);
+/* The same for results[n_scores], by the names of the scores. */
+json_t *report_scores_json(const struct settings *s, const struct metric_result *results);
 /* {"click": [{"auc":…}, …], …}: metrics of each member. New reference. */
 json_t *report_members_json(const struct settings *s, const struct metric_result *results, size_t n);
 /* What it says for people, a line per score: "click  members auc 0.7481 0.7479". NULL: out of

@@ -15,9 +15,9 @@
 
 #define WHAT "the checks of the columns"
 
-/* How often an item's rows may differ in a column that it decides, relative to other rows. The
- * kind of a user's previous item is often that of the next, and is no leak. A column that ranking
- * misses may well change now and then. */
+/* A column depends on the item if two rows of one item differ in it at most this often, relative to
+ * other pairs of rows. The limit for a leak is strict, because a user's previous item often resembles
+ * the next. That for a property of the item is loose, because properties change now and then. */
 static const double LEAK_SHARE = 0.05, PROPERTY_SHARE = 0.2;
 
 enum role { ROLE_USER_SIDE, ROLE_ITEM, ROLE_RANKING };
@@ -239,10 +239,10 @@ static void warn(const struct checked_column *c, const struct dependence *on_ite
     if (c->role == ROLE_USER_SIDE)
         log_line(
             LOG_WARN, "data",
-            "retrieve.user_side: feature %s reads the column %s, which the item "
-            "decides (%zu of %zu pairs of rows with one item agree); unless requests "
-            "know it before the item is chosen, it tells the model its target and "
-            "the recall is too high: move the feature to item_side",
+            "retrieve.user_side: feature %s reads the column %s, "
+            "which depends on the item (%zu of %zu pairs of rows with one item agree); "
+            "unless requests know it before the item is chosen, it leaks the item to be "
+            "predicted and inflates the recall: move the feature to item_side",
             c->reader, c->name, n_equal, n);
     else if (c->role == ROLE_ITEM)
         log_line(LOG_WARN, "data",

@@ -94,17 +94,6 @@ static const struct source_cfg *source_of(const struct session_spec *spec, enum 
                                                           : &data->train;
 }
 
-static void warn_no_clock(const struct settings *settings)
-{
-    for (size_t i = 0; i < settings->n_tables; i++) {
-        if (!(settings->tables[i].evict.unseen > 0)) continue;
-        log_line(LOG_WARN, "config",
-                 "tables.%s.evict.unseen has no effect without --follow",
-                 settings->tables[i].name);
-        return;
-    }
-}
-
 static void warn_source(const struct session *s, enum use use, const struct dataset *d)
 {
     const struct raw_columns columns = schema_columns(s->schema);
@@ -112,7 +101,6 @@ static void warn_source(const struct session *s, enum use use, const struct data
     if (use == USE_TRAIN) {
         counter_warn_labels(s->schema);
         counter_warn_hidden(s->schema);
-        warn_no_clock(s->spec.settings);
     } else {
         counter_warn_restart(s->schema, source_of(&s->spec, use), &columns);
     }
@@ -127,6 +115,17 @@ static void log_sample(const struct session *s, enum use use, const struct datas
         use_name(s, use), use == USE_TRAIN ? "statistics and metrics" : "metrics",
         (unsigned long long)dataset_rows(d),
         (unsigned long long)dataset_expected_rows(d));
+}
+
+static enum status refuse_holdout(const struct settings *s, enum use use, uint64_t n_rows,
+                                  struct error *err)
+{
+    const char *outcome = "chooses no row";
+    if (use != USE_EVAL) outcome = use == USE_TRAIN ? "leaves no row to train on" : "leaves no row for data.valid";
+    error_set(err, ST_DATA, "data.holdout: '%.200s' %s (the files have %llu rows)", s->split_by->text,
+              outcome, (unsigned long long)n_rows);
+    return error_hint(err, ST_DATA, "change it so that it holds for a part of the rows, such as the last day, "
+                                    "or set data.holdout=null");
 }
 
 static enum status open_source(struct session *s, enum use use, struct dataset **out,
@@ -162,6 +161,8 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
     if (leads(s) && spec.one_pass) log_sample(s, use, *out);
     if (leads(s)) warn_source(s, use, *out);
     if (use == USE_INPUT || dataset_rows(*out)) return ST_OK;
+    if (s->spec.settings->split_by && (use != USE_VALID || spec.source == &data->train))
+        return refuse_holdout(s->spec.settings, use, dataset_report(*out)->summary.rows, err);
     /* Metrics of nothing would look like a success. */
     return error_set(
         err, ST_DATA,
@@ -225,6 +226,11 @@ static enum status build_schema(struct session *s, struct error *err)
     unsigned uses = s->spec.uses;
     enum use use = use_for_schema(uses);
     const struct source_cfg *source = source_of(&s->spec, use);
+    if (!source->files.n && use == USE_EVAL && s->spec.settings->holdout) {
+        error_set(err, ST_USAGE, "data.eval is not set, and the model has learnt the rows of data.holdout");
+        return error_hint(err, ST_USAGE, "the held-out metrics are in the run's result.json; "
+                                         "for new rows, name their files or set data.eval");
+    }
     if (!source->files.n)
         return error_set(
             err, ST_USAGE, "%s is not set: list its files in the configuration",

@@ -6,6 +6,7 @@
 #include "common/config/check/command.h"
 #include "common/config/config.h"
 #include "common/config/presets/presets.h"
+#include "common/config/rules/rules.h"
 #include "common/base/text/nearest.h"
 
 enum { MAX_KNOWN = 256 };
@@ -21,15 +22,13 @@ static enum status check_layout(const struct source_cfg *source, const char *nam
     bool given = source->files.n > 0;
     TRY(command_check(source, name, err));
     if (source->items.given && source_is_sparse(source->format))
-        return config_fail(err, source->at,
-                           "%s: 'items' is only supported for csv, tsv, jsonl "
-                           "and Parquet files",
-                           name);
+        return config_fail(err, source->at, "%s: 'items' is only supported for csv, tsv, jsonl "
+                                            "and Parquet files", name);
     if (!given || source->header || source->columns.n ||
         source_names_values(source->format))
         return ST_OK;
-    config_fail(err, source->at,
-                "%s: 'columns' is required because the files have no header line", name);
+    config_fail(err, source->at, "%s: 'columns' is required because the files have no header line",
+                name);
     return error_hint(err, ST_USAGE, "write columns: [...], or remove header: false");
 }
 
@@ -40,15 +39,12 @@ static enum status check_valid(struct settings *s, struct error *err)
     bool files = v->source.files.n > 0;
     int ways = files ? 1 : (v->fraction > 0) + (v->where.text != NULL);
     if (ways != 1 || (files && v->fraction > 0)) {
-        config_fail(err, v->source.at,
-                    "data.valid: expected exactly one of 'fraction', 'where' "
-                    "and 'files'");
-        return error_hint(err, ST_USAGE,
-                          "for example valid: {fraction: 0.1, by: user_id}");
+        config_fail(err, v->source.at, "data.valid: expected exactly one of 'fraction', 'where' "
+                                       "and 'files'");
+        return error_hint(err, ST_USAGE, "for example valid: {fraction: 0.1, by: user_id}");
     }
     if (v->by.text && !(v->fraction > 0))
-        return config_fail(err, v->by.at,
-                           "data.valid: 'by' can only be used with 'fraction'");
+        return config_fail(err, v->by.at, "data.valid: 'by' can only be used with 'fraction'");
     if (files) {
         v->source.where = v->where;
         v->where = (struct text_cfg){0};
@@ -56,75 +52,29 @@ static enum status check_valid(struct settings *s, struct error *err)
     return check_layout(&v->source, "data.valid", err);
 }
 
-static enum status check_events(const struct data_cfg *d, struct join_cfg *join,
-                                struct error *err)
-{
-    if (!join->events.given) return ST_OK;
-    if (join->source.items.given)
-        return config_fail(err, join->source.at,
-                           "data.joins: 'events' cannot be used with 'items'");
-    if (!d->time.text) {
-        config_fail(err, join->source.at, "data.joins: an event log needs data.time");
-        return error_hint(err, ST_USAGE,
-                          "set data.time to the column with the time of a row");
-    }
-    if (!join->events.time.text) join->events.time = d->time;
-    return ST_OK;
-}
-
-static enum status check_as_of(const struct data_cfg *d, const struct join_cfg *join,
-                               struct error *err)
-{
-    if (!join->as_of.text) return ST_OK;
-    if (join->events.given || join->source.items.given)
-        return config_fail(err, join->as_of.at,
-                           "data.joins: 'as_of' cannot be used with '%s'",
-                           join->events.given ? "events" : "items");
-    if (d->time.text) return ST_OK;
-    config_fail(err, join->as_of.at,
-                "data.joins: a side table with as_of needs data.time");
-    return error_hint(err, ST_USAGE,
-                      "set data.time to the column with the time of a row");
-}
-
-static enum status check_key_column(const struct join_cfg *join, size_t k,
-                                    struct error *err)
+static enum status check_key_column(const struct join_cfg *join, size_t k, struct error *err)
 {
     const struct list_cfg *keys = &join->keys;
     for (size_t i = 0; i < k; i++)
         if (!strcmp(keys->v[i], keys->v[k]))
-            return config_fail(err, keys->at,
-                               "data.joins.key: the column '%s' is given twice",
-                               keys->v[k]);
+            return config_fail(err, keys->at, "data.joins.key: the column '%s' is given twice", keys->v[k]);
     /* The key of an event log is an expression. */
-    if (join->events.given || strncmp(keys->v[k], "concat(", strlen("concat(")) != 0)
-        return ST_OK;
-    config_fail(
-        err, keys->at,
-        "data.joins.key: expected the name of a column, but got the expression %s",
-        keys->v[k]);
-    return error_hint(
-        err, ST_USAGE,
-        "to join on several columns, list them, as in key: [product, store]");
+    if (join->events.given || strncmp(keys->v[k], "concat(", strlen("concat(")) != 0) return ST_OK;
+    config_fail(err, keys->at, "data.joins.key: expected the name of a column, but got the expression %s",
+                keys->v[k]);
+    return error_hint(err, ST_USAGE, "to join on several columns, list them, as in key: [product, store]");
 }
 
 static enum status check_key(struct settings *s, struct join_cfg *join, struct error *err)
 {
     const struct list_cfg *keys = &join->keys;
     if (keys->n > JOIN_MAX_KEYS)
-        return config_fail(
-            err, keys->at,
-            "data.joins.key: a key may have %d columns, but this one has %zu",
-            JOIN_MAX_KEYS, keys->n);
-    if (keys->n > 1 && (join->source.items.given || join->source.format == SOURCE_ALICCP))
-        return config_fail(err, keys->at,
-                           "data.joins.key: a side table with %s has a key of one column",
-                           join->source.items.given ? "'items'" : "format: aliccp");
+        return config_fail(err, keys->at, "data.joins.key: a key may have %d columns, but this one has %zu",
+                           JOIN_MAX_KEYS, keys->n);
     const char *names = keys->v[0];
     for (size_t k = 0; k < keys->n; k++) {
         TRY(check_key_column(join, k, err));
-        if (k && !(names = arena_printf(s->arena, "%s, %s", names, keys->v[k])))
-            return config_no_memory(err);
+        if (k && !(names = arena_printf(s->arena, "%s, %s", names, keys->v[k]))) return config_no_memory(err);
     }
     join->key = (struct text_cfg){.text = names, .at = keys->at};
     return ST_OK;
@@ -138,8 +88,8 @@ static enum status check_data(struct settings *s, struct error *err)
     for (size_t i = 0; i < d->n_joins; i++) {
         TRY(check_layout(&d->joins[i].source, "data.joins", err));
         TRY(check_key(s, &d->joins[i], err));
-        TRY(check_as_of(d, &d->joins[i], err));
-        TRY(check_events(d, &d->joins[i], err));
+        struct events_cfg *events = &d->joins[i].events;
+        if (events->given && !events->time.text) events->time = d->time;
     }
     TRY(check_counters(s, err));
     return check_valid(s, err);
@@ -151,12 +101,10 @@ static enum status check_name(const char *name, struct origin at, const char *wh
                               struct error *err)
 {
     bool fits = *name && strlen(name) <= 255;
-    for (const char *c = name; *c && fits; c++)
-        fits = *c != '/' && (unsigned char)*c >= ' ';
+    for (const char *c = name; *c && fits; c++) fits = *c != '/' && (unsigned char)*c >= ' ';
     if (fits) return ST_OK;
     config_fail(err, at, "%s: '%.60s' is not a valid name", what, name);
-    return error_hint(err, ST_USAGE,
-                      "a name must have 1 to 255 bytes and must not contain '/'");
+    return error_hint(err, ST_USAGE, "a name must have 1 to 255 bytes and must not contain '/'");
 }
 
 static enum status check_divisor(const struct optimizer_cfg *o, struct origin at,
@@ -164,11 +112,9 @@ static enum status check_divisor(const struct optimizer_cfg *o, struct origin at
 {
     bool adagrad = o->kind == OPT_ADAGRAD || o->kind == OPT_ROWWISE_ADAGRAD;
     if (!adagrad || o->eps > 0 || o->initial_accumulator > 0) return ST_OK;
-    return config_fail(
-        err, at,
-        "%s%s: initial_accumulator and eps are both 0, so a zero gradient would "
-        "cause a division by zero; set one of them above 0",
-        what, name);
+    return config_fail(err, at,
+                       "%s%s: initial_accumulator and eps are both 0, so a zero gradient would "
+                       "cause a division by zero; set one of them above 0", what, name);
 }
 
 static enum status check_tables(struct settings *s, struct error *err)
@@ -188,8 +134,7 @@ static enum status check_tables(struct settings *s, struct error *err)
 /* ---- tasks ---- */
 
 /* A key that a task sets itself and the type never reads was written for nothing. */
-static enum status warn_unused(struct settings *s, const struct task_cfg *t,
-                               struct error *err)
+static enum status warn_unused(struct settings *s, const struct task_cfg *t, struct error *err)
 {
     const struct option_group *group;
     char bad[64];
@@ -198,25 +143,8 @@ static enum status warn_unused(struct settings *s, const struct task_cfg *t,
     for (size_t i = 0; written && i < written->n; i++) {
         const struct option *o = option_find(tasks->group, written->keys[i]->text);
         if (!o || preset_uses(&s->model, o)) continue;
-        TRY(config_warn(s, err, written->keys[i]->at,
-                        "model type %s does not use tasks.%s.%s", settings_model_name(s),
-                        t->name, o->key));
-    }
-    return ST_OK;
-}
-
-static enum status check_duration(const struct task_cfg *t, struct error *err)
-{
-    if (t->loss == LOSS_COMPLETION && !t->duration.text) {
-        config_fail(err, t->at, "tasks.%s: loss completion needs `duration`", t->name);
-        return error_hint(err, ST_USAGE, "for example duration: duration_ms / 1000");
-    }
-    if (t->loss != LOSS_COMPLETION && t->duration.text) {
-        config_fail(err, t->duration.at,
-                    "tasks.%s.duration: this key is only used with loss: "
-                    "completion",
-                    t->name);
-        return error_hint(err, ST_USAGE, "remove it, or set loss: completion");
+        TRY(config_warn(s, err, written->keys[i]->at, "model type %s does not use tasks.%s.%s",
+                        settings_model_name(s), t->name, o->key));
     }
     return ST_OK;
 }
@@ -230,7 +158,6 @@ static enum status check_tasks(struct settings *s, struct error *err)
             config_fail(err, t->at, "tasks: '%s' is a reserved name", t->name);
             return error_hint(err, ST_USAGE, "choose another name for the task");
         }
-        TRY(check_duration(t, err));
         TRY(warn_unused(s, t, err));
     }
     return ST_OK;
@@ -285,18 +212,13 @@ static enum status check_lanes(struct settings *s, struct error *err)
     const char *key = of_pretrain ? "pretrain.batch_size" : "train.batch_size";
     struct origin at = lanes_default || of_pretrain ? batch_at : lanes_at;
     if (batch < lanes) {
-        config_fail(err, at,
-                    "%s: %zu is smaller than train.lanes (%zu), the number of parts "
-                    "that a batch is split into",
-                    key, batch, lanes);
-        return error_hint(err, ST_USAGE,
-                          "increase the batch size, or reduce train.lanes");
+        config_fail(err, at, "%s: %zu is smaller than train.lanes (%zu), the number of parts "
+                             "that a batch is split into", key, batch, lanes);
+        return error_hint(err, ST_USAGE, "increase the batch size, or reduce train.lanes");
     }
     if (batch % lanes) {
-        config_fail(err, at,
-                    "%s: %zu is not a multiple of train.lanes (%zu), the number of "
-                    "equal parts that a batch is split into",
-                    key, batch, lanes);
+        config_fail(err, at, "%s: %zu is not a multiple of train.lanes (%zu), the number of "
+                             "equal parts that a batch is split into", key, batch, lanes);
         return error_hint(err, ST_USAGE, "use a batch size such as %zu",
                           (batch / lanes + 1) * lanes);
     }
@@ -312,19 +234,17 @@ static bool metric_fits(const char *metric, const struct task_cfg *t)
     return regression == (t->loss != LOSS_BCE);
 }
 
-static enum status unknown_task(const struct settings *s, struct error *err)
+enum status config_unknown_task(const struct settings *s, struct origin at, const char *key, const char *name,
+                                const char *other, struct error *err)
 {
     const char *known[MAX_KNOWN + 1];
     size_t n = 0;
-    for (; n < s->n_scores && n < MAX_KNOWN; n++) known[n] = s->scores[n].name;
-    known[n++] = "mean";
-    bool is_default;
-    struct origin at = config_origin(s, "train.early_stop.task", &is_default);
-    config_fail(err, at, "train.early_stop.task: there is no task '%s'",
-                s->train.early_stop_task);
-    const char *nearest = nearest_word(s->train.early_stop_task, known, n);
+    for (; n < s->n_tasks && n < MAX_KNOWN; n++) known[n] = s->tasks[n].name;
+    if (other) known[n++] = other;
+    config_fail(err, at, "%s: there is no task '%.60s'", key, name);
+    const char *nearest = nearest_word(name, known, n);
     if (nearest) return error_hint(err, ST_USAGE, "did you mean '%s'?", nearest);
-    return error_hint(err, ST_USAGE, "write the name of a task, or mean");
+    return error_hint(err, ST_USAGE, "write the name of a task%s%s", other ? ", or " : "", other ? other : "");
 }
 
 /* The mean over tasks leaves the retrieval tasks out, unless there are no others. */
@@ -335,6 +255,13 @@ static bool watches_retrieval(const struct settings *s)
     for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++)
         if (!strcmp(task, s->tasks[k].name)) return true;
     return !strcmp(task, "mean") && !s->n_ranking_tasks;
+}
+
+bool settings_stop_by_group(const struct settings *s)
+{
+    const char *metric = s->train.early_stop_metric;
+    if (!s->train.early_stop || watches_retrieval(s)) return false;
+    return !strcmp(metric, "gauc") || !strcmp(metric, "gxauc") || strchr(metric, '@');
 }
 
 static enum status choose_metric(struct settings *s, struct error *err)
@@ -358,14 +285,11 @@ static enum status check_metric(const struct settings *s, struct error *err)
     while (m < N_METRICS && strcmp(metrics[m], metric) != 0) m++;
     if (m == N_METRICS && settings_top_index(s, "ndcg", metric) == SIZE_MAX &&
         settings_top_index(s, "recall", metric) == SIZE_MAX) {
-        config_fail(err, at,
-                    "train.early_stop.metric: '%s' is unknown: expected auc | logloss | "
-                    "gauc | mae | rmse | xauc | gxauc, or ndcg@K | recall@K with a K "
-                    "from metrics.top_k",
-                    metric);
+        config_fail(err, at, "train.early_stop.metric: '%s' is unknown: expected auc | logloss | "
+                             "gauc | mae | rmse | xauc | gxauc, or ndcg@K | recall@K with a K "
+                             "from metrics.top_k", metric);
         const char *nearest = nearest_word(metric, metrics, N_METRICS);
-        return nearest ? error_hint(err, ST_USAGE, "did you mean '%s'?", nearest)
-                       : ST_USAGE;
+        return nearest ? error_hint(err, ST_USAGE, "did you mean '%s'?", nearest) : ST_USAGE;
     }
     bool mean = !strcmp(task, "mean"), found = false;
     for (size_t i = 0; i < s->n_scores; i++) {
@@ -373,14 +297,9 @@ static enum status check_metric(const struct settings *s, struct error *err)
         if (!mean && strcmp(task, s->scores[i].name) != 0) continue;
         if (t->loss == LOSS_SOFTMAX && !watches_retrieval(s)) continue;
         found = true;
-        if (t->loss != LOSS_SOFTMAX && strchr(metric, '@') && !s->data.group.text)
-            return config_fail(err, at,
-                               "train.early_stop.metric: %s of task %s needs data.group",
-                               metric, t->name);
         if (metric_fits(metric, t)) continue;
-        config_fail(err, at,
-                    "train.early_stop.metric: %s is not available for the loss of task "
-                    "%s",
+        config_fail(err, at, "train.early_stop.metric: %s is not available for the loss of task "
+                             "%s",
                     metric, t->name);
         if (t->loss == LOSS_SOFTMAX)
             return error_hint(err, ST_USAGE, "a retrieval task has recall@K and ndcg@K");
@@ -390,62 +309,15 @@ static enum status check_metric(const struct settings *s, struct error *err)
             "gxauc for the other losses%s",
             mean ? "; name one task in train.early_stop.task" : "");
     }
-    if (!found) return unknown_task(s, err);
-    if ((!strcmp(metric, "gauc") || !strcmp(metric, "gxauc")) && !s->data.group.text)
-        return config_fail(err, at, "train.early_stop.metric: %s needs data.group",
-                           metric);
-    return ST_OK;
-}
-
-/* A table that is emptied in each epoch holds what the last one has taught it. */
-static enum status check_last_epoch(const struct settings *s, struct error *err)
-{
-    double epochs = s->train.epochs;
-    if (epochs < 1 || epochs == (double)(uint64_t)epochs) return ST_OK;
-    for (size_t i = 0; i < s->n_tables; i++) {
-        if (!s->tables[i].evict.each_epoch) continue;
-        config_fail(
-            err, config_node(s, "train.epochs")->at,
-            "tables.%s.evict.each_epoch: the table is reset in every epoch, so with "
-            "train.epochs %g it would end up trained on only a part of the data",
-            s->tables[i].name, epochs);
-        return error_hint(err, ST_USAGE, "set train.epochs to a whole number");
-    }
-    return ST_OK;
-}
-
-static enum status check_one_pass(const struct settings *s, struct error *err)
-{
-    bool is_default;
-    struct origin at = config_origin(s, "data.one_pass", &is_default);
-    if (!s->data.one_pass || s->train.epochs <= 1) return ST_OK;
-    config_fail(err, at, "data.one_pass trains on each row once, but train.epochs is %g",
-                s->train.epochs);
-    return error_hint(err, ST_USAGE, "set train.epochs: 1, or data.one_pass: false");
+    at = config_origin(s, "train.early_stop.task", &is_default);
+    return found ? ST_OK : config_unknown_task(s, at, "train.early_stop.task", task, "mean", err);
 }
 
 static enum status check_train(struct settings *s, struct error *err)
 {
     TRY(check_lanes(s, err));
-    TRY(check_last_epoch(s, err));
-    TRY(check_one_pass(s, err));
-    bool is_default;
-    bool every = config_given(s, "train.eval_every");
-    if (!every && s->data.valid.given) s->train.eval_every.epochs = 1;
-    if (every && !s->data.valid.given)
-        TRY(config_warn(s, err, config_origin(s, "train.eval_every", &is_default),
-                        "train.eval_every has no effect without data.valid"));
+    if (!config_given(s, "train.eval_every") && s->data.valid.given) s->train.eval_every.epochs = 1;
     if (!s->train.early_stop) return ST_OK;
-    struct origin at = config_origin(s, "train.early_stop", &is_default);
-    if (!s->data.valid.given) {
-        config_fail(err, at, "train.early_stop needs data.valid");
-        return error_hint(err, ST_USAGE, "for example data.valid: {fraction: 0.1}");
-    }
-    if (every && s->train.eval_every.epochs == 0 && !s->train.eval_every.steps &&
-        s->train.eval_every.seconds == 0)
-        return config_fail(err, at,
-                           "train.early_stop needs validation, but train.eval_every is "
-                           "never");
     TRY(choose_metric(s, err));
     return check_metric(s, err);
 }
@@ -458,6 +330,7 @@ enum status check_settings(struct settings *s, struct error *err)
     TRY(check_features(s, err));
     TRY(check_retrieve(s, err));
     TRY(check_seen(s, err));
+    TRY(rules_check_settings(s, err));
     check_values(s);
     TRY(check_tables(s, err));
     TRY(check_tasks(s, err));
@@ -471,6 +344,5 @@ enum status check_settings(struct settings *s, struct error *err)
     TRY(check_ranking(s, err));
     TRY(check_train(s, err));
     TRY(check_hot_start(s, err));
-    TRY(check_unused(s, err));
     return check_columns(s, err);
 }

@@ -98,15 +98,17 @@ static enum status settle(struct settings *s, const struct node *root, struct er
     return pretrain_derive(s, root, err);
 }
 
-static enum status fill(struct settings *s, struct node *root, const char *file, bool is_file,
+/* *tree becomes the merged tree. */
+static enum status fill(struct settings *s, struct node **tree, const char *file, bool is_file,
                         const char *const *sets, size_t n_sets, struct error *err)
 {
     struct layers l = {.arena = s->arena, .n_sets = n_sets, .err = err};
-    TRY(include_read(s->arena, is_file ? file : NULL, root, &l.file, err));
+    TRY(include_read(s->arena, is_file ? file : NULL, *tree, &l.file, err));
     l.sets = arena_take(s->arena, n_sets + 1, sizeof *l.sets);
     if (!l.sets) return config_no_memory(err);
     for (size_t i = 0; i < n_sets; i++) TRY(set_parse(s->arena, sets[i], &l.sets[i], err));
-    TRY(merge_layers(&l, &root));
+    TRY(merge_layers(&l, tree));
+    struct node *root = *tree;
     TRY(ranges_expand(s->arena, root, is_file ? NULL : file, err));
     TRY(default_name(s->arena, root, file, err));
     TRY(pretrain_imply_hot_start(s->arena, root, err));
@@ -119,7 +121,8 @@ static enum status fill(struct settings *s, struct node *root, const char *file,
 }
 
 static enum status load(const char *file, const char *text, const char *const *sets,
-                        size_t n_sets, struct settings **out, struct error *err)
+                        size_t n_sets, bool only_measures, struct settings **out,
+                        struct error *err)
 {
     struct settings *s = NULL;
     TRY(config_create(&s, err));
@@ -129,7 +132,11 @@ static enum status load(const char *file, const char *text, const char *const *s
     if (st == ST_OK && !text) st = yaml_read(s->arena, name, &root, err);
     if (st == ST_OK && text)
         st = yaml_parse(s->arena, text, strlen(text), name, true, &root, err);
-    if (st == ST_OK) st = fill(s, root, name, !text, sets, n_sets, err);
+    if (st == ST_OK) st = fill(s, &root, name, !text, sets, n_sets, err);
+    const struct node *written = s->tree->written;
+    if (st == ST_OK)
+        st = only_measures ? holdout_replace(&s, root, err) : holdout_derive(s, root, err);
+    s->tree->written = written;
     if (st != ST_OK) {
         settings_destroy(s);
         return st;
@@ -141,32 +148,58 @@ static enum status load(const char *file, const char *text, const char *const *s
 enum status settings_load(const char *file, const char *const *sets, size_t n_sets,
                           struct settings **out, struct error *err)
 {
-    return load(file, NULL, sets, n_sets, out, err);
+    return load(file, NULL, sets, n_sets, false, out, err);
+}
+
+enum status settings_load_to_measure(const char *file, const char *const *sets, size_t n_sets,
+                                     struct settings **out, struct error *err)
+{
+    return load(file, NULL, sets, n_sets, true, out, err);
 }
 
 enum status settings_parse(const char *text, const char *name, const char *const *sets,
                            size_t n_sets, struct settings **out, struct error *err)
 {
-    return load(name, text, sets, n_sets, out, err);
+    return load(name, text, sets, n_sets, false, out, err);
 }
 
 /* Settings point into themselves, so they are made anew in their place. */
+static enum status settle_again(struct settings *s, struct node *root, struct error *err)
+{
+    struct config *tree = arena_take(s->arena, 1, sizeof *tree);
+    if (!tree) return config_no_memory(err);
+    *s = (struct settings){.arena = s->arena, .tree = tree};
+    TRY(settle(s, root, err));
+    return holdout_derive(s, root, err);
+}
+
+/* The same where the first training of data.holdout stands for the run. That one points into the
+ * run's settings, so these need a place of their own. */
+static enum status settle_to_measure(struct settings *s, struct node *root, struct error *err)
+{
+    struct settings *run = arena_take(s->arena, 1, sizeof *run);
+    if (!run) return config_no_memory(err);
+    run->arena = s->arena;
+    TRY(settle_again(run, root, err));
+    TRY(holdout_replace(&run, root, err));
+    *s = *run;
+    return ST_OK;
+}
+
 enum status settings_inherit(struct settings *s, const char *config, enum inheritance how,
                              struct error *err)
 {
     if (!s->retrieve || !s->tree->written) return ST_OK;
     const struct settings before = *s;
     struct node *earlier = NULL, *root = node_copy(s->arena, s->tree->written);
-    struct config *tree = arena_take(s->arena, 1, sizeof *tree);
-    if (!root || !tree) return config_no_memory(err);
+    if (!root) return config_no_memory(err);
     if (config)
         TRY(yaml_parse(s->arena, config, strlen(config), "the checkpoint's configuration", true,
                        &earlier, err));
     TRY(retrieval_defaults_add(s->arena, root, earlier, how, err));
-    tree->written = before.tree->written;
-    *s = (struct settings){.arena = before.arena, .tree = tree};
-    enum status st = settle(s, root, err);
-    s->log = before.log;
+    enum status st = s->split_by ? settle_to_measure(s, root, err) : settle_again(s, root, err);
     if (st != ST_OK) *s = before;
+    s->tree->written = before.tree->written;
+    s->log = before.log;
     return st;
 }

@@ -28,7 +28,7 @@ static enum status set_up(struct followed_counts *c, struct error *err)
     size_t n = c->data->n_counters;
     if (n >= GROUP_DROPPED / OWNERS_PER_COUNTER)
         return error_set(err, ST_USAGE,
-                         "data.counters has too many entries to be followed");
+                         "data.counters has too many entries for --follow");
     ARENA_ARRAY(&c->arena, c->definitions, n + 1);
     ARENA_ARRAY(&c->arena, c->committed.times, n + 1);
     ARENA_ARRAY(&c->arena, c->ended.times, n + 1);
@@ -163,7 +163,8 @@ void followed_counts_add_row(const struct counter_cfg *cfg, const struct counter
 {
     size_t at = set->n;
     counter_record_add(family_of(&cfg), row, tag, set);
-    /* Also if it is 0: a job that resumes without its past must have changes of the same size. */
+    /* A fingerprint of 0 is stored too, so that the changes have the same size when a job resumes
+     * without the snapshots of its hot start. */
     counter_record_add_fingerprint(set, at, row->fingerprint);
 }
 
@@ -326,10 +327,11 @@ enum status followed_read_blocks(struct followed_counts *c, struct followed_laye
                                                          ? head.n_released * released_size
                                                          : head.bytes};
         if (contents.n > left) return followed_damaged(err);
-        for (size_t i = 0; contents.n && i < c->data->n_counters; i++)
-            if (head.definition == c->definitions[i])
-                TRY(read(c, (struct counting){&c->data->counters[i], i, layer},
-                         head.n_released > 0, contents, err));
+        if (contents.n)
+            for (size_t i = 0; i < c->data->n_counters; i++)
+                if (head.definition == c->definitions[i])
+                    TRY(read(c, (struct counting){&c->data->counters[i], i, layer},
+                             head.n_released > 0, contents, err));
         at += contents.n;
     }
     return ST_OK;

@@ -59,7 +59,8 @@ void histories_close(struct histories *h)
 const struct counter_histories *histories_named(const struct histories *h,
                                                 const char *counter)
 {
-    for (size_t i = 0; h && counter && i < h->n; i++)
+    if (!h || !counter) return NULL;
+    for (size_t i = 0; i < h->n; i++)
         if (!strcmp(h->v[i].cfg->name, counter)) return &h->v[i];
     return NULL;
 }
@@ -208,7 +209,8 @@ static enum status set_moment(struct group_history *g, size_t j, double moment,
     return ST_OK;
 }
 
-/* A row that no source selects comes before those of data.eval, as a validation row does. */
+/* The earlier of two moments. A row that no source selects counts as earlier than data.eval, so that
+ * pair gives the moment of a validation row. */
 static double earlier_moment(double a, double b)
 {
     bool is_seen_before_eval = fmin(a, b) == MOMENT_EVAL && fmax(a, b) == MOMENT_LEFT_OUT;
@@ -237,12 +239,6 @@ enum status histories_add_seen(struct counter_histories *c, const struct counter
     TRY(add_group(c, row->key, row->parts, &g, err));
     if (is_tested) g->tested = fmin(g->tested, moment);
     return add_code(c, g, code, moment, err);
-}
-
-enum status histories_add(struct counter_histories *c, const struct counter_row *row,
-                          struct error *err)
-{
-    return histories_add_seen(c, row, MOMENT_LEARNT, false, err);
 }
 
 void histories_end_holding(struct histories *h)

@@ -66,15 +66,16 @@ static enum status unreadable(const struct walk *w, bool is_root, bool by_glob, 
     struct error why;
     bool is_missing = code == ENOENT || code == ENOTDIR;
     /* A prefix exists only while there are objects below it. */
-    if (w->l->followed ? is_missing && (!is_root || address_is(w->path))
-                       : by_glob && (is_missing || code == EACCES))
-        return ST_OK;
+    bool may_vanish = !is_root || address_is(w->path);
+    if (w->l->followed && is_missing && may_vanish) return ST_OK;
+    if (!w->l->followed && by_glob && (is_missing || code == EACCES)) return ST_OK;
     return report(w, storage_error(*w->path ? w->path : ".", code, &why), &why, err);
 }
 
 /* ---- tables ---- */
 
-/* Who selects files by a glob may know that the table's rows were only ever appended. */
+/* A table whose log cannot be read is refused. With a glob it only gets a warning, because the user may
+ * know that its rows were only ever appended. */
 static enum status without_log(const struct walk *w, const char *root, const char *why,
                                struct error *err)
 {

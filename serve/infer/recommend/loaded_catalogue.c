@@ -131,10 +131,11 @@ void loaded_catalogue_choose_seen(struct mtps_model *m)
     const struct counter_cfg *seen = seen_items(&m->settings->data);
     const struct node *names = node_get(m->bundle->header, COUNTERS_MEMBER);
     if (!seen) return;
-    for (size_t i = 0; names && names->kind == NODE_LIST && i < names->n; i++) {
-        const struct node *name = names->items[i];
-        if (name->kind == NODE_SCALAR && !strcmp(name->text, seen->name)) return;
-    }
+    if (names && names->kind == NODE_LIST)
+        for (size_t i = 0; i < names->n; i++) {
+            const struct node *name = names->items[i];
+            if (name->kind == NODE_SCALAR && !strcmp(name->text, seen->name)) return;
+        }
     seen_use_longest_list(m->settings);
 }
 
@@ -213,7 +214,8 @@ enum status loaded_catalogue_check(const struct mtps_model *m, struct error *err
     if (!m->catalogue.is_there) {
         error_set(err, ST_USAGE,
                   "the model cannot recommend, because it has no catalogue");
-        return error_hint(err, ST_USAGE, "export a checkpoint that training has written");
+        return error_hint(err, ST_USAGE,
+                          "export it from a checkpoint that mtps train has written");
     }
     for (size_t i = 0; i < m->outputs.n; i++)
         if (m->outputs.index[i] == s->n_ranking_tasks) return ST_OK;

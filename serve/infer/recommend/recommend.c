@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "serve/infer/recommend/recommender.h"
-#include "serve/infer/recommend/sides.h"
 
 static enum status check_query(const struct mtps_scorer *s, const struct mtps_query *q,
                                const struct mtps_recommendations *out, struct error *err)
@@ -53,11 +52,12 @@ static enum status refuse_user_id(const struct mtps_model *m, struct error *err)
             send_object);
     }
     if (column)
-        error_set(err, ST_USAGE, "the model does not read %s, which data.user names",
+        error_set(err, ST_USAGE, "the model has no input for %s, the column of data.user",
                   column);
     else
-        error_set(err, ST_USAGE,
-                  "the input of this id is not clear, because data.user names none");
+        error_set(
+            err, ST_USAGE,
+            "a bare id cannot be matched to an input, because data.user is not set");
     return error_hint(err, ST_USAGE, "%s", send_object);
 }
 
@@ -91,7 +91,7 @@ enum mtps_status mtps_recommend(struct mtps_scorer *scorer,
 
 size_t mtps_vector_width(const struct mtps_model *model)
 {
-    return model ? sides_width(model) : 0;
+    return model ? model_vectors(model->model).floats : 0;
 }
 
 enum mtps_status mtps_user_vector(struct mtps_scorer *scorer,

@@ -41,6 +41,9 @@ def check_writing(store):
         delta = export("late", "--delta-from", MODELS, "--version", 20)
         assert delta["id"] == ask("export", "late", "-o", "local", "--delta-from", "local", "--version", 20)["id"]
         assert export("late", "--delta-from", f"{MODELS}/20")["rows"] == 0
+        again = export("late", "--delta-from", MODELS, "--version", 40)  # its base is 10, since 20 and 32 are deltas
+        assert again["rows"] == delta["rows"] > 0
+        store.remove(f"{MODELS}/40")
         refused(64, "must be at the address", "export", "late", "-o", MODELS, "--delta-from", "local/10")
         refused(64, "-o must be that address", "export", "late", "-o", "local", "--delta-from", MODELS)
 
@@ -75,7 +78,7 @@ def check_reading(store):
             assert "mtps fetch" in str(error), error
 
     with case("fetching removes nothing that it has not fetched, and nothing for a mistyped address"):
-        refused(73, "files that were not fetched", "fetch", MODELS, "-o", "local")
+        refused(73, "files that mtps fetch did not write", "fetch", MODELS, "-o", "local")
         refused(66, "no bundle at this address", "fetch", "s3://bucket/mistyped", "-o", "copy")
         assert os.path.exists("copy/20/model.mtps")
 
@@ -108,7 +111,7 @@ def check_faults(store):
         shutil.rmtree("caches")
         for words in (["export", "early", "-o"], ["serve", "--port", 0, "--bundle"],
                       ["train", "-c", "small.yaml", "--publish"]):
-            refused(64, "refuses the keys", *words, MODELS, AWS_SECRET_ACCESS_KEY="wrong")
+            refused(64, "refuses the access keys", *words, MODELS, AWS_SECRET_ACCESS_KEY="wrong")
             refused(64, "does not exist", *words, "s3://nowhere/m")
             refused(64, "rclone", *words, MODELS, MTPS_RCLONE="/nowhere/rclone")
 

@@ -17,8 +17,8 @@ same "are files of keys and vectors" "0-day.ids.bin 0-day.vectors.bin" "$(ls onn
 same "one vector for each key" "$(($(stat -c %s onnx/2/3-user.ids.bin) / 8 * 8 * 4))" "$(stat -c %s onnx/2/3-user.vectors.bin)"
 expect_error 64 'not one of bundle, onnx' "another form" "$MTPS" export --ckpt runs/small -o onnx --to pickle
 expect_error 64 'onnx-rows requires --to onnx' "rows of ONNX in a bundle" "$MTPS" export --ckpt runs/small -o b --onnx-rows 100
-expect_error 64 'cannot be combined with --project, --delta-from or --with-joins' "options of bundles" "$MTPS" export --ckpt runs/small -o onnx --to onnx --with-joins
-expect_error 64 'supports only f32 embedding rows' "other rows" "$MTPS" export --ckpt runs/small -o onnx --to onnx --rows int8
+expect_error 64 'cannot be combined with --with-joins' "options of bundles" "$MTPS" export --ckpt runs/small -o onnx --to onnx --with-joins
+expect_error 64 'cannot be combined with --rows' "other rows" "$MTPS" export --ckpt runs/small -o onnx --to onnx --rows int8
 
 # ---- a model of Triton's repository
 expect_exit 0 "export for Triton" "$MTPS" export --ckpt runs/small -o repository/small --to triton --version 1
@@ -59,9 +59,9 @@ refused() { # WHY, WHAT, FEATURES, TASKS
     named "$3" "$4"
     expect_error 64 "$1" "$2 of one name" "$MTPS" export --ckpt runs/named -o named --to triton
     check "with a hint" grep -q '^hint: .*rename one' "$err"
-    same "leave nothing" "named:" "$(ls -AR named | xargs)"
+    same "leave nothing" "named:" "$(mkdir -p named && ls -AR named | xargs)"
 }
-refused 'named click: one is feature click, the other is task click' "a feature and a task" \
+refused 'features.click: .* has the name of a task' "a feature and a task" \
     "{name: user}, {name: click, column: item}" "click: {label: click}"
 refused 'named tags.offsets: .*the offsets of feature tags' "offsets and a feature" \
     '{name: tags, split: " "}, {name: tags.offsets, column: user}' "click: {label: click}"

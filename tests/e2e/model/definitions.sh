@@ -93,7 +93,7 @@ expect_error 78 "hot_start.freeze: 'hiden' matches nothing" "config check finds 
     "$MTPS" config check graph.yaml --set 'hot_start={from: runs/earlier, freeze: [{names: [hiden]}]}'
 expect_error 64 'train.table_memory: too small' "and too little memory for a table" \
     "$MTPS" config check graph.yaml --set train.table_memory=100
-expect_error 64 'publish.project is not supported for ensembles' "and what cannot be published" \
+expect_error 64 'publish.project cannot be combined with model.members' "and what cannot be published" \
     "$MTPS" config check graph.yaml --set publish.project=true --set model.members=2
 expect_error 64 'values for each row, but the limit is' "a model that no machine can run" "$MTPS" train -c graph.yaml \
     --run-dir runs/vast --set model.blocks.hidden.count=4096 --set 'model.blocks.hidden.mlp.layers=[65536]'
@@ -121,7 +121,7 @@ check "  whose layers are scaled" grep -q '"model.blocks.star.chosen.layers"' "$
 
 # ---- wiring that is probably not meant
 heads='model.blocks=[{name: head, mlp: {out: 1}, of: "*", for: [click]}]'
-expect_error 64 "block 'head' is not for this task" "a task does not get another task's head unasked" \
+expect_error 64 "block 'head' has no copy for this task" "a task does not get another task's head unasked" \
     "$MTPS" config check graph.yaml --set "$heads" --set model.output=head
 expect_exit 0 "  but under its full name" "$MTPS" config check graph.yaml --set "$heads" --set model.output=head/click
 check "  with a warning of equal logits" grep -q 'have the same logit' "$err"

@@ -90,6 +90,9 @@ done
 expect_error 78 'tables.default.dim: 16 .checkpoint. != 32' "a written key must still match" train bare.yaml bare.old --set $t.dim=32
 expect_exit 0 "a hot start is planned with the checkpoint's dim" "$MTPS" hotstart plan -c bare.yaml --from bare.whole
 expect_exit 0 "  and compared" "$MTPS" compare bare.yaml --set 'hot_start={from: bare.whole, mode: all}' --seeds 1 -o compared
+held=(--set 'hot_start={from: bare.whole, mode: all}' --set data.eval=null --set 'data.holdout=liked == 1')
+expect_exit 0 "both trainings of data.holdout take that dim" ranks 3 "$MTPS" train -c bare.yaml --run-dir held --servers 1 "${held[@]}"
+expect_exit 0 "  and so does their comparison" "$MTPS" compare bare.yaml "${held[@]}" --seeds 1 -o compared.held
 expect_exit 0 "a second retrieval task joins an earlier model" train both.yaml second \
     --set 'hot_start={from: both.whole, mode: all}' --set 'tasks.buy={label: liked, retrieve: {}}'
 expect_exit 0 "ranking tasks join a model of the new defaults" train both.yaml joined --set 'hot_start={from: new, mode: all}'

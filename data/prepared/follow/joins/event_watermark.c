@@ -24,7 +24,8 @@ static bool went_on_between(const struct event_log *l, const struct time_stretch
 {
     const struct event_batches read = event_log_state(l).batches;
     const struct event_batch *file;
-    for (size_t i = 0; b->n < a->n && (file = event_log_file_at(l, &read, i)); i++) {
+    if (b->n >= a->n) return false;
+    for (size_t i = 0; (file = event_log_file_at(l, &read, i)); i++) {
         for (size_t k = 0; k < file->stretches.n; k++) {
             double end = file->stretches.v[k].reached;
             if (end > a->last + WELL_WITHIN_S && end < b->first - WELL_WITHIN_S)
@@ -34,10 +35,10 @@ static bool went_on_between(const struct event_log *l, const struct time_stretch
     return false;
 }
 
-/* How far the log has come, for rows that need its events until `needed`. Events near that time
- * are believed. Those far beyond it may have a wrong time, so they must be borne out by
- * another file, or begin their file with a heartbeat. After a file's events, a row without a key may
- * as well come from a visitor without an id whose clock is wrong. */
+/* How far the event log has come, for rows that need its events until `needed`. Events near that time
+ * are believed. Much later ones may have a wrong time, so they count only if another file confirms
+ * them, or if their file begins with a heartbeat. A heartbeat later in a file proves nothing, because a
+ * visitor without an id and with a wrong clock looks the same. */
 static double reached(const struct event_log *l, double needed)
 {
     const struct event_batches read = event_log_state(l).batches;
