@@ -15,6 +15,7 @@ data:
   eval: {files: ["${dir}/events.csv*"], where: "from_end == ${held_out}"}
   user: user
   time: order + 0                 # a plain number, not a date
+  shuffle_window: 4M              # shuffles all rows, because the file is sorted by user
   counters:
     - {name: bought, of: user, last: 50, value: item}
 
@@ -25,9 +26,9 @@ features:
   - {name: last_3, column: bought, table: item, max_len: 3, keep: last, pool: mean}
   - {name: last_10, column: bought, table: item, max_len: 10, keep: last}
 
-tables:                           # the rest are the defaults of retrieval (docs/configuration.md)
-  default: {dim: 128}
-  item_bias: {optimizer: {rowwise_adagrad: {lr: 0.6}}}
+tables:
+  default: {dim: 128, init: {normal: 0.1}, optimizer: {rowwise_adagrad: {lr: 0.6, initial_accumulator: 0}}, l2: 1e-6}
+  item_bias: {l2: 0}
 
 model:
   blocks:
@@ -44,4 +45,7 @@ tasks:
 
 metrics: {top_k: [10]}
 
-train: {epochs: 8}
+train:
+  batch_size: 1024
+  epochs: 8
+  schedule: {decay: cosine}

@@ -11,6 +11,7 @@ data:
   train: {files: ["${dir}/train.csv*"]}
   eval: {files: ["${dir}/test.csv*"]}
   user: user
+  shuffle_window: 4M              # shuffles all rows, because the file is sorted by user
   counters:
     - {name: visited, of: user, last: 10000, value: item, others: 32}
 
@@ -18,8 +19,9 @@ features:
   - {names: [user, item]}
   - {name: visited, table: item, pool: mean}
 
-tables:                           # the rest are the defaults of retrieval (docs/configuration.md)
-  item_bias: {optimizer: {rowwise_adagrad: {lr: 0.6}}}
+tables:
+  default: {dim: 128, init: {normal: 0.1}, optimizer: {rowwise_adagrad: {lr: 0.6, initial_accumulator: 0}}, l2: 1e-6}
+  item_bias: {l2: 0}
 
 model:
   blocks:
@@ -32,4 +34,7 @@ tasks:
 
 metrics: {top_k: [20]}
 
-train: {batch_size: 2048}
+train:
+  batch_size: 2048
+  epochs: 12
+  schedule: {decay: cosine}

@@ -22,7 +22,7 @@ enum inheritance {
  *
  * Of what the caller has changed in `s`, only s->log is kept. Texts and arrays of the earlier
  * settings stay valid. Nothing happens after a failure, without a retrieval task, or to settings
- * that settings_load() has not made. */
+ * that were not loaded from a file. */
 enum status settings_inherit(struct settings *s, const char *config, enum inheritance how,
                              struct error *err) MUST_USE;
 
@@ -53,7 +53,7 @@ struct retrieval_default {
 };
 extern const struct retrieval_default retrieval_defaults[]; /* ends with a NULL key */
 
-/* By the number of a trait's bit; each ends with NULL. Documents show a row with the names. */
+/* By the number of a trait's bit, and ending with a NULL name. The manual is made from these. */
 struct retrieval_trait_text {
     const char *name, *meaning;
 };

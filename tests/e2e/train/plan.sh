@@ -46,6 +46,7 @@ version: 2
 data: {train: train.csv, user: user, joins: [{files: items.csv, key: item}]}
 features: [{names: [user, item]}]
 tasks: {next: {retrieve: {item: item, catalogue: table, negatives: all}}}
+tables: {default: {dim: 16}}
 train: {batch_size: 16, lanes: 1}
 YAML
 expect_exit 0 "plan with the whole catalogue as negatives" "$MTPS" plan -c retrieve.yaml --cores 1 --json
