@@ -308,6 +308,7 @@ static bool visit_markdown(void *context, const struct option_place *place)
     return true;
 }
 
+/* Programs take a line that begins with a key for the entry of that key, so these do not. */
 static void put_retrieval_section(struct buffer *out)
 {
     char text[MAX_TEXT];
@@ -320,10 +321,10 @@ static void put_retrieval_section(struct buffer *out)
         "If a file leaves one of these keys out, a resume, a replay, a hot start and scoring take it from\n"
         "the checkpoint, and `RUN/config.yaml` shows the result. A hot start does not take the keys of\n"
         "*finished* jobs, and a task that the checkpoint lacks gets the defaults.\n\n"
-        "| key | default | conditions |\n| --- | --- | --- |\n");
+        "| conditions | key | default |\n| --- | --- | --- |\n");
     for (const struct retrieval_default *row = retrieval_defaults; row->key; row++)
-        buffer_printf(out, "| `%s` | `%s` | %s |\n", row->key, row->value,
-                      traits_text(row->traits, text, sizeof text));
+        buffer_printf(out, "| %s | `%s` | `%s` |\n", traits_text(row->traits, text, sizeof text),
+                      row->key, row->value);
     buffer_puts(out, "\n| condition | meaning |\n| --- | --- |\n");
     for (const struct retrieval_trait_text *t = retrieval_traits; t->name; t++)
         buffer_printf(out, "| %s | %s |\n", t->name, t->meaning);
