@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/load/retrieval_defaults.h"
 #include "common/config/load/yaml.h"
 
 /* configs/kuairand-w2.yaml -> name: kuairand-w2 */
@@ -87,6 +88,16 @@ static enum status merge_layers(struct layers *l, struct node **root)
     return dims_override(l->arena, *root, l->err);
 }
 
+/* From the whole tree to the settings. */
+static enum status settle(struct settings *s, const struct node *root, struct error *err)
+{
+    TRY(bind_settings(s, root, err));
+    if (!s->run_dir) s->run_dir = arena_printf(s->arena, "runs/%s", s->name);
+    if (!s->run_dir) return config_no_memory(err);
+    TRY(check_settings(s, err));
+    return pretrain_derive(s, root, err);
+}
+
 /* *tree becomes the merged tree. */
 static enum status fill(struct settings *s, struct node **tree, const char *file, bool is_file,
                         const char *const *sets, size_t n_sets, struct error *err)
@@ -101,11 +112,12 @@ static enum status fill(struct settings *s, struct node **tree, const char *file
     TRY(ranges_expand(s->arena, root, is_file ? NULL : file, err));
     TRY(default_name(s->arena, root, file, err));
     TRY(pretrain_imply_hot_start(s->arena, root, err));
-    TRY(bind_settings(s, root, err));
-    if (!s->run_dir) s->run_dir = arena_printf(s->arena, "runs/%s", s->name);
-    if (!s->run_dir) return config_no_memory(err);
-    TRY(check_settings(s, err));
-    return pretrain_derive(s, root, err);
+    if (is_file) {
+        s->tree->written = node_copy(s->arena, root);
+        if (!s->tree->written) return config_no_memory(err);
+        TRY(retrieval_defaults_add(s->arena, root, NULL, INHERIT_RUN, err));
+    }
+    return settle(s, root, err);
 }
 
 static enum status load(const char *file, const char *text, const char *const *sets,
@@ -121,8 +133,10 @@ static enum status load(const char *file, const char *text, const char *const *s
     if (st == ST_OK && text)
         st = yaml_parse(s->arena, text, strlen(text), name, true, &root, err);
     if (st == ST_OK) st = fill(s, &root, name, !text, sets, n_sets, err);
+    const struct node *written = s->tree->written;
     if (st == ST_OK)
         st = only_measures ? holdout_replace(&s, root, err) : holdout_derive(s, root, err);
+    s->tree->written = written;
     if (st != ST_OK) {
         settings_destroy(s);
         return st;
@@ -147,4 +161,45 @@ enum status settings_parse(const char *text, const char *name, const char *const
                            size_t n_sets, struct settings **out, struct error *err)
 {
     return load(name, text, sets, n_sets, false, out, err);
+}
+
+/* Settings point into themselves, so they are made anew in their place. */
+static enum status settle_again(struct settings *s, struct node *root, struct error *err)
+{
+    struct config *tree = arena_take(s->arena, 1, sizeof *tree);
+    if (!tree) return config_no_memory(err);
+    *s = (struct settings){.arena = s->arena, .tree = tree};
+    TRY(settle(s, root, err));
+    return holdout_derive(s, root, err);
+}
+
+/* The same where the first training of data.holdout stands for the run. That one points into the
+ * run's settings, so these need a place of their own. */
+static enum status settle_to_measure(struct settings *s, struct node *root, struct error *err)
+{
+    struct settings *run = arena_take(s->arena, 1, sizeof *run);
+    if (!run) return config_no_memory(err);
+    run->arena = s->arena;
+    TRY(settle_again(run, root, err));
+    TRY(holdout_replace(&run, root, err));
+    *s = *run;
+    return ST_OK;
+}
+
+enum status settings_inherit(struct settings *s, const char *config, enum inheritance how,
+                             struct error *err)
+{
+    if (!s->retrieve || !s->tree->written) return ST_OK;
+    const struct settings before = *s;
+    struct node *earlier = NULL, *root = node_copy(s->arena, s->tree->written);
+    if (!root) return config_no_memory(err);
+    if (config)
+        TRY(yaml_parse(s->arena, config, strlen(config), "the checkpoint's configuration", true,
+                       &earlier, err));
+    TRY(retrieval_defaults_add(s->arena, root, earlier, how, err));
+    enum status st = s->split_by ? settle_to_measure(s, root, err) : settle_again(s, root, err);
+    if (st != ST_OK) *s = before;
+    s->tree->written = before.tree->written;
+    s->log = before.log;
+    return st;
 }

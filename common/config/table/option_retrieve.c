@@ -68,7 +68,7 @@ static const struct option rows[] = {
      .help =
          "Adds a learned number for each item to its score. For the feature ITEM, these "
          "are the table ITEM_bias, which learns as ITEM's table does unless `tables` "
-         "has an entry for it."},
+         "or a default of retrieval has an entry for it."},
     {"seen", OPTION_TEXT, AT(retrieve_cfg, seen), NEW,
      .shapes = SHAPES_DATA | SHAPES_MODEL,
      .def_text = "the items of all rows of data.user",
