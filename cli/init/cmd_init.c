@@ -276,7 +276,7 @@ static enum status run(const struct args *a, struct error *err)
                      : a->paddlerec ? paddlerec_draft(a->paddlerec, &q, &g, err)
                                     : guess_read(&q, &g, err);
     if (st == ST_OK && !a->paddlerec && !a->easyrec && !g->retrieval) st = guess_tune(g, !a->quick, err);
-    if (st == ST_OK && g->retrieval && !a->quick) st = feed_try_weights(g, err);
+    if (st == ST_OK && g->retrieval && !a->quick) st = feed_tune(g, err);
     if (st == ST_OK) st = write_top(g, a, err);
     if (st == ST_OK) st = guess_yaml(g, &text, err);
     /* Values that another trainer's file has and no option allows. */

@@ -1,4 +1,4 @@
-/* The draft of a feed: its plan (feed_plan.c) and its text (feed_data.c, feed_model.c). Private to
+/* The draft of a feed: its plan (feed_plan.c, feed_trials.c) and its text (feed_data.c, feed_model.c). Private to
  * cli/init.
  *
  * A user is described by counters alone. So a request needs only the user's id, a new user needs no
@@ -25,15 +25,17 @@ struct feed_plan {
     const struct guess_behaviour *tasks[GUESS_BEHAVIOURS];
     size_t n_tasks;
     struct feed_weights weights;
-    const char *weights_why; /* a sentence */
-    bool is_trial;           /* the draft is that of a short trial run */
+    double temperature; /* 0: the default */
+    bool is_trial;      /* the draft is that of a short trial run */
 };
 
 /* Makes g->feed by rule. It needs the split. */
 enum status feed_plan(struct guess *g, struct error *err) MUST_USE;
-/* Chooses the weights by short trainings on the newest training rows, if the log suits that. Gives
- * ST_STOPPED after Ctrl-C. */
-enum status feed_try_weights(struct guess *g, struct error *err) MUST_USE;
+/* Chooses the temperature and the weights by short trainings on the newest training rows, if the log
+ * suits that, and sets g->trial_note. Gives ST_STOPPED after Ctrl-C. */
+enum status feed_tune(struct guess *g, struct error *err) MUST_USE;
+/* A batch that gives an epoch of so many rows enough steps. */
+size_t feed_batch_for(double rows);
 
 /* Appends the keys of `data` that only a feed has. */
 void feed_write_data(struct guess *g, struct buffer *b);

@@ -137,7 +137,7 @@ void feed_write_data(struct guess *g, struct buffer *b)
     text_comment(b, 2, "This column is the user, because %s.", r->user.why);
     text_entry(b, "  user: ", r->user.column->name, "\n");
     if (r->order) write_time(g, b);
-    buffer_puts(b, "  shuffle_window: 4M\n");
+    if (g->feed->is_short_lived) buffer_puts(b, "  shuffle_window: 1M\n");
     buffer_puts(b, "  counters:\n");
     write_histories(g, b);
     if (g->feed->has_pause) {

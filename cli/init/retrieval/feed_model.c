@@ -16,39 +16,34 @@ static const char *item_feature(struct guess *g)
 
 /* ---- tables ---- */
 
+/* Other tables have the defaults of retrieval. */
 static void write_lasting_tables(struct guess *g, struct buffer *b)
 {
-    buffer_printf(
-        b,
-        "  default: {dim: %zu, init: {normal: 0.1}, l2: 1e-6,\n"
-        "    optimizer: {rowwise_adagrad: {lr: 0.6, initial_accumulator: 0}}}\n",
-        g->plan.dim);
-    text_entry(b, "  ", guess_print(g, "%s_bias", item_feature(g)),
-               ": {l2: 0, optimizer: {rowwise_adagrad: {lr: 0.3}}}\n");
-    for (size_t k = 0; k < g->feed->n_tasks; k++)
-        text_entry(b, "  ",
-                   guess_print(g, "%s_bias_%s", item_feature(g), g->feed->tasks[k]->name),
-                   ": {l2: 0, optimizer: {rowwise_adagrad: {lr: 0.1}}}\n");
-    if (g->feed->has_pause)
+    const struct feed_plan *f = g->feed;
+    if (!f->is_trial && !f->has_pause) return;
+    buffer_puts(b, "tables:\n");
+    if (f->is_trial) buffer_puts(b, "  default: {dim: 64}\n");
+    if (f->has_pause) {
+        text_comment(b, 2, "The pause begins without any effect, and learns slowly.");
         text_entry(b, "  ", feed_name(g, "pause"),
                    ": {init: zero, l2: 0, optimizer: {rowwise_adagrad: {lr: 0.02}}}\n");
+    }
+    buffer_puts(b, "\n");
 }
 
 static void write_short_lived_tables(struct guess *g, struct buffer *b)
 {
     const char *period =
         feed_duration(g, LIVES_UNTIL_EVICTED * g->retrieval->log.lifetime);
-    buffer_printf(b,
-                  "  default: {dim: %zu, init: {normal: 0.05}, l2: 0,\n"
-                  "    optimizer: {adagrad: {lr: 0.1, initial_accumulator: 1e-4}}}\n",
-                  g->plan.dim);
+    buffer_puts(b, "tables:\n  default: {dim: 64, init: {normal: 0.05},\n"
+                   "    optimizer: {adagrad: {lr: 0.1, initial_accumulator: 1e-4}}}\n");
     text_comment(
         b, 2,
-        "These rates do not fall, so the items keep changing. With --follow, dead items leave.");
+        "These optimisers never slow down, so the items keep changing. With --follow, dead items leave.");
     text_entry(b, "  ", item_feature(g), ": {optimizer: {adam: {lr: 0.01}}");
     buffer_printf(b, ", evict: {unseen: %s}}\n", period);
     text_entry(b, "  ", guess_print(g, "%s_bias", item_feature(g)),
-               ": {optimizer: {sgd: {lr: 3}}}\n");
+               ": {optimizer: {sgd: {lr: 3}}}\n\n");
 }
 
 /* ---- the user's side ---- */
@@ -65,8 +60,8 @@ static void write_blocks(struct guess *g, struct buffer *b)
 {
     const struct feed_plan *f = g->feed;
     buffer_puts(b, "model:\n");
-    text_comment(b, 2, "How much each mean weighs in the user's vector. %s",
-                 f->weights_why);
+    text_comment(b, 2, "The factors say how much each mean weighs in the user's vector.");
+    if (g->trial_note) text_comment(b, 2, "%s", g->trial_note);
     buffer_puts(b, "  blocks:\n");
     if (g->retrieval->order) {
         write_scaled(g, "newest", f->weights.newest, feed_name(g, "last_1"), b);
@@ -155,9 +150,9 @@ static void write_search(struct guess *g, struct buffer *b)
     if (g->feed->is_short_lived)
         buffer_puts(
             b, "      negatives: 256\n      normalize: false\n      temperature: 1\n");
-    else
-        buffer_printf(b, "      negatives: %d\n      temperature: 0.13\n",
-                      g->feed->is_trial ? 128 : 512);
+    if (g->feed->is_trial) buffer_puts(b, "      negatives: 128\n");
+    if (g->feed->temperature > 0)
+        buffer_printf(b, "      temperature: %g\n", g->feed->temperature);
 }
 
 static void write_behaviours(struct guess *g, struct buffer *b)
@@ -213,13 +208,12 @@ static void write_ranking(struct guess *g, struct buffer *b)
 static void write_train(const struct guess *g, struct buffer *b)
 {
     const struct guess_plan *p = &g->plan;
-    buffer_puts(b, "train:\n");
-    text_comment(b, 2,
-                 g->feed->is_short_lived
-                     ? "Small batches learn a new item sooner."
-                     : "The batch and the epochs follow from the number of rows.");
-    buffer_printf(b, "  batch_size: %zu\n  epochs: %s\n  schedule: {decay: cosine}\n\n",
-                  p->batch_size, p->epochs);
+    text_comment(b, 0,
+                 g->feed->is_short_lived ? "Small batches learn a new item sooner."
+                                         : "The batch follows from the number of rows.");
+    buffer_printf(b, "train: {batch_size: %zu", p->batch_size);
+    if (p->epochs) buffer_printf(b, ", epochs: %s, schedule: {decay: cosine}", p->epochs);
+    buffer_puts(b, "}\n\n");
     text_comment(
         b, 0,
         "served.recall@20 should end above lately.recall@20, which is that of the items that are popular lately.");
@@ -232,10 +226,12 @@ static void write_train(const struct guess *g, struct buffer *b)
 
 void feed_write_model(struct guess *g, struct buffer *b)
 {
-    buffer_puts(b, "tables:\n");
-    (g->feed->is_short_lived ? write_short_lived_tables : write_lasting_tables)(g, b);
-    buffer_puts(b, "\n");
-    if (!g->feed->is_short_lived) write_blocks(g, b);
+    if (g->feed->is_short_lived) {
+        write_short_lived_tables(g, b);
+    } else {
+        write_lasting_tables(g, b);
+        write_blocks(g, b);
+    }
     buffer_puts(b, "tasks:\n");
     write_search(g, b);
     write_behaviours(g, b);

@@ -1,0 +1,137 @@
+/* Short trainings that choose what depends on the log: how sharply the model should tell items apart,
+ * and how much the newest items of a history weigh. Each trial changes one setting of the best so far. */
+#include <math.h>
+
+#include "cli/init/guess_impl.h"
+#include "cli/init/retrieval/feed.h"
+#include "cli/init/tune/guess_trial_runner.h"
+#include "common/base/log.h"
+
+enum { FEWEST_TRIAL_ROWS = 10000, MOST_TRIAL_ROWS = 300000, MOST_JUDGING_ROWS = 20000 };
+
+/* It suits a log in which the next item is easy to foresee, as in a session. */
+static const double LOW_TEMPERATURE = 0.07;
+static const struct feed_weights MORE_OF_NEWEST = {0.5, 0.35, 0.3},
+                                 LESS_OF_NEWEST = {0.05, 0.15, 0.9};
+
+/* ---- the rows ---- */
+
+/* Gives the training rows of a trial, and the newest of them, which judge it. */
+static const char *split_by_time(struct guess *g, struct trial_fold *fold)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    double used = fmin(1, MOST_TRIAL_ROWS / r->log.rows);
+    double judging = fmin(0.1 * used, MOST_JUDGING_ROWS / r->log.rows);
+    fold->valid_where =
+        guess_print(g, "%s >= %s", r->seconds,
+                    guess_number(g, guess_time_before(&r->log, 1 - judging)));
+    return guess_print(g, "%s >= %s", r->seconds,
+                       guess_number(g, guess_time_before(&r->log, 1 - used)));
+}
+
+/* The same for a log without a common clock. Whole users judge the trial. Without any order, single
+ * pairs do, because a user's history then consists of training rows. */
+static const char *split_by_user(struct guess *g, struct trial_fold *fold)
+{
+    const struct guess_retrieval *r = g->retrieval;
+    double used = fmin(1, MOST_TRIAL_ROWS / r->log.rows);
+    double judging = fmin(0.1 * used, MOST_JUDGING_ROWS / r->log.rows);
+    const char *user = guess_quoted(g, r->user.column->name);
+    const char *item = guess_quoted(g, r->item.column->name);
+    fold->valid_where =
+        r->order ? guess_print(g, "hash(%s) %% 10000 < %.0f", user, 10000 * judging)
+                 : guess_print(g, "hash(concat(%s, \" \", %s)) %% 10000 < %.0f", user,
+                               item, 10000 * judging / used);
+    return guess_print(g, "hash(%s) %% 10000 < %.0f", user, 10000 * used);
+}
+
+/* Trials are smaller than the draft, and never see the rows that `train` is measured on. */
+static void shrink(struct guess *trial, struct trial_fold *fold)
+{
+    const char *held_out = trial->data.holdout.text;
+    const char *rows = trial->retrieval->log.is_interleaved ? split_by_time(trial, fold)
+                                                            : split_by_user(trial, fold);
+    trial->data.train.where.text =
+        held_out ? guess_print(trial, "%s and not (%s)", rows, held_out) : rows;
+    trial->data.holdout.text = NULL;
+    trial->data.eval = (struct source_cfg){0};
+    trial->plan.epochs = "2";
+    trial->plan.batch_size =
+        feed_batch_for(fmin(trial->retrieval->log.rows, MOST_TRIAL_ROWS));
+    trial->feed->is_trial = true;
+    trial->feed->n_tasks = 0;
+}
+
+/* ---- the search ---- */
+
+struct search {
+    struct guess trial; /* its feed is the plan that is being tried */
+    struct trial_runner *runner;
+    struct trial_fold fold;
+    struct feed_plan best;
+    struct trial_result of_best;
+    const char *tried; /* the other trials and their recalls, as a list */
+};
+
+/* Trials are noisy, so a change must gain a standard error. */
+static enum status try_plan(struct search *s, struct feed_plan plan, const char *what,
+                            struct error *err)
+{
+    const double best = s->of_best.recall;
+    const double noise = sqrt(best * (1 - best) / fmax(1, s->of_best.users));
+    struct trial_result result;
+    *s->trial.feed = plan;
+    TRY(trial_runner_train(s->runner, &s->fold, 1, &result, err));
+    const char *entry = guess_print(&s->trial, "%.4f with %s", result.recall, what);
+    s->tried = guess_append(&s->trial, s->tried, ", ", entry);
+    if (result.recall > best + noise) {
+        s->best = plan;
+        s->of_best = result;
+    }
+    return ST_OK;
+}
+
+static enum status run_trials(struct search *s, struct error *err)
+{
+    struct feed_plan plan = s->best = *s->trial.feed;
+    TRY(trial_runner_train(s->runner, &s->fold, 1, &s->of_best, err));
+    if (isnan(s->of_best.recall)) return ST_OK;
+    s->tried = guess_print(&s->trial, "%.4f with the usual settings", s->of_best.recall);
+    plan.temperature = LOW_TEMPERATURE;
+    TRY(try_plan(s, plan, "a lower temperature", err));
+    if (!s->trial.retrieval->order) return ST_OK;
+    plan = s->best;
+    plan.weights = MORE_OF_NEWEST;
+    TRY(try_plan(s, plan, "more weight on the newest item", err));
+    plan.weights = LESS_OF_NEWEST;
+    return try_plan(s, plan, "less weight on it", err);
+}
+
+enum status feed_tune(struct guess *g, struct error *err)
+{
+    /* The model for short-lived items learns these settings in its tables. */
+    if (g->feed->is_short_lived) return ST_OK;
+    if (g->retrieval->log.rows < FEWEST_TRIAL_ROWS || !guess_is_small(g)) return ST_OK;
+    struct feed_plan plan = *g->feed;
+    struct search s = {.trial = *g};
+    struct error why = {.text = "the first one failed"};
+    s.trial.feed = &plan;
+    shrink(&s.trial, &s.fold);
+    if (trial_runner_open(&s.trial, &s.runner, &why) == ST_OK) {
+        enum status st = run_trials(&s, err);
+        trial_runner_close(s.runner);
+        TRY(st);
+    }
+    if (!s.tried) {
+        log_line(LOG_WARN, "init",
+                 "skipping the trial runs, so rules choose the settings: %s", why.text);
+        return ST_OK;
+    }
+    g->feed->weights = s.best.weights;
+    g->feed->temperature = s.best.temperature;
+    g->trial_note = guess_print(
+        g,
+        "Short trial runs had a recall of %s. A change was kept only if its gain exceeded the noise.",
+        s.tried);
+    return guess_status(g, ST_OK, err);
+}
