@@ -39,9 +39,9 @@ enum gate_start { GATE_GLOROT, GATE_IDENTITY };
         "init", OPTION_ENUM,                                                             \
             .def = "glorot", AT(type, field),                                            \
             .names = (const char *const[]){"glorot", "identity", NULL},                  \
-            .help =                                                                      \
-                "First weights of the last layer. With identity they are 0, so every "   \
-                "factor is 1, and a hot start that adds the block keeps its scores."     \
+            .help = "Initial weights of the last layer. With identity they are 0, so "   \
+                    "every factor is 1, and a hot start that adds the block keeps its "  \
+                    "scores."                                                            \
     }
 
 struct gate_plan {

@@ -151,8 +151,8 @@ static const struct option events_rows[] = {
     {"wait", OPTION_SECONDS, .flags = OPTION_REQUIRED | OPTION_ABOVE_MIN, .max = 1e10,
      .unit = "seconds", AT(join_cfg, events.wait), .unhashed = UNHASHED_ALWAYS,
      .help = "An event belongs to a row if it has the same key and happens at most this "
-             "long after the row, such as 10 min. With --follow, rows are not trained on "
-             "until the event log has passed that time."},
+             "long after the row, such as 10 min. With --follow, a row is not trained "
+             "on until the event log has reached the row's time plus this duration."},
     {"flag", OPTION_STRING, .def_text = "no such column", .flags = OPTION_NOT_EMPTY,
      AT(join_cfg, events.flag), .unhashed = UNHASHED_ALWAYS,
      .help =
@@ -176,9 +176,9 @@ static const struct option events_rows[] = {
     {"timeout", OPTION_SECONDS, .def = "1 h", .max = 1e10, .unit = "seconds",
      AT(join_cfg, events.timeout), .flags = OPTION_RESUMABLE, .shapes = SHAPES_TRAINING,
      .unhashed = UNHASHED_ALWAYS,
-     .help = "With --follow: how much longer rows wait if the event log stalls. They are "
-             "then trained on without the tasks that depend on it. Events are also kept "
-             "this much longer, for rows that arrive late."},
+     .help = "With --follow: how much longer rows wait if the event log stalls. They "
+             "then train only the tasks that do not need that log. Events are also "
+             "kept this much longer, for rows that arrive late."},
 };
 static const struct option_group events = {ROWS(events_rows)};
 
@@ -198,9 +198,9 @@ static const struct option join_rows[] = {
     {"as_of", OPTION_TEXT, .def_text = "the table has one row for each key",
      AT(join_cfg, as_of), .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help =
-         "The time from which a row of the side table holds: a column of that table, or "
-         "an expression. A key may then have several rows, and is joined as of "
-         "data.time (docs/joins.md)."},
+         "The time from which a row of the side table is valid: a column of that "
+         "table, or an expression. A key may then have several rows, and is joined as "
+         "of data.time (docs/joins.md)."},
     {"items", OPTION_GROUP, .group = &tally, AT(join_cfg, source.items),
      FLAG(join_cfg, source.items.given), .def_text = "rows are used unchanged",
      .unhashed = "not given",
@@ -210,7 +210,7 @@ static const struct option join_rows[] = {
     {"events", OPTION_GROUP, .group = &events, FLAG(join_cfg, events.given),
      .def_text = "an ordinary side table", .unhashed = UNHASHED_ALWAYS,
      .help = "Makes the side table a log of events, such as likes, that provide labels "
-             "after their rows. It needs data.time (docs/joins.md)."},
+             "some time after the impression. It needs data.time (docs/joins.md)."},
 };
 static const struct option_group join = {ROWS(join_rows),
                                          .shared = &reading,
@@ -246,8 +246,8 @@ static const struct option counter_rows[] = {
      .help =
          "Value of the counter. rows: the number of earlier rows in the group. seconds: "
          "the time since the group's previous row, or missing if there is none. "
-         "session: a name for the rows between two gaps, "
-         "which is the time of the first of them in milliseconds."},
+         "session: a session id, which is the time of the session's first row in "
+         "milliseconds."},
     {"where", OPTION_TEXT, .def_text = "every row", AT(counter_cfg, where), SINCE_0_4,
      .help = "Only the earlier rows for which this expression is true count. It may read "
              "labels and late events, such as `is_like`."},
@@ -263,35 +263,39 @@ static const struct option counter_rows[] = {
              "few rows stays close to `prior`. 0: no smoothing."},
     {"prior", OPTION_REAL, .def = "auto", .word = "auto", .min = -1e30, .max = 1e30,
      AT(counter_cfg, prior), FLAG(counter_cfg, prior_from_log), SINCE_0_4,
-     .help = "The `mean` of a group without rows. auto: the mean of the first 1,000 rows "
-             "that count, of all groups, as far as they are known at the row's time."},
+     .help = "The `mean` of a group without rows. auto: the mean of the first 1,000 "
+             "counted rows over all groups. Each row uses only those that are known at "
+             "its time."},
     {"last", OPTION_COUNT, .def = "0", .max = 10000, .unit = "values",
      AT(counter_cfg, last), SINCE_0_4,
      .help =
-         "Gives a list: the `value` of this many latest rows, the oldest first. 0: the "
-         "counter is a number."},
+         "Length of a list that holds the `value` of each of the latest rows, the "
+         "oldest first. 0: the counter is a number."},
     {"value", OPTION_TEXT, .def_text = "none; required with `last`",
      AT(counter_cfg, value), SINCE_0_4,
-     .help = "The column or expression whose ids `last` lists."},
+     .help = "The column or expression that gives the items of the list; see `last`."},
     {"others", OPTION_COUNT, .def = "0", .max = 10000, .unit = "values",
      AT(counter_cfg, others), SINCE_0_4,
      .help =
-         "Makes a list without times, of the group's distinct values in the training "
-         "rows. A training row gets so many of them at random, but never its own. Any "
-         "other row gets all. 0: a row gets the values of earlier rows."},
+         "For logs without times: makes a list of the group's distinct values in the "
+         "training rows. A training row gets this many of them at random, but never "
+         "its own value. Evaluated and scored rows get all of them. 0: a row gets the "
+         "values of earlier rows."},
     {"window", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(counter_cfg, window), SINCE_0_4,
      .help =
-         "A count, sum or mean covers only this period before the row, such as 7 d. Its "
-         "start is rounded down to a multiple of 1/24 of it. 0: all earlier rows."},
+         "A count, sum or mean covers only this period before the row, such as 7 d. "
+         "The window's start is rounded down to a multiple of 1/24 of its length. 0: "
+         "all earlier rows."},
     {"half_life", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(counter_cfg, half_life), SINCE_0_4,
      .help = "In a count, sum or mean, the weight of a row halves in this time, such as "
              "1 d. 0: all rows weigh the same."},
     {"delay", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(counter_cfg, delay), SINCE_0_4,
-     .help = "A row counts only this long after its time. Set it to the time that an "
-             "outcome needs to happen and to reach the server."},
+     .help = "A row begins to count only when this much time has passed since its "
+             "timestamp. Set it to the time that an outcome needs to happen and to "
+             "reach the server."},
 };
 static const struct option_group counter = {ROWS(counter_rows), ELEMENT(counter_cfg),
                                             .max_elements = 256};
@@ -325,8 +329,9 @@ static const struct option negatives_rows[] = {
     {"sampled", OPTION_SHARE, .def = "1", .min = 1e-6, .max = 1,
      AT(negatives_cfg, sampled), .unhashed = UNHASHED_ALWAYS,
      .help =
-         "Share of the log's negative rows that the files of data.train hold, if they "
-         "were sampled when they were written. Other files count as complete."},
+         "For training files that were sampled when they were written: the share of "
+         "the negative rows that was kept. Files outside data.train count as "
+         "unsampled."},
     {"tasks", OPTION_STRINGS, .def_text = "all tasks with the loss bce",
      AT(negatives_cfg, tasks), .unhashed = UNHASHED_ALWAYS,
      .help = "A row is negative if none of these tasks has a label above 0 on it."},
@@ -368,10 +373,11 @@ static const struct option data_rows[] = {
          "validation files."},
     {"user", OPTION_TEXT, .def_text = "inferred", AT(data_cfg, user),
      .shapes = SHAPES_METRICS, .flags = OPTION_RESUMABLE, SINCE_0_4,
-     .help = "The column that identifies the user. The events of a request move only the "
-             "counters whose `of` reads it. A model with a retrieval task defaults to "
-             "data.group. Other models default to the first `of` column of the counters "
-             "with `last` or `gap`, if these agree, and otherwise to data.group."},
+     .help = "The column that identifies the user. The events of a request update only "
+             "the counters that are grouped by it. With a retrieval task, the default "
+             "is data.group. Without one, mtps looks at the counters with `last` or "
+             "`gap`: if their `of` all begin with the same column, that is the "
+             "default, and otherwise data.group."},
     {"values", OPTION_ENUM, .def = "as_written", .def_v2 = "normalized",
      .names = readings, AT(data_cfg, values.reading),
      .shapes = SHAPES_DATA | SHAPES_MODEL, .unhashed = "as_written",
@@ -390,10 +396,11 @@ static const struct option data_rows[] = {
      AT(data_cfg, values.typed), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .unhashed = "false",
      .help =
-         "Reads typed values by their value, with values: normalized. The JSON or "
-         "Parquet number 3.10 is the id 3.1, and an ISO timestamp is one id in every "
-         "spelling and time zone. A list for a single id and a repeated header line are "
-         "bad rows. Changing this key requires retraining."},
+         "With values: normalized, reads typed values by their meaning instead of "
+         "their spelling. The JSON or Parquet number 3.10 is the id 3.1, and an ISO "
+         "timestamp is one id in every spelling and time zone. A row is bad if it "
+         "repeats the header line, or has a list where a single id is expected. "
+         "Changing this key requires retraining."},
     {"decimal", OPTION_ENUM, .def = "open", .names = decimals,
      AT(data_cfg, values.decimal), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .unhashed = "open",

@@ -119,9 +119,9 @@ static const struct option feature_rows[] = {
     {"training_only", OPTION_BOOL, .def = "false", AT(feature_cfg, training_only),
      .unhashed = UNHASHED_ALWAYS,
      .help =
-         "The feature is known only after the item was shown, such as its position. It "
-         "feeds model.bias_tower alone, and evaluation files and requests do not need "
-         "it (docs/ranking.md). Its kind must be one_hot or dense."},
+         "Marks a feature that is known only after the item was shown, such as its "
+         "position. It feeds model.bias_tower alone, and evaluation files and requests "
+         "do not need it (docs/ranking.md). Its kind must be one_hot or dense."},
     {"missing", OPTION_STRINGS, .def_text = "the source's `missing`",
      AT(feature_cfg, missing), FLAG(feature_cfg, has_missing),
      .help = "Strings that count as a missing value of this feature. "

@@ -13,14 +13,16 @@ static const struct option follow_rows[] = {
      AT(follow_cfg, publish), .flags = OPTION_NOT_EMPTY, .unhashed = UNHASHED_ALWAYS,
      .help =
          "Folder or address that receives new versions of the model for `mtps serve`. "
-         "Same as --publish, but comparisons and replays ignore it in a file."},
+         "Same as --publish, but comparisons and replays ignore this key if it is set "
+         "in a configuration file."},
     {"complete", OPTION_ENUM, .def = "auto", .names = completions,
      AT(follow_cfg, complete), .unhashed = UNHASHED_ALWAYS,
      .help =
          "When a file counts as complete. done_file: when its folder, or one above it, "
          "contains one of follow.done_files. rename: as soon as it has its name. "
-         "unchanged: when it has not changed for follow.settle. auto: unchanged, "
-         "but files in subfolders wait up to an hour for a done file once any has been seen."},
+         "unchanged: when it has not changed for follow.settle. auto: like unchanged. "
+         "But once the job has seen a done file, files in subfolders wait up to an "
+         "hour for one."},
     {"done_files", OPTION_STRINGS, .def = "[_SUCCESS]", AT(follow_cfg, done_files),
      .unhashed = UNHASHED_ALWAYS,
      .help = "Names of the files that mark a folder as complete."},
@@ -38,7 +40,8 @@ static const struct option follow_rows[] = {
              "before `where`."},
     {"min_rows", OPTION_COUNT, .def = "1", .min = 1, .max = 1e9, .unit = "rows",
      AT(follow_cfg, min_rows), .unhashed = UNHASHED_ALWAYS,
-     .help = "A pass with fewer training rows waits for the next file."},
+     .help = "A pass with fewer training rows than this waits for the next file, and "
+             "is merged with it."},
     {"checkpoint_passes", OPTION_COUNT, .def = "200", .min = 1, .max = 1e9,
      .unit = "passes", AT(follow_cfg, checkpoint_passes), .unhashed = UNHASHED_ALWAYS,
      .help = "A checkpoint is saved after this many passes, even if checkpoint.every has "

@@ -16,12 +16,13 @@ static const struct option guard_rows[] = {
     {"patience", OPTION_COUNT, .def = "8", .min = 0, .max = 64, .unit = "periods",
      AT(guard_cfg, patience), .unhashed = UNHASHED_ALWAYS,
      .help = "A change that lasts for this many periods in a row is accepted as real. A "
-             "period is an hour of data.time or, without that, the files that were "
-             "written together. 0: only `mtps passes accept` accepts a change."},
+             "period is one hour of data.time. Without data.time, it is a set of files "
+             "that were written together. 0: only `mtps passes accept` accepts a "
+             "change."},
     {"tolerance", OPTION_REAL, .def = "0.02", .min = 0, .max = 1000,
      AT(guard_cfg, tolerance), .unhashed = UNHASHED_ALWAYS,
-     .help = "A model is still published if a task's loss exceeds that of the served "
-             "model by this fraction."},
+     .help = "The largest fraction by which a task's loss may exceed that of the "
+             "served model. A model that is worse than this is not published."},
     {"ignore", OPTION_STRINGS, .def = "[]", AT(guard_cfg, ignore),
      .unhashed = UNHASHED_ALWAYS,
      .help = "Features and tasks that are not checked: names, or patterns such as "

@@ -78,8 +78,8 @@ const struct option_group option_stack = {ROWS(stack_rows),
 static const struct option block_rows[] = {
     {"name", OPTION_STRING, AT(block_cfg, name),
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY, .since = "0.4.0",
-     .help = "Name of the block. Later blocks read it by this name, and its tensors "
-             "begin with it."},
+     .help = "Name of the block. Later blocks refer to it by this name, which is also "
+             "the prefix of its tensors' names."},
     {"of", OPTION_STRINGS, AT(block_cfg, of), .def_text = "the entry before it",
      .flags = OPTION_NOT_EMPTY, .since = "0.4.0",
      .help =
@@ -92,13 +92,14 @@ static const struct option block_rows[] = {
     {"for", OPTION_STRINGS, AT(block_cfg, tasks), FLAG(block_cfg, for_all_tasks),
      .word = "tasks", .def_text = "one block, which all tasks share",
      .flags = OPTION_NOT_EMPTY, .since = "0.4.0",
-     .help = "Makes a block NAME/TASK for each of these tasks, or for all `tasks`. "
-             "Its inputs are the task's own blocks, where there are such."},
+     .help = "Makes a copy NAME/TASK of the block for each listed task; the word "
+             "`tasks` means all of them. If an input also has a copy for that task, "
+             "the block reads that copy."},
     {"count", OPTION_COUNT, .min = 1, .max = 4096, .unit = "blocks", AT(block_cfg, count),
      .def_text = "one block", .since = "0.4.0",
      .help =
-         "Makes so many blocks NAME/0, NAME/1 and so on, each with its own weights. NAME "
-         "then stands for all of them."},
+         "Makes this many blocks NAME/0, NAME/1 and so on, each with its own weights. "
+         "NAME then stands for all of them."},
 };
 const struct option_group option_block = {ROWS(block_rows), ELEMENT(block_cfg),
                                           .open = offsetof(struct block_cfg, kind) + 1,
@@ -269,15 +270,15 @@ static const struct option model_rows[] = {
      .help =
          "The model as a graph of named blocks. Each entry has one more key, its kind, "
          "whose value is a mapping of that kind's options (docs/block-kinds.md). "
-         "With another type, the `of` of its bottom, experts, "
-         "gates and towers can read these blocks."},
+         "With another model type, the bottom, experts, gates and towers can name "
+         "these blocks in their key `of`."},
     {"output", OPTION_STRINGS, AT(model_cfg, output), .models = BLOCKS,
      .flags = OPTION_NOT_EMPTY,
      .def_text = "a tower for each task, over the last entry of `blocks`",
      .since = "0.4.0", .unhashed = "",
      .help =
-         "Blocks of width 1 whose sum is a task's logit. Each task reads its own, where "
-         "there are such."},
+         "Blocks of width 1 whose sum is a task's logit. If a block has a copy for "
+         "each task, each task uses its own copy."},
     {"bottom", OPTION_GROUP, .group = &mlp, AT(model_cfg, bottom), .models = BOTTOM,
      .help =
          "The shared bottom network of share_bottom, esmm and aitm, or each task's "

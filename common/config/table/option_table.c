@@ -73,12 +73,13 @@ static const struct option train_rows[] = {
      .help = "Global batch size, over all workers. It does not depend on the number of workers."},
     {"lanes", OPTION_COUNT, .def = "auto", .min = 1, .max = 65536, .word = "auto",
      .unit = "lanes", AT(train_cfg, lanes),
-     .help = "Equal parts of a batch, which are divided among the workers: a power of two that "
-             "divides batch_size. The threads of a worker share its lanes, and workers beyond the "
-             "number of lanes are idle. With the same lanes, any number of workers and threads "
-             "gives a bit-identical model. auto: chosen from the number of workers when training "
-             "starts (1 for a single process), and stored in the checkpoints. Set it if the run "
-             "may later resume on more workers."},
+     .help = "Number of equal parts (lanes) of a batch, which are divided among the "
+             "workers. It must be a power of two that divides batch_size. The threads "
+             "of a worker share its lanes, and workers beyond the number of lanes are "
+             "idle. With the same lanes, any number of workers and threads gives a "
+             "bit-identical model. auto: chosen from the number of workers when "
+             "training starts (1 for a single process), and stored in the checkpoints. "
+             "Set it if the run may later resume on more workers."},
     {"epochs", OPTION_REAL, .def = "1", .min = 0, .max = 1e6, .unit = "epochs",
      AT(train_cfg, epochs),
      .flags = OPTION_RESUMABLE,
@@ -172,9 +173,8 @@ static const struct option checkpoint_rows[] = {
      .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help =
          "Address, such as s3://bucket/runs/NAME, at which the job keeps a copy of its "
-         "checkpoints and its journal. The same command goes on from there on an empty "
-         "disk "
-         "(docs/object-storage.md)."},
+         "checkpoints and its journal. On an empty disk, the same command resumes from "
+         "that copy (docs/object-storage.md)."},
 };
 static const struct option_group checkpoint = {ROWS(checkpoint_rows)};
 
@@ -202,12 +202,12 @@ static const struct option publish_rows[] = {
              "`mtps export --shared`."},
     {"min_count", OPTION_COUNT, .def = "0", .min = 0, .max = 1e15, .unit = "occurrences",
      AT(publish_cfg, min_count), OPERATIONAL, .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
-     .help = "Leaves out the embedding rows of ids that occurred less often in training, as "
-             "`mtps export --min-count`."},
+     .help = "Leaves out the embedding rows of ids that occurred fewer than this many "
+             "times in training, as `mtps export --min-count`."},
     {"max_age", OPTION_COUNT, .def = "0", .min = 0, .max = 1e15, .unit = "steps",
      AT(publish_cfg, max_age), OPERATIONAL, .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
-     .help = "Leaves out the embedding rows that were last updated more steps ago, as "
-             "`mtps export --max-age`. 0: no limit."},
+     .help = "Leaves out the embedding rows that were last updated more than this many "
+             "steps ago, as `mtps export --max-age`. 0: no limit."},
     {"project", OPTION_BOOL, .def = "false", AT(publish_cfg, project), OPERATIONAL,
      .unhashed = UNHASHED_ALWAYS, .since = "0.4.0",
      .help = "Multiplies the embedding rows by the first layer, as `mtps export --project`. "
@@ -272,8 +272,7 @@ static const struct option metrics_rows[] = {
      AT(metrics_cfg, top_k), .shapes = SHAPES_METRICS, .flags = OPTION_RESUMABLE,
      .unhashed = "[]",
      .help =
-         "Reports ndcg@K and recall@K within each group of data.group, for each K in "
-         "this "
+         "Reports ndcg@K and recall@K within each group of data.group, for each K in this "
          "list (at most 8 values). A retrieval task is measured over the whole catalogue "
          "at these K, or at 20 if the list is empty."},
 };
@@ -302,8 +301,9 @@ static const struct option root_rows[] = {
              "file's directory. Mappings are merged key by key, `features`, `counters` and "
              "`freeze` by name, and `joins` by their files. Other lists, `data.valid` and "
              "`train.early_stop` are replaced, and null removes a key. `train: FILE` is merged "
-             "like {files: FILE}. A choice's word alone, such as `optimizer: adam`, also removes "
-             "the base's settings of that choice."},
+             "like {files: FILE}. Naming a choice without its settings, as in "
+             "`optimizer: adam`, also removes the settings that the base file gave "
+             "that choice."},
     {"vars", OPTION_PRELUDE, .def_text = "none",
      .help = "Variables. ${name} in any value is replaced by the variable; write $${ for a "
              "literal ${. ${seed} is always defined."},

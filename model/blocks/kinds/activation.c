@@ -28,7 +28,8 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_activation = {
     .name = "activation",
-    .help = "A function of each column of the inputs. The value keeps their fields.",
+    .help = "Applies an activation function to each element of the inputs. The value "
+            "keeps their fields.",
     .example = "{name: positive, activation: {function: relu}, of: x}",
     .options = &options,
     .flags = BLOCK_JOINS,

@@ -52,9 +52,9 @@ static enum status plan(struct plan *p, const struct block *b)
 }
 
 const struct block_kind block_add = {.name = "add",
-                                     .help =
-                                         "The sum of inputs of one width, column by "
-                                         "column. The value has the fields of the first.",
+                                     .help = "The element-wise sum of inputs of equal "
+                                             "width. The value has the fields of the "
+                                             "first.",
                                      .example = "{name: sum, add: [x, residual]}",
                                      .min_inputs = 2,
                                      .flags = BLOCK_PASSES_BASE,

@@ -23,9 +23,9 @@ struct attention_options {
 
 static const struct option rows[] = {
     {"target", INPUTS_AT(attention_options, target), .flags = OPTION_REQUIRED,
-     .help =
-         "Features or blocks that form the target side by side. "
-         "If it is not as wide as an item, the linear layer NAME/target makes it so."},
+     .help = "Features or blocks that are concatenated to form the target. If its width "
+             "differs from an item's, the linear layer NAME/target projects it to that "
+             "width."},
     {"score", OPTION_ENUM, .def = "network", AT(attention_options, score),
      .names = (const char *const[]){"network", "dot", NULL},
      .help = "The weight of an item e for the target q. network: an MLP of [e, q, e - q, "
@@ -37,7 +37,8 @@ static const struct option rows[] = {
     {"heads", OPTION_COUNT, .def = "1", .min = 1, .max = 1024, .unit = "heads",
      AT(attention_options, heads),
      .help =
-         "Number of equal parts of an item that have dot products and weights of their own."},
+         "Number of attention heads. Each head gets an equal part of an item, and has "
+         "its own dot products and weights."},
 };
 static const struct option_group options = {ROWS(rows),
                                             .size = sizeof(struct attention_options)};

@@ -9,8 +9,8 @@ struct bilinear_options {
 
 static const struct option rows[] = {
     {"heads", OPTION_COUNT, .def = "1", .min = 1, .max = 256, AT(bilinear_options, heads),
-     .help = "Both inputs are cut into so many equal pieces, and only pieces of the same "
-             "number meet."},
+     .help = "Both inputs are split into this many equal pieces. Piece h of one input "
+             "is combined only with piece h of the other."},
 };
 static const struct option_group options = {ROWS(rows),
                                             .size = sizeof(struct bilinear_options)};

@@ -293,10 +293,11 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_chosen = {
     .name = "chosen",
-    .help = "Dense layers whose weights a feature chooses. A row with level l gets the "
-            "weights w * factors_l, element by element, and the bias b + offsets_l. "
-            "A row without a level gets w and b. The tensors are NAME/layerI/w, /b, "
-            "/factors and /offsets; the last two have all levels side by side.",
+    .help = "Dense layers whose weights depend on the level of a one_hot feature, as "
+            "in STAR. A row with level l gets the weights w * factors_l, element by "
+            "element, and the bias b + offsets_l. A row without a level gets w and b. "
+            "The tensors are NAME/layerI/w, /b, /factors and /offsets; the last two "
+            "hold all levels, concatenated.",
     .example = "{name: star, chosen: {by: scenario, layers: [64, 32]}, of: x}",
     .options = &options,
     .flags = BLOCK_JOINS,

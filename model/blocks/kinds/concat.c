@@ -15,7 +15,8 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_concat = {
     .name = "concat",
-    .help = "The inputs side by side, as one vector with the fields of all of them.",
+    .help = "Concatenates the inputs into one vector, which has the fields of all of "
+            "them.",
     .example = "{name: x, concat: [\"*\"]}",
     .flags = BLOCK_JOINS,
     .shape = shape,

@@ -22,7 +22,7 @@ static const struct option rows[] = {
      AT(cross_options, rank),
      .help = "Rank of each layer's low-rank factorisation. 0: a full matrix."},
     {"prefix", OPTION_STRING, .def_text = "the block's name", AT(cross_options, prefix),
-     .flags = OPTION_IDENTIFIER, .help = "What the names of its tensors begin with."},
+     .flags = OPTION_IDENTIFIER, .help = "Prefix of the names of its tensors."},
 };
 static const struct option_group options = {ROWS(rows),
                                             .size = sizeof(struct cross_options)};
@@ -161,9 +161,10 @@ static enum status plan(struct plan *p, const struct block *b)
 const struct block_kind block_cross = {
     .name = "cross",
     .help =
-        "Cross layers of DCN-v2 over the inputs side by side: x' = x0 * (x W + b) + x. "
+        "Cross layers of DCN-v2 over the concatenated inputs: x' = x0 * (x W + b) + x. "
         "The value has the fields of the inputs. W has a tensor NAME/layerI/w/FROM/TO "
-        "for each pair of fields; a name that is taken gets .2 at its end.",
+        "for each pair of fields; if a name would occur twice, the second gets the "
+        "suffix .2.",
     .example = "{name: crossed, cross: {layers: 2, rank: 32}, of: \"*\"}",
     .options = &options,
     .flags = BLOCK_JOINS,

@@ -15,8 +15,8 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_dot = {
     .name = "dot",
-    .help = "The dot product of two inputs of one width. The value has width 1, so it "
-            "can be a term of a logit.",
+    .help = "The dot product of two inputs of equal width. The value has width 1, so "
+            "it can be a term of a logit.",
     .example = "{name: affinity, dot: [user_id, video_id]}",
     .min_inputs = 2,
     .max_inputs = 2,

@@ -22,8 +22,7 @@ static const struct option rows[] = {
      .help = "Adds a bias for each task."},
     {"vectors", OPTION_STRING, .def_text = "NAME/vector", AT(fm_options, vectors),
      .flags = OPTION_IDENTIFIER,
-     .help =
-         "What the names of the learned vectors of dense and one_hot features begin with."},
+     .help = "Prefix of the names of the learned vectors of dense and one_hot features."},
 };
 static const struct option_group options = {ROWS(rows),
                                             .size = sizeof(struct fm_options)};
@@ -315,8 +314,9 @@ const struct block_kind block_fm = {
     .name = "fm",
     .help =
         "The sum of the dot products of all pairs of fields, as a term of each task's logit. "
-        "Embeddings must have one dim, and dense and one_hot features get learned vectors. "
-        "With several tasks, each weighs the factors by its tensor NAME/TASK/w.",
+        "All embeddings must have the same dim. Dense and one_hot features get learned "
+        "vectors. With several tasks, each task weights the embedding dimensions with "
+        "its own tensor NAME/TASK/w.",
     .example = "{name: pairs, fm: {}, of: \"*\", for: tasks}",
     .options = &options,
     .flags = BLOCK_JOINS | BLOCK_ALL_TASKS,

@@ -38,9 +38,9 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_gate = {
     .name = "gate",
-    .help = "The inputs side by side, each column multiplied by its own factor: "
-            "x * 2 sigmoid(mlp(by)). The value keeps the fields of the inputs. "
-            "The tensors are named like those of an mlp.",
+    .help = "Concatenates the inputs, and multiplies each column by its own factor: x "
+            "* 2 sigmoid(mlp(by)). The value keeps the fields of the inputs. The "
+            "tensors are named like those of an mlp.",
     .example = "{name: gated, gate: {by: [tab], layers: [64]}, of: x}",
     .options = &options,
     .flags = BLOCK_JOINS,

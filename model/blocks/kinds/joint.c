@@ -92,9 +92,10 @@ static enum status plan(struct plan *p, const struct block *b)
 const struct block_kind block_joint = {
     .name = "joint",
     .help =
-        "Takes each task's input as the logit of its step of model.funnel given the "
-        "step before, and gives the logit of the product of these probabilities (ESMM). "
-        "The logit of any other task passes through.",
+        "Multiplies the probabilities along model.funnel, as in ESMM. Each task's "
+        "input is the logit of its conditional probability, given the step before. The "
+        "value is the logit of the joint probability. For a task outside the funnel, "
+        "the input passes through.",
     .example = "{name: joint, joint: [logit], for: tasks}",
     .max_inputs = 1,
     .flags = BLOCK_ALL_TASKS | BLOCK_PASSES_BASE | BLOCK_COUPLES_TASKS,

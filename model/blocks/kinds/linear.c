@@ -34,10 +34,9 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_linear = {
     .name = "linear",
-    .help =
-        "A weight for each id, level and number of its features, plus a bias, "
-        "as a term of each task's logit. The rows of an id's own table are its weights, "
-        "so no other block can read that table.",
+    .help = "A linear term of each task's logit, with a bias and one weight for each id, "
+            "one-hot level and numeric input. An id feature stores these weights in its "
+            "own table in place of embeddings, so no other block can read that table.",
     .example = "{name: lr, linear: [\"*\"], for: tasks}",
     .flags = BLOCK_JOINS | BLOCK_ALL_TASKS | BLOCK_OUTPUT_ONLY | BLOCK_OWN_WEIGHTS,
     .shape = shape,

@@ -185,9 +185,10 @@ static enum status plan(struct plan *p, const struct block *b)
 const struct block_kind block_match = {
     .name = "match",
     .help =
-        "The cosine of two vectors, the user's and then the item's, "
-        "divided by a temperature, plus the bias NAME/TASK/b. If it is the only output, "
-        "and no feature is on both sides, the model can give these vectors for retrieval.",
+        "The cosine of two vectors, divided by a temperature, plus the bias "
+        "NAME/TASK/b. The first input is the user's vector, and the second the item's. "
+        "If this block is the only output, and no feature feeds both inputs, the model "
+        "can export these vectors for retrieval.",
     .example = "{name: score, match: {temperature: 0.1}, of: [user, item], for: tasks}",
     .options = &options,
     .min_inputs = 2,

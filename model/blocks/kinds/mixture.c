@@ -10,7 +10,7 @@ struct mixture_options {
 static const struct option rows[] = {
     {"experts", INPUTS_AT(mixture_options, experts),
      .flags = OPTION_REQUIRED | OPTION_NOT_EMPTY,
-     .help = "The blocks that are mixed, all of one width."},
+     .help = "The blocks that are mixed, all of the same width."},
 };
 static const struct option_group options = {ROWS(rows), .shared = &option_stack,
                                             .size = sizeof(struct mixture_options)};

@@ -19,13 +19,13 @@ static const struct option rows[] = {
              "or `like NAME` for the width and the fields of a block or feature."},
     {"last", OPTION_ENUM, .def = "linear", AT(mlp_options, last),
      .names = (const char *const[]){"linear", "sigmoid", NULL},
-     .help = "Function of the layer `out`."},
+     .help = "Activation of the layer `out`."},
     {"init", OPTION_ENUM, .def = "glorot", AT(mlp_options, init),
      .names = (const char *const[]){"glorot", "zero", "one", "identity", NULL},
-     .help = "First weights of the layer `out`. "
-             "With zero, a new residual block adds nothing and a new sigmoid gives 0.5. "
-             "With one, its bias is 1 as well, so a new factor changes nothing. "
-             "With identity, it copies its input, which must be as wide."},
+     .help = "Initial weights of the layer `out`. zero: all are 0, so a new residual "
+             "block adds nothing and a new sigmoid gives 0.5. one: the weights are 0 "
+             "and the bias is 1, so multiplying by this block changes nothing. "
+             "identity: the layer copies its input, which must have the same width."},
 };
 static const struct option_group options = {ROWS(rows), .shared = &option_stack,
                                             .size = sizeof(struct mlp_options)};
@@ -100,8 +100,9 @@ static enum status plan(struct plan *p, const struct block *b)
 const struct block_kind block_mlp = {
     .name = "mlp",
     .help =
-        "Dense layers over the inputs side by side. Its tensors are NAME/layerI/w and "
-        "NAME/layerI/b; the first layer has a tensor NAME/layer0/w/FEATURE for each feature.",
+        "Dense layers over the concatenated inputs. Its tensors are NAME/layerI/w and "
+        "NAME/layerI/b; the first layer has a tensor NAME/layer0/w/FEATURE for each "
+        "feature.",
     .example = "{name: hidden, mlp: {layers: [128, 64]}, of: \"*\"}",
     .options = &options,
     .flags = BLOCK_JOINS,

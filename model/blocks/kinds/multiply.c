@@ -43,9 +43,9 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_multiply = {
     .name = "multiply",
-    .help = "The product of inputs of one width, column by column. "
-            "An input after the first may also have width 1, "
-            "and then multiplies every column. The value has the fields of the first.",
+    .help = "The element-wise product of inputs of equal width. An input after the "
+            "first may also have width 1, and then multiplies every column. The value "
+            "has the fields of the first.",
     .example = "{name: masked, multiply: [x, mask]}",
     .options = &options,
     .min_inputs = 2,

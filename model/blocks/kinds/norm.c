@@ -150,7 +150,7 @@ static enum status plan(struct plan *p, const struct block *b)
 const struct block_kind block_norm = {
     .name = "norm",
     .help =
-        "Layer normalisation of the inputs side by side, with a learned gain and bias. "
+        "Layer normalisation of the concatenated inputs, with a learned gain and bias. "
         "The value keeps their fields. Its tensors are NAME/gain/FIELD and "
         "NAME/bias/FIELD, without FIELD if the input is one block with one field.",
     .example = "{name: normal, norm: {per: field}, of: \"*\"}",

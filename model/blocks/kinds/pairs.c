@@ -98,8 +98,8 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_pairs = {
     .name = "pairs",
-    .help = "The dot products of all pairs of fields, side by side: "
-            "(1, 0), (2, 0), (2, 1) and so on. All fields must have one width.",
+    .help = "The dot products of all pairs of fields, in the order (1, 0), (2, 0), (2, "
+            "1) and so on. All fields must have the same width.",
     .example = "{name: products, pairs: [user_id, video_id]}",
     .flags = BLOCK_JOINS,
     .shape = shape,

@@ -16,7 +16,7 @@ static const struct option rows[] = {
     {"by", OPTION_ENUM, .def = "mean", AT(pool_options, by),
      .names = (const char *const[]){"mean", "sum", "last", "flatten", NULL},
      .help = "The mean or the sum of the items; the newest item; "
-             "or all items side by side, the newest first and zeros after the oldest."},
+             "or all items concatenated, newest first and padded with zeros."},
 };
 static const struct option_group options = {ROWS(rows),
                                             .size = sizeof(struct pool_options)};

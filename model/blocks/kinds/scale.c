@@ -145,8 +145,9 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_scale = {
     .name = "scale",
-    .help = "The input times a constant, or brought to a constant length. Several inputs "
-            "of one width are added up first. The value has the fields of the first.",
+    .help = "The input times a constant, or normalised to a constant length. Several "
+            "inputs of equal width are added up first. The value has the fields of the "
+            "first.",
     .example = "{name: direction, scale: {normalize: true, factor: 0.7}, of: watched}",
     .options = &options,
     .shape = shape,

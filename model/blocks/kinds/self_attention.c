@@ -35,8 +35,8 @@ static const struct option rows[] = {
          "Adds a learned vector to each item, by its position counted from the newest."},
     {"dropout", OPTION_REAL, .def = "0", .min = 0, .max = 0.95, .shapes = SHAPES_TRAINING,
      AT(self_attention_options, layer.dropout),
-     .help = "Dropout rate of the items with their positions, and of what attention and "
-             "the feed-forward part add."},
+     .help = "Dropout rate. It applies after the position embeddings are added, and to "
+             "the outputs of attention and of the feed-forward part."},
 };
 static const struct option_group options = {
     ROWS(rows), .size = sizeof(struct self_attention_options)};

@@ -12,7 +12,8 @@ struct senet_options {
 static const struct option rows[] = {
     {"reduction", OPTION_COUNT, .def = "3", .min = 1, .max = 1024,
      AT(senet_options, reduction),
-     .help = "The hidden layer has one unit for so many fields, rounded up."},
+     .help = "Reduction ratio: the hidden layer's width is the number of fields "
+             "divided by this, rounded up."},
     GATE_START_ROW(senet_options, init),
 };
 static const struct option_group options = {ROWS(rows),
@@ -90,9 +91,10 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_senet = {
     .name = "senet",
-    .help = "The inputs side by side, each field multiplied by one weight. "
-            "The weights are 2 sigmoid of two dense layers over the means of all fields, "
-            "with a relu between them. The tensors are named like those of an mlp.",
+    .help = "Concatenates the inputs, and multiplies each field by one weight (SENet). "
+            "The means of all fields go through two dense layers with a relu between "
+            "them, and each weight is 2 sigmoid(output). The tensors are named like "
+            "those of an mlp.",
     .example = "{name: weighted, senet: {}, of: \"*\"}",
     .options = &options,
     .flags = BLOCK_JOINS,

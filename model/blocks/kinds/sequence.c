@@ -19,11 +19,11 @@ static const struct option rows[] = {
      .help = "Number of the newest items that are kept, without the appended one. 0: the "
              "`max_len` of the lists."},
     {"append", INPUTS_AT(sequence_options, append), .def_text = "nothing is appended",
-     .help = "Features or blocks that form one more item side by side, "
-             "which becomes the newest. They must be as wide as an item."},
+     .help = "Features or blocks that are concatenated and appended as the newest "
+             "item. Together they must be as wide as an item."},
     {"newest", OPTION_ENUM, .def = "last", AT(sequence_options, newest),
      .names = (const char *const[]){"last", "first", NULL},
-     .help = "The end of a list feature at which its newest item stands."},
+     .help = "Which end of a list feature has the newest item."},
 };
 static const struct option_group options = {ROWS(rows),
                                             .size = sizeof(struct sequence_options)};
@@ -202,8 +202,9 @@ const struct block_kind block_sequence = {
     .name = "sequence",
     .help =
         "The newest items of list features, not pooled. Several lists, such as videos "
-        "and their authors, stand side by side and are aligned at their newest items; "
-        "a shorter one is filled up with zeros. An item with a weight is multiplied by it.",
+        "and their authors, are aligned at their newest items and concatenated item by "
+        "item. A shorter list is padded with zeros. A weighted item is multiplied by "
+        "its weight.",
     .example = "{name: history, sequence: {max_len: 50, append: item}, of: watched}",
     .options = &options,
     .flags = BLOCK_SEQUENCES,

@@ -33,7 +33,7 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_slice = {
     .name = "slice",
-    .help = "Some neighbouring columns of the inputs side by side, as one field.",
+    .help = "A range of consecutive columns of the concatenated inputs, as one field.",
     .example = "{name: half, slice: {from: 0, width: 4}, of: x}",
     .options = &options,
     .flags = BLOCK_JOINS,

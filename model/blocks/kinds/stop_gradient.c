@@ -15,8 +15,8 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_stop_gradient = {
     .name = "stop_gradient",
-    .help = "The inputs side by side. No gradient goes back through this block, "
-            "so its readers do not train the embeddings and blocks before it.",
+    .help = "Concatenates the inputs. No gradient flows back through this block, so "
+            "the blocks that read it do not train the embeddings and blocks before it.",
     .example = "{name: fixed, stop_gradient: [x]}",
     .flags = BLOCK_JOINS,
     .shape = shape,

@@ -23,7 +23,8 @@ static const struct option rows[] = {
      .help =
          "Weight of the loss on a step whose probability exceeds that of the step before."},
     {"stop_gradient", OPTION_BOOL, .def = "false", AT(transfer_options, stop_gradient),
-     .help = "Stops gradients from flowing back through what a step hands on."},
+     .help = "Stops gradients from flowing back through the vector that a step passes "
+             "to the next."},
 };
 static const struct option_group options = {ROWS(rows),
                                             .size = sizeof(struct transfer_options)};
@@ -224,9 +225,10 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_transfer = {
     .name = "transfer",
-    .help = "Each later step of model.funnel mixes its input, by attention, with what "
-            "the step before hands on (AITM). The steps' inputs must have one width. "
-            "The input of any other task passes through.",
+    .help = "Passes information along model.funnel, as in AITM. Each later step uses "
+            "attention to mix its input with a vector from the step before. The steps' "
+            "inputs must have the same width. For a task outside the funnel, the input "
+            "passes through.",
     .example = "{name: informed, transfer: {}, of: hidden, for: tasks}",
     .options = &options,
     .max_inputs = 1,

@@ -21,10 +21,9 @@ static enum status plan(struct plan *p, UNUSED const struct block *b)
 
 const struct block_kind block_wide = {
     .name = "wide",
-    .help =
-        "A weight for each id, level and number of its features, "
-        "as a term of each task's logit. The weights of ids are the tables wide/TABLE. "
-        "model.wide.optimizer trains all of them.",
+    .help = "A linear term of each task's logit, with one weight for each id, one-hot "
+            "level and numeric input. The weights of ids are the tables wide/TABLE. "
+            "model.wide.optimizer trains all of them.",
     .example = "{name: wide, wide: [\"*\"], for: tasks}",
     .flags = BLOCK_JOINS | BLOCK_ALL_TASKS | BLOCK_OUTPUT_ONLY | BLOCK_WIDE_WEIGHTS,
     .shape = shape,

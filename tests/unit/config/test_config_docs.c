@@ -53,7 +53,7 @@ static void elements_names_may_be_left_out(void **state)
 static void a_mapping_lists_its_keys(void **state)
 {
     (void)state;
-    explains("train", "    lanes                Equal parts of a batch");
+    explains("train", "    lanes                Number of equal parts");
     explains("train.optimizer", "    adam ");
 }
 
