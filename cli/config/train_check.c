@@ -19,16 +19,22 @@ static void log_ignored(const char *text, bool is_usual)
     log_line(is_usual ? LOG_INFO : LOG_WARN, "config", "%s", text);
 }
 
-enum status train_check_job(const struct settings *s, struct error *err)
+static enum status check_job(const struct settings *s, const struct rule_facts *facts,
+                             struct error *err)
 {
     if (!s->data.train.files.n)
         return error_set(err, ST_USAGE,
                          "data.train is not set: list its files in the configuration");
-    TRY(rules_check(RULES_TRAINING, s, &(struct rule_facts){.note = log_ignored}, err));
+    TRY(rules_check(RULES_TRAINING, s, facts, err));
     /* The compiler would refuse this balance only after the data have been prepared. */
     bool has_surgery =
         s->model.balance.kind == BALANCE_PCGRAD || s->model.balance.kind == BALANCE_MGDA;
     return has_surgery ? assemble_try_named(s, err) : ST_OK;
+}
+
+enum status train_check_job(const struct settings *s, struct error *err)
+{
+    return check_job(s, &(struct rule_facts){.note = log_ignored}, err);
 }
 
 /* ---- the steps that need a model ---- */
@@ -145,13 +151,20 @@ static bool may_follow(const struct settings *s)
     return false;
 }
 
+/* This trial logs nothing, because the user has not asked for --follow. */
+static bool works_with_follow(const struct settings *s)
+{
+    struct settings followed = *s;
+    followed.follow.enabled = true;
+    return check_job(&followed, &(struct rule_facts){0}, &(struct error){0}) == ST_OK;
+}
+
+/* A refusal becomes a warning if the job seems meant for --follow, and works with it. */
 static enum status check_kind_of_job(const struct settings *s, struct error *err)
 {
     enum status st = train_check_job(s, err);
-    if (st == ST_OK || !may_follow(s)) return st;
-    struct settings followed = *s;
-    followed.follow.enabled = true;
-    if (train_check_job(&followed, &(struct error){0}) != ST_OK) return st;
+    if (st == ST_OK) return ST_OK;
+    if (!may_follow(s) || !works_with_follow(s)) return st;
     log_line(LOG_WARN, "config",
              "%s, so only 'mtps train --follow' takes this configuration", err->text);
     return ST_OK;
