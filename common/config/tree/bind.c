@@ -20,6 +20,7 @@ struct bind {
     struct settings *s;
     struct arena *arena;
     char path[MAX_PATH]; /* of the key at hand */
+    const struct node *choice; /* the choice at hand, such as `pool: attention`, or NULL */
     enum feature_kind kind; /* of the feature at hand */
     bool has_reading;
     struct source_cfg reading; /* how `data` says files are read */
@@ -137,7 +138,8 @@ static struct source_cfg *source_of(const struct option *o, void *field)
 static enum status missing_key(struct bind *b, const struct target *t, const char *key)
 {
     size_t dot = strlen(b->path) - strlen(key);
-    struct origin at = t->written ? t->written->at : b->s->tree->root->at;
+    const struct node *outer = b->choice ? b->choice : b->s->tree->root;
+    struct origin at = t->written ? t->written->at : outer->at;
     if (!dot)
         config_fail(b->err, at, "the key '%s' is missing", key);
     else
@@ -248,7 +250,9 @@ static enum status bind_choice(struct bind *b, const struct option *o, const str
     TRY(child_map(b, value, &effective));
     struct target t = {o->group, value, base + o->offset_n, as_before, effective};
     struct option_row row = {chosen, 0, as_before};
+    b->choice = value;
     TRY(bind_option(b, &t, &row, inside));
+    b->choice = NULL;
     return keep(b, out, o->key, effective);
 }
 

@@ -110,6 +110,8 @@ static void missing_keys_are_errors(void **state)
     (void)state;
     config_refused("seed: 1\n", NULL, "c.yaml:1:1: the key 'data' is missing",
                    "mtps config explain data");
+    config_refused("data: {train: a.csv}\nfeatures:\n  - {name: seen, pool: attention}\n", NULL,
+                   "c.yaml:3:24: 'features.seen.pool.attention' needs the key 'target'", NULL);
     config_refused("data: {}\n", NULL, "c.yaml:1:7: 'data' needs the key 'train'", NULL);
     config_refused("data: {train: {where: x}}\n", NULL,
                    "c.yaml:1:15: 'data.train' needs the key 'files'", NULL);
