@@ -60,10 +60,3 @@ bool graph_has_vectors(const struct graph *g)
     }
     return true;
 }
-
-bool graph_has_embeddings(const struct graph *g)
-{
-    for (size_t i = 0; i < g->n_features; i++)
-        if (g->features[i].kind == FEATURE_ID && g->uses[i] & USE_VALUE) return true;
-    return false;
-}

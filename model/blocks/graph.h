@@ -110,7 +110,5 @@ const struct mlp_cfg *graph_hidden_layers(const struct block *b);
 bool graph_starts_at_zero(const struct block *b);
 /* Whether the block is a sequence whose lists begin with their newest item. */
 bool graph_newest_is_first(const struct block *b);
-/* Whether the model reads the embedding of any id. */
-bool graph_has_embeddings(const struct graph *g);
 
 #endif

@@ -53,13 +53,6 @@ void layers_dense_backward(const struct layers_dense *d, const struct layers_gra
     }
 }
 
-void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const float *w,
-                             size_t ldw, const float *dy, size_t ldy, float *dx, size_t lddx)
-{
-    const struct layers_dense d = {.rows = rows, .w = {.in = in, .out = out, .ldw = ldw}, .params = w};
-    layers_dense_backward(&d, &(struct layers_grads){.dy = dy, .dx = dx, .ldy = ldy, .lddx = lddx, .add = add});
-}
-
 /* ---- activation ---- */
 
 static void activate(enum activation act, size_t n, const float *x, float *y)

@@ -20,11 +20,8 @@ enum product { PRODUCT_TRAINING, PRODUCT_SCORING };
 void layers_product(enum product kind, size_t rows, size_t in, size_t out, const float *x,
                     size_t ldx, const float *w, size_t ldw, const float *b, float *y,
                     size_t ldy);
-/* dx = dy w^T; with `add`, dx += dy w^T. */
-void layers_product_backward(bool add, size_t rows, size_t in, size_t out, const float *w,
-                             size_t ldw, const float *dy, size_t ldy, float *dx, size_t lddx);
 
-/* The same two, also on bf16, and with a relu computed while results are stored. */
+/* The same product and its gradient, also on bf16, and with a relu computed while results are stored. */
 struct layers_dense {
     size_t rows;
     struct matrix w;

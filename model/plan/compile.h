@@ -32,7 +32,6 @@ struct plan_output {
     size_t node, width;
     struct range learns; /* the columns whose gradient its node needs */
     size_t n_reads;
-    bool is_given;      /* plan_result() has made a value of it */
     struct net_head at; /* from layout.c on */
 };
 

@@ -45,14 +45,14 @@ static void follow_level(struct net *net, const struct net_level *level,
 }
 
 /* A node reads the gradient of its result even if nobody has written it. An op's further outputs
- * are its own memory unless another node reads them, or it gave them to a block. */
+ * are its own memory unless another node reads them. */
 static void clear_unread(const struct plan *p, uint8_t *const *state)
 {
     for (size_t i = 0; i < p->n_outputs; i++) {
         const struct plan_output *o = &p->outputs[i];
         const struct plan_node *node = &p->nodes[o->node];
-        bool is_result = o->n_reads > 0 || o->is_given ||
-                         (node->sort != NODE_PART && i == node->first_out);
+        bool is_result =
+            o->n_reads > 0 || (node->sort != NODE_PART && i == node->first_out);
         if (node->is_bias || !is_result) continue;
         uint8_t *own = state[o->at.buf] + o->at.col;
         for (size_t j = o->learns.first; j < o->learns.end; j++)

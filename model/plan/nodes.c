@@ -328,15 +328,6 @@ struct dropout plan_dropout(struct plan *p, double rate, const char *name, size_
     return dropout_make(rate, name, number);
 }
 
-struct plan_value plan_result(struct plan *p, size_t i)
-{
-    if (p->status != ST_OK) return (struct plan_value){0};
-    const struct plan_node *op = &p->nodes[p->n_nodes - 1];
-    assert(op->sort == NODE_OP);
-    p->outputs[op->first_out + i].is_given = true;
-    return value_of_piece(p, node_piece(p, op, i), op->name);
-}
-
 void plan_vectors(struct plan *p, size_t user, size_t item, size_t width)
 {
     if (p->status != ST_OK) return;

@@ -137,10 +137,8 @@ void plan_op_scratch(struct plan *p, size_t n);
 /* Dropout that an op applies with level_chunk.keys. A rate of 0 gives none. */
 struct dropout plan_dropout(struct plan *p, double rate, const char *name, size_t number);
 
-/* Gives the first result, which is one field with the block's name. */
+/* Gives the result, which is one field with the block's name. */
 struct plan_value plan_op(struct plan *p, const struct plan_op *op);
-/* Result i of the op that was added last. */
-struct plan_value plan_result(struct plan *p, size_t i);
 
 /* Adds the op of a list feature with `pool: attention`, which becomes net.attentions[number]. The
  * kind attention defines it. */

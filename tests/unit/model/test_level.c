@@ -180,7 +180,8 @@ static void check_product_backward(size_t in, size_t out, size_t ldw)
     float *dy = random_floats(rows * ldy, 3), *dx = random_floats(rows * ldx, 4);
     float *dw = random_floats(in * ldw, 5), *db = random_floats(out, 6);
     float *dw0 = random_floats(in * ldw, 5), *db0 = random_floats(out, 6);
-    layers_product_backward(false, rows, in, out, w, ldw, dy, ldy, dx, ldx);
+    const struct layers_dense dense = {.rows = rows, .w = {.in = in, .out = out, .ldw = ldw}, .params = w};
+    layers_dense_backward(&dense, &(struct layers_grads){.dy = dy, .dx = dx, .ldy = ldy, .lddx = ldx});
     struct sums sums = {.share.end = UINT64_MAX, .grad = dw, .resume = true};
     const struct sums_rows rows_of_dy = {dy, NULL, ldy};
     sums_product(&sums, &(struct matrix){.in = in, .out = out, .ldw = ldw}, SUMS_NO_BIAS, rows,
