@@ -68,6 +68,11 @@ static json_t *warnings_json(const struct list_cfg *warnings, const char *unread
     return list;
 }
 
+static const char *plural(size_t n)
+{
+    return n == 1 ? "" : "s";
+}
+
 static enum status print_check(const struct args *a, const struct settings *s,
                                const char *unread, struct error *err)
 {
@@ -78,8 +83,9 @@ static enum status print_check(const struct args *a, const struct settings *s,
         size_t n_names = 0; /* a pattern is one name */
         for (size_t i = 0; i < s->n_features; i++) n_names += s->features[i].names.n;
         if (unread) fprintf(stderr, "warning: columns were not checked: %s\n", unread);
-        printf("%s: OK (%zu features, %zu tasks, %zu warnings)\n", a->common.config, n_names,
-               s->n_tasks, warnings->n + (unread != NULL));
+        size_t n_warnings = warnings->n + (unread != NULL);
+        printf("%s: OK (%zu feature%s, %zu task%s, %zu warning%s)\n", a->common.config, n_names, plural(n_names),
+               s->n_tasks, plural(s->n_tasks), n_warnings, plural(n_warnings));
         if (has_onnx)
             puts("The model can be exported to ONNX.");
         else

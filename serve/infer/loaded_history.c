@@ -283,10 +283,16 @@ enum status loaded_history_check_events(const struct mtps_model *m, struct error
 {
     if (m->history.events.n) return ST_OK;
     if (m->history.n_counters) {
-        error_set(err, ST_USAGE, "events: no counter of the model has data.user in `of`");
-        return error_hint(err, ST_USAGE, "send no events, or correct data.user");
+        error_set(
+            err, ST_USAGE,
+            "events: the model cannot use them, because none of its counters groups by the user");
+        return error_hint(
+            err, ST_USAGE,
+            "send no events, or train with a counter whose `of` has the column of data.user");
     }
-    error_set(err, ST_USAGE, "events: the bundle has no states of counters");
+    error_set(
+        err, ST_USAGE,
+        "events: the model cannot use them, because it was exported without its counters");
     return error_hint(err, ST_USAGE,
                       "export it with --with-counters, or set publish.with_counters");
 }

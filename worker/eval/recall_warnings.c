@@ -64,8 +64,9 @@ void recall_warn(const struct settings *s, const struct metric_result *results,
     if (feed < simple)
         log_line(
             LOG_WARN, "eval",
-            "%s: the feed loses to the list of %s: its recall at %zu is %.4f, against "
-            "%.4f; docs/retrieval.md says what helps",
-            what, is_lately_better ? "what is popular lately" : "the most popular items",
-            k, feed, simple);
+            "%s: the model's lists have a lower recall than %s: %.4f against %.4f at %zu; docs/retrieval.md says what helps",
+            what,
+            is_lately_better ? "the items that are popular lately"
+                             : "the most popular items",
+            feed, simple, k);
 }

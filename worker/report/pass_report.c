@@ -260,11 +260,11 @@ static void warn_of_losing(struct pass_report *r, const struct pass_summary *p)
     if (!m->retrieval.users) return;
     r->n_lost = m->top[0].recall < m->retrieval.lately[0].recall ? r->n_lost + 1 : 0;
     if (r->n_lost == PATIENCE)
-        log_line(LOG_WARN, "metrics",
-                 "pass %" PRIu64
-                 ": the feed loses to the list of what is popular lately, as in the %d "
-                 "passes before; docs/retrieval.md says what helps",
-                 p->pass, PATIENCE - 1);
+        log_line(
+            LOG_WARN, "metrics",
+            "pass %" PRIu64
+            ": the model's lists have a lower recall than the items that are popular lately, as in the %d passes before; docs/retrieval.md says what helps",
+            p->pass, PATIENCE - 1);
 }
 
 /* ---- passes ---- */

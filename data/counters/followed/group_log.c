@@ -44,7 +44,10 @@ void group_log_clear(struct group_log *l)
 
 uint64_t group_log_memory(const struct group_log *l)
 {
-    return l->live_bytes - l->n_groups * (sizeof(struct group_record) - sizeof(uint64_t));
+    /* live_bytes includes each record's whole header, of which only the key counts. */
+    uint64_t headers = l->n_groups * sizeof(struct group_record);
+    uint64_t keys = l->n_groups * sizeof(uint64_t);
+    return l->live_bytes - headers + keys;
 }
 
 /* ---- reading ---- */

@@ -74,8 +74,7 @@ static enum status find_histories(struct record *r, struct error *err)
         if (!r->histories[id])
             return error_set(
                 err, ST_USAGE,
-                "data.counters, %s: a list without times is built during training, "
-                "so it cannot be read without a model",
+                "data.counters, %s: this command cannot read the counter's list without a trained model, because only training builds lists with `others`",
                 c->name);
     }
     return ST_OK;

@@ -65,11 +65,11 @@ knows_the_log untimed.bundle
 warns() { check "  $1" grep -qE " W .*$2" "$err"; }
 expect_exit 0 "a followed job that learns next to nothing" train idle "${follow[@]}" --set follow.pass_rows=150 \
     --set 'tables.default.optimizer={sgd: {lr: 1e-4}}' --set tasks.next.retrieve.seen=none
-warns "says that it loses" "pass [0-9]+: the feed loses to the list of what is popular lately"
+warns "says that it loses" "pass [0-9]+: the model's lists have a lower recall than the items that are popular lately"
 split=(--set "data.train={files: log.csv, where: \"time < $last_hour\"}" --set "data.eval={files: log.csv, where: \"time >= $last_hour\"}")
 expect_exit 0 "users who come back to their items" train repeated "${split[@]}"
 warns "are a reason to say that targets are seen" "% of the targets are items that their users have seen"
-warns "and that the feed loses" "loses to the list of what is popular lately"
+warns "and that the feed loses" "lower recall than the items that are popular lately"
 expect_exit 0 "a score that turns the list upside down" train upside_down "${split[@]}" --set train.epochs=8 \
     --set 'tables.default.optimizer={adam: {lr: 0.05}}' --set ranking.scores.feed=-next --set tasks.next.retrieve.seen=none
 warns "is named" "ranking by the score feed lowers the recall .*; give the task next more weight"

@@ -39,7 +39,7 @@ expect_error 64 'nope' "a column that is not there" "$MTPS" config check -c smal
 expect_error 64 'dya' "a misspelt column of a filter" "$MTPS" config check -c small.yaml --set 'data.train={files: [train.csv], where: "dya < 3"}'
 expect_exit 0 "data that are not there" "$MTPS" config check -c small.yaml --set 'data.train={files: [absent.csv]}'
 check "are a warning that names them" grep -q 'columns were not checked: absent.csv' "$err"
-check "and are counted" grep -q '1 warnings' "$out"
+check "and are counted" grep -q ' 1 warning)' "$out"
 expect_error 64 'in expression' "expressions are checked all the same" "$MTPS" config check -c small.yaml --set 'data={train: {files: [absent.csv]}}' --set 'tasks.click.label="1 +"'
 expect_exit 0 "a table that no feature uses" "$MTPS" config check -c small.yaml --set tables.usr.dim=4
 check "is a warning with the nearest name" grep -q "tables.usr: no feature uses this table; did you mean 'user'?" "$err"
