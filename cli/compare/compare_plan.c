@@ -7,6 +7,7 @@
 #include "common/base/log.h"
 #include "common/base/containers/buffer.h"
 #include "common/config/print/flat.h"
+#include "common/config/rules/rules.h"
 #include "common/store/ckpt/ckpt.h"
 #include "common/base/os/file.h"
 #include "common/store/sha256.h"
@@ -120,18 +121,13 @@ static enum status load_cell(struct planner *p, const struct compare_cell *cell,
     if (st != ST_OK) return p->c->n_keys ? error_wrap(p->err, st, "variant %s", cell->label) : st;
     st = settings_check_paths(*out, p->err);
     if (st == ST_OK) st = assemble_check(*out, p->err);
+    const struct rule_facts facts = {.has = {[TRAIT_COMPARE] = true, [TRAIT_FOLLOW] = (*out)->follow.enabled}};
+    if (st == ST_OK) st = rules_check(RULES_TRAINING, NULL, &facts, p->err);
     if (st != ST_OK) {
         settings_destroy(*out);
         *out = NULL;
-        return st;
     }
-    if ((*out)->follow.enabled) {
-        settings_destroy(*out);
-        *out = NULL;
-        error_set(p->err, ST_USAGE, "a comparison needs runs that end, but follow.enabled is set");
-        return error_hint(p->err, ST_USAGE, "add --set follow.enabled=false, or use mtps train --replay");
-    }
-    return ST_OK;
+    return st;
 }
 
 /* "mmoe", or "type=mmoe count=8" when several keys vary. */

@@ -6,6 +6,7 @@
 
 #include "common/base/text/nearest.h"
 #include "common/config/config.h"
+#include "common/config/rules/rules.h"
 
 size_t item_feature(const struct schema *s)
 {
@@ -116,11 +117,9 @@ static enum status find_table(struct item_columns *c, const struct settings *s,
         bool lists_items = is_lasting_table(join) && !join->source.items.given;
         if (lists_items && !strcmp(join->key.text, c->names[0])) return ST_OK;
     }
-    config_fail(err, s->retrieve->at,
-                "retrieve.catalogue: table needs a side table with the key %s, and "
-                "without `as_of`",
-                c->names[0]);
-    return error_hint(err, ST_USAGE, "add it to data.joins, or use catalogue: log");
+    const struct rule_facts facts = {.has = {[TRAIT_TABLE_CATALOGUE] = true},
+                                     .at = s->retrieve->at};
+    return rules_check(RULES_COMPILING, NULL, &facts, err);
 }
 
 enum status item_columns_find(const struct schema *s, struct item_columns *out,

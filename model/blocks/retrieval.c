@@ -2,6 +2,7 @@
  * each can be computed without the other. */
 #include <string.h>
 
+#include "common/config/rules/rules.h"
 #include "model/blocks/build.h"
 
 static const char *const side_keys[N_SIDES] = {"user_side", "item_side"};
@@ -11,15 +12,8 @@ static enum status check_source(const struct builder *b, const struct task_cfg *
 {
     const struct origin at = task->retrieve.side[side].of.at;
     const bool is_pooled = !source->kind && b->graph->features[source->index].target;
-    if (is_pooled) {
-        config_fail(b->err, at,
-                    "tasks.%s.retrieve.%s: feature '%s' is pooled by attention to a "
-                    "target, which a side cannot do",
-                    task->name, side_keys[side], source->name);
-        return error_hint(b->err, ST_USAGE,
-                          "read the list as a second feature with pool: mean, "
-                          "or through a self_attention block");
-    }
+    if (is_pooled)
+        return rules_refuse_attention(TRAIT_READ_BY_SIDE, source->name, at, b->err);
     const bool has_weights = source->kind && source->kind->flags & BLOCK_OWN_WEIGHTS;
     if (source->task == BLOCK_NONE && !has_weights) return ST_OK;
     config_fail(b->err, at,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/smaller.h"
+#include "common/config/rules/rules.h"
 #include "common/math/vec.h"
 #include "model/blocks/graph.h"
 #include "model/layers/gather.h"
@@ -15,14 +16,9 @@ enum status sequence_shape_of(struct shaping *s, const struct block *input,
                               size_t max_len, struct shape *out)
 {
     TRY(shape_as_sequence(s, input, out));
-    if (input->kind == NULL && s->graph->features[input->index].target != NULL) {
-        shape_fail(s,
-                   "it needs the items of '%s', but that feature has `pool: attention`",
-                   input->name);
-        return error_hint(
-            s->err, ST_USAGE,
-            "remove its `pool`, and pool it with a block of the kind attention");
-    }
+    if (input->kind == NULL && s->graph->features[input->index].target != NULL)
+        return rules_refuse_attention(TRAIT_READ_BY_ITEM, input->name, s->block->at,
+                                      s->err);
     if (max_len > 0 && (out->max_len == 0 || max_len < out->max_len))
         out->max_len = max_len;
     if (out->max_len > 0) return sequence_check_size(s, out);

@@ -23,11 +23,6 @@ static enum status check_step(const struct settings *s, size_t i, struct error *
         config_fail(err, step_at(s, i), "model.funnel: task '%s' is given twice", f->v[i]);
         return error_hint(err, ST_USAGE, "list each task only once");
     }
-    if (s->tasks[k].loss != LOSS_BCE) {
-        config_fail(err, step_at(s, i), "model.funnel: the loss of task '%s' is not bce", f->v[i]);
-        return error_hint(err, ST_USAGE, "a funnel needs binary labels: remove the task from the "
-                                         "funnel, or set loss: bce");
-    }
     s->model.steps.v[i] = k;
     return ST_OK;
 }

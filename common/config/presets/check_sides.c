@@ -3,6 +3,7 @@
 
 #include "common/config/name_match.h"
 #include "common/config/presets/presets.h"
+#include "common/config/rules/rules.h"
 
 static const char *const side_names[N_SIDES] = {"model.user", "model.item"};
 
@@ -54,11 +55,7 @@ static enum status check_attention(const struct settings *s, const struct featur
         if (side[k] == side[i] || !settings_names_fit(&f->names, features[i]) ||
             entry_of(s, features[i]) != f)
             continue;
-        config_fail(err, f->at, "features.%s: its attention target '%s' belongs to the other "
-                                "tower",
-                    features[i], features[k]);
-        return error_hint(err, ST_USAGE, "a tower can only read its own features: use pool: "
-                                         "mean or sum, or a target in the same tower");
+        return rules_refuse_attention(TRAIT_TARGET_IN_OTHER_TOWER, features[i], f->at, err);
     }
     return ST_OK;
 }

@@ -3,6 +3,7 @@
 
 #include "common/config/name_match.h"
 #include "common/config/presets/presets.h"
+#include "common/config/rules/rules.h"
 
 static enum status match(struct arena *a, const struct list_cfg *list,
                          const struct preset_features *f, bool **out, struct error *err)
@@ -39,19 +40,12 @@ static enum status check_names(struct arena *a, const struct model_cfg *m,
     return name_match_all_known(&m->wide_only, "model.wide.only", names.v, names.n, err);
 }
 
-/* A list that the deep part pools by attention needs the embedding of its target. */
-static enum status check_target(const struct preset_features *f, const bool *only,
-                                size_t list, struct error *err)
+static bool is_only_wide(const struct preset_features *f, const bool *only,
+                         const char *name)
 {
-    for (size_t i = 0; i < f->n; i++) {
-        if (!only[i] || strcmp(f->names[i], f->targets[list]) != 0) continue;
-        error_set(err, ST_USAGE,
-                  "model.wide.only: feature %s is used only by the wide part, "
-                  "but the attention pooling of %s needs it as its target",
-                  f->names[i], f->names[list]);
-        return error_hint(err, ST_USAGE, "remove the feature from model.wide.only");
-    }
-    return ST_OK;
+    for (size_t i = 0; i < f->n; i++)
+        if (!strcmp(f->names[i], name)) return only[i];
+    return false;
 }
 
 static enum status check_deep_part(struct arena *a, const struct model_cfg *m,
@@ -60,7 +54,9 @@ static enum status check_deep_part(struct arena *a, const struct model_cfg *m,
     bool *only, has_input = false;
     TRY(preset_wide_only(a, m, f, &only, err));
     for (size_t i = 0; i < f->n; i++) {
-        if (!only[i] && f->targets[i]) TRY(check_target(f, only, i, err));
+        if (!only[i] && f->targets[i] && is_only_wide(f, only, f->targets[i]))
+            return rules_refuse_attention(TRAIT_TARGET_ONLY_WIDE, f->names[i],
+                                          m->wide_only.at, err);
         has_input |= !only[i];
     }
     if (has_input) return ST_OK;

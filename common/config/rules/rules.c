@@ -44,6 +44,13 @@ static bool has_own_layers(const struct settings *s, const struct task_cfg *t)
            node_get(written, "own") || node_get(written, "output");
 }
 
+static bool is_in_funnel(const struct settings *s, const struct task_cfg *t)
+{
+    for (size_t i = 0; i < s->model.funnel.n; i++)
+        if (!strcmp(s->model.funnel.v[i], t->name)) return true;
+    return false;
+}
+
 static bool has_binary_task(const struct settings *s)
 {
     for (size_t k = 0; k < s->n_tasks; k++)
@@ -140,6 +147,7 @@ static bool find_owner(const struct check *c, enum scope scope, struct owner *o)
     const struct settings *s = c->s;
     if (c->facts->feature)
         return i == 0 && set_owner(o, "features.", c->facts->feature, c->facts->at);
+    o->at = c->facts->at;
     if (!s || scope == OF_JOB) return i == 0;
     const struct data_cfg *d = &s->data;
     if (scope == OF_FEATURE && i < s->n_features)
@@ -241,6 +249,15 @@ enum status rules_check(enum rule_stage stage, const struct settings *s,
 {
     assert(stage != RULES_LOADING);
     return apply_stage(&(struct check){s, NULL, facts, err}, stage);
+}
+
+enum status rules_refuse_attention(enum trait with, const char *list, struct origin at,
+                                   struct error *err)
+{
+    struct rule_facts facts = {
+        .has = {[TRAIT_ATTENTION] = true}, .feature = list, .at = at};
+    facts.has[with] = true;
+    return rules_check(RULES_COMPILING, NULL, &facts, err);
 }
 
 enum status rules_check_settings(struct settings *s, struct error *err)

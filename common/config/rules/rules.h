@@ -23,9 +23,9 @@ enum rule_stage { RULES_LOADING, RULES_COMPILING, RULES_TRAINING, RULES_EXPORTIN
 /* What the caller knows beyond the settings. */
 struct rule_facts {
     bool has[N_TRAITS];
-    const char *feature; /* that the facts are about, and where it is written; or NULL */
-    struct origin at;
-    bool is_published; /* messages then name publish.rows in place of --rows */
+    const char *feature; /* that the facts are about; or NULL */
+    struct origin at;    /* where the subject is written, if that is known */
+    bool is_published;   /* messages then name publish.rows in place of --rows */
     /* Gets a sentence for each ignored key; or NULL. A usual one deserves no warning. */
     void (*note)(const char *text, bool is_usual);
 };
@@ -34,6 +34,9 @@ struct rule_facts {
  * reason and the hint of the first rule that refuses. */
 enum status rules_check(enum rule_stage stage, const struct settings *s,
                         const struct rule_facts *facts, struct error *err) MUST_USE;
+/* Gives the table's refusal of a list that has `pool: attention` and the trait `with`. */
+enum status rules_refuse_attention(enum trait with, const char *list, struct origin at,
+                                   struct error *err) MUST_USE;
 /* The stage LOADING. It adds to the settings' warnings, and resets an ignored model.members. */
 enum status rules_check_settings(struct settings *s, struct error *err) MUST_USE;
 

@@ -276,9 +276,8 @@ static const struct option model_rows[] = {
      .flags = OPTION_NOT_EMPTY,
      .def_text = "a tower for each task, over the last entry of `blocks`",
      .since = "0.4.0", .unhashed = "",
-     .help =
-         "Blocks of width 1 whose sum is a task's logit. If a block has a copy for "
-         "each task, each task uses its own copy."},
+     .help = "Blocks of width 1 whose sum is a task's logit. If a block has a copy for "
+             "each task, each task uses its own copy."},
     {"bottom", OPTION_GROUP, .group = &mlp, AT(model_cfg, bottom), .models = BOTTOM,
      .help =
          "The shared bottom network of share_bottom, esmm and aitm, or each task's "
@@ -316,7 +315,7 @@ static const struct option model_rows[] = {
      .flags = OPTION_ABOVE_MIN, AT(model_cfg, temperature), .models = TWO_TOWER,
      .help = "Temperature of two_tower: the logit is cosine / temperature + bias."},
     {"members", OPTION_COUNT, .def = "1", .min = 1, .max = 64, .unit = "models",
-     AT(model_cfg, members), .models = ~TWO_TOWER, .unhashed = "1",
+     AT(model_cfg, members), .unhashed = "1",
      .help = "Size of an ensemble. The members have different initial values, "
              "train on the same batches in one run, and their scores are averaged. "
              "Embeddings and dense parameters grow by this factor."},

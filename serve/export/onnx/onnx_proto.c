@@ -7,6 +7,7 @@
 #include "build_id.h"
 #include "common/base/containers/array.h"
 #include "common/base/text/protobuf.h"
+#include "common/config/rules/rules.h"
 
 enum { IR_VERSION = 8, OPSET = 18, OPSET_ML = 2 };
 
@@ -47,10 +48,9 @@ static enum status check_names(const struct onnx *o, struct error *err)
 {
     if (o->clash[0] == o->clash[1]) return ST_OK;
     const struct onnx_value *a = &o->values[o->clash[0]], *b = &o->values[o->clash[1]];
-    error_set(err, ST_USAGE, "ONNX: two inputs or outputs are named %s: one is %s %s, the other is %s %s",
-              a->name, a->what, a->owner, b->what, b->owner);
-    return error_hint(err, ST_USAGE, "ONNX needs a unique name for each input and output; rename one of the two in "
-                                     "the configuration");
+    const struct rule_facts facts = {.has = {[TRAIT_ONNX] = true, [TRAIT_NAME_CLASH] = true}};
+    return error_wrap(err, rules_check(RULES_EXPORTING, NULL, &facts, err), "%s %s and %s %s are both named %s",
+                      a->what, a->owner, b->what, b->owner, a->name);
 }
 
 enum status onnx_finish(struct onnx *o, const char *name, char **bytes, size_t *n,

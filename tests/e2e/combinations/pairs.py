@@ -163,7 +163,8 @@ def cases(rule):
 
 def check_case(rule, job, words):
     folder = Folder(job)
-    if rule.stage == "COMPILING":
+    compares = "COMPARE" in job.names()
+    if rule.stage == "COMPILING" or compares:
         recipes.write_data(folder.path, folder.config)
     refuses = rule.effect in ("EXCLUDES", "NEEDS")
     if rule.stage == "EXPORTING":
@@ -171,6 +172,8 @@ def check_case(rule, job, words):
         commands = [("export", "run", "-o", "models", *job.options())]
         if job.options() == ["--to", "onnx"] and words not in folder.must("config", "check", "job.yaml"):
             raise Broken("config check does not say that the model cannot go to ONNX")
+    elif compares:
+        commands = [("compare", "-c", "job.yaml", "--seeds", "2")]
     else:
         commands = [("train", "job.yaml", *job.options("train"))] if refuses else []
         if not job.options("train"):

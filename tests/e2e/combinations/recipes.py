@@ -87,8 +87,16 @@ RECIPES = {
     "KEY": feature("ID", key="uint64", column="position"),
     "NUMBER": feature(kind="dense"),
     "TRAINING_ONLY": feature(training_only=True),
+    "ATTENTION": Recipe({"features.seen.split": " ", "features.seen.pool.attention.target": "item"},
+                        implies="INDIRECT_INPUTS"),
+    "READ_BY_ITEM": model("blocks", blocks=[{**SEQUENCE[0], "of": ["seen"]}, *SEQUENCE[1:]]),
+    "READ_BY_SIDE": Recipe({"tasks.next.retrieve": {"item": "item", "user_side": {"of": ["seen"]}}}),
+    "TARGET_ONLY_WIDE": model("wide_deep", wide={"features": ["item"], "only": ["item"]}),
+    "TARGET_IN_OTHER_TOWER": Recipe({"model.type": "two_tower", "model.user": {"features": ["user", "seen"], "layers": [4]}}),
     "EVICT_EACH_EPOCH": Recipe({"tables.default.evict.each_epoch": True}),
     "EVICT_UNSEEN": Recipe({"tables.default.evict.unseen": 6000}),
+    "BCE": USUAL,
+    "FUNNEL_STEP": Recipe({"tasks.@.label": "like", "model.funnel": ["click", "task_0"]}),
     "COMPLETION": task(loss="completion", label="play"),
     "DURATION": task(duration="length"),
     "HUBER": task(loss="huber"),
@@ -98,6 +106,8 @@ RECIPES = {
     "LOSS_EXPRESSION": task(loss_expression="(prediction - label) * (prediction - label)"),
     "TASK_LAYERS": task(tower={"layers": [3, 4]}),
     "RETRIEVAL": Recipe({}, "RETRIEVE"),
+    "TABLE_CATALOGUE": Recipe({"tasks.next.retrieve": {"item": "item", "user_side": {"of": ["user"]}, "catalogue": "table"}}),
+    "ITEM_TABLE": Recipe({"data.joins.catalogue.files": ["items.txt"]}),
     "RANKING_TASK": USUAL,
     "BINARY_TASK": USUAL,
     "MEMBERS": Recipe({"model.members": 2}),
@@ -114,6 +124,7 @@ RECIPES = {
     "SEPARATE_TASKS": model("dnn"),
     "INDIRECT_INPUTS": model("deepfm", "SEPARATE_TASKS"),
     "FOLLOW": Recipe({"follow": {"enabled": True, "stop_when_idle": 0, "settle": 0.01, "poll": 0.02}}),
+    "COMPARE": Recipe({}),
     "UNTIL": Recipe({"--until": "1000"}),
     "EPOCHS": Recipe({"train.epochs": 0.5}),
     "SEVERAL_EPOCHS": Recipe({"train.epochs": 2}, implies="EPOCHS"),
@@ -154,7 +165,6 @@ RECIPES = {
     "sequence": Recipe({"model.type": "blocks", "model.blocks": SEQUENCE, "features.recent": {"column": "seen", "split": " "}},
                        implies="BLOCKS BLOCK_READER TYPE_WITHOUT_CROSS INDIRECT_INPUTS"),
     "experts": model("mmoe"),
-    "attention": Recipe({"features.seen": {"split": " ", "pool": {"attention": {"target": "item"}}}}, implies="INDIRECT_INPUTS"),
     "dense_vector": Recipe({"features.vector": {"kind": "dense", "width": 3}}),
     "funnel": Recipe({"model.funnel": ["click", "like"]}),
     "row_weight": Recipe({"tasks.click.row_weight": "weight"}),
@@ -167,13 +177,19 @@ RECIPES = {
 }
 
 # Only the rules of these traits are tested.
-NOT_TRAINED = {"SLOT_FILES": "dataset.py writes no sparse formats", "ALICCP": "likewise"}
+NOT_TRAINED = {"SLOT_FILES": "dataset.py writes no sparse formats", "ALICCP": "likewise",
+               "READ_BY_ITEM": "the recipe sequence stands for it", "READ_BY_SIDE": "RETRIEVE stands for it",
+               "TARGET_ONLY_WIDE": "it exists only with ATTENTION", "TARGET_IN_OTHER_TOWER": "likewise",
+               "BCE": "BINARY_TASK stands for it", "FUNNEL_STEP": "the recipe funnel stands for it",
+               "TABLE_CATALOGUE": "a job has only one retrieval task, that of RETRIEVE", "ITEM_TABLE": "likewise",
+               "COMPARE": "it is another command"}
 
 # How a job gets rid of a trait that it would have anyway.
 WITHOUT = {
     "CSV_FILES": {"data.format": "jsonl"},
     "BINARY_TASK": {"tasks.click.loss": "mse", "tasks.like.loss": "mse"},
     "RANKING_TASK": {"tasks.click.retrieve": {"item": "item", "user_side": {"of": ["user"]}}, "tasks.like": None},
+    "BCE": {"tasks.@.loss": "mse"},
     "SOFTMAX": {"tasks.@.loss": "bce"},
     "SCORES": {"ranking.scores.paid": None},
 }
@@ -214,8 +230,9 @@ def configuration(keys):
     for t in config["tasks"].values():
         t.setdefault("label", "like")
     if config["model"]["type"] == "two_tower":
-        items = [name for name, f in config["features"].items() if name != "user" and not f.get("training_only")]
-        config["model"] |= {"user": {"features": ["user"], "layers": [4]}, "item": {"features": items, "layers": [4]}}
+        user = config["model"].setdefault("user", {"features": ["user"], "layers": [4]})
+        items = [name for name, f in config["features"].items() if name not in user["features"] and not f.get("training_only")]
+        config["model"]["item"] = {"features": items, "layers": [4]}
     config["features"] = [{"name": name, **f} for name, f in config["features"].items()]
     if counters:
         data["counters"] = [{"name": name, **counter} for name, counter in counters.items()]

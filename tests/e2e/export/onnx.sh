@@ -57,11 +57,11 @@ refused() { # WHY, WHAT, FEATURES, TASKS
     check "with a hint" grep -q '^hint: .*rename one' "$err"
     same "leave nothing" "named:" "$(mkdir -p named && ls -AR named | xargs)"
 }
-refused 'features.click: .* has the name of a task' "a feature and a task" \
+refused 'features.click: .* such as a feature and a task' "a feature and a task" \
     "{name: user}, {name: click, column: item}" "click: {label: click}"
-refused 'named tags.offsets: .*the offsets of feature tags' "offsets and a feature" \
+refused 'the offsets of feature tags .*are both named tags.offsets' "offsets and a feature" \
     '{name: tags, split: " "}, {name: tags.offsets, column: user}' "click: {label: click}"
-refused 'named s.duration: one is feature s.duration, the other is the duration of task s' "a feature and a duration" \
+refused 'feature s.duration and the duration of task s are both named s.duration' "a feature and a duration" \
     "{name: user}, {name: s.duration, column: item}" "click: {label: click}, s: {label: play, duration: length, loss: completion}"
 named '{name: _c_0, column: user}, {name: __Add_3, column: item}, {name: _Gather_9, kind: dense, column: price}' \
     "_c_1: {label: click}, _MatMul_40: {label: play, loss: mse}"

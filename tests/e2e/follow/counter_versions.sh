@@ -38,7 +38,7 @@ deliver 15 18
 expect_exit 0 "a killed job continues" "${follow[@]}" --publish out "${until_idle[@]}"
 same "its last version has the states of an export" "$(states "$(exported runs/m)")" "$(states out/18)"
 expect_exit 0 "which verify-export confirms" "$MTPS" verify-export runs/m --bundle out --set 'data.eval={files: [log/118.csv]}'
-expect_error 64 "only to a finished run" "its states cannot be those of an earlier time" \
+expect_error 64 "keeps only its latest counts" "its states cannot be those of an earlier time" \
     "$MTPS" export runs/m -o earlier --with-counters --counters-before 2023-11-15
 
 expect_exit 0 "a job on several ranks" ranks 4 "${follow[@]}" --servers 2 --run-dir runs/ranks --publish ranks \

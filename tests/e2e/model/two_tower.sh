@@ -27,7 +27,7 @@ expect_error 64 'the last layer has width 9, but that of model.user.layers has w
 expect_error 64 "needs 'model.item.layers'" "a side without layers" config --set model.item.layers=null
 expect_error 64 "needs 'model.user.features'" "a side without features" config --set model.user=null
 expect_error 64 'temperature: 0 is out of range' "a temperature of 0" config --set model.temperature=0
-expect_error 64 "attention target 'item' belongs to the other tower" "attention over the sides" config \
+expect_error 64 "cannot be combined with a target in the other tower" "attention over the sides" config \
     --set 'features.tags.pool={attention: {target: item, layers: [4]}}' \
     --set 'model.user.features=[user, day, tags]' --set 'model.item.features=[item, tags_sum, price]'
 sed 's/names: \[user, item\]/names: ["use?", item]/' towers.yaml >pattern.yaml

@@ -87,7 +87,7 @@ expect_error 64 "cannot be kept from a checkpoint" "a list without times is not 
     "$MTPS" predict --ckpt plain --keep visited -o kept.csv
 refused 64 "has no times" "a list without times has no gap" --set data.counters.0.gap=60
 refused 64 "not in data.counters" "an unknown list of seen items" --set tasks.next.retrieve.seen=watched
-refused 64 "needs a side table with the key item" "a table that is not there" --set tasks.next.retrieve.catalogue=table
+refused 64 "needs a side table whose key is" "a table that is not there" --set tasks.next.retrieve.catalogue=table
 refused 64 "visited.*comes from a counter" "a counter on the item's side" \
     --set 'tasks.next.retrieve.item_side.of=[item, visited]' --set tasks.next.retrieve.user_side.of=user
 refused 64 '"autor" is not a column' "a misspelt column of the item" --set 'tasks.next.retrieve.columns=[autor]'

@@ -104,7 +104,8 @@ static void wrong_steps_are_named(void **state)
             "c.yaml:4:27: model.funnel: a funnel needs at least two tasks", "[click, buy]");
     config_refused(HEAD "tasks: {click: {label: c}, price: {label: p, loss: mse}}\n"
                         "model: {type: lr, funnel: [click, price]}\n",
-                   NULL, "c.yaml:4:35: model.funnel: the loss of task 'price' is not bce",
+                   NULL, "c.yaml:3:35: tasks.price: a step of model.funnel needs loss: bce, "
+                         "because a funnel relates probabilities",
                    "loss: bce");
     config_refused(HEAD "tasks: {click: {label: c}, buy: {label: b}, \"buy|click\": {label: x}}\n"
                         "model: {type: lr, funnel: [click, buy]}\n",

@@ -440,7 +440,7 @@ static void what_cannot_work_is_refused_by_name(UNUSED void **state)
          "retrieve cannot be combined with tower"},
         {PLAIN, "tasks.other={retrieve: {item: item}}", "one retrieval task"},
         {PLAIN, "features.history.pool={attention: {target: user}}",
-         "pooled by attention"},
+         "pool: attention cannot be combined with a side"},
         {PLAIN, "features.price.training_only=true", "bias tower"},
         {PLAIN, "features.history.table=item_bias", "'item_bias' is needed"},
         {RICH, "model.balance=pcgrad", "model.balance: pcgrad"},

@@ -206,8 +206,8 @@ static void test_inputs_of_one_name_are_refused(void **state)
     onnx_input(&o, "tags.offsets", "the offsets of feature", "tags", ONNX_INT64, "batch+1", 0);
     onnx_input(&o, "tags.offsets", "feature", "tags.offsets", ONNX_FLOAT, "batch", 1);
     assert_int_equal(finish(&o, &err), ST_USAGE);
-    assert_non_null(strstr(err.text, "named tags.offsets: one is the offsets of feature tags, "
-                                     "the other is feature tags.offsets"));
+    assert_non_null(strstr(err.text, "the offsets of feature tags and feature tags.offsets "
+                                     "are both named tags.offsets"));
     assert_non_null(strstr(err.hint, "rename one"));
 }
 
@@ -225,7 +225,7 @@ static void test_an_output_named_like_an_input_is_refused(void **state)
     onnx_input(&o, "click", "feature", "click", ONNX_INT64, "batch", 0);
     onnx_output(&o, "click", "task", "click", "batch", 0);
     assert_int_equal(finish(&o, &err), ST_USAGE);
-    assert_non_null(strstr(err.text, "one is feature click, the other is task click"));
+    assert_non_null(strstr(err.text, "feature click and task click are both named click"));
 }
 
 int main(void)
