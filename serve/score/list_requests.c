@@ -9,6 +9,7 @@
 #include "common/config/seen.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/feature/values/values.h"
+#include "data/raw/raw.h"
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/score_rows.h"
 
@@ -17,11 +18,15 @@
 struct reading {
     const struct list_recall_spec *spec;
     struct list_requests *out;
-    /* The columns that are kept: the item's, those of the time, and then any others. */
+    /* The columns that are kept: the item's, those of the time, those of `where`, and then any others. */
     const char **kept;
     size_t n_kept, user;   /* SIZE_MAX: there is no such column */
     size_t *event_columns; /* [mtps_n_event_inputs] among the kept ones, or SIZE_MAX */
     struct expr *time;     /* NULL: the rows give no events */
+    /* Counters also count the rows that the source's `where` leaves out. If the bundle lacks those,
+     * all rows are read as events, and this chooses the requests. Otherwise it is NULL. */
+    struct expr *where;
+    struct source_cfg source;
     struct expr_scratch *scratch;
     struct mtps_value *request; /* [n_wide] */
     uint64_t n_rows;
@@ -72,6 +77,17 @@ static size_t keep(struct reading *r, const char *column)
     return r->n_kept++;
 }
 
+static enum status take_over_where(struct reading *r, struct error *err)
+{
+    size_t n_common;
+    if (!r->source.where.text) return ST_OK;
+    TRY(raw_common_files(&r->spec->settings->data.train, &r->source, &n_common, err));
+    if (n_common) return ST_OK;
+    TRY(expr_parse(&r->source.where, NULL, 0, &r->where, err));
+    r->source.where = (struct text_cfg){0};
+    return ST_OK;
+}
+
 static enum status choose_columns(struct reading *r, struct error *err)
 {
     const struct mtps_model *m = r->spec->model;
@@ -81,14 +97,17 @@ static enum status choose_columns(struct reading *r, struct error *err)
     if (clock && n_inputs && user_column(m)) {
         TRY(expr_parse(clock, log->n ? log->names : NULL, log->n, &r->time, err));
         TRY(expr_scratch_create(&r->scratch, err));
+        TRY(take_over_where(r, err));
     }
     size_t n_time = r->time ? expr_n_columns(r->time) : 0;
-    ARENA_ARRAY(&r->arena, r->kept, n_time + n_inputs + 2);
+    size_t n_where = r->where ? expr_n_columns(r->where) : 0;
+    ARENA_ARRAY(&r->arena, r->kept, n_time + n_where + n_inputs + 2);
     ARENA_ARRAY(&r->arena, r->event_columns, n_inputs);
     ARENA_ARRAY(&r->arena, r->request, m->inputs.n_wide);
     TRY(arena_status(&r->arena, WHAT, err));
     keep(r, m->settings->retrieve->item_column);
     for (size_t i = 0; i < n_time; i++) keep(r, expr_column(r->time, i));
+    for (size_t i = 0; i < n_where; i++) keep(r, expr_column(r->where, i));
     r->user = user_column(m) ? keep(r, user_column(m)) : SIZE_MAX;
     if (!r->time) return ST_OK;
     for (size_t i = 0; i < n_inputs; i++) {
@@ -153,6 +172,16 @@ static double time_of(const struct reading *r, const struct text *kept)
     return isnan(time) ? (double)INFINITY : time;
 }
 
+static bool is_selected(const struct reading *r, const struct text *kept)
+{
+    struct value v;
+    struct error ignored;
+    if (!r->where) return true;
+    const struct text *columns = kept + 1 + expr_n_columns(r->time);
+    return expr_eval(r->where, columns, r->scratch, &v, &ignored) == ST_OK &&
+           value_is_true(&v);
+}
+
 /* ---- rows ---- */
 
 static enum status add_row(struct reading *r, const struct scored_block *b, size_t i,
@@ -160,7 +189,8 @@ static enum status add_row(struct reading *r, const struct scored_block *b, size
 {
     const struct mtps_model *m = r->spec->model;
     const struct text *kept = b->kept + i * r->n_kept;
-    bool is_positive = b->labels[i * m->settings->n_tasks + r->spec->task] > 0;
+    bool is_positive =
+        b->labels[i * m->settings->n_tasks + r->spec->task] > 0 && is_selected(r, kept);
     bool has_user = r->user != SIZE_MAX && kept[r->user].s;
     struct logged_row row = {.time = has_user ? time_of(r, kept) : (double)INFINITY,
                              .number = r->n_rows++};
@@ -205,7 +235,7 @@ static enum status read_rows(struct reading *r, struct error *err)
     uint64_t n_rows;
     TRY(choose_columns(r, err));
     const struct score_rows_spec rows = {.settings = r->spec->settings,
-                                         .source = r->spec->source,
+                                         .source = &r->source,
                                          .n_threads = r->spec->n_threads,
                                          .as_requests = true,
                                          .keep = r->kept,
@@ -223,10 +253,11 @@ static enum status read_rows(struct reading *r, struct error *err)
 enum status list_requests_read(const struct list_recall_spec *spec,
                                struct list_requests *out, struct error *err)
 {
-    struct reading r = {.spec = spec, .out = out};
+    struct reading r = {.spec = spec, .out = out, .source = *spec->source};
     *out = (struct list_requests){0};
     enum status st = read_rows(&r, err);
     expr_destroy(r.time);
+    expr_destroy(r.where);
     expr_scratch_destroy(r.scratch);
     arena_close(&r.arena);
     return st;

@@ -64,6 +64,14 @@ static struct guess_plan plan_for_short_lived(struct guess *g)
     return (struct guess_plan){.batch_size = 128, .epochs = guess_number(g, epochs)};
 }
 
+/* A small log can afford more than the default number of epochs, and sparse ones gain by them. */
+static struct guess_plan plan_for_lasting(const struct guess_retrieval *r)
+{
+    bool is_small = r->order && r->log.rows < 200000;
+    return (struct guess_plan){.batch_size = feed_batch_for(r->log.rows),
+                               .epochs = is_small ? "8" : NULL};
+}
+
 /* Held-out rows of the training files are learnt in the end. Those of --eval are not. */
 static void learn_all_rows(struct guess *g)
 {
@@ -80,11 +88,9 @@ enum status feed_plan(struct guess *g, struct error *err)
     if (!f) return guess_no_memory(err);
     f->is_short_lived = guess_is_short_lived(&r->log);
     f->has_pause = r->is_real_time && !r->user_is_session;
-    f->weights = (struct feed_weights){0.2, 0.3, 0.6};
+    f->weights = (struct feed_weights){0.35, 0.3, 0.45};
     choose_tasks(r, f);
-    g->plan = f->is_short_lived
-                  ? plan_for_short_lived(g)
-                  : (struct guess_plan){.batch_size = feed_batch_for(r->log.rows)};
+    g->plan = f->is_short_lived ? plan_for_short_lived(g) : plan_for_lasting(r);
     g->plan.type = "blocks";
     for (size_t i = 0; i < r->item_columns.n; i++) r->item_columns.v[i]->kind = GUESS_ID;
     /* The recall levels off rather than falls, so more training rows gain more than early stopping.
