@@ -71,6 +71,30 @@ same "  too" "$(result one)" "$(result resumed)"
 counts() { "$MTPS" ckpt dump --table item_bias "$1" | awk -F, 'NR > 1 { n += $2 } END { print n }'; }
 same "an item counts only its own rows" 18000 "$(counts plain)"
 
+# ---- a test file whose `where` keeps only the last row of each session, which follows from the one before
+sessions() { # first, last
+    awk -v first="$1" -v last="$2" 'BEGIN { print "session,position,item"
+        for (s = first; s <= last; s++) for (p = 0; p < 3; p++) print s "," p "," (s * 7 + p) % 100 }'
+}
+sessions 1 2000 >sessions.csv
+sessions 2001 2100 >new_sessions.csv
+cat >sessions.yaml <<'YAML'
+version: 2
+data:
+  train: sessions.csv
+  eval: {files: new_sessions.csv, where: position == 2}
+  user: session
+  time: position + 0
+  counters: [{name: previous, of: session, last: 1, value: item}]
+features: [{name: item}, {name: previous, pool: mean}]
+tables: {default: {dim: 32}}
+tasks: {next: {retrieve: {item: item, negatives: all}}}
+metrics: {top_k: [1]}
+train: {batch_size: 64}
+YAML
+expect_exit 0 "a model of sessions" "$MTPS" train -c sessions.yaml --run-dir sessions
+check "  is served with the rows that where leaves out as events" above "$(json served.recall@1 <sessions/result.json)" 0.9
+
 # ---- who uses the metrics
 expect_exit 0 "early stopping" train stopped "${split[@]}" --set train.epochs=20 --set 'train.early_stop={patience: 1}'
 same "  watches the recall" true "$(json stopped_early <stopped/result.json)"
