@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# docs/tutorial.md as one script: from a folder of logs to a served model that learns, then new
-# tasks, a replay, a comparison and a user's feed. It takes a few minutes on two cores.
+# docs/tutorial.md as one script: from a CSV of events to a feed over HTTP, and then to a feed that
+# keeps learning. It takes about a minute on two cores.
 #
 #   launch/tutorial.sh [DIR]     everything goes into DIR (default: tutorial)
 #
 # MTPS names the program (default: build/release/bin/mtps, which is built when it is not
-# there). A second run replaces the logs, runs and bundle of the first.
+# there). A second run replaces the logs, runs and bundles of the first.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -17,28 +17,43 @@ if [ ! -x "$mtps" ]; then
     launch/install.sh
     launch/build.sh build/release -DCMAKE_BUILD_TYPE=Release -DMTPS_TESTS=OFF
 fi
+mtps=$(realpath "$mtps")
 mkdir -p "$dir"
-dir=$(cd "$dir" && pwd)
-if [ -e "$dir/.tutorial" ]; then rm -rf "${dir:?}"/{days,logs,bundle,runs/video,runs/ple}; fi
-mkdir "$dir/days" "$dir/logs"
-touch "$dir/.tutorial"
+cd "$dir"
+if [ -e .tutorial ]; then rm -rf feed.yaml days logs bundles/{feed,live} runs/{feed,live,narrow}; fi
+mkdir days logs
+touch .tutorial
+data=$top/datasets/kuairand-pure
 trap 'jobs -p | xargs -r kill 2>/dev/null' EXIT
 
 step() { printf '\n== %s\n' "$1"; }
-exec 3>&1
-# Shows a command as it would be typed in DIR, also where its output is filtered.
-show() { printf '$ mtps %s\n' "${*//$dir\//}" >&3; }
+show() { printf '$ mtps %s\n' "$*"; }
 run() {
     show "$@"
     "$mtps" "$@"
 }
 
-# await PID command...: waits until the command succeeds, as long as that process runs.
+# await PID LOG command...: waits until the command succeeds, as long as that process runs.
 await() {
-    until "${@:2}"; do
-        kill -0 "$1" || { cat "$dir/train.log" && exit 1; }
+    until "${@:3}"; do
+        kill -0 "$1" || { cat "$2" && exit 1; }
         sleep 0.2
     done
+}
+
+# serve FOLDER: starts a server on a free port, and sets `server` and `port`.
+serve() {
+    show serve --bundle "feed=$1" --port 0
+    : >serve.json
+    "$mtps" serve --json --bundle "feed=$1" --port 0 >serve.json 2>serve.log &
+    server=$!
+    await "$server" serve.log test -s serve.json
+    port=$(grep -oE ':[0-9]+"' serve.json | head -n 1 | tr -d ':"')
+}
+
+stop() { # PID
+    kill "$1"
+    wait "$1" || true
 }
 
 # http METHOD PATH [BODY]: the body of the server's response. curl may not be installed.
@@ -51,111 +66,70 @@ http() {
 }
 
 serves() { # VERSION
-    [[ $(http GET /v1/models/video) == *"\"version\":\"$1\""* ]]
+    [[ $(http GET /v1/models/feed) == *"\"version\":\"$1\""* ]]
 }
 
-# post VERB BODY: shows the request as a command of curl, and the server's response.
-post() {
-    printf '$ curl -H '\''Content-Type: application/json'\'' 127.0.0.1:%s/v1/models/video:%s -d '\''%s'\''\n' "$port" "$1" "$2"
-    printf '%s\n' "$(http POST "/v1/models/video:$1" "$2")"
+# feed [MEMBERS]: shows a request as a command of curl, and the server's response.
+feed() {
+    local body='{"user": 15, "context": {"time": 1651800000}, "top_k": 3'"${1:-}}"
+    printf '$ curl -H '\''Content-Type: application/json'\'' 127.0.0.1:%s/v1/models/feed:recommend -d '\''%s'\''\n' "$port" "$body"
+    printf '%s\n' "$(http POST /v1/models/feed:recommend "$body")"
 }
 
-# score VERSION [MEMBERS]: scores one request, once the server has that version.
-score() {
-    await "$server" serves "$1"
-    post predict '{"instances": [{"user_id": 0, "video_id": 0, "tab": 1, "time_ms": 1651800000000}]'"${2:-}}"
-}
+step "1/7 draft a configuration"
+run init --data "$data/events.csv.zst" -o feed.yaml
 
-step "1/8 make a folder of logs, and look at the data"
-zstd -dc datasets/kuairand-pure/log_standard*.zst | awk -F, -v days="$dir/days/" '
-    NR == 1 { header = $0; next } { file = days $3 ".csv" } !seen[file]++ { print header >file } { print >file }'
-mv "$dir"/days/2022042?.csv "$dir/logs"
-cat >"$dir/job.yaml" <<YAML
+step "2/7 train"
+run train -q feed.yaml
+
+step "3/7 serve the feed"
+run export runs/feed -o bundles/feed
+serve bundles/feed
+feed
+
+step "4/7 steer the feed"
+feed ', "params": {"w_like": 0, "w_long_view": 1}'
+feed ', "events": [{"user_id": 15, "video_id": 2630, "kind": "like", "time": 1651799940}]'
+stop "$server"
+
+step "5/7 follow a folder, and publish a version after each file"
+zstd -dc "$data/events.csv.zst" | awk '
+    NR == 1 { header = $0; next }
+    NR % 7500 == 2 { file = sprintf("days/%02d.csv", ++n); print header >file }
+    { print >file }'
+mv days/0[1-6].csv logs
+cat >live.yaml <<YAML
 version: 2
-name: video
-run_dir: $dir/runs/video
-include: $top/configs/kuairand-w2.yaml
+name: live
+include: feed.yaml
 data:
-  train: {files: $dir/logs, where: null}
-  eval: null
-  counters:
-    - {name: video_rate, of: video_id, mean: is_click, time: time_ms, delay: 1 min}
-    - {name: long_viewed, of: user_id, last: 20, value: video_id, where: long_view, time: time_ms, delay: 1 min}
-features:
-  - {name: video_rate, kind: dense, default: mean, transform: [standardize]}
-  - {name: long_viewed, table: video_id, pool: mean}
-  - {name: hour, expr: "hour(time_ms / 1000, 8)"}
-publish: {with_counters: true}
-tasks:
-  like: null    # this task is added in step 5
+  train: {files: logs}
+  joins: [{files: "$data/video_features_basic*", key: video_id}]
 YAML
-run data stats -c "$dir/job.yaml" 2>/dev/null | grep -E 'rows selected|^task'
-
-step "2/8 train on the folder, and publish a version after each file"
-follow=(train -c "$dir/job.yaml" --follow --publish "$dir/bundle")
+follow=(train live.yaml --follow --publish bundles/live)
 show "${follow[@]}"
-"$mtps" "${follow[@]}" 2>"$dir/train.log" &
+"$mtps" "${follow[@]}" 2>train.log &
 job=$!
-await "$job" test -d "$dir/bundle/5"
-run passes list "$dir/runs/video"
+await "$job" train.log test -d bundles/live/6
+run passes list runs/live
+serve bundles/live
+feed ', "filter": "video_duration < 60000", "max_per": {"author_id": 1}'
 
-step "3/8 serve"
-show serve --bundle video=bundle --port 0
-: >"$dir/serve.json"
-"$mtps" serve -q --json --bundle "video=$dir/bundle" --port 0 >"$dir/serve.json" &
-server=$!
-await "$server" test -s "$dir/serve.json"
-port=$(grep -oE ':[0-9]+"' "$dir/serve.json" | head -n 1 | tr -d ':"')
-score 5
-score 5 ', "events": [{"user_id": 0, "video_id": 2630, "long_view": 1, "time_ms": 1651799880000}]'
+step "6/7 let a file arrive, and then a broken one"
+mv days/07.csv logs
+await "$job" train.log serves 7
+feed
+awk -F, -v OFS=, 'NR > 1 { $3 = "click" } 1' days/08.csv >logs/08-broken.csv
+await "$job" train.log grep 'set aside' train.log
+stop "$job"
+stop "$server"
 
-step "4/8 let a day arrive, and then a broken one"
-mv "$dir/days/20220430.csv" "$dir/logs"
-await "$job" test -d "$dir/bundle/6"
-score 6
-awk -F, -v OFS=, 'NR > 1 { $6 = 0 } 1' "$dir/days/20220501.csv" >"$dir/logs/20220501-broken.csv"
-await "$job" grep 'set aside' "$dir/train.log"
-
-step "5/8 stop the job, add a task for likes and one that retrieves, and continue"
-kill "$job"
-wait "$job" || true
-cat >"$dir/with-like.yaml" <<YAML
-version: 2
-name: video
-include: job.yaml
-tasks:
-  like: {label: is_like}
-  next:
-    label: is_click
-    weight: 0.1
-    retrieve:
-      item: video_id
-      user_side: {of: [long_viewed, tab], layers: [32]}
-      item_side: {layers: [32]}
-      temperature: 0.2
-ranking:
-  scores: {feed: "click * (1 + 8 * like)"}
-hot_start: {mode: all}
-YAML
-mv "$dir"/days/*.csv "$dir/logs"
-run train -q -c "$dir/with-like.yaml" --follow --publish "$dir/bundle" --set follow.stop_when_idle=0
-score "$(find "$dir/bundle" -mindepth 1 -maxdepth 1 -name '[0-9]*' -printf '%f\n' | sort -n | tail -n 1)"
-
-step "6/8 replay the same stream with another model"
-run train -q -c "$dir/with-like.yaml" --replay "$dir/runs/video" --run-dir "$dir/runs/ple" --set model.type=ple
-run report "$dir/runs/video" "$dir/runs/ple" -o "$dir/replay.html"
-
-step "7/8 compare model types with equal parameter counts, each with three seeds"
-run compare -q -c "$dir/job.yaml" --set 'data.valid={where: "date == 20220505"}' --set "data.train.files=$dir/logs/????????.csv" \
-    --vary model.type=share_bottom,mmoe,ple --seeds 3 --equal-params --on valid --out "$dir/architectures"
-
-step "8/8 ask for a user's feed"
-post recommend '{"user": 15, "context": {"tab": 1, "time_ms": 1651800000000}, "top_k": 3, "filter": "video_duration < 60000", "max_per": {"author_id": 1}}'
-kill "$server"
-wait "$server"
+step "7/7 replay the same stream with another model"
+run train -q live.yaml --replay runs/live --run-dir runs/narrow --set tables.default.dim=32
+run report runs/live runs/narrow -o replay.html
 
 cat <<NEXT
 
-Results: $dir/replay.html, $dir/architectures/compare.html, and the versions in $dir/bundle.
-docs/tutorial.md explains each step; docs/follow.md explains how to run such a job on your own log.
+Results in $PWD: the draft feed.yaml, the report replay.html, and the models in bundles.
+docs/tutorial.md explains each step; docs/init.md explains how to draft a feed for your own log.
 NEXT

@@ -99,11 +99,12 @@ static const struct cli_syntax command_line = {
     .common = WITH_JSON,
     .check = check_options,
     .usage = "--data FILE... [--label COL...]",
-    .about = "Draft a configuration from the first rows of the data. The command detects ids, id lists, "
+    .about = "Draft a configuration from the data. The command detects ids, id lists, "
              "numbers and timestamps, drops columns that leak a label, holds out evaluation rows, and tunes "
              "the model with short trial runs. The draft is ready to train, and its comments explain each "
-             "choice. A log of users and items without labels gets a retrieval task.\v"
-             "Example:\n"
+             "choice. A log of events without labels gets a feed, with a retrieval task for each kind of event.\v"
+             "Examples:\n"
+             "  mtps init --data events.csv -o feed.yaml\n"
              "  mtps init --data 'train*.csv' --label click buy -o my.yaml"};
 
 /* ---- options that take several words ---- */

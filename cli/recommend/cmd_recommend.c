@@ -79,7 +79,7 @@ static const struct cli_option options[] = {
      .help = "number of items for each user (default: 20)"},
     {"by", 0, "SCORE", AS_TEXT(file.query.by),
      .help = "task or named score to rank by (default: the first named score, otherwise "
-             "the retrieval task)"},
+             "the first retrieval task)"},
     {"candidates", 0, "N", AS_WHOLE(file.query.n_candidates, 1, MAX_TOP_K),
      .help =
          "number of items that are retrieved and ranked (default: 200, and at least --top-k)"},

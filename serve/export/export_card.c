@@ -255,7 +255,7 @@ static void put_vectors(struct buffer *b, const struct export *e, const struct m
     export_put_cell(b, export_item_key(e));
     buffer_puts(b, "). `item_vectors.f32` has the vectors in the same order: per item ");
     if (s->retrieve) {
-        buffer_printf(b, "%zu float32, the last of which is its bias. The score of the retrieval task is dot(user, item).\n",
+        buffer_printf(b, "%zu float32, the last of which is its bias. The score of the first retrieval task is dot(user, item).\n",
                       mtps_vector_width(m));
         return;
     }

@@ -276,6 +276,19 @@ small_data() {
     config small >small.yaml
 }
 
+# Prints the events of KuaiRand's active users. They are a third of the log, and enough for a feed to learn from.
+active_events() {
+    local events=$TOP/datasets/kuairand-pure/events.csv.zst
+    awk -F, 'NR == FNR { n[$1]++; next } FNR == 1 || n[$1] >= 8' <(zstd -dc "$events") <(zstd -dc "$events")
+}
+
+# Whether the feed has a higher recall than both popular lists, in FILE with the output of `train`.
+beats_popular_lists() {
+    awk '$1 == "next" { for (i = 2; i < NF; i += 2) m[$i] = $(i + 1) + 0 }
+        END { feed = m["served.recall@20"]; popular = m["popular.recall@20"]; lately = m["lately.recall@20"]
+              exit !(popular > 0 && lately > 0 && feed > popular && feed > lately) }' "$1"
+}
+
 # Lets the shipped KuaiRand configurations run in the current folder, on every eighth user.
 small_kuairand() {
     local file

@@ -394,9 +394,10 @@ static const struct option task_rows[] = {
      FLAG(task_cfg, retrieve.given), .def_text = "none: a ranking task",
      .shapes = SHAPES_MODEL, .since = "0.4.0", .unhashed = UNHASHED_ALWAYS,
      .help =
-         "Makes this the retrieval task, which learns from positive rows to find their "
-         "item in the whole catalogue (docs/retrieval.md). A model has at most one, and "
-         "its score comes after those of the other tasks."},
+         "Makes this a retrieval task, which learns from positive rows to find their "
+         "item in the whole catalogue (docs/retrieval.md). The first such task finds the "
+         "candidates. Later ones take its keys, so {} is enough, and may have their own "
+         "user_side and temperature. The scores come after those of the ranking tasks."},
 };
 const struct option_group option_task = {ROWS(task_rows), ELEMENT(task_cfg),
                                          .max_elements = 256, .element = "TASK"};

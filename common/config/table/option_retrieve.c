@@ -24,7 +24,8 @@ static const struct option_group item_side = {ROWS(item_rows), .shared = &option
 static const struct option rows[] = {
     {"item", OPTION_TEXT, AT(retrieve_cfg, item), .flags = OPTION_REQUIRED, NEW,
      .shapes = SHAPES_DATA | SHAPES_MODEL,
-     .help = "The id feature that names a row's item. It reads one column."},
+     .help = "The id feature that names a row's item. It reads one column. Only the first "
+             "retrieval task needs this key."},
     {"catalogue", OPTION_ENUM, .def = "log", AT(retrieve_cfg, catalogue), NEW,
      .names = (const char *const[]){"log", "table", NULL},
      .shapes = SHAPES_DATA | SHAPES_MODEL,
@@ -68,7 +69,8 @@ static const struct option rows[] = {
      .help =
          "Adds a learned number for each item to its score. For the feature ITEM, these "
          "are the table ITEM_bias, which learns as ITEM's table does unless `tables` "
-         "or a default of retrieval has an entry for it."},
+         "or a default of retrieval has an entry for it. A later retrieval task adds the "
+         "table ITEM_bias_TASK. The biases also learn the items' trends."},
     {"seen", OPTION_TEXT, AT(retrieve_cfg, seen), NEW,
      .shapes = SHAPES_DATA | SHAPES_MODEL,
      .def_text = "the items of all rows of data.user",

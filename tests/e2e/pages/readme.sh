@@ -19,7 +19,7 @@
 #
 # A page may have a script pages/PAGE.sh with two functions. before() makes what the page takes
 # for granted, such as the reader's own files; it can call the functions under "for before()".
-# after() checks the results.
+# after() checks the results. The file `printed` has the standard output of all commands.
 # shellcheck disable=SC2154,SC2016 # work, out: lib.sh; ./commands is written, not run here
 page=${1:?the page, from the top of the tree}
 
@@ -74,6 +74,12 @@ few_rows() {
         *) ln -s "$file" datasets/kuairand-pure ;;
         esac
     done
+}
+
+# After few_rows: leaves the active users in the log of events.
+few_events() {
+    rm datasets/kuairand-pure/events.csv.zst
+    active_events | zstd -q -o datasets/kuairand-pure/events.csv.zst
 }
 
 # Stands in for the reader's own project: train.csv, test.csv and my.yaml, with tasks click and buy.
@@ -166,8 +172,8 @@ command_line() { # PLACE KIND: appends the command in $command to ./commands
     fi
     case "$2" in
     untested) printf 'check_unrun %s %q\n' "$place" "$command" ;;
-    background) printf '{ exec %s\n} </dev/null >background.log 2>&1 &\nchildren+=($!)\nawait_server\n' "$command" ;;
-    *) printf 'code=0\n{ %s\n} </dev/null >"$out" 2>"$err" || code=$?\nverdict "$code" %s "exit $code"\n' "$command" "$place" ;;
+    background) printf 'rm -f background.log\n{ exec %s\n} </dev/null >background.log 2>&1 &\nchildren+=($!)\nawait_server\n' "$command" ;;
+    *) printf 'code=0\n{ %s\n} </dev/null >"$out" 2>"$err" || code=$?\ncat "$out" >>printed\nverdict "$code" %s "exit $code"\n' "$command" "$place" ;;
     esac >>commands
 }
 
@@ -175,7 +181,7 @@ default_address=127.0.0.1:$(ARGP_HELP_FMT=rmargin=4000 "$MTPS" serve --help | se
 
 # shellcheck disable=SC2034 # the commands of the page use it
 await_server() { # sets `address` to the one that the background command prints
-    until_true grep -q 'http://' background.log
+    until_true grep -qs 'http://' background.log
     address=$(grep -m 1 -oE '127\.0\.0\.1:[0-9]+' background.log) || { cat background.log && exit 1; }
 }
 
