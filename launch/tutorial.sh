@@ -20,7 +20,14 @@ fi
 mtps=$(realpath "$mtps")
 mkdir -p "$dir"
 cd "$dir"
-if [ -e .tutorial ]; then rm -rf feed.yaml days logs bundles/{feed,live} runs/{feed,live,narrow}; fi
+for own in feed.yaml live.yaml days logs bundles/{feed,live} runs/{feed,live,narrow}; do
+    if [ -e .tutorial ]; then
+        rm -rf "$own"
+    elif [ -e "$own" ]; then
+        echo "$PWD/$own exists, but this script did not make it; name another folder" >&2
+        exit 1
+    fi
+done
 mkdir days logs
 touch .tutorial
 data=$top/datasets/kuairand-pure

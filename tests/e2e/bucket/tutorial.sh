@@ -39,7 +39,7 @@ follow_page() {
     awk -v rows="$file_rows" 'NR == 1 { header = $0; next }
         NR % rows == 2 { file = sprintf("tutorial/days/%02d.csv", ++n); print header >file } { print >file }' ../events.csv
     cp ../feed.yaml .
-    block live.yaml | sed "s,tutorial/logs,$at/logs,; s,datasets/kuairand-pure,$2," >live.yaml
+    sed "s,tutorial/logs,$at/logs,; s,datasets/kuairand-pure,$2," ../live.yaml >live.yaml
     arrive tutorial/days/0[1-6].csv
 
     bash -c "$(page_command 'train live.yaml --follow') $small" >/dev/null 2>train.log &
@@ -73,6 +73,7 @@ else
     file_rows=2000 small="--set guard.models=off"
 fi
 expect_exit 0 "the draft" "$MTPS" init --data events.csv --quick -o feed.yaml
+block live.yaml >live.yaml
 mkdir on-disk in-store
 cd on-disk
 follow_page tutorial "$TOP/datasets/kuairand-pure"

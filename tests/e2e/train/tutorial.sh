@@ -3,6 +3,8 @@
 . "${TOP:?}/tests/e2e/lib.sh"
 need zstd
 need_server
+mkdir taken && touch taken/feed.yaml
+expect_exit 1 "a folder with the reader's own draft is refused" "$TOP/launch/tutorial.sh" "$work/taken"
 expect_exit 0 "the tutorial runs" "$TOP/launch/tutorial.sh" "$work/t"
 cp "$out" log
 same "in seven steps" 7 "$(grep -c '^== [1-7]/7' log)"
