@@ -209,8 +209,9 @@ static void write_train(const struct guess *g, struct buffer *b)
 {
     const struct guess_plan *p = &g->plan;
     text_comment(b, 0,
-                 g->feed->is_short_lived ? "Small batches learn a new item sooner."
-                                         : "The batch follows from the number of rows.");
+                 g->feed->is_short_lived
+                     ? "Small batches learn a new item sooner."
+                     : "These settings follow from the number of rows.");
     buffer_printf(b, "train: {batch_size: %zu", p->batch_size);
     if (p->epochs) buffer_printf(b, ", epochs: %s, schedule: {decay: cosine}", p->epochs);
     buffer_puts(b, "}\n\n");

@@ -11,8 +11,8 @@ enum { FEWEST_TRIAL_ROWS = 10000, MOST_TRIAL_ROWS = 300000, MOST_JUDGING_ROWS = 
 
 /* It suits a log in which the next item is easy to foresee, as in a session. */
 static const double LOW_TEMPERATURE = 0.07;
-static const struct feed_weights MORE_OF_NEWEST = {0.5, 0.35, 0.3},
-                                 LESS_OF_NEWEST = {0.05, 0.15, 0.9};
+static const struct feed_weights MORE_OF_NEWEST = {0.6, 0.3, 0.2},
+                                 LESS_OF_NEWEST = {0.15, 0.25, 0.7};
 
 /* ---- the rows ---- */
 
