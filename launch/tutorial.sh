@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # docs/tutorial.md as one script: from a CSV of events to a feed over HTTP, and then to a feed that
-# keeps learning. It takes about a minute on two cores.
+# keeps learning. It takes a minute or two on two cores.
 #
 #   launch/tutorial.sh [DIR]     everything goes into DIR (default: tutorial)
 #
