@@ -1,17 +1,23 @@
-# README.md: the reader's own files, and what the example leaves.
+# README.md: the feed's commands run as printed, on a part of the log. The others get the reader's own files.
 # shellcheck shell=bash disable=SC2154 # out: lib.sh
 before() {
     own_data
     few_rows
+    few_events
     mv train.csv train1.csv
     rows 2001 4000 | sed '1s/like/buy/' | cut -d, -f1-7 >train2.csv
     rm my.yaml
-    shorten init --quick
-    shorten train --set train.max_steps=50
+    shrink '-o my.yaml' '-o my.yaml --quick'
+    shrink 'train -c my.yaml' 'train -c my.yaml --set train.max_steps=50'
     shorten compare --set train.max_steps=5
 }
 
 after() {
+    check "the feed has a higher recall than both popular lists" beats_popular_lists printed
+    check "export says what the bundle holds" grep -q "^The bundle holds users' histories" printed
+    same "the request gets three videos from the model" 3 \
+        "$(grep '^{"by":"feed","retrieved_by":"model"' printed | grep -oE '"id":"[0-9]+"' | sort -u | wc -l)"
+
     check "the draft has both labels as tasks" grep -q '^  buy: {label: buy}' my.yaml
     check "and says what it saw" grep -q '^# Drafted by mtps init from' my.yaml
     run "$MTPS" eval --ckpt runs/my
