@@ -114,7 +114,8 @@ static enum status make_groups(const struct args *a, const struct schema *s,
     if (!g->v || !g->features)
         return mem_error(err, "features", names * sizeof *g->features);
     if (a->n_groups) return named_groups(a, s, g, err);
-    for (size_t i = 0; i < s->n_features; i++) {
+    while (s->features[g->n - 1].cfg->is_item_bias) g->n--;
+    for (size_t i = 0; i < g->n; i++) {
         g->features[i] = i;
         g->v[i] = (struct importance_group){s->features[i].name, &g->features[i], 1};
     }
@@ -149,20 +150,29 @@ static void sort_rows(const struct groups *g, const struct importance *drops,
     qsort(rows, g->n, sizeof *rows, by_worth);
 }
 
+/* A retrieval task has no AUC. */
+static bool is_shown(const struct settings *s, size_t score)
+{
+    return s->scores[score].task < s->n_ranking_tasks;
+}
+
 static void print_text(const struct settings *s, const struct metric_result *whole,
                        const struct importance_row *rows, size_t n)
 {
     printf("%-28s", "drop when shuffled");
-    for (size_t k = 0; k < s->n_scores; k++) printf(" %20s", s->scores[k].name);
+    for (size_t k = 0; k < s->n_scores; k++)
+        if (is_shown(s, k)) printf(" %20s", s->scores[k].name);
     printf("\n%-28s", "(nothing shuffled)");
     for (size_t k = 0; k < s->n_scores; k++)
-        printf("%5s%9s %.4f", "", isnan(whole[k].auc) ? "xauc" : "auc",
-               importance_figure(&whole[k]));
+        if (is_shown(s, k))
+            printf("%5s%9s %.4f", "", isnan(whole[k].auc) ? "xauc" : "auc",
+                   importance_figure(&whole[k]));
     putchar('\n');
     for (size_t i = 0; i < n; i++) {
         printf("%-28s", rows[i].name);
         for (size_t k = 0; k < s->n_scores; k++) {
             const struct importance *d = &rows[i].drops[k];
+            if (!is_shown(s, k)) continue;
             if (isfinite(d->deviation))
                 printf("   %+8.4f ± %.4f", d->drop, d->deviation);
             else
@@ -264,6 +274,13 @@ static enum status run(const struct args *a, struct job *j, const char *path,
     return st;
 }
 
+static enum status check_tasks(const struct settings *s, struct error *err)
+{
+    if (s->n_ranking_tasks) return ST_OK;
+    error_set(err, ST_USAGE, "importance measures ranking tasks, and this model has only retrieval tasks");
+    return error_hint(err, ST_USAGE, "train with and without a feature, using mtps compare --vary");
+}
+
 int cmd_importance(int argc, char **argv)
 {
     struct args a = {.scoring = {.servers = SIZE_MAX}, .repeats = REPEATS};
@@ -273,6 +290,7 @@ int cmd_importance(int argc, char **argv)
     char *path = NULL;
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK) st = scoring_settings(&a.scoring, &path, &settings, &err);
+    if (st == ST_OK) st = check_tasks(settings, &err);
     st = job_open(&job, settings, a.scoring.servers, st, &err);
     if (st == ST_OK) st = run(&a, &job, path, &err);
     int code = job_close(&job, st, &err);

@@ -14,6 +14,7 @@ struct list_check {
     struct mtps_scorer *scorer;
     struct mtps_value *row; /* [n_wide] */
     float *scores;          /* [n_tasks] */
+    size_t by;              /* the output by which the catalogue is searched */
 };
 
 static enum status compare_item(const struct list_check *c, const struct mtps_value *id,
@@ -28,7 +29,7 @@ static enum status compare_item(const struct list_check *c, const struct mtps_va
             c->row[catalogue->places[cell]] = items_input(catalogue->items, item, cell);
     if (mtps_score(c->scorer, c->row, 1, c->scores, &api) != MTPS_OK)
         return error_set(err, ST_INTERNAL, "mtps_score: %s", api.text);
-    double whole = (double)c->scores[m->outputs.n - 1];
+    double whole = (double)c->scores[c->by];
     double difference = fabs(whole - (double)listed) / fmax(fabs(whole), 1);
     c->result->most =
         fmax(c->result->most, isnan(difference) ? (double)INFINITY : difference);
@@ -38,9 +39,8 @@ static enum status compare_item(const struct list_check *c, const struct mtps_va
 static enum status compare_list(const struct list_check *c, struct error *err)
 {
     const struct mtps_model *m = c->scorer->model;
-    const struct mtps_query query = {.user = c->row,
-                                     .top_k = LIST_ITEMS,
-                                     .by = m->outputs.tasks[m->outputs.n - 1].name};
+    const struct mtps_query query = {
+        .user = c->row, .top_k = LIST_ITEMS, .by = m->outputs.tasks[c->by].name};
     struct mtps_recommendations list;
     recommender_clear_item(m, c->row);
     TRY(recommender_run(c->scorer, &query, &list, err));
@@ -57,9 +57,11 @@ enum status verify_lists_add(struct lists_compared *c, struct mtps_scorer *score
                              struct error *err)
 {
     const struct mtps_model *m = scorer->model;
-    struct list_check check = {c, scorer, NULL, NULL};
+    struct list_check check = {.result = c, .scorer = scorer};
     struct arena arena = {0};
     if (c->lists == MOST_LISTS || !mtps_can_recommend(m)) return ST_OK;
+    check.by =
+        (size_t)mtps_find_score(m, m->settings->tasks[m->settings->n_ranking_tasks].name);
     ARENA_ARRAY(&arena, check.row, m->inputs.n_wide);
     ARENA_ARRAY(&arena, check.scores, m->outputs.n);
     enum status st = arena_status(&arena, "lists", err);

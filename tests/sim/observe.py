@@ -131,7 +131,7 @@ def version(job, number):
         return None
     inputs = tuple(lib.mtps_input(model, ctypes.c_size_t(i))[0].decode() for i in range(lib.mtps_n_inputs(model)))
     n_tasks = lib.mtps_n_tasks(model)
-    n_ranking = n_tasks - lib.mtps_can_recommend(model)
+    n_ranking = n_tasks - sum(lib.mtps_find_score(model, name) >= 0 for name in (b"next", b"later"))
     scores = (ctypes.c_float * (len(_PROBES) * n_tasks))()
     failed = lib.mtps_scorer_create(model, ctypes.byref(scorer), None) or lib.mtps_score(
         scorer, _request(inputs), ctypes.c_size_t(len(_PROBES)), scores, None

@@ -65,6 +65,7 @@ class Setup:
     guard: str
     checkpoint_passes: int
     retrieves: bool = False
+    retrieves_twice: bool = False
     births: int = 0  # items that are born in each tick, while as many die
     relaunch: int | None = None  # the tick in which all items are replaced at once
 
@@ -130,6 +131,7 @@ def draw(rng):
     if chance(0.7 if s.retrieves else 0.3):
         s.births = rng.choice([3, 6])
         s.relaunch = rng.randrange(3, n_ticks) if chance(0.3) else None
+    s.retrieves_twice = s.retrieves and chance(0.5)
     return s
 
 
@@ -167,6 +169,8 @@ def configuration(s, folders, complete):
         features += [{"name": "who", "column": "user"}, {"name": "what", "column": "item"}]
         tables |= {name: {"dim": 4, "init": {"normal": 0.1}} for name in ("who", "what")}
         tasks["next"] = {"label": "click", "retrieve": {"item": "what", "user_side": {"of": "who"}, "negatives": 8}}
+    if s.retrieves_twice:
+        tasks["later"] = {"label": "click and item % 2 == 0", "retrieve": {}}
     if s.unseen:
         tables["user"] = {"evict": {"unseen": s.unseen}}
     if s.unseen and s.retrieves:

@@ -536,11 +536,11 @@ static enum status measure(const struct scorer_spec *spec, size_t task, uint64_t
     return st;
 }
 
-enum status recall_measure(const struct scorer_spec *spec, uint64_t one_in,
+enum status recall_measure(const struct scorer_spec *spec, size_t task, uint64_t one_in,
                            struct metric_result *out, struct user_recalls *users,
                            struct error *err)
 {
-    return measure(spec, 0, one_in, NULL, out, users, err);
+    return measure(spec, task, one_in, NULL, out, users, err);
 }
 
 enum status recall_measure_tasks(const struct scorer_spec *spec,

@@ -33,9 +33,9 @@ struct user_recalls {
 };
 void user_recalls_close(struct user_recalls *u);
 
-/* Collective. Measures the first retrieval task on the users of spec->data whose hash is divisible by
- * `one_in`. The leader's `users` are replaced, unless the pointer is NULL at all workers. */
-enum status recall_measure(const struct scorer_spec *spec, uint64_t one_in,
+/* Collective. Measures one retrieval task, counted from 0, on the users of spec->data whose hash is
+ * divisible by `one_in`. The leader's `users` are replaced, unless the pointer is NULL at all workers. */
+enum status recall_measure(const struct scorer_spec *spec, size_t task, uint64_t one_in,
                            struct metric_result *out, struct user_recalls *users,
                            struct error *err) MUST_USE;
 

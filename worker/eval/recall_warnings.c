@@ -26,11 +26,13 @@ static void warn_of_targets(const struct settings *s, const struct metric_retrie
             what, 100 * (r->unreachable - r->seen));
 }
 
-static bool default_score_reads_retrieval(const struct settings *s)
+/* Whether it reads any of the tasks from `first` on. */
+static bool default_score_reads(const struct settings *s, size_t first)
 {
     struct ranking *r;
+    bool reads = false;
     if (ranking_create(s, NULL, 0, &r, NULL) != ST_OK) return false;
-    bool reads = ranking_uses_task(r, 0, s->n_ranking_tasks);
+    for (size_t k = first; k < s->n_tasks; k++) reads |= ranking_uses_task(r, 0, k);
     ranking_destroy(r);
     return reads;
 }
@@ -38,7 +40,9 @@ static bool default_score_reads_retrieval(const struct settings *s)
 static void warn_of_ranking(const struct settings *s, size_t k, double alone,
                             double served, const char *what)
 {
-    bool reads = default_score_reads_retrieval(s);
+    /* A score with another behaviour is meant to trade this recall for that behaviour's. */
+    if (default_score_reads(s, s->n_ranking_tasks + 1)) return;
+    bool reads = default_score_reads(s, s->n_ranking_tasks);
     log_line(LOG_WARN, "eval",
              "%s: ranking by the score %s lowers the recall at %zu from %.4f to %.4f; "
              "%s the task %s %s, or rank fewer candidates",

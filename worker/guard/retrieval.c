@@ -4,35 +4,49 @@
 #include <assert.h>
 #include <math.h>
 
+#include "common/base/mem.h"
+
 enum { MOST_ROWS = 4096 }; /* positive ones, on average */
 
 void retrieval_check_close(struct retrieval_check *c)
 {
+    mem_free(c->metrics);
     user_recalls_close(&c->before);
     user_recalls_close(&c->after);
 }
 
-static enum status measure(const struct scorer_spec *spec, struct metric_result *metrics,
-                           struct user_recalls *users, struct error *err)
+static enum status measure(const struct scorer_spec *spec, size_t task,
+                           struct metric_result *metrics, struct user_recalls *users,
+                           struct error *err)
 {
     const struct session *s = spec->session;
     if (!s->catalogue) return ST_OK;
-    double positive = fit_presence(s->fit, s->spec.settings->n_ranking_tasks);
+    double positive = fit_presence(s->fit, s->spec.settings->n_ranking_tasks + task);
     double rows = (double)dataset_rows(spec->data) * (positive < 1 ? positive : 1);
-    return recall_measure(spec, 1 + (uint64_t)(rows / MOST_ROWS), metrics, users, err);
+    return recall_measure(spec, task, 1 + (uint64_t)(rows / MOST_ROWS), metrics, users,
+                          err);
 }
 
 enum status retrieval_check_before(struct retrieval_check *c,
                                    const struct scorer_spec *spec, struct error *err)
 {
-    return measure(spec, &c->metrics, &c->before, err);
+    const struct settings *s = spec->session->spec.settings;
+    const size_t n = s->n_tasks - s->n_ranking_tasks;
+    if (!n) return ST_OK;
+    if (!c->metrics) c->metrics = mem_zeroed(n, sizeof *c->metrics);
+    enum status st =
+        c->metrics ? ST_OK : mem_error(err, "recalls", n * sizeof *c->metrics);
+    TRY(team_agree(spec->session->team, st, err));
+    for (size_t task = 0; task < n; task++)
+        TRY(measure(spec, task, &c->metrics[task], task ? NULL : &c->before, err));
+    return ST_OK;
 }
 
 enum status retrieval_check_after(struct retrieval_check *c,
                                   const struct scorer_spec *spec, struct error *err)
 {
     struct metric_result flattered;
-    return measure(spec, &flattered, &c->after, err);
+    return measure(spec, 0, &flattered, &c->after, err);
 }
 
 struct point retrieval_check_point(const struct retrieval_check *c)

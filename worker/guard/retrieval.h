@@ -1,4 +1,5 @@
-/* What the guard knows of the retrieval task: the recall of a sample of a pass's users, at the
+/* What the guard knows of the first retrieval task, which also vouches for the later ones, because
+ * it finds their candidates: the recall of a sample of a pass's users, at the
  * first K of metrics.top_k. It is measured before the pass is learnt and afterwards, and the most
  * popular items stand where other tasks have a constant score.
  *
@@ -13,7 +14,7 @@
 
 /* A zeroed struct is ready. Only the leader has the users. */
 struct retrieval_check {
-    struct metric_result metrics; /* before the pass */
+    struct metric_result *metrics; /* [retrieval tasks] before the pass */
     struct user_recalls before, after;
 };
 void retrieval_check_close(struct retrieval_check *c);

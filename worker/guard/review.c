@@ -177,8 +177,8 @@ enum status guard_review(struct guard *g, const struct contest_record *contest,
     TRY(progressive_take(g->progressive, &team, g->metrics, err));
     TRY(pass_groups_take(&g->groups, g->spec.session, g->metrics, err));
     TRY(retrieval_check_after(&g->retrieval, &g->spec, err));
-    if (g->settings->retrieve)
-        g->metrics[g->settings->n_ranking_tasks] = g->retrieval.metrics;
+    for (size_t k = g->settings->n_ranking_tasks; k < g->n_tasks; k++)
+        g->metrics[k] = g->retrieval.metrics[k - g->settings->n_ranking_tasks];
     TRY(team_gather(&team, &g->late_rows, take_late_rows, g, err));
     return team_agree(&team, is_leader(g) ? review_model(g, contest, err) : ST_OK, err);
 }

@@ -43,7 +43,8 @@ static void write_short_lived_tables(struct guess *g, struct buffer *b)
     text_entry(b, "  ", item_feature(g), ": {optimizer: {adam: {lr: 0.01}}");
     buffer_printf(b, ", evict: {unseen: %s}}\n", period);
     text_entry(b, "  ", guess_print(g, "%s_bias", item_feature(g)),
-               ": {optimizer: {sgd: {lr: 3}}}\n\n");
+               ": {optimizer: {sgd: {lr: 3}}");
+    buffer_printf(b, ", evict: {unseen: %s}}\n\n", period);
 }
 
 /* ---- the user's side ---- */
@@ -179,6 +180,11 @@ static void write_behaviours(struct guess *g, struct buffer *b)
 
 /* ---- the rest ---- */
 
+static const char *weight_name(struct guess *g, const char *of)
+{
+    return feed_name(g, guess_print(g, "w_%s", of));
+}
+
 /* The scores of retrieval tasks are logarithms, so their sum is a product of probabilities. */
 static void write_ranking(struct guess *g, struct buffer *b)
 {
@@ -186,14 +192,13 @@ static void write_ranking(struct guess *g, struct buffer *b)
     if (!f->n_tasks && !f->is_short_lived) return;
     const char *score = g->tasks[0].name, *params = NULL;
     for (size_t k = 0; k < f->n_tasks; k++) {
-        const char *weight = feed_name(g, guess_print(g, "w_%s", f->tasks[k]->name));
+        const char *weight = weight_name(g, f->tasks[k]->name);
         score = guess_print(g, "%s + %s * %s", score, weight, f->tasks[k]->name);
         params = guess_append(g, params, ", ", guess_print(g, "%s: %d", weight, k == 0));
     }
     if (f->is_short_lived) {
-        const char *weight = feed_name(g, "w_demand");
-        score = guess_print(g, "%s + %s * log(%s + 0.1)", score, weight,
-                            feed_name(g, "demand"));
+        const char *demand = feed_name(g, "demand"), *weight = weight_name(g, demand);
+        score = guess_print(g, "%s + %s * log(%s + 0.1)", score, weight, demand);
         params = guess_append(g, params, ", ",
                               guess_print(g, "%s: %g", weight, f->n_tasks ? 0.6 : 0.3));
     }

@@ -18,18 +18,22 @@ static void default_user(struct data_cfg *d)
     d->user = d->group;
 }
 
-/* Retrieval tasks share the items, their vectors and the negatives. */
-static enum status check_shared_keys(const struct settings *s, const struct task_cfg *t,
-                                     struct error *err)
+/* Retrieval tasks share the items, their vectors and the negatives. A stored configuration has those
+ * keys only in the first task, so that one --set changes them for all. */
+static enum status take_shared_keys(struct settings *s, const struct task_cfg *t,
+                                    struct error *err)
 {
     const char *first_name = s->tasks[s->n_ranking_tasks].name;
     const struct node *tasks = config_node(s, "tasks");
     const struct node *first = node_get(node_get(tasks, first_name), "retrieve");
-    const struct node *own = node_get(node_get(tasks, t->name), "retrieve");
-    for (size_t i = 0; i < own->n; i++) {
+    struct node *own = node_get(node_get(tasks, t->name), "retrieve");
+    for (size_t i = own->n; own != first && i-- > 0;) {
         const char *key = own->keys[i]->text;
-        bool may_differ = !strcmp(key, "user_side") || !strcmp(key, "temperature");
-        if (may_differ || node_equal(own->items[i], node_get(first, key))) continue;
+        if (!strcmp(key, "user_side") || !strcmp(key, "temperature")) continue;
+        if (node_equal(own->items[i], node_get(first, key))) {
+            node_remove(own, i);
+            continue;
+        }
         config_fail(
             err, own->items[i]->at,
             "tasks.%s.retrieve.%s: all retrieval tasks share this key, but task '%s' has another value",
@@ -74,7 +78,7 @@ enum status check_retrieve_task(struct settings *s, struct error *err)
         t->retrieve.at = t->retrieve.item.at;
         t->tower = t->gate = (struct mlp_cfg){0};
         t->output = (struct list_cfg){0};
-        TRY(check_shared_keys(s, t, err));
+        TRY(take_shared_keys(s, t, err));
         if (t->retrieve.bias) TRY(name_biases(s, t, err));
     }
     return ST_OK;

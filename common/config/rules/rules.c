@@ -90,7 +90,14 @@ enum { MOST_TRAITS = 15 };
 
 struct rule {
     enum rule_stage stage;
-    enum { EXCLUDES, NEEDS, IGNORED_WITH, IGNORED_WITHOUT, SKIPPED_WITH } effect;
+    enum {
+        EXCLUDES,
+        NEEDS,
+        IGNORED_WITH,
+        IGNORED_WITHOUT,
+        SKIPPED_WITH,
+        SKIPPED_WITHOUT
+    } effect;
     int subjects[MOST_TRAITS + 1],
         objects[MOST_TRAITS + 1]; /* both end with TRAIT_NONE */
     const char *reason, *hint;
@@ -103,11 +110,10 @@ static const struct rule rules[] = {
 #include "common/config/rules/rules.def"
 };
 
-static const char *const verbs[] = {[EXCLUDES] = "cannot be combined with",
-                                    [NEEDS] = "needs",
-                                    [IGNORED_WITH] = "has no effect with",
-                                    [IGNORED_WITHOUT] = "has no effect without",
-                                    [SKIPPED_WITH] = "is ignored with"};
+static const char *const verbs[] = {
+    [EXCLUDES] = "cannot be combined with", [NEEDS] = "needs",
+    [IGNORED_WITH] = "has no effect with",  [IGNORED_WITHOUT] = "has no effect without",
+    [SKIPPED_WITH] = "is ignored with",     [SKIPPED_WITHOUT] = "is ignored without"};
 
 /* ---- the subject of a rule ---- */
 
@@ -192,7 +198,8 @@ static enum status report(const struct check *c, const struct rule *r, struct or
             error_set(c->err, ST_USAGE, "%s", text);
         return error_hint(c->err, ST_USAGE, "%s", r->hint);
     }
-    if (c->facts->note) c->facts->note(text, r->effect == SKIPPED_WITH);
+    bool only_logs = r->effect == SKIPPED_WITH || r->effect == SKIPPED_WITHOUT;
+    if (c->facts->note) c->facts->note(text, only_logs);
     if (!c->loading || !at.file) return ST_OK;
     return config_warn(c->loading, c->err, at, "%s; %s", text, r->hint);
 }
@@ -204,7 +211,8 @@ static enum status apply(const struct check *c, const struct rule *r, enum trait
 {
     const int *found = r->objects;
     while (*found && !holds(c, *found, o->index)) found++;
-    bool wants_object = r->effect == NEEDS || r->effect == IGNORED_WITHOUT;
+    bool wants_object = r->effect == NEEDS || r->effect == IGNORED_WITHOUT ||
+                        r->effect == SKIPPED_WITHOUT;
     if (wants_object == (*found != TRAIT_NONE)) return ST_OK;
     if (subject == TRAIT_MEMBERS && c->loading) c->loading->model.members = 1;
 

@@ -15,6 +15,7 @@ enum {
 
 static const double EARLIEST_DATE = 1e8; /* seconds since 1970 */
 static const double JUDGED_SHARE = 0.1;  /* of the latest rows */
+static const double SLOWEST_PACE = 0.25; /* of the newest rows, as a share of the mean */
 /* In nats for each row. A smaller gain would only add noise to the biases. */
 static const double LEAST_GAIN = 0.005;
 static const double SMOOTHINGS[] = {0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30};
@@ -31,14 +32,6 @@ struct past {
 struct fading {
     double half_life, smoothing;
 };
-
-/* A position, such as a user's third event, has few and small values. */
-static bool is_clock(const struct latest_rows *l)
-{
-    size_t n_times = 1;
-    for (size_t i = 1; i < l->n; i++) n_times += l->v[i].time != l->v[i - 1].time;
-    return l->n && (l->v[0].time >= EARLIEST_DATE || n_times >= FEWEST_TICKS);
-}
 
 /* The first entry after the newest so many rows. The entries of one time stay together. */
 static size_t entry_after(const struct latest_rows *l, double n_rows)
@@ -130,6 +123,23 @@ static double time_of_rows(const struct latest_rows *l, double n_rows)
     return l->v[0].time - l->v[end < l->n ? end : l->n - 1].time;
 }
 
+/* A position, such as a user's third event, mostly has few values. If a few users have very many
+ * events, its last values come at a pace that would never have given all the rows. */
+static bool is_clock(const struct latest_rows *l, const struct catalogue *c)
+{
+    size_t n_times = 1;
+    double all_rows = 0;
+    if (!l->n) return false;
+    if (l->v[0].time >= EARLIEST_DATE) return true;
+    for (size_t i = 1; i < l->n; i++) n_times += l->v[i].time != l->v[i - 1].time;
+    if (n_times < FEWEST_TICKS) return false;
+    for (size_t i = 0; i < catalogue_size(c); i++)
+        all_rows += (double)catalogue_count(c, i);
+    const double newest = JUDGED_SHARE * rows_before(l, l->n);
+    const double pace = newest / time_of_rows(l, newest);
+    return pace * l->v[0].time >= SLOWEST_PACE * all_rows;
+}
+
 static double fill(struct past *p, const struct catalogue *c, float *trends)
 {
     const struct fading best = best_fading(p, c);
@@ -148,7 +158,7 @@ enum status trends_find(struct catalogue *rows, float *trends, double *half_life
     struct arena arena = {0};
     *half_life = 0;
     memset(trends, 0, p.n_items * sizeof *trends);
-    if (!is_clock(p.latest)) return ST_OK;
+    if (!is_clock(p.latest, rows)) return ST_OK;
     ARENA_ARRAY(&arena, p.counts, p.n_items);
     ARENA_ARRAY(&arena, p.lately, p.n_items);
     enum status st = arena_status(&arena, "the trends of the items", err);

@@ -191,7 +191,7 @@ HARMLESS = {
     "they apply only to new embedding rows, or to training from here on": "tables.TABLE.init* tables.TABLE.l2 tables.TABLE.admit* tables.TABLE.evict* tasks.TASK.tower.dropout",
     "they describe the files, which may change their form and keep their values": "data.format data.columns data.header data.delimiter data.skip_lines data.encoding data.quotes "
     "data.backslash data.short_rows data.skip_empty_rows data.command data.slot*",
-    "they choose rows": "data.*.files data.*.where data.valid* data.eval* data.bad_rows*",
+    "they choose rows": "data.*.files data.*.where data.valid* data.eval* data.holdout data.bad_rows*",
     "they choose the events of a row, as `where` chooses the rows of a side table": "data.joins[].events.* data.time",
     "it chooses the row of a side table by time": "data.joins[].as_of",
     "it changes what is minimised from here on, and not what an output means": "tasks.TASK.loss_expression",

@@ -82,7 +82,7 @@ VALUES = {
     "name": ["drawn"],
     "run_dir": ["runs/drawn"],
     "seed": [0, 1, 7, 2**40],
-    "tasks.retrieve": [],  # only the task of ELEMENTS has it
+    "tasks.retrieve": [],  # only two tasks of ELEMENTS have it
     "tasks.retrieve.columns": [["length"]],
     "tasks.retrieve.seen": ["latest", "visited"],
     "tasks.retrieve.negatives": [5, 40, "all"],
@@ -284,6 +284,7 @@ ELEMENTS = {
         (0.25, {"watch": {"label": "play", "loss": "completion", "duration": "length"}}),
         (0.15, {"log": {"label": "play", "loss": "log_mse"}}),
         (0.3, {"next": {"label": "like", "loss": "softmax", "retrieve": {"item": "item"}}}),
+        (0.5, {"later": {"label": "click", "loss": "softmax", "retrieve": {"item": "item"}}}),
         (1, {"share": {"label": "shared"}}),
     ],
     "tables": [(0.9, {"default": {}}), (0.4, {"item": {}}), (0.3, {"user": {}})],
@@ -619,7 +620,8 @@ def repair_model(c, _):
 def repair_retrieval(c, _):
     """The sides read features that are there. The task has no keys of a ranking task, and no ensemble or surgery."""
     task, model = c["tasks"].get("next"), c["model"]
-    if not task:
+    if not task or model["type"] == "lr":
+        drop(c["tasks"], "next", "later")
         return
     retrieve, features = task["retrieve"], {name_of(f) for f in c["features"]}
     drop(task, "loss_expression", "tower", "gate", "own")
@@ -632,8 +634,9 @@ def repair_retrieval(c, _):
         drop(retrieve, "seen")
     if "shop" not in features or any("as_of" in join for join in c["data"].get("joins", [])):
         drop(retrieve, "catalogue")
-    if model["type"] == "lr":
-        del c["tasks"]["next"]
+    if later := c["tasks"].get("later"):
+        drop(later, "loss_expression", "tower", "gate", "own")
+        later["retrieve"] = {key: value for key, value in later["retrieve"].items() if key == "temperature"}
 
 
 def repair_publish(c, _):

@@ -104,7 +104,7 @@ class Trial:
         """The model of a hot start lacks a task and a feature, if the configuration can do without them."""
         earlier = copy.deepcopy(self.config)
         draw.drop(earlier, "hot_start", "follow", "calibration")
-        draw.drop(earlier["tasks"], "mse", "odds", "watch", "next")
+        draw.drop(earlier["tasks"], "mse", "odds", "watch", "next", "later")
         if earlier["model"]["type"] != "two_tower":
             earlier["features"] = [f for f in earlier["features"] if draw.name_of(f) not in ("tags", "vector")]
         self.write("earlier.yaml", earlier)

@@ -8,7 +8,7 @@ awk 'BEGIN {
     print "user_id,song_id,timestamp,order,device"
     for (k = 0; k < 12; k++)
         for (u = 0; u < 400; u++)
-            printf "u%d,s%d,%d,%d,d%d\n", u, u % 10 * 30 + (int(u / 10) + 7 * k) % 30, 1650000000 + 60 * (400 * k + u), k + 1, (u + k) % 3
+            printf "u%d,s%d,%d,%d,d%d\n", u, u % 10 * 30 + (int(u / 10) + 7 * k) % 30, 1650000000 + 60 * (400 * k + u), k + 1, (u + int(k / 2)) % 3
 }' >plays.csv
 awk 'BEGIN {
     print "song_id,genre,explicit,created_at"
@@ -40,7 +40,7 @@ recommends pairs users.csv
 cut -d, -f1,2,3,5 plays.csv >timed.csv
 drafts "a time and a table of items" timed --data timed.csv --join songs.csv:song_id
 has "the time is the log's, not the table's" timed '^  time: timestamp$'
-has "the newest rows are held out" timed 'where: "timestamp >= '
+has "the newest rows are held out" timed 'holdout: "timestamp >= '
 has "the table is the catalogue" timed 'catalogue: table'
 has "its binary column is no label, but describes the item" timed 'item_side: \{of: \[song_id, genre, explicit\]'
 has "a column of the event is left out" timed '^  #   device '
@@ -80,7 +80,7 @@ awk -F, 'NR == 1 { print "visitorId,song_id,when,action"; next } {
 awk -F, 'NR == 1 { print $0 ",price"; next } { print $0 "," NR % 10 + 0.5 }' songs.csv >priced.csv
 drafts "views and purchases, with times as texts" events --data events.csv --join priced.csv:song_id
 check "  a message names the goal" grep -q "'action' is the kind of event, and the goal is 'buy'" "$err"
-has "the newest rows are held out" events 'where: "seconds\(concat\(when\)\) >= '
+has "the newest rows are held out" events 'holdout: "seconds\(concat\(when\)\) >= '
 expect_exit 0 "  the draft trains" "$MTPS" train -q -c events.yaml
 printf 'visitorId,when\nu7,2026-04-01\n' >users.csv
 expect_exit 0 "  a filter reads columns of the table that are no features" "$MTPS" recommend runs/events -i users.csv --top-k 3 \

@@ -73,7 +73,7 @@ for type in fm dnn wide_deep deepfm share_bottom omoe mmoe cgc ple two_tower esm
     expect_exit 0 "it trains beside $type" train "$type" "${options[@]}"
     same "and its score follows the other tasks'" "click,like,finish,next,like|click" "$(scores "$type" | sed -n 1p)"
 done
-expect_error 64 'a linear block uses its table as weights' "lr has no embeddings to share" train lr --set model.type=lr
+expect_error 64 'lr cannot be combined with a retrieval task' "lr has no embeddings to share" train lr --set model.type=lr
 
 # ---- the same bits
 expect_exit 0 "one thread" train one --set cluster.threads=1

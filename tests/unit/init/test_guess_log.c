@@ -31,6 +31,7 @@ struct event {
 struct habits {
     bool only_views;
     int again;      /* the percentage of views that return to the visit's first item */
+    int at_once;    /* the percentage of views that are purchases of an item never seen */
     int item_hours; /* for which an item is on offer; 0: for ever */
 };
 
@@ -64,7 +65,9 @@ static void add_visit(const struct habits *h, struct event e)
     for (int views = 2 + draw(6); views > 0; views--) {
         bool returns = e.step && draw(100) < h->again;
         e.item = returns ? events[first].item : choose_item(h, e.time);
-        add(&e, VIEW);
+        bool buys = h->at_once && draw(100) < h->at_once;
+        add(&e, buys ? BUY : VIEW);
+        if (buys) continue;
         if (h->only_views || draw(4)) continue;
         add(&e, CART);
         int end = draw(10);
@@ -369,6 +372,19 @@ static void behaviours_are_ranked_by_name(void **state)
     assert_false(r->repeats);
 }
 
+/* A tenth of the views end in a purchase, so the others decide how many purchases come from the cart. */
+static void a_cart_stays_on_offer_only_if_many_purchases_come_from_it(void **state)
+{
+    simulate((struct habits){.at_once = 15});
+    const struct guess_retrieval *r = understand(*state, "user,item,time,event", "uite");
+    assert_in_range(100 * r->goal->after[CART], 30, 45);
+    assert_false(r->behaviours[CART].makes_seen);
+    simulate((struct habits){.at_once = 35});
+    r = understand(*state, "user,item,time,event", "uite");
+    assert_in_range(100 * r->goal->after[CART], 12, 22);
+    assert_true(r->behaviours[CART].makes_seen);
+}
+
 static void numbered_behaviours_are_ranked_by_what_follows(void **state)
 {
     simulate((struct habits){0});
@@ -475,8 +491,8 @@ static double share_from(double time)
 
 static double cut_of(const struct guess_sample *f)
 {
-    assert_memory_equal(f->g->data.eval.where.text, "time >= ", 8);
-    return strtod(f->g->data.eval.where.text + 8, NULL);
+    assert_memory_equal(f->g->data.holdout.text, "time >= ", 8);
+    return strtod(f->g->data.holdout.text + 8, NULL);
 }
 
 static void all_rows_are_measured_and_the_newest_held_out(void **state)
@@ -512,9 +528,9 @@ static void without_a_clock_whole_users_or_pairs_are_held_out(void **state)
     struct guess_sample *f = *state;
     simulate((struct habits){.only_views = true});
     understand(f, "session,item,step", "sip");
-    assert_string_equal(f->g->data.eval.where.text, "hash(session) % 10 == 0");
+    assert_string_equal(f->g->data.holdout.text, "hash(session) % 10 == 0");
     understand(f, "user,item", "ui");
-    assert_string_equal(f->g->data.eval.where.text,
+    assert_string_equal(f->g->data.holdout.text,
                         "hash(concat(user, \"/\", item)) % 10 == 0");
 }
 
@@ -553,6 +569,7 @@ int main(void)
         GUESS_TEST(the_time_is_the_events_own),
         GUESS_TEST(times_of_any_form_become_seconds),
         GUESS_TEST(behaviours_are_ranked_by_name),
+        GUESS_TEST(a_cart_stays_on_offer_only_if_many_purchases_come_from_it),
         GUESS_TEST(numbered_behaviours_are_ranked_by_what_follows),
         GUESS_TEST(the_goal_can_be_named),
         GUESS_TEST(two_values_are_a_label_only_if_they_say_yes_and_no),

@@ -1,5 +1,5 @@
-/* The retrieval task: its loss against a plain full softmax, its gradients against finite differences,
- * its bits on any number of threads, and its vectors against its scores. */
+/* Retrieval tasks: their losses against a plain full softmax, their gradients against finite
+ * differences, their bits on any number of threads, and their vectors against their scores. */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,10 +15,10 @@
 #include "model/assemble/describe.h"
 #include "model/model.h"
 
-enum { IDS = 23, DIM = 6, LIST = 3, MOST_ROWS = 600, MOST_TASKS = 2 };
+enum { IDS = 23, DIM = 6, LIST = 3, MOST_ROWS = 600, MOST_TASKS = 3 };
 /* The inputs in the order of the features. The last one is the weights of a wide part. */
-enum { USER, ITEM, HISTORY, BIAS, N_IDS, PRICE = N_IDS, WIDE, N_INPUTS };
-enum { USERS, ITEMS, BIASES, WEIGHTS, N_TABLES };
+enum { USER, ITEM, HISTORY, BIAS, BUY_BIAS, N_IDS, PRICE = N_IDS, WIDE, N_INPUTS };
+enum { USERS, ITEMS, BIASES, BUY_BIASES, WEIGHTS, N_TABLES };
 
 #define HEAD                                                                             \
     "data: {train: a.csv}\n"                                                             \
@@ -28,6 +28,14 @@ enum { USERS, ITEMS, BIASES, WEIGHTS, N_TABLES };
 #define PLAIN                                                                            \
     HEAD "tasks: {next: {weight: 0.7, retrieve: {item: item, temperature: 0.5, "         \
          "user_side: {of: [user, history]}}}}\n"
+#define TWO                                                                                                   \
+    HEAD                                                                                                      \
+        "tasks:\n"                                                                                            \
+        "  next: {weight: 0.7, retrieve: {item: item, temperature: 0.5, user_side: {of: [user, history]}}}\n" \
+        "  buy: {weight: 0.3, retrieve: {temperature: 0.25, user_side: {of: history}}}\n"
+/* A later task of RICH, with layers of its own. */
+#define LATER                                                                            \
+    "tasks.buy={weight: 0.5, retrieve: {user_side: {of: [recent, user], layers: [5]}}}"
 /* The retrieval task is written first, and a block is shared with the ranking task. */
 #define RICH                                                                             \
     HEAD "tasks:\n"                                                                      \
@@ -50,7 +58,9 @@ enum { USERS, ITEMS, BIASES, WEIGHTS, N_TABLES };
 struct toy {
     struct arena arena;
     struct model *model;
-    size_t K, dim[N_TABLES];
+    size_t K, n_ranking, dim[N_TABLES];
+    double task_weight[MOST_TASKS];
+    bool has_bias, has_trends;
     float *params, *grad, *rows[N_TABLES], *row_grad[N_TABLES];
     struct batch_table tables[N_TABLES];
     struct batch batch;
@@ -85,11 +95,15 @@ static void make_model(struct toy *t, const char *text, const char *set, bool bf
     if (settings_parse(text, "c.yaml", &set, set != NULL, &s, &err) != ST_OK)
         fail_msg("%s", err.text);
     assert_int_equal(assemble_graph_spec(&t->arena, s, NULL, NULL, &g, NULL), ST_OK);
-    const struct model_input inputs[N_INPUTS] = {
+    struct model_input inputs[N_INPUTS] = {
         [USER] = {.name = "user", .place = USER, .width = DIM, .table = USERS},
         [ITEM] = {.name = "item", .place = ITEM, .width = DIM, .table = ITEMS},
         [HISTORY] = {.name = "history", .place = HISTORY, .width = DIM, .table = ITEMS},
         [BIAS] = {.name = "item_bias", .place = BIAS, .width = 1, .table = BIASES},
+        [BUY_BIAS] = {.name = "item_bias_buy",
+                      .place = BUY_BIAS,
+                      .width = 1,
+                      .table = BUY_BIASES},
         [PRICE] = {.name = "price", .kind = INPUT_DENSE, .width = 1},
         [WIDE] = {.name = "wide/item",
                   .place = ITEM,
@@ -99,6 +113,7 @@ static void make_model(struct toy *t, const char *text, const char *set, bool bf
     struct model_task tasks[MOST_TASKS];
     for (t->K = 0; t->K < s->n_tasks; t->K++) {
         const struct task_cfg *k = &s->tasks[t->K];
+        t->task_weight[t->K] = k->weight;
         tasks[t->K] =
             (struct model_task){.name = k->name,
                                 .loss = k->loss,
@@ -106,12 +121,14 @@ static void make_model(struct toy *t, const char *text, const char *set, bool bf
                                 .output = k->output,
                                 .retrieve = k->retrieve.given ? &k->retrieve : NULL};
     }
-    memcpy(t->dim, (size_t[]){DIM, DIM, 1, 1}, sizeof t->dim);
+    memcpy(t->dim, (size_t[]){DIM, DIM, 1, 1, 1}, sizeof t->dim);
+    t->n_ranking = s->n_ranking_tasks;
+    t->has_bias = s->retrieve->bias;
     const struct model_spec spec = {.cfg = s->model,
                                     .features = g.features,
                                     .n_features = g.n_features,
                                     .inputs = inputs,
-                                    .n_inputs = t->K > 1 ? N_INPUTS : WIDE,
+                                    .n_inputs = t->n_ranking ? N_INPUTS : WIDE,
                                     .tasks = tasks,
                                     .n_tasks = t->K,
                                     .table_dim = t->dim,
@@ -159,7 +176,7 @@ static struct batch item_rows(struct toy *t, const uint32_t *items, size_t n)
 {
     struct batch_id *ids = take(t, N_IDS, sizeof *ids);
     float *prices = take(t, n, sizeof *prices);
-    ids[ITEM] = ids[BIAS] = feature(t, items, n, 1);
+    ids[ITEM] = ids[BIAS] = ids[BUY_BIAS] = feature(t, items, n, 1);
     for (size_t r = 0; r < n; r++) prices[r] = noise(items[r]);
     return (struct batch){.n_rows = n,
                           .n_tables = N_TABLES,
@@ -171,7 +188,14 @@ static struct batch item_rows(struct toy *t, const uint32_t *items, size_t n)
                           .dense = prices};
 }
 
-/* Every third row is not positive. */
+/* Every third row is not positive for the first retrieval task, and every other for the second. So
+ * rows are positive for both, for either or for none. */
+static float label_of(const struct toy *t, size_t row, size_t task)
+{
+    if (task < t->n_ranking) return (float)(row % 2);
+    return row % (task == t->n_ranking ? 3 : 2) == 1 ? NAN : 1;
+}
+
 static void make_rows(struct toy *t, size_t n)
 {
     for (size_t r = 0; r < n; r++) {
@@ -181,9 +205,7 @@ static void make_rows(struct toy *t, size_t n)
         for (size_t j = 0; j < LIST; j++)
             t->history[r * LIST + j] = (uint32_t)((r + 3 * j * j) % IDS);
         for (size_t k = 0; k < t->K; k++) {
-            t->labels[r * t->K + k] = k + 1 < t->K ? (float)(r % 2)
-                                      : r % 3 == 1 ? NAN
-                                                   : 1;
+            t->labels[r * t->K + k] = label_of(t, r, k);
             t->weights[r * t->K + k] = 1 + noise(r + k) / 2;
         }
     }
@@ -213,6 +235,19 @@ static void make_pool(struct toy *t, size_t spread, double luck)
                                   .log_q = t->log_q};
 }
 
+static float trend_of(const struct toy *t, size_t item)
+{
+    return t->has_trends ? 2 * noise(item + 77) : 0;
+}
+
+static void add_trends(struct toy *t)
+{
+    t->has_trends = true;
+    for (size_t j = 0; j < t->pool.items.n_rows; j++)
+        t->log_q[j] += trend_of(t, t->drawn[j]);
+    for (size_t r = 0; r < t->batch.n_rows; r++) t->trend[r] = trend_of(t, t->item[r]);
+}
+
 static struct toy *toy_open(const char *text, const char *set, size_t rows, bool bf16)
 {
     struct toy *t = mem_zeroed(1, sizeof *t);
@@ -230,13 +265,13 @@ static void toy_close(struct toy *t)
     mem_free(t);
 }
 
-static const double SCALE[MOST_TASKS] = {0.05, 0.05};
+static const double SCALE[MOST_TASKS] = {0.05, 0.04, 0.03};
 
 /* The work has first had room for a smaller pool, as in a catalogue that grows. */
 static void step(struct toy *t, struct threads *threads)
 {
     struct model_work *w;
-    const struct model_caps caps = {MOST_ROWS, (size_t[]){IDS, IDS, IDS, IDS}};
+    const struct model_caps caps = {MOST_ROWS, (size_t[]){IDS, IDS, IDS, IDS, IDS}};
     const struct model_lane lane = {&t->batch, {.rows = (const float *const *)t->rows},
                                     t->grad,   t->row_grad,
                                     t->loss,   t->logits};
@@ -251,31 +286,42 @@ static void step(struct toy *t, struct threads *threads)
 
 /* ---- the plain model in double ---- */
 
-static double plain_score(const struct toy *t, size_t r, size_t item)
+/* Task k of PLAIN or TWO, as the loss sees it. */
+static double plain_score(const struct toy *t, size_t k, size_t r, size_t item)
 {
     double uu = 0, vv = 0, uv = 0;
     for (size_t j = 0; j < DIM; j++) {
-        double u = t->rows[USERS][t->user[r] * DIM + j],
+        double u = k ? 0 : t->rows[USERS][t->user[r] * DIM + j],
                v = t->rows[ITEMS][item * DIM + j];
         for (size_t i = 0; i < LIST; i++)
             u += (double)t->rows[ITEMS][t->history[r * LIST + i] * DIM + j];
         uu += u * u, vv += v * v, uv += u * v;
     }
-    return uv / sqrt(uu * vv) / 0.5 + (double)t->rows[BIASES][item];
+    double bias =
+        (double)t->rows[BIASES][item] + (k ? (double)t->rows[BUY_BIASES][item] : 0);
+    return uv / sqrt(uu * vv) / (k ? 0.25 : 0.5) + (t->has_bias ? bias : 0) -
+           (double)trend_of(t, item);
 }
 
 /* The full softmax, in which each item but the row's own counts `others` times. */
-static double plain_loss(const struct toy *t, double others)
+static double plain_loss(const struct toy *t, size_t k, double others)
 {
     double loss = 0;
     for (size_t r = 0; r < t->batch.n_rows; r++) {
-        double positive = exp(plain_score(t, r, t->item[r])), all = positive;
+        double positive = exp(plain_score(t, k, r, t->item[r])), all = positive;
         for (size_t i = 0; i < IDS; i++)
-            all += i == t->item[r] ? 0 : others * exp(plain_score(t, r, i));
-        if (!isnan(t->labels[r]))
-            loss -= SCALE[0] * (double)t->weights[r] * log(positive / all);
+            all += i == t->item[r] ? 0 : others * exp(plain_score(t, k, r, i));
+        if (!isnan(t->labels[r * t->K + k]))
+            loss -= SCALE[k] * (double)t->weights[r * t->K + k] * log(positive / all);
     }
     return loss;
+}
+
+static double plain_total(const struct toy *t)
+{
+    double total = 0;
+    for (size_t k = 0; k < t->K; k++) total += t->task_weight[k] * plain_loss(t, k, 1);
+    return total;
 }
 
 static void expect_near(double got, double want, double tolerance)
@@ -287,15 +333,15 @@ static void expect_near(double got, double want, double tolerance)
 static void expect_full_softmax(struct toy *t)
 {
     step(t, NULL);
-    expect_near(t->loss[0], plain_loss(t, 1), 1e-6);
-    for (size_t table = 0; table <= BIASES; table++)
+    for (size_t k = 0; k < t->K; k++) expect_near(t->loss[k], plain_loss(t, k, 1), 1e-6);
+    for (size_t table = 0; table <= BUY_BIASES; table++)
         for (float *x = t->rows[table]; x < t->rows[table] + IDS * t->dim[table]; x++) {
             const float at = *x, above = *x = at + 0x1p-12f;
-            double slope = plain_loss(t, 1);
+            double slope = plain_total(t);
             const float below = *x = at - 0x1p-12f;
-            slope = (slope - plain_loss(t, 1)) / (double)(above - below);
+            slope = (slope - plain_total(t)) / (double)(above - below);
             *x = at;
-            expect_near(t->row_grad[table][x - t->rows[table]], 0.7 * slope, 1e-6);
+            expect_near(t->row_grad[table][x - t->rows[table]], slope, 1e-6);
         }
 }
 
@@ -316,11 +362,34 @@ static void a_pool_as_expected_gives_the_full_softmax(UNUSED void **state)
     toy_close(t);
 }
 
+static void each_task_has_a_full_softmax_less_the_trends(UNUSED void **state)
+{
+    for (size_t i = 0; i < 4; i++) {
+        struct toy *t =
+            toy_open(TWO, i % 2 ? "tasks.next.retrieve.bias=false" : NULL, 37, false);
+        make_pool(t, 4, 1);
+        if (i / 2) add_trends(t);
+        expect_full_softmax(t);
+        toy_close(t);
+    }
+}
+
+static void a_task_without_positive_rows_leaves_the_other_its_softmax(UNUSED void **state)
+{
+    for (size_t k = 0; k < 2; k++) {
+        struct toy *t = toy_open(TWO, NULL, 37, false);
+        make_pool(t, 4, 1);
+        for (size_t r = 0; r < 37; r++) t->labels[r * 2 + k] = NAN;
+        expect_full_softmax(t);
+        toy_close(t);
+    }
+}
+
 static void a_draw_counts_for_as_many_as_it_stands_for(UNUSED void **state)
 {
     struct toy *t = toy_open(PLAIN, NULL, 37, false);
     step(t, NULL);
-    expect_near(t->loss[0], plain_loss(t, 5), 1e-6);
+    expect_near(t->loss[0], plain_loss(t, 0, 5), 1e-6);
     toy_close(t);
 }
 
@@ -340,9 +409,11 @@ static void a_lane_without_positive_rows_gives_zeros(UNUSED void **state)
 /* With log variances of 0, balancing leaves the tasks' weights. */
 static double total_loss(struct toy *t, float *x, float value)
 {
+    double total = 0;
     *x = value;
     step(t, NULL);
-    return 2 * t->loss[0] + t->loss[1];
+    for (size_t k = 0; k < t->K; k++) total += t->task_weight[k] * t->loss[k];
+    return total;
 }
 
 static void expect_slope(struct toy *t, float *x, const float *gradient)
@@ -357,7 +428,7 @@ static void expect_slope(struct toy *t, float *x, const float *gradient)
 static void gradients_equal_finite_differences(UNUSED void **state)
 {
     const char *const sets[] = {NULL, "tasks.next.retrieve.normalize=false",
-                                "tasks.next.retrieve.bias=false"};
+                                "tasks.next.retrieve.bias=false", LATER};
     for (size_t i = 0, n; i < sizeof sets / sizeof *sets; i++) {
         struct toy *t = toy_open(RICH, sets[i], 21, false);
         for (const struct model_tensor *w = model_tensors(t->model, &n); n > 0; n--, w++)
@@ -375,8 +446,9 @@ static void gradients_equal_finite_differences(UNUSED void **state)
 static void threads_change_no_bit(UNUSED void **state)
 {
     for (size_t i = 0; i < 4; i++) {
-        struct toy *one = toy_open(RICH, NULL, MOST_ROWS, i % 2),
-                   *many = toy_open(RICH, NULL, MOST_ROWS, i % 2);
+        const char *set = i / 2 ? LATER : NULL;
+        struct toy *one = toy_open(RICH, set, MOST_ROWS, i % 2),
+                   *many = toy_open(RICH, set, MOST_ROWS, i % 2);
         struct threads *threads;
         assert_int_equal(threads_create(2 + i, &threads, NULL), ST_OK);
         make_pool(one, IDS, 30);
@@ -439,7 +511,15 @@ static void what_cannot_work_is_refused_by_name(UNUSED void **state)
         {PLAIN, "tasks.next.loss=bce", "needs loss: softmax"},
         {PLAIN, "tasks.next.tower={layers: [4]}",
          "retrieve cannot be combined with tower"},
-        {PLAIN, "tasks.other={retrieve: {item: item}}", "one retrieval task"},
+        {TWO, "tasks.buy.retrieve.item=user",
+         "buy.retrieve.item: all retrieval tasks share"},
+        {TWO, "tasks.buy.retrieve.bias=false",
+         "buy.retrieve.bias: all retrieval tasks share"},
+        {TWO, "tasks.buy.retrieve.item_side.layers=[6]",
+         "item_side: all retrieval tasks share"},
+        {TWO, "tasks.buy.retrieve.user_side.of=[item]",
+         "buy.retrieve.user_side: it reads 'item'"},
+        {TWO, "features.history.table=item_bias_buy", "'item_bias_buy' is needed"},
         {PLAIN, "features.history.pool={attention: {target: user}}",
          "pooled by attention"},
         {PLAIN, "features.price.training_only=true", "bias tower"},
@@ -467,6 +547,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(all_negatives_give_the_full_softmax),
         cmocka_unit_test(a_pool_as_expected_gives_the_full_softmax),
+        cmocka_unit_test(each_task_has_a_full_softmax_less_the_trends),
+        cmocka_unit_test(a_task_without_positive_rows_leaves_the_other_its_softmax),
         cmocka_unit_test(a_draw_counts_for_as_many_as_it_stands_for),
         cmocka_unit_test(a_lane_without_positive_rows_gives_zeros),
         cmocka_unit_test(gradients_equal_finite_differences),
