@@ -84,6 +84,7 @@ _PROBES = [
 def _library(path):
     lib = ctypes.CDLL(path)
     lib.mtps_n_inputs.restype = lib.mtps_n_tasks.restype = ctypes.c_size_t
+    lib.mtps_find_score.restype = ctypes.c_ssize_t
     lib.mtps_input.restype = ctypes.POINTER(ctypes.c_char_p)  # its first member is the name
     return lib
 

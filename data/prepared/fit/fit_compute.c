@@ -145,6 +145,14 @@ static enum status fit_task(struct fitting *g, size_t k, const struct label_summ
     const double *past = past_labels(g, k), weight = exact_sum_value(&l->weight);
     struct fit *f = g->fit;
     bool absent = !(weight > 0);
+    /* A rare behaviour may first happen later. Its rows then weigh as those of the first retrieval task. */
+    const size_t first = g->schema->settings->n_ranking_tasks;
+    double of_first[2];
+    if (!past && k > first) {
+        of_first[0] = f->presence[first];
+        of_first[1] = f->base[first];
+        past = of_first;
+    }
     if (absent && !past) return no_label(g, k, err);
     bool equal = !absent && t->loss == LOSS_BCE && l->low == l->high;
     if (equal && !past) return equal_labels(g, k, l->low, err);

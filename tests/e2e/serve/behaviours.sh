@@ -43,8 +43,8 @@ ask_server "the library, :rank and :recommend agree with it" bundle behaviours.p
 expect_exit 0 "the bundle is verified" "$MTPS" verify-export run --bundle bundle
 check "  also in its lists" grep -q "lists out of 180 items" "$out"
 if python=$(python_with onnxruntime); then
-    expect_exit 0 "an export for ONNX" "$MTPS" export run -o graph --to onnx
-    expect_exit 0 "  gives the same scores" env MTPS_PYTHON="$python" "$MTPS" verify-export run --bundle bundle --onnx graph
+    expect_exit 0 "ONNX Runtime gives the same scores" env MTPS_PYTHON="$python" "$MTPS" verify-export run --bundle bundle --json
+    check "  on some rows" grep -qE '"onnx_rows": ?[1-9]' "$out"
 else
     skip_cases "the cases that need onnxruntime"
 fi
@@ -100,7 +100,13 @@ finds_purchases() { # MODEL: u7 buys the items 75 to 89
 printf 'user\nu7\n' >user.csv
 expect_exit 0 "a hot start adds two tasks" train hot --set 'hot_start={from: plain, mode: all}'
 same_count "  and finds purchases" 3 "$(finds_purchases hot)"
-mkdir log
+mkdir log young
+grep -v ',buy$' hour0.csv >young/0.csv
+cp hour[12].csv young
+expect_exit 0 "a job whose first pass has no purchase" train late --follow --set data.train=young \
+    --set follow.stop_when_idle=0 --set follow.complete=rename --set follow.pass_rows=2000
+check "  says so" grep -q 'task buy: no training row is positive' "$err"
+check "  and learns the later ones" grep -qE 'pass 6: .* buy recall@10 0\.[2-9]' "$err"
 follow=(--follow --run-dir followed --publish served --set data.train=log --set follow.stop_when_idle=0
     --set follow.complete=rename --set follow.pass_rows=2500 --set ranking=null)
 cp hour[01].csv log
