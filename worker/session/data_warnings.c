@@ -64,9 +64,10 @@ void warn_labels(const struct fit *fit, const struct settings *s)
     for (size_t k = 0; k < s->n_tasks; k++) {
         enum fit_labels labels = fit_labels(fit, k);
         if (labels == FIT_LABELS_ABSENT && k > s->n_ranking_tasks)
-            log_line(LOG_WARN, "data",
-                     "task %s: no training row is positive, so it learns nothing yet; if this is unexpected, check the task's `label`",
-                     s->tasks[k].name);
+            log_line(
+                LOG_WARN, "data",
+                "task %s: no training row is positive, so it learns nothing yet; if this is unexpected, check the task's `label`",
+                s->tasks[k].name);
         else if (labels != FIT_LABELS_GIVEN)
             log_line(
                 LOG_WARN, "data",
