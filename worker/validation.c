@@ -87,10 +87,11 @@ enum status validation_measure(struct train_run *r, struct dataset *data,
         report_metrics(r->spec->report, kind, step, r->results,
                        last ? model_n_members(session->model) : 0, &found);
     if (st == ST_OK && last && leads(r)) {
-        unseen_warn(scorer.unseen, "data.eval");
-        warn_results(r->settings, r->results, "data.eval");
-        recall_warn(r->settings, r->results, "data.eval");
-        loss_warn_held_out(session, data, "data.eval", r->results, step);
+        const char *what = r->settings->split_by ? "data.holdout" : "data.eval";
+        unseen_warn(scorer.unseen, what);
+        warn_results(r->settings, r->results, what);
+        recall_warn(r->settings, r->results, what);
+        loss_warn_held_out(session, data, what, r->results, step);
     }
     unseen_destroy(scorer.unseen);
     health_destroy(health);

@@ -212,7 +212,7 @@ static void tell_of_log(const struct guess_retrieval *r)
 
 static void tell(const struct args *a, const struct guess *g)
 {
-    size_t n_left_out = 0;
+    size_t n_left_out = 0, n_tasks = g->n_tasks + (g->feed ? g->feed->n_tasks : 0);
     if (g->retrieval) tell_of_log(g->retrieval);
     for (size_t k = 0; k < g->n_tasks && g->picked; k++)
         log_line(LOG_INFO, "init",
@@ -232,8 +232,8 @@ static void tell(const struct args *a, const struct guess *g)
                  "to get final metrics", g->split_note);
     log_line(LOG_INFO, "init",
              "inspected %llu rows: %zu columns (%zu dropped), %zu task%s%s%s",
-             rows_read(g), g->n_columns, n_left_out, g->n_tasks,
-             g->n_tasks == 1 ? "" : "s", a->output ? "; wrote " : "",
+             rows_read(g), g->n_columns, n_left_out, n_tasks,
+             n_tasks == 1 ? "" : "s", a->output ? "; wrote " : "",
              a->output ? a->output : "");
 }
 

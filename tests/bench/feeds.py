@@ -88,7 +88,7 @@ class Split:
         pairs = self.past[["user", "item"]].drop_duplicates()
         users, items = pd.Index(pairs.user.unique()), pd.Index(pairs.item.unique())
         places = users.get_indexer(pairs.user), items.get_indexer(pairs.item)
-        matrix = scipy.sparse.csr_matrix(([1.0] * len(pairs), places))
+        matrix = scipy.sparse.csr_matrix(([1.0] * len(pairs), places), dtype="float64")
         model.fit(matrix, show_progress=False)
         asked = users.get_indexer(self.users)
         found, _ = model.recommend(asked, matrix[asked], N=K)
