@@ -13,7 +13,7 @@
 
 struct config {
     struct node *root; /* effective tree */
-    const struct node *written; /* what a file and --set say, or NULL; for settings_inherit() */
+    struct node *written; /* what a file and --set say, or NULL; for settings_inherit() */
     struct list_cfg warnings;
     size_t warning_capacity;
 };
@@ -239,6 +239,8 @@ enum status config_warn(struct settings *s, struct error *err, struct origin at,
 struct origin config_origin(const struct settings *s, const char *path, bool *is_default);
 /* A node of the effective tree, or NULL. */
 struct node *config_node(const struct settings *s, const char *path);
+/* Replaces the options of entry `i` of model.blocks, also for a later settings_inherit(). */
+enum status config_set_block_options(struct settings *s, size_t i, struct node *options, struct error *err);
 /* True when the user wrote the key. */
 bool config_given(const struct settings *s, const char *path);
 

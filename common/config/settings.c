@@ -123,6 +123,19 @@ struct node *config_node(const struct settings *s, const char *path)
     return follow(s, path, &deepest);
 }
 
+enum status config_set_block_options(struct settings *s, size_t i, struct node *options, struct error *err)
+{
+    struct block_cfg *entry = &s->model.blocks[i];
+    struct node *trees[] = {s->tree->root, s->tree->written};
+    entry->kind.value = options;
+    for (size_t k = 0; k < 2 && trees[k]; k++) {
+        struct node *blocks = node_get(node_get(trees[k], "model"), "blocks");
+        if (!node_put(s->arena, blocks->items[i], entry->kind.key, entry->kind.at, options))
+            return config_no_memory(err);
+    }
+    return ST_OK;
+}
+
 struct origin config_origin(const struct settings *s, const char *path, bool *is_default)
 {
     struct node *deepest;

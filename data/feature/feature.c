@@ -648,7 +648,7 @@ static enum status bad_result(struct feature_scratch *x, const struct schema_exp
     return error_set(err, ST_DATA, "%s: %s (its expression gives %g)", name, what, (double)result);
 }
 
-/* Labels of times are at least 0; a completion is no label without a duration. */
+/* Refuses a negative time as a label. The label of a completion becomes missing if the duration is 0. */
 static enum status check_time(const struct schema *s, size_t task,
                               const struct raw_field *fields, struct feature_scratch *x,
                               float *y, struct error *err)

@@ -133,15 +133,11 @@ enum status assemble_graph(const struct settings *s, const struct schema *schema
 static enum status complete_options(struct settings *s, struct error *err)
 {
     for (size_t i = 0; i < s->model.n_blocks; i++) {
-        struct block_cfg *entry = &s->model.blocks[i];
         const struct block_kind *kind;
         struct node *effective;
         void *options;
-        TRY(block_read_options(s->arena, entry, &kind, &options, &effective, err));
-        entry->kind.value = effective;
-        if (!node_put(s->arena, config_node(s, "model.blocks")->items[i], kind->name,
-                      entry->kind.at, effective))
-            return config_no_memory(err);
+        TRY(block_read_options(s->arena, &s->model.blocks[i], &kind, &options, &effective, err));
+        TRY(config_set_block_options(s, i, effective, err));
     }
     return ST_OK;
 }

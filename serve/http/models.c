@@ -288,8 +288,8 @@ static struct served *open_stamped(struct models *m, struct models_item *item, c
     return NULL;
 }
 
-/* A version that is open stays as long as its file does; what took its place is opened, and
- * follows it when it can be used. NULL: there is none of this number. */
+/* Returns the open version if its file is unchanged. Otherwise it loads the new file, and keeps the
+ * open version if that fails. NULL means that there is no version of this number. */
 static struct served *get_version(struct models *m, struct models_item *item, const struct folder *f, uint64_t version,
                                   enum status *st, struct error *err)
 {

@@ -222,9 +222,8 @@ enum status stale_state_find_rows(const struct stale_state *state, size_t step,
         if (at == r->n || r->keys[at] != keys->keys[i])
             return error_set(
                 err, ST_MISMATCH,
-                "checkpoint: a stale embedding row that the next steps need "
-                "(train.staleness) is missing from late_rows; the training data may "
-                "have changed");
+                "the checkpoint lacks an embedding row that train.staleness needs for the next steps; "
+                "the training data may have changed since it was saved");
         memcpy(out + i * dim, r->rows + at * dim, dim * sizeof *out);
     }
     return ST_OK;

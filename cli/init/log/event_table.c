@@ -147,7 +147,7 @@ static enum status read_rows(struct event_table *t, struct guess_head head,
     t->groups.start = mem_array(n, sizeof *t->groups.start);
     t->groups.rows = mem_array(n, sizeof *t->groups.rows);
     if (!t->order || !t->marks || !t->groups.start || !t->groups.rows)
-        return mem_error(err, "rows of the log", n);
+        return mem_error(err, "rows of the log", n * sizeof *t->order);
     for (size_t i = 0; i < t->n_rows; i++) t->order[i] = (uint32_t)i;
     return ST_OK;
 }

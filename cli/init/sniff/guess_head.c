@@ -217,6 +217,7 @@ enum status guess_compare_headers(const struct source_cfg *source, struct error 
     TRY(raw_expand(source, &files, &n_files, err));
     enum status st = n_files > 1 ? read_names(&data, NULL, &names, err) : ST_OK;
     size_t n_first = names.n, n_chosen = n_files < MAX_FILES ? n_files : MAX_FILES;
+    /* read_names() adds to `names`, so the loop ends at the first file with a new column. */
     for (size_t i = 1; i < n_chosen && st == ST_OK && names.n == n_first; i++) {
         data.train.files = (struct list_cfg){.v = &files[spread(i, n_chosen, n_files)], .n = 1};
         /* A file that cannot be read is reported when its rows are. */

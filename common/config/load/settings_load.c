@@ -133,7 +133,7 @@ static enum status load(const char *file, const char *text, const char *const *s
     if (st == ST_OK && text)
         st = yaml_parse(s->arena, text, strlen(text), name, true, &root, err);
     if (st == ST_OK) st = fill(s, &root, name, !text, sets, n_sets, err);
-    const struct node *written = s->tree->written;
+    struct node *written = s->tree->written;
     if (st == ST_OK)
         st = only_measures ? holdout_replace(&s, root, err) : holdout_derive(s, root, err);
     s->tree->written = written;

@@ -447,8 +447,9 @@ static const double *unpack_moments(struct merging *m, uint64_t n)
     return v;
 }
 
-/* A key begins with its counter's name, and the packed one may be that of the longest list. */
-static uint64_t key_in(const struct counter_cfg *cfg, const uint64_t *parts)
+/* Computes a group's key for this counter. A key includes its counter's name, and the stored key may
+ * belong to another counter. */
+static uint64_t key_for_counter(const struct counter_cfg *cfg, const uint64_t *parts)
 {
     uint64_t key = counter_key_begin(cfg->name);
     for (size_t k = 0; k < cfg->of.n; k++) key = counter_key_add_part(key, parts[k]);
@@ -465,7 +466,7 @@ static enum status merge_history(struct merging *m, struct error *err)
     const double *moments = unpack_moments(m, head->n);
     if (m->bytes.bad) return damaged(err);
     struct group_history *g;
-    TRY(add_group(m->to, m->is_released ? key_in(cfg, parts) : head->key, parts, &g,
+    TRY(add_group(m->to, m->is_released ? key_for_counter(cfg, parts) : head->key, parts, &g,
                   err));
     g->turn = m->turn == HISTORIES_OWN_TURNS ? head->turn : m->turn;
     if (moments) g->tested = fmin(g->tested, moments[0]);

@@ -151,7 +151,7 @@ const struct block_kind block_norm = {
     .name = "norm",
     .help =
         "Layer normalisation of the concatenated inputs, with a learned gain and bias. "
-        "The value keeps their fields. Its tensors are NAME/gain/FIELD and "
+        "The output has the same fields as the inputs. Its tensors are NAME/gain/FIELD and "
         "NAME/bias/FIELD, without FIELD if the input is one block with one field.",
     .example = "{name: normal, norm: {per: field}, of: \"*\"}",
     .options = &options,

@@ -25,7 +25,7 @@ check "has some rows" test "$(json rows <delta.json)" -gt 0
 check "but not all" test "$(json rows <delta.json)" -lt "$all"
 expect_exit 0 "scores" "$MTPS" verify-export --ckpt runs/next --bundle b/3
 same "have the bits of the next model" 3 "$(grep -c 'bit-identical' "$out")"
-check "but are not compared with ONNX, which has no base" grep -q "^ONNX Runtime was not checked: a delta cannot" "$out"
+check "but are not compared with ONNX, which has no base" grep -q "^ONNX Runtime was not checked: .* cannot be combined with --delta-from" "$out"
 check "its card names the base" grep -q 'version 1 (id' b/3/MODEL_CARD.md
 
 # Each from the one before. Of a few steps more the rows are fewer than since the complete version.

@@ -117,4 +117,21 @@ done)" none
 pre=(--set 'pretrain={data: {files: [eval.csv]}, labels: {click: click}, features: [user]}' --set hot_start.mode=sparse --set train.max_steps=3)
 expect_exit 0 "a job with a pretraining" "${train[@]}" "${pre[@]}" --run-dir pre --set "checkpoint.mirror=$at/pre"
 same "  mirrors that too" "$(digest "$at/pre/pretrain")" "$(digest pre/pretrain)"
+# ---- a run keeps the values of retrieval with which it began, whatever the defaults are
+awk 'BEGIN { print "user,item"; for (i = 0; i < 5000; i++) print "u" i % 301 ",i" i * 7 % 293 }' >events.csv
+cat >bare.yaml <<'YAML'
+version: 2
+data: {train: events.csv, user: user}
+features: [{names: [user, item]}]
+tasks: {next: {retrieve: {item: item}}}
+cluster: {threads: 1}
+YAML
+bare=("$MTPS" train -c bare.yaml --set "checkpoint.mirror=$at/bare")
+other=(--set 'tables.default={dim: 16, optimizer: adagrad}' --set tasks.next.retrieve.temperature=0.1)
+expect_exit 0 "a retrieval run with other values" "$MTPS" train -c bare.yaml "${other[@]}" --run-dir bare.whole
+expect_exit 75 "  and one with a mirror" "${bare[@]}" "${other[@]}" --run-dir disk1 --until 2
+expect_exit 75 "  goes on from an empty disk without them" "${bare[@]}" --run-dir disk2 --until 3
+expect_exit 0 "  and from another, with its dim written" "${bare[@]}" --run-dir disk3 --set tables.default.dim=16
+same "  to the same bits" "$(digest disk3)" "$(digest bare.whole)"
+
 finish

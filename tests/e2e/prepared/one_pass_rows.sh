@@ -65,7 +65,7 @@ trains_once compressed 'row <= 6000'
 expect_exit 0 "rows that are sorted by the label" "${train[@]}" --run-dir sorted --set data.train=sorted.gz --set data.eval=later.csv
 check "  are named as a cause of the poor model" grep -q 'hardly shuffles sorted files' "$err"
 
-expect_error 64 'train.epochs is 2' "a second epoch is refused" "${train[@]}" --set train.epochs=2
+expect_error 64 'data.one_pass cannot be combined with train.epochs above 1' "a second epoch is refused" "${train[@]}" --set train.epochs=2
 
 # ---- counters, in shuffled ranges and in a file whose ranges cannot be told apart
 # The ids of the table say which value each row had.

@@ -98,6 +98,16 @@ expect_exit 0 "a second retrieval task joins an earlier model" train both.yaml s
 expect_exit 0 "ranking tasks join a model of the new defaults" train both.yaml joined --set 'hot_start={from: new, mode: all}'
 check "  which keeps its dim" grep -q 'dim: 128' joined/config.yaml
 
+# The defaults of a block's options are stored with the run, whatever it inherits.
+cat >blocks.yaml <<'YAML'
+include: both.yaml
+model: {type: blocks, blocks: [{name: deep, mlp: {layers: [5]}, of: ["*"]}]}
+hot_start: {from: both.whole, mode: sparse}
+YAML
+expect_exit 75 "a model of blocks is hot-started" train blocks.yaml blocks --until 2
+expect_exit 0 "  resumes" train blocks.yaml blocks
+expect_exit 0 "  and scores with its file" "$MTPS" predict blocks -c blocks.yaml -i test.csv
+
 # ---- and followed ones
 following=(--follow --set data.train=log --set data.eval=null --set follow.stop_when_idle=0 --set follow.complete=rename
     --set follow.pass_rows=2000 --set 'guard={passes: off, models: off}')
@@ -115,16 +125,5 @@ expect_exit 0 "  is replayed on several ranks" ranks 3 "$MTPS" train -c bare.yam
 same "  to the same bits" "$(digest replayed)" "$(digest job)"
 expect_exit 0 "a new job is hot-started from an earlier run" train bare.yaml job.hot "${following[@]}" \
     --set 'hot_start={from: bare.whole, mode: all}'
-
-PATH=$TOP/build/store-tools/bin:$PATH
-if have rclone; then
-    export RCLONE_CONFIG=/dev/null RCLONE_CONFIG_DISK_TYPE=alias RCLONE_CONFIG_DISK_REMOTE=$work/store
-    mkdir -p store/b
-    mirrored=(--set checkpoint.mirror=rclone://disk/b/run)
-    expect_exit 75 "an earlier run with a mirror" earlier bare.yaml disk1 "${mirrored[@]}" --until 2
-    expect_exit 75 "  goes on from an empty disk" train bare.yaml disk2 "${mirrored[@]}" --until 3
-    expect_exit 0 "  and from another, with its dim written" train bare.yaml disk3 "${mirrored[@]}" --set $t.dim=16
-    same "  to the same bits" "$(digest disk3)" "$(digest bare.whole)"
-fi
 
 finish

@@ -25,7 +25,7 @@ static struct item_rows *make_items(struct data_sample *s, const char *setting)
     struct catalogue *c;
     struct item_rows *items;
     data_sample_rows(s, "a.csv", 0, 100);
-    data_sample_train(s, BODY, SETS(setting));
+    data_sample_train(s, BODY, SETS("model.type=dnn", setting));
     expect_ok(s, catalogue_create(SETS("item"), 1, &c, &s->err));
     for (size_t i = 0; i < N_ITEMS; i++) {
         char id[16];
