@@ -99,7 +99,8 @@ enum status job_mirror_open(struct job *j, struct job_mirror_spec spec,
                                        .lock = spec.lock,
                                        .config = config,
                                        .accepts = accept_copy,
-                                       .arg = &(struct claimant){j->settings, spec.resume},
+                                       .arg =
+                                           &(struct claimant){j->settings, spec.resume},
                                        .yields = spec.is_restart && !s->made_of,
                                        .pulse = {beat, j}};
     enum status st = mirror_open(&mirror, out, err);

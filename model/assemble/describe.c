@@ -136,7 +136,8 @@ static enum status complete_options(struct settings *s, struct error *err)
         const struct block_kind *kind;
         struct node *effective;
         void *options;
-        TRY(block_read_options(s->arena, &s->model.blocks[i], &kind, &options, &effective, err));
+        TRY(block_read_options(s->arena, &s->model.blocks[i], &kind, &options, &effective,
+                               err));
         TRY(config_set_block_options(s, i, effective, err));
     }
     return ST_OK;

@@ -121,11 +121,15 @@ static enum status refuse_holdout(const struct settings *s, enum use use, uint64
                                   struct error *err)
 {
     const char *outcome = "chooses no row";
-    if (use != USE_EVAL) outcome = use == USE_TRAIN ? "leaves no row to train on" : "leaves no row for data.valid";
-    error_set(err, ST_DATA, "data.holdout: '%.200s' %s (the files have %llu rows)", s->split_by->text,
-              outcome, (unsigned long long)n_rows);
-    return error_hint(err, ST_DATA, "change it so that it holds for a part of the rows, such as the last day, "
-                                    "or set data.holdout=null");
+    if (use != USE_EVAL)
+        outcome = use == USE_TRAIN ? "leaves no row to train on"
+                                   : "leaves no row for data.valid";
+    error_set(err, ST_DATA, "data.holdout: '%.200s' %s (the files have %llu rows)",
+              s->split_by->text, outcome, (unsigned long long)n_rows);
+    return error_hint(
+        err, ST_DATA,
+        "change it so that it holds for a part of the rows, such as the last day, "
+        "or set data.holdout=null");
 }
 
 static enum status open_source(struct session *s, enum use use, struct dataset **out,
@@ -162,7 +166,8 @@ static enum status open_source(struct session *s, enum use use, struct dataset *
     if (leads(s)) warn_source(s, use, *out);
     if (use == USE_INPUT || dataset_rows(*out)) return ST_OK;
     if (s->spec.settings->split_by && (use != USE_VALID || spec.source == &data->train))
-        return refuse_holdout(s->spec.settings, use, dataset_report(*out)->summary.rows, err);
+        return refuse_holdout(s->spec.settings, use, dataset_report(*out)->summary.rows,
+                              err);
     /* Metrics of nothing would look like a success. */
     return error_set(
         err, ST_DATA,
@@ -227,9 +232,12 @@ static enum status build_schema(struct session *s, struct error *err)
     enum use use = use_for_schema(uses);
     const struct source_cfg *source = source_of(&s->spec, use);
     if (!source->files.n && use == USE_EVAL && s->spec.settings->holdout) {
-        error_set(err, ST_USAGE, "data.eval is not set, and the model has learnt the rows of data.holdout");
-        return error_hint(err, ST_USAGE, "the held-out metrics are in the run's result.json; "
-                                         "for new rows, name their files or set data.eval");
+        error_set(
+            err, ST_USAGE,
+            "data.eval is not set, and the model has learnt the rows of data.holdout");
+        return error_hint(err, ST_USAGE,
+                          "the held-out metrics are in the run's result.json; "
+                          "for new rows, name their files or set data.eval");
     }
     if (!source->files.n)
         return error_set(

@@ -268,9 +268,8 @@ static const struct option counter_rows[] = {
              "its time."},
     {"last", OPTION_COUNT, .def = "0", .max = 10000, .unit = "values",
      AT(counter_cfg, last), SINCE_0_4,
-     .help =
-         "Length of a list that holds the `value` of each of the latest rows, the "
-         "oldest first. 0: the counter is a number."},
+     .help = "Length of a list that holds the `value` of each of the latest rows, the "
+             "oldest first. 0: the counter is a number."},
     {"value", OPTION_TEXT, .def_text = "none; required with `last`",
      AT(counter_cfg, value), SINCE_0_4,
      .help = "The column or expression that gives the items of the list; see `last`."},
@@ -283,10 +282,9 @@ static const struct option counter_rows[] = {
          "values of earlier rows."},
     {"window", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(counter_cfg, window), SINCE_0_4,
-     .help =
-         "A count, sum or mean covers only this period before the row, such as 7 d. "
-         "The window's start is rounded down to a multiple of 1/24 of its length. 0: "
-         "all earlier rows."},
+     .help = "A count, sum or mean covers only this period before the row, such as 7 d. "
+             "The window's start is rounded down to a multiple of 1/24 of its length. 0: "
+             "all earlier rows."},
     {"half_life", OPTION_SECONDS, .def = "0", .max = 1e10, .unit = "seconds",
      AT(counter_cfg, half_life), SINCE_0_4,
      .help = "In a count, sum or mean, the weight of a row halves in this time, such as "
@@ -328,10 +326,9 @@ static const struct option negatives_rows[] = {
              "every epoch has the same ones. Validation and evaluation keep all rows."},
     {"sampled", OPTION_SHARE, .def = "1", .min = 1e-6, .max = 1,
      AT(negatives_cfg, sampled), .unhashed = UNHASHED_ALWAYS,
-     .help =
-         "For training files that were sampled when they were written: the share of "
-         "the negative rows that was kept. Files outside data.train count as "
-         "unsampled."},
+     .help = "For training files that were sampled when they were written: the share of "
+             "the negative rows that was kept. Files outside data.train count as "
+             "unsampled."},
     {"tasks", OPTION_STRINGS, .def_text = "all tasks with the loss bce",
      AT(negatives_cfg, tasks), .unhashed = UNHASHED_ALWAYS,
      .help = "A row is negative if none of these tasks has a label above 0 on it."},
@@ -401,12 +398,11 @@ static const struct option data_rows[] = {
     {"typed_values", OPTION_BOOL, .def = "false", .def_v2 = "true",
      AT(data_cfg, values.typed), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .unhashed = "false",
-     .help =
-         "With values: normalized, reads typed values by their meaning instead of "
-         "their spelling. The JSON or Parquet number 3.10 is the id 3.1, and an ISO "
-         "timestamp is one id in every spelling and time zone. A row is bad if it "
-         "repeats the header line, or has a list where a single id is expected. "
-         "Changing this key requires retraining."},
+     .help = "With values: normalized, reads typed values by their meaning instead of "
+             "their spelling. The JSON or Parquet number 3.10 is the id 3.1, and an ISO "
+             "timestamp is one id in every spelling and time zone. A row is bad if it "
+             "repeats the header line, or has a list where a single id is expected. "
+             "Changing this key requires retraining."},
     {"decimal", OPTION_ENUM, .def = "open", .names = decimals,
      AT(data_cfg, values.decimal), .shapes = SHAPES_DATA | SHAPES_MODEL,
      .unhashed = "open",

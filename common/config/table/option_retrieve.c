@@ -24,8 +24,9 @@ static const struct option_group item_side = {ROWS(item_rows), .shared = &option
 static const struct option rows[] = {
     {"item", OPTION_TEXT, AT(retrieve_cfg, item), .flags = OPTION_REQUIRED, NEW,
      .shapes = SHAPES_DATA | SHAPES_MODEL,
-     .help = "The id feature that names a row's item. It reads one column. Only the first "
-             "retrieval task needs this key."},
+     .help =
+         "The id feature that names a row's item. It reads one column. Only the first "
+         "retrieval task needs this key."},
     {"catalogue", OPTION_ENUM, .def = "log", AT(retrieve_cfg, catalogue), NEW,
      .names = (const char *const[]){"log", "table", NULL},
      .shapes = SHAPES_DATA | SHAPES_MODEL,

@@ -466,8 +466,8 @@ static enum status merge_history(struct merging *m, struct error *err)
     const double *moments = unpack_moments(m, head->n);
     if (m->bytes.bad) return damaged(err);
     struct group_history *g;
-    TRY(add_group(m->to, m->is_released ? key_for_counter(cfg, parts) : head->key, parts, &g,
-                  err));
+    TRY(add_group(m->to, m->is_released ? key_for_counter(cfg, parts) : head->key, parts,
+                  &g, err));
     g->turn = m->turn == HISTORIES_OWN_TURNS ? head->turn : m->turn;
     if (moments) g->tested = fmin(g->tested, moments[0]);
     for (size_t j = 0; j < head->n; j++) {
