@@ -1,4 +1,6 @@
 /* Chooses the rows of a log that a draft evaluates on, so that no training row knows them. */
+#include <math.h>
+
 #include "cli/init/guess_impl.h"
 #include "cli/init/log/log_reading.h"
 
@@ -15,12 +17,23 @@ static void hold_out(struct guess *g, const char *train, const char *eval,
 
 /* ---- by time ---- */
 
-/* A tenth of the rows, or fewer if the items that the model knows would die during them. The middle
+/* A tenth of the rows, but no more than the figures need: each row costs a search of the catalogue,
+ * and a model that is tested for long goes stale. A rare goal needs more rows. */
+static size_t rows_for_figures(const struct log_reading *l,
+                               const struct guess_retrieval *r)
+{
+    enum { PLENTY_OF_ROWS = 10000, PLENTY_OF_GOALS = 2500 };
+    double plenty = PLENTY_OF_ROWS;
+    if (r->goal) plenty = fmax(plenty, PLENTY_OF_GOALS * r->log.rows / r->goal->rows);
+    return (size_t)((double)l->n_times * fmin(0.1, plenty / r->log.rows));
+}
+
+/* Returns `most`, or fewer if the items that the model knows would die during them. The middle
  * of these rows is looked at, because a few events may come very late. */
-static size_t rows_to_hold_out(const struct log_reading *l, double lifetime)
+static size_t rows_in_lifetime(const struct log_reading *l, size_t most, double lifetime)
 {
     enum { ENOUGH_ROWS = 500 };
-    size_t n = l->n_times, held = n / 10;
+    size_t n = l->n_times, held = most;
     while (held > ENOUGH_ROWS && held > n / 200 &&
            l->times[n - 1 - held / 2] - l->times[n - held] > lifetime / 2)
         held -= held / 20;
@@ -45,13 +58,15 @@ static size_t find_cut(const struct log_reading *l, size_t held)
 static size_t hold_out_newest(struct log_reading *l, const struct guess_retrieval *r)
 {
     struct guess *g = l->g;
-    size_t wanted = rows_to_hold_out(l, r->log.lifetime), kept = find_cut(l, wanted);
+    size_t most = rows_for_figures(l, r);
+    size_t wanted = rows_in_lifetime(l, most, r->log.lifetime),
+           kept = find_cut(l, wanted);
     if (!kept) return 0;
     const char *cut = guess_number(g, l->times[kept]);
     const char *note = guess_print(
         g, "the newest %.2g%% of the rows, by %s",
         100.0 * (double)(l->n_times - kept) / (double)l->n_times, r->time.column->name);
-    if (wanted < l->n_times / 10)
+    if (wanted < most)
         note = guess_append(g, note, ", ", "which cover about the lifetime of an item");
     /* The few rows without a time are training rows, also those outside the sample. */
     bool has_gaps = l->n_times < l->table.n_rows || l->table.n_rows < l->table.all_rows;

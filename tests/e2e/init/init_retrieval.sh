@@ -105,4 +105,21 @@ expect_error 64 'two columns' "one column in both roles" "$MTPS" init --data pai
 expect_error 64 'cannot be used with labels' "a label as well" "$MTPS" init --data rated.csv --user c --label rating
 grep -E '^(user_id|u7),' pairs.csv >one.csv
 expect_error 65 "'user_id' cannot identify the user" "a single user" "$MTPS" init --data one.csv
+
+# first_held_out EVERY: where the held-out rows begin among 200,000, of which one in EVERY is a purchase.
+first_held_out() {
+    awk -v every="$1" 'BEGIN {
+        srand(1)
+        print "user,item,time,event"
+        for (i = 0; i < 200000; i++)
+            printf "u%d,i%d,%d,%s\n", rand() * 5000, rand() * 2000, 1650000000 + i, i % every ? "view" : "buy"
+    }' >long.csv
+    "$MTPS" init --data long.csv --quick -q -o "long$1.yaml" >/dev/null &&
+        sed -n 's/^  holdout: "time >= 1650\([0-9]*\)"$/\1/p' "long$1.yaml"
+}
+near() { test "$1" -ge $(($2 - 500)) && test "$1" -le $(($2 + 500)); }
+check "a long log holds out 10,000 rows" near "$(first_held_out 2)" 190000
+check "  or the rows with 2,500 purchases" near "$(first_held_out 6)" 185000
+check "  but at most a tenth" near "$(first_held_out 50)" 180000
+
 finish
