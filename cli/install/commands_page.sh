@@ -50,7 +50,7 @@ printf '%s\n' "$records" | awk -F '\t' '
     $1 == "exit" { exits = exits row() }
     END {
         print_command()
-        print "\n## Common options\n\nEvery command takes `-q` and `-v`, and most take `--json`. The others are for commands that read a configuration."
+        print "\n## Common options\n\nEvery command takes `-q` and `-v`, and most take `--json`. The remaining options apply only to commands that read a configuration."
         table("option", common)
         print "\n## Exit codes"
         table("code", exits)

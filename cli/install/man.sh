@@ -45,7 +45,7 @@ printf '%s\n' "$records" | awk -F '\t' '
     $1 == "exit" { exits = exits item() }
     { previous = $1 }
     END {
-        printf ".SH COMMON OPTIONS\nEvery command takes \\-q and \\-v, and most take \\-\\-json. The others are for commands that read a configuration.\n%s", common
+        printf ".SH COMMON OPTIONS\nEvery command takes \\-q and \\-v, and most take \\-\\-json. The remaining options apply only to commands that read a configuration.\n%s", common
         printf ".SH EXIT STATUS\n%s", exits
     }'
 cat <<'ROFF'

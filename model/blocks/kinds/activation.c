@@ -28,8 +28,9 @@ static enum status plan(struct plan *p, const struct block *b)
 
 const struct block_kind block_activation = {
     .name = "activation",
-    .help = "Applies an activation function to each element of the inputs. The value "
-            "keeps their fields.",
+    .help =
+        "Applies an activation function to each element of the inputs. The output has "
+        "the same fields as the inputs.",
     .example = "{name: positive, activation: {function: relu}, of: x}",
     .options = &options,
     .flags = BLOCK_JOINS,

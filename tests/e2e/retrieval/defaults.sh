@@ -101,7 +101,7 @@ check "  which keeps its dim" grep -q 'dim: 128' joined/config.yaml
 # The defaults of a block's options are stored with the run, whatever it inherits.
 cat >blocks.yaml <<'YAML'
 include: both.yaml
-model: {type: blocks, blocks: [{name: deep, mlp: {layers: [5]}, of: ["*"]}]}
+model: {type: blocks, blocks: [{name: deep, mlp: {layers: [5]}, of: ["*"]}], towers: {layers: [4]}}
 hot_start: {from: both.whole, mode: sparse}
 YAML
 expect_exit 75 "a model of blocks is hot-started" train blocks.yaml blocks --until 2

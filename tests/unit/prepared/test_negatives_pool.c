@@ -10,6 +10,7 @@
     "features: [{names: [user, item]}]\n"                                                \
     "tasks: {click: {label: click},\n"                                                   \
     "        next: {retrieve: {item: item, user_side: {of: [user]}, negatives: 16}}}\n"
+#define MODEL "model={type: dnn, bottom: {layers: [4]}}"
 
 enum { N_ITEMS = 37, N_DRAWS = 16, N_STEPS = 20000 };
 
@@ -25,7 +26,7 @@ static struct item_rows *make_items(struct data_sample *s, const char *setting)
     struct catalogue *c;
     struct item_rows *items;
     data_sample_rows(s, "a.csv", 0, 100);
-    data_sample_train(s, BODY, SETS("model.type=dnn", setting));
+    data_sample_train(s, BODY, SETS(MODEL, setting));
     expect_ok(s, catalogue_create(SETS("item"), 1, &c, &s->err));
     for (size_t i = 0; i < N_ITEMS; i++) {
         char id[16];
@@ -133,7 +134,7 @@ static size_t draw_listed(struct data_sample *s, const char *setting, size_t n)
     uint32_t drawn[N_DRAWS];
     size_t n_second = 0;
     data_sample_rows(s, "a.csv", 0, 100);
-    data_sample_train(s, BODY, SETS(setting));
+    data_sample_train(s, BODY, SETS(MODEL, setting));
     struct catalogue *c = make_listed(s);
     expect_ok(s, item_rows_create(c, s->schema, s->fit, item_side, &items, &s->err));
     assert_int_equal(item_rows_pool_size(items), n);
@@ -161,7 +162,7 @@ static void test_an_item_that_is_only_an_id_is_always_a_negative(void **state)
     struct data_sample *s = *state;
     struct item_rows *items;
     data_sample_rows(s, "a.csv", 0, 100);
-    data_sample_train(s, BODY, SETS("tasks.next.retrieve.negatives=all"));
+    data_sample_train(s, BODY, SETS(MODEL, "tasks.next.retrieve.negatives=all"));
     struct catalogue *c = make_listed(s);
     expect_ok(s, item_rows_create(c, s->schema, s->fit, item_side, &items, &s->err));
     assert_int_equal(item_rows_pool_size(items), 6);
