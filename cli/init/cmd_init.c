@@ -202,6 +202,11 @@ static void tell_of_log(const struct guess_retrieval *r)
                  r->event.column->name, r->goal->value, r->goal_why);
     else
         suggest_event(r);
+    if (r->goal && r->goal->rows < FEED_TASK_ROWS)
+        log_line(LOG_WARN, "init",
+                 "the goal '%s' has only %.0f rows, but a task needs %d, so the draft has one task for all events; "
+                 "name a commoner kind with --goal VALUE",
+                 r->goal->value, r->goal->rows, FEED_TASK_ROWS);
     if (!guess_is_short_lived(&r->log)) return;
     bool in_hours = r->log.lifetime >= 2 * 3600;
     log_line(LOG_INFO, "init",

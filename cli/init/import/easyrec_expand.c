@@ -88,7 +88,8 @@ static struct proto *take_out(struct proto *m, const char *name)
 }
 
 /* Each of a feature's shared_names is a column that gets a copy of its configuration. */
-static enum status share(struct easyrec *e, struct proto *feature, struct error *err)
+static enum status copy_for_shared_names(struct easyrec *e, struct proto *feature,
+                                         struct error *err)
 {
     struct proto *last = feature, *next;
     for (struct proto *name = take_out(feature, "shared_names"); name; name = next) {
@@ -112,6 +113,6 @@ enum status easyrec_expand(struct easyrec *e, struct error *err)
         TRY(expand_below(e, e->root, "shared_names", NULL, err));
     }
     for (struct proto *f = easyrec_first_feature(e); f; f = proto_more(f))
-        TRY(share(e, f, err));
+        TRY(copy_for_shared_names(e, f, err));
     return ST_OK;
 }

@@ -228,6 +228,14 @@ static void rank_kinds(const struct event_column *event, uint32_t goal,
     }
 }
 
+/* The place of the most important kind with enough rows, or else of the most important one. */
+static size_t best_learnable_kind(const struct ranked_kinds *kinds)
+{
+    for (size_t i = kinds->n_positive; i-- > 0;)
+        if (has_enough_rows(kinds->s, kinds->codes[i])) return i;
+    return kinds->n_positive - 1;
+}
+
 static void choose_goal(const struct ranked_kinds *kinds, uint32_t asked,
                         struct guess_retrieval *r)
 {
@@ -236,8 +244,7 @@ static void choose_goal(const struct ranked_kinds *kinds, uint32_t asked,
         while (kinds->codes[i] != asked) i--;
         r->goal_why = "--goal names it";
     } else {
-        while (i > 0 && !has_enough_rows(kinds->s, kinds->codes[i])) i--;
-        if (!has_enough_rows(kinds->s, kinds->codes[i])) i = last;
+        i = best_learnable_kind(kinds);
         uint32_t code = kinds->codes[i];
         if (i < last)
             r->goal_why = "those that matter more have too few rows";

@@ -13,6 +13,9 @@
 
 #include "cli/init/retrieval/guess_retrieval.h"
 
+/* A behaviour needs this many rows to become a task. */
+enum { FEED_TASK_ROWS = 50 };
+
 /* The lengths of the three means in a user's vector. */
 struct feed_weights {
     double newest, recent, all; /* of the last item, the last three, and the history */

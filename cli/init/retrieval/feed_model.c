@@ -125,7 +125,8 @@ static void write_seen(struct guess *g, struct buffer *b)
         buffer_puts(b, "      seen: none\n");
     } else if (r->seen) {
         text_comment(
-            b, 6, "After the other kinds of events, users often come back to the item.");
+            b, 6,
+            "Lists leave out only the items of this counter. After events that it does not count, users often come back to the item.");
         text_entry(b, "      seen: ", feed_name(g, "seen"), "\n");
     } else {
         text_comment(

@@ -5,8 +5,6 @@
 #include "cli/init/guess_impl.h"
 #include "cli/init/retrieval/feed.h"
 
-enum { FEWEST_TASK_ROWS = 50 };
-
 /* ---- names ---- */
 
 static bool names_behaviour(const struct guess_retrieval *r, const char *name)
@@ -39,11 +37,11 @@ const char *feed_duration(struct guess *g, double seconds)
 
 static void choose_tasks(const struct guess_retrieval *r, struct feed_plan *f)
 {
-    if (!r->goal || r->goal->rows < FEWEST_TASK_ROWS) return;
+    if (!r->goal || r->goal->rows < FEED_TASK_ROWS) return;
     f->tasks[f->n_tasks++] = r->goal;
     for (size_t k = r->n_behaviours; k-- > 0;) {
         const struct guess_behaviour *b = &r->behaviours[k];
-        if (b != r->goal && b->is_positive && b->rows >= FEWEST_TASK_ROWS)
+        if (b != r->goal && b->is_positive && b->rows >= FEED_TASK_ROWS)
             f->tasks[f->n_tasks++] = b;
     }
     if (f->n_tasks == 1) f->n_tasks = 0; /* it would repeat the task of all events */

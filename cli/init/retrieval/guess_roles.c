@@ -201,8 +201,10 @@ static enum status ask_for_roles(const struct log_reading *l, struct error *err)
                          what);
     error_set(
         err, ST_USAGE,
-        "no column is clearly the %s, and none is clearly a label; name them with --user COLUMN --item COLUMN, or with --label COLUMN",
+        "no column is clearly the %s; give --user COLUMN --item COLUMN for a feed, or --label COLUMN for ranking",
         what);
+    raw_columns_tell(l->g->found, l->g->cause, err);
+    if (*l->g->cause) return ST_USAGE;
     return error_hint(err, ST_USAGE,
                       "a label may also be an expression, such as --label 'rating >= 4'");
 }
