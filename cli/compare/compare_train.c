@@ -537,7 +537,7 @@ static enum status run_all(struct crowd *w)
     }
 }
 
-/* With --halving few are trained to the end. */
+/* With --halving, only the best runs of each round continue. */
 static enum status run_rounds(struct crowd *w)
 {
     for (w->round = 0; w->c->args->halving; w->round++) {

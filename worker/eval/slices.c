@@ -123,8 +123,9 @@ static enum status make_slices(const struct slicing *s, struct slice **out, size
     if (!*out) return mem_error(err, "--by", s->n * sizeof **out);
     while (*n < s->n) {
         struct slice *slice = &(*out)[*n];
+        slice->value = mem_strdup(s->bins[*n].value);
         slice->results = mem_zeroed(s->n_scores, sizeof *slice->results);
-        slice->value = mem_strdup(s->bins[(*n)++].value);
+        *n += 1; /* before the check, so that the caller frees this slice too */
         if (!slice->results || !slice->value) return mem_error(err, "--by", sizeof *slice->results);
     }
     return ST_OK;
@@ -146,7 +147,8 @@ static size_t owner_of(const struct slicing *s, size_t bin)
 static enum status take_small_bins(void *arg, size_t from, struct text bytes, struct error *err)
 {
     struct slicing *s = arg;
-    for (size_t i = 0; from != s->team.self && i < s->n; i++)
+    if (from == s->team.self) return ST_OK;
+    for (size_t i = 0; i < s->n; i++)
         if (owner_of(s, i) == s->team.self) TRY(metric_unpack(s->bins[i].metric, &bytes.s, err));
     return ST_OK;
 }

@@ -208,8 +208,8 @@ bool filter_uses_numbers(const struct filter *f)
     return (f->fraction > 0 && !f->by.expr) || f->negatives;
 }
 
-static enum status is_valid(struct filter *f, size_t row, uint64_t number, bool *out,
-                            struct error *err)
+static enum status is_validation_row(struct filter *f, size_t row, uint64_t number,
+                                     bool *out, struct error *err)
 {
     if (f->valid.expr) return is_true(&f->valid, row, out, err);
     if (f->by.expr) {
@@ -245,7 +245,8 @@ enum status filter_page(struct filter *f, const struct page *p, uint64_t first_r
         bool selected = true, valid = f->wants_valid;
         if (filter_drops(f, p, row, first_row + row)) continue;
         if (f->where.expr) TRY(is_true(&f->where, row, &selected, err));
-        if (selected && splits(f)) TRY(is_valid(f, row, first_row + row, &valid, err));
+        if (selected && splits(f))
+            TRY(is_validation_row(f, row, first_row + row, &valid, err));
         if (selected && valid == f->wants_valid) f->rows[out->n++] = row;
     }
     return ST_OK;

@@ -62,7 +62,7 @@ enum status source_input_read(struct source_input *in, uint64_t offset, void *to
     return ST_OK;
 }
 
-/* An object's reader has checked each byte before it gave it. */
+/* Objects need no check here, because their reader verifies every byte. */
 enum status source_input_check(const struct source_input *in, struct error *err)
 {
     return in->object ? ST_OK

@@ -125,6 +125,7 @@ static const char *product_of_x(struct onnx_graph *g, const struct net_block *b)
     return y ? add(g, y, bias) : NULL;
 }
 
+/* x times the weights at the offset w of the parameters, plus the bias at the offset b. */
 static const char *product(struct onnx_graph *g, const char *x, size_t in, size_t out, size_t w, size_t ldw, size_t b)
 {
     const char *y = onnx_node(g->o, "MatMul", NULL, NULL, x, onnx_floats(g->o, in, out, ldw, g->params + w), NULL);
