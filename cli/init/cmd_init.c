@@ -203,7 +203,7 @@ static void tell_of_log(const struct guess_retrieval *r)
     else
         suggest_event(r);
     if (r->goal && r->goal->rows < FEED_TASK_ROWS)
-        log_line(LOG_WARN, "init",
+        log_line(LOG_INFO, "init",
                  "the goal '%s' has only %.0f rows, but a task needs %d, so the draft has one task for all events; "
                  "name a commoner kind with --goal VALUE",
                  r->goal->value, r->goal->rows, FEED_TASK_ROWS);

@@ -124,7 +124,7 @@ check "  but at most a tenth" near "$(first_held_out 50)" 180000
 
 awk -F, -v OFS=, '{ print $1, $2, $3, NR == 1 ? "event" : NR % 200 ? "view" : "buy" }' plays.csv >rare.csv
 drafts "a rare goal" rare --data rare.csv --goal buy
-check "  gets a warning" grep -q "the goal 'buy' has only 24 rows" "$err"
+check "  is said to get no task" grep -q "the goal 'buy' has only 24 rows" "$err"
 awk -F, -v OFS=, 'NR > 1 { print substr($1, 2), substr($2, 2), "pv", $3 }' plays.csv >headless.csv
 expect_error 64 'has the columns col1, col2' "a log without a header" "$MTPS" init --data headless.csv
 
