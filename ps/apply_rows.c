@@ -26,12 +26,21 @@ struct missing {
     uint32_t at[JOIN_KEYS]; /* index in the group */
 };
 
-/* A push of a row, or of an id that waits for one (dim 0). */
-static void touch(const struct update *u, size_t dim, struct row *r)
+/* Counts a push in the usage of rows[n], which may be NULL. They are embedding rows, or ids that
+ * wait for one. */
+static enum status touch(const struct update *u, struct table *table, size_t n,
+                         struct row *const *rows, const uint32_t *counts, struct error *err)
 {
-    if (r->last_step < u->server->marked)
-        u->shard->changed_bytes += server_row_bytes(u->info, dim);
-    table_touch(r, u->step);
+    const uint64_t step = u->step, marked = u->server->marked;
+    size_t n_first = 0; /* rows that change for the first time since the mark */
+    for (size_t i = 0; i < n; i++) {
+        if (!rows[i]) continue;
+        const struct row_usage old = table_usage(table, rows[i]);
+        n_first += old.last_step < marked;
+        TRY(table_set_usage(table, rows[i], (struct row_usage){step, old.count + counts[i]}, err));
+    }
+    u->shard->changed_bytes += n_first * server_row_bytes(u->info, table_dim(table));
+    return ST_OK;
 }
 
 /* ---- finding and making rows ---- */
@@ -86,10 +95,9 @@ static enum status admit(const struct update *u, struct missing *m, uint64_t *se
         struct row *r;
         TRY(table_insert(waiting, key, NULL, &r, err));
         table_change(waiting, r, NULL, NULL);
-        seen[n] = r->count;
-        r->count += u->in.counts[m->at[k]];
-        touch(u, 0, r);
-        if (r->count < u->info->admit) continue;
+        seen[n] = table_usage(waiting, r).count;
+        TRY(touch(u, waiting, 1, &r, &u->in.counts[m->at[k]], err));
+        if (table_usage(waiting, r).count < u->info->admit) continue;
         TRY(table_remove(waiting, key, err));
         m->at[n++] = m->at[k];
     }
@@ -126,7 +134,7 @@ static enum status make_rows(struct update *u, struct missing *m, struct error *
     for (size_t k = 0; k < m->n; k++) {
         struct row **r = &u->rows[m->at[k]];
         TRY(table_insert(u->table, u->in.keys[m->at[k]], initial[k], r, err));
-        if (waits) (*r)->count = seen[k];
+        if (waits) TRY(table_set_usage(u->table, *r, (struct row_usage){.count = seen[k]}, err));
     }
     return ST_OK;
 }
@@ -138,7 +146,7 @@ static void learn_row(const struct update *u, struct row *r, const float *grad)
 {
     const struct server_table *info = u->info;
     const struct shard *h = u->shard;
-    float *state, *w = table_change(u->table, r, h->weights, &state);
+    float *state, *w = table_values(u->table, r, h->weights, &state);
     if (info->l2 > 0) {
         optim_add_l2(info->l2, info->dim, grad, w, h->grad);
         grad = h->grad;
@@ -151,22 +159,18 @@ static void learn_row(const struct update *u, struct row *r, const float *grad)
     table_changed(u->table, r, w);
 }
 
-static void learn(const struct update *u)
+static enum status learn(const struct update *u, struct error *err)
 {
     const struct server_table *info = u->info;
     float *values[JOIN_KEYS];
     size_t n = u->in.n;
     bool in_place = table_change_many(u->table, n, u->rows, values);
-    for (size_t i = 0; i < n; i++) {
-        if (!u->rows[i]) continue;
-        touch(u, info->dim, u->rows[i]);
-        u->rows[i]->count += u->in.counts[i];
-    }
+    TRY(touch(u, u->table, n, u->rows, u->in.counts, err));
     bool plain = in_place && info->l2 <= 0 && u->rate.kind == RATE_PLAIN;
     bool wide = table_is_wide(u->table);
     if (plain && !wide) {
         optim_rows(&info->step, n, info->dim, u->in.grads, values);
-        return;
+        return ST_OK;
     }
     if (wide)
         for (size_t i = 0; i < n && i < ROWS_AHEAD; i++)
@@ -180,6 +184,7 @@ static void learn(const struct update *u)
         else if (u->rows[i])
             learn_row(u, u->rows[i], grad);
     }
+    return ST_OK;
 }
 
 static enum status apply_group(struct update *u, struct error *err)
@@ -190,7 +195,7 @@ static enum status apply_group(struct update *u, struct error *err)
         return server_not_finite(u->server, u->info->name, err);
     if (m.n) find_rows(u, &m);
     if (m.n) TRY(make_rows(u, &m, err));
-    learn(u);
+    TRY(learn(u, err));
     u->shard->keys_pushed += u->in.n;
     return ST_OK;
 }

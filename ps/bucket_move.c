@@ -9,8 +9,8 @@
  *                    to other servers. An empty reply means that all have left.
  *   WIRE_MOVE_IN     {rows}; adds the rows that belong to this server
  *
- * A row travels as the index of its store and its bytes. The stores are the tables,
- * followed by each table's ids that wait for admission. */
+ * A row travels as the index of its store, its usage and its bytes. The stores are the
+ * tables, followed by each table's ids that wait for admission. */
 #include <assert.h>
 #include <string.h>
 
@@ -87,12 +87,12 @@ static bool is_own(const struct server *s, const struct row *row)
 }
 
 static enum status adopt(struct server *s, size_t store, const struct row *row,
-                         struct error *err)
+                         struct row_usage usage, struct error *err)
 {
     assert(is_own(s, row));
     struct shard *h = s->shards;
     while (!range_has(h->buckets, partition_bucket(row->key))) h++;
-    return table_adopt(store_of(s, h, store), row, h->weights, err);
+    return table_adopt(store_of(s, h, store), row, usage, h->weights, err);
 }
 
 /* Moves one row to another shard or into the reply, or advances to the next store. */
@@ -109,10 +109,12 @@ static enum status move_next(struct server *s, struct buffer *reply, struct erro
         m->cursor = SIZE_MAX;
         return ST_OK;
     }
+    const struct row_usage usage = table_usage(t, row);
     if (is_own(s, row)) {
-        TRY(adopt(s, store, row, err));
+        TRY(adopt(s, store, row, usage, err));
     } else {
         wire_put(reply, store);
+        wire_put_bytes(reply, &usage, sizeof usage);
         wire_put_bytes(reply, row, table_stride(t));
     }
     return table_remove(t, row->key, err);
@@ -141,8 +143,9 @@ enum status bucket_move_in(struct server *s, struct wire_reader *r, struct buffe
             return error_set(err, ST_PEER,
                              "rebalancing the servers: received an embedding row of an "
                              "unknown table");
+        const struct row_usage *usage = wire_get_array(r, 1, sizeof *usage);
         const struct row *row = wire_get_array(r, 1, table_stride(t));
-        if (row && is_own(s, row)) TRY(adopt(s, store, row, err));
+        if (row && is_own(s, row)) TRY(adopt(s, store, row, *usage, err));
     }
     wire_begin_reply(reply, ST_OK, NULL);
     return wire_close(r, err);

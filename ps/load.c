@@ -123,8 +123,7 @@ static enum status put_row(const struct sink *sink, const struct ckpt_rows *rows
     const float *weights = make_weights(sink, table, rows, i);
     struct row *r = older;
     if (!older) TRY(table_insert(table, rows->keys[i], weights, &r, err));
-    r->last_step = rows->last_step[i];
-    r->count = rows->count[i];
+    TRY(table_set_usage(table, r, (struct row_usage){rows->last_step[i], rows->count[i]}, err));
     float *state, *w = table_change(table, r, sink->row, &state);
     if (older) {
         memcpy(w, weights, table_dim(table) * sizeof *w);
@@ -179,10 +178,10 @@ static enum status sink_waiting(void *arg, const struct ckpt_rows *rows,
         struct row *r;
         table_find(sink->shard->tables[sink->table], 1, &rows->keys[i], &r);
         if (r) continue;
-        TRY(table_insert(sink->shard->waiting[sink->table], rows->keys[i], NULL, &r,
-                         err));
-        r->last_step = rows->last_step[i];
-        r->count = rows->count[i];
+        struct table *waiting = sink->shard->waiting[sink->table];
+        const struct row_usage usage = {rows->last_step[i], rows->count[i]};
+        TRY(table_insert(waiting, rows->keys[i], NULL, &r, err));
+        TRY(table_set_usage(waiting, r, usage, err));
     }
     tell(sink, rows);
     return ST_OK;

@@ -108,15 +108,15 @@ static void copy_floats(float *to, const float *from, size_t n)
         memcpy(to, from, n * sizeof *to);
 }
 
-static void put_row(void *arg, size_t i, const struct row *r)
+static void put_row(void *arg, size_t i, const struct row *r, struct row_usage usage)
 {
     const struct gathering *g = arg;
     const struct ckpt_table *table = g->columns;
     struct chunk *c = g->chunk;
     i += c->n;
     c->keys[i] = r->key;
-    c->last_step[i] = r->last_step;
-    c->count[i] = r->count;
+    c->last_step[i] = usage.last_step;
+    c->count[i] = usage.count;
     float *weights = c->weights + i * table->dim;
     const float *state, *values = table_read(g->table, r, weights, &state);
     if (values != weights) copy_floats(weights, values, table->dim);

@@ -18,13 +18,11 @@
 #include "data/prepared/items/item_rows.h"
 #include "data/prepared/stream/ahead.h"
 #include "model/train/work.h"
+#include "ps/table/table.h"
 
 enum {
     SCAN_ROWS = 4096,
     COUNTERS = 3 * sizeof(uint64_t), /* key, last step, count */
-    ROW_HEADER = 32,
-    CACHE_LINE = 64,       /* a row in memory fills whole cache lines */
-    INDEX_ENTRY = 32,      /* bytes of a row's entry in the table's index */
     BATCH_KEY = 28,        /* bytes of a key in a batch, with its indices */
     TRIAL_BYTES = 32 << 20 /* written to measure a disk */
 };
@@ -101,9 +99,8 @@ static void fill_tables(const struct session *s, const struct table_ids *ids,
         struct table_cfg cfg = model_tables_cfg(s->spec.settings, s->tables->name[t]);
         size_t dim = s->tables->dim[t],
                floats = dim + optim_layout(cfg.optimizer.kind, dim).floats;
-        size_t row = (ROW_HEADER + floats * sizeof(float) + CACHE_LINE - 1) / CACHE_LINE *
-                         CACHE_LINE +
-                     INDEX_ENTRY;
+        size_t row = table_shape_row_bytes(&(struct table_shape){
+            .dim = dim, .bf16 = cfg.dtype == ROWS_BF16, .n_state = floats - dim});
         uint64_t rows = ids[s->tables->source[t]].keys.n;
         if (cfg.evict.max_rows && rows > cfg.evict.max_rows) rows = cfg.evict.max_rows;
         e->tables[t] =

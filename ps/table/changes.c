@@ -39,7 +39,7 @@ void changes_add_rows(struct table *t, size_t n, struct row *const *rows)
     for (size_t i = 0; i < n; i++) {
         if (!rows[i]) continue;
         c.keys[c.n] = rows[i]->key;
-        c.n += rows[i]->last_step < c.since;
+        c.n += table_usage(t, rows[i]).last_step < c.since;
     }
     t->changes.n = c.n;
 }
@@ -50,15 +50,16 @@ void changes_set_filter(struct table *t, struct row_filter filter)
     bool rows_have_aged = filter.min_step > old.min_step;
     for (size_t i = 0; rows_have_aged && changes_are_known(t) && i < t->n_rows; i++) {
         const struct row *r = block_row(t->blocks, t->stride, i);
-        if (r->last_step >= old.min_step && r->last_step < filter.min_step)
-            changes_add(t, r->key);
+        uint64_t step = table_usage(t, r).last_step;
+        if (step >= old.min_step && step < filter.min_step) changes_add(t, r->key);
     }
     t->changes.filter = filter;
 }
 
 static bool filter_keeps(const struct table *t, const struct row *r)
 {
-    return row_filter_keeps(t->changes.filter, r->count, r->last_step);
+    const struct row_usage usage = table_usage(t, r);
+    return row_filter_keeps(t->changes.filter, usage.count, usage.last_step);
 }
 
 void changes_filter_rows(const struct table *t, size_t n, struct row **rows)
@@ -89,7 +90,8 @@ size_t changes_take(struct table *t, bool all, uint64_t step, uint64_t *out)
         const struct row *r = block_row(t->blocks, t->stride, i);
         if (filter_keeps(t, r)) out[n++] = r->key;
         /* A loaded row may have any step. */
-        if (c->since <= r->last_step) c->since = r->last_step + 1;
+        uint64_t last_step = table_usage(t, r).last_step;
+        if (c->since <= last_step) c->since = last_step + 1;
     }
     return n;
 }

@@ -15,7 +15,7 @@ enum {
     PREFETCH_AHEAD = 8        /* rows */
 };
 
-/* When and how often a row was used. */
+/* A row that may be evicted. */
 struct row_use {
     uint64_t last_step, count, key;
     size_t table;
@@ -68,7 +68,8 @@ static void list_part(const struct table *t, const struct index_part *p, size_t 
             PREFETCH(row_of(t, &p->slots[i + PREFETCH_AHEAD]));
         if (!p->slots[i].row) continue;
         const struct row *r = row_of(t, &p->slots[i]);
-        out[n++] = (struct row_use){r->last_step, r->count, r->key, number};
+        const struct row_usage usage = table_usage(t, r);
+        out[n++] = (struct row_use){usage.last_step, usage.count, r->key, number};
     }
     assert(n == p->n_rows);
 }

@@ -9,6 +9,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/mem.h"
+#include "common/base/smaller.h"
 #include "ps/table/table_impl.h"
 
 enum {
@@ -18,24 +19,26 @@ enum {
     SCAN_AHEAD = 64     /* rows, where only their keys are read */
 };
 
-/* A row's tag holds the number of the snapshot, a state and the index of a copy. A tag
- * from an older snapshot means that neither thread has touched the row.
+/* A row's tag:
  *
- *   BUSY    one of the threads is copying the row
- *   DONE    the row has been read, or is not part of the snapshot
- *   COPIED  the owner has saved its values in a copy */
-enum row_state { BUSY, DONE, COPIED };
+ *   UNTOUCHED  neither thread has come to the row
+ *   BUSY       one of the threads is copying the row
+ *   DONE       the row has been read, or is not part of the snapshot
+ *   COPIED     the owner has saved its values in a copy, which is on its bucket's list */
+enum row_state { UNTOUCHED, BUSY, DONE, COPIED };
 
 struct keyed_row {
     uint64_t key;
     uint32_t number;
+    uint32_t copy; /* its index + 1, once the reader has taken it from the list */
 };
 
 struct snapshot {
     struct snapshot_budget *budget;
-    uint64_t number;
+    _Atomic uint8_t *tags;     /* [n] by row number; later rows are not in the snapshot */
+    struct row_usage *spilled; /* the table's spill as it was */
     unsigned char **blocks; /* a copy of the list, since the table's may grow */
-    size_t n, stride, n_floats;
+    size_t n, stride;
     struct table *table;
     uint64_t since; /* rows last changed before this step are left out */
     uint64_t *removed;
@@ -47,7 +50,12 @@ struct snapshot {
     bool done;                /* all rows are read */
     uint32_t reserved[BATCH]; /* free copies that the owner holds */
     size_t n_reserved;
+    /* The newest copy of each bucket: its index + 1. In place of its key, a copy holds the
+     * next one in the same way, and the number of its row in the upper half. */
+    _Atomic uint32_t copied[N_BUCKETS];
+    _Atomic size_t finished; /* the reader needs no row of the buckets before this one */
 
+    bool listed;
     uint32_t *by_bucket; /* the reader's list of rows, by bucket */
     size_t start[N_BUCKETS + 1], bucket, until;
     struct keyed_row *sorted; /* the current bucket; [at, n_sorted) remain */
@@ -78,34 +86,31 @@ void snapshot_budget_close(struct snapshot_budget *r)
     pthread_mutex_destroy(&r->lock);
 }
 
-static uint64_t make_tag(const struct snapshot *s, enum row_state state, uint32_t copy)
+/* True if the row was untouched, and now has this state. */
+static bool claim(struct snapshot *s, size_t number, enum row_state state)
 {
-    return s->number << 34 | (uint64_t)state << 32 | copy;
+    uint8_t untouched = UNTOUCHED;
+    return atomic_compare_exchange_strong(&s->tags[number], &untouched, (uint8_t)state);
 }
 
-static bool is_current(const struct snapshot *s, uint64_t tag)
+/* Waits while the other thread copies the row. */
+static enum row_state settled_state(const struct snapshot *s, size_t number)
 {
-    return tag >> 34 == s->number;
+    for (;; sched_yield()) {
+        uint8_t tag = atomic_load_explicit(&s->tags[number], memory_order_acquire);
+        if (tag != BUSY) return (enum row_state)tag;
+    }
 }
 
-static enum row_state state_of(uint64_t tag)
+static void settle(struct snapshot *s, size_t number, enum row_state state)
 {
-    return (enum row_state)(tag >> 32 & 3);
+    atomic_store_explicit(&s->tags[number], (uint8_t)state, memory_order_release);
 }
 
 static struct row *copy_at(const struct snapshot *s, uint32_t number)
 {
     return (struct row *)(void *)(s->copies[number / COPIES_PER_BLOCK] +
                                   number % COPIES_PER_BLOCK * s->stride);
-}
-
-/* Copies everything but the tag. */
-static void copy_row(const struct snapshot *s, const struct row *from, struct row *to)
-{
-    to->key = from->key;
-    to->last_step = from->last_step;
-    to->count = from->count;
-    memcpy(to->values, from->values, s->n_floats * sizeof *to->values);
 }
 
 /* ---- the owner ---- */
@@ -123,29 +128,30 @@ enum status snapshot_begin(struct table *t, struct snapshot_budget *budget,
     struct snapshot *s = mem_zeroed(1, sizeof *s);
     if (!s) return mem_error(err, t->name, sizeof *s);
     *s = (struct snapshot){.budget = budget,
-                           .number = ++t->n_snapshots & ((1u << 30) - 1),
                            .table = t,
                            .until = N_BUCKETS,
                            .n = t->n_rows,
-                           .stride = t->stride,
-                           .n_floats = t->n_values};
+                           .stride = t->stride};
     t->snapshot = s;
     s->blocks = mem_array(t->n_blocks, sizeof *s->blocks);
     s->copies = mem_zeroed(max_copies(s), sizeof *s->copies);
     s->row = mem_zeroed(1, t->stride);
-    if (!s->blocks || !s->copies || !s->row) {
-        size_t bytes = (t->n_blocks + max_copies(s)) * sizeof *s->blocks;
+    s->tags = mem_hot(s->n, sizeof *s->tags);
+    s->spilled = mem_array(t->spill.n, sizeof *s->spilled);
+    if (!s->blocks || !s->copies || !s->row || !s->tags || !s->spilled) {
+        size_t bytes = (t->n_blocks + max_copies(s)) * sizeof *s->blocks + s->n;
         snapshot_end(t);
         return mem_error(err, t->name, bytes);
     }
     if (t->n_blocks) memcpy(s->blocks, t->blocks, t->n_blocks * sizeof *s->blocks);
+    if (t->spill.n) memcpy(s->spilled, t->spill.usages, t->spill.n * sizeof *s->spilled);
     *out = s;
     return ST_OK;
 }
 
 enum status snapshot_only_changes(struct snapshot *s, uint64_t since, struct error *err)
 {
-    assert(!s->by_bucket);
+    assert(!s->listed);
     s->since = since;
     return removals_since(&s->table->removals, since, &s->removed, &s->n_removed, err);
 }
@@ -177,6 +183,8 @@ void snapshot_end(struct table *t)
     free_copies(s);
     pthread_mutex_unlock(&s->budget->lock);
     mem_free(s->blocks);
+    mem_free((void *)s->tags);
+    mem_free(s->spilled);
     mem_free(s->copies);
     mem_free(s->by_bucket);
     mem_free(s->sorted);
@@ -220,35 +228,50 @@ static bool reserve_copies(struct snapshot *s)
     return s->n_reserved > 0;
 }
 
-void snapshot_preserve(struct snapshot *s, struct row *r)
+/* Puts a reserved copy of a claimed row on the list of its bucket. */
+static void copy_for_reader(struct snapshot *s, const struct row *r, uint32_t number)
 {
-    for (;;) {
-        uint64_t tag = atomic_load_explicit(&r->snapshot_tag, memory_order_acquire);
-        if (is_current(s, tag)) {
-            if (state_of(tag) != BUSY) return;
-            sched_yield(); /* the reader copies this row */
-            continue;
+    uint32_t index = s->reserved[--s->n_reserved];
+    struct row *copy = memcpy(copy_at(s, index), r, s->stride);
+    _Atomic uint32_t *newest = &s->copied[partition_bucket(r->key)];
+    uint32_t next = atomic_load_explicit(newest, memory_order_relaxed);
+    do copy->key = (uint64_t)number << 32 | next;
+    while (!atomic_compare_exchange_weak(newest, &next, index + 1));
+    settle(s, number, COPIED);
+}
+
+static void preserve_row(struct snapshot *s, const struct row *r, uint32_t number)
+{
+    while (settled_state(s, number) == UNTOUCHED) {
+        if (table_usage(s->table, r).last_step < s->since) {
+            /* The row is not in the snapshot, even after this change. */
+            if (claim(s, number, DONE)) return;
+        } else if (!s->n_reserved && !reserve_copies(s)) {
+            return;
+        } else if (claim(s, number, BUSY)) {
+            copy_for_reader(s, r, number);
         }
-        if (r->last_step < s->since) { /* not in the snapshot, even after this change */
-            if (atomic_compare_exchange_strong(&r->snapshot_tag, &tag,
-                                               make_tag(s, DONE, 0)))
-                return;
-            continue;
-        }
-        if (!s->n_reserved && !reserve_copies(s)) return;
-        if (!atomic_compare_exchange_strong(&r->snapshot_tag, &tag, make_tag(s, BUSY, 0)))
-            continue;
-        uint32_t copy = s->reserved[--s->n_reserved];
-        copy_row(s, r, copy_at(s, copy));
-        atomic_store_explicit(&r->snapshot_tag, make_tag(s, COPIED, copy),
-                              memory_order_release);
-        return;
     }
 }
 
-void snapshot_exclude(const struct snapshot *s, struct row *r)
+/* The tags of a batch are prefetched together, since each costs a cache miss. */
+static void preserve_batch(struct snapshot *s, size_t n, struct row *const *rows)
 {
-    atomic_store_explicit(&r->snapshot_tag, make_tag(s, DONE, 0), memory_order_relaxed);
+    const size_t finished = atomic_load_explicit(&s->finished, memory_order_acquire);
+    uint32_t numbers[BATCH];
+    for (size_t i = 0; i < n; i++) {
+        bool is_needed = rows[i] && partition_bucket(rows[i]->key) >= finished;
+        numbers[i] = is_needed ? table_row_number(s->table, rows[i]) : UINT32_MAX;
+        if (numbers[i] < s->n) PREFETCH((const void *)&s->tags[numbers[i]]);
+    }
+    for (size_t i = 0; i < n; i++)
+        if (numbers[i] < s->n) preserve_row(s, rows[i], numbers[i]);
+}
+
+void snapshot_preserve(struct snapshot *s, size_t n, struct row *const *rows)
+{
+    for (size_t first = 0; first < n; first += BATCH)
+        preserve_batch(s, smaller(n - first, BATCH), rows + first);
 }
 
 /* ---- the reader ---- */
@@ -273,43 +296,70 @@ static struct row *row_of(const struct snapshot *s, size_t number)
     return block_row(s->blocks, s->stride, number);
 }
 
-/* Copies the row's values at the snapshot into s->row. False when the row is not part of
- * an incremental snapshot. */
-static bool read_row(struct snapshot *s, struct row *r)
+/* The row with this key among those that remain of the current bucket. */
+static struct keyed_row *find_remaining(const struct snapshot *s, uint64_t key)
 {
-    for (;;) {
-        uint64_t tag = atomic_load_explicit(&r->snapshot_tag, memory_order_acquire);
-        if (!is_current(s, tag)) {
-            if (!atomic_compare_exchange_strong(&r->snapshot_tag, &tag,
-                                                make_tag(s, BUSY, 0)))
-                continue;
-            copy_row(s, r, s->row);
-            break;
-        }
-        assert(state_of(tag) != DONE || s->since); /* each row is read once */
-        if (state_of(tag) == DONE) return false;
-        if (state_of(tag) == COPIED) {
-            if (s->n_read == BATCH) release_copies(s, false);
-            copy_row(s, copy_at(s, (uint32_t)tag), s->row);
-            s->read[s->n_read++] = (uint32_t)tag;
-            break;
-        }
-        sched_yield(); /* the owner copies this row */
+    size_t low = s->at, high = s->n_sorted;
+    while (high - low > 1) {
+        size_t middle = low + (high - low) / 2;
+        if (s->sorted[middle].key <= key)
+            low = middle;
+        else
+            high = middle;
     }
-    atomic_store_explicit(&r->snapshot_tag, make_tag(s, DONE, 0), memory_order_release);
+    assert(s->sorted[low].key == key);
+    return &s->sorted[low];
+}
+
+/* Empties the current bucket's list of copies, and tells each row where its copy is. */
+static void take_copies(struct snapshot *s)
+{
+    for (uint32_t next = atomic_exchange(&s->copied[s->bucket - 1], 0); next;) {
+        uint64_t link = copy_at(s, next - 1)->key;
+        find_remaining(s, row_of(s, link >> 32)->key)->copy = next;
+        next = (uint32_t)link;
+    }
+}
+
+/* Copies the current row, as it was at the snapshot, into s->row. False when the owner
+ * has found that it is not part of an incremental snapshot. */
+static bool read_row(struct snapshot *s)
+{
+    const struct keyed_row *row = &s->sorted[s->at];
+    if (claim(s, row->number, BUSY)) {
+        memcpy(s->row, row_of(s, row->number), s->stride);
+        settle(s, row->number, DONE);
+        return true;
+    }
+    if (settled_state(s, row->number) == DONE) {
+        assert(s->since); /* each row is read once */
+        return false;
+    }
+    if (!row->copy) take_copies(s);
+    if (s->n_read == BATCH) release_copies(s, false);
+    memcpy(s->row, copy_at(s, row->copy - 1), s->stride);
+    s->row->key = row->key;
+    s->read[s->n_read++] = row->copy - 1;
     return true;
 }
 
+static struct row_usage usage_then(const struct snapshot *s, const struct row *r)
+{
+    if (r->short_step == ROW_SPILLED) return s->spilled[r->short_count];
+    return (struct row_usage){r->short_step, r->short_count};
+}
+
 /* Lists the rows that an incremental snapshot may contain. The list may include a row
- * that the owner changes meanwhile; its tag is DONE by then, so read_row() skips it. */
+ * that the owner changes meanwhile; its tag is DONE by then, so read_row() skips it. It
+ * also includes all rows whose step is in the spill. */
 static enum status list_changed(const struct snapshot *s, uint32_t **out, size_t *n_out,
                                 struct error *err)
 {
     uint32_t *list = NULL;
     size_t n = 0, max = 0;
     for (size_t i = 0; i < s->n; i++) {
-        if (__atomic_load_n(&row_of(s, i)->last_step, __ATOMIC_ACQUIRE) < s->since)
-            continue;
+        uint32_t step = __atomic_load_n(&row_of(s, i)->short_step, __ATOMIC_ACQUIRE);
+        if (step < s->since && step != ROW_SPILLED) continue;
         if (!ARRAY_RESERVE(list, max, n + 1)) {
             mem_free(list);
             return mem_error(err, "embedding rows for a checkpoint",
@@ -369,6 +419,7 @@ static enum status sort_buckets(struct snapshot *s, struct error *err)
     if (s->since) TRY(list_changed(s, &list, &n, err));
     enum status st = sort_rows(s, list, n, err);
     mem_free(list);
+    s->listed = st == ST_OK;
     return st;
 }
 
@@ -423,6 +474,7 @@ static bool next_bucket(struct snapshot *s)
 {
     while (s->bucket < s->until && s->start[s->bucket] == s->start[s->bucket + 1])
         s->bucket++;
+    atomic_store_explicit(&s->finished, s->bucket, memory_order_release);
     if (s->bucket >= s->until) return false;
     size_t first = s->start[s->bucket], end = s->start[++s->bucket];
     s->at = 0;
@@ -431,36 +483,49 @@ static bool next_bucket(struct snapshot *s)
         uint32_t number = s->by_bucket[first + i];
         if (first + i + SCAN_AHEAD < s->start[N_BUCKETS])
             PREFETCH_FAR(row_of(s, s->by_bucket[first + i + SCAN_AHEAD]));
-        s->sorted[i] = (struct keyed_row){row_of(s, number)->key, number};
+        s->sorted[i] = (struct keyed_row){row_of(s, number)->key, number, 0};
     }
     sort_by_key(s->sorted, s->sorted + s->n_sorted, s->n_sorted);
     return true;
 }
 
-/* Requests a row that is read soon. */
+/* Requests a row that is read soon, and its tag. */
 static void prefetch_row(const struct snapshot *s)
 {
     enum { LINE = 64 };
     if (s->at + PREFETCH_AHEAD >= s->n_sorted) return;
-    const char *soon = (const char *)row_of(s, s->sorted[s->at + PREFETCH_AHEAD].number);
+    uint32_t number = s->sorted[s->at + PREFETCH_AHEAD].number;
+    const char *soon = (const char *)row_of(s, number);
+    PREFETCH((const void *)&s->tags[number]);
     PREFETCH(soon);
     if (s->stride > LINE) PREFETCH(soon + LINE);
-    if (s->stride > (size_t)2 * LINE) PREFETCH(soon + (size_t)2 * LINE);
+    PREFETCH(soon + smaller(s->stride, (size_t)3 * LINE) - 1);
 }
 
-enum status snapshot_read(struct snapshot *s, size_t n,
-                          void (*put)(void *arg, size_t i, const struct row *r),
-                          void *arg, size_t *got, struct error *err)
+/* Frees the reader's memory now, since the snapshots of other tables may take long. */
+static void finish_reading(struct snapshot *s)
+{
+    release_copies(s, true);
+    mem_free(s->by_bucket);
+    mem_free(s->sorted);
+    s->by_bucket = NULL;
+    s->sorted = NULL;
+}
+
+enum status snapshot_read(struct snapshot *s, size_t n, snapshot_put *put, void *arg,
+                          size_t *got, struct error *err)
 {
     *got = 0;
-    if (!s->by_bucket) TRY(sort_buckets(s, err));
-    while (*got < n) {
+    if (!s->listed) TRY(sort_buckets(s, err));
+    for (; *got < n; s->at++) {
         if (s->at == s->n_sorted && !next_bucket(s)) {
-            if (!s->done && s->bucket == N_BUCKETS) release_copies(s, true);
+            if (!s->done && s->bucket == N_BUCKETS) finish_reading(s);
             return ST_OK;
         }
         prefetch_row(s);
-        if (read_row(s, row_of(s, s->sorted[s->at++].number))) put(arg, (*got)++, s->row);
+        if (!read_row(s)) continue;
+        const struct row_usage usage = usage_then(s, s->row);
+        if (usage.last_step >= s->since) put(arg, (*got)++, s->row, usage);
     }
     return ST_OK;
 }

@@ -3,8 +3,9 @@
  * table's owner keeps updating them.
  *
  * Rows do not move until the snapshot ends. The owner copies a row before changing it,
- * unless the reader has already read it. The row's snapshot_tag records which of the two
- * came first, and is claimed by compare-and-swap.
+ * unless the reader has already read it. A byte for each row records which of the two
+ * came first, and is claimed by compare-and-swap. The reader needs four more bytes for
+ * each row until it has read the last one.
  *
  * A copy is reused once it has been read. When the copies of all tables reach the budget,
  * the owner waits for the reader. */
@@ -46,10 +47,13 @@ const uint64_t *snapshot_removed(const struct snapshot *s, size_t *n);
 /* Makes snapshot_read() stop before this bucket; N_BUCKETS lets it read to the end.
  * Called by the reader. */
 void snapshot_read_until(struct snapshot *s, size_t bucket);
-/* Passes the next rows, at most n, to put() with their index in this call; put() must
- * copy what it needs. *got < n means that no rows are left. Called by the reader. */
-enum status snapshot_read(struct snapshot *s, size_t n,
-                          void (*put)(void *arg, size_t i, const struct row *r),
-                          void *arg, size_t *got, struct error *err) MUST_USE;
+/* Takes a row of the snapshot, and must copy what it needs. It may call table_read() on
+ * the row, but not table_usage(). */
+typedef void snapshot_put(void *arg, size_t i, const struct row *r,
+                          struct row_usage usage);
+/* Passes the next rows, at most n, to put() with their index in this call. *got < n means
+ * that no rows are left. Called by the reader. */
+enum status snapshot_read(struct snapshot *s, size_t n, snapshot_put *put, void *arg,
+                          size_t *got, struct error *err) MUST_USE;
 
 #endif

@@ -20,7 +20,6 @@ enum {
     FIRST_OF_BUCKET = 4, /* slots, where each bucket has a part */
     PARTED_ROWS = 64,    /* a bucket's, on average, with which it gets one */
     SMALL_ROWS = 1 << 16,
-    ROW_ALIGNMENT = 32,
     LINE = 64,
     PREFETCH_LINES = 5, /* of each row of a group; the rest follows row by row */
     LEAST_RELEASED = 4096, /* bytes: the smallest page */
@@ -42,6 +41,15 @@ static struct row *row_at(const struct table *t, size_t number)
 static size_t weights_end(const struct table *t)
 {
     return sizeof(struct row) + (t->n_values - t->n_state) * sizeof(float);
+}
+
+/* An offset that lies in the last cache line of a row's first bytes, wherever the row is. Rows
+ * are as aligned as their stride, so for many widths it is a multiple of LINE, which saves a
+ * prefetch. */
+static size_t last_line(const struct table *t, size_t bytes)
+{
+    size_t both = t->stride | LINE, alignment = both & -both;
+    return (bytes - 1) & -alignment;
 }
 
 static size_t capacity(const struct table *t)
@@ -78,6 +86,16 @@ static struct index_part *make_parts(const struct table *t, size_t n_parts, size
     return parts;
 }
 
+static size_t floats_of(const struct table_shape *shape)
+{
+    return (shape->bf16 ? (shape->dim + 1) / 2 : shape->dim) + shape->n_state;
+}
+
+static size_t stride_of(const struct table_shape *shape)
+{
+    return sizeof(struct row) + floats_of(shape) * sizeof(float);
+}
+
 enum status table_create(const struct table_shape *shape, struct table **out,
                          struct error *err)
 {
@@ -95,9 +113,8 @@ enum status table_create(const struct table_shape *shape, struct table **out,
     if (t->bf16) t->init.dtype = ROWS_BF16;
     const struct rng rounding = rng_named(shape->seed, RNG_ROUNDING, shape->name);
     t->rounding = rng_u64(&rounding, 0, 0);
-    t->n_values = (t->bf16 ? (t->dim + 1) / 2 : t->dim) + t->n_state;
-    size_t bytes = sizeof(struct row) + t->n_values * sizeof(float);
-    t->stride = (bytes + ROW_ALIGNMENT - 1) / ROW_ALIGNMENT * ROW_ALIGNMENT;
+    t->n_values = floats_of(shape);
+    t->stride = stride_of(shape);
     t->name = mem_strdup(shape->name);
     t->limited = t->max_rows || shape->shares_memory;
     t->n_parts = t->limited ? t->buckets.end - t->buckets.first : 1;
@@ -115,6 +132,7 @@ enum status table_create(const struct table_shape *shape, struct table **out,
 static void free_blocks(struct table *t)
 {
     for (size_t b = 0; b < t->n_blocks; b++) heap_free(t->heap, t->blocks[b]);
+    spill_close(&t->spill);
     t->moves++;
     t->n_blocks = 0;
 }
@@ -167,12 +185,18 @@ uint64_t table_bytes(const struct table *t)
 {
     uint64_t n_slots = 0;
     for (size_t i = 0; i < t->n_parts; i++) n_slots += t->parts[i].n_slots;
-    return n_slots * sizeof(struct index_slot) + t->most_rows * t->stride;
+    return n_slots * sizeof(struct index_slot) + t->most_rows * t->stride +
+           t->spill.capacity * sizeof *t->spill.usages;
 }
 
 size_t table_row_bytes(const struct table *t)
 {
     return t->stride + INDEX_BYTES;
+}
+
+size_t table_shape_row_bytes(const struct table_shape *shape)
+{
+    return stride_of(shape) + INDEX_BYTES;
 }
 
 /* The top bits of the hash choose server, shard and part, so slots use the low ones. In the order
@@ -207,6 +231,13 @@ static struct index_slot *slot_of(const struct table *t, uint64_t key, uint64_t 
 {
     const struct index_part *p = part_of(t, hash);
     return probe(t, p, home(p, (uint32_t)hash), key, (uint32_t)hash);
+}
+
+uint32_t table_row_number(const struct table *t, const struct row *r)
+{
+    const struct index_slot *s = slot_of(t, r->key, hash_mix(r->key));
+    assert(s->row);
+    return s->row - 1;
 }
 
 /* The index of the first slot of s[SLOT_WINDOW] that has this hash or is free, or SLOT_WINDOW. */
@@ -280,14 +311,13 @@ static size_t match_slots(const struct table_search *s, const struct sought *sou
 static void fetch_rows(const struct table_search *s, const struct sought *sought)
 {
     const struct table *t = s->table;
-    size_t last = weights_end(t) - 1;
+    size_t last = last_line(t, weights_end(t));
     struct match matches[TABLE_SEARCH_KEYS];
     size_t n = match_slots(s, sought, matches);
     for (size_t k = 0; k < n; k++) {
         struct row *r = s->rows[matches[k].key] = row_at(t, matches[k].row - 1);
         PREFETCH_FAR(r);
-        if (last < LINE) continue;
-        PREFETCH_FAR((const char *)r + LINE);
+        if (last > LINE) PREFETCH_FAR((const char *)r + LINE);
         PREFETCH_FAR((const char *)r + last);
     }
 }
@@ -295,7 +325,7 @@ static void fetch_rows(const struct table_search *s, const struct sought *sought
 static void check_rows(const struct table_search *s, const struct sought *sought)
 {
     for (size_t i = 0; i < s->n; i++) {
-        const uint64_t *key = s->rows[i] ? &s->rows[i]->key : &s->keys[i];
+        const row_key *key = s->rows[i] ? &s->rows[i]->key : &s->keys[i];
         if (LIKELY(*key == s->keys[i])) continue;
         const struct index_slot *slot = slot_of(s->table, s->keys[i], sought[i].hash);
         s->rows[i] = slot->row ? row_at(s->table, slot->row - 1) : NULL;
@@ -334,13 +364,14 @@ void table_wake(const struct table *t)
 
 void table_prefetch(const struct table *t, size_t n, struct row *const *rows)
 {
-    size_t bytes = t->stride < PREFETCH_LINES * LINE ? t->stride : PREFETCH_LINES * LINE;
+    size_t last = table_is_wide(t) ? (PREFETCH_LINES - 1) * LINE : last_line(t, t->stride);
     PREFETCH_FAR(t->parts);
     PREFETCH_FAR(t->blocks);
     for (size_t i = 0; i < n; i++) {
         /* A prefetch of NULL does no harm, but costs a walk of the page tables. */
         const char *row = rows[i] ? (const char *)rows[i] : (const char *)t;
-        for (size_t at = 0; at < bytes; at += LINE) PREFETCH_FAR(row + at);
+        for (size_t at = 0; at < last; at += LINE) PREFETCH_FAR(row + at);
+        PREFETCH_FAR(row + last);
     }
 }
 
@@ -356,7 +387,7 @@ bool table_is_wide(const struct table *t)
 
 void table_prefetch_rest(const struct table *t, const struct row *r)
 {
-    prefetch_bytes(r, PREFETCH_LINES * LINE, t->stride + LINE - ROW_ALIGNMENT);
+    prefetch_bytes(r, PREFETCH_LINES * LINE, last_line(t, t->stride) + LINE);
 }
 
 void table_expect(const struct table *t, uint64_t key)
@@ -497,10 +528,8 @@ enum status table_insert(struct table *t, uint64_t key, const float *weights,
     if (t->n_rows > t->most_rows) t->most_rows = t->n_rows;
     p->n_rows++;
     if (t->max_rows && p->n_rows > bucket_limit(t, hash >> 54)) t->over = true;
-    memset(r, 0, sizeof *r);
-    memset((char *)r + t->stride - ROW_ALIGNMENT, 0, ROW_ALIGNMENT); /* has the padding */
     r->key = key;
-    if (t->snapshot) snapshot_exclude(t->snapshot, r);
+    r->short_step = r->short_count = 0;
     float *state = r->values + (t->n_values - t->n_state);
     for (size_t i = 0; i < t->n_state; i++) state[i] = t->initial_state;
     *out = r;
@@ -538,6 +567,7 @@ static void fill_place(struct table *t, size_t number)
 {
     size_t last = --t->n_rows;
     t->moves++;
+    spill_release(&t->spill, row_at(t, number));
     if (number == last) return;
     const struct row *moved = row_at(t, last);
     slot_of(t, moved->key, hash_mix(moved->key))->row = (uint32_t)number + 1;
@@ -654,8 +684,7 @@ size_t table_copy_weights(const struct table *t, size_t n, struct row *const *ro
 
 bool table_change_many(struct table *t, size_t n, struct row *const *rows, float **values)
 {
-    for (size_t i = 0; t->snapshot && i < n; i++)
-        if (rows[i]) snapshot_preserve(t->snapshot, rows[i]);
+    if (t->snapshot) snapshot_preserve(t->snapshot, n, rows);
     if (t->changes.since) changes_add_rows(t, n, rows);
     for (size_t i = 0; i < n; i++) values[i] = rows[i] ? rows[i]->values : NULL;
     return !t->bf16;
@@ -663,8 +692,13 @@ bool table_change_many(struct table *t, size_t n, struct row *const *rows, float
 
 float *table_change(struct table *t, struct row *r, float *room, float **state)
 {
-    if (t->snapshot) snapshot_preserve(t->snapshot, r);
-    if (r->last_step < t->changes.since) changes_add(t, r->key);
+    if (t->snapshot) snapshot_preserve(t->snapshot, 1, &r);
+    if (table_usage(t, r).last_step < t->changes.since) changes_add(t, r->key);
+    return table_values(t, r, room, state);
+}
+
+float *table_values(const struct table *t, struct row *r, float *room, float **state)
+{
     if (state) *state = r->values + (t->n_values - t->n_state);
     if (!t->bf16) return r->values;
     bfloat16_to_floats(t->dim, (const uint16_t *)(const void *)r->values, room);
@@ -674,7 +708,7 @@ float *table_change(struct table *t, struct row *r, float *room, float **state)
 void table_changed(const struct table *t, struct row *r, const float *weights)
 {
     if (!t->bf16) return;
-    uint64_t seed = hash_mix(hash_mix(r->key ^ t->rounding) + r->last_step);
+    uint64_t seed = hash_mix(hash_mix(r->key ^ t->rounding) + table_usage(t, r).last_step);
     bfloat16_stochastic(t->dim, weights, seed, (uint16_t *)(void *)r->values);
 }
 

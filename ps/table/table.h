@@ -8,8 +8,10 @@
  *   slab:  rows in blocks, added one at a time; a row stays where it is until one is
  *          removed, whose place the last one takes
  *
- *   row:   | key | last_step | count | snapshot_tag | weights[dim] state[...] | to 32 bytes
- *          weights are floats or, with shape.bf16, the upper halves of floats
+ *   row:   | key | last step | count | weights[dim] state[...] |
+ *          The header has 16 bytes, and rows follow each other without padding. Weights are
+ *          floats or, with shape.bf16, the upper halves of floats. A last step or a count that
+ *          needs more than 32 bits is kept beside the rows (spill.h)
  *
  * While a snapshot of the table is saved (snapshot.h) rows stay where they are, and what the saving
  * thread has not read yet is copied before it changes.
@@ -23,18 +25,27 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/compiler.h"
 #include "common/base/partition.h"
 #include "common/base/status.h"
 #include "common/config/settings.h"
 #include "ps/table/heap.h"
 
-struct row {
-    uint64_t key;
-    uint64_t last_step; /* step of the last push; by table_touch alone while a snapshot is saved */
+/* When and how often a row was used. */
+struct row_usage {
+    uint64_t last_step; /* of the last push */
     uint64_t count;     /* occurrences pushed so far */
-    _Atomic uint64_t snapshot_tag; /* who has what the newest snapshot needs of this row (snapshot.c) */
-    float values[]; /* by the functions below alone */
 };
+
+typedef uint64_t row_key __attribute__((aligned(4)));
+
+/* Only the key may be read directly. The functions below give the rest. */
+struct row {
+    row_key key;
+    uint32_t short_step, short_count; /* the usage, or ROW_SPILLED and its place in the spill */
+    float values[];
+};
+#define ROW_SPILLED UINT32_MAX
 
 struct table_shape {
     const char *name; /* copied */
@@ -112,15 +123,34 @@ float *table_change(struct table *t, struct row *r, float *room, float **state);
 /* Prepares rows[n], which may be NULL, for a change. True when the weights are floats: then
  * values[i] points to a row's weights, followed by its state, or is NULL like the row. */
 bool table_change_many(struct table *t, size_t n, struct row *const *rows, float **values);
+/* What table_change gives, for a row that table_change_many has prepared. */
+float *table_values(const struct table *t, struct row *r, float *room, float **state);
 /* After its weights have changed, with what table_change gave. Those of bf16 are rounded by a
  * random number that key and last_step decide: set that first. */
 void table_changed(const struct table *t, struct row *r, const float *weights);
 
-/* Behind table_change: the step of this push. Incremental checkpoints find changed rows by it, so
- * after a checkpoint of step s no push has one below s. */
-static inline void table_touch(struct row *r, uint64_t step)
+/* The rare cases of the next two functions. */
+struct row_usage table_spilled_usage(const struct table *t, const struct row *r);
+enum status table_spill_usage(struct table *t, struct row *r, struct row_usage usage,
+                              struct error *err) MUST_USE;
+
+static inline struct row_usage table_usage(const struct table *t, const struct row *r)
 {
-    __atomic_store_n(&r->last_step, step, __ATOMIC_RELEASE); /* a saving thread may look */
+    if (UNLIKELY(r->short_step == ROW_SPILLED)) return table_spilled_usage(t, r);
+    return (struct row_usage){r->short_step, r->short_count};
+}
+
+/* Call it after table_change. Incremental checkpoints find changed rows by their last step, so
+ * after a checkpoint of step s no push has one below s. ST_NOMEM leaves the row as it was. */
+MUST_USE static inline enum status table_set_usage(struct table *t, struct row *r,
+                                                   struct row_usage usage, struct error *err)
+{
+    bool fits = usage.last_step < ROW_SPILLED && usage.count <= UINT32_MAX;
+    if (UNLIKELY(!fits || r->short_step == ROW_SPILLED)) return table_spill_usage(t, r, usage, err);
+    r->short_count = (uint32_t)usage.count;
+    /* A saving thread may look at the step. */
+    __atomic_store_n(&r->short_step, (uint32_t)usage.last_step, __ATOMIC_RELEASE);
+    return ST_OK;
 }
 
 /* A checkpoint of this moment may be the base of later ones: from the first call on the keys that
@@ -144,6 +174,8 @@ enum status table_evict_all(struct table *t, struct error *err) MUST_USE;
 
 /* Memory that a row counts for, with its part of the index. */
 size_t table_row_bytes(const struct table *t);
+/* The same for a table that does not exist yet. Only dim, bf16 and n_state matter. */
+size_t table_shape_row_bytes(const struct table_shape *shape);
 /* ST_USAGE when a bucket could not keep a row of it. */
 enum status table_check_memory(const struct table *t, uint64_t max_bytes, struct error *err) MUST_USE;
 /* The rule of table_evict for n tables of one shard (NULL entries are left out) that have max_bytes together,

@@ -6,6 +6,7 @@
 #include "common/base/rng.h"
 #include "ps/table/changes.h"
 #include "ps/table/removals.h"
+#include "ps/table/spill.h"
 #include "ps/table/table.h"
 
 enum {
@@ -56,8 +57,8 @@ struct table {
     uint64_t rounding;
     char *name;
 
-    uint32_t n_snapshots; /* also the number of the newest */
-    uint32_t *removed;    /* rows removed during the snapshot */
+    struct spill spill;
+    uint32_t *removed; /* rows removed during the snapshot */
     size_t n_removed, max_removed;
     struct removals removals;
     struct changed_keys changes;
@@ -102,10 +103,11 @@ enum status table_shrink(struct table *t, struct index_part *p,
 /* Fills the gaps left by the rows that were removed during a snapshot. */
 void table_fill_removed(struct table *t);
 
-/* Called by the owner before it changes a row: copies the row if the snapshot still needs
- * it. */
-void snapshot_preserve(struct snapshot *s, struct row *r);
-/* Marks a row inserted after the snapshot, which is not part of it. */
-void snapshot_exclude(const struct snapshot *s, struct row *r);
+/* The number of a row that is in the index. */
+uint32_t table_row_number(const struct table *t, const struct row *r);
+
+/* Called by the owner before it changes rows[n], which may be NULL. It copies those that the
+ * snapshot still needs. */
+void snapshot_preserve(struct snapshot *s, size_t n, struct row *const *rows);
 
 #endif

@@ -36,13 +36,11 @@ const struct row *table_next_outside(const struct table *t, struct range buckets
     return NULL;
 }
 
-enum status table_adopt(struct table *t, const struct row *r, float *scratch,
-                        struct error *err)
+enum status table_adopt(struct table *t, const struct row *r, struct row_usage usage,
+                        float *scratch, struct error *err)
 {
     struct row *copy;
     TRY(table_insert(t, r->key, table_read(t, r, scratch, NULL), &copy, err));
-    copy->last_step = r->last_step;
-    copy->count = r->count;
     memcpy(copy->values, r->values, t->n_values * sizeof *r->values);
-    return ST_OK;
+    return table_set_usage(t, copy, usage, err);
 }

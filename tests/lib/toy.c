@@ -342,7 +342,7 @@ static void keep_row(const struct toy *t, size_t i, size_t k, uint64_t step, flo
     struct table *table = make_table(t, i);
     struct row *r;
     assert_int_equal(table_insert(table, t->keys[i][k], w, &r, NULL), ST_OK);
-    r->last_step = step;
+    assert_int_equal(table_set_usage(table, r, (struct row_usage){step, 0}, NULL), ST_OK);
     table_changed(table, r, w);
     table_read(table, r, w, NULL);
     table_destroy(table);

@@ -42,14 +42,14 @@ check "to as many" test "$(rows_of user/waiting runs/wait)" -le 10000
 expect_error 78 'max_rows' "another limit is another training" train held "${limit[@]}" --set tables.user.evict.max_rows=9k
 
 # ---- so many bytes at most
-memory=(--set 'train.table_memory=2 MiB' --set tables.item.admit.min_count=3 --set 'checkpoint.every=50 steps')
+memory=(--set 'train.table_memory=1700 KiB' --set tables.item.admit.min_count=3 --set 'checkpoint.every=50 steps')
 expect_exit 0 "tables with a limit on memory" train memory "${memory[@]}"
 check "lose rows" test "$(rows_of user runs/memory)" -lt 20000
 same "but none that are used often" "$(rows_of item runs/all)" "$(rows_of item runs/memory)"
 expect_exit 75 "stopped on 3 servers" on_ranks 4 3 memory-parts "${memory[@]}" --until 220 --set checkpoint.increments=3
 expect_exit 0 "and resumed" train memory-parts "${memory[@]}"
 same "they lose the same" "$(digest runs/memory)" "$(digest runs/memory-parts)"
-expect_exit 0 "a run goes on with less memory" train memory-parts "${memory[@]}" --set train.table_memory=1MiB --set train.epochs=1.1
+expect_exit 0 "a run goes on with less memory" train memory-parts "${memory[@]}" --set train.table_memory=850KiB --set train.epochs=1.1
 check "and fewer rows" test "$(rows_of user runs/memory-parts)" -lt $(($(rows_of user runs/memory) * 2 / 3))
 expect_error 64 'table_memory: too small' "a limit that keeps nothing is refused" train none --set train.table_memory=64
 

@@ -10,6 +10,7 @@
 #include "common/base/mem.h"
 #include "common/base/rng.h"
 #include "ps/table/table.h"
+#include "ps/table/table_move.h"
 
 static const struct table_shape shape = {.name = "user",
                                          .dim = 4,
@@ -32,6 +33,11 @@ static struct row *find_one(const struct table *t, uint64_t key)
     return r;
 }
 
+static void set_usage(struct table *t, struct row *r, uint64_t last_step, uint64_t count)
+{
+    assert_int_equal(table_set_usage(t, r, (struct row_usage){last_step, count}, NULL), ST_OK);
+}
+
 /* 200,000 operations on a small key space agree with a plain array of flags. */
 static void test_agrees_with_a_plain_map(void **state)
 {
@@ -50,8 +56,8 @@ static void test_agrees_with_a_plain_map(void **state)
             n++;
         }
         assert_int_equal(r->key, key);
-        assert_int_equal(r->count, expected[x]);
-        r->count = ++expected[x];
+        assert_int_equal(table_usage(t, r).count, expected[x]);
+        set_usage(t, r, 0, ++expected[x]);
     }
     assert_int_equal(table_rows(t), n);
     mem_free(expected);
@@ -65,7 +71,7 @@ static int by_half(const void *a, const void *b)
 }
 
 /* Many rows: some keys share half of their hash, which is all that the index knows of them.
- * A row of 16 weights with AdaGrad takes at most 176 bytes. */
+ * A row of 16 weights with AdaGrad takes at most 160 bytes. */
 static void test_many_rows(void **state)
 {
     (void)state;
@@ -81,21 +87,100 @@ static void test_many_rows(void **state)
         half[key] = (uint32_t)hash_mix(key);
         assert_null(find_one(t, key));
         assert_int_equal(table_insert(t, key, NULL, &r, NULL), ST_OK);
-        r->count = key;
+        set_usage(t, r, 0, key);
     }
     qsort(half, ROWS, sizeof *half, by_half);
     for (size_t i = 1; i < ROWS; i++) n_same += half[i - 1] == half[i];
     mem_free(half);
     assert_true(n_same > 3);
-    assert_true(table_bytes(t) <= 176 * (uint64_t)ROWS);
+    assert_true(table_bytes(t) <= 160 * (uint64_t)ROWS);
     for (uint64_t key = 0; key < ROWS; key += 2)
         assert_int_equal(table_remove(t, key, NULL), ST_OK);
     assert_int_equal(table_rows(t), ROWS / 2);
     for (uint64_t key = 0; key < ROWS; key++) {
         r = find_one(t, key);
         assert_int_equal(r != NULL, key % 2);
-        if (r) assert_int_equal(r->count, key);
+        if (r) assert_int_equal(table_usage(t, r).count, key);
     }
+    table_destroy(t);
+}
+
+/* The index is emptiest right after it has grown. Even then a row and its part of the index
+ * stay within the documented bytes, and the estimate is within 3 bytes. */
+static void test_bytes_of_a_row(void **state)
+{
+    (void)state;
+    const struct {
+        size_t dim, n_state, most;
+        bool bf16;
+    } cases[] = {{16, 16, 160, false}, {16, 1, 68, true}, {1, 1, 40, false}, {0, 0, 32, false}};
+    const float weights[16] = {0};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct table_shape s = {
+            .name = "user", .dim = cases[i].dim, .n_state = cases[i].n_state, .bf16 = cases[i].bf16};
+        struct table *t = make(&s);
+        struct row *r;
+        for (uint64_t n = 1; n <= 300000; n++) {
+            assert_int_equal(table_insert(t, n, weights, &r, NULL), ST_OK);
+            if (n < 100000 || n % 10000) continue;
+            assert_in_range(table_bytes(t), (table_shape_row_bytes(&s) - 3) * n, cases[i].most * n);
+        }
+        assert_int_equal(table_shape_row_bytes(&s) + 3, cases[i].most);
+        table_destroy(t);
+    }
+}
+
+/* Steps and counts keep all 64 bits: on both sides of 2^32, when they shrink again, when their
+ * row moves into a gap, and when it moves to another shard. */
+static void test_usage_has_64_bits(void **state)
+{
+    (void)state;
+    const uint64_t x[] = {0, UINT32_MAX - 1, UINT32_MAX, (uint64_t)UINT32_MAX + 1, UINT64_MAX};
+    enum { N = sizeof x / sizeof *x, ROWS = N * N };
+    struct table *t = make(&shape), *other = make(&shape);
+    struct row *r;
+    for (uint64_t round = 0; round < ROWS; round++) {
+        for (uint64_t k = 0; k < ROWS; k++) {
+            assert_int_equal(table_insert(t, k, NULL, &r, NULL), ST_OK);
+            set_usage(t, r, x[(k + round) % N], x[(k + round) / N % N]);
+        }
+        assert_int_equal(table_remove(t, round, NULL), ST_OK);
+        table_clear(other);
+        for (uint64_t k = 0; k < ROWS; k++) {
+            if (k == round) continue;
+            r = find_one(t, k);
+            assert_int_equal(table_adopt(other, r, table_usage(t, r), NULL, NULL), ST_OK);
+            const struct row_usage usage = table_usage(other, find_one(other, k));
+            assert_int_equal(usage.last_step, x[(k + round) % N]);
+            assert_int_equal(usage.count, x[(k + round) / N % N]);
+        }
+    }
+    table_destroy(t);
+    table_destroy(other);
+}
+
+/* A large count needs memory. Without it the row stays as it was, and a removed row leaves its
+ * memory to the next. */
+static void test_memory_of_large_counts(void **state)
+{
+    (void)state;
+    struct table *t = make(&shape);
+    const struct row_usage large = {4, UINT64_C(1) << 40};
+    struct row *r;
+    assert_int_equal(table_insert(t, 0, NULL, &r, NULL), ST_OK);
+    set_usage(t, r, 3, 7);
+    mem_fail_at(1);
+    assert_int_equal(table_set_usage(t, r, large, NULL), ST_NOMEM);
+    mem_fail_at(0);
+    assert_true(table_usage(t, r).last_step == 3 && table_usage(t, r).count == 7);
+    set_usage(t, r, large.last_step, large.count);
+    const uint64_t bytes = table_bytes(t);
+    for (uint64_t key = 1; key < 1000; key++) {
+        assert_int_equal(table_remove(t, key - 1, NULL), ST_OK);
+        assert_int_equal(table_insert(t, key, NULL, &r, NULL), ST_OK);
+        set_usage(t, r, large.last_step, large.count);
+    }
+    assert_int_equal(table_bytes(t), bytes);
     table_destroy(t);
 }
 
@@ -113,7 +198,7 @@ static void test_holds_so_many_rows(void **state)
     for (uint64_t step = 0; key < 3 * MOST; step++) {
         for (size_t i = 0; i < STEP; i++) {
             assert_int_equal(table_insert(t, ++key, NULL, &r, NULL), ST_OK);
-            r->last_step = step;
+            set_usage(t, r, step, 0);
         }
         assert_int_equal(table_evict(t, &evicted, NULL), ST_OK);
         assert_int_equal(table_rows(t) + evicted, key);
@@ -127,7 +212,7 @@ static void test_holds_so_many_rows(void **state)
 }
 
 /* Inserting and removing at random agrees with a plain array of counts: rows of others
- * stay, whatever is taken out from between them. Rows without weights have 32 bytes. */
+ * stay, whatever is taken out from between them. Rows without weights have 16 bytes. */
 static void test_removal_agrees_with_a_plain_map(void **state)
 {
     (void)state;
@@ -141,10 +226,11 @@ static void test_removal_agrees_with_a_plain_map(void **state)
         for (uint64_t i = 0; i < 100000; i++) {
             uint64_t x = rng_u64(&rng, i, 0) % SPACE, key = hash_mix(x);
             struct row *r = find_one(t, key);
-            assert_int_equal(r ? r->count : 0, expected[x]);
+            assert_int_equal(r ? table_usage(t, r).count : 0, expected[x]);
             if (!r) {
                 assert_int_equal(table_insert(t, key, NULL, &r, NULL), ST_OK);
-                r->count = expected[x] = i + 1;
+                expected[x] = (i + 1) << (i % 2 * 32); /* half of them need 64 bits */
+                set_usage(t, r, 0, expected[x]);
                 n++;
             } else {
                 assert_int_equal(table_remove(t, key, NULL), ST_OK);
@@ -156,14 +242,14 @@ static void test_removal_agrees_with_a_plain_map(void **state)
         }
         for (uint64_t x = 0; x < SPACE; x++) {
             const struct row *r = find_one(t, hash_mix(x));
-            assert_int_equal(r ? r->count : 0, expected[x]);
+            assert_int_equal(r ? table_usage(t, r).count : 0, expected[x]);
             assert_true(!r || r->key == hash_mix(x));
         }
         struct row *first, *second;
         table_clear(t);
         assert_int_equal(table_insert(t, 1, NULL, &first, NULL), ST_OK);
         assert_int_equal(table_insert(t, 2, NULL, &second, NULL), ST_OK);
-        assert_int_equal((char *)second - (char *)first, s ? 32 : 64);
+        assert_int_equal((char *)second - (char *)first, s ? 16 : 48);
         table_destroy(t);
     }
 }
@@ -178,7 +264,7 @@ static void test_rows_stay_where_they_are(void **state)
     for (uint64_t k = 100; k < 20000; k++)
         assert_int_equal(table_insert(t, k, NULL, &r, NULL), ST_OK);
     assert_ptr_equal(find_one(t, 7), first);
-    assert_int_equal((uintptr_t)r % 64, 0);
+    assert_int_equal((uintptr_t)r % 16, 0);
     table_destroy(t);
 }
 
@@ -222,7 +308,7 @@ static void test_birth_is_a_function_of_the_key(void **state)
         table_initial(b, k, w);
         assert_memory_equal(x->values, w, sizeof w);
         assert_true(x->values[4] == 0.5f && x->values[7] == 0.5f);
-        assert_int_equal(x->count + x->last_step, 0);
+        assert_int_equal(table_usage(a, x).count + table_usage(a, x).last_step, 0);
     }
     table_initial(c, 499, v);
     table_initial(a, 499, w);
@@ -311,7 +397,7 @@ static void test_tables_share_memory(void **state)
         struct row *r;
         while (partition_bucket(++key) >= BUCKETS) continue;
         assert_int_equal(table_insert(tables[i < KEYS / 2 ? 0 : 2], keys[i] = key, NULL, &r, NULL), ST_OK);
-        table_touch(r, i);
+        set_usage(tables[i < KEYS / 2 ? 0 : 2], r, i, 0);
         if (i % STEP) continue;
         assert_int_equal(table_evict_bytes(tables, 3, BYTES / BUCKETS * N_BUCKETS, &evicted, NULL), ST_OK);
         if (evicted)
@@ -323,7 +409,7 @@ static void test_tables_share_memory(void **state)
     bool kept[BUCKETS] = {false};
     for (size_t i = KEYS / 2; i < KEYS; i++) {
         const struct row *r = find_one(tables[2], keys[i]);
-        assert_true(r ? r->last_step == i : !kept[partition_bucket(keys[i])]);
+        assert_true(r ? table_usage(tables[2], r).last_step == i : !kept[partition_bucket(keys[i])]);
         kept[partition_bucket(keys[i])] = r != NULL;
     }
     mem_free(keys);
@@ -336,6 +422,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_agrees_with_a_plain_map),
         cmocka_unit_test(test_many_rows),
+        cmocka_unit_test(test_bytes_of_a_row),
+        cmocka_unit_test(test_usage_has_64_bits),
+        cmocka_unit_test(test_memory_of_large_counts),
         cmocka_unit_test(test_holds_so_many_rows),
         cmocka_unit_test(test_tables_share_memory),
         cmocka_unit_test(test_removal_agrees_with_a_plain_map),

@@ -34,7 +34,7 @@ static void update(struct table *t, uint64_t key, uint64_t step)
         table_change(t, r, NULL, NULL);
     else
         table_change_many(t, 1, &r, &values);
-    table_touch(r, step);
+    assert_int_equal(table_set_usage(t, r, (struct row_usage){step, 0}, NULL), ST_OK);
 }
 
 static void take(struct table *t, bool all, uint64_t step, bool listed[KEYS])

@@ -46,6 +46,12 @@ static uint64_t draw(struct model *m, uint64_t n)
     return rng_u64(&m->rng, m->n_random++, 0) % n;
 }
 
+/* Steps outgrow 32 bits after about two thirds of the snapshots. */
+static uint64_t step_of(const struct model *m)
+{
+    return UINT32_MAX - 2200000 + m->n_random;
+}
+
 static struct model *make(uint64_t seed)
 {
     const struct table_shape shape = {.name = "user",
@@ -83,19 +89,20 @@ static void operate(struct model *m)
     if (!r) assert_int_equal(table_insert(m->table, key, NULL, &r, NULL), ST_OK);
     float *values = table_change(m->table, r, NULL, NULL);
     for (size_t i = 0; i < WIDTH; i++) values[i] = (float)draw(m, 1 << 20);
-    table_touch(r, m->n_random);
-    r->count++;
-    *e = (struct expected_row){.last_step = r->last_step, .count = e->count + 1};
+    uint64_t more = draw(m, 4) ? 1 : UINT32_MAX / 2; /* some counts outgrow 32 bits */
+    const struct row_usage usage = {step_of(m), table_usage(m->table, r).count + more};
+    assert_int_equal(table_set_usage(m->table, r, usage, NULL), ST_OK);
+    *e = (struct expected_row){.last_step = usage.last_step, .count = e->count + more};
     memcpy(e->values, values, sizeof e->values);
 }
 
-static void put(void *arg, size_t i, const struct row *r)
+static void put(void *arg, size_t i, const struct row *r, struct row_usage usage)
 {
     struct snapshot_reader *g = arg;
     i += g->n;
     if (i >= SPACE) abort();
     g->keys[i] = r->key;
-    g->found[i] = (struct expected_row){.last_step = r->last_step, .count = r->count};
+    g->found[i] = (struct expected_row){.last_step = usage.last_step, .count = usage.count};
     memcpy(g->found[i].values, table_read(g->table, r, NULL, NULL),
            sizeof g->found[i].values);
 }
@@ -173,13 +180,13 @@ static void test_snapshots_are_exact(void **state)
         struct snapshot_budget budget;
         pthread_t thread;
         snapshot_budget_init(
-            &budget, i % 3 ? 1 << 20 : 70000); /* room for all rows, or for a fifth */
+            &budget, i % 3 ? 1 << 20 : 50000); /* room for all rows, or for a fifth */
         *g = (struct snapshot_reader){
             .table = m->table, .budget = &budget, .most = i % 4 == 3 ? 500 : SIZE_MAX};
         for (size_t k = 0; k < (i ? PUSHES / 10 : 0); k++) operate(m);
         memcpy(then, m->now, SPACE * sizeof *then);
         assert_int_equal(snapshot_begin(m->table, &budget, &g->snapshot, NULL), ST_OK);
-        uint64_t since = i % 4 > 1 ? mark : 0, now = m->n_random + 1;
+        uint64_t since = i % 4 > 1 ? mark : 0, now = step_of(m) + 1;
         if (since) {
             assert_int_equal(snapshot_only_changes(g->snapshot, since, NULL), ST_OK);
             check_removed(g->snapshot, m);
@@ -209,7 +216,7 @@ static void test_snapshots_are_exact(void **state)
         assert_int_equal(r != NULL, m->now[x].count > 0);
         if (!r) continue;
         n++;
-        assert_int_equal(r->count, m->now[x].count);
+        assert_int_equal(table_usage(m->table, r).count, m->now[x].count);
         assert_memory_equal(table_read(m->table, r, NULL, NULL), m->now[x].values,
                             sizeof m->now[x].values);
     }
@@ -229,7 +236,7 @@ static void test_no_memory(void **state)
     for (size_t k = 0; k < 1000; k++) operate(m);
     snapshot_budget_init(&budget, 1 << 20);
     uint64_t live = mem_live_bytes();
-    for (uint64_t k = 1; k <= 4; k++) {
+    for (uint64_t k = 1; k <= 6; k++) {
         mem_fail_at(k);
         assert_int_equal(snapshot_begin(m->table, &budget, &c, NULL), ST_NOMEM);
         mem_fail_at(0);
@@ -240,8 +247,9 @@ static void test_no_memory(void **state)
     destroy(m);
 }
 
-static void put_key(void *keys, size_t i, const struct row *r)
+static void put_key(void *keys, size_t i, const struct row *r, struct row_usage usage)
 {
+    (void)usage;
     ((uint64_t *)keys)[i] = r->key;
 }
 

@@ -27,7 +27,7 @@ static void see(struct table *t, uint64_t key, uint64_t step)
 {
     struct row *r;
     assert_int_equal(table_insert(t, key, NULL, &r, NULL), ST_OK);
-    table_touch(r, step);
+    assert_int_equal(table_set_usage(t, r, (struct row_usage){step, 0}, NULL), ST_OK);
 }
 
 static bool has(const struct table *t, uint64_t key)

@@ -1,0 +1,21 @@
+/* The last steps and counts that do not fit the 32 bits of a row's header. Such a row
+ * holds ROW_SPILLED and its place in this list, and keeps that place until it is removed.
+ * Few rows ever need one: ids that have occurred four billion times, and rows that were
+ * imported with such numbers. */
+#ifndef MTPS_PS_TABLE_SPILL_H
+#define MTPS_PS_TABLE_SPILL_H
+
+#include "ps/table/table.h"
+
+/* A zeroed struct is empty. */
+struct spill {
+    struct row_usage *usages;
+    size_t n, capacity;
+    size_t free; /* the first free place + 1; its count links to the next in the same way */
+};
+
+void spill_close(struct spill *s);
+/* Frees the place of a row that is removed, if it has one. */
+void spill_release(struct spill *s, const struct row *r);
+
+#endif
