@@ -128,6 +128,24 @@ static enum status handle_expire(struct server *s, struct wire_reader *r,
 
 enum { MAX_PATH_BYTES = 4096 };
 
+/* The rest of a request to load: no lists of keys, or one for each table. */
+static enum status load_listed(struct server *s, const char *path, const struct wire_load *loads,
+                               struct wire_reader *r, struct buffer *reply, struct error *err)
+{
+    size_t n = wire_get(r) ? s->spec.n_tables : 0;
+    struct wire_keys *only = n ? mem_array(n, sizeof *only) : NULL;
+    if (n && !only) return mem_error(err, "keys to load", n * sizeof *only);
+    for (size_t t = 0; t < n; t++) {
+        only[t].n = (size_t)wire_get(r);
+        only[t].keys = wire_get_array(r, only[t].n, sizeof *only[t].keys);
+    }
+    enum status st = wire_close(r, err);
+    for (size_t t = 0; t < n && st == ST_OK; t++) st = key_order_check(only[t].keys, only[t].n, err);
+    if (st == ST_OK) st = server_load(s, path, loads, only, reply, err);
+    mem_free(only);
+    return st;
+}
+
 static enum status handle_load(struct server *s, struct wire_reader *r,
                                struct buffer *reply, struct error *err)
 {
@@ -141,8 +159,7 @@ static enum status handle_load(struct server *s, struct wire_reader *r,
     struct wire_load *loads = n ? mem_zeroed((size_t)n, sizeof *loads) : NULL;
     if (n && !loads) return mem_error(err, "tables to load", (size_t)n * sizeof *loads);
     for (size_t t = 0; t < n; t++) wire_get_load(r, &loads[t]);
-    enum status st = wire_close(r, err);
-    if (st == ST_OK) st = server_load(s, path, loads, reply, err);
+    enum status st = load_listed(s, path, loads, r, reply, err);
     mem_free(loads);
     return st;
 }

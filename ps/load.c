@@ -269,10 +269,41 @@ static enum status load_table(struct sink *sink, struct ckpt *c, struct error *e
     return st == ST_OK ? load_waiting(sink, c, err) : st;
 }
 
+static enum status insert_weights(struct sink *sink, const struct ckpt_rows *rows,
+                                  struct error *err)
+{
+    struct table *table = sink->shard->tables[sink->table];
+    struct row *r;
+    for (size_t i = 0; i < rows->n; i++)
+        TRY(table_insert(table, rows->keys[i], rows->weights + i * table_dim(table), &r, err));
+    tell(sink, rows);
+    return ST_OK;
+}
+
+static enum status load_weights(struct sink *sink, struct ckpt *c, const struct wire_keys *only,
+                                struct error *err)
+{
+    size_t from = 0, first = partition_lower(only->keys, only->n, sink->shard->buckets.first);
+    size_t n = partition_lower(only->keys, only->n, sink->shard->buckets.end) - first;
+    struct ckpt_walk *w;
+    struct ckpt_rows rows;
+    TRY(find_table(&sink->server->tables[sink->table], c, NULL, &from, err));
+    if (!n) return ST_OK;
+    TRY(ckpt_walk_keys(c, from, only->keys + first, n, CKPT_WEIGHTS, &w, err));
+    enum status st = ckpt_walk_next(w, &rows, err);
+    while (st == ST_OK && rows.n) {
+        st = insert_weights(sink, &rows, err);
+        if (st == ST_OK) st = ckpt_walk_next(w, &rows, err);
+    }
+    ckpt_walk_close(w);
+    return st;
+}
+
 struct loading {
     struct server *server;
     struct ckpt *ckpt;
     const struct wire_load *loads;
+    const struct wire_keys *only;
     atomic_uint_fast64_t rows;
 };
 
@@ -281,7 +312,8 @@ static enum status load_tables(struct loading *l, struct shard *shard, struct er
     struct sink sink = {.server = l->server, .shard = shard, .rows = &l->rows};
     for (sink.table = 0; sink.table < l->server->spec.n_tables; sink.table++) {
         sink.how = l->loads ? &l->loads[sink.table] : NULL;
-        TRY(load_table(&sink, l->ckpt, err));
+        TRY(l->only ? load_weights(&sink, l->ckpt, &l->only[sink.table], err)
+                    : load_table(&sink, l->ckpt, err));
     }
     return ckpt_sum_rest(l->ckpt, shard->buckets, tell, &sink, err);
 }
@@ -328,9 +360,9 @@ static enum status load_and_reply(struct loading *l, struct buffer *reply,
 }
 
 enum status server_load(struct server *s, const char *path, const struct wire_load *loads,
-                        struct buffer *reply, struct error *err)
+                        const struct wire_keys *only, struct buffer *reply, struct error *err)
 {
-    struct loading l = {.server = s, .loads = loads};
+    struct loading l = {.server = s, .loads = loads, .only = only};
     TRY(ckpt_open(path, false, &l.ckpt, err));
     server_clear(s);
     enum status st = load_and_reply(&l, reply, err);

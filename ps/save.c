@@ -1,39 +1,46 @@
 /* Writes the embedding tables to a checkpoint in the background while training
  * continues. Rows are written in (bucket, key) order over all shards, as they were when
- * the save began (ps/table/snapshot.h). One thread gathers them into a ring of chunks,
- * and another writes the chunks. */
+ * the save began (ps/table/snapshot.h).
+ *
+ * There is a thread for each shard, unless there are fewer files. Each writes a run of
+ * neighbouring files, so two threads need the same shard only where their runs meet. */
 #include <assert.h>
 #include <stdatomic.h>
 #include <string.h>
 
 #include "common/base/background.h"
 #include "common/base/mem.h"
+#include "common/base/parallel.h"
 #include "common/store/ckpt/ckpt.h"
 #include "ps/table/snapshot.h"
 #include "ps/server_impl.h"
 
 enum {
-    CHUNK_ROWS = 8192,
-    N_CHUNKS = 3,
+    CHUNK_ROWS = 2048,         /* stay in the cache until they are written */
     COPY_BUDGET_DIVISOR = 4,   /* copies may take a quarter of the tables' memory, */
     MIN_COPY_BUDGET = 16 << 20 /* but at least this many bytes */
 };
 
-/* Rows of one table, in columns. An empty chunk ends the table's part of a file. */
+/* Rows of one table, in columns. */
 struct chunk {
     size_t n;
     uint64_t *keys, *last_step, *count;
     float *weights, *slots[OPTIM_MAX_SLOTS];
-    enum status status;
-    struct error err;
 };
 
-struct ring {
-    struct chunk chunks[N_CHUNKS];
-    pthread_mutex_t lock; /* guards the rest */
-    pthread_cond_t changed;
-    uint64_t filled, taken; /* the writer still uses the last chunk that it has taken */
-    bool closed;            /* the writer takes no more */
+/* One shard's part of a table. */
+struct source {
+    struct snapshot *snapshot;
+    pthread_mutex_t lock; /* held by the thread that is its reader */
+};
+
+struct writer {
+    struct save *save;
+    size_t file;         /* being written */
+    size_t shard;        /* that the table's next rows come from */
+    struct source *held; /* that shard's, or NULL */
+    uint64_t *removed;   /* the removed keys of the current table */
+    struct chunk chunk;
 };
 
 struct save {
@@ -42,19 +49,19 @@ struct save {
     char *temp;
     struct ckpt_table *tables; /* the embedding tables, then their waiting ids */
     size_t n_tables;
-    struct snapshot **snapshots; /* [n_tables][n_shards] */
+    struct source *sources; /* [n_tables][n_shards] */
+    size_t n_sources;
     struct wire_save how;
-    uint64_t since;    /* the base step of an incremental checkpoint */
-    uint64_t *removed; /* the removed keys of the current table */
+    uint64_t since; /* the base step of an incremental checkpoint */
     struct snapshot_budget budget;
 
     struct background thread;
-    atomic_bool finished, stop; /* the writer has ended; it should end early */
+    atomic_bool finished, stop; /* the writers have ended; they should end early */
 
-    struct ring ring;
+    struct writer *writers;
+    size_t n_writers;
     struct ckpt_file_info *info; /* [how.files] */
-    size_t file;                 /* being written */
-    enum status status;
+    enum status status;          /* the first failure */
     struct error err;
 };
 
@@ -92,7 +99,12 @@ static struct range file_buckets(const struct save *save, size_t file)
     return partition_buckets(save->how.first + file, save->how.all);
 }
 
-/* ---- the thread that gathers ---- */
+/* ---- the threads that write ---- */
+
+static enum status cancelled(struct error *err)
+{
+    return error_set(err, ST_IO, "writing the checkpoint was cancelled");
+}
 
 struct gathering {
     const struct ckpt_table *columns;
@@ -127,87 +139,94 @@ static void put_row(void *arg, size_t i, const struct row *r, struct row_usage u
     }
 }
 
-/* Shards are visited in order and each is sorted, so the order is that of the whole server. */
-static enum status fill_chunk(struct save *save, size_t table, size_t *shard,
-                              struct chunk *c)
+static struct source *source_of(const struct save *save, size_t table, size_t shard)
 {
-    size_t n_shards = save->server->spec.n_shards;
-    for (c->n = 0; *shard < n_shards; ++*shard) {
-        struct gathering g = {&save->tables[table], table_of(save->server, *shard, table),
-                              c};
-        size_t got;
-        TRY(snapshot_read(save->snapshots[table * n_shards + *shard], CHUNK_ROWS - c->n,
-                          put_row, &g, &got, &c->err));
-        c->n += got;
-        if (c->n == CHUNK_ROWS) break;
+    return &save->sources[table * save->server->spec.n_shards + shard];
+}
+
+static bool file_has_shard(const struct writer *w, size_t shard)
+{
+    const struct range file = file_buckets(w->save, w->file);
+    const struct range own = w->save->server->shards[shard].buckets;
+    return own.first < file.end && file.first < own.end;
+}
+
+/* Makes the writer the reader of a shard's rows for its file, even if it fails. */
+static enum status hold_source(struct writer *w, size_t table, size_t shard, size_t *most,
+                               struct error *err)
+{
+    assert(!w->held);
+    w->held = source_of(w->save, table, shard);
+    pthread_mutex_lock(&w->held->lock);
+    if (atomic_load(&w->save->stop)) return cancelled(err);
+    return snapshot_select(w->held->snapshot, file_buckets(w->save, w->file), most, err);
+}
+
+static void release_source(struct writer *w)
+{
+    if (w->held) pthread_mutex_unlock(&w->held->lock);
+    w->held = NULL;
+}
+
+static enum status count_rows(void *arg, size_t table, uint64_t *rows, struct error *err)
+{
+    struct writer *w = arg;
+    *rows = 0;
+    for (size_t shard = 0; shard < w->save->server->spec.n_shards; shard++) {
+        size_t most = 0;
+        if (!file_has_shard(w, shard)) continue;
+        TRY(hold_source(w, table, shard, &most, err));
+        release_source(w);
+        *rows += most;
     }
     return ST_OK;
 }
 
-/* NULL when the ring is closed. */
-static struct chunk *await_free_chunk(struct ring *r)
+/* Shards are visited in order and each is sorted, so the order is that of the whole server. */
+static enum status fill_chunk(struct writer *w, size_t table, struct error *err)
 {
-    pthread_mutex_lock(&r->lock);
-    while (!r->closed && r->filled + 1 == r->taken + N_CHUNKS)
-        pthread_cond_wait(&r->changed, &r->lock);
-    struct chunk *c = r->closed ? NULL : &r->chunks[r->filled % N_CHUNKS];
-    pthread_mutex_unlock(&r->lock);
-    return c;
-}
-
-/* False when gathering must end. */
-static bool gather_table(struct save *save, size_t table)
-{
-    struct ring *r = &save->ring;
-    size_t shard = 0;
-    for (struct chunk *c; (c = await_free_chunk(r));) {
-        c->status = fill_chunk(save, table, &shard, c);
-        pthread_mutex_lock(&r->lock);
-        r->filled++;
-        pthread_cond_signal(&r->changed);
-        pthread_mutex_unlock(&r->lock);
-        if (c->status != ST_OK || !c->n) return c->status == ST_OK;
+    const struct server *s = w->save->server;
+    struct chunk *c = &w->chunk;
+    for (c->n = 0; w->shard < s->spec.n_shards; w->shard++) {
+        struct gathering g = {&w->save->tables[table], table_of(s, w->shard, table), c};
+        size_t got;
+        if (!file_has_shard(w, w->shard)) continue;
+        if (!w->held) TRY(hold_source(w, table, w->shard, &got, err));
+        TRY(snapshot_read(w->held->snapshot, CHUNK_ROWS - c->n, put_row, &g, &got, err));
+        c->n += got;
+        if (c->n == CHUNK_ROWS) break;
+        release_source(w);
     }
-    return false;
+    if (!c->n) w->shard = 0; /* the next table follows */
+    return ST_OK;
 }
 
-/* Each snapshot continues where the previous file ended. */
-static void *gather_files(void *arg)
-{
-    struct save *save = arg;
-    for (size_t file = 0; file < save->how.files; file++) {
-        size_t end =
-            file + 1 == save->how.files ? N_BUCKETS : file_buckets(save, file).end;
-        for (size_t i = 0; i < save->n_tables * save->server->spec.n_shards; i++)
-            snapshot_read_until(save->snapshots[i], end);
-        for (size_t t = 0; t < save->n_tables; t++)
-            if (!gather_table(save, t)) return NULL;
-    }
-    return NULL;
-}
-
-/* ---- the thread that writes ---- */
-
-static enum status next_rows(void *arg, UNUSED size_t table, struct ckpt_rows *rows,
+static enum status next_rows(void *arg, size_t table, struct ckpt_rows *rows,
                              struct error *err)
 {
-    struct save *save = arg;
-    struct ring *r = &save->ring;
-    if (atomic_load(&save->stop))
-        return error_set(err, ST_IO, "writing the checkpoint was cancelled");
-    pthread_mutex_lock(&r->lock);
-    while (r->taken == r->filled) pthread_cond_wait(&r->changed, &r->lock);
-    const struct chunk *c = &r->chunks[r->taken++ % N_CHUNKS];
-    pthread_cond_signal(&r->changed);
-    pthread_mutex_unlock(&r->lock);
+    struct writer *w = arg;
+    const struct chunk *c = &w->chunk;
+    if (atomic_load(&w->save->stop)) return cancelled(err);
+    TRY(fill_chunk(w, table, err));
     *rows = (struct ckpt_rows){.n = c->n,
                                .keys = c->keys,
                                .last_step = c->last_step,
                                .count = c->count,
                                .weights = c->weights,
                                .slots = {c->slots[0], c->slots[1]}};
-    if (c->status != ST_OK && err) *err = c->err;
-    return c->status;
+    return ST_OK;
+}
+
+/* The keys that a shard has removed from the buckets of the writer's file. */
+static const uint64_t *removed_in_file(const struct writer *w, size_t table, size_t shard,
+                                       size_t *n)
+{
+    const struct range mine = file_buckets(w->save, w->file);
+    const uint64_t *keys =
+        snapshot_removed(source_of(w->save, table, shard)->snapshot, n);
+    size_t first = partition_lower(keys, *n, mine.first);
+    *n = partition_lower(keys, *n, mine.end) - first;
+    return *n ? keys + first : NULL;
 }
 
 /* Lists the removed keys for an incremental checkpoint. Shards are in order, so their
@@ -215,63 +234,56 @@ static enum status next_rows(void *arg, UNUSED size_t table, struct ckpt_rows *r
 static enum status removed_keys(void *arg, size_t table, struct ckpt_removed *out,
                                 struct error *err)
 {
-    struct save *save = arg;
-    size_t n_shards = save->server->spec.n_shards, n = 0, some;
-    struct snapshot *const *snapshots = save->snapshots + table * n_shards;
+    struct writer *w = arg;
+    size_t n_shards = w->save->server->spec.n_shards, n = 0, some;
     *out = (struct ckpt_removed){0};
     for (size_t i = 0; i < n_shards; i++) {
-        (void)snapshot_removed(snapshots[i], &some);
+        (void)removed_in_file(w, table, i, &some);
         out->n += some;
-        if (!save->file)
+        if (!w->file) /* the first file counts for all */
             out->table_rows +=
-                snapshot_table_rows(snapshots[i]); /* the first file counts for all */
+                snapshot_table_rows(source_of(w->save, table, i)->snapshot);
     }
-    mem_free(save->removed);
-    save->removed = mem_array(out->n + 1, sizeof *save->removed);
-    if (!save->removed)
-        return mem_error(err, "removed rows", out->n * sizeof *save->removed);
+    mem_free(w->removed);
+    out->keys = w->removed = mem_array(out->n + 1, sizeof *w->removed);
+    if (!w->removed) return mem_error(err, "removed rows", out->n * sizeof *w->removed);
     for (size_t i = 0; i < n_shards; i++, n += some) {
-        const uint64_t *keys = snapshot_removed(snapshots[i], &some);
-        if (some) memcpy(save->removed + n, keys, some * sizeof *keys);
+        const uint64_t *keys = removed_in_file(w, table, i, &some);
+        if (keys) memcpy(w->removed + n, keys, some * sizeof *keys);
     }
-    struct range mine = file_buckets(save, save->file);
-    size_t first = partition_lower(save->removed, out->n, mine.first);
-    out->n = partition_lower(save->removed, out->n, mine.end) - first;
-    out->keys = save->removed + first;
     return ST_OK;
 }
 
-static enum status write_file(struct save *save, size_t file)
+/* The first failure stops the other writers, and is the one that is reported. */
+static enum status write_run(void *arg, UNUSED size_t thread, size_t i, struct error *err)
 {
-    const struct ckpt_row_source rows = {.arg = save,
+    struct save *save = arg;
+    struct writer *w = &save->writers[i];
+    const struct range files = partition_part(save->how.files, i, save->n_writers);
+    const struct ckpt_row_source rows = {.arg = w,
                                          .next = next_rows,
                                          .removed =
-                                             save->how.changes ? removed_keys : NULL};
-    save->file = file;
-    return ckpt_sparse_write(save->temp, save->how.first + file, save->how.all,
-                             save->tables, save->n_tables, &rows, save->server->progress,
-                             save->server->progress_arg, &save->info[file], &save->err);
-}
-
-static void close_ring(struct ring *r)
-{
-    pthread_mutex_lock(&r->lock);
-    r->closed = true;
-    pthread_cond_signal(&r->changed);
-    pthread_mutex_unlock(&r->lock);
+                                             save->how.changes ? removed_keys : NULL,
+                                         .count = count_rows};
+    enum status st = ST_OK;
+    for (w->file = files.first; w->file < files.end && st == ST_OK; w->file++)
+        st =
+            ckpt_sparse_write(save->temp, save->how.first + w->file, save->how.all,
+                              save->tables, save->n_tables, &rows, save->server->progress,
+                              save->server->progress_arg, &save->info[w->file], err);
+    bool follows_another = st != ST_OK && atomic_exchange(&save->stop, true);
+    release_source(w);
+    mem_free(w->removed);
+    return follows_another ? ST_OK : st;
 }
 
 static void *write_files(void *arg)
 {
     struct save *save = arg;
-    struct background gatherer = {0};
-    save->status = background_start(&gatherer, "gather rows",
-                                    "the thread that gathers embedding rows",
-                                    gather_files, save, &save->err);
-    for (size_t i = 0; i < save->how.files && save->status == ST_OK; i++)
-        save->status = write_file(save, i);
-    close_ring(&save->ring);
-    background_join(&gatherer);
+    save->status =
+        parallel_for(save->n_writers, save->n_writers, write_run, save, &save->err);
+    if (save->status == ST_OK && atomic_load(&save->stop))
+        save->status = cancelled(&save->err);
     snapshot_budget_cancel(&save->budget);
     atomic_store(&save->finished, true);
     return NULL;
@@ -279,21 +291,32 @@ static void *write_files(void *arg)
 
 /* ---- the server ---- */
 
-static void make_buffers(struct save *save)
+static void make_chunk(struct save *save, struct chunk *c)
 {
     size_t dim = 1;
     for (size_t t = 0; t < save->n_tables; t++)
         if (save->tables[t].dim > dim) dim = save->tables[t].dim;
     struct arena *a = &save->arena;
-    for (struct chunk *c = save->ring.chunks; c < save->ring.chunks + N_CHUNKS; c++) {
-        ARENA_WITH(mem_array, a, c->keys, CHUNK_ROWS);
-        ARENA_WITH(mem_array, a, c->last_step, CHUNK_ROWS);
-        ARENA_WITH(mem_array, a, c->count, CHUNK_ROWS);
-        ARENA_WITH(mem_array, a, c->weights, CHUNK_ROWS * dim);
-        for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
-            ARENA_WITH(mem_array, a, c->slots[i], CHUNK_ROWS * dim);
+    ARENA_WITH(mem_array, a, c->keys, CHUNK_ROWS);
+    ARENA_WITH(mem_array, a, c->last_step, CHUNK_ROWS);
+    ARENA_WITH(mem_array, a, c->count, CHUNK_ROWS);
+    ARENA_WITH(mem_array, a, c->weights, CHUNK_ROWS * dim);
+    for (size_t i = 0; i < OPTIM_MAX_SLOTS; i++)
+        ARENA_WITH(mem_array, a, c->slots[i], CHUNK_ROWS * dim);
+}
+
+static void make_writers(struct save *save)
+{
+    size_t n_shards = save->server->spec.n_shards;
+    save->n_writers = parallel_threads(n_shards, save->how.files);
+    ARENA_ARRAY(&save->arena, save->writers, save->n_writers);
+    for (size_t i = 0; save->writers && i < save->n_writers; i++) {
+        save->writers[i].save = save;
+        make_chunk(save, &save->writers[i].chunk);
     }
-    ARENA_ARRAY(a, save->snapshots, save->n_tables * save->server->spec.n_shards);
+    ARENA_ARRAY(&save->arena, save->sources, save->n_tables * n_shards);
+    while (save->sources && save->n_sources < save->n_tables * n_shards)
+        pthread_mutex_init(&save->sources[save->n_sources++].lock, NULL);
 }
 
 static enum status snapshot_tables(struct save *save, struct error *err)
@@ -307,7 +330,7 @@ static enum status snapshot_tables(struct save *save, struct error *err)
                          limit < MIN_COPY_BUDGET ? MIN_COPY_BUDGET : limit);
     for (size_t t = 0; t < save->n_tables; t++)
         for (size_t i = 0; i < n; i++) {
-            struct snapshot **snapshot = &save->snapshots[t * n + i];
+            struct snapshot **snapshot = &source_of(save, t, i)->snapshot;
             TRY(snapshot_begin(table_of(s, i, t), &save->budget, snapshot, err));
             if (save->how.changes)
                 TRY(snapshot_only_changes(*snapshot, save->since, err));
@@ -336,7 +359,7 @@ static enum status start(struct save *save, const char *temp, struct error *err)
     save->temp = arena_strdup(&save->arena, temp);
     TRY(arena_status(&save->arena, "table list for a checkpoint", err));
     save->n_tables = describe_tables(save->server, save->tables);
-    make_buffers(save);
+    make_writers(save);
     TRY(arena_status(&save->arena, "embedding rows for a checkpoint", err));
     TRY(snapshot_tables(save, err));
     return background_start(&save->thread, "save tables",
@@ -349,12 +372,11 @@ static void close_save(struct server *s)
 {
     struct save *save = s->save;
     background_join(&save->thread);
-    for (size_t t = 0; save->snapshots && t < save->n_tables; t++)
+    for (size_t t = 0; save->sources && t < save->n_tables; t++)
         for (size_t i = 0; i < s->spec.n_shards; i++) snapshot_end(table_of(s, i, t));
     if (save->budget.limit) snapshot_budget_close(&save->budget);
-    pthread_cond_destroy(&save->ring.changed);
-    pthread_mutex_destroy(&save->ring.lock);
-    mem_free(save->removed);
+    for (size_t i = 0; i < save->n_sources; i++)
+        pthread_mutex_destroy(&save->sources[i].lock);
     arena_close(&save->arena);
     mem_free(save);
     s->save = NULL;
@@ -368,8 +390,6 @@ enum status server_save_begin(struct server *s, const char *temp,
     if (!save) return mem_error(err, "table list for a checkpoint", sizeof *save);
     save->server = s;
     save->how = *how;
-    pthread_mutex_init(&save->ring.lock, NULL);
-    pthread_cond_init(&save->ring.changed, NULL);
     save->since = s->past.steps + how->base;
     s->save = save;
     enum status st = start(save, temp, err);

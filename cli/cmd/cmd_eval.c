@@ -188,6 +188,12 @@ static enum status check_rows(const struct args *a, const struct settings *s, st
     return ST_OK;
 }
 
+/* The recall of a retrieval task also needs the embedding rows of its whole catalogue. */
+static struct dataset *only_scored(const struct args *a, const struct job *j)
+{
+    return j->is_server || j->settings->retrieve ? NULL : data_of(a, j->session);
+}
+
 static enum status run(const struct args *a, struct job *j, const char *path, struct error *err)
 {
     struct expr *by = NULL; /* parsed here for its columns alone */
@@ -207,7 +213,8 @@ static enum status run(const struct args *a, struct job *j, const char *path, st
         data.n_keep = i + 1;
     }
     st = job_agree(j, st, "--by", err);
-    if (st == ST_OK) st = scoring_open(j, &data, path, a->scoring.ckpt, err);
+    if (st == ST_OK) st = job_data(j, &data, err);
+    if (st == ST_OK) st = scoring_load(j, path, a->scoring.ckpt, only_scored(a, j), err);
     if (st == ST_USAGE && as_column && strstr(err->text, "--by")) *err = syntax;
     if (st == ST_OK && !j->is_server) st = measure(a, j, path, a->by ? &text : NULL, err);
     expr_destroy(by);

@@ -7,6 +7,7 @@
 #include "cli/cli.h"
 #include "cli/job/inherit.h"
 #include "common/base/mem.h"
+#include "worker/ckpt/saver.h"
 #include "worker/hot/hot_report.h"
 
 struct args {
@@ -67,6 +68,14 @@ static enum status print(const struct args *a, const struct hot_start *h,
     return cli_print_json(doc, 0, err);
 }
 
+static enum status cover(struct hot_start *h, struct session *session, struct hot_coverage **out,
+                         struct error *err)
+{
+    TRY(session_rates(session, NULL, h->plan, err)); /* says what it refuses */
+    if (h->ckpt) TRY(ckpt_check_unindexed(h->ckpt, err));
+    return hot_coverage_make(h, session, NULL, out, err);
+}
+
 static enum status plan(const struct args *a, struct settings *s, struct hot_start *h,
                         struct session **session, struct error *err)
 {
@@ -74,7 +83,7 @@ static enum status plan(const struct args *a, struct settings *s, struct hot_sta
         error_set(err, ST_USAGE, "hotstart plan: the configuration has no hot_start");
         return error_hint(err, ST_USAGE, "name the checkpoint to start from with --from PATH");
     }
-    TRY(hot_start_find(s, true, h, err));
+    TRY(hot_start_find(s, false, h, err));
     TRY(inherit_from_checkpoint(s, NULL, h, err));
     struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
     TRY(carried_create(&s->data, s->arena, &spec.carried, err));
@@ -83,10 +92,13 @@ static enum status plan(const struct args *a, struct settings *s, struct hot_sta
     (*session)->hot = h->ckpt;
     TRY(session_model(*session, NULL, err));
     TRY(hot_start_plan(h, *session, err));
-    TRY(session_rates(*session, NULL, h->plan, err)); /* says what it refuses */
-    struct hot_coverage *coverage;
-    TRY(hot_coverage_make(h, *session, NULL, &coverage, err));
-    enum status st = print(a, h, coverage, err);
+    struct hot_coverage *coverage = NULL;
+    enum status st = cover(h, *session, &coverage, err);
+    if (saver_may_be_damage(st) && h->path && ckpt_is_damaged(h->path)) {
+        TRY(hot_start_replace(h, *session, err));
+        st = cover(h, *session, &coverage, err);
+    }
+    if (st == ST_OK) st = print(a, h, coverage, err);
     hot_coverage_destroy(coverage);
     return st;
 }

@@ -11,6 +11,7 @@
 #include "common/store/output.h"
 #include "data/raw/raw.h"
 #include "model/assemble/describe.h"
+#include "worker/ckpt/needed_rows.h"
 #include "worker/ckpt/saver.h"
 #include "worker/report/report.h"
 #include "worker/session/session_calibration.h"
@@ -157,16 +158,27 @@ enum status scoring_check_output(const char *output, const struct common_args *c
 }
 
 static enum status load(struct job *j, struct ckpt *ckpt, const char *given,
-                        struct error *err)
+                        const struct wire_keys *keys, struct error *err)
 {
     struct ckpt *valid;
-    enum status st = saver_load(j->session, j->client, ckpt_path(ckpt), ckpt, NULL, err);
+    enum status st = saver_load_keys(j->session, j->client, ckpt, keys, err);
     if (!saver_may_be_damage(st)) return st;
     TRY(ckpt_open_resolved(given, cli_warn, NULL, &valid, err));
     st = saver_check_fallback(ckpt, valid, err);
-    if (st == ST_OK) st = saver_load(j->session, j->client, ckpt_path(valid), valid, NULL, err);
+    if (st == ST_OK) st = saver_load_keys(j->session, j->client, valid, keys, err);
     if (st == ST_OK) st = session_read_calibration(j->session, valid, err);
     ckpt_close(valid);
+    return st;
+}
+
+static enum status load_needed(struct job *j, struct ckpt *ckpt, const char *given,
+                               struct dataset *only, struct error *err)
+{
+    struct arena arena = {0};
+    const struct wire_keys *keys = NULL;
+    enum status st = only ? needed_rows_find(j->session, only, ckpt, &arena, &keys, err) : ST_OK;
+    if (st == ST_OK) st = load(j, ckpt, given, keys, err);
+    arena_close(&arena);
     return st;
 }
 
@@ -174,17 +186,18 @@ enum status scoring_open(struct job *j, const struct session_spec *data, const c
                          const char *given, struct error *err)
 {
     TRY(job_data(j, data, err));
-    return scoring_load(j, path, given, err);
+    return scoring_load(j, path, given, NULL, err);
 }
 
-enum status scoring_load(struct job *j, const char *path, const char *given, struct error *err)
+enum status scoring_load(struct job *j, const char *path, const char *given, struct dataset *only,
+                         struct error *err)
 {
     struct ckpt *ckpt = NULL;
     enum status st = j->is_server ? ST_OK : ckpt_open_to_load(path, &ckpt, err);
     st = job_agree(j, st, "opening the checkpoint", err);
     if (st == ST_OK && ckpt) j->step = ckpt_meta(ckpt)->step;
     if (st == ST_OK) st = job_model(j, ckpt, err);
-    if (st == ST_OK && j->leader) st = load(j, ckpt, given, err);
+    if (st == ST_OK && j->leader) st = load_needed(j, ckpt, given, only, err);
     uint8_t ready = 1;
     if (st == ST_OK && !j->is_server)
         st = crew_tell(&j->crew, &ready, sizeof ready, "the tables", err);

@@ -57,8 +57,9 @@ enum status scoring_check_output(const char *output, const struct common_args *c
  * looked for when this one turns out to be damaged. */
 enum status scoring_open(struct job *j, const struct session_spec *data, const char *path,
                          const char *given, struct error *err) MUST_USE;
-/* Its second half, after job_data. */
-enum status scoring_load(struct job *j, const char *path, const char *given,
+/* Its second half, after job_data. A command that scores nothing but one of the session's data sets
+ * names it as `only`, since the other embedding rows then need not be loaded; others give NULL. */
+enum status scoring_load(struct job *j, const char *path, const char *given, struct dataset *only,
                          struct error *err) MUST_USE;
 
 /* Prints a line for each of results[n_scores]. */

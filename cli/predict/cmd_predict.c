@@ -164,7 +164,8 @@ static enum status run(struct args *a, struct job *j, const char *path, struct e
     if (st == ST_OK) st = refuse_untimed_lists(a, j->settings, err);
     if (st == ST_OK && !file.vectors) st = named_scores_keep_in(&data, &a->arena, err);
     TRY(job_agree(j, st, "checking --keep and -o", err));
-    TRY(scoring_open(j, &data, path, a->scoring.ckpt, err));
+    TRY(job_data(j, &data, err));
+    TRY(scoring_load(j, path, a->scoring.ckpt, j->is_server ? NULL : j->session->eval, err));
     if (j->is_server) return ST_OK;
     TRY(check_vectors(a, j->session->model, err));
     struct scorer_spec scorer = {j->session, j->session->eval, j->client, &j->crew, j->threads,

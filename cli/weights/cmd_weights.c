@@ -163,7 +163,7 @@ static enum status open_rows(struct weights *w, const struct job *j, char **miss
 
 static enum status score_rows_once(struct weights *w, struct job *j, struct error *err)
 {
-    TRY(scoring_load(j, w->ckpt, w->args->scoring.ckpt, err));
+    TRY(scoring_load(j, w->ckpt, w->args->scoring.ckpt, NULL, err));
     if (j->is_server) return ST_OK;
     for (size_t i = 0; i < w->n_splits; i++) {
         const struct scorer_spec scorer = {.session = j->session,

@@ -59,7 +59,7 @@ enum wire_kind {
     WIRE_DENSE_GET, /* parameters and optimiser slots of this server's floats */
     WIRE_DENSE_PUT, /* the same, and weight decay mask, counters */
     WIRE_LOAD,      /* rows of this server's buckets from a checkpoint: path, struct wire_load per
-                       table or none */
+                       table or none, and per table the only keys to load or none */
     WIRE_SAVE,      /* rows as they are now into this server's files of a checkpoint: path, struct
                        wire_save; steps go on */
     WIRE_STATS = 10,

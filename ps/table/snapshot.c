@@ -37,7 +37,7 @@ struct snapshot {
     struct snapshot_budget *budget;
     _Atomic uint8_t *tags;     /* [n] by row number; later rows are not in the snapshot */
     struct row_usage *spilled; /* the table's spill as it was */
-    unsigned char **blocks; /* a copy of the list, since the table's may grow */
+    unsigned char **blocks;    /* a copy of the list, since the table's may grow */
     size_t n, stride;
     struct table *table;
     uint64_t since; /* rows last changed before this step are left out */
@@ -58,6 +58,8 @@ struct snapshot {
     bool listed;
     uint32_t *by_bucket; /* the reader's list of rows, by bucket */
     size_t start[N_BUCKETS + 1], bucket, until;
+    size_t n_taken;           /* listed rows in the buckets that have been begun */
+    bool is_ahead;            /* the reader has left out rows before this bucket */
     struct keyed_row *sorted; /* the current bucket; [at, n_sorted) remain */
     size_t at, n_sorted;
     struct row *row;      /* the row being handed to put() */
@@ -464,9 +466,16 @@ static void sort_by_key(struct keyed_row *v, struct keyed_row *scratch, size_t n
     sort_by_insertion(v, n);
 }
 
-void snapshot_read_until(struct snapshot *s, size_t bucket)
+enum status snapshot_select(struct snapshot *s, struct range buckets, size_t *most,
+                            struct error *err)
 {
-    s->until = bucket;
+    assert(s->at == s->n_sorted);
+    if (!s->listed) TRY(sort_buckets(s, err));
+    s->bucket = buckets.first;
+    s->until = buckets.end;
+    s->is_ahead = s->start[buckets.first] != s->start[atomic_load(&s->finished)];
+    *most = s->start[buckets.end] - s->start[buckets.first];
+    return ST_OK;
 }
 
 /* Advances to the next bucket that has rows and sorts it by key. False at the end. */
@@ -474,11 +483,13 @@ static bool next_bucket(struct snapshot *s)
 {
     while (s->bucket < s->until && s->start[s->bucket] == s->start[s->bucket + 1])
         s->bucket++;
-    atomic_store_explicit(&s->finished, s->bucket, memory_order_release);
+    if (!s->is_ahead)
+        atomic_store_explicit(&s->finished, s->bucket, memory_order_release);
     if (s->bucket >= s->until) return false;
     size_t first = s->start[s->bucket], end = s->start[++s->bucket];
     s->at = 0;
     s->n_sorted = end - first;
+    s->n_taken += s->n_sorted;
     for (size_t i = 0; i < s->n_sorted; i++) {
         uint32_t number = s->by_bucket[first + i];
         if (first + i + SCAN_AHEAD < s->start[N_BUCKETS])
@@ -519,7 +530,7 @@ enum status snapshot_read(struct snapshot *s, size_t n, snapshot_put *put, void 
     if (!s->listed) TRY(sort_buckets(s, err));
     for (; *got < n; s->at++) {
         if (s->at == s->n_sorted && !next_bucket(s)) {
-            if (!s->done && s->bucket == N_BUCKETS) finish_reading(s);
+            if (!s->done && s->n_taken == s->start[N_BUCKETS]) finish_reading(s);
             return ST_OK;
         }
         prefetch_row(s);

@@ -44,9 +44,11 @@ size_t snapshot_table_rows(const struct snapshot *s);
 /* The removed keys in (bucket, key) order, borrowed until snapshot_end(). */
 const uint64_t *snapshot_removed(const struct snapshot *s, size_t *n);
 
-/* Makes snapshot_read() stop before this bucket; N_BUCKETS lets it read to the end.
- * Called by the reader. */
-void snapshot_read_until(struct snapshot *s, size_t bucket);
+/* Restricts snapshot_read() to these buckets, which have at most *most rows. Ranges may
+ * come in any order, but a range that is begun must be read to its end, and only once.
+ * Called by the reader, whose part several threads may take in turn. */
+enum status snapshot_select(struct snapshot *s, struct range buckets, size_t *most,
+                            struct error *err) MUST_USE;
 /* Takes a row of the snapshot, and must copy what it needs. It may call table_read() on
  * the row, but not table_usage(). */
 typedef void snapshot_put(void *arg, size_t i, const struct row *r,

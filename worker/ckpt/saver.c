@@ -20,8 +20,8 @@
 
 enum {
     TENSOR_BYTES = 500,     /* in a file, beside its numbers */
-    FILE_BYTES = 256 << 20, /* of rows in a file, at most about: each is checked by a thread when it is read */
-    MOST_FILES = 16         /* of a server */
+    FILE_BYTES = 256 << 20, /* of rows in a file, at most about: one thread writes it */
+    MOST_FILES = 64         /* of a server */
 };
 
 enum status saver_init(const struct session *session, struct client *client, struct error *err)
@@ -260,7 +260,9 @@ static enum status expect_bytes(struct saving *g, uint64_t *out, struct error *e
     g->changes = !is_best(&g->state) && may_build(s, stats.changed_bytes);
     if (g->changes) g->base = *s->base;
     uint64_t rows = g->changes ? stats.changed_bytes : stats.file_bytes;
-    g->how.files = 1 + rows / client_n_servers(s->client) / FILE_BYTES;
+    /* A power of two divides evenly among the usual numbers of threads. */
+    g->how.files = 1;
+    while (g->how.files * FILE_BYTES <= rows / client_n_servers(s->client)) g->how.files *= 2;
     *out = rows + 3 * (sizeof(float) * model_n_params(s->session->model) + TENSOR_BYTES * n);
     return ST_OK;
 }
@@ -551,8 +553,9 @@ static enum status check_tables(const struct session *s, struct ckpt *ckpt, stru
     return ST_OK;
 }
 
-enum status saver_load(const struct session *session, struct client *client, const char *path,
-                       struct ckpt *ckpt, struct train_state *state, struct error *err)
+static enum status load(const struct session *session, struct client *client, const char *path,
+                        struct ckpt *ckpt, const struct wire_keys *keys, struct train_state *state,
+                        struct error *err)
 {
     struct train_state read;
     struct dense d;
@@ -560,11 +563,23 @@ enum status saver_load(const struct session *session, struct client *client, con
     TRY(train_state_read(ckpt, &read, err));
     TRY(dense_make(session, &d, err));
     enum status st = place_all(session, ckpt, &d, err);
-    if (st == ST_OK) st = client_load(client, path, err);
+    if (st == ST_OK) st = client_load_keys(client, path, keys, err);
     if (st == ST_OK)
         st = dense_put(session, client, &d, d.n_slots, &read, err);
     if (st == ST_OK && session->rates) st = rates_put(session->rates, client, err);
     dense_close(&d);
     if (st == ST_OK && state) *state = read;
     return st;
+}
+
+enum status saver_load(const struct session *session, struct client *client, const char *path,
+                       struct ckpt *ckpt, struct train_state *state, struct error *err)
+{
+    return load(session, client, path, ckpt, NULL, state, err);
+}
+
+enum status saver_load_keys(const struct session *session, struct client *client, struct ckpt *ckpt,
+                            const struct wire_keys *keys, struct error *err)
+{
+    return load(session, client, ckpt_path(ckpt), ckpt, keys, NULL, err);
 }

@@ -62,6 +62,9 @@ enum status saver_mark_best(const struct saver_spec *s, const struct train_state
  * and their state, counters. state may be NULL. */
 enum status saver_load(const struct session *session, struct client *client, const char *path,
                        struct ckpt *ckpt, struct train_state *state, struct error *err) MUST_USE;
+/* The same for scoring alone, with the rows of keys[n_tables] (client_load_keys). */
+enum status saver_load_keys(const struct session *session, struct client *client, struct ckpt *ckpt,
+                            const struct wire_keys *keys, struct error *err) MUST_USE;
 /* After such a failure of saver_load an older checkpoint is worth a try. */
 bool saver_may_be_damage(enum status st);
 /* ST_MISMATCH unless it can be loaded into a session that was made from the damaged one. */

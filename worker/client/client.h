@@ -103,6 +103,10 @@ enum status client_load(struct client *c, const char *ckpt_path,
 /* The same, each table as its entry says: loads[n_tables]. */
 enum status client_load_tables(struct client *c, const char *ckpt_path,
                                const struct wire_load *loads, struct error *err) MUST_USE;
+/* As client_load, but only the weights of keys[n_tables], or all rows if that is NULL. The servers can
+ * then answer pulls of these keys, and must not train. */
+enum status client_load_keys(struct client *c, const char *ckpt_path, const struct wire_keys *keys,
+                             struct error *err) MUST_USE;
 /* Every server writes its rows as they are now into its file in this folder, while steps go on:
  * their answers say WIRE_SAVING as long. The end waits; info[client_save_files()]. A begin that
  * fails may have begun at some servers: their next one, or the end, puts that right. */

@@ -212,22 +212,40 @@ static enum status check_loaded(struct client *c, const char *path, struct error
     return st;
 }
 
+static enum status load(struct client *c, const char *ckpt_path, const struct wire_load *loads,
+                        const struct wire_keys *keys, struct error *err)
+{
+    begin_all(c, WIRE_LOAD, ckpt_path);
+    for (size_t i = 0; i < c->n_links; i++) {
+        struct buffer *request = &c->calls[i].request;
+        wire_put(request, loads ? c->spec.n_tables : 0);
+        for (size_t t = 0; loads && t < c->spec.n_tables; t++) wire_put_load(request, &loads[t]);
+        wire_put(request, keys != NULL);
+        for (size_t t = 0; keys && t < c->spec.n_tables; t++) {
+            const struct wire_keys own = link_slice_keys(&c->links[i], &keys[t]);
+            wire_put(request, own.n);
+            wire_put_bytes(request, own.keys, own.n * sizeof *own.keys);
+        }
+    }
+    TRY(client_call_all(c, "confirmation that the checkpoint is loaded", err));
+    return check_loaded(c, ckpt_path, err);
+}
+
 enum status client_load(struct client *c, const char *ckpt_path, struct error *err)
 {
-    return client_load_tables(c, ckpt_path, NULL, err);
+    return load(c, ckpt_path, NULL, NULL, err);
 }
 
 enum status client_load_tables(struct client *c, const char *ckpt_path,
                                const struct wire_load *loads, struct error *err)
 {
-    begin_all(c, WIRE_LOAD, ckpt_path);
-    for (size_t i = 0; i < c->n_links; i++) {
-        wire_put(&c->calls[i].request, loads ? c->spec.n_tables : 0);
-        for (size_t t = 0; loads && t < c->spec.n_tables; t++)
-            wire_put_load(&c->calls[i].request, &loads[t]);
-    }
-    TRY(client_call_all(c, "confirmation that the checkpoint is loaded", err));
-    return check_loaded(c, ckpt_path, err);
+    return load(c, ckpt_path, loads, NULL, err);
+}
+
+enum status client_load_keys(struct client *c, const char *ckpt_path, const struct wire_keys *keys,
+                             struct error *err)
+{
+    return load(c, ckpt_path, NULL, keys, err);
 }
 
 static void read_file(struct wire_reader *r, struct ckpt_file_info *info)

@@ -1,23 +1,16 @@
 #include "worker/hot/hot_coverage.h"
 
-#include <string.h>
+#include <assert.h>
+#include <stdatomic.h>
 
-#include "common/base/containers/array.h"
-#include "common/base/containers/sets.h"
 #include "common/base/mem.h"
+#include "common/base/parallel.h"
+#include "worker/ckpt/data_keys.h"
 
-enum { SCAN_ROWS = 4096, SAMPLE_PARTS = 64, PART_ROWS = 65536 };
-
-/* Keys have numbers: first those of loaded rows, then what the data adds. */
-struct table_keys {
-    struct key_set set;
-    size_t n_loaded;
-};
-
-/* Numbers that a feature (or a table, over its features) has met. */
-struct met {
-    uint8_t *seen;
-    size_t n;
+enum {
+    SAMPLE_PARTS = 64,
+    PART_ROWS = 65536,
+    COUNTED_PARTS = 16 /* of a table whose rows are counted on several threads */
 };
 
 struct covering {
@@ -25,11 +18,9 @@ struct covering {
     const struct session *s;
     struct transport *net;
     struct hot_coverage *out;
-    struct table_keys *tables;  /* [n_tables] */
-    struct met *by_feature, *by_table;
-    uint64_t progress;
-    size_t table; /* being read */
-    struct arena arena;
+    struct data_keys *keys;
+    _Atomic uint64_t progress;
+    uint64_t *counted; /* [n_tables, COUNTED_PARTS] rows that pass the filters */
 };
 
 static enum status no_memory(struct error *err)
@@ -39,24 +30,46 @@ static enum status no_memory(struct error *err)
 
 static void tell(struct covering *c, uint64_t n)
 {
-    c->progress += n;
-    if (c->net) transport_progress(c->net, c->progress);
+    if (c->net) transport_progress(c->net, atomic_fetch_add(&c->progress, n) + n);
 }
 
-/* ---- loaded keys ---- */
+/* ---- loaded rows ---- */
 
-static enum status take_rows(struct covering *c, const struct ckpt_rows *rows, struct error *err)
+static bool is_filtered(const struct hot_plan *p, size_t table)
 {
-    struct table_keys *t = &c->tables[c->table];
+    return p->settings->hot_start.rows.min_count || p->targets[table].min_step;
+}
+
+/* The rows have last_step and count only if the table is filtered. */
+static bool is_loaded(const struct hot_plan *p, size_t table, const struct ckpt_rows *rows, size_t i)
+{
+    return !rows->count || (rows->count[i] >= p->settings->hot_start.rows.min_count &&
+                            rows->last_step[i] >= p->targets[table].min_step);
+}
+
+/* Only a filter makes it necessary to look at every row. */
+static enum status count_part(void *arg, UNUSED size_t thread, size_t item, struct error *err)
+{
+    struct covering *c = arg;
     const struct hot_plan *p = c->h->plan;
-    for (size_t i = 0; i < rows->n; i++) {
-        if (rows->count[i] < p->settings->hot_start.rows.min_count ||
-            rows->last_step[i] < p->targets[c->table].min_step)
-            continue;
-        if (key_set_add(&t->set, rows->keys[i]) == SET_NONE) return no_memory(err);
+    size_t table = item / COUNTED_PARTS, part = item % COUNTED_PARTS, place = p->targets[table].place;
+    struct ckpt_walk *w;
+    struct ckpt_rows rows;
+    uint64_t n = 0;
+    if (p->targets[table].action != HOT_LOADED) return ST_OK;
+    if (!is_filtered(p, table)) {
+        if (!part) c->counted[item] = ckpt_table_rows(c->h->ckpt, place);
+        return ST_OK;
     }
-    tell(c, rows->n);
-    return ST_OK;
+    TRY(ckpt_walk_uses(c->h->ckpt, place, partition_buckets(part, COUNTED_PARTS), &w, err));
+    enum status st = ckpt_walk_next(w, &rows, err);
+    for (; st == ST_OK && rows.n; st = ckpt_walk_next(w, &rows, err)) {
+        for (size_t i = 0; i < rows.n; i++) n += is_loaded(p, table, &rows, i);
+        tell(c, rows.n);
+    }
+    ckpt_walk_close(w);
+    c->counted[item] = n;
+    return st;
 }
 
 /* A plan of tables alone whose filters leave no row, and no id that waits for one. */
@@ -75,109 +88,99 @@ static enum status check_some(const struct covering *c, struct error *err)
                       "hot_start.rows.max_age and evict.unseen_days");
 }
 
-static enum status read_keys(struct covering *c, size_t place, struct error *err)
+static enum status count_rows(struct covering *c, struct error *err)
 {
-    struct ckpt_walk *w;
-    struct ckpt_rows rows;
-    TRY(ckpt_walk_uses(c->h->ckpt, place, (struct range){0, N_BUCKETS}, &w, err));
-    enum status st = ckpt_walk_next(w, &rows, err);
-    while (st == ST_OK && rows.n) {
-        st = take_rows(c, &rows, err);
-        if (st == ST_OK) st = ckpt_walk_next(w, &rows, err);
-    }
-    ckpt_walk_close(w);
-    return st;
-}
-
-static enum status read_tables(struct covering *c, struct error *err)
-{
-    for (c->table = 0; c->table < c->out->n_tables; c->table++) {
-        const struct hot_target *t = &c->h->plan->targets[c->table];
-        struct table_keys *keys = &c->tables[c->table];
-        if (t->action != HOT_LOADED) continue;
-        TRY(read_keys(c, t->place, err));
-        keys->n_loaded = keys->set.n;
-        c->out->rows[c->table] = keys->set.n;
-    }
+    size_t n = c->out->n_tables * COUNTED_PARTS;
+    c->counted = mem_zeroed(n, sizeof *c->counted);
+    if (!c->counted) return no_memory(err);
+    TRY(parallel_for(0, n, count_part, c, err));
+    for (size_t i = 0; i < n; i++) c->out->rows[i / COUNTED_PARTS] += c->counted[i];
     return check_some(c, err);
 }
 
 /* ---- the data ---- */
 
-static bool count(struct hot_share *s, struct met *m, uint32_t number, bool found, uint64_t times)
-{
-    size_t before = m->n;
-    if (!ARRAY_RESERVE(m->seen, m->n, (size_t)number + 1)) return false;
-    if (m->n > before) memset(m->seen + before, 0, m->n - before);
-    bool first = !m->seen[number];
-    m->seen[number] = 1;
-    s->distinct += first;
-    s->distinct_found += first && found;
-    s->lookups += times;
-    s->lookups_found += found ? times : 0;
-    return true;
-}
-
-/* What a feature looks up in one of its tables. */
-static enum status take_lookups(struct covering *c, const struct batch *b,
-                                const struct schema_feature *f, size_t table, struct error *err)
-{
-    struct table_keys *t = &c->tables[table];
-    struct hot_share *share = &c->out->features[f->place];
-    const struct batch_id *id = &b->ids[f->place];
-    for (size_t u = 0; u < id->n_distinct; u++) {
-        uint64_t times = id->t_off[u + 1] - id->t_off[u];
-        uint32_t number = key_set_add(&t->set, b->tables[f->table].keys[id->row[u]]);
-        if (number == SET_NONE) return no_memory(err);
-        bool found = number < t->n_loaded;
-        if (!count(&c->out->tables[table], &c->by_table[table], number, found, times) ||
-            (share->table == table &&
-             !count(share, &c->by_feature[f->place], number, found, times)))
-            return no_memory(err);
-    }
-    return ST_OK;
-}
-
-static enum status take_feature(struct covering *c, const struct batch *b, size_t i,
-                                struct error *err)
-{
-    const struct schema_feature *f = &c->s->schema->features[i];
-    const struct model_tables *m = c->s->tables;
-    if (f->kind != FEATURE_ID) return ST_OK;
-    if (m->deep[i]) TRY(take_lookups(c, b, f, m->deep_table[f->table], err));
-    return m->wide[i] ? take_lookups(c, b, f, m->wide_table[f->table], err) : ST_OK;
-}
-
-static enum status scan_rows(struct covering *c, struct scan *scan, struct error *err)
-{
-    const struct batch *b;
-    for (;;) {
-        TRY(scan_next(scan, &b, err));
-        if (!b) return ST_OK;
-        for (size_t i = 0; i < c->s->schema->n_features; i++) TRY(take_feature(c, b, i, err));
-        tell(c, b->n_rows);
-    }
-}
-
-static enum status read_part(struct covering *c, uint64_t first, uint64_t end, struct error *err)
-{
-    struct scan *scan;
-    TRY(scan_open(c->s->train, c->s->fit, first, end, SCAN_ROWS, &scan, err));
-    enum status st = scan_rows(c, scan, err);
-    scan_close(scan);
-    return st;
-}
-
 static enum status read_data(struct covering *c, struct error *err)
 {
-    uint64_t rows = dataset_rows(c->s->train);
-    if (rows <= SAMPLE_PARTS * PART_ROWS) return read_part(c, 0, rows, err);
+    struct dataset *train = c->s->train;
+    uint64_t rows = dataset_rows(train);
+    TRY(data_keys_create(c->s, &c->keys, err));
+    if (rows <= SAMPLE_PARTS * PART_ROWS) return data_keys_add(c->keys, train, (struct range){0, rows}, err);
     c->out->sampled = SAMPLE_PARTS * PART_ROWS;
     for (size_t i = 0; i < SAMPLE_PARTS; i++) {
         uint64_t first = partition_part(rows, i, SAMPLE_PARTS).first;
-        TRY(read_part(c, first, first + PART_ROWS, err));
+        TRY(data_keys_add(c->keys, train, (struct range){first, first + PART_ROWS}, err));
     }
     return ST_OK;
+}
+
+/* Sets found[i] if the hot start loads a row for key i. */
+static enum status find_keys(struct covering *c, size_t table, const struct table_keys *t, bool *found,
+                             struct error *err)
+{
+    const struct hot_plan *p = c->h->plan;
+    struct ckpt_walk *w;
+    struct ckpt_rows rows;
+    size_t at = 0;
+    if (p->targets[table].action != HOT_LOADED) return ST_OK;
+    TRY(ckpt_walk_keys(c->h->ckpt, p->targets[table].place, t->keys, t->n_keys,
+                       is_filtered(p, table) ? CKPT_USES : CKPT_KEYS, &w, err));
+    enum status st = ckpt_walk_next(w, &rows, err);
+    for (; st == ST_OK && rows.n; st = ckpt_walk_next(w, &rows, err)) {
+        for (size_t i = 0; i < rows.n; i++) {
+            while (t->keys[at] != rows.keys[i]) at++;
+            assert(at < t->n_keys);
+            found[at] = is_loaded(p, table, &rows, i);
+        }
+        tell(c, rows.n);
+    }
+    ckpt_walk_close(w);
+    return st;
+}
+
+static void count(struct hot_share *s, bool is_new, bool found, uint64_t times)
+{
+    s->distinct += is_new;
+    s->distinct_found += is_new && found;
+    s->lookups += times;
+    s->lookups_found += found ? times : 0;
+}
+
+static bool reads_table(const struct session *s, size_t feature, size_t table)
+{
+    const struct model_tables *m = s->tables;
+    size_t source = m->source[table];
+    return (m->deep[feature] && m->deep_table[source] == table) ||
+           (m->wide[feature] && m->wide_table[source] == table);
+}
+
+/* A feature's share belongs to one table, so no two threads write the same. */
+static void count_uses(struct covering *c, size_t table, const struct table_keys *t, const bool *found)
+{
+    struct hot_share all = c->out->tables[table];
+    size_t at = 0, counted = SIZE_MAX;
+    for (const struct key_use *use = t->uses; use < t->uses + t->n_uses; use++) {
+        struct hot_share *own = &c->out->features[c->s->schema->features[use->feature].place];
+        at += use->key != t->keys[at];
+        if (!reads_table(c->s, use->feature, table)) continue;
+        count(&all, at != counted, found[at], use->times);
+        counted = at;
+        if (own->table == table) count(own, true, found[at], use->times);
+    }
+    c->out->tables[table] = all;
+}
+
+static enum status cover_table(void *arg, UNUSED size_t thread, size_t table, struct error *err)
+{
+    struct covering *c = arg;
+    struct table_keys t;
+    enum status st = data_keys_of_table(c->keys, c->s->tables->source[table], &t, err);
+    bool *found = st == ST_OK ? mem_zeroed(t.n_keys, sizeof *found) : NULL;
+    if (st == ST_OK) st = found ? find_keys(c, table, &t, found, err) : no_memory(err);
+    if (found && st == ST_OK) count_uses(c, table, &t, found);
+    mem_free(found);
+    table_keys_close(&t);
+    return st;
 }
 
 /* ---- the whole ---- */
@@ -203,23 +206,11 @@ static enum status create(const struct session *s, struct hot_coverage **out, st
     return ST_OK;
 }
 
-static void close(struct covering *c)
-{
-    for (size_t t = 0; c->tables && t < c->out->n_tables; t++) key_set_close(&c->tables[t].set);
-    for (size_t t = 0; c->by_table && t < c->out->n_tables; t++) mem_free(c->by_table[t].seen);
-    for (size_t f = 0; c->by_feature && f < c->out->n_features; f++)
-        mem_free(c->by_feature[f].seen);
-    arena_close(&c->arena);
-}
-
 static enum status cover(struct covering *c, struct error *err)
 {
-    ARENA_ARRAY(&c->arena, c->tables, c->out->n_tables);
-    ARENA_ARRAY(&c->arena, c->by_table, c->out->n_tables);
-    ARENA_ARRAY(&c->arena, c->by_feature, c->out->n_features);
-    if (c->arena.failed_bytes) return no_memory(err);
-    TRY(read_tables(c, err));
-    return read_data(c, err);
+    TRY(count_rows(c, err));
+    TRY(read_data(c, err));
+    return parallel_for(0, c->out->n_tables, cover_table, c, err);
 }
 
 enum status hot_coverage_make(const struct hot_start *h, const struct session *s,
@@ -228,7 +219,8 @@ enum status hot_coverage_make(const struct hot_start *h, const struct session *s
     struct covering c = {.h = h, .s = s, .net = net};
     enum status st = create(s, &c.out, err);
     if (st == ST_OK) st = cover(&c, err);
-    if (c.out) close(&c);
+    data_keys_destroy(c.keys);
+    mem_free(c.counted);
     if (st == ST_OK)
         *out = c.out;
     else

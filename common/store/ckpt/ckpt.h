@@ -6,14 +6,15 @@
  *
  * Saving, over all ranks:
  *   leader    ckpt_begin           temp folder, free space, lock still ours
- *   servers   ckpt_sparse_write    each its own file: close, reopen, SHA-256, fsync
+ *   servers   ckpt_sparse_write    each its own files: rows, their index, fsync
  *   leader    ckpt_dense_write, ckpt_state_write
  *   leader    ckpt_commit          manifest, rename, fsync parent, only then "committed"
  *   leader    ckpt_retire          keeps the newest n (and a named best), deletes others
  * Any failure: ckpt_abandon removes the temp folder; what was committed before stays.
  *
- * No HDF5 file is opened before the manifest's own SHA-256 holds and all sizes agree with it. Its
- * SHA-256 is compared first, too, unless its rows are checked as they are read (ckpt_sum_rows). */
+ * No file is opened before the manifest's own SHA-256 holds and all sizes agree with it. A sparse
+ * file has an index, by which each piece of rows is verified when it is read. Those of releases up
+ * to 0.4.0 have none: their SHA-256 is compared first, or their rows are summed (ckpt_sum_rows). */
 #ifndef MTPS_STORE_CKPT_CKPT_H
 #define MTPS_STORE_CKPT_CKPT_H
 
@@ -68,7 +69,7 @@ struct ckpt_removed {
 struct ckpt_file_info {
     char name[64];
     uint64_t bytes, rows;
-    char sha256[SHA256_HEX];
+    char sha256[SHA256_HEX]; /* of the file; if it has an index, of that index */
     struct digest digest;
 };
 
@@ -104,6 +105,9 @@ struct ckpt_row_source {
     /* Of an incremental checkpoint, whose next() has the changed rows alone; else NULL. Comes
      * before the rows of its table; keys are borrowed until the next table. */
     enum status (*removed)(void *arg, size_t table, struct ckpt_removed *out, struct error *err);
+    /* Optional: how many rows next() will give for the table, at most. It makes large files faster
+     * to write. */
+    enum status (*count)(void *arg, size_t table, uint64_t *rows, struct error *err);
 };
 enum status ckpt_sparse_write(const char *temp, size_t index, size_t n_servers,
                               const struct ckpt_table *tables, size_t n_tables,
@@ -177,17 +181,21 @@ enum status ckpt_resolve_to_load(const char *path, void (*warn)(void *, const ch
 enum status ckpt_newest_to_load(const char *dir, void (*warn)(void *, const char *), void *arg,
                                 char **path, struct error *err) MUST_USE;
 enum status ckpt_open_to_load(const char *path, struct ckpt **out, struct error *err) MUST_USE;
-/* Before any row is read: rows come unchecked, and their digests are added to sums[ckpt_n_sums], one
- * for each file of c and its bases. A row counts once, however often it is read. sums is borrowed. */
+/* Before any row is read: rows of files without an index come unchecked, and their digests are added
+ * to sums[ckpt_n_sums], one for each file of c and its bases. A row counts once, however often it is
+ * read. sums is borrowed. */
 size_t ckpt_n_sums(const struct ckpt *c);
 enum status ckpt_sum_rows(struct ckpt *c, struct digest *sums, struct error *err) MUST_USE;
-/* Reads the rows of these buckets that are not in the sums yet. seen: for progress, or NULL. */
+/* Reads the rows of these buckets that the sums still lack. seen: for progress, or NULL. */
 enum status ckpt_sum_rest(struct ckpt *c, struct range buckets,
                           void (*seen)(void *arg, const struct ckpt_rows *rows), void *arg,
                           struct error *err) MUST_USE;
 /* sums: added up over processes that have read each bucket of each table once. ST_NOINPUT names
  * the file whose rows are not those that were written. */
 enum status ckpt_check_sums(struct ckpt *c, const struct digest *sums, struct error *err) MUST_USE;
+
+/* For who reads some rows and does not sum them: compares the hashes of the files without an index. */
+enum status ckpt_check_unindexed(struct ckpt *c, struct error *err) MUST_USE;
 
 /* After a failure: whether the files are to blame, by their hashes. */
 bool ckpt_is_damaged(const char *path);
@@ -262,6 +270,18 @@ void ckpt_walk_close(struct ckpt_walk *w);
 /* Keys, last_step and count alone. */
 enum status ckpt_walk_uses(struct ckpt *c, size_t table, struct range buckets, struct ckpt_walk **out,
                            struct error *err) MUST_USE;
+/* What is read of each row. The other columns are NULL. */
+enum ckpt_part {
+    CKPT_ROWS,
+    CKPT_KEYS,
+    CKPT_USES,    /* keys, last_step and count */
+    CKPT_WEIGHTS, /* keys and weights */
+    CKPT_REMOVED  /* within common/store: the keys that an incremental checkpoint removes */
+};
+/* The rows of those of keys[n] that the table has. The keys are borrowed, and strictly increasing in
+ * (bucket, key) order. Of a file with an index, only the pieces around them are read. */
+enum status ckpt_walk_keys(struct ckpt *c, size_t table, const uint64_t *keys, size_t n,
+                           enum ckpt_part part, struct ckpt_walk **out, struct error *err) MUST_USE;
 /* Only what has changed since one of its bases, or since c itself: the rows, or the keys that were
  * removed and did not come back. */
 enum status ckpt_walk_changes(struct ckpt *c, const struct ckpt *since, size_t table,

@@ -44,25 +44,22 @@ enum status ckpt_check_mark(struct h5 *f, const char *path, const char *format,
 
 struct sealing {
     const char *path;
-    void (*progress)(void *, uint64_t);
-    void *arg;
     struct ckpt_file_info *info;
 };
 
 static enum status hash_or_flush(void *arg, UNUSED size_t thread, size_t item, struct error *err)
 {
     const struct sealing *s = arg;
-    return item == 0 ? file_sha256(s->path, s->info->sha256, s->progress, s->arg, err)
+    return item == 0 ? file_sha256(s->path, s->info->sha256, NULL, NULL, err)
                      : file_fsync(s->path, err);
 }
 
 /* A large file is hashed while it goes to the disk. */
-enum status ckpt_seal_file(const char *path, const char *name,
-                           void (*progress)(void *, uint64_t), void *arg,
-                           struct ckpt_file_info *info, struct error *err)
+enum status ckpt_seal_file(const char *path, const char *name, struct ckpt_file_info *info,
+                           struct error *err)
 {
     enum { LARGE_BYTES = 1 << 20 };
-    struct sealing s = {path, progress, arg, info};
+    struct sealing s = {path, info};
     TRY(file_size(path, &info->bytes, err));
     snprintf(info->name, sizeof info->name, "%s", name);
     return parallel_for(info->bytes < LARGE_BYTES ? 1 : 2, 2, hash_or_flush, &s, err);
@@ -116,14 +113,20 @@ const char *ckpt_sparse_format(const char *base)
 
 size_t ckpt_order_check(struct ckpt_order *o, const uint64_t *keys, size_t n)
 {
-    for (size_t i = 0; i < n; i++) {
+    struct ckpt_order now = *o;
+    uint32_t last_bucket = partition_bucket(now.last);
+    size_t i = 0;
+    for (; i < n; i++) {
         uint32_t bucket = partition_bucket(keys[i]);
-        if (bucket < o->buckets.first || bucket >= o->buckets.end) return i;
-        if (o->any && !partition_before(o->last, keys[i])) return i;
-        o->any = true;
-        o->last = keys[i];
+        if (!range_has(now.buckets, bucket)) break;
+        bool follows = bucket == last_bucket ? keys[i] > now.last : bucket > last_bucket;
+        if (now.any && !follows) break;
+        now.any = true;
+        now.last = keys[i];
+        last_bucket = bucket;
     }
-    return n;
+    *o = now;
+    return i;
 }
 
 size_t ckpt_row_floats(const struct ckpt_table *t)
@@ -169,16 +172,15 @@ static bool nonfinite(float v)
 
 size_t ckpt_find_nonfinite(const float *v, size_t n)
 {
-    enum { BLOCK = 1024 };
-    for (size_t at = 0; at < n; at += BLOCK) {
-        size_t end = n - at < BLOCK ? n : at + BLOCK;
-        bool any = false;
-        for (size_t i = at; i < end; i++) any |= nonfinite(v[i]);
-        if (!any) continue;
-        while (!nonfinite(v[at])) at++;
-        return at;
+    enum { BLOCK = 256 }; /* a constant length lets the compiler use vectors */
+    size_t at = 0;
+    for (; n - at >= BLOCK; at += BLOCK) {
+        uint32_t any = 0;
+        for (size_t i = 0; i < BLOCK; i++) any |= nonfinite(v[at + i]) ? UINT32_MAX : 0;
+        if (any) break;
     }
-    return n;
+    while (at < n && !nonfinite(v[at])) at++;
+    return at;
 }
 
 bool ckpt_parse_name(const char *name, uint64_t *step)

@@ -107,7 +107,7 @@ static enum status close_and_seal(struct h5 *f, enum status st, const char *path
     enum status closed = h5_close(f, st == ST_OK ? err : NULL);
     if (st != ST_OK) return st;
     if (closed != ST_OK) return closed;
-    return ckpt_seal_file(path, name, NULL, NULL, info, err);
+    return ckpt_seal_file(path, name, info, err);
 }
 
 enum status ckpt_dense_write(const char *temp, const struct named_array *tensors,

@@ -1,16 +1,19 @@
-/* Shares the open sparse files of a checkpoint. Opening a file scans the names of all
- * its tables, so it is opened once for all tables, ranges and threads. */
+/* Shares the open sparse files of a checkpoint. Opening a file reads its index, or scans
+ * the names of all its tables, so it is opened once for all tables, ranges and threads. */
 #include <assert.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
 #include "common/store/ckpt/ckpt_internal.h"
+#include "common/store/ckpt/indexed_file.h"
 
 enum { MAX_OPEN_FILES = 128 }; /* beyond this many open files, idle ones are closed */
 
 struct shared_file {
     pthread_mutex_t lock;
     struct h5 *h5;
+    struct indexed_file *indexed; /* stays, since it knows which pieces are verified */
+    bool has_descriptor;          /* `indexed` is open and not suspended */
     size_t users;
 };
 
@@ -38,11 +41,21 @@ static void close_shared(struct shared_file *s)
     atomic_fetch_sub(&n_open, 1);
 }
 
+static void close_descriptors(struct shared_file *s)
+{
+    if (s->h5) close_shared(s);
+    if (!s->has_descriptor) return;
+    indexed_file_suspend(s->indexed);
+    s->has_descriptor = false;
+    atomic_fetch_sub(&n_open, 1);
+}
+
 void ckpt_files_free(struct ckpt_files *f)
 {
     if (!f) return;
     for (size_t i = 0; i < f->n; i++) {
-        if (f->v[i].h5) close_shared(&f->v[i]);
+        close_descriptors(&f->v[i]);
+        indexed_file_close(f->v[i].indexed);
         pthread_mutex_destroy(&f->v[i].lock);
     }
     mem_free(f);
@@ -90,12 +103,40 @@ enum status ckpt_file_take(struct ckpt *c, size_t file, struct h5 **out,
     return st;
 }
 
+static enum status open_indexed(struct ckpt *c, size_t file, struct shared_file *s,
+                                struct error *err)
+{
+    const struct ckpt_file_info *info = ckpt_file(c, file);
+    char path[CKPT_PATH];
+    TRY(manifest_path(ckpt_path(c), info->name, path, sizeof path, err));
+    TRY(s->indexed ? indexed_file_resume(s->indexed, err)
+                   : indexed_file_open(path, info->sha256, &s->indexed, err));
+    s->has_descriptor = true;
+    atomic_fetch_add(&n_open, 1);
+    return ST_OK;
+}
+
+enum status ckpt_file_take_indexed(struct ckpt *c, size_t file, struct indexed_file **out,
+                                   struct error *err)
+{
+    assert(file < ckpt_files(c)->n && ckpt_manifest(c)->files[file].indexed);
+    struct shared_file *s = &ckpt_files(c)->v[file];
+    pthread_mutex_lock(&s->lock);
+    enum status st = s->has_descriptor ? ST_OK : open_indexed(c, file, s, err);
+    if (st == ST_OK) {
+        s->users++;
+        *out = s->indexed;
+    }
+    pthread_mutex_unlock(&s->lock);
+    return st;
+}
+
 void ckpt_file_give(struct ckpt *c, size_t file)
 {
     struct shared_file *s = &ckpt_files(c)->v[file];
     pthread_mutex_lock(&s->lock);
-    assert(s->users > 0 && s->h5);
-    if (--s->users == 0 && atomic_load(&n_open) > MAX_OPEN_FILES) close_shared(s);
+    assert(s->users > 0);
+    if (--s->users == 0 && atomic_load(&n_open) > MAX_OPEN_FILES) close_descriptors(s);
     pthread_mutex_unlock(&s->lock);
 }
 

@@ -9,6 +9,7 @@
 
 #include "common/store/h5/h5.h"
 #include "common/store/ckpt/manifest.h"
+#include "common/store/ckpt/sparse_index.h"
 
 enum {
     CKPT_FILE_VERSION = 1,
@@ -16,7 +17,7 @@ enum {
     CKPT_PATH = 4096,
     CKPT_NAME = 512, /* a dataset's name */
     CKPT_BASE_NAME = 32, /* "step-" and up to 19 digits */
-    CKPT_COLUMNS = 6 /* keys, last_step, count, weights, two slots */
+    CKPT_COLUMNS = LIST_COLUMNS
 };
 
 /* Root attributes of every file: format, version, and a sparse file's place. */
@@ -26,8 +27,8 @@ enum status ckpt_check_number(struct h5 *f, const char *path, const char *name, 
                               struct error *err) MUST_USE;
 
 /* Size, SHA-256 by plain reading, then fsync. The HDF5 file is closed already. */
-enum status ckpt_seal_file(const char *path, const char *name, void (*progress)(void *, uint64_t),
-                           void *arg, struct ckpt_file_info *info, struct error *err) MUST_USE;
+enum status ckpt_seal_file(const char *path, const char *name, struct ckpt_file_info *info,
+                           struct error *err) MUST_USE;
 
 /* The columns of a table in a file. */
 struct ckpt_column {
@@ -35,6 +36,10 @@ struct ckpt_column {
     enum dtype type;
     size_t cols; /* 0 = one number a row */
 };
+static inline size_t ckpt_column_bytes(const struct ckpt_column *c) /* of one row */
+{
+    return dtype_bytes(c->type) * (c->cols ? c->cols : 1);
+}
 /* Gives the number of columns, 0 when the table's name is too long. */
 size_t ckpt_columns(const struct ckpt_table *t, struct ckpt_column out[CKPT_COLUMNS]);
 
@@ -77,17 +82,15 @@ bool ckpt_parse_name(const char *name, uint64_t *step);
 bool ckpt_looks_whole(const char *path, struct manifest *m);
 
 /* Rows of a table in some of a checkpoint's own files, in order, some at a time. */
-enum ckpt_part {
-    CKPT_ROWS,
-    CKPT_KEYS,   /* without the other columns */
-    CKPT_USES,   /* keys, last_step and count */
-    CKPT_REMOVED /* keys of rows that are gone, from an incremental one */
-};
 struct ckpt_reader;
 enum status ckpt_reader_open(struct ckpt *c, struct range files, size_t table, struct range buckets,
                              enum ckpt_part part, struct ckpt_reader **out, struct error *err) MUST_USE;
 /* Right behind it: so many rows at a time at most. */
 void ckpt_reader_limit(struct ckpt_reader *r, size_t rows);
+/* Right behind it: only the rows of these keys, which are sorted, borrowed and within the buckets. */
+void ckpt_reader_select(struct ckpt_reader *r, const uint64_t *keys, size_t n);
+/* Right behind it: the rows as other programs see them, whether the files have an index or not. */
+void ckpt_reader_use_hdf5(struct ckpt_reader *r);
 /* Borrowed until the next call; n = 0 at the end. */
 enum status ckpt_reader_next(struct ckpt_reader *r, struct ckpt_rows *rows, struct error *err) MUST_USE;
 void ckpt_reader_close(struct ckpt_reader *r);
@@ -99,6 +102,9 @@ void ckpt_files_free(struct ckpt_files *f);
 struct ckpt_files *ckpt_files(struct ckpt *c);
 /* Borrowed until it is given back. */
 enum status ckpt_file_take(struct ckpt *c, size_t file, struct h5 **out, struct error *err) MUST_USE;
+struct indexed_file;
+enum status ckpt_file_take_indexed(struct ckpt *c, size_t file, struct indexed_file **out,
+                                   struct error *err) MUST_USE;
 void ckpt_file_give(struct ckpt *c, size_t file);
 
 /* Some of a file, for ckpt_sum_rows. */

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { CHUNK_BYTES = 1 << 20, LEAST_CHUNK_ROWS = 256, MOST_CHUNK_ROWS = 8192 };
+#include "common/store/ckpt/list_writer.h"
 
 struct writer {
-    struct h5 *file;
+    struct list_writer *file;
     const struct ckpt_row_source *source;
     void (*progress)(void *, uint64_t);
     void *progress_arg;
@@ -22,57 +22,23 @@ struct writer {
     size_t n_gone;
 };
 
-/* Chunks fit the first rows, so that a small table makes a small file. */
-static size_t chunk_rows(const struct ckpt_column *c, size_t first_rows)
-{
-    size_t most = CHUNK_BYTES / (dtype_bytes(c->type) * (c->cols ? c->cols : 1));
-    size_t rows = first_rows < LEAST_CHUNK_ROWS ? LEAST_CHUNK_ROWS : first_rows;
-    if (rows > most) rows = most;
-    if (rows > MOST_CHUNK_ROWS) rows = MOST_CHUNK_ROWS;
-    return rows ? rows : 1;
-}
-
 uint64_t ckpt_padding_bytes(const struct ckpt_table *tables, size_t n_tables, size_t n_files,
                             uint64_t row_bytes)
 {
-    enum { DATASET_BYTES = 4096 }; /* its header and the root of its index */
-    uint64_t least = 0, most = 0;
+    enum {
+        DATASET_BYTES = 4096, /* its header and the root of HDF5's list of its chunks */
+        INDEX_SHARE = 64      /* the file's index has at most this part of the rows' bytes */
+    };
+    uint64_t heads = 0, chunks = 0;
     for (size_t t = 0; t < n_tables; t++) {
         struct ckpt_column c[CKPT_COLUMNS];
         for (size_t i = 0, n = ckpt_columns(&tables[t], c); i < n; i++) {
-            uint64_t width = dtype_bytes(c[i].type) * (c[i].cols ? c[i].cols : 1);
-            least += n_files * (DATASET_BYTES + width * chunk_rows(&c[i], 0));
-            most += n_files * (DATASET_BYTES + width * chunk_rows(&c[i], SIZE_MAX));
+            heads += n_files * DATASET_BYTES;
+            chunks += n_files * ckpt_column_bytes(&c[i]) * list_writer_chunk_rows(c, n);
         }
     }
-    /* A chunk of more than the least size is no larger than its dataset. */
-    return most < least + row_bytes ? most : least + row_bytes;
-}
-
-static void close_columns(struct h5_data **columns, size_t n)
-{
-    for (size_t i = 0; i < n; i++) h5_data_close(columns[i]);
-}
-
-static enum status open_columns(struct h5 *f, const struct ckpt_table *t,
-                                size_t first_rows, struct h5_data **out, size_t *n,
-                                struct error *err)
-{
-    struct ckpt_column columns[CKPT_COLUMNS];
-    size_t count = ckpt_columns(t, columns);
-    if (count == 0)
-        return error_set(err, ST_CANTCREATE, "table %s: the name is too long", t->name);
-    for (size_t i = 0; i < count; i++) {
-        enum status st =
-            h5_data_create(f, columns[i].name, columns[i].type, columns[i].cols,
-                           chunk_rows(&columns[i], first_rows), &out[i], err);
-        if (st != ST_OK) {
-            close_columns(out, i);
-            return st;
-        }
-    }
-    *n = count;
-    return ST_OK;
+    /* Only a dataset that has filled a chunk has chunks at all. */
+    return heads + (chunks < row_bytes ? chunks : row_bytes) + row_bytes / INDEX_SHARE;
 }
 
 /* Our own bugs, caught before they are committed. */
@@ -130,18 +96,18 @@ static enum status end_removed(struct writer *w, const struct ckpt_table *t, str
     ckpt_digest_removed(&w->info->digest, t, w->gone, w->n_gone);
     if (!ckpt_columns(t, keys) || !ckpt_removed_column(t, &removed))
         return error_set(err, ST_CANTCREATE, "table %s: the name is too long", t->name);
-    TRY(h5_set_u64(w->file, keys[0].name, CKPT_TABLE_ROWS, w->removed.table_rows, err));
-    return h5_write(w->file, removed.name, removed.type, w->n_gone, removed.cols, w->gone, err);
+    TRY(h5_set_u64(list_writer_h5(w->file), keys[0].name, CKPT_TABLE_ROWS, w->removed.table_rows, err));
+    list_writer_begin(w->file, &removed, 1, w->n_gone);
+    TRY(list_writer_append(w->file, (const void *const[]){w->gone}, w->n_gone, err));
+    return list_writer_end(w->file, err);
 }
 
 static enum status append_rows(struct writer *w, const struct ckpt_table *t,
-                               const struct ckpt_rows *rows, struct h5_data **columns,
-                               size_t n_columns, struct error *err)
+                               const struct ckpt_rows *rows, struct error *err)
 {
     const void *parts[CKPT_COLUMNS] = {rows->keys,    rows->last_step, rows->count,
                                        rows->weights, rows->slots[0],  rows->slots[1]};
-    for (size_t i = 0; i < n_columns; i++)
-        TRY(h5_data_append(columns[i], parts[i], rows->n, err));
+    TRY(list_writer_append(w->file, parts, rows->n, err));
     for (size_t i = 0; i < rows->n && w->n_passed < w->removed.n; i++) pass_removed(w, &rows->keys[i]);
     ckpt_digest_rows(&w->info->digest, t, rows, w->scratch);
     w->info->rows += rows->n;
@@ -150,23 +116,32 @@ static enum status append_rows(struct writer *w, const struct ckpt_table *t,
     return ST_OK;
 }
 
+static enum status write_rows(struct writer *w, const struct ckpt_table *t, size_t index,
+                              struct error *err)
+{
+    const struct ckpt_row_source *source = w->source;
+    struct ckpt_column columns[CKPT_COLUMNS];
+    struct ckpt_order order = {.buckets = w->buckets};
+    size_t n_columns = ckpt_columns(t, columns);
+    uint64_t most_rows = 0;
+    if (n_columns == 0)
+        return error_set(err, ST_CANTCREATE, "table %s: the name is too long", t->name);
+    if (source->count) TRY(source->count(source->arg, index, &most_rows, err));
+    list_writer_begin(w->file, columns, n_columns, most_rows);
+    for (;;) {
+        struct ckpt_rows rows = {0};
+        TRY(source->next(source->arg, index, &rows, err));
+        if (!rows.n) return list_writer_end(w->file, err);
+        TRY(check_rows(t, &rows, &order, err));
+        TRY(append_rows(w, t, &rows, err));
+    }
+}
+
 static enum status write_table(struct writer *w, const struct ckpt_table *t, size_t index,
                                struct error *err)
 {
-    struct ckpt_rows rows = {0};
-    struct h5_data *columns[CKPT_COLUMNS];
-    size_t n_columns = 0;
     TRY(begin_removed(w, t, index, err));
-    TRY(w->source->next(w->source->arg, index, &rows, err));
-    TRY(open_columns(w->file, t, rows.n, columns, &n_columns, err));
-    struct ckpt_order order = {.buckets = w->buckets};
-    enum status st = ST_OK;
-    while (st == ST_OK && rows.n) {
-        st = check_rows(t, &rows, &order, err);
-        if (st == ST_OK) st = append_rows(w, t, &rows, columns, n_columns, err);
-        if (st == ST_OK) st = w->source->next(w->source->arg, index, &rows, err);
-    }
-    close_columns(columns, n_columns);
+    enum status st = write_rows(w, t, index, err);
     if (st == ST_OK) st = end_removed(w, t, err);
     mem_free(w->gone);
     w->gone = NULL;
@@ -177,13 +152,14 @@ static enum status write_tables(struct writer *w, size_t index, size_t n_servers
                                 const struct ckpt_table *tables, size_t n_tables,
                                 struct error *err)
 {
-    TRY(ckpt_mark_file(w->file, ckpt_sparse_format(w->source->removed ? "" : NULL), err));
-    TRY(h5_set_u64(w->file, "", "server", index, err));
-    TRY(h5_set_u64(w->file, "", "n_servers", n_servers, err));
-    TRY(h5_set_u64(w->file, "", "bucket_first", w->buckets.first, err));
-    TRY(h5_set_u64(w->file, "", "bucket_end", w->buckets.end, err));
+    struct h5 *h5 = list_writer_h5(w->file);
+    TRY(ckpt_mark_file(h5, ckpt_sparse_format(w->source->removed ? "" : NULL), err));
+    TRY(h5_set_u64(h5, "", "server", index, err));
+    TRY(h5_set_u64(h5, "", "n_servers", n_servers, err));
+    TRY(h5_set_u64(h5, "", "bucket_first", w->buckets.first, err));
+    TRY(h5_set_u64(h5, "", "bucket_end", w->buckets.end, err));
     for (size_t t = 0; t < n_tables; t++) TRY(write_table(w, &tables[t], t, err));
-    return ST_OK;
+    return list_writer_finish(w->file, w->info, err);
 }
 
 static enum status make_scratch(const struct ckpt_table *tables, size_t n_tables,
@@ -202,24 +178,19 @@ enum status ckpt_sparse_write(const char *temp, size_t index, size_t n_servers,
                               void (*progress)(void *, uint64_t), void *progress_arg,
                               struct ckpt_file_info *info, struct error *err)
 {
-    char name[64], path[CKPT_PATH];
-    manifest_sparse_name(index, n_servers, name);
-    TRY(manifest_path(temp, name, path, sizeof path, err));
+    char path[CKPT_PATH];
     *info = (struct ckpt_file_info){0};
+    manifest_sparse_name(index, n_servers, info->name);
+    TRY(manifest_path(temp, info->name, path, sizeof path, err));
     struct writer w = {.source = source,
                        .progress = progress,
                        .progress_arg = progress_arg,
                        .info = info,
                        .buckets = partition_buckets(index, n_servers)};
     TRY(make_scratch(tables, n_tables, &w.scratch, err));
-    enum status st = h5_create(path, &w.file, err);
-    if (st == ST_OK) {
-        st = write_tables(&w, index, n_servers, tables, n_tables, err);
-        enum status closed = h5_close(w.file, st == ST_OK ? err : NULL);
-        if (st == ST_OK) st = closed;
-    }
-    mem_free(w.gone);
+    enum status st = list_writer_create(path, &w.file, err);
+    if (st == ST_OK) st = write_tables(&w, index, n_servers, tables, n_tables, err);
+    list_writer_destroy(w.file);
     mem_free(w.scratch);
-    if (st != ST_OK) return st;
-    return ckpt_seal_file(path, name, progress, progress_arg, info, err);
+    return st;
 }

@@ -1,8 +1,10 @@
-/* Verifies rows while they are loaded. A file's digest is a sum over its rows, so
- * threads and servers can add up what they read in any order. */
+/* Verifies what loading leaves unverified. A file without an index is checked by its
+ * digest. That is a sum over its rows, so threads and servers can add up what they read
+ * in any order. */
 #include "common/store/ckpt/ckpt_internal.h"
 
 #include "common/base/parallel.h"
+#include "common/store/ckpt/indexed_file.h"
 
 size_t ckpt_n_sums(const struct ckpt *c)
 {
@@ -17,6 +19,7 @@ enum status ckpt_sum_rows(struct ckpt *c, struct digest *sums, struct error *err
         const struct manifest *m = ckpt_manifest(c);
         for (size_t i = 0; i < m->n_sparse; i++) {
             struct manifest_file *f = &m->files[i];
+            if (f->indexed) continue;
             f->summed = arena_take(m->arena, 2 * m->n_tables + 1, sizeof *f->summed);
             if (!f->summed)
                 return mem_error(err, "digests", m->n_tables * sizeof *f->summed);
@@ -53,7 +56,9 @@ static enum status read_span(const struct unread_rows *rest, const struct ckpt_s
 static enum status read_gaps(const struct unread_rows *rest, struct ckpt_span s,
                              struct error *err)
 {
-    const struct range own = ckpt_manifest(rest->link)->files[s.file].buckets;
+    const struct manifest_file *f = &ckpt_manifest(rest->link)->files[s.file];
+    if (!f->sum) return ST_OK;
+    const struct range own = f->buckets;
     size_t first = own.first > s.buckets.first ? own.first : s.buckets.first;
     size_t end = own.end < s.buckets.end ? own.end : s.buckets.end;
     for (size_t b = first; b <= end; b++) {
@@ -107,17 +112,30 @@ enum status ckpt_check_sums(struct ckpt *c, const struct digest *sums, struct er
 {
     for (; c; c = ckpt_below(c)) {
         const struct manifest *m = ckpt_manifest(c);
-        for (size_t i = 0; i < m->n_sparse; i++) TRY(check_sum(c, i, &sums[i], err));
+        for (size_t i = 0; i < m->n_sparse; i++)
+            if (!m->files[i].indexed) TRY(check_sum(c, i, &sums[i], err));
         sums += m->n_files;
     }
     return ST_OK;
 }
 
-/* If no row of a file was read, its SHA-256 is checked instead, which is faster. */
+static enum status check_unread_pieces(struct ckpt *c, size_t file, struct error *err)
+{
+    struct indexed_file *indexed;
+    TRY(ckpt_file_take_indexed(c, file, &indexed, err));
+    enum status st = indexed_file_check_rest(indexed, err);
+    ckpt_file_give(c, file);
+    ckpt_manifest(c)->files[file].hashed = st == ST_OK;
+    return st;
+}
+
+/* If no row of a file without an index was read, its SHA-256 is checked instead,
+ * which is faster. */
 static enum status hash_unread(void *arg, UNUSED size_t thread, size_t file,
                                struct error *err)
 {
     struct manifest_file *f = &ckpt_manifest(arg)->files[file];
+    if (!f->hashed && f->indexed) return check_unread_pieces(arg, file, err);
     if (!f->hashed && f->sum && !digest_equal(f->sum, &(struct digest){0})) return ST_OK;
     f->sum = NULL;
     return manifest_check_file(ckpt_path(arg), f, true, err);
@@ -133,6 +151,20 @@ enum status ckpt_check_rest(struct ckpt *c, struct error *err)
         for (size_t i = 0; i < m->n_sparse; i++)
             if (m->files[i].sum) TRY(check_sum(c, i, m->files[i].sum, err));
     }
+    return ST_OK;
+}
+
+static enum status hash_unindexed(void *arg, UNUSED size_t thread, size_t file,
+                                  struct error *err)
+{
+    struct manifest_file *f = &ckpt_manifest(arg)->files[file];
+    return f->indexed ? ST_OK : manifest_check_file(ckpt_path(arg), f, true, err);
+}
+
+enum status ckpt_check_unindexed(struct ckpt *c, struct error *err)
+{
+    for (; c; c = ckpt_below(c))
+        TRY(parallel_for(0, ckpt_manifest(c)->n_sparse, hash_unindexed, c, err));
     return ST_OK;
 }
 

@@ -11,6 +11,7 @@
 struct row_check {
     const struct ckpt_table *table;
     const char *file;
+    bool through_hdf5;
     float *scratch;
     struct digest digest;
     uint64_t rows;
@@ -56,6 +57,7 @@ static enum status check_part(struct ckpt *c, size_t file, size_t table, enum ck
     struct ckpt_rows rows;
     const struct range files = {file, file + 1};
     TRY(ckpt_reader_open(c, files, table, ckpt_manifest(c)->files[file].buckets, part, &r, err));
+    if (k->through_hdf5) ckpt_reader_use_hdf5(r);
     enum status st = ckpt_reader_next(r, &rows, err);
     while (st == ST_OK && rows.n) {
         if (part == CKPT_ROWS) st = check_rows(k, &rows, err);
@@ -68,6 +70,7 @@ static enum status check_part(struct ckpt *c, size_t file, size_t table, enum ck
 
 struct table_checks {
     struct ckpt *ckpt;
+    bool through_hdf5;
     pthread_mutex_t lock;
     struct digest *sums; /* [n_sparse] */
 };
@@ -80,6 +83,7 @@ static enum status check_table(void *arg, UNUSED size_t thread, size_t item, str
     const struct manifest *m = ckpt_manifest(c);
     size_t file = item / m->n_tables, table = item % m->n_tables;
     struct row_check k = {.table = &m->tables[table], .file = m->files[file].info.name};
+    k.through_hdf5 = checks->through_hdf5;
     k.scratch = mem_array(ckpt_row_floats(k.table), sizeof *k.scratch);
     if (!k.scratch) return mem_error(err, "row buffer", ckpt_row_floats(k.table));
     enum status st = check_part(c, file, table, CKPT_ROWS, &k, err);
@@ -119,11 +123,10 @@ static enum status check_contents(struct ckpt *c, size_t file, struct error *err
                      path, found, expected);
 }
 
-static enum status check_sparse(struct ckpt *c, struct error *err)
+static enum status check_tables(struct ckpt *c, bool through_hdf5, struct error *err)
 {
     const struct manifest *m = ckpt_manifest(c);
-    struct table_checks checks = {.ckpt = c};
-    for (size_t i = 0; i < m->n_sparse; i++) TRY(check_contents(c, i, err));
+    struct table_checks checks = {.ckpt = c, .through_hdf5 = through_hdf5};
     checks.sums = mem_zeroed(m->n_sparse, sizeof *checks.sums);
     if (!checks.sums) return mem_error(err, "digests", m->n_sparse * sizeof *checks.sums);
     pthread_mutex_init(&checks.lock, NULL);
@@ -133,6 +136,15 @@ static enum status check_sparse(struct ckpt *c, struct error *err)
     pthread_mutex_destroy(&checks.lock);
     mem_free(checks.sums);
     return st;
+}
+
+/* mtps reads rows through the index, and other programs through HDF5. Both must find the same. */
+static enum status check_sparse(struct ckpt *c, struct error *err)
+{
+    const struct manifest *m = ckpt_manifest(c);
+    for (size_t i = 0; i < m->n_sparse; i++) TRY(check_contents(c, i, err));
+    TRY(check_tables(c, true, err));
+    return m->version == MANIFEST_INDEXED ? check_tables(c, false, err) : ST_OK;
 }
 
 static enum status add_tensor(struct digest *sum, const char *group,

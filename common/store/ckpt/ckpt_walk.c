@@ -23,8 +23,10 @@ struct ckpt_walk {
     struct arena arena; /* owns the arrays */
     const struct ckpt_table *table;
     enum ckpt_part part;
-    bool removed;               /* yield the removed keys instead of the rows */
-    const struct ckpt *since;   /* this base and older ones are skipped; NULL: none */
+    bool removed;             /* yield the removed keys instead of the rows */
+    const struct ckpt *since; /* this base and older ones are skipped; NULL: none */
+    const uint64_t *wanted;   /* [n_wanted] the only keys to yield; NULL: all */
+    size_t n_wanted;
     struct key_stream *streams; /* the newest first */
     size_t n;
     /* The merged rows that ckpt_walk_next() returns. */
@@ -67,6 +69,7 @@ static enum status add_stream(struct ckpt_walk *w, struct ckpt *c, size_t table,
     const struct range files = {0, ckpt_manifest(c)->n_sparse};
     struct key_stream *s = &w->streams[w->n];
     TRY(ckpt_reader_open(c, files, table, buckets, part, &s->reader, err));
+    if (w->wanted) ckpt_reader_select(s->reader, w->wanted, w->n_wanted);
     w->n++;
     s->removes = part == CKPT_REMOVED;
     return ST_OK;
@@ -96,15 +99,14 @@ static enum status make_buffers(struct ckpt_walk *w, struct error *err)
     const struct ckpt_table *t = w->table;
     if (is_single_stream(w)) return ST_OK; /* the reader's buffers are used */
     ARENA_WITH(mem_array, &w->arena, w->keys, MERGED_ROWS);
-    if (w->part != CKPT_KEYS) {
+    if (w->part == CKPT_ROWS || w->part == CKPT_USES) {
         ARENA_WITH(mem_array, &w->arena, w->last_step, MERGED_ROWS);
         ARENA_WITH(mem_array, &w->arena, w->count, MERGED_ROWS);
     }
-    if (w->part == CKPT_ROWS) {
+    if (w->part == CKPT_ROWS || w->part == CKPT_WEIGHTS)
         ARENA_WITH(mem_array, &w->arena, w->weights, MERGED_ROWS * (t->dim + 1));
-        for (size_t i = 0; i < t->n_slots; i++)
-            ARENA_WITH(mem_array, &w->arena, w->slots[i], MERGED_ROWS * t->slot_width[i]);
-    }
+    for (size_t i = 0; w->part == CKPT_ROWS && i < t->n_slots; i++)
+        ARENA_WITH(mem_array, &w->arena, w->slots[i], MERGED_ROWS * t->slot_width[i]);
     return arena_status(&w->arena, t->name, err);
 }
 
@@ -141,6 +143,23 @@ enum status ckpt_walk_uses(struct ckpt *c, size_t table, struct range buckets,
     return open_walk(w, c, table, buckets, out, err);
 }
 
+enum status ckpt_walk_keys(struct ckpt *c, size_t table, const uint64_t *keys, size_t n,
+                           enum ckpt_part part, struct ckpt_walk **out, struct error *err)
+{
+    assert(part != CKPT_REMOVED);
+    struct range buckets = {0, 0};
+    if (n)
+        buckets =
+            (struct range){partition_bucket(keys[0]), partition_bucket(keys[n - 1]) + 1};
+    struct ckpt_walk *w = mem_zeroed(1, sizeof *w);
+    if (w) {
+        w->part = part;
+        w->wanted = keys;
+        w->n_wanted = n;
+    }
+    return open_walk(w, c, table, buckets, out, err);
+}
+
 enum status ckpt_walk_changes(struct ckpt *c, const struct ckpt *since, size_t table,
                               struct range buckets, bool removed, struct ckpt_walk **out,
                               struct error *err)
@@ -168,14 +187,14 @@ static void copy_row(const struct ckpt_walk *w, const struct key_stream *s, size
     const struct ckpt_rows *rows = &s->rows;
     size_t from = s->at;
     w->keys[to] = s->key;
-    if (w->part == CKPT_KEYS) return;
-    w->last_step[to] = rows->last_step[from];
-    w->count[to] = rows->count[from];
-    if (w->part == CKPT_USES) return;
-    if (t->dim)
+    if (w->count) {
+        w->last_step[to] = rows->last_step[from];
+        w->count[to] = rows->count[from];
+    }
+    if (w->weights && t->dim)
         memcpy(w->weights + to * t->dim, rows->weights + from * t->dim,
                t->dim * sizeof(float));
-    for (size_t i = 0; i < t->n_slots; i++) {
+    for (size_t i = 0; w->part == CKPT_ROWS && i < t->n_slots; i++) {
         size_t width = t->slot_width[i];
         memcpy(w->slots[i] + to * width, rows->slots[i] + from * width,
                width * sizeof(float));

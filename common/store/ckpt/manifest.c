@@ -9,6 +9,7 @@
 #include <jansson.h>
 
 #include "common/store/ckpt/ckpt_internal.h"
+#include "common/store/ckpt/indexed_file.h"
 #include "common/store/ckpt/verified_files.h"
 #include "common/store/sha256.h"
 
@@ -142,7 +143,7 @@ static json_t *print_all(const struct manifest *m, bool *ok)
                      "s:i, s:i, s:s, s:s, s:o, s:o, "
                      "s:o, s:o, s:s}",
                      "format", FORMAT_NAME, "version",
-                     meta->base ? MANIFEST_INCREMENTAL : MANIFEST_VERSION, "step",
+                     MANIFEST_INDEXED, "step",
                      number(meta->step), "updates", number(meta->updates), "epoch",
                      meta->epoch, "seed", seed, "lanes", number(meta->lanes),
                      "batch_size", number(meta->batch_size), "attempt",
@@ -348,6 +349,7 @@ static enum status read_file(const struct reader *r, const json_t *o,
         return bad(r, "an entry of \"files\" has an unknown name or role, or no SHA-256");
     memcpy(f->info.name, name, strlen(name) + 1);
     memcpy(f->info.sha256, sha, SHA256_HEX);
+    f->indexed = f->role == ROLE_SPARSE && r->m->version == MANIFEST_INDEXED;
     return f->role == ROLE_SPARSE ? read_file_rows(r, o, f) : ST_OK;
 }
 
@@ -459,10 +461,16 @@ static enum status expect_number(const struct reader *r, const json_t *root,
 static enum status read_version(const struct reader *r, const json_t *root)
 {
     struct ckpt_meta *meta = &r->m->meta;
+    const json_t *base = json_object_get(root, "base");
     uint64_t version = 0, step;
     TRY(get_number(r, root, "version", &version));
-    if (version != MANIFEST_INCREMENTAL) return expect_number(r, root, "version", MANIFEST_VERSION);
-    const json_t *base = json_object_get(root, "base");
+    if (version < MANIFEST_FULL || version > MANIFEST_INDEXED) {
+        error_set(r->err, ST_NOINPUT, "%s: version is %" PRIu64 ", but this version of mtps reads only %d to %d",
+                  r->path, version, MANIFEST_FULL, MANIFEST_INDEXED);
+        return error_hint(r->err, ST_NOINPUT, "use the version of mtps that wrote this checkpoint");
+    }
+    r->m->version = version;
+    if (version == MANIFEST_FULL || (version == MANIFEST_INDEXED && !base)) return ST_OK;
     if (!json_is_object(base)) return bad_field(r, "base");
     TRY(get_text(r, base, "name", &meta->base));
     TRY(get_text(r, base, "sha256", &meta->base_sha256));
@@ -554,10 +562,19 @@ void manifest_close(struct manifest *m)
     m->arena = NULL;
 }
 
+static enum status check_whole(const char *path, const char sha256[SHA256_HEX], struct error *err)
+{
+    char hex[SHA256_HEX];
+    TRY(file_sha256(path, hex, NULL, NULL, err));
+    if (!strcmp(hex, sha256)) return ST_OK;
+    return error_set(err, ST_NOINPUT,
+                     "%s: changed after it was written (SHA-256 does not match the manifest)", path);
+}
+
 enum status manifest_check_file(const char *folder, struct manifest_file *f, bool hashes,
                                 struct error *err)
 {
-    char path[4096], hex[SHA256_HEX];
+    char path[4096];
     uint64_t bytes;
     TRY(manifest_path(folder, f->info.name, path, sizeof path, err));
     TRY(file_size(path, &bytes, err));
@@ -573,13 +590,8 @@ enum status manifest_check_file(const char *folder, struct manifest_file *f, boo
         f->hashed = true;
         return ST_OK;
     }
-    TRY(file_sha256(path, hex, NULL, NULL, err));
-    if (strcmp(hex, f->info.sha256))
-        return error_set(
-            err, ST_NOINPUT,
-            "%s: changed after it was written (SHA-256 does not match the manifest)",
-            path);
-    if (found) verified_files_add(&before, hex);
+    TRY((f->indexed ? indexed_file_check : check_whole)(path, f->info.sha256, err));
+    if (found) verified_files_add(&before, f->info.sha256);
     f->hashed = true;
     return ST_OK;
 }

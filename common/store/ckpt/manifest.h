@@ -11,9 +11,12 @@
 
 #define MANIFEST_NAME "MANIFEST.json"
 
-/* An incremental checkpoint has a version of its own, so that programs that know full ones alone
- * refuse it. */
-enum { MANIFEST_VERSION = 1, MANIFEST_INCREMENTAL = 2, PARTITION_VERSION = 1 };
+enum {
+    MANIFEST_FULL = 1,        /* these two were written by releases up to 0.4.0 */
+    MANIFEST_INCREMENTAL = 2,
+    MANIFEST_INDEXED = 3,     /* full or incremental; the sparse files have an index */
+    PARTITION_VERSION = 1
+};
 
 enum file_role { ROLE_SPARSE, ROLE_DENSE, ROLE_STATE, ROLE_COUNT };
 
@@ -27,7 +30,8 @@ struct manifest_file {
     uint64_t *rows;      /* [n_tables], sparse files only */
     uint64_t *removed;   /* [n_tables] keys, of incremental ones */
     struct range buckets; /* sparse files only */
-    bool hashed;         /* its SHA-256 was compared in this process */
+    bool indexed;        /* it is a sparse file with an index (indexed_file.h) */
+    bool hashed;         /* all its bytes were verified in this process */
     bool trusted;        /* or by another rank of the job */
     struct digest *sum;  /* not NULL: of the rows read, which checks it instead (ckpt_sum_rows) */
     struct bucket_set *summed; /* [n_tables, 2] whose rows, and whose removed keys, are in it */
@@ -42,6 +46,7 @@ struct manifest_tensor {
 struct manifest {
     struct arena *arena;
     char sha256[SHA256_HEX]; /* of itself, once read */
+    uint64_t version;        /* once read */
     struct ckpt_meta meta;
     struct ckpt_table *tables;
     uint64_t *table_rows; /* with those of the base */
@@ -71,7 +76,7 @@ enum status manifest_print(const struct manifest *m, char **text, size_t *bytes,
 enum status manifest_read(const char *folder, struct manifest *m, struct error *err) MUST_USE;
 void manifest_close(struct manifest *m);
 
-/* Each file is there and has its size; hashes: and its SHA-256. */
+/* Each file is there and has its size; hashes: and all its bytes are as written. */
 enum status manifest_check_file(const char *folder, struct manifest_file *f, bool hashes, struct error *err) MUST_USE;
 
 /* Another rank has compared it; this process has, too, when it knows the file. */

@@ -1,7 +1,7 @@
 /* HDF5, reduced to what this project stores: one- and two-dimensional arrays of
  * fixed-size numbers and attributes. Only this folder includes hdf5.h.
  *
- * Every file is written with version bounds 1.10, chunked and with Fletcher32;
+ * Every file is written with version bounds 1.10, and values in chunks with Fletcher32;
  * the library's exit handler, plug-ins and file locks are switched off in code
  * (docs/internals/reasons.md). Names use "/" for groups, which are made on demand. On reading,
  * only hard links and plain chunked or contiguous data of these types are
@@ -43,6 +43,17 @@ enum status h5_data_read(struct h5_data *d, size_t first, size_t rows, void *out
 size_t h5_data_rows(const struct h5_data *d);
 size_t h5_data_cols(const struct h5_data *d); /* 0 = one-dimensional */
 void h5_data_close(struct h5_data *d);
+
+/* Datasets whose values the caller writes into the file itself, without the library's lock. They have
+ * no filter, so a value lies at the offset of its chunk plus its place there. */
+/* A contiguous one, and its offset unless it has no rows. */
+enum status h5_reserve(struct h5 *f, const char *name, enum dtype type, size_t rows, size_t cols,
+                       uint64_t *offset, struct error *err) MUST_USE;
+/* One with chunks and no rows. */
+enum status h5_data_create_unwritten(struct h5 *f, const char *name, enum dtype type, size_t cols,
+                                     size_t chunk_rows, struct h5_data **out, struct error *err) MUST_USE;
+/* Gives it so many rows in all, and the offset (or NULL) of the chunk that has the last one. */
+enum status h5_data_grow(struct h5_data *d, size_t rows, uint64_t *offset, struct error *err) MUST_USE;
 
 /* A whole array at once. */
 enum status h5_write(struct h5 *f, const char *name, enum dtype type, size_t rows, size_t cols,

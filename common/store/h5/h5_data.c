@@ -79,16 +79,25 @@ static hid_t create_dataset(struct h5_data *d, hid_t group, const char *name, si
     return id;
 }
 
+/* Makes the group of a new dataset if need be. *last is the dataset's name within it. */
+static enum status enter_group(struct h5 *f, const char *name, hid_t *group,
+                               const char **last, struct error *err)
+{
+    *group = H5I_INVALID_HID;
+    *last = h5_name_ok(name) ? h5_go_to(f, name, group) : name;
+    if (*group >= 0) return ST_OK;
+    TRY(h5_make_parents(f, name, err));
+    *last = h5_go_to(f, name, group);
+    return ST_OK;
+}
+
 static enum status data_create(struct h5 *f, const char *name, enum dtype type,
                                size_t cols, size_t all_rows, size_t chunk_rows,
                                struct h5_data **out, struct error *err)
 {
-    hid_t group = H5I_INVALID_HID;
-    const char *last = h5_name_ok(name) ? h5_go_to(f, name, &group) : name;
-    if (group < 0) {
-        TRY(h5_make_parents(f, name, err));
-        last = h5_go_to(f, name, &group);
-    }
+    hid_t group;
+    const char *last;
+    TRY(enter_group(f, name, &group, &last, err));
     struct h5_data *d = data_new(f, name);
     if (!d) return mem_error(err, name, sizeof *d);
     d->type = type;
@@ -120,6 +129,89 @@ enum status h5_data_create_full(struct h5 *f, const char *name, enum dtype type,
 {
     h5_enter();
     return h5_leave(data_create(f, name, type, cols, rows, chunk_rows, out, err));
+}
+
+/* Its room in the file is given out at once, and is not filled. Without chunk_rows it is
+ * contiguous. */
+static hid_t create_unwritten(const struct h5_data *d, hid_t group, const char *name)
+{
+    int rank = d->cols ? 2 : 1;
+    const hsize_t size[2] = {d->rows, d->cols}, chunk[2] = {d->chunk_rows, d->cols},
+                  most[2] = {d->chunk_rows ? H5S_UNLIMITED : d->rows, d->cols};
+    hid_t space = H5Screate_simple(rank, size, most), id = H5I_INVALID_HID;
+    hid_t creation = h5_plain_creation_list(H5P_DATASET_CREATE);
+    if (space >= 0 && creation >= 0 &&
+        (!d->chunk_rows || H5Pset_chunk(creation, rank, chunk) >= 0) &&
+        H5Pset_alloc_time(creation, H5D_ALLOC_TIME_EARLY) >= 0 &&
+        H5Pset_fill_time(creation, H5D_FILL_TIME_NEVER) >= 0)
+        id = H5Dcreate2(group, name, h5_file_type(d->type), space, H5P_DEFAULT, creation,
+                        H5P_DEFAULT);
+    h5_done_with(creation);
+    h5_done_with(space);
+    return id;
+}
+
+static enum status place_unwritten(struct h5_data *d, const char *name, struct error *err)
+{
+    hid_t group;
+    const char *last;
+    TRY(enter_group(d->file, name, &group, &last, err));
+    d->id = create_unwritten(d, group, last);
+    if (d->id >= 0) return ST_OK;
+    return h5_fail(d->file, ST_IO, err, "dataset %s: cannot create it", name);
+}
+
+enum status h5_reserve(struct h5 *f, const char *name, enum dtype type, size_t rows,
+                       size_t cols, uint64_t *offset, struct error *err)
+{
+    struct h5_data d = {.file = f, .type = type, .rows = rows, .cols = cols};
+    h5_enter();
+    enum status st = place_unwritten(&d, name, err);
+    if (st != ST_OK) return h5_leave(st);
+    *offset = rows ? H5Dget_offset(d.id) : 0;
+    if (H5Dclose(d.id) < 0 || *offset == HADDR_UNDEF)
+        st = h5_fail(f, ST_IO, err, "dataset %s: cannot make room for its rows", name);
+    return h5_leave(st);
+}
+
+enum status h5_data_create_unwritten(struct h5 *f, const char *name, enum dtype type,
+                                     size_t cols, size_t chunk_rows, struct h5_data **out,
+                                     struct error *err)
+{
+    assert(chunk_rows > 0);
+    struct h5_data *d = data_new(f, name);
+    if (!d) return mem_error(err, name, sizeof *d);
+    d->type = type;
+    d->cols = cols;
+    d->chunk_rows = chunk_rows;
+    h5_enter();
+    enum status st = h5_leave(place_unwritten(d, name, err));
+    if (st == ST_OK)
+        *out = d;
+    else
+        mem_free(d);
+    return st;
+}
+
+enum status h5_data_grow(struct h5_data *d, size_t rows, uint64_t *offset,
+                         struct error *err)
+{
+    assert(rows > 0 && rows >= d->rows); /* the library would fill what is cut off */
+    const hsize_t size[2] = {rows, d->cols};
+    const hsize_t last_chunk[2] = {(rows - 1) / d->chunk_rows * d->chunk_rows, 0};
+    haddr_t address = 0;
+    hsize_t bytes;
+    unsigned skipped_filters;
+    h5_enter();
+    if (H5Dset_extent(d->id, size) < 0 ||
+        (offset && H5Dget_chunk_info_by_coord(d->id, last_chunk, &skipped_filters,
+                                              &address, &bytes) < 0) ||
+        address == HADDR_UNDEF)
+        return h5_leave(h5_fail(d->file, ST_IO, err,
+                                "dataset %s: cannot make room for its rows", d->name));
+    d->rows = rows;
+    if (offset) *offset = address;
+    return h5_leave(ST_OK);
 }
 
 /* Bytes that all elements must take in the file; 0 when the layout or a filter

@@ -10,6 +10,7 @@
 #include "common/base/log.h"
 #include "common/base/os/file.h"
 #include "common/remote/remote.h"
+#include "common/store/ckpt/indexed_file.h"
 #include "common/store/ckpt/manifest.h"
 #include "common/store/journal.h"
 #include "common/store/mirror/scan.h"
@@ -174,8 +175,13 @@ static bool is_there(const struct item *item)
     const struct mirror_file *f = item->file;
     char hash[SHA256_HEX];
     uint64_t bytes;
-    return f->sha256 && mirror_stamp(item->path, &bytes) && bytes == f->bytes &&
-           file_sha256(item->path, hash, NULL, NULL, NULL) == ST_OK &&
+    if (!f->sha256 || !mirror_stamp(item->path, &bytes) || bytes != f->bytes)
+        return false;
+    /* The hash of a checkpoint's sparse file is that of its index, if it has one. */
+    if (*mirror_file_checkpoint(f).text &&
+        indexed_file_check(item->path, f->sha256, NULL) == ST_OK)
+        return true;
+    return file_sha256(item->path, hash, NULL, NULL, NULL) == ST_OK &&
            !strcmp(hash, f->sha256);
 }
 

@@ -128,19 +128,22 @@ differ() { "$MTPS" ckpt diff "$1" "$1" --json | sed 's/.*"steps"//'; }
 layout=
 pipe runs/large >items.csv
 rm -rf hurt && cp -r runs/large hurt && spoil hurt/$file
-for reader in hot hot_part hot_ranks bundle merge import dump pipe differ; do
+for reader in hot hot_ranks bundle merge import dump pipe differ; do
     rm -rf made && older=$($reader runs/large/checkpoints/step-000000000025 2>/dev/null </dev/null) && rm -rf made
     expect_error 66 "$file: changed" "$reader refuses a damaged one" $reader hurt/$last
     check "  and prints nothing of it" test ! -s "$out"
     expect_exit 0 "  in a run it takes the one before" $reader hurt
     same "  to the same result" "$older" "$(cat "$out")"
 done
+rm -rf made && newer=$(hot_part runs/large 2>/dev/null </dev/null) && rm -rf made
+expect_exit 0 "a hot start that leaves out the damaged table does not read it" hot_part hurt/$last
+same "  and has the same result" "$newer" "$(cat "$out")"
 bytes_read() { sed -n 's/^rchar: //p' /proc/$$/io; }
-for reader in hot:2 bundle:1 merge:2 dump:1; do # a new checkpoint is read once for its hash
+for reader in hot bundle merge dump; do
     [ -r /proc/self/io ] || break
     rm -rf made && before=$(bytes_read)
-    run "${reader%:*}" runs/large
-    same "${reader%:*} reads the rows once" "${reader#*:}" $((($(bytes_read) - before + size / 4) / size))
+    run "$reader" runs/large
+    same "$reader reads the rows once" 1 $((($(bytes_read) - before + size / 4) / size))
 done
 for file in hurt/checkpoints/step-*/sparse-00000*; do spoil "$file"; done
 expect_error 66 'none of 2 checkpoints' "all are damaged" "${large[@]}" --run-dir hurt

@@ -179,7 +179,7 @@ static char *save(const struct model *m, const char *dir, uint64_t step, size_t 
     }
     for (size_t i = 0; i < n_servers; i++) {
         struct source *s = mem_zeroed(1, sizeof *s);
-        const struct ckpt_row_source rows = {s, next, base ? removed : NULL};
+        const struct ckpt_row_source rows = {s, next, base ? removed : NULL, NULL};
         s->m = m;
         s->buckets = partition_buckets(i, n_servers);
         s->since = base ? ckpt_meta(c)->step : 0;

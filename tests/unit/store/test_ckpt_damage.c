@@ -266,6 +266,20 @@ static json_t *file_entry(json_t *root, size_t i)
     return json_array_get(json_object_get(root, "files"), i);
 }
 
+/* Makes it a checkpoint as releases up to 0.4.0 wrote them: their files are hashed whole, and read
+ * through HDF5 alone. */
+static void ignore_indexes(struct fixture *f)
+{
+    char hex[SHA256_HEX];
+    json_t *root = read_manifest(f);
+    json_object_set_new(root, "version", json_integer(1));
+    for (size_t i = 0; i < 2; i++) {
+        OK(f, file_sha256(name_of(f, files[3 + i]), hex, NULL, NULL, &f->err));
+        json_object_set_new(file_entry(root, i), "sha256", json_string(hex));
+    }
+    sign_manifest(f, root);
+}
+
 /* A format of another version is named as such, with what to do. */
 static void test_other_versions(void **state)
 {
@@ -495,6 +509,7 @@ static void test_faults_of_the_writer(void **state)
                   {WRONG_SERVER, "attribute server is 1"},
                   {WRONG_DIM, "dataset table/user/weights"},
                   {EXTRA, "datasets"}};
+    ignore_indexes(f);
     for (size_t i = 0; i < sizeof faults / sizeof *faults; i++) {
         write_fault(f, files[3], 7, faults[i].fault);
         assert_int_equal(ckpt_verify(f->path, &f->err), ST_NOINPUT);
@@ -529,6 +544,7 @@ static void test_changed_rows_are_not_read(void **state)
     struct fixture *f = *state;
     size_t n, seen = 0;
     struct ckpt *c;
+    ignore_indexes(f);
     char *data = load(f, files[4], &n);
     data[n / 2] = (char)(data[n / 2] ^ 4);
     store(f, files[4], data, n);
@@ -570,10 +586,9 @@ static enum status load_summed(struct fixture *f, uint64_t *hash)
 }
 
 /* Without a hash beforehand a flipped bit is found and named, or changes no row. */
-static void test_rows_checked_while_read(void **state)
+static void expect_checks_while_reading(struct fixture *f, const char *check)
 {
-    struct fixture *f = *state;
-    size_t n, by_digest = 0;
+    size_t n, by_check = 0;
     uint64_t sound, hash;
     char *data = load(f, files[4], &n);
     OK(f, load_summed(f, &sound));
@@ -585,10 +600,18 @@ static void test_rows_checked_while_read(void **state)
         if (st == ST_OK && hash == sound) continue;
         assert_int_equal(st, ST_NOINPUT);
         assert_non_null(strstr(f->err.text, files[4]));
-        by_digest += strstr(f->err.text, "digest") != NULL;
+        by_check += strstr(f->err.text, check) != NULL;
     }
-    assert_true(by_digest > 0);
+    assert_true(by_check > 0);
+    store(f, files[4], data, n);
     mem_free(data);
+}
+
+static void test_rows_checked_while_read(void **state)
+{
+    expect_checks_while_reading(*state, "do not match their check");
+    ignore_indexes(*state);
+    expect_checks_while_reading(*state, "digest");
 }
 
 int main(void)

@@ -1,0 +1,43 @@
+/* Reads a sparse file through its index (sparse_index.h). The manifest has the SHA-256 of
+ * the index, and the index has a check for every other byte of the file. So each piece is
+ * verified when it is read, and no other piece needs to be read for that.
+ *
+ * Internal to common/store. Any number of threads may read and check at the same time. */
+#ifndef MTPS_STORE_CKPT_INDEXED_FILE_H
+#define MTPS_STORE_CKPT_INDEXED_FILE_H
+
+#include "common/store/ckpt/sparse_index.h"
+#include "common/store/sha256.h"
+
+struct indexed_file;
+
+/* Reads the index. ST_NOINPUT unless it has this hash. */
+enum status indexed_file_open(const char *path, const char sha256[SHA256_HEX],
+                              struct indexed_file **out, struct error *err) MUST_USE;
+void indexed_file_close(struct indexed_file *f); /* NULL is fine */
+/* Closes the descriptor alone, while nobody reads. A resume must follow before a read. */
+void indexed_file_suspend(struct indexed_file *f);
+enum status indexed_file_resume(struct indexed_file *f, struct error *err) MUST_USE;
+
+const struct sparse_index *indexed_file_index(const struct indexed_file *f);
+
+/* Reads and verifies one column of these pieces. ST_NOINPUT if they are damaged. */
+enum status indexed_file_read(struct indexed_file *f, const struct row_list *l,
+                              size_t column, struct range pieces, void *out,
+                              struct error *err) MUST_USE;
+/* Lets the system begin to fetch them from the disk, and does not wait. */
+void indexed_file_prefetch(const struct indexed_file *f, const struct row_list *l,
+                           size_t column, struct range pieces);
+
+/* Verifies every byte that no read has verified so far. */
+enum status indexed_file_check_rest(struct indexed_file *f, struct error *err) MUST_USE;
+/* Verifies every byte of a file that is not open. */
+enum status indexed_file_check(const char *path, const char sha256[SHA256_HEX],
+                               struct error *err) MUST_USE;
+
+/* For the writer: computes the index's rest_check from the file. */
+enum status indexed_file_hash_rest(int fd, const char *path,
+                                   const struct sparse_index *index, uint64_t *check,
+                                   struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,75 @@
+/* The index at the end of a sparse file: where the values of each piece of rows lie, and
+ * their checks. It lets a reader fetch and verify a few rows without the HDF5 library.
+ * Internal to common/store. docs/internals/checkpoint-format.md has the layout. */
+#ifndef MTPS_STORE_CKPT_SPARSE_INDEX_H
+#define MTPS_STORE_CKPT_SPARSE_INDEX_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/partition.h"
+#include "common/base/status.h"
+
+enum {
+    PIECE_ROWS = 256,
+    LIST_COLUMNS = 6 /* keys, last_step, count, weights and two slots */
+};
+
+/* The words that end an index, in their order. */
+enum { TAIL_LISTS, TAIL_REST_CHECK, TAIL_LENGTH, TAIL_MAGIC, TAIL_WORDS };
+#define SPARSE_INDEX_MAGIC UINT64_C(0x315844495350544d) /* "MTPSIDX1" */
+
+/* The rows of one table in a file, or the keys that the table has lost. Column 0 has the
+ * keys. Each column is stored in chunks, and no piece lies in two chunks. */
+struct row_list {
+    size_t rows, n_columns, chunk_rows, n_pieces;
+    size_t first_piece;      /* the number of pieces in the lists before this one */
+    const uint64_t *widths;  /* [n_columns] bytes of a row */
+    const uint64_t *offsets; /* [chunks, n_columns] in the file */
+    const uint64_t *pieces;  /* [n_pieces, 1 + n_columns] the first key, and the checks */
+};
+
+struct sparse_index {
+    struct row_list *lists;
+    size_t n_lists, n_pieces;
+    uint64_t offset;     /* of the index in the file */
+    uint64_t rest_check; /* of the bytes before it that belong to no list */
+};
+
+/* The words are borrowed. ST_NOINPUT unless they are an index whose lists all lie before
+ * `offset`. The path is for messages. */
+enum status sparse_index_parse(const uint64_t *words, size_t n, uint64_t offset,
+                               const char *path, struct sparse_index *out,
+                               struct error *err) MUST_USE;
+void sparse_index_close(struct sparse_index *index);
+
+struct extent {
+    uint64_t offset, bytes;
+};
+
+/* Lists the parts of the file before the index that belong to no list, in their order:
+ * HDF5's own structures, and the unused ends of chunks. Free *out with mem_free(). */
+enum status sparse_index_rest(const struct sparse_index *index, struct extent **out,
+                              size_t *n, struct error *err) MUST_USE;
+
+/* The rows of these pieces. */
+struct range row_list_rows(const struct row_list *l, struct range pieces);
+/* Where a column has the first of these rows, and those that follow it in its chunk. */
+struct extent row_list_extent(const struct row_list *l, size_t column, struct range rows);
+/* The pieces that may have rows of these buckets. */
+struct range row_list_pieces(const struct row_list *l, struct range buckets);
+/* The only one of these pieces that may have the key; `among` must not be empty. */
+size_t row_list_find(const struct row_list *l, struct range among, uint64_t key);
+
+static inline uint64_t row_list_first_key(const struct row_list *l, size_t piece)
+{
+    return l->pieces[piece * (1 + l->n_columns)];
+}
+
+static inline uint64_t row_list_check(const struct row_list *l, size_t piece,
+                                      size_t column)
+{
+    return l->pieces[piece * (1 + l->n_columns) + 1 + column];
+}
+
+#endif

@@ -1,0 +1,40 @@
+/* The keys that some examples look up, sorted like the rows of a checkpoint. With them a
+ * command reads only the embedding rows that it needs (ckpt_walk_keys). Memory grows with
+ * the distinct keys of the examples, and not with the tables. */
+#ifndef MTPS_WORKER_CKPT_DATA_KEYS_H
+#define MTPS_WORKER_CKPT_DATA_KEYS_H
+
+#include "common/base/partition.h"
+#include "worker/session/session.h"
+
+struct data_keys;
+
+/* The session is borrowed, and must have its model. */
+enum status data_keys_create(const struct session *s, struct data_keys **out,
+                             struct error *err) MUST_USE;
+void data_keys_destroy(struct data_keys *k); /* NULL is fine */
+
+/* Adds the keys of these examples. The session's transport is told of the progress. */
+enum status data_keys_add(struct data_keys *k, struct dataset *data,
+                          struct range examples, struct error *err) MUST_USE;
+
+struct key_use {
+    uint64_t key;
+    uint32_t feature; /* of the schema */
+    uint32_t times;   /* that the feature has looked it up; it stops at UINT32_MAX */
+};
+
+/* Both arrays are in (bucket, key) order. */
+struct table_keys {
+    struct key_use *uses; /* one for each key and feature */
+    uint64_t *keys;       /* distinct */
+    size_t n_uses, n_keys;
+};
+
+/* The keys of one of the schema's tables. Several threads may call it at the same time.
+ * Close the result even after a failure. */
+enum status data_keys_of_table(const struct data_keys *k, size_t table,
+                               struct table_keys *out, struct error *err) MUST_USE;
+void table_keys_close(struct table_keys *t);
+
+#endif
