@@ -78,9 +78,9 @@ bool from_bundle_exists(const char *path)
 {
     struct error unused;
     struct bundle *bundle;
+    const unsigned flags = BUNDLE_CHECK_SMALL | BUNDLE_MAPPED | BUNDLE_CHECK_ON_USE;
     if (address_is(path)) return has_version(path);
-    if (bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &bundle, &unused) != ST_OK)
-        return false;
+    if (bundle_open(path, flags, &bundle, &unused) != ST_OK) return false;
     bundle_close(bundle);
     return true;
 }

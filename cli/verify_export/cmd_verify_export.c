@@ -461,7 +461,7 @@ int cmd_verify_export(int argc, char **argv)
     char *path = NULL, scores[4096] = "";
     bool kept = true;
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
-    unsigned flags = a.precision | (a.mmap ? MTPS_MMAP : 0);
+    unsigned flags = a.precision | LOADED_CHECK_WHOLE | (a.mmap ? MTPS_MMAP : 0);
     if (st == ST_OK) st = from_bundle_open(a.bundle, flags, &a.scoring.common, &model, &own, &err);
     a.scoring.hash_first = true; /* as export has chosen */
     if (st == ST_OK) st = scoring_settings(&a.scoring, &path, &settings, &err);

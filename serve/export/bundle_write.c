@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -21,6 +22,11 @@ struct filling {
     unsigned char *buffer; /* at most PIECE_BYTES, from `written` on */
     size_t n;
     uint64_t written;
+    /* Of a section whose pieces have checksums. */
+    const struct bundle_section *checks;
+    uint32_t *sums;       /* [checks->rows] */
+    unsigned char *piece; /* [BUNDLE_PIECE] the n_piece bytes of a piece that is not complete */
+    size_t n_sums, n_piece;
 };
 
 struct bundle_writer {
@@ -61,6 +67,16 @@ enum status bundle_plan_put(struct bundle_plan *p, const char *name, enum sectio
     TRY(bundle_plan_add(p, name, type, rows, cols, err));
     p->sections[p->n - 1].data = data;
     return ST_OK;
+}
+
+enum status bundle_plan_checks(struct bundle_plan *p, struct error *err)
+{
+    const struct bundle_section *s = &p->sections[p->n - 1];
+    char name[sizeof BUNDLE_CHECKS + BUNDLE_MAX_NAME];
+    uint64_t bytes;
+    if (!bundle_section_bytes(s, &bytes)) return error_set(err, ST_CANTCREATE, "section %s is too large", s->name);
+    snprintf(name, sizeof name, BUNDLE_CHECKS "%s", s->name);
+    return bundle_plan_add(p, name, SECTION_U32, bundle_most_pieces(bytes), 0, err);
 }
 
 static int by_name(const void *a, const void *b)
@@ -156,25 +172,58 @@ static void filling_close(struct filling *f)
 {
     hash_stream_destroy(f->hash);
     mem_free(f->buffer);
-    f->hash = NULL;
-    f->buffer = NULL;
+    mem_free(f->sums);
+    mem_free(f->piece);
+    *f = (struct filling){.written = f->written};
+}
+
+/* The next n bytes of the section. */
+static void sum_pieces(const struct bundle_section *s, struct filling *f, const unsigned char *data, size_t n)
+{
+    for (uint64_t at = s->offset + f->written, end = at + n; at < end;) {
+        uint64_t piece_end = (at / BUNDLE_PIECE + 1) * BUNDLE_PIECE;
+        size_t taken = (size_t)((end < piece_end ? end : piece_end) - at);
+        memcpy(f->piece + f->n_piece, data, taken);
+        f->n_piece += taken;
+        data += taken;
+        at += taken;
+        if (at < piece_end && at < s->offset + s->bytes) continue;
+        f->sums[f->n_sums++] = bundle_piece_sum(f->piece, f->n_piece);
+        f->n_piece = 0;
+    }
+}
+
+static enum status write_next(const struct bundle_writer *w, const struct bundle_section *s, struct filling *f,
+                              const void *data, size_t bytes, struct error *err)
+{
+    TRY(write_at(w, s->offset + f->written, data, bytes, err));
+    hash_stream_add(f->hash, data, bytes);
+    if (f->checks) sum_pieces(s, f, data, bytes);
+    f->written += bytes;
+    return ST_OK;
 }
 
 static enum status flush(struct bundle_writer *w, const struct bundle_section *s,
                          struct filling *f, struct error *err)
 {
-    TRY(write_at(w, s->offset + f->written, f->buffer, f->n, err));
-    hash_stream_add(f->hash, f->buffer, f->n);
-    f->written += f->n;
+    TRY(write_next(w, s, f, f->buffer, f->n, err));
     f->n = 0;
     return ST_OK;
 }
 
-static enum status begin(const struct bundle_writer *w, struct filling *f, uint64_t bytes, struct error *err)
+static enum status begin(const struct bundle_writer *w, const struct bundle_section *s, struct filling *f,
+                         struct error *err)
 {
+    char name[sizeof BUNDLE_CHECKS + BUNDLE_MAX_NAME];
     f->hash = hash_stream_create();
-    f->buffer = mem_alloc(bytes < PIECE_BYTES ? bytes : PIECE_BYTES);
-    return f->hash && f->buffer ? ST_OK : mem_error(err, w->path, PIECE_BYTES);
+    f->buffer = mem_alloc(s->bytes < PIECE_BYTES ? s->bytes : PIECE_BYTES);
+    if (!f->hash || !f->buffer) return mem_error(err, w->path, PIECE_BYTES);
+    snprintf(name, sizeof name, BUNDLE_CHECKS "%s", s->name);
+    f->checks = plan_find(w->plan, name);
+    if (!f->checks) return ST_OK;
+    f->sums = mem_zeroed(bundle_most_pieces(s->bytes), sizeof *f->sums);
+    f->piece = mem_alloc(BUNDLE_PIECE);
+    return f->sums && f->piece ? ST_OK : mem_error(err, w->path, f->checks->bytes);
 }
 
 enum status bundle_writer_add(struct bundle_writer *w, const char *name, const void *data,
@@ -185,11 +234,9 @@ enum status bundle_writer_add(struct bundle_writer *w, const char *name, const v
     struct filling *f = &w->filling[s - w->plan->sections];
     if (bytes > s->bytes - f->written - f->n)
         return error_set(err, ST_INTERNAL, "%s: section %s got more bytes than were declared", w->path, name);
-    if (!f->hash && f->written < s->bytes) TRY(begin(w, f, s->bytes, err));
+    if (!f->hash && f->written < s->bytes) TRY(begin(w, s, f, err));
     if (bytes >= DIRECT_BYTES && !f->n) {
-        TRY(write_at(w, s->offset + f->written, data, bytes, err));
-        hash_stream_add(f->hash, data, bytes);
-        f->written += bytes;
+        TRY(write_next(w, s, f, data, bytes, err));
         bytes = 0;
     }
     const unsigned char *from = data;
@@ -204,6 +251,7 @@ enum status bundle_writer_add(struct bundle_writer *w, const char *name, const v
     if (!f->hash || f->written + f->n < s->bytes) return ST_OK;
     TRY(flush(w, s, f, err));
     s->checksum = hash_stream_value(f->hash);
+    if (f->checks) TRY(bundle_writer_add(w, f->checks->name, f->sums, bundle_most_pieces(s->bytes) * sizeof *f->sums, err));
     filling_close(f);
     return ST_OK;
 }

@@ -21,6 +21,10 @@ enum status bundle_plan_add(struct bundle_plan *p, const char *name, enum sectio
 enum status bundle_plan_put(struct bundle_plan *p, const char *name, enum section_type type, size_t rows, size_t cols,
                             const void *data, struct error *err) MUST_USE;
 
+/* Adds checks/NAME for the section that was added last. The writer fills it with the checksums of that
+ * section's pieces (serve/infer/pieces.h). */
+enum status bundle_plan_checks(struct bundle_plan *p, struct error *err) MUST_USE;
+
 struct bundle_writer;
 /* More bytes of a section, behind those it has. */
 enum status bundle_writer_add(struct bundle_writer *w, const char *name, const void *data,

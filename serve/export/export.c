@@ -29,6 +29,8 @@ void export_close(struct export *e)
     buffer_close(&e->published.retired);
     mem_free(e->used);
     mem_free(e->kept);
+    mem_free(e->frequent);
+    mem_free(e->frequent_count);
     mem_free(e->table);
     mem_free(e->dim);
     model_tables_destroy(e->kinds);
@@ -192,7 +194,8 @@ static enum status open_export(struct export *e, struct export_spec *spec, struc
     e->version =
         e->spec->version ? e->spec->version : e->steps + !ckpt_meta(e->ckpt)->step;
     if (!e->spec->version) TRY(avoid_taken_version(e, err));
-    return export_count_rows(e, err);
+    TRY(export_count_rows(e, err));
+    return export_choose_frequent(e, err);
 }
 
 /* ---- the file ---- */
@@ -398,7 +401,7 @@ enum status export_write_bundle(const struct export *e, struct contents c, const
 static enum status write_file(struct export *e, const char *path, struct stored_part *out, struct error *err)
 {
     const struct table_source rows = {.shape = &e->shape, .counts = e->kept, .feed = export_feed_rows, .arg = e,
-                                      .states = state_lists_source(&e->counters.states)};
+                                      .states = state_lists_source(&e->counters.states), .frequent = e->frequent};
     struct contents c = {.shares = e->shares_sides,
                          .sides = e->sides,
                          .n_sides = e->settings->data.n_joins,

@@ -52,6 +52,8 @@ struct export {
     const char *trained_by; /* a build */
     uint64_t steps; /* of this run and of those that it started from */
     uint64_t *kept; /* [kinds->n] rows */
+    uint64_t *frequent;       /* [kinds->n] those of them that are written a second time */
+    uint64_t *frequent_count; /* [kinds->n] the least count of such a row */
     size_t *table;  /* [kinds->n] the checkpoint's number of it */
     size_t *dim;    /* [kinds->n] in the checkpoint */
     struct mtps_model *base; /* of a delta; else NULL */
@@ -85,6 +87,8 @@ void export_put_member(struct buffer *b, const char *key, const char *text);
 
 /* Counts the rows that are written. */
 enum status export_count_rows(struct export *e, struct error *err) MUST_USE;
+/* Then fills frequent and frequent_count. */
+enum status export_choose_frequent(struct export *e, struct error *err) MUST_USE;
 /* The row_feed of a checkpoint; its argument is the struct export. */
 enum status export_feed_rows(void *arg, size_t table, struct table_output *out, struct error *err) MUST_USE;
 /* The base of a delta, with spec.delta_from: ST_MISMATCH when it is of another model. */

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/config/rules/rules.h"
 #include "serve/infer/loaded.h"
@@ -23,23 +24,32 @@ enum status export_check_project(const struct export *e, const struct infer *inf
     return rules_check(RULES_EXPORTING, NULL, &facts, err);
 }
 
+/* Pieces begin elsewhere in the new file, so the writer computes their checksums again. */
 static enum status plan_copy(struct bundle_plan *plan, const struct bundle *b, struct error *err)
 {
-    for (const struct bundle_section *s = b->sections; s < b->sections + b->n_sections; s++)
-        TRY(bundle_plan_put(plan, s->name, s->type, s->rows, s->cols, s->data, err));
+    for (const struct bundle_section *s = b->sections; s < b->sections + b->n_sections; s++) {
+        bool has_checksums = !strncmp(s->name, BUNDLE_CHECKS, strlen(BUNDLE_CHECKS));
+        TRY(bundle_plan_put(plan, s->name, s->type, s->rows, s->cols, has_checksums ? NULL : s->data, err));
+    }
     return ST_OK;
+}
+
+static enum status plan_feature(struct bundle_plan *plan, const struct mtps_model *m, size_t feature, struct error *err)
+{
+    char name[BUNDLE_MAX_NAME];
+    const struct lookup *table = loaded_embeddings(m, feature);
+    TRY(bundle_plan_add(plan, section_name(m, feature, name, sizeof name), SECTION_F32, table->keys.n,
+                        infer_projected_width(m->infer), err));
+    return table_write_is_large(table->type, table->dim, table->keys.n) ? bundle_plan_checks(plan, err) : ST_OK;
 }
 
 static enum status make_plan(struct bundle_plan *plan, const struct mtps_model *m, struct error *err)
 {
-    char name[BUNDLE_MAX_NAME];
     assert(m->parts.n_of_rows <= 1);
     TRY(plan_copy(plan, m->bundle, err));
     for (size_t i = 0; i < m->parts.n; i++) TRY(plan_copy(plan, m->parts.v[i]->bundle, err));
     for (size_t i = 0; i < m->schema->n_features; i++)
-        if (loaded_can_project(m->kinds, m->infer, i))
-            TRY(bundle_plan_add(plan, section_name(m, i, name, sizeof name), SECTION_F32,
-                                loaded_embeddings(m, i)->keys.n, infer_projected_width(m->infer), err));
+        if (loaded_can_project(m->kinds, m->infer, i)) TRY(plan_feature(plan, m, i, err));
     return ST_OK;
 }
 

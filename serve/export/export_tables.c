@@ -19,6 +19,7 @@ struct item {
     uint64_t mixed, key;
     size_t row; /* of the bucket's floats */
     bool gone;  /* it has none any more */
+    bool is_frequent;
 };
 
 /* One of the tables that a delta's base looks a key up in, the newest first. */
@@ -32,6 +33,7 @@ struct table_writer {
     struct table_output *out; /* NULL: rows are only counted */
     const char *name;
     struct row_filter filter;
+    uint64_t frequent_count; /* the least of a frequent row; 0: there are none */
     size_t dim, width;     /* floats, bytes of a row that is written */
     struct level levels[LOADED_MOST_BASES + 1]; /* of a delta: what it is compared with */
     size_t n_levels;
@@ -46,6 +48,7 @@ struct table_writer {
     /* what is given out, to be written in pieces */
     uint64_t keys[PIECE_ROWS];
     float scales[PIECE_ROWS];
+    bool is_frequent[PIECE_ROWS];
     unsigned char *packed; /* [PIECE_ROWS + 1, width] the last one is being made */
     size_t n_pending;
 };
@@ -57,11 +60,27 @@ static enum status no_memory(const struct table_writer *t, struct error *err)
     return mem_error(err, t->name, t->max_items * t->dim * sizeof(float));
 }
 
+/* Moves the frequent ones of the first n pending rows to the front, and returns their number. */
+static size_t keep_frequent(struct table_writer *t, size_t n)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (!t->is_frequent[i]) continue;
+        t->keys[kept] = t->keys[i];
+        t->scales[kept] = t->scales[i];
+        memmove(t->packed + kept++ * t->width, t->packed + i * t->width, t->width);
+    }
+    return kept;
+}
+
 static enum status write_pending(struct table_writer *t, struct error *err)
 {
-    const struct row_piece piece = {.n = t->n_pending, .keys = t->keys, .rows = t->packed, .scales = t->scales};
+    struct row_piece piece = {.n = t->n_pending, .keys = t->keys, .rows = t->packed, .scales = t->scales};
     t->n_pending = 0;
-    return table_write_rows(t->out, &piece, err);
+    TRY(table_write_rows(t->out, &piece, err));
+    if (!t->frequent_count) return ST_OK;
+    piece.n = keep_frequent(t, piece.n);
+    return table_write_frequent(t->out, &piece, err);
 }
 
 /* Counts a row, and adds it to the output if there is one. The caller has put its weights at
@@ -139,6 +158,7 @@ static enum status give_out_item(struct table_writer *t, const struct item *x, s
         if (l) TRY(give_out_initial(t, l, key, err));
     } else {
         lookup_pack(t->e->spec->rows, t->rows + x->row * t->dim, t->dim, next_packed(t), &t->scales[t->n_pending]);
+        t->is_frequent[t->n_pending] = x->is_frequent;
         if (!l || !is_same(t, l)) TRY(give_out(t, x->key, err));
     }
     if (l) base_pass(t, key);
@@ -215,12 +235,12 @@ static enum status end_bucket(struct table_writer *t, struct error *err)
 static const struct range all_buckets = {0, N_BUCKETS};
 
 /* row NULL: it is gone. */
-static enum status add_item(struct table_writer *t, uint64_t key, const float *row, struct error *err)
+static enum status add_item(struct table_writer *t, uint64_t key, const float *row, uint64_t count, struct error *err)
 {
     if (t->n_items && partition_bucket(key) != partition_bucket(t->items[0].key)) TRY(end_bucket(t, err));
     if (!make_room(t)) return no_memory(t, err);
     if (row) memcpy(t->rows + t->n_items * t->dim, row, t->dim * sizeof(float));
-    t->items[t->n_items] = (struct item){hash_mix(key), key, t->n_items, !row};
+    t->items[t->n_items] = (struct item){hash_mix(key), key, t->n_items, !row, count >= t->frequent_count};
     t->n_items++;
     return ST_OK;
 }
@@ -231,7 +251,7 @@ static enum status add_removed(struct table_writer *t, const uint64_t *key, stru
     for (; t->removed_at < t->n_removed; t->removed_at++) {
         uint64_t gone = t->removed[t->removed_at];
         if (key && partition_before(*key, gone)) return ST_OK;
-        TRY(add_item(t, gone, NULL, err));
+        TRY(add_item(t, gone, NULL, 0, err));
     }
     return ST_OK;
 }
@@ -242,7 +262,7 @@ static enum status take_rows(void *arg, const struct ckpt_rows *rows, struct err
     for (size_t i = 0; i < rows->n; i++) {
         if (!row_filter_keeps(t->filter, rows->count[i], rows->last_step[i])) continue;
         TRY(add_removed(t, &rows->keys[i], err));
-        TRY(add_item(t, rows->keys[i], rows->weights + i * t->dim, err));
+        TRY(add_item(t, rows->keys[i], rows->weights + i * t->dim, rows->count[i], err));
     }
     return ST_OK;
 }
@@ -302,6 +322,7 @@ static enum status go_over_table(const struct export *e, size_t i, struct table_
     t->name = e->shape.name[i];
     t->dim = e->shape.dim[i];
     t->filter = row_filter_at(e->steps, e->spec->min_count, e->spec->max_age);
+    t->frequent_count = out ? e->frequent_count[i] : 0;
     t->width = t->dim * section_type_bytes(e->spec->rows);
     for (const struct lookup *l = e->base ? &e->base->tables.v[i] : NULL; l; l = l->base)
         t->levels[t->n_levels++].table = l;

@@ -13,8 +13,20 @@
 /* The first parts of the names of sections. */
 #define TABLE "table"
 #define COUNTER "counter"
+#define FREQUENT "frequent"
 
-enum { DIRECTORY_PIECE = 1 << 12 };
+enum {
+    DIRECTORY_PIECE = 1 << 12,
+    LARGE_BYTES =
+        4 << 20,    /* of keys and rows; a smaller table is read whole in no time */
+    INDEX_SHIFT = 6 /* an entry of an index stands for 64 of a directory */
+};
+
+/* The index of a large table, or of its frequent rows. Zeroed, there is none. */
+struct index_output {
+    uint32_t *entries; /* [2^bits + 1] the rows of each entry, counted in the next one */
+    unsigned bits;
+};
 
 struct table_output {
     const struct table_source *source;
@@ -27,6 +39,7 @@ struct table_output {
      * rows before it, and counts the rows of each of its entries. */
     uint64_t first_entry;
     uint32_t rows_before, entry_rows[DIRECTORY_PIECE];
+    struct index_output index, frequent_index;
     unsigned char *packed; /* converted rows and their scales, or states and their ends */
     float *scales;
     uint64_t *ends;
@@ -44,39 +57,86 @@ static struct section_name name_of(const char *kind, const char *table, const ch
     return name;
 }
 
-static enum status plan_keys(const char *kind, const char *name, uint64_t n,
-                             struct bundle_plan *plan, struct error *err)
+bool table_write_is_large(enum section_type type, size_t dim, uint64_t n_rows)
+{
+    return n_rows * (sizeof(uint64_t) + dim * section_type_bytes(type)) >= LARGE_BYTES;
+}
+
+static bool is_large(const struct table_source *s, size_t t)
+{
+    return table_write_is_large(s->shape->type, s->shape->dim[t], s->counts[t]);
+}
+
+static uint64_t frequent_rows(const struct table_source *s, size_t t)
+{
+    return s->frequent ? s->frequent[t] : 0;
+}
+
+static unsigned index_bits(uint64_t n_rows)
+{
+    return lookup_bits(n_rows >> INDEX_SHIFT);
+}
+
+static size_t index_size(unsigned bits)
+{
+    return ((size_t)1 << bits) + 1;
+}
+
+/* The sections of one table, or of its frequent rows, while they are planned. */
+struct section_group {
+    struct bundle_plan *plan;
+    const char *kind, *name;
+    bool is_large;
+};
+
+static enum status plan_section(const struct section_group *g, const char *part,
+                                enum section_type type, size_t rows, size_t cols,
+                                struct error *err)
+{
+    TRY(bundle_plan_add(g->plan, name_of(g->kind, g->name, part).text, type, rows, cols,
+                        err));
+    return g->is_large ? bundle_plan_checks(g->plan, err) : ST_OK;
+}
+
+static enum status plan_keys(const struct section_group *g, uint64_t n, struct error *err)
 {
     if (n >= UINT32_MAX)
         return error_set(err, ST_CANTCREATE,
-                         "%s %s has %llu keys, but a bundle can hold at most %u", kind,
-                         name, (unsigned long long)n, UINT32_MAX - 1);
-    TRY(bundle_plan_add(plan, name_of(kind, name, "directory").text, SECTION_U32,
-                        lookup_directory_size(n), 0, err));
-    return bundle_plan_add(plan, name_of(kind, name, "keys").text, SECTION_U64, n, 0,
-                           err);
+                         "%s %s has %llu keys, but a bundle can hold at most %u", g->kind,
+                         g->name, (unsigned long long)n, UINT32_MAX - 1);
+    TRY(plan_section(g, "directory", SECTION_U32, lookup_directory_size(n), 0, err));
+    return plan_section(g, "keys", SECTION_U64, n, 0, err);
+}
+
+static enum status plan_rows(const struct section_group *g, enum section_type type,
+                             uint64_t n, size_t dim, struct error *err)
+{
+    if (g->is_large)
+        TRY(bundle_plan_add(g->plan, name_of(g->kind, g->name, "index").text, SECTION_U32,
+                            index_size(index_bits(n)), 0, err));
+    if (type == SECTION_I8) TRY(plan_section(g, "scales", SECTION_F32, n, 0, err));
+    return plan_section(g, "rows", type, n, dim, err);
 }
 
 static enum status plan_table(const struct table_source *s, size_t t,
                               struct bundle_plan *plan, struct error *err)
 {
-    const char *name = s->shape->name[t];
-    uint64_t n = s->counts[t];
-    TRY(plan_keys(TABLE, name, n, plan, err));
-    if (s->has_removed)
-        TRY(bundle_plan_add(plan, name_of(TABLE, name, "removed").text, SECTION_U8, n, 0,
-                            err));
-    if (s->shape->type == SECTION_I8)
-        TRY(bundle_plan_add(plan, name_of(TABLE, name, "scales").text, SECTION_F32, n, 0,
-                            err));
-    return bundle_plan_add(plan, name_of(TABLE, name, "rows").text, s->shape->type, n,
-                           s->shape->dim[t], err);
+    struct section_group g = {plan, TABLE, s->shape->name[t], is_large(s, t)};
+    uint64_t n = s->counts[t], n_frequent = frequent_rows(s, t);
+    TRY(plan_keys(&g, n, err));
+    if (s->has_removed) TRY(plan_section(&g, "removed", SECTION_U8, n, 0, err));
+    TRY(plan_rows(&g, s->shape->type, n, s->shape->dim[t], err));
+    if (!n_frequent) return ST_OK;
+    assert(g.is_large && !s->has_removed);
+    g.kind = FREQUENT;
+    TRY(plan_section(&g, "keys", SECTION_U64, n_frequent, 0, err));
+    return plan_rows(&g, s->shape->type, n_frequent, s->shape->dim[t], err);
 }
 
 static enum status plan_counter(const char *name, struct state_size size,
                                 struct bundle_plan *plan, struct error *err)
 {
-    TRY(plan_keys(COUNTER, name, size.groups, plan, err));
+    TRY(plan_keys(&(struct section_group){plan, COUNTER, name, false}, size.groups, err));
     TRY(bundle_plan_add(plan, name_of(COUNTER, name, "offsets").text, SECTION_U64,
                         size.groups + 1, 0, err));
     return bundle_plan_add(plan, name_of(COUNTER, name, "states").text, SECTION_U8,
@@ -97,6 +157,38 @@ static enum status put(struct table_output *t, const char *part, const void *dat
 {
     return bundle_writer_add(t->file, name_of(t->kind, t->name, part).text, data, bytes,
                              err);
+}
+
+static enum status put_frequent(struct table_output *t, const char *part,
+                                const void *data, size_t bytes, struct error *err)
+{
+    return bundle_writer_add(t->file, name_of(FREQUENT, t->name, part).text, data, bytes,
+                             err);
+}
+
+static enum status open_index(struct index_output *index, uint64_t n_rows,
+                              struct error *err)
+{
+    index->bits = index_bits(n_rows);
+    index->entries = mem_zeroed(index_size(index->bits), sizeof *index->entries);
+    if (index->entries) return ST_OK;
+    return mem_error(err, "a table's index", index_size(index->bits) * sizeof(uint32_t));
+}
+
+static void add_to_index(const struct index_output *index, const struct row_piece *piece)
+{
+    for (size_t i = 0; index->entries && i < piece->n; i++)
+        index->entries[lookup_entry(hash_mix(piece->keys[i]), index->bits) + 1]++;
+}
+
+static enum status write_index(const struct table_output *t, const char *kind,
+                               const struct index_output *index, struct error *err)
+{
+    size_t n = index_size(index->bits);
+    if (!index->entries) return ST_OK;
+    for (size_t i = 1; i < n; i++) index->entries[i] += index->entries[i - 1];
+    return bundle_writer_add(t->file, name_of(kind, t->name, "index").text,
+                             index->entries, n * sizeof *index->entries, err);
 }
 
 /* Writes the first n entries of the open piece of the directory, and opens the next piece. */
@@ -141,10 +233,24 @@ enum status table_write_rows(struct table_output *t, const struct row_piece *pie
     enum section_type type = t->source->shape->type;
     size_t n = piece->n;
     TRY(write_keys(t, piece->keys, n, err));
+    add_to_index(&t->index, piece);
     if (t->source->has_removed) TRY(put(t, "removed", piece->removed, n, err));
     if (type == SECTION_I8)
         TRY(put(t, "scales", piece->scales, n * sizeof *piece->scales, err));
     return put(t, "rows", piece->rows, n * t->dim * section_type_bytes(type), err);
+}
+
+enum status table_write_frequent(struct table_output *t, const struct row_piece *piece,
+                                 struct error *err)
+{
+    enum section_type type = t->source->shape->type;
+    size_t n = piece->n;
+    add_to_index(&t->frequent_index, piece);
+    TRY(put_frequent(t, "keys", piece->keys, n * sizeof *piece->keys, err));
+    if (type == SECTION_I8)
+        TRY(put_frequent(t, "scales", piece->scales, n * sizeof *piece->scales, err));
+    return put_frequent(t, "rows", piece->rows, n * t->dim * section_type_bytes(type),
+                        err);
 }
 
 enum status table_write_floats(struct table_output *t, const struct row_piece *piece,
@@ -207,6 +313,18 @@ static enum status write_table(struct table_output *t, row_feed *feed, void *arg
     return write_directory(t, n_entries - t->first_entry, err);
 }
 
+static enum status write_embeddings(struct table_output *t, size_t table,
+                                    struct error *err)
+{
+    const struct table_source *s = t->source;
+    if (is_large(s, table)) TRY(open_index(&t->index, t->count, err));
+    if (frequent_rows(s, table))
+        TRY(open_index(&t->frequent_index, frequent_rows(s, table), err));
+    TRY(write_table(t, s->feed, s->arg, table, err));
+    TRY(write_index(t, TABLE, &t->index, err));
+    return write_index(t, FREQUENT, &t->frequent_index, err);
+}
+
 enum status table_write_all(const struct table_source *s, struct bundle_writer *file,
                             struct error *err)
 {
@@ -217,7 +335,10 @@ enum status table_write_all(const struct table_source *s, struct bundle_writer *
                                  .name = s->shape->name[i],
                                  .dim = s->shape->dim[i],
                                  .count = s->counts[i]};
-        TRY(write_table(&t, s->feed, s->arg, i, err));
+        enum status st = write_embeddings(&t, i, err);
+        mem_free(t.index.entries);
+        mem_free(t.frequent_index.entries);
+        TRY(st);
     }
     for (size_t i = 0; i < s->shape->n_counters; i++) {
         struct table_output t = {.source = s,

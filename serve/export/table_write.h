@@ -40,8 +40,13 @@ enum status table_write_rows(struct table_output *t, const struct row_piece *pie
 /* The same for f32 rows, which are converted. ST_DATA if a weight is not finite. */
 enum status table_write_floats(struct table_output *t, const struct row_piece *piece,
                                struct error *err) MUST_USE;
+/* Copies of some of the rows of a large table, in the same order (table_source.frequent). */
+enum status table_write_frequent(struct table_output *t, const struct row_piece *piece,
+                                 struct error *err) MUST_USE;
 enum status table_write_states(struct table_output *t, const struct state_piece *piece,
                                struct error *err) MUST_USE;
+/* Whether a table of this size gets what lookups on disk need (serve/infer/paged.h). */
+bool table_write_is_large(enum section_type type, size_t dim, uint64_t n_rows);
 /* The number of rows that are still to be written. */
 uint64_t table_write_left(const struct table_output *t);
 
@@ -65,6 +70,7 @@ struct table_source {
     row_feed *feed;
     void *arg;
     struct state_source states; /* if the shape has counters */
+    const uint64_t *frequent;   /* [n_tables] rows that are written twice; NULL: none */
 };
 enum status table_write_plan(const struct table_source *s, struct bundle_plan *plan,
                              struct error *err) MUST_USE;

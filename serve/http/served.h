@@ -47,6 +47,7 @@ struct served {
     struct served_stamp file; /* when it was opened; for models.c */
     struct answer_counts answers;    /* to requests for its scores */
     _Atomic uint64_t rows;    /* scored */
+    atomic_bool is_damaged;   /* a request has met damage in the bundle, and the log says so */
     uint64_t max_steps;       /* of a request; 0: any number */
     struct skew_sampler sampler;
     struct skew_watch *watch; /* of its model, which models.c sets; or NULL */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/log.h"
 #include "common/base/text/raw_text.h"
 #include "serve/http/protocol/describe.h"
 #include "serve/http/protocol/kserve.h"
@@ -154,6 +155,8 @@ static void write_scores(struct call *call)
 static void write_outcome(struct call *call)
 {
     const struct mtps_error *e = &call->job.error;
+    if (call->job.status == MTPS_IO && !atomic_exchange(&call->served->is_damaged, true))
+        log_line(LOG_ERROR, "serve", "requests that need damaged rows get status 500: %s; %s", e->text, e->hint);
     if (call->job.status == MTPS_OK)
         write_scores(call);
     else if (call->job.status == MTPS_DATA)

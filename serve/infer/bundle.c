@@ -15,6 +15,7 @@
 #include "common/base/os/memory_use.h"
 #include "common/base/sha256.h"
 #include "common/config/tree/flow.h"
+#include "serve/infer/pieces.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "bundles are read in place");
 
@@ -359,10 +360,42 @@ static enum status check_sections(const struct bundle *b, unsigned flags,
 {
     for (size_t i = 0; i < b->n_sections; i++) {
         const struct bundle_section *s = &b->sections[i];
-        if (flags & BUNDLE_CHECK_SMALL && s->bytes > BUNDLE_SMALL) continue;
+        if (s->pieces || (flags & BUNDLE_CHECK_SMALL && s->bytes > BUNDLE_SMALL)) continue;
         if (hash_bytes(s->data, s->bytes, 0) != s->checksum) return section_fault(b, i, "the checksum does not match; the bundle is corrupt", err);
     }
     return ST_OK;
+}
+
+static bool is_under(const struct bundle_section *s, const char *prefix)
+{
+    return !strncmp(s->name, prefix, strlen(prefix));
+}
+
+/* Only the readers of these sections know how to check a piece. */
+static enum status leave_rows_unchecked(struct bundle *b, struct error *err)
+{
+    for (struct bundle_section *s = b->sections; s < b->sections + b->n_sections; s++)
+        if (is_under(s, "table/") || is_under(s, "projected/") || is_under(s, BUNDLE_FREQUENT))
+            TRY(pieces_open(b, s, err));
+    return ST_OK;
+}
+
+/* In memory, all rows are equally near, so the copy of the frequent ones is given back. */
+static void release_section(struct bundle_section *s)
+{
+    size_t page = (size_t)getpagesize(), lead = -(uintptr_t)s->data % page;
+    if (s->bytes > lead) (void)madvise((char *)s->data + lead, (s->bytes - lead) / page * page, MADV_DONTNEED);
+    s->data = NULL;
+}
+
+/* Linux does not note the use of pages that are marked as random, and evicts them first. So the
+ * frequent rows are not marked. */
+static void advise_kernel(struct bundle *b)
+{
+    for (struct bundle_section *s = b->sections; s < b->sections + b->n_sections; s++) {
+        if (s->pieces && !is_under(s, BUNDLE_FREQUENT)) pieces_expect_random_use(s->pieces);
+        if (!b->mapped && is_under(s, BUNDLE_FREQUENT)) release_section(s);
+    }
 }
 
 /* It names the contents, so that a delta's base is what it was. */
@@ -433,7 +466,10 @@ static enum status read_file(struct bundle *b, int fd, unsigned flags, struct er
     if (at > b->bytes || !all_zero(b->contents + end, at - end))
         return damaged(b, err, "corrupt bundle: the padding after the header is not 0");
     TRY(read_sections(b, at, err));
-    return check_sections(b, flags, err);
+    if (b->mapped && flags & BUNDLE_CHECK_ON_USE) TRY(leave_rows_unchecked(b, err));
+    TRY(check_sections(b, flags, err));
+    advise_kernel(b);
+    return ST_OK;
 }
 
 enum status bundle_open_file(const char *file, int *fd, struct error *err)

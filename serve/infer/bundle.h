@@ -10,6 +10,8 @@
  * The file is read into memory and that copy is checked, so nothing that happens to the
  * file later affects an open bundle. BUNDLE_MAPPED is the exception.
  *
+ * With BUNDLE_CHECK_ON_USE, the large tables of a mapped file are checked later (pieces.h).
+ *
  * Read-only after opening; may be read by any thread. */
 #ifndef MTPS_SERVE_BUNDLE_H
 #define MTPS_SERVE_BUNDLE_H
@@ -30,12 +32,17 @@
 #define BUNDLE_NEEDS_COMPOSITE_KEYS "composite_keys"
 #define BUNDLE_NEEDS_COUNTERS "counters"
 #define BUNDLE_NEEDS_DATED_TABLES "dated_side_tables"
+/* Names of sections begin with these: the checksums of another section's pieces, and the copy of a
+ * table's most frequent rows. */
+#define BUNDLE_CHECKS "checks/"
+#define BUNDLE_FREQUENT "frequent/"
 
 enum {
     BUNDLE_VERSION = 1,        /* of a bundle that has all its sections itself */
     BUNDLE_VERSION_SHARED = 2, /* of one that leaves some to its parts or its base, and of a part */
     BUNDLE_ALIGN = 64,
     BUNDLE_PREFIX = 64,
+    BUNDLE_PIECE = 4096, /* bytes of the file that are read and checked together */
     BUNDLE_MAX_HEADER = 16 << 20,
     BUNDLE_MAX_SECTIONS = 65536,
     BUNDLE_MAX_NAME = 1024, /* of a section; each part between '/' has 255 at most */
@@ -62,7 +69,8 @@ struct bundle_section {
     size_t rows, cols; /* cols 0: one-dimensional */
     uint64_t offset, bytes;
     uint64_t checksum; /* XXH3-64 */
-    const void *data;  /* inside bundle.contents */
+    const void *data;  /* inside bundle.contents; NULL for the frequent rows of a file that is not mapped */
+    const struct bundle_pieces *pieces; /* not NULL: it is unchecked, and must be read through pieces.h */
 };
 
 struct bundle {
@@ -83,8 +91,10 @@ enum bundle_flags {
     BUNDLE_CHECK_ALL = 0,   /* every section's checksum */
     BUNDLE_CHECK_SMALL = 1, /* only those of sections up to BUNDLE_SMALL bytes, so damage in
                                big tables is not noticed */
-    BUNDLE_MAPPED = 2       /* mmap instead of a copy. The file must stay as it is: writing to
+    BUNDLE_MAPPED = 2,      /* mmap instead of a copy. The file must stay as it is: writing to
                                it changes scores, and truncating it raises SIGBUS */
+    BUNDLE_CHECK_ON_USE = 4 /* if the file is mapped, sections of embedding rows that have checksums of
+                               their pieces are not read now, and are later read at random */
 };
 enum { BUNDLE_SMALL = 16 << 20 };
 

@@ -2,6 +2,7 @@
 #ifndef MTPS_SERVE_BUNDLE_LAYOUT_H
 #define MTPS_SERVE_BUNDLE_LAYOUT_H
 
+#include "common/base/hash.h"
 #include "serve/infer/bundle.h"
 
 /* Little-endian at the start of the file; the rest of the 64 bytes is 0. */
@@ -20,6 +21,18 @@ static const char bundle_magic[8] = {'M', 'T', 'P', 'S', 'B', 'N', 'D', 'L'};
 static inline uint64_t bundle_align(uint64_t at)
 {
     return (at + BUNDLE_ALIGN - 1) / BUNDLE_ALIGN * BUNDLE_ALIGN;
+}
+
+/* The entries of checks/NAME for a section of this size. They suffice wherever the section begins,
+ * and those that are left over are 0. */
+static inline uint64_t bundle_most_pieces(uint64_t bytes)
+{
+    return bytes / BUNDLE_PIECE + 2;
+}
+
+static inline uint32_t bundle_piece_sum(const void *piece, size_t bytes)
+{
+    return (uint32_t)hash_bytes(piece, bytes, 0);
 }
 
 /* The header begins with these bytes, then come the id's digits. */

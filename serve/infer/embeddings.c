@@ -84,6 +84,7 @@ static void request_rows(struct embeddings *e, const bool *is_small)
         if (n == 0 && !m->tables.projected[feature]) continue;
         if (m->tables.projected[feature]) {
             request(e, i, n, kinds->deep_table[t], SIZE_MAX, &place);
+            e->requests[e->n_requests - 1].table = &m->tables.of_projected[feature];
             continue;
         }
         for (size_t j = 0, k = 0; j < ids->n; j++, k = k + 1 < n ? k + 1 : 0)
@@ -232,7 +233,7 @@ static enum status find_rows(struct embeddings *e, const bool *is_small,
     if (!make_room(e) || !find_small(e, is_small))
         return mem_error(err, "embedding rows", 0);
     request_rows(e, is_small);
-    lookup_places(e->requests, e->n_requests);
+    TRY(pieces_report(lookup_places(e->requests, e->n_requests), err));
     if (e->meter->limit) TRY(meter_add(e->meter, METER_VALUES, count_steps(e), err));
     if (e->model->tables.projected_width && !grow_born(e))
         return mem_error(err, "embedding rows", 0);

@@ -411,6 +411,7 @@ static enum status open_with_flags(const char *path, unsigned open_flags, struct
     options.all_tasks = open_flags & LOADED_ALL_TASKS;
     if (open_flags & MTPS_SKIP_BIG_CHECKS) options.flags |= BUNDLE_CHECK_SMALL;
     if (open_flags & MTPS_MMAP) options.flags |= BUNDLE_MAPPED;
+    if (!(open_flags & LOADED_CHECK_WHOLE)) options.flags |= BUNDLE_CHECK_ON_USE;
     if (address_is(path)) {
         error_set(
             err, ST_USAGE,

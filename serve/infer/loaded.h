@@ -74,8 +74,11 @@ struct mtps_model {
 
 /* flags: enum bundle_flags, which also apply to the bases of a delta. */
 enum status loaded_open(const char *path, unsigned flags, struct mtps_model **out, struct error *err) MUST_USE;
-/* An open flag beside those of mtps.h: withheld tasks are outputs too. */
-enum { LOADED_ALL_TASKS = 1 << 16 };
+/* Open flags beside those of mtps.h. */
+enum {
+    LOADED_ALL_TASKS = 1 << 16,  /* withheld tasks are outputs too */
+    LOADED_CHECK_WHOLE = 1 << 17 /* the large tables of a mapped bundle are checked now, not as they are used */
+};
 /* mtps_open with the errors of this program. It shares its base and its parts with the models in open[n_open]
  * instead of loading them again; they must have been opened with the same flags. */
 enum status loaded_open_to_score(const char *path, unsigned open_flags, struct mtps_model *const *open,

@@ -92,6 +92,29 @@ static enum status project_missing(struct mtps_model *m, size_t feature,
     return ST_OK;
 }
 
+static enum status open_projected(struct mtps_model *m, size_t feature, bool check,
+                                  struct error *err)
+{
+    const struct bundle_section *s;
+    struct lookup *l = &m->tables.of_projected[feature];
+    *l = *loaded_embeddings(m, feature);
+    TRY(lookup_section(m->bundle, "projected", m->schema->features[feature].name,
+                       SECTION_F32, l->keys.n, m->tables.projected_width, &s, err));
+    if (s->pieces && !lookup_is_paged(l))
+        return error_set(
+            err, ST_DATA,
+            "%s: section %s has checksums of its pieces, but its table has none",
+            m->bundle->path, s->name);
+    if (check && !s->pieces && !bundle_is_finite(s))
+        return error_set(err, ST_DATA,
+                         "%s: section %s contains a number that is not finite",
+                         m->bundle->path, s->name);
+    l->paged.all.rows = s->pieces;
+    l->paged.frequent = (struct paged_rows){0};
+    m->tables.projected[feature] = s->data;
+    return project_missing(m, feature, err);
+}
+
 /* `projected` of the header: rows times their weights are inside. */
 static enum status find_projected(struct mtps_model *m, bool check, struct error *err)
 {
@@ -113,20 +136,11 @@ static enum status find_projected(struct mtps_model *m, bool check, struct error
         return loaded_fault(m, err,
                             "header: projected: this model type does not support "
                             "projected embedding rows");
-    for (size_t i = 0; i < n; i++) {
-        const struct bundle_section *s;
-        const struct schema_feature *f = &m->schema->features[i];
-        if (!loaded_can_project(m->kinds, m->infer, i)) continue;
-        TRY(lookup_section(m->bundle, "projected", f->name, SECTION_F32,
-                           loaded_embeddings(m, i)->keys.n, m->tables.projected_width, &s,
-                           err));
-        if (check && !bundle_is_finite(s))
-            return error_set(err, ST_DATA,
-                             "%s: section %s contains a number that is not finite",
-                             m->bundle->path, s->name);
-        m->tables.projected[i] = s->data;
-        TRY(project_missing(m, i, err));
-    }
+    m->tables.of_projected = arena_take(m->arena, n + 1, sizeof *m->tables.of_projected);
+    if (!m->tables.of_projected) return loaded_no_memory(err);
+    for (size_t i = 0; i < n; i++)
+        if (loaded_can_project(m->kinds, m->infer, i))
+            TRY(open_projected(m, i, check, err));
     m->info.projected = 1;
     return ST_OK;
 }
@@ -137,12 +151,22 @@ enum status loaded_tables_open(struct mtps_model *m, bool check, struct error *e
     return find_projected(m, check, err);
 }
 
-bool loaded_is_unknown_id(const struct mtps_model *m, size_t feature, uint64_t key)
+enum status loaded_find_id(const struct mtps_model *m, size_t feature, uint64_t key,
+                           bool *is_unknown, struct error *err)
 {
     const struct model_tables *kinds = m->kinds;
     size_t table = m->schema->features[feature].table, place;
-    if (!kinds->deep[feature] && !kinds->wide[feature]) return false;
+    *is_unknown = false;
+    if (!kinds->deep[feature] && !kinds->wide[feature]) return ST_OK;
     table = kinds->deep[feature] ? kinds->deep_table[table] : kinds->wide_table[table];
-    lookup_places(&(struct lookup_request){&m->tables.v[table], &key, 1, &place}, 1);
-    return place == SIZE_MAX;
+    const struct lookup_request request = {&m->tables.v[table], &key, 1, &place};
+    TRY(pieces_report(lookup_places(&request, 1), err));
+    *is_unknown = place == SIZE_MAX;
+    return ST_OK;
+}
+
+bool loaded_is_unknown_id(const struct mtps_model *m, size_t feature, uint64_t key)
+{
+    bool is_unknown;
+    return loaded_find_id(m, feature, key, &is_unknown, NULL) == ST_OK && is_unknown;
 }

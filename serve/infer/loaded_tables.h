@@ -12,6 +12,9 @@ struct loaded_tables {
     /* `export --project` stores rows times the first layer. A delta never has such rows. */
     size_t projected_width;  /* 0: nothing is projected */
     const float **projected; /* [n_features]; NULL for a feature that is not projected */
+    /* [n_features] the table of such a feature, whose lookups read and check the projected rows
+     * instead of its own. */
+    struct lookup *of_projected;
     const float *
         *missing; /* [n_features] the same of a missing value's initial row, which is
                                 wanted often */
@@ -36,6 +39,9 @@ void loaded_project(const struct mtps_model *m, size_t feature, const float *row
 
 /* Whether this key of an id feature has no embedding row. A feature that only a cross reads has no
  * table, and so no unknown id. */
+enum status loaded_find_id(const struct mtps_model *m, size_t feature, uint64_t key,
+                           bool *is_unknown, struct error *err) MUST_USE;
+/* The same for a caller that also scores the id, and so learns of damage there. */
 bool loaded_is_unknown_id(const struct mtps_model *m, size_t feature, uint64_t key);
 
 #endif

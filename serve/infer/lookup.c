@@ -83,7 +83,7 @@ enum status lookup_open(const struct bundle *b, const char *name, size_t dim,
     const struct bundle_section *rows, *scales = NULL, *removed = NULL;
     struct lookup_keys keys;
     snprintf(prefix, sizeof prefix, "table/%s", name);
-    TRY(lookup_open_keys(b, prefix, "keys", check, &keys, err));
+    TRY(lookup_open_keys(b, prefix, "keys", false, &keys, err));
     TRY(lookup_section(b, prefix, "rows", SECTION_TYPES, keys.n, dim, &rows, err));
     if (rows->type != SECTION_F32 && rows->type != SECTION_F16 && rows->type != SECTION_I8)
         return error_set(err, ST_DATA, "%s: table %s: unsupported type of embedding rows, %s", b->path, name,
@@ -91,8 +91,6 @@ enum status lookup_open(const struct bundle *b, const char *name, size_t dim,
     if (rows->type == SECTION_I8) TRY(lookup_section(b, prefix, "scales", SECTION_F32, keys.n, 0, &scales, err));
     snprintf(optional, sizeof optional, "%s/removed", prefix);
     if (bundle_find(b, optional)) TRY(lookup_section(b, prefix, "removed", SECTION_U8, keys.n, 0, &removed, err));
-    if (check && !(bundle_is_finite(rows) && (!scales || bundle_is_finite(scales))))
-        return error_set(err, ST_DATA, "%s: table %s contains a number that is not finite", b->path, name);
     *out = (struct lookup){.keys = keys,
                            .dim = dim,
                            .type = rows->type,
@@ -101,6 +99,11 @@ enum status lookup_open(const struct bundle *b, const char *name, size_t dim,
                            .removed = removed ? removed->data : NULL,
                            .init = *init,
                            .rng = row_init_rng(seed, name)};
+    TRY(paged_open(b, name, out, err));
+    if (!check || out->paged.all.keys) return ST_OK;
+    if (!is_in_order(&keys)) return say_disorder(b, &keys, prefix, err);
+    if (!bundle_is_finite(rows) || (scales && !bundle_is_finite(scales)))
+        return error_set(err, ST_DATA, "%s: table %s contains a number that is not finite", b->path, name);
     return ST_OK;
 }
 
@@ -161,34 +164,61 @@ static void find_places(const struct lookup_request *r)
     }
 }
 
-void lookup_places(const struct lookup_request *requests, size_t n)
+static void find_in_memory(const struct lookup_request *requests, size_t n)
 {
     for (size_t i = 0; i < n; i++) ask_directory(&requests[i]);
     for (size_t i = 0; i < n; i++) ask_keys(&requests[i]);
     for (size_t i = 0; i < n; i++) find_places(&requests[i]);
 }
 
-static const float *unpack(const struct lookup *l, size_t i, float *room)
+struct piece_damage lookup_places(const struct lookup_request *requests, size_t n)
+{
+    bool is_any_paged = false;
+    for (size_t first = 0, end = 0; first < n; first = ++end) {
+        while (end < n && !lookup_is_paged(requests[end].table)) end++;
+        find_in_memory(requests + first, end - first);
+        is_any_paged |= end < n;
+    }
+    return is_any_paged ? paged_places(requests, n) : (struct piece_damage){0};
+}
+
+enum status lookup_key_at(const struct lookup *l, size_t i, uint64_t *out, struct error *err)
+{
+    struct piece_damage damage;
+    if (l->paged.all.keys && !pieces_check(l->paged.all.keys, i, &damage)) return pieces_report(damage, err);
+    *out = l->keys.keys[i];
+    return ST_OK;
+}
+
+ALWAYS_INLINE const float *unpack(const struct lookup *l, const void *rows, const float *scales, size_t i, float *room)
 {
     size_t at = i * l->dim;
-    if (l->type == SECTION_F32) return (const float *)l->rows + at;
-    const uint16_t *half = (const uint16_t *)l->rows + at;
-    const int8_t *eighth = (const int8_t *)l->rows + at;
+    if (l->type == SECTION_F32) return (const float *)rows + at;
+    const uint16_t *half = (const uint16_t *)rows + at;
+    const int8_t *eighth = (const int8_t *)rows + at;
     if (l->type == SECTION_F16)
         for (size_t j = 0; j < l->dim; j++) room[j] = half_to_float(half[j]);
     else
-        for (size_t j = 0; j < l->dim; j++) room[j] = l->scales[i] * (float)eighth[j];
+        for (size_t j = 0; j < l->dim; j++) room[j] = scales[i] * (float)eighth[j];
     return room;
+}
+
+static const float *frequent_row(const struct lookup *l, size_t place, float *room)
+{
+    for (; place >= l->keys.n; l = l->base) place -= l->keys.n;
+    const struct paged_rows *r = &l->paged.frequent;
+    return unpack(l, r->rows->data, r->scales ? r->scales->section->data : NULL, place, room);
 }
 
 const float *lookup_row(const struct lookup *l, uint64_t key, size_t place, float *room)
 {
-    if (place == SIZE_MAX) {
+    if (place >= PAGED_FREQUENT) {
+        if (place != SIZE_MAX) return frequent_row(l, place - PAGED_FREQUENT, room);
         row_init(&l->init, &l->rng, key, l->dim, room);
         return room;
     }
     for (; place >= l->keys.n; l = l->base) place -= l->keys.n;
-    return unpack(l, place, room);
+    return unpack(l, l->rows, l->scales, place, room);
 }
 
 /* ---- writing ---- */

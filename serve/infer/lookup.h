@@ -7,13 +7,16 @@
  *   removed   [n]        u8, optional: not 0 if the key has no row, whatever older layers hold
  *
  * A key that is not there has the row that training would have given it before its first
- * step. Read-only; any thread. */
+ * step. Read-only; any thread.
+ *
+ * A large table of a mapped bundle may be unchecked (paged.h). Its sections must then be read only
+ * at places that lookup_places() has given, or through lookup_key_at(). */
 #ifndef MTPS_SERVE_LOOKUP_H
 #define MTPS_SERVE_LOOKUP_H
 
 #include "common/base/containers/lookup_keys.h"
 #include "common/math/row_init.h"
-#include "serve/infer/bundle.h"
+#include "serve/infer/paged.h"
 
 /* The sections PREFIX/directory and PREFIX/NAME. order: check them, too. */
 enum status lookup_open_keys(const struct bundle *b, const char *prefix, const char *name, bool order,
@@ -33,11 +36,19 @@ struct lookup {
     struct init_cfg init;
     struct rng rng;
     const struct lookup *base; /* the next older layer, for keys that are not here; or NULL */
+    struct paged_table paged;
 };
+
+/* Whether the table or one of its older layers is checked as it is used. */
+static inline bool lookup_is_paged(const struct lookup *l)
+{
+    while (l && !l->paged.all.keys) l = l->base;
+    return l != NULL;
+}
 
 /* The sections table/NAME/... of a bundle. check: also that the keys are in order, that the
  * directory fits them, and that rows are finite (a pass over all of it); lookups stay within the
- * sections either way. ST_DATA names the section. */
+ * sections either way. A table that the bundle has left unchecked is not read. ST_DATA names the section. */
 enum status lookup_open(const struct bundle *b, const char *name, size_t dim,
                         const struct init_cfg *init, uint64_t seed, bool check,
                         struct lookup *out, struct error *err) MUST_USE;
@@ -47,10 +58,15 @@ struct lookup_request {
     const struct lookup *table;
     const uint64_t *keys; /* [n] */
     size_t n;
-    size_t *place; /* [n] out: the row; behind the table's own come those of its base, and of its; SIZE_MAX: nowhere */
+    /* [n] out: the row; behind the table's own come those of its base, and of its; SIZE_MAX: nowhere.
+     * PAGED_FREQUENT may be added to it. */
+    size_t *place;
 };
-/* All of them; memory is asked for ahead. */
-void lookup_places(const struct lookup_request *requests, size_t n);
+/* All of them; memory and disk are asked ahead. If a piece that was needed is damaged, the places
+ * are safe to read but may be wrong, so whoever scores passes the result to pieces_report(). */
+struct piece_damage lookup_places(const struct lookup_request *requests, size_t n);
+/* Key i of one layer. ST_IO if its piece is damaged. */
+enum status lookup_key_at(const struct lookup *l, size_t i, uint64_t *out, struct error *err) MUST_USE;
 /* The row of a key that has this place: in the file where that holds floats, else unpacked, or
  * made of the key, into room[dim]. */
 const float *lookup_row(const struct lookup *l, uint64_t key, size_t place, float *room);

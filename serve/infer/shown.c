@@ -70,7 +70,9 @@ static enum status show_id(const struct showing *s, size_t feature,
     TRY(show_single(s, feature, out));
     TRY(feature_id(s->model->schema, feature, s->parser->fields, s->parser->scratch, &key,
                    s->err));
-    out->is_unknown = !out->is_missing && loaded_is_unknown_id(s->model, feature, key);
+    bool is_unknown;
+    TRY(loaded_find_id(s->model, feature, key, &is_unknown, s->err));
+    out->is_unknown = !out->is_missing && is_unknown;
     return ST_OK;
 }
 
@@ -98,7 +100,9 @@ static enum status show_list(const struct showing *s, size_t feature,
     unsigned char *unknown = arena_take(s->arena, keys->n + 1, sizeof *unknown);
     if (!unknown) return no_memory(s);
     for (size_t i = 0; i < keys->n; i++) {
-        unknown[i] = loaded_is_unknown_id(s->model, feature, keys->v[i]);
+        bool is_unknown;
+        TRY(loaded_find_id(s->model, feature, keys->v[i], &is_unknown, s->err));
+        unknown[i] = is_unknown;
         out->is_unknown |= unknown[i];
     }
     out->unknown_items = unknown;

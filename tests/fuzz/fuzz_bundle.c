@@ -124,8 +124,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     FUZZ_CHECK(copy != NULL);
     if (n) memcpy(copy, data, n);
     mend(copy, n);
-    for (unsigned flags = 0; flags <= MTPS_SKIP_BIG_CHECKS; flags += MTPS_SKIP_BIG_CHECKS) {
-        if (mtps_open(fuzz_file(copy, n), flags, &m, &err) == MTPS_OK) {
+    static const unsigned flags[] = {0, MTPS_SKIP_BIG_CHECKS, MTPS_MMAP};
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
+        if (mtps_open(fuzz_file(copy, n), flags[i], &m, &err) == MTPS_OK) {
             score(m);
             mtps_close(m);
         } else {

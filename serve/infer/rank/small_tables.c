@@ -7,24 +7,28 @@
  * most as many times the memory of the weights that they stand in for. */
 enum { ROWS_PER_DIMENSION = 4 };
 
-static size_t place_of(const struct lookup *table, uint64_t key)
+static enum status find_place(const struct lookup *table, uint64_t key, size_t *place,
+                              struct error *err)
 {
-    size_t place;
-    lookup_places(&(struct lookup_request){table, &key, 1, &place}, 1);
-    return place;
+    const struct lookup_request request = {table, &key, 1, place};
+    return pieces_report(lookup_places(&request, 1), err);
 }
 
 /* Adds the keys that have a row, and stops once the set has more than `most`. A newer layer may
- * have removed a key of an older one. Returns false when memory is short. */
-static bool collect_keys(const struct lookup *table, size_t most, struct key_set *keys)
+ * have removed a key of an older one. */
+static enum status collect_keys(const struct lookup *table, size_t most,
+                                struct key_set *keys, struct error *err)
 {
     for (const struct lookup *layer = table; layer; layer = layer->base)
         for (size_t i = 0; i < layer->keys.n && keys->n <= most; i++) {
-            uint64_t key = layer->keys.keys[i];
-            if (place_of(table, key) == SIZE_MAX) continue;
-            if (key_set_add(keys, key) == SET_NONE) return false;
+            uint64_t key;
+            size_t place;
+            TRY(lookup_key_at(layer, i, &key, err));
+            TRY(find_place(table, key, &place, err));
+            if (place != SIZE_MAX && key_set_add(keys, key) == SET_NONE)
+                return loaded_no_memory(err);
         }
-    return true;
+    return ST_OK;
 }
 
 static enum status open_table(struct mtps_model *m, size_t feature, struct error *err)
@@ -32,16 +36,18 @@ static enum status open_table(struct mtps_model *m, size_t feature, struct error
     struct small_table *t = &m->small.v[feature];
     const struct lookup *table = loaded_embeddings(m, feature);
     size_t most = ROWS_PER_DIMENSION * table->dim, width = m->small.width;
-    if (key_set_add(&t->keys, m->tables.missing_key) == SET_NONE ||
-        !collect_keys(table, most, &t->keys))
+    if (key_set_add(&t->keys, m->tables.missing_key) == SET_NONE)
         return loaded_no_memory(err);
+    TRY(collect_keys(table, most, &t->keys, err));
     if (t->keys.n > most) return ST_OK;
     float *room = arena_take(m->arena, table->dim, sizeof *room);
     ARENA_WITH(mem_array, m->arena, t->projected, t->keys.n * width);
     if (!room || !t->projected) return loaded_no_memory(err);
     for (size_t i = 0; i < t->keys.n; i++) {
         uint64_t key = t->keys.keys[i];
-        const float *row = lookup_row(table, key, place_of(table, key), room);
+        size_t place;
+        TRY(find_place(table, key, &place, err));
+        const float *row = lookup_row(table, key, place, room);
         loaded_project(m, feature, row, t->projected + i * width);
     }
     return ST_OK;

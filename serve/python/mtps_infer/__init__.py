@@ -363,7 +363,8 @@ class Model:
     Otherwise the garbage collector frees it.
 
     The file is read into memory. With mmap=True it is mapped, so processes share its pages,
-    but it must not be overwritten while the model is open.
+    but it must not be overwritten while the model is open. Its large tables are then checked
+    as they are used, so a damaged page raises Error in the call that needs it.
 
     rank_cache limits the bytes in which each thread keeps the items that it has ranked (32 MiB).
 

@@ -101,8 +101,8 @@ static void add_part(struct fixture *f, uint64_t every, uint64_t removes)
     struct stored_part stored;
     version_folder_temp(c->folder, temp);
     struct row_piece piece = {counts[1], keys, removed, rows, NULL};
-    const struct table_source source = {&c->shape, counts, true,
-                                        feed,      &piece, state_lists_source(&states)};
+    const struct table_source source = {
+        &c->shape, counts, true, feed, &piece, state_lists_source(&states), NULL};
     const struct contents part = {.head = ROW_PART_HEAD, .shares = true, .rows = &source};
     assert_int_equal(contents_write(&part, temp, &stored, NULL), ST_OK);
     assert_int_equal(version_folder_add_part(c->folder, temp, stored.id, NULL), ST_OK);

@@ -1,0 +1,40 @@
+/* Lookups in a large table of a mapped bundle, which need not fit in memory. They touch one page of
+ * keys and the pages of the row, and check each when it is first used (pieces.h).
+ *
+ *   table/NAME/index   [2^c + 1]  a directory (lookup_keys.h) that is small enough to stay in memory
+ *   frequent/NAME/...             index, keys, rows and scales of a copy of the most frequent rows
+ *
+ * A key is looked for among the frequent rows first, so that these few pages answer most requests.
+ * Only lookup.c calls these functions, from any thread. */
+#ifndef MTPS_SERVE_INFER_PAGED_H
+#define MTPS_SERVE_INFER_PAGED_H
+
+#include "serve/infer/pieces.h"
+
+/* Rows in the order of their mixed keys. */
+struct paged_rows {
+    size_t n;
+    unsigned bits; /* of the index */
+    const uint32_t *index;
+    const struct bundle_pieces *keys, *rows;
+    const struct bundle_pieces *scales, *removed; /* or NULL */
+};
+
+/* Both are empty for a table that was checked when its file was opened. */
+struct paged_table {
+    struct paged_rows all, frequent;
+};
+
+/* Added to the place of a row that was found among the frequent rows of its layer. */
+#define PAGED_FREQUENT (SIZE_MAX / 2 + 1)
+
+struct lookup;
+struct lookup_request;
+/* Fills l->paged, if the bundle has left the table's sections unchecked. The rest of *l is filled
+ * already. ST_DATA names the section that does not fit. */
+enum status paged_open(const struct bundle *b, const char *name, struct lookup *l,
+                       struct error *err) MUST_USE;
+/* lookup_places() for the requests whose table lookup_is_paged(). It skips the others. */
+struct piece_damage paged_places(const struct lookup_request *requests, size_t n);
+
+#endif

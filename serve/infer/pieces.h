@@ -1,0 +1,77 @@
+/* A large section of a mapped bundle that is read and checked piece by piece, when each is first
+ * used (docs/internals/bundle-format.md). A piece is the part of the section that lies in one block
+ * of BUNDLE_PIECE bytes of the file.
+ *
+ * A reader first asks for all the rows that it needs, so that the disk reads them together. It then
+ * checks each row before it uses it. Any number of threads may do so at once. */
+#ifndef MTPS_SERVE_INFER_PIECES_H
+#define MTPS_SERVE_INFER_PIECES_H
+
+#include <stdatomic.h>
+
+#include "serve/infer/bundle.h"
+
+struct bundle_pieces {
+    const unsigned char *data; /* of the section */
+    size_t row_bytes;
+    size_t lead;               /* bytes of the first block that come before the section */
+    _Atomic uint64_t *checked; /* a bit for each piece */
+    const uint32_t *sums;      /* likewise its checksum */
+    const struct bundle *file;
+    const struct bundle_section *section;
+};
+
+/* Fills s->pieces from the arena of b, if b has the checksums of the section's pieces. ST_DATA if
+ * they have another shape than the section needs. */
+enum status pieces_open(struct bundle *b, struct bundle_section *s,
+                        struct error *err) MUST_USE;
+/* Turns off the kernel's read-ahead, which would read many pages for each row. */
+void pieces_expect_random_use(const struct bundle_pieces *p);
+
+/* Whether the process has read from a disk lately. A piece that was checked earlier may then have
+ * left memory again. */
+bool pieces_may_be_evicted(void);
+
+static inline bool pieces_has_bit(const struct bundle_pieces *p, size_t piece)
+{
+    uint64_t bits = atomic_load_explicit(&p->checked[piece / 64], memory_order_relaxed);
+    return bits >> piece % 64 & 1;
+}
+
+static inline bool pieces_are_checked(const struct bundle_pieces *p, size_t row)
+{
+    size_t begin = p->lead + row * p->row_bytes;
+    size_t last = (begin + p->row_bytes - 1) / BUNDLE_PIECE;
+    for (size_t piece = begin / BUNDLE_PIECE; piece <= last; piece++)
+        if (!pieces_has_bit(p, piece)) return false;
+    return true;
+}
+
+/* Starts to read the pages of a row from disk, and does not wait for them. */
+void pieces_start_reading(const struct bundle_pieces *p, size_t row);
+
+/* Asks the disk for a row, or only the memory if the row has been used and should still be there. */
+static inline void pieces_ask(const struct bundle_pieces *p, size_t row,
+                              bool may_be_evicted)
+{
+    if (may_be_evicted || !pieces_are_checked(p, row))
+        pieces_start_reading(p, row);
+    else
+        PREFETCH(p->data + row * p->row_bytes);
+}
+
+/* A piece that has failed its check. A zeroed struct means that none has. */
+struct piece_damage {
+    const struct bundle_pieces *of;
+    size_t piece;
+};
+
+/* Checks those pieces of a row that are not checked yet: their checksums, and that their numbers
+ * are finite. Returns false, and fills *damage, if the row must not be used. */
+bool pieces_check(const struct bundle_pieces *p, size_t row, struct piece_damage *damage);
+
+/* ST_OK without damage. Otherwise it is ST_IO, because the request that met the damage is not at
+ * fault, and the text names the file, the section and the bytes. */
+enum status pieces_report(struct piece_damage damage, struct error *err) MUST_USE;
+
+#endif
