@@ -29,7 +29,8 @@ struct missing {
 /* Counts a push in the usage of rows[n], which may be NULL. They are embedding rows, or ids that
  * wait for one. */
 static enum status touch(const struct update *u, struct table *table, size_t n,
-                         struct row *const *rows, const uint32_t *counts, struct error *err)
+                         struct row *const *rows, const uint32_t *counts,
+                         struct error *err)
 {
     const uint64_t step = u->step, marked = u->server->marked;
     size_t n_first = 0; /* rows that change for the first time since the mark */
@@ -37,7 +38,8 @@ static enum status touch(const struct update *u, struct table *table, size_t n,
         if (!rows[i]) continue;
         const struct row_usage old = table_usage(table, rows[i]);
         n_first += old.last_step < marked;
-        TRY(table_set_usage(table, rows[i], (struct row_usage){step, old.count + counts[i]}, err));
+        TRY(table_set_usage(table, rows[i],
+                            (struct row_usage){step, old.count + counts[i]}, err));
     }
     u->shard->changed_bytes += n_first * server_row_bytes(u->info, table_dim(table));
     return ST_OK;
@@ -134,7 +136,8 @@ static enum status make_rows(struct update *u, struct missing *m, struct error *
     for (size_t k = 0; k < m->n; k++) {
         struct row **r = &u->rows[m->at[k]];
         TRY(table_insert(u->table, u->in.keys[m->at[k]], initial[k], r, err));
-        if (waits) TRY(table_set_usage(u->table, *r, (struct row_usage){.count = seen[k]}, err));
+        if (waits)
+            TRY(table_set_usage(u->table, *r, (struct row_usage){.count = seen[k]}, err));
     }
     return ST_OK;
 }

@@ -375,7 +375,7 @@ static void close_save(struct server *s)
     for (size_t t = 0; save->sources && t < save->n_tables; t++)
         for (size_t i = 0; i < s->spec.n_shards; i++) snapshot_end(table_of(s, i, t));
     if (save->budget.limit) snapshot_budget_close(&save->budget);
-    for (size_t i = 0; i < save->n_sources; i++)
+    for (size_t i = 0; save->sources && i < save->n_sources; i++)
         pthread_mutex_destroy(&save->sources[i].lock);
     arena_close(&save->arena);
     mem_free(save);

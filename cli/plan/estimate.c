@@ -23,8 +23,8 @@
 enum {
     SCAN_ROWS = 4096,
     COUNTERS = 3 * sizeof(uint64_t), /* key, last step, count */
-    BATCH_KEY = 28,        /* bytes of a key in a batch, with its indices */
-    TRIAL_BYTES = 32 << 20 /* written to measure a disk */
+    BATCH_KEY = 28,                  /* bytes of a key in a batch, with its indices */
+    TRIAL_BYTES = 32 << 20           /* written to measure a disk */
 };
 
 /* ---- counting ---- */

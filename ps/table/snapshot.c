@@ -267,7 +267,7 @@ static void preserve_batch(struct snapshot *s, size_t n, struct row *const *rows
         if (numbers[i] < s->n) PREFETCH((const void *)&s->tags[numbers[i]]);
     }
     for (size_t i = 0; i < n; i++)
-        if (numbers[i] < s->n) preserve_row(s, rows[i], numbers[i]);
+        if (rows[i] && numbers[i] < s->n) preserve_row(s, rows[i], numbers[i]);
 }
 
 void snapshot_preserve(struct snapshot *s, size_t n, struct row *const *rows)
@@ -402,7 +402,7 @@ static enum status sort_rows(struct snapshot *s, const uint32_t *list, size_t n,
                              struct error *err)
 {
     uint16_t *buckets = mem_array(n + 1, sizeof *buckets);
-    if (buckets) s->by_bucket = mem_array(n + 1, sizeof *s->by_bucket);
+    s->by_bucket = buckets ? mem_array(n + 1, sizeof *s->by_bucket) : NULL;
     size_t peak = s->by_bucket ? list_by_bucket(s, list, n, buckets) : 0;
     mem_free(buckets);
     if (!s->by_bucket)

@@ -102,7 +102,8 @@ static void put(void *arg, size_t i, const struct row *r, struct row_usage usage
     i += g->n;
     if (i >= SPACE) abort();
     g->keys[i] = r->key;
-    g->found[i] = (struct expected_row){.last_step = usage.last_step, .count = usage.count};
+    g->found[i] =
+        (struct expected_row){.last_step = usage.last_step, .count = usage.count};
     memcpy(g->found[i].values, table_read(g->table, r, NULL, NULL),
            sizeof g->found[i].values);
 }
