@@ -32,3 +32,4 @@ mtps_library(assemble
   PUBLIC mtps::model mtps::feature PRIVATE mtps::math_core)
 mtps_vector_file(layer1/layer1_kernels_avx2.c -mavx2 -mfma)
 mtps_vector_file(layer1/layer1_kernels_avx512.c -mavx512f -mfma)
+set_source_files_properties(blocks/elementwise.c PROPERTIES COMPILE_OPTIONS -O3) # its loops become vector code

@@ -36,8 +36,16 @@ void gather_pooled(const struct batch_id *f, const struct model_input *in,
         vec_scale(in->width, gather_scale(in->pool, end - first), out);
 }
 
-/* Columns [col, col + TILE) of a list's pooled vector, whose sums stay in registers. Meanwhile it
- * asks for the same columns of later rows, because a large table's do not fit the cache. */
+ALWAYS_INLINE void prefetch_tiles(const float *row, size_t width)
+{
+    for (size_t col = 0; col < width; col += TILE)
+#pragma GCC unroll 4
+        for (size_t j = 0; j < TILE; j += 16) PREFETCH_FAR(row + col + j);
+}
+
+/* Columns [col, col + TILE) of a list's pooled vector, whose sums stay in registers. The first tile
+ * asks for later rows, because a large table's do not fit the cache. Memory delivers a whole row
+ * faster than its tiles one by one. */
 ALWAYS_INLINE void pool_tile(const struct batch_id *f, const struct model_input *in, const struct model_rows *rows,
                              struct range list, size_t col, float *out)
 {
@@ -45,12 +53,10 @@ ALWAYS_INLINE void pool_tile(const struct batch_id *f, const struct model_input 
     v8 sum[TILE / 8] = {0};
     for (size_t o = list.first; o < list.end; o++) {
         const float *row = gather_row(rows, in->table, f->row[f->idx[o]], in->width) + col;
-        const float *later = gather_row(rows, in->table, f->row[f->idx[smaller(o + LIST_AHEAD, f->n - 1)]], in->width) + col;
+        if (col == 0 && o + LIST_AHEAD < f->n)
+            prefetch_tiles(gather_row(rows, in->table, f->row[f->idx[o + LIST_AHEAD]], in->width), in->width);
 #pragma GCC unroll 8
-        for (size_t j = 0; j < TILE / 8; j++) {
-            if (j % 2 == 0) PREFETCH_FAR(later + 8 * j);
-            sum[j] += ((const v8 *)row)[j];
-        }
+        for (size_t j = 0; j < TILE / 8; j++) sum[j] += ((const v8 *)row)[j];
     }
     const float scale = gather_scale(in->pool, list.end - list.first);
 #pragma GCC unroll 8

@@ -116,7 +116,7 @@ static void add_pooled_clones(const struct row_source *s, const struct batch_id 
             size_t r = id->t_row[o];
             if (width >= WIDE && o + AHEAD < id->n)
                 for (size_t at = 0; at < width; at += 16)
-                    PREFETCH(s->d + id->t_row[o + AHEAD] * s->ld + at);
+                    PREFETCH_FAR(s->d + id->t_row[o + AHEAD] * s->ld + at);
             size_t length = gather_first(id, r + 1) - gather_first(id, r);
             float factor = id->factor != NULL ? id->t_factor[o]
                                               : gather_scale(s->input->pool, length);

@@ -33,7 +33,8 @@ static struct level_chunk *view_of(const struct member_step *s, size_t thread,
                                    size_t round, struct range examples)
 {
     struct level_chunk *c = s->w->thread[thread].view;
-    level_chunk_view(c, &s->m->net, s->w->round, examples.first - round);
+    const size_t kept_at = s->w->reuses_chunks ? thread * s->w->chunk_rows : examples.first - round;
+    level_chunk_view(c, &s->m->net, s->w->round, kept_at);
     level_chunk_view(c, &s->m->net, s->w->lane, examples.first);
     c->n = examples.end - examples.first;
     return c;
@@ -324,6 +325,7 @@ static void thread_step(const struct member_step *s, size_t thread)
         thread_group_barrier(&w->group, thread, "weights");
         steal_reset(&w->tiles, thread);
         steal_reset(&w->examples, thread);
+        if (w->reuses_chunks) break; /* there is one round, and no weights */
         view_of(s, thread, round.first, round);
         sums.resume = i > 0;
         sums.last = i + 1 == s->rounds;

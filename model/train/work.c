@@ -15,6 +15,8 @@ enum { THREAD_ROWS = 2 * SUMS_ROUND };
 /* A model with more weights than this does not fit into the second-level cache. It gets long chunks, so
  * that the weights are fetched less often. */
 enum { CACHED_WEIGHTS = 128 * 1024, LONG_CHUNK = 2 * NET_CHUNK };
+/* A model without weights gains nothing from long chunks. */
+enum { SHORT_CHUNK = 3 * NET_BLOCK };
 
 /* Surgery compares the gradients of a whole lane, so it has one round. */
 static size_t round_rows(const struct model *m, size_t max_rows, size_t threads)
@@ -34,6 +36,16 @@ static void choose_rows(struct lane_work *w)
     if (w->m->layer1 != NULL) weights -= w->m->n_x * net->buffers[NET_Y].width;
     w->chunk_rows = weights > CACHED_WEIGHTS ? LONG_CHUNK : NET_CHUNK;
     if (model_has_surgery(w->m)) w->chunk_rows = blocks * NET_BLOCK;
+    w->reuses_chunks = net->n_params == 0 && !model_has_surgery(w->m);
+    if (!w->reuses_chunks) return;
+    w->round_rows = net_round(w->max_rows + 1, NET_BLOCK);
+    w->chunk_rows = SHORT_CHUNK;
+}
+
+/* The rows of w->round. */
+static size_t kept_rows(const struct lane_work *w)
+{
+    return w->reuses_chunks ? w->group.n * w->chunk_rows : w->round_rows;
 }
 
 static bool y_has_norm(const struct net *net)
@@ -49,7 +61,7 @@ static void make_y(struct lane_work *w)
 {
     const struct model *m = w->m;
     size_t width = m->net.buffers[NET_Y].width;
-    size_t round = w->round_rows * width, lane = w->max_rows * width;
+    size_t round = kept_rows(w) * width, lane = w->max_rows * width;
     if (m->layer1 != NULL && layer1_projects(m->layer1))
         ARENA_WITH(mem_hot, &w->arena, w->lane->act[NET_Y], lane);
     else
@@ -74,7 +86,7 @@ static enum status make_chunks(struct lane_work *w, struct error *err)
 {
     const struct net *net = &w->m->net;
     TRY(weights_create(net, w->m->bf16, true, &w->weights, err));
-    TRY(level_chunk_create(net, true, w->round_rows, &w->round, err));
+    TRY(level_chunk_create(net, true, kept_rows(w), &w->round, err));
     TRY(level_chunk_use(w->round, net, w->weights, err));
     TRY(level_chunk_create(net, true, 0, &w->lane, err));
     make_y(w);

@@ -31,6 +31,9 @@ struct lane_work {
      * model's inputs are kept for the whole lane, and take their place. So is the output of
      * layer 1 if the project form begins it. */
     struct level_chunk *round, *lane;
+    /* Without dense parameters, nothing reads the activations after their chunk. The round is then
+     * the whole lane, and `round` has one chunk for each thread, which stays in its cache. */
+    bool reuses_chunks;
     struct weights *weights;
     struct layer1_work *layer1;    /* NULL: none */
     struct item_grads *item_grads; /* [net.n_attentions] */

@@ -1,9 +1,11 @@
 /* The records of a batch lie anywhere in the store, so they are requested AHEAD rows early. */
 #include "data/prepared/read/gathering.h"
 
+#include "common/base/compiler.h"
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/rng.h"
+#include "common/base/smaller.h"
 #include "data/feature/item_weights.h"
 #include "data/prepared/retrieval/others.h"
 
@@ -129,29 +131,64 @@ static struct list_reference reference_at(const uint32_t *record, size_t bound)
     return r;
 }
 
-static size_t count_others(const struct gathering *g, size_t id, uint32_t *off)
+/* Some rows of a batch with their histories. A history is several dependent cache misses away
+ * from its row, so all these rows take each step together. */
+enum { HISTORY_ROWS = 64, SAMPLED_LINES = 8 };
+struct history_rows {
+    size_t n;
+    struct list_reference row[HISTORY_ROWS];
+    const struct group_history *history[HISTORY_ROWS];
+};
+
+static void find_histories(const struct gathering *g, size_t id, size_t first,
+                           struct history_rows *h)
 {
-    const uint32_t *const *records = records_of(g, id);
-    const struct others o = others_of(g, id);
-    const size_t at = g->record->id_word[id], n = g->rows->n;
-    size_t total = 0;
-    for (size_t r = 0; r < n; r++) {
-        if (r + AHEAD < n) PREFETCH(records[r + AHEAD] + at + 1);
-        const struct list_reference row = reference_at(records[r], at);
-        total += others_count(&o, histories_find(o.histories, row.group), row);
-        off[r + 1] = (uint32_t)total;
+    const uint32_t *const *records = records_of(g, id) + first;
+    const size_t at = g->record->id_word[id];
+    h->n = smaller(g->rows->n - first, HISTORY_ROWS);
+    for (size_t r = 0; r < h->n; r++) PREFETCH(records[r] + at + 1);
+    for (size_t r = 0; r < h->n; r++) PREFETCH(records[r] + records[r][at]);
+    for (size_t r = 0; r < h->n; r++) h->row[r] = reference_at(records[r], at);
+    for (size_t r = 0; r < h->n; r++) {
+        h->history[r] = histories_find(g->record->histories[id], h->row[r].group);
+        PREFETCH(&h->history[r]->codes);
+        PREFETCH(&h->history[r]->n);
     }
-    return total;
 }
 
 /* A sample reads a short history in nearly all of its cache lines. */
-static void prefetch_history(const struct others *o, const uint32_t *record, size_t bound)
+ALWAYS_INLINE void prefetch_histories(const struct history_rows *h, size_t most_lines)
 {
-    enum { MOST_LINES = 8 };
-    const struct group_history *history =
-        histories_find(o->histories, reference_at(record, bound).group);
-    for (size_t i = 0; i < history->n && i < MOST_LINES * LINE_WORDS; i += LINE_WORDS)
-        PREFETCH(history->codes + i);
+    for (size_t r = 0; r < h->n; r++) {
+        const size_t n = smaller(h->history[r]->n, most_lines * LINE_WORDS);
+        for (size_t i = 0; i < n; i += LINE_WORDS) PREFETCH_FAR(h->history[r]->codes + i);
+    }
+}
+
+/* If a batch has more ids than the keys have cache lines, it reads most of those lines. They come
+ * several times faster in order than one miss at a time. */
+ALWAYS_INLINE void prefetch_keys(const struct counter_histories *c, size_t occurrences)
+{
+    enum { LINE = 64, CACHED = 1 << 20 }; /* bytes */
+    const size_t bytes = c->ids.n * sizeof *c->keys;
+    if (bytes > CACHED || bytes / LINE > occurrences) return;
+    for (size_t at = 0; at < bytes; at += LINE) PREFETCH_FAR((const char *)c->keys + at);
+}
+
+static size_t count_others(const struct gathering *g, size_t id, uint32_t *off)
+{
+    const struct others o = others_of(g, id);
+    struct history_rows h;
+    size_t total = 0;
+    for (size_t first = 0; first < g->rows->n; first += h.n) {
+        find_histories(g, id, first, &h);
+        prefetch_histories(&h, 1);
+        for (size_t r = 0; r < h.n; r++) {
+            total += others_count(&o, h.history[r], h.row[r]);
+            off[first + r + 1] = (uint32_t)total;
+        }
+    }
+    return total;
 }
 
 static void gather_others(const struct gathering *g, size_t id, const uint32_t *off,
@@ -161,15 +198,17 @@ static void gather_others(const struct gathering *g, size_t id, const uint32_t *
     const struct others o = others_of(g, id);
     const struct rng rng = rng_named(g->rows->seed, RNG_OTHERS, id_feature(g, id)->name);
     const uint64_t of_step = rng_u64(&rng, g->rows->step, 0);
-    for (size_t r = 0, ahead = AHEAD / 4; r < g->rows->n; r++) {
-        if (r + ahead < g->rows->n)
-            prefetch_history(&o, records[r + ahead], g->record->id_word[id]);
-        const struct list_reference row =
-            reference_at(records[r], g->record->id_word[id]);
-        uint64_t number;
-        memcpy(&number, records[r] + g->record->row, sizeof number);
-        others_write(&o, histories_find(o.histories, row.group), row,
-                     hash_pair(of_step, number), keys + off[r]);
+    struct history_rows h;
+    prefetch_keys(o.histories, off[g->rows->n]);
+    for (size_t first = 0; first < g->rows->n; first += h.n) {
+        find_histories(g, id, first, &h);
+        prefetch_histories(&h, SAMPLED_LINES);
+        for (size_t r = 0; r < h.n; r++) {
+            uint64_t number;
+            memcpy(&number, records[first + r] + g->record->row, sizeof number);
+            others_write(&o, h.history[r], h.row[r], hash_pair(of_step, number),
+                         keys + off[first + r]);
+        }
     }
 }
 
