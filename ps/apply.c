@@ -61,7 +61,7 @@ static void apply_block(struct server *s, struct shard *h, size_t f, size_t n)
     rates_after(s, f, n, &before);
 }
 
-static void prefetch_bytes(const void *start, size_t bytes)
+ALWAYS_INLINE void prefetch_bytes(const void *start, size_t bytes)
 {
     for (size_t at = 0; at < bytes; at += LINE_FLOATS * sizeof(float))
         PREFETCH_FAR((const char *)start + at);
@@ -69,7 +69,7 @@ static void prefetch_bytes(const void *start, size_t bytes)
 
 /* The gradient comes from other cores, and is read alone first, to be widened or checked. Its
  * next block loads while the optimiser divides. */
-static void prefetch_block(const struct server *s, size_t f, size_t n)
+ALWAYS_INLINE void prefetch_block(const struct server *s, size_t f, size_t n)
 {
     for (size_t i = 0; i < s->plan.n_parts; i++) {
         const struct wire_part *p = s->plan.parts[i];
@@ -212,7 +212,7 @@ static enum status empty_tables(const struct server *s, struct shard *h)
 
 /* A shard among many has a few keys of each table. Each table would begin with a chain of cache
  * misses, for the keys, the gradients and the rows, which is longer than its work. */
-static void prefetch_step(const struct server *s, const struct shard *h)
+ALWAYS_INLINE void prefetch_step(const struct server *s, const struct shard *h)
 {
     enum { GRAD_LINES = 4 };
     for (size_t i = 0; s->pushing && i < s->plan.n_parts; i++)

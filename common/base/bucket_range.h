@@ -13,7 +13,7 @@ static inline size_t bucket_estimate(size_t n, struct range all, size_t bucket)
 }
 
 /* Prefetches what bucket_range() will most likely read. */
-static inline void bucket_prefetch(const uint64_t *keys, size_t n, struct range all,
+ALWAYS_INLINE void bucket_prefetch(const uint64_t *keys, size_t n, struct range all,
                                    struct range some)
 {
     enum { LINE_KEYS = 8 };

@@ -501,7 +501,7 @@ static bool next_bucket(struct snapshot *s)
 }
 
 /* Requests a row that is read soon, and its tag. */
-static void prefetch_row(const struct snapshot *s)
+ALWAYS_INLINE void prefetch_row(const struct snapshot *s)
 {
     enum { LINE = 64 };
     if (s->at + PREFETCH_AHEAD >= s->n_sorted) return;

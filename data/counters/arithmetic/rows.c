@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/compiler.h"
 #include "common/base/containers/array.h"
 #include "common/base/containers/sets.h"
 #include "data/counters/arithmetic/key.h"
@@ -317,7 +318,7 @@ static void add_events(struct rows_run *run, const struct counter_record *r)
 }
 
 /* The rows of a group lie anywhere in the set, so later ones are fetched meanwhile. */
-static void fetch_ahead(const struct rows_run *run, const struct timed_row *row)
+ALWAYS_INLINE void fetch_ahead(const struct rows_run *run, const struct timed_row *row)
 {
     if ((size_t)(row - run->rows) + ROWS_AHEAD >= run->n_rows) return;
     const char *bytes = (const char *)row[ROWS_AHEAD].record;

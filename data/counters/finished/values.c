@@ -7,6 +7,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "common/base/compiler.h"
 #include "common/base/hash.h"
 #include "data/counters/finished/spool.h"
 
@@ -353,7 +354,7 @@ static enum status set_fields(const struct counter_values *v,
     return ST_OK;
 }
 
-static void fetch(struct text bytes)
+ALWAYS_INLINE void fetch(struct text bytes)
 {
     for (size_t at = 0; at < bytes.n; at += CACHE_LINE_BYTES)
         __builtin_prefetch(bytes.s + at);
@@ -362,8 +363,8 @@ static void fetch(struct text bytes)
 
 /* The records of a block and the ids of their lists lie anywhere in memory. So the records of a
  * later row are fetched into the cache, and the lists of a nearer one. */
-static void fetch_ahead(const struct counter_values *v, const struct counter_block *b,
-                        size_t row)
+ALWAYS_INLINE void fetch_ahead(const struct counter_values *v,
+                               const struct counter_block *b, size_t row)
 {
     const struct counter_plan *plan = v->spec.plan;
     if (row + RECORDS_AHEAD >= COUNTER_BLOCK_ROWS) return;
