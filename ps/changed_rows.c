@@ -1,12 +1,14 @@
-/* Gives the leader the embedding rows of a version to publish (worker/publish). It sends
- * these requests between steps, and reads all rows before the next step:
+/* Lists the embedding rows of a version to publish (worker/publish). The leader sends these
+ * requests between steps, and is done with a list before the next step:
  *
  *   WIRE_LIST_CHANGES  {all, min_count, max_age} -> {known, number of keys of each table};
  *                      lists the keys changed since the last such request, or all keys, in
  *                      the order of their mixed hash. With known 0, only all keys can be
  *                      listed. A row that the filter leaves out counts as removed.
  *   WIRE_CHANGED_ROWS  {table, first, n} -> {keys, a byte for each that is 1 if its row
- *                      was removed, weights}; a table's list ends with its last row. */
+ *                      was removed, weights}; a table's list ends with its last row.
+ *   WIRE_VERSION_FILES hands the lists to spec.version_files, which compares their rows with
+ *                      the published ones or writes them. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -221,4 +223,46 @@ enum status changed_rows_read(struct server *s, struct wire_reader *r,
     mem_free(l->keys);
     *l = (struct listed_keys){0};
     return ST_OK;
+}
+
+/* ---- the files of a version ---- */
+
+static void copy_listed(const void *server, size_t table, struct listed_keys keys,
+                        uint8_t *removed, float *weights)
+{
+    struct copying c = {
+        .server = server, .table = table, .n = keys.n, .n_threads = 1, .keys = keys.keys};
+    c.removed = removed;
+    c.weights = weights;
+    copy_shards(&c, 0);
+}
+
+enum status changed_rows_files(struct server *s, struct wire_reader *r,
+                               struct buffer *reply, struct error *err)
+{
+    if (!s->listed || !s->spec.version_files)
+        return error_set(err, ST_PEER,
+                         "received a request for the files of a version whose rows this "
+                         "server has not listed");
+    struct arena arena = {0};
+    const char **name;
+    size_t *dim;
+    ARENA_ARRAY(&arena, name, s->spec.n_tables + 1);
+    ARENA_ARRAY(&arena, dim, s->spec.n_tables + 1);
+    enum status st = arena_status(&arena, "tables to publish", err);
+    for (size_t t = 0; st == ST_OK && t < s->spec.n_tables; t++) {
+        name[t] = s->tables[t].name;
+        dim[t] = s->tables[t].dim;
+    }
+    const struct listed_rows rows = {.buckets = s->buckets,
+                                     .n_tables = s->spec.n_tables,
+                                     .n_threads = s->spec.n_shards,
+                                     .name = name,
+                                     .dim = dim,
+                                     .tables = s->listed,
+                                     .copy = copy_listed,
+                                     .server = s};
+    if (st == ST_OK) st = s->spec.version_files(&rows, s->spec.index, r, reply, err);
+    arena_close(&arena);
+    return st;
 }

@@ -20,6 +20,7 @@
 #include "common/net/topology.h"
 #include "common/net/transport.h"
 #include "common/net/wire.h"
+#include "common/store/listed_rows.h"
 
 struct table_spec {
     const char *name;
@@ -62,6 +63,9 @@ struct server_spec {
      * memory is on its NUMA node. They are borrowed, and also copy the rows to publish. */
     struct threads *threads;
     bool bf16; /* gradients come and answers go rounded (common/base/bfloat16.h) */
+    /* Answers WIRE_VERSION_FILES for the server with this index. NULL: that request is refused. */
+    enum status (*version_files)(const struct listed_rows *rows, size_t index, struct wire_reader *r,
+                                 struct buffer *reply, struct error *err);
 };
 
 struct server;

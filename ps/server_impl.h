@@ -69,12 +69,6 @@ struct bucket_move {
     size_t source, cursor; /* store * n_shards + shard, and the row, where moving goes on */
 };
 
-/* Keys of one table that the leader is reading for a version (changed_rows.c). */
-struct listed_keys {
-    uint64_t *keys;
-    size_t n;
-};
-
 struct server {
     struct server_spec spec; /* tables, dense optimiser and schedule copied */
     struct arena arena;      /* owns the arrays that last as long as the server */
@@ -155,7 +149,7 @@ enum status rates_set(struct server *s, const struct wire_rates *r, struct error
 typedef enum status request_handler(struct server *s, struct wire_reader *r,
                                     struct buffer *reply, struct error *err);
 request_handler bucket_move_loads, bucket_move_boundaries, bucket_move_out, bucket_move_in;
-request_handler changed_rows_list, changed_rows_read;
+request_handler changed_rows_list, changed_rows_read, changed_rows_files;
 void changed_rows_close(struct server *s);
 /* These keys are pulled in a step. */
 void bucket_move_count(struct server *s, size_t table, const uint64_t *keys, size_t n);

@@ -19,7 +19,7 @@ mtps_library(worker
     hot/plan/hot_names.c hot/plan/hot_plan.c hot/plan/hot_plan_check.c hot/plan/hot_plan_gate.c
     hot/plan/hot_changes.c hot/plan/hot_plan_changes.c hot/plan/rates.c
     hot/plan/hot_blocks.c hot/plan/hot_plan_fields.c
-    publish/publisher.c publish/row_queue.c publish/served_recall.c
+    publish/publisher.c publish/row_queue.c publish/served_recall.c publish/server_files.c
     report/curves.c report/pass_report.c report/prometheus.c report/model_file.c report/report.c report/report_health.c report/tensorboard.c
     report/wait_times.c
     session/data_warnings.c session/inheritance.c session/kernels.c session/session.c session/session_data.c session/session_retrieval.c session/session_trends.c

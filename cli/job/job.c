@@ -16,6 +16,7 @@
 #include "common/base/os/numa.h"
 #include "common/math/gemm/blas.h"
 #include "common/store/sha256.h"
+#include "worker/publish/server_files.h"
 #include "worker/session/kernels.h"
 #include "worker/session/signals.h"
 #include "worker/step/staleness.h"
@@ -327,6 +328,7 @@ static enum status make_server(struct job *j, const json_t *plan, struct error *
         .increments = s->checkpoint.increments > 0,
         .staleness = (size_t)s->train.staleness,
         .threads = j->threads,
+        .version_files = server_files_answer,
         .ahead = s->train.staleness || s->train.network_staleness,
         .bf16 = s->cluster.wire == WIRE_FORMAT_BF16};
     enum status st = server_create(&spec, &j->server, err);

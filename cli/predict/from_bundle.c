@@ -90,7 +90,7 @@ static enum status open_path(const char *path, unsigned flags,
                              struct settings **settings, struct error *err)
 {
     char *text;
-    TRY(loaded_open_to_score(path, flags | LOADED_ALL_TASKS, NULL, 0, model, err));
+    TRY(loaded_open_to_score(path, flags | LOADED_ALL_TASKS, NULL, model, err));
     if (flags & MTPS_BF16) cli_say_bf16();
     enum status st = settings_print((*model)->settings, false, &text, err);
     if (st == ST_OK) {

@@ -49,7 +49,12 @@ enum status parallel_for(size_t wanted, size_t n, parallel_work *work, void *arg
     struct loop l = {
         .work = work, .arg = arg, .n = n, .lock = PTHREAD_MUTEX_INITIALIZER, .err = err};
     struct threads *pool;
-    TRY(threads_create(parallel_threads(wanted, n), &pool, err));
+    size_t n_threads = parallel_threads(wanted, n);
+    if (n_threads == 1) {
+        run(&l, 0);
+        return l.status;
+    }
+    TRY(threads_create(n_threads, &pool, err));
     threads_run(pool, "loop", run, &l);
     threads_destroy(pool);
     return l.status;

@@ -74,6 +74,7 @@ enum wire_kind {
     WIRE_LIST_CHANGES, /* these two read the rows of a version to publish (ps/changed_rows.c) */
     WIRE_CHANGED_ROWS,
     WIRE_EXPIRE, /* evicts rows by age: the fields of struct wire_expiry for each table */
+    WIRE_VERSION_FILES, /* servers compare or write the listed rows (worker/publish/server_files.c) */
     WIRE_KIND_END
 };
 

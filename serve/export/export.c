@@ -326,6 +326,8 @@ static void put_published(const struct export *e, bool projected, struct buffer 
     const struct export_published *p = &e->published;
     const struct part_ids *ids = projected ? &none : &p->parts;
     if (*p->job) export_put_member(b, "job", p->job);
+    if (p->erasures != ERASURES_UNNAMED)
+        buffer_printf(b, "\"" EXPORT_ERASURES "\": %llu, ", (unsigned long long)p->erasures);
     if (p->retired.n) buffer_puts(b, p->retired.text);
     put_ids(b, PARTS_OF_ROWS, ids->v, ids->n_of_rows);
     put_ids(b, PARTS_OF_SIDE_TABLES, ids->v + ids->n_of_rows, ids->n - ids->n_of_rows);

@@ -27,11 +27,15 @@ struct export_counters {
     struct state_lists states; /* of a checkpoint */
 };
 
+#define EXPORT_ERASURES "erasures"
+#define ERASURES_UNNAMED UINT64_MAX /* a version without that member, whose parts no job continues */
+
 /* What only the header of a published version has. */
 struct export_published {
     const char *job;       /* or "" */
     struct buffer retired; /* that member, if it has any names */
     struct part_ids parts;
+    uint64_t erasures;    /* names the ids that its parts are free of, or ERASURES_UNNAMED */
     const bool *withheld; /* [n_tasks] or NULL */
 };
 

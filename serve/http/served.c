@@ -159,11 +159,15 @@ static enum status make_scorers(struct served *v, const struct served_spec *spec
 }
 
 /* No request waits for the vectors of a new version. */
-static enum status make_items(struct served *v, struct error *err)
+static enum status make_items(struct served *v, const struct mtps_model *earlier, struct error *err)
 {
     const struct item_index *items;
     if (!mtps_can_recommend(v->model)) return ST_OK;
-    TRY(items_get(v->idle[0], &items, err));
+    const struct items_work work = {v->idle, v->n_idle, earlier ? earlier->catalogue.items : NULL, true};
+    TRY(items_make(&work, &items, err));
+    if (items->n_kept)
+        log_line(LOG_INFO, "serve", "%s: %zu of the %zu item vectors are unchanged", v->info.path, items->n_kept,
+                 items->n);
     if (items_warning(items)) log_line(LOG_WARN, "serve", "%s: %s", v->info.path, items_warning(items));
     /* An empty query makes each scorer allocate its memory now. If that fails, the next request reports it. */
     struct mtps_recommendations none;
@@ -181,7 +185,8 @@ static uint64_t limit_of(const struct served *v, struct served_work work)
 static enum status fill(struct served *v, const char *path, uint64_t version, const struct served_spec *spec,
                         struct error *err)
 {
-    TRY(loaded_open_to_score(path, spec->open_flags, spec->open, spec->n_open, &v->model, err));
+    const struct loaded_server server = {spec->open, spec->n_open, spec->n_scorers};
+    TRY(loaded_open_to_score(path, spec->open_flags, &server, &v->model, err));
     mtps_describe(v->model, &v->info);
     v->version = version ? version : v->info.version;
     TRY(names_open(&v->names, v->model, err));
@@ -189,7 +194,7 @@ static enum status fill(struct served *v, const char *path, uint64_t version, co
     const struct warm_up_limits limits = {spec->rank_cache, WARM_UP_SECONDS};
     enum status st = spec->earlier ? warm_up_model(v->model, spec->earlier, limits, err) : ST_OK;
     if (st == ST_OK) st = make_scorers(v, spec, err);
-    if (st == ST_OK) st = make_items(v, err);
+    if (st == ST_OK) st = make_items(v, spec->earlier, err);
     v->max_steps = limit_of(v, spec->work);
     return st == ST_OK ? ST_OK : error_wrap(err, st, "%s", path);
 }

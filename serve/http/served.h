@@ -25,7 +25,7 @@ struct served_spec {
     struct mtps_model *const *open; /* [n_open] models that a delta may share as its base */
     size_t n_open;
     size_t rank_cache; /* bytes of each scorer's cache of items */
-    struct mtps_model *earlier; /* whose recent requests to rank warm it up; or NULL */
+    struct mtps_model *earlier; /* whose recent requests to rank warm it up, and whose item vectors it may keep; or NULL */
     struct served_work work;
 };
 

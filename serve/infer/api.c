@@ -31,7 +31,7 @@ enum mtps_status mtps_open(const char *path, unsigned flags, struct mtps_model *
     if (!path) return misuse("mtps_open: path is NULL", error);
     if (flags & ~(unsigned)(MTPS_SKIP_BIG_CHECKS | MTPS_BF16 | MTPS_MMAP))
         return misuse("mtps_open: flags contains bits that this version of the library does not support", error);
-    enum status st = loaded_open_to_score(path, flags, NULL, 0, model, &err);
+    enum status st = loaded_open_to_score(path, flags, NULL, model, &err);
     return st == ST_OK ? MTPS_OK : loaded_fail(st, &err, error);
 }
 

@@ -13,7 +13,9 @@
 
 #include "common/base/hash.h"
 #include "common/base/os/memory_use.h"
+#include "common/base/parallel.h"
 #include "common/base/sha256.h"
+#include "common/base/smaller.h"
 #include "common/config/tree/flow.h"
 #include "serve/infer/pieces.h"
 
@@ -135,15 +137,35 @@ static enum status changed(const struct bundle *b, struct error *err)
     return error_hint(err, ST_DATA, "copy a bundle to a temporary name, then rename it");
 }
 
-static enum status read_start(const struct bundle *b, int fd, void *to, size_t bytes, struct error *err)
+static enum status read_at(const struct bundle *b, int fd, size_t offset, void *to, size_t bytes, struct error *err)
 {
     for (size_t done = 0; done < bytes;) {
-        ssize_t n = pread(fd, (char *)to + done, bytes - done, (off_t)done);
+        ssize_t n = pread(fd, (char *)to + done, bytes - done, (off_t)(offset + done));
         if (n == 0) return changed(b, err);
         if (n < 0 && errno != EINTR) return error_set(err, ST_IO, "%s: cannot read it: %s", b->path, strerror(errno));
         if (n > 0) done += (size_t)n;
     }
     return ST_OK;
+}
+
+static size_t threads_for(const struct bundle *b)
+{
+    return b->bytes > BUNDLE_SMALL ? b->n_threads : 1;
+}
+
+enum { COPIED_BYTES = 8 << 20 }; /* by one thread at a time */
+
+struct copying {
+    const struct bundle *bundle;
+    int fd;
+    unsigned char *to;
+};
+
+static enum status copy_range(void *copying, UNUSED size_t thread, size_t i, struct error *err)
+{
+    const struct copying *c = copying;
+    size_t first = i * COPIED_BYTES;
+    return read_at(c->bundle, c->fd, first, c->to + first, smaller(c->bundle->bytes - first, COPIED_BYTES), err);
 }
 
 /* before: the state of the file when it was opened. Checksums may be skipped, so they cannot be relied on
@@ -159,7 +181,8 @@ static enum status copy_contents(struct bundle *b, int fd, const struct stat *be
     }
     b->contents = copy;
     mem_large(copy, b->bytes);
-    TRY(read_start(b, fd, copy, b->bytes, err));
+    size_t n_ranges = (b->bytes + COPIED_BYTES - 1) / COPIED_BYTES;
+    TRY(parallel_for(threads_for(b), n_ranges, copy_range, &(struct copying){b, fd, copy}, err));
     bool same = fstat(fd, &after) == 0 && after.st_size == before->st_size &&
                 after.st_mtim.tv_sec == before->st_mtim.tv_sec && after.st_mtim.tv_nsec == before->st_mtim.tv_nsec;
     return same ? ST_OK : changed(b, err);
@@ -178,7 +201,7 @@ static bool all_zero(const void *bytes, size_t n)
 static enum status read_prefix(const struct bundle *b, int fd, struct bundle_prefix *p, struct error *err)
 {
     if (b->bytes < BUNDLE_PREFIX) return damaged(b, err, "the file is too short to be a bundle (under 64 bytes)");
-    TRY(read_start(b, fd, p, sizeof *p, err));
+    TRY(read_at(b, fd, 0, p, sizeof *p, err));
     if (memcmp(p->magic, bundle_magic, sizeof p->magic) != 0) return damaged(b, err,
             "not a bundle: the file does not start with a bundle's signature");
     if (p->version != BUNDLE_VERSION && p->version != BUNDLE_VERSION_SHARED)
@@ -355,15 +378,24 @@ static enum status read_sections(struct bundle *b, uint64_t at, struct error *er
     return at == b->bytes ? ST_OK : damaged(b, err, "corrupt bundle: extra bytes follow the last section");
 }
 
+struct checking {
+    const struct bundle *bundle;
+    unsigned flags;
+};
+
+static enum status check_section(void *checking, UNUSED size_t thread, size_t i, struct error *err)
+{
+    const struct checking *c = checking;
+    const struct bundle_section *s = &c->bundle->sections[i];
+    if (s->pieces || (c->flags & BUNDLE_CHECK_SMALL && s->bytes > BUNDLE_SMALL)) return ST_OK;
+    if (hash_bytes(s->data, s->bytes, 0) == s->checksum) return ST_OK;
+    return section_fault(c->bundle, i, "the checksum does not match; the bundle is corrupt", err);
+}
+
 static enum status check_sections(const struct bundle *b, unsigned flags,
                                   struct error *err)
 {
-    for (size_t i = 0; i < b->n_sections; i++) {
-        const struct bundle_section *s = &b->sections[i];
-        if (s->pieces || (flags & BUNDLE_CHECK_SMALL && s->bytes > BUNDLE_SMALL)) continue;
-        if (hash_bytes(s->data, s->bytes, 0) != s->checksum) return section_fault(b, i, "the checksum does not match; the bundle is corrupt", err);
-    }
-    return ST_OK;
+    return parallel_for(threads_for(b), b->n_sections, check_section, &(struct checking){b, flags}, err);
 }
 
 static bool is_under(const struct bundle_section *s, const char *prefix)
@@ -479,7 +511,8 @@ enum status bundle_open_file(const char *file, int *fd, struct error *err)
     return *fd >= 0 ? ST_OK : error_set(err, ST_NOINPUT, "%s: cannot open it: %s", file, strerror(errno));
 }
 
-enum status bundle_read(const char *file, int fd, unsigned flags, struct bundle **out, struct error *err)
+enum status bundle_read(const char *file, int fd, unsigned flags, size_t n_threads, struct bundle **out,
+                        struct error *err)
 {
     struct arena *arena;
     TRY(arena_create(&arena, err));
@@ -491,6 +524,7 @@ enum status bundle_read(const char *file, int fd, unsigned flags, struct bundle 
     }
     b->arena = arena;
     b->path = copy;
+    b->n_threads = n_threads;
     b->mapped = flags & BUNDLE_MAPPED;
     enum status st = read_file(b, fd, flags, err);
     if (st == ST_OK)
@@ -503,11 +537,17 @@ enum status bundle_read(const char *file, int fd, unsigned flags, struct bundle 
 enum status bundle_open(const char *path, unsigned flags, struct bundle **out,
                         struct error *err)
 {
+    return bundle_open_on_threads(path, flags, 1, out, err);
+}
+
+enum status bundle_open_on_threads(const char *path, unsigned flags, size_t n_threads, struct bundle **out,
+                                   struct error *err)
+{
     char file[PATH_MAX];
     int fd;
     TRY(bundle_locate(path, file, sizeof file, err));
     TRY(bundle_open_file(file, &fd, err));
-    enum status st = bundle_read(file, fd, flags, out, err);
+    enum status st = bundle_read(file, fd, flags, n_threads, out, err);
     close(fd);
     return st;
 }

@@ -85,6 +85,7 @@ struct bundle {
     const unsigned char *contents;
     uint64_t bytes;
     bool mapped;
+    size_t n_threads; /* that may read and check it, and its parts */
 };
 
 enum bundle_flags {
@@ -103,11 +104,14 @@ enum { BUNDLE_SMALL = 16 << 20 };
  * or of another version: the text names the check. */
 enum status bundle_open(const char *path, unsigned flags, struct bundle **out,
                         struct error *err) MUST_USE;
+/* The same, but a large file is read and checked on several threads. */
+enum status bundle_open_on_threads(const char *path, unsigned flags, size_t n_threads, struct bundle **out,
+                                   struct error *err) MUST_USE;
 void bundle_close(struct bundle *b);
 /* The three steps of bundle_open(). The caller closes fd. */
 enum status bundle_locate(const char *path, char *file, size_t size, struct error *err) MUST_USE;
 enum status bundle_open_file(const char *file, int *fd, struct error *err) MUST_USE;
-enum status bundle_read(const char *file, int fd, unsigned flags, struct bundle **out,
+enum status bundle_read(const char *file, int fd, unsigned flags, size_t n_threads, struct bundle **out,
                         struct error *err) MUST_USE;
 
 /* The version that a name in a folder of versions stands for; 0: none. */

@@ -157,19 +157,22 @@ static enum status find_below(const struct mtps_model *m, const struct counter_c
                      m->bundle->path, cfg->name);
 }
 
-/* A published version has one layer in each part of rows. */
+/* A published version has one layer in each part of rows that is no slice. */
 static enum status open_layers(struct mtps_model *m, size_t counter, bool check,
                                struct error *err)
 {
     const struct counter_cfg *cfg = &m->settings->data.counters[counter];
     const struct version_parts *p = &m->parts;
-    size_t n = p->n_of_rows ? p->n_of_rows : 1;
-    struct counter_states *layers = arena_take(m->arena, n, sizeof *layers);
+    struct counter_states *layers =
+        arena_take(m->arena, p->n_of_rows + 1, sizeof *layers);
     if (!layers) return loaded_no_memory(err);
+    size_t n = 0;
+    for (size_t i = 0; i < p->n_of_rows; i++)
+        if (!version_parts_is_slice(p->v[i]->buckets))
+            TRY(counter_states_open(p->v[i]->bundle, cfg, check && p->is_new[i],
+                                    &layers[n++], err));
+    if (!n) TRY(counter_states_open(m->bundle, cfg, check, &layers[n++], err));
     for (size_t i = 0; i < n; i++) {
-        const struct bundle *file = p->n_of_rows ? p->v[i]->bundle : m->bundle;
-        bool is_new = !p->n_of_rows || p->is_new[i];
-        TRY(counter_states_open(file, cfg, check && is_new, &layers[i], err));
         layers[i].is_checked = check;
         if (i) layers[i - 1].base = &layers[i];
     }

@@ -79,10 +79,17 @@ enum {
     LOADED_ALL_TASKS = 1 << 16,  /* withheld tasks are outputs too */
     LOADED_CHECK_WHOLE = 1 << 17 /* the large tables of a mapped bundle are checked now, not as they are used */
 };
-/* mtps_open with the errors of this program. It shares its base and its parts with the models in open[n_open]
- * instead of loading them again; they must have been opened with the same flags. */
-enum status loaded_open_to_score(const char *path, unsigned open_flags, struct mtps_model *const *open,
-                                 size_t n_open, struct mtps_model **out, struct error *err) MUST_USE;
+/* What a server brings to the loading of a version. */
+struct loaded_server {
+    /* [n_open] The version shares its base and its parts with these instead of loading them again. They must
+     * have been opened with the same flags. */
+    struct mtps_model *const *open;
+    size_t n_open;
+    size_t n_threads; /* that read and check large files */
+};
+/* mtps_open with the errors of this program. server may be NULL. */
+enum status loaded_open_to_score(const char *path, unsigned open_flags, const struct loaded_server *server,
+                                 struct mtps_model **out, struct error *err) MUST_USE;
 /* Opens a model with other named scores than its own. `ranking` is borrowed for as long as the model
  * is used. */
 enum status loaded_open_ranked(const char *path, unsigned open_flags, const struct ranking_cfg *ranking,

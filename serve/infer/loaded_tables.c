@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/base/parallel.h"
 #include "model/assemble/tables.h"
 #include "serve/infer/loaded_impl.h"
 
@@ -25,32 +26,53 @@ static enum status join_base(struct mtps_model *m, size_t t, struct error *err)
 }
 
 /* A table of a published version has one layer in each part of rows. */
-static enum status open_layers(struct mtps_model *m, size_t t, bool check,
-                               struct error *err)
+struct layers {
+    struct mtps_model *model;
+    bool check;
+    size_t n;             /* of each table */
+    struct lookup *older; /* [n_tables, n - 1] all but the newest */
+};
+
+static struct lookup *layer_of(const struct layers *all, size_t t, size_t i)
 {
+    return i ? &all->older[t * (all->n - 1) + i - 1] : &all->model->tables.v[t];
+}
+
+static enum status open_layer(void *layers, UNUSED size_t thread, size_t index,
+                              struct error *err)
+{
+    const struct layers *all = layers;
+    const struct mtps_model *m = all->model;
+    const size_t t = index / all->n, i = index % all->n;
     const struct table_cfg cfg = model_tables_cfg(m->settings, m->kinds->name[t]);
-    const struct version_parts *p = &m->parts;
-    struct lookup *l = &m->tables.v[t];
-    for (size_t i = 0;; i++) {
-        TRY(lookup_open(p->n_of_rows ? p->v[i]->bundle : m->bundle, m->kinds->name[t],
-                        m->kinds->dim[t], &cfg.init, m->settings->seed,
-                        check && (!p->n_of_rows || p->is_new[i]), l, err));
-        m->info.n_rows += l->keys.n;
-        if (i + 1 >= p->n_of_rows) return ST_OK;
-        struct lookup *older = arena_take(m->arena, 1, sizeof *older);
-        if (!older) return loaded_no_memory(err);
-        l->base = older;
-        l = older;
-    }
+    const struct shared_part *part = m->parts.n_of_rows ? m->parts.v[i] : NULL;
+    struct lookup *l = layer_of(all, t, i);
+    TRY(lookup_open(part ? part->bundle : m->bundle, m->kinds->name[t], m->kinds->dim[t],
+                    &cfg.init, m->settings->seed,
+                    all->check && (!part || m->parts.is_new[i]), l, err));
+    if (part) l->buckets = part->buckets;
+    if (i + 1 < all->n) l->base = layer_of(all, t, i + 1);
+    return ST_OK;
+}
+
+static size_t threads_to_check(const struct mtps_model *m)
+{
+    uint64_t bytes = m->bundle->bytes;
+    for (size_t i = 0; i < m->parts.n_of_rows; i++)
+        if (m->parts.is_new[i]) bytes += m->parts.v[i]->bundle->bytes;
+    return bytes > BUNDLE_SMALL ? m->bundle->n_threads : 1;
 }
 
 static enum status open_tables(struct mtps_model *m, bool check, struct error *err)
 {
     size_t n = m->kinds->n;
+    struct layers all = {m, check, m->parts.n_of_rows ? m->parts.n_of_rows : 1, NULL};
     m->tables.v = arena_take(m->arena, n + 1, sizeof *m->tables.v);
-    if (!m->tables.v) return loaded_no_memory(err);
+    all.older = arena_take(m->arena, n * (all.n - 1) + 1, sizeof *all.older);
+    if (!m->tables.v || !all.older) return loaded_no_memory(err);
+    TRY(parallel_for(threads_to_check(m), n * all.n, open_layer, &all, err));
     for (size_t t = 0; t < n; t++) {
-        TRY(open_layers(m, t, check, err));
+        for (size_t i = 0; i < all.n; i++) m->info.n_rows += layer_of(&all, t, i)->keys.n;
         TRY(join_base(m, t, err));
     }
     m->info.rows =

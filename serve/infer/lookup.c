@@ -92,6 +92,7 @@ enum status lookup_open(const struct bundle *b, const char *name, size_t dim,
     snprintf(optional, sizeof optional, "%s/removed", prefix);
     if (bundle_find(b, optional)) TRY(lookup_section(b, prefix, "removed", SECTION_U8, keys.n, 0, &removed, err));
     *out = (struct lookup){.keys = keys,
+                           .buckets = {0, N_BUCKETS},
                            .dim = dim,
                            .type = rows->type,
                            .rows = rows->data,
@@ -109,6 +110,19 @@ enum status lookup_open(const struct bundle *b, const char *name, size_t dim,
 
 /* ---- rows ---- */
 
+/* Of the slices of a version, only one is read for each key. */
+static bool may_have(const struct lookup *l, uint64_t mixed)
+{
+    return mixed / (UINT64_MAX / N_BUCKETS + 1) - l->buckets.first < l->buckets.end - l->buckets.first;
+}
+
+/* Entry 0 stands in for a key of another slice, so that no branch depends on the key. */
+static size_t entry_to_ask(const struct lookup *l, uint64_t key)
+{
+    uint64_t mixed = hash_mix(key);
+    return lookup_entry(mixed, l->keys.bits) * may_have(l, mixed);
+}
+
 /* Both out of the loops over keys: what a request's table is does not change in them. */
 static void ask_directory(const struct lookup_request *r)
 {
@@ -119,7 +133,7 @@ static void ask_directory(const struct lookup_request *r)
     }
     for (const struct lookup *l = r->table->base; l; l = l->base)
         for (size_t i = 0; l->keys.n > CACHED_KEYS && i < r->n; i++)
-            PREFETCH(l->keys.directory + lookup_entry(hash_mix(r->keys[i]), l->keys.bits));
+            PREFETCH(l->keys.directory + entry_to_ask(l, r->keys[i]));
 }
 
 static void ask_keys(const struct lookup_request *r)
@@ -128,7 +142,7 @@ static void ask_keys(const struct lookup_request *r)
     for (size_t i = 0; i < r->n; i++) PREFETCH(k->keys + k->directory[r->place[i]]);
     for (const struct lookup *l = r->table->base; l; l = l->base)
         for (size_t i = 0; l->keys.n > CACHED_KEYS && i < r->n; i++)
-            PREFETCH(l->keys.keys + l->keys.directory[lookup_entry(hash_mix(r->keys[i]), l->keys.bits)]);
+            PREFETCH(l->keys.keys + l->keys.directory[entry_to_ask(l, r->keys[i])]);
 }
 
 /* A row that the newest table of a chain has not got. */
@@ -139,6 +153,7 @@ static size_t find_below(const struct lookup *l, uint64_t key)
     while (l->base) {
         before += l->keys.n;
         l = l->base;
+        if (!may_have(l, mixed)) continue;
         size_t place = lookup_find_in(&l->keys, key, lookup_entry(mixed, l->keys.bits));
         if (place == SIZE_MAX) continue;
         PREFETCH((const char *)l->rows + place * l->dim * section_type_bytes(l->type));

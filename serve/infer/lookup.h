@@ -15,6 +15,7 @@
 #define MTPS_SERVE_LOOKUP_H
 
 #include "common/base/containers/lookup_keys.h"
+#include "common/base/partition.h"
 #include "common/math/row_init.h"
 #include "serve/infer/paged.h"
 
@@ -33,6 +34,7 @@ struct lookup {
     const void *rows;
     const float *scales;
     const uint8_t *removed; /* or NULL */
+    struct range buckets;   /* it has no keys of others */
     struct init_cfg init;
     struct rng rng;
     const struct lookup *base; /* the next older layer, for keys that are not here; or NULL */

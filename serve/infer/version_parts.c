@@ -59,30 +59,49 @@ static enum status open_file(const struct bundle *version, const char *id, int *
                       "' next to it; copy that folder with the version");
 }
 
+static enum status read_buckets(const struct bundle *part, struct range *out,
+                                struct error *err)
+{
+    const struct node *list = node_get(part->header, PARTS_BUCKETS);
+    uint64_t first = 0, end = N_BUCKETS;
+    bool is_pair = !list || (list->kind == NODE_LIST && list->n == 2 &&
+                             bundle_whole(list->items[0], &first) &&
+                             bundle_whole(list->items[1], &end));
+    *out = (struct range){first, end};
+    if (is_pair && first < end && end <= N_BUCKETS) return ST_OK;
+    return error_set(err, ST_DATA,
+                     "%s: header: " PARTS_BUCKETS ": expected a range within 0 to %d",
+                     part->path, N_BUCKETS);
+}
+
+static enum status share_part(struct bundle *b, const char *id, struct shared_part **out,
+                              struct error *err)
+{
+    struct range buckets;
+    if (strcmp(b->id, id) != 0)
+        return error_set(err, ST_DATA,
+                         "%s: the file has been replaced or renamed: it holds part %s, "
+                         "not the one in its name",
+                         b->path, b->id);
+    TRY(read_buckets(b, &buckets, err));
+    *out = mem_zeroed(1, sizeof **out);
+    if (!*out) return mem_error(err, b->path, sizeof **out);
+    atomic_init(&(*out)->holders, 1);
+    (*out)->bundle = b;
+    (*out)->buckets = buckets;
+    return ST_OK;
+}
+
 static enum status read_part(const struct bundle *version, const char *id, int fd,
                              unsigned flags, struct shared_part **out, struct error *err)
 {
     char path[PATH_MAX];
     struct bundle *b;
     TRY(part_path(version, id, path, err));
-    TRY(bundle_read(path, fd, flags, &b, err));
-    *out = NULL;
-    if (strcmp(b->id, id) != 0) {
-        error_set(err, ST_DATA,
-                  "%s: the file has been replaced or renamed: it holds part %s, not the "
-                  "one in its name",
-                  path, b->id);
-        bundle_close(b);
-        return ST_DATA;
-    }
-    *out = mem_zeroed(1, sizeof **out);
-    if (!*out) {
-        bundle_close(b);
-        return mem_error(err, path, sizeof **out);
-    }
-    atomic_init(&(*out)->holders, 1);
-    (*out)->bundle = b;
-    return ST_OK;
+    TRY(bundle_read(path, fd, flags, version->n_threads, &b, err));
+    enum status st = share_part(b, id, out, err);
+    if (st != ST_OK) bundle_close(b);
+    return st;
 }
 
 enum status version_parts_open(const struct bundle *version, unsigned flags,

@@ -6,6 +6,7 @@
 
 #include <stdatomic.h>
 
+#include "common/base/partition.h"
 #include "serve/infer/bundle.h"
 
 #define PARTS_FOLDER "parts"
@@ -13,9 +14,11 @@
 /* The lists of ids in a version's header. */
 #define PARTS_OF_ROWS "row_parts"
 #define PARTS_OF_SIDE_TABLES "side_parts"
+/* In the header of a slice, which is a part with the embedding rows of one range of buckets. */
+#define PARTS_BUCKETS "buckets"
 
 enum {
-    PARTS_MAX_OF_ROWS = 64,
+    PARTS_MAX_OF_ROWS = 128,
     PARTS_MAX_OF_SIDE_TABLES = 256,
     PARTS_MAX = PARTS_MAX_OF_ROWS + PARTS_MAX_OF_SIDE_TABLES
 };
@@ -23,7 +26,14 @@ enum {
 struct shared_part {
     _Atomic size_t holders;
     struct bundle *bundle;
+    struct range buckets; /* of its keys */
 };
+
+/* A slice has no states of counters. */
+static inline bool version_parts_is_slice(struct range buckets)
+{
+    return buckets.end - buckets.first < N_BUCKETS;
+}
 
 struct version_parts {
     struct shared_part *v[PARTS_MAX]; /* rows, newest first; then side tables */

@@ -12,19 +12,45 @@
 
 enum {
     LEAST_INPUTS = 4,
-    LONGEST_CHAIN = 48, /* then publishing waits for the merges */
+    LONGEST_CHAIN = 48, /* layers; then publishing waits for the merges */
     NICE = 5            /* training comes first */
 };
 _Static_assert(LONGEST_CHAIN < (int)PARTS_MAX_OF_ROWS, "readers accept every chain");
 
-/* Merges the longest run of newest parts whose oldest is no larger than the others together. So a
- * large part is rewritten only when as much has been added above it. */
-size_t compactor_plan(const struct stored_part *parts, size_t n)
+static uint64_t bytes_of(const struct chain_part *parts, size_t n)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < n; i++) bytes += parts[i].file.bytes;
+    return bytes;
+}
+
+static size_t layer_end(const struct chain_part *parts, size_t n, size_t first)
+{
+    size_t end = first + 1;
+    while (end < n && parts[end].buckets.first) end++;
+    return end;
+}
+
+static size_t count_layers(const struct compactor *c)
+{
+    size_t layers = 0;
+    for (size_t i = 0; i < c->n; i = layer_end(c->chain, c->n, i)) layers++;
+    return layers;
+}
+
+/* Merges the longest run of newest layers whose oldest is no larger than the others together. So a
+ * large layer is rewritten only when as much has been added above it. */
+size_t compactor_plan(const struct chain_part *parts, size_t n)
 {
     size_t inputs = 0;
     uint64_t newer = 0;
-    for (size_t i = 0; i < n; newer += parts[i++].bytes)
-        if (i + 1 >= LEAST_INPUTS && newer >= parts[i].bytes) inputs = i + 1;
+    for (size_t first = 0, layers = 1; first < n; layers++) {
+        size_t end = layer_end(parts, n, first);
+        uint64_t bytes = bytes_of(parts + first, end - first);
+        if (layers >= LEAST_INPUTS && newer >= bytes) inputs = end;
+        newer += bytes;
+        first = end;
+    }
     return inputs;
 }
 
@@ -50,7 +76,9 @@ void compactor_start(struct compactor *c)
         else if (j->above < idle_parts)
             idle_parts = j->above;
     size_t n = compactor_plan(c->chain, idle_parts);
-    if (!job || !n) return;
+    if (n && n == c->n && c->too_large && bytes_of(c->chain, n) >= c->too_large)
+        c->needs_all = true;
+    if (!job || !n || c->needs_all) return;
     memcpy(job->inputs, c->chain, n * sizeof *c->chain);
     job->merge =
         (struct row_merge){c->folder, &c->shape, job->inputs, n, n == c->n, &job->cancel};
@@ -64,7 +92,7 @@ void compactor_start(struct compactor *c)
     (void)ignored;
 }
 
-void compactor_add(struct compactor *c, const struct stored_part *part)
+void compactor_add(struct compactor *c, const struct chain_part *part)
 {
     assert(c->n < PARTS_MAX_OF_ROWS);
     memmove(c->chain + 1, c->chain, c->n++ * sizeof *c->chain);
@@ -77,7 +105,7 @@ void compactor_add(struct compactor *c, const struct stored_part *part)
 static void replace_inputs(struct compactor *c, const struct compaction *job)
 {
     size_t fewer = job->merge.n_inputs - 1, end = job->above + job->merge.n_inputs;
-    c->chain[job->above] = job->output;
+    c->chain[job->above] = (struct chain_part){job->output, {0, N_BUCKETS}};
     memmove(c->chain + job->above + 1, c->chain + end, (c->n - end) * sizeof *c->chain);
     c->n -= fewer;
     for (struct compaction *j = c->compactions; j < c->compactions + COMPACTOR_THREADS;
@@ -109,13 +137,14 @@ bool compactor_has_finished(const struct compactor *c)
 
 void compactor_collect(struct compactor *c)
 {
-    bool intact = true, must_wait = c->n >= LONGEST_CHAIN;
+    bool intact = true;
+    bool must_wait = count_layers(c) >= LONGEST_CHAIN || c->n >= PARTS_MAX_OF_ROWS;
     for (struct compaction *j = c->compactions; j < c->compactions + COMPACTOR_THREADS;
          j++)
         if (j->thread.running && (must_wait || atomic_load(&j->done)))
             intact &= finish(c, j);
     for (size_t i = 0; intact && i < c->n; i++)
-        intact = version_folder_has_part(c->folder, c->chain[i].id);
+        intact = version_folder_has_part(c->folder, c->chain[i].file.id);
     if (!intact)
         log_line(
             LOG_WARN, "publish",
@@ -136,4 +165,5 @@ void compactor_clear(struct compactor *c)
         version_folder_discard(j->temp);
     }
     c->n = 0;
+    c->needs_all = false;
 }

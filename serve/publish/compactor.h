@@ -1,10 +1,11 @@
 /* The chain of parts that holds a model's embedding rows, newest first, and the threads that
  * keep it short.
  *
- * The newest parts are merged when there are at least four, and the oldest of them is no
- * larger than the others together. A row is therefore rewritten about log(model / delta)
- * times, the chain has about as many parts, and it takes at most about twice the space of
- * the model. The merge that reaches the oldest part yields a full copy of the model.
+ * A *layer* is one part, or the slices that the servers have written for one version. The newest
+ * layers are merged when there are at least four, and the oldest of them is no larger than the
+ * others together. A row is therefore rewritten about log(model / delta) times, the chain has
+ * about as many layers, and it takes at most about twice the space of the model. The merge that
+ * reaches the oldest layer yields a full copy of the model.
  *
  * A merged part gives the same scores as its inputs. It replaces them from the next version
  * on, so no version ever changes. One thread at a time calls these functions. */
@@ -20,7 +21,8 @@ struct compaction {
     struct background thread;
     atomic_bool cancel, done;
     size_t above; /* newer parts than its inputs */
-    struct stored_part inputs[PARTS_MAX_OF_ROWS], output;
+    struct chain_part inputs[PARTS_MAX_OF_ROWS];
+    struct stored_part output;
     struct row_merge merge;
     char temp[PATH_MAX];
     enum status status;
@@ -30,8 +32,12 @@ struct compaction {
 struct compactor { /* zeroed, with the folder set */
     const struct version_folder *folder;
     struct row_shape shape; /* may change only while the chain is empty */
-    struct stored_part chain[PARTS_MAX_OF_ROWS];
+    struct chain_part chain[PARTS_MAX_OF_ROWS];
     size_t n;
+    /* If this is not 0, a chain of at least so many bytes is not merged whole, because the servers
+     * can share the work of a full version. needs_all is set instead, until the chain is emptied. */
+    uint64_t too_large;
+    bool needs_all;
     struct compaction compactions[COMPACTOR_THREADS];
 };
 
@@ -43,11 +49,11 @@ void compactor_collect(struct compactor *c);
 /* Is there a merge for compactor_collect() to put in? */
 bool compactor_has_finished(const struct compactor *c);
 /* Adds the newest part, after compactor_collect(). */
-void compactor_add(struct compactor *c, const struct stored_part *part);
+void compactor_add(struct compactor *c, const struct chain_part *part);
 /* Starts a merge if one is due. */
 void compactor_start(struct compactor *c);
 
-/* The number of newest parts to merge, out of n with these sizes; 0: none. */
-size_t compactor_plan(const struct stored_part *parts, size_t n);
+/* The number of newest parts to merge, out of these n; 0: none. */
+size_t compactor_plan(const struct chain_part *parts, size_t n);
 
 #endif

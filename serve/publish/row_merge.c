@@ -51,9 +51,9 @@ static enum status open_input(struct merging *m, size_t i, struct error *err)
     static const struct init_cfg unused;
     const struct row_shape *shape = m->spec->shape;
     char path[PATH_MAX];
-    version_folder_part(m->spec->folder, m->spec->inputs[i].id, path);
+    version_folder_part(m->spec->folder, m->spec->inputs[i].file.id, path);
     TRY(bundle_open(path, BUNDLE_CHECK_ALL | BUNDLE_MAPPED, &m->files[i], err));
-    if (strcmp(m->files[i]->id, m->spec->inputs[i].id) != 0)
+    if (strcmp(m->files[i]->id, m->spec->inputs[i].file.id) != 0)
         return error_set(err, ST_DATA, "%s: the file was replaced", path);
     for (size_t t = 0; t < shape->n_tables; t++)
         TRY(lookup_open(m->files[i], shape->name[t], shape->dim[t], &unused, 0, false,

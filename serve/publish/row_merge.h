@@ -8,12 +8,18 @@
 
 #define ROW_PART_HEAD "\"part\": \"rows\""
 
+/* A part of rows. The slices of one version follow one another, in the order of their buckets. */
+struct chain_part {
+    struct stored_part file;
+    struct range buckets;
+};
+
 struct row_merge {
     const struct version_folder *folder;
     const struct row_shape *shape;
-    const struct stored_part *inputs; /* [n_inputs] newest first */
-    size_t n_inputs;                  /* at most PARTS_MAX_OF_ROWS */
-    bool is_oldest;                   /* no part lies below: removed keys are dropped */
+    const struct chain_part *inputs; /* [n_inputs] newest first */
+    size_t n_inputs;                 /* at most PARTS_MAX_OF_ROWS */
+    bool is_oldest;                  /* no part lies below: removed keys are dropped */
     const atomic_bool *cancel;
 };
 /* Writes the newest row of each key to path. The inputs' checksums are verified first:

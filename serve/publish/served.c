@@ -165,7 +165,7 @@ void served_check_clients(const char *dir, const struct mtps_model *candidate,
 {
     struct mtps_model *served;
     /* A version that cannot be loaded has no clients. */
-    if (loaded_open_to_score(dir, OPEN_LIGHTLY, NULL, 0, &served, NULL) != ST_OK) return;
+    if (loaded_open_to_score(dir, OPEN_LIGHTLY, NULL, &served, NULL) != ST_OK) return;
     retire_inputs(served, candidate, check_inputs(served, candidate), head);
     check_outputs(served, candidate);
     check_item_columns(served, candidate);
@@ -339,8 +339,8 @@ static enum status compare(struct comparing *c, const char *dir, const char *can
 {
     struct bad_rows bad;
     uint64_t n_rows;
-    TRY(loaded_open_to_score(dir, OPEN_LIGHTLY, NULL, 0, &c->served, err));
-    TRY(loaded_open_to_score(candidate, OPEN_LIGHTLY | LOADED_ALL_TASKS, NULL, 0,
+    TRY(loaded_open_to_score(dir, OPEN_LIGHTLY, NULL, &c->served, err));
+    TRY(loaded_open_to_score(candidate, OPEN_LIGHTLY | LOADED_ALL_TASKS, NULL,
                              &c->candidate, err));
     if (mtps_scorer_create(c->served, &c->scorer, NULL) != MTPS_OK)
         return mem_error(err, "the served version", sizeof *c);

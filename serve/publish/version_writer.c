@@ -10,10 +10,17 @@
 #include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/os/file.h"
+#include "data/counters/arithmetic/key.h"
 #include "data/prepared/retrieval/histories.h"
 #include "data/counters/followed/followed_counts.h"
 #include "data/raw/raw.h"
 #include "serve/publish/compactor.h"
+
+enum {
+    SLICED_BYTES = 4 << 20, /* fewer rows are not worth a file for each server */
+    MOST_SLICED_PARTS = 100 /* in a chain; the rest is room for the leader's parts */
+};
+_Static_assert(MOST_SLICED_PARTS < (int)PARTS_MAX_OF_ROWS, "readers accept every chain");
 
 struct version_writer {
     const char *build;
@@ -21,6 +28,7 @@ struct version_writer {
     const struct version_folder *folder; /* of the destination */
     struct served_version served;
     struct compactor rows;
+    bool has_adopted; /* its parts are the served version's, and may lack any change */
     /* The model, as last described. */
     bool described;
     uint64_t description; /* a hash of its configuration and columns */
@@ -123,30 +131,140 @@ enum status version_writer_try(const struct settings *settings,
     return st;
 }
 
-enum status version_writer_prepare(struct version_writer *w,
-                                   const struct side_source *sides, bool *needs_all,
-                                   struct error *err)
+/* ---- what a version brings ---- */
+
+static bool has_same_tables(const struct row_shape *shape, const struct mtps_model *m)
 {
+    bool same = m->kinds->n == shape->n_tables && m->counters.n == shape->n_counters;
+    for (size_t t = 0; same && t < shape->n_tables; t++)
+        same = !strcmp(m->kinds->name[t], shape->name[t]) &&
+               m->kinds->dim[t] == shape->dim[t] && m->tables.v[t].type == shape->type;
+    for (size_t c = 0; same && c < shape->n_counters; c++) {
+        const struct counter_cfg *own = shape->counters[c];
+        const struct counter_states *states = counter_states_named(m, own->name);
+        same = states && counter_definition(states->cfg) == counter_definition(own);
+    }
+    return same;
+}
+
+/* It does not matter who has published that version, because its rows are compared with the
+ * model's. */
+static void adopt_served_parts(struct version_writer *w, uint64_t erasures)
+{
+    struct error why;
+    struct mtps_model *m;
+    uint64_t theirs = 0;
+    unsigned flags = BUNDLE_CHECK_SMALL | BUNDLE_MAPPED;
+    enum status st = loaded_open(w->folder->dir, flags, &m, &why);
+    if (st == ST_DATA)
+        log_line(LOG_WARN, "publish",
+                 "the served version cannot be read, so this version is a full one: %s",
+                 why.text);
+    if (st != ST_OK) return;
+    bool fits = bundle_whole(node_get(m->bundle->header, EXPORT_ERASURES), &theirs) &&
+                theirs == erasures && m->parts.n_of_rows < PARTS_MAX_OF_ROWS &&
+                has_same_tables(&w->rows.shape, m);
+    for (size_t i = fits ? m->parts.n_of_rows : 0; i-- > 0;) {
+        const struct shared_part *p = m->parts.v[i];
+        struct chain_part part = {.file.bytes = p->bundle->bytes, .buckets = p->buckets};
+        memcpy(part.file.id, p->bundle->id, sizeof part.file.id);
+        compactor_add(&w->rows, &part);
+    }
+    w->has_adopted = true;
+    loaded_release(m);
+}
+
+enum status version_writer_prepare(struct version_writer *w,
+                                   const struct side_source *sides, uint64_t erasures,
+                                   enum version_rows *needs, struct error *err)
+{
+    struct compactor *c = &w->rows;
     TRY(destination_restore(&w->destination, err));
-    compactor_collect(&w->rows);
+    if (erasures != w->model.published.erasures || erasures == ERASURES_UNNAMED)
+        compactor_clear(c);
+    w->model.published.erasures = erasures;
     /* Every projected row changes with the dense parameters. */
-    *needs_all = w->rows.n == 0 || w->spec.project;
+    if (!c->n && !w->spec.project) adopt_served_parts(w, erasures);
+    compactor_collect(c);
+    *needs = w->has_adopted ? VERSION_ROWS_DIFFERENT : VERSION_ROWS_CHANGED;
+    if (!c->n || c->needs_all || w->spec.project) *needs = VERSION_ROWS_ALL;
     return side_parts_update(w->sides, &w->model, sides, w->folder, err);
 }
 
+struct row_chain version_writer_chain(const struct version_writer *w)
+{
+    return (struct row_chain){w->folder, &w->rows.shape, w->rows.chain, w->rows.n};
+}
+
+/* A projected version is one file. */
+static bool may_slice(const struct version_writer *w, size_t n_servers, size_t n_parts)
+{
+    return n_servers > 1 && n_parts + n_servers <= MOST_SLICED_PARTS && !w->spec.project;
+}
+
+bool version_writer_wants_slices(const struct version_writer *w, enum version_rows rows,
+                                 const uint64_t *counts, size_t n_servers)
+{
+    const struct row_shape *shape = &w->rows.shape;
+    uint64_t bytes = 0;
+    for (size_t t = 0; t < shape->n_tables; t++)
+        bytes += counts[t] *
+                 (sizeof(uint64_t) + shape->dim[t] * section_type_bytes(shape->type));
+    return bytes >= SLICED_BYTES &&
+           may_slice(w, n_servers, rows == VERSION_ROWS_ALL ? 0 : w->rows.n);
+}
+
+static enum status subtract_states(const struct row_shape *shape,
+                                   struct bundle *const *files, size_t n,
+                                   struct state_lists *states, struct error *err)
+{
+    struct counter_states layers[PARTS_MAX_OF_ROWS];
+    for (size_t c = 0; n && c < shape->n_counters; c++) {
+        for (size_t i = 0; i < n; i++) {
+            TRY(counter_states_open(files[i], shape->counters[c], false, &layers[i],
+                                    err));
+            if (i) layers[i - 1].base = &layers[i];
+        }
+        TRY(state_lists_subtract(states, c, layers, err));
+    }
+    return ST_OK;
+}
+
+/* The servers have verified these parts while they compared their rows. */
+static enum status subtract_chain(const struct version_writer *w,
+                                  struct state_lists *states, struct error *err)
+{
+    char path[PATH_MAX];
+    struct bundle *files[PARTS_MAX_OF_ROWS];
+    size_t n = 0;
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < w->rows.n; i++) {
+        if (version_parts_is_slice(w->rows.chain[i].buckets)) continue;
+        version_folder_part(w->folder, w->rows.chain[i].file.id, path);
+        st = bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &files[n], err);
+        n += st == ST_OK;
+    }
+    if (st == ST_OK) st = subtract_states(&w->rows.shape, files, n, states, err);
+    while (n) bundle_close(files[--n]);
+    return st;
+}
+
 enum status version_writer_list_counters(const struct version_writer *w,
-                                         struct counter_source source, bool all,
-                                         struct state_lists *out, struct error *err)
+                                         struct counter_source source,
+                                         enum version_rows rows, struct state_lists *out,
+                                         struct error *err)
 {
     const struct export *model = &w->model;
+    const bool only_changed = rows == VERSION_ROWS_CHANGED;
     if (!model->counters.n) return ST_OK;
-    assert(all || source.counts);
-    TRY(source.counts ? export_states_of_counts(model, source.counts, !all, out, err)
-                      : export_states_of_files(model, source.data, out, err));
-    TRY(export_add_histories(model, source.histories, !all, out, err));
+    assert(!only_changed || source.counts);
+    TRY(source.counts
+            ? export_states_of_counts(model, source.counts, only_changed, out, err)
+            : export_states_of_files(model, source.data, out, err));
+    TRY(export_add_histories(model, source.histories, only_changed, out, err));
     if (source.counts) followed_counts_restart_changes(source.counts);
     histories_restart_changes(source.histories);
-    return ST_OK;
+    return rows == VERSION_ROWS_DIFFERENT ? subtract_chain(w, out, err) : ST_OK;
 }
 
 enum status version_writer_take_catalogue(struct version_writer *w,
@@ -168,11 +286,24 @@ void version_writer_forget_rows(struct version_writer *w)
 
 /* ---- embedding rows ---- */
 
+static enum status add_slices(struct version_writer *w, const struct version_contents *v,
+                              uint64_t *bytes, struct error *err)
+{
+    char temp[PATH_MAX + 32];
+    for (size_t i = v->n_slices; i-- > 0;) {
+        snprintf(temp, sizeof temp, "%s/" ROW_SLICE_FILE, v->slice_folder, i);
+        TRY(version_folder_add_part(w->folder, temp, v->slices[i].file.id, err));
+        compactor_add(&w->rows, &v->slices[i]);
+        *bytes += v->slices[i].file.bytes;
+    }
+    return ST_OK;
+}
+
 static enum status write_rows(struct version_writer *w, const struct version_contents *v,
                               uint64_t *bytes, struct error *err)
 {
     char temp[PATH_MAX];
-    struct stored_part stored;
+    struct chain_part own = {.buckets = {0, N_BUCKETS}};
     const struct table_source rows = {.shape = &w->rows.shape,
                                       .counts = v->counts,
                                       .has_removed = true,
@@ -183,12 +314,17 @@ static enum status write_rows(struct version_writer *w, const struct version_con
     uint64_t n_rows = state_lists_groups(v->counters);
     for (size_t t = 0; t < w->rows.shape.n_tables; t++) n_rows += v->counts[t];
     if (v->has_all) compactor_clear(&w->rows);
-    if (!n_rows && !v->has_all) return ST_OK;
+    w->has_adopted = false;
+    w->rows.too_large = may_slice(w, v->n_servers, 0) ? SLICED_BYTES : 0;
+    TRY(add_slices(w, v, bytes, err));
+    /* A reader looks for tables in any part, but for counters only outside slices. */
+    bool lacks_sections = v->has_all && (!v->n_slices || w->rows.shape.n_counters);
+    if (!n_rows && !lacks_sections) return ST_OK;
     version_folder_temp(w->folder, temp);
-    TRY(contents_write(&part, temp, &stored, err));
-    TRY(version_folder_add_part(w->folder, temp, stored.id, err));
-    compactor_add(&w->rows, &stored);
-    *bytes = stored.bytes;
+    TRY(contents_write(&part, temp, &own.file, err));
+    TRY(version_folder_add_part(w->folder, temp, own.file.id, err));
+    compactor_add(&w->rows, &own);
+    *bytes += own.file.bytes;
     return ST_OK;
 }
 
@@ -197,7 +333,7 @@ static enum status write_rows(struct version_writer *w, const struct version_con
 static void list_parts(const struct version_writer *w, struct part_ids *out)
 {
     for (out->n = 0; out->n < w->rows.n; out->n++)
-        out->v[out->n] = w->rows.chain[out->n].id;
+        out->v[out->n] = w->rows.chain[out->n].file.id;
     out->n_of_rows = out->n;
     for (size_t j = 0; j < w->model.settings->data.n_joins; j++)
         if (*w->sides[j].stored.id) out->v[out->n++] = w->sides[j].stored.id;

@@ -1,7 +1,8 @@
 /* Writes the versions of a running job into a folder (docs/internals/bundle-format.md). A version is a
  * small file with the dense parameters, which names the parts that hold its embedding rows
- * and side tables. Each version adds one part with the rows and the states of
- * counters that changed. With publish.project, a version is one file that holds everything.
+ * and side tables. Each version adds the rows and the states of counters that changed, as one part
+ * or with a slice from each server (row_slice.h). With publish.project, a version is one file that
+ * holds everything.
  *
  * For each version call version_writer_describe(), version_writer_prepare(),
  * version_writer_take_catalogue(), version_writer_list_counters() and version_writer_write(), in
@@ -10,6 +11,7 @@
 #define MTPS_SERVE_PUBLISH_VERSION_WRITER_H
 
 #include "common/store/ckpt/ckpt_erasure.h"
+#include "serve/publish/row_slice.h"
 #include "serve/publish/served.h"
 #include "serve/publish/side_parts.h"
 
@@ -25,7 +27,7 @@ uint64_t version_writer_newest(const struct version_writer *w);
 const struct served_version *version_writer_served(struct version_writer *w);
 
 /* Takes a copy of the model's configuration and of the columns of its training data. If
- * they have changed, the next version is a full one. */
+ * they have changed, the next version cannot rely on the changes since the last one. */
 enum status version_writer_describe(struct version_writer *w,
                                     const struct settings *settings,
                                     const struct raw_columns *columns,
@@ -37,10 +39,26 @@ enum status version_writer_check(const struct version_writer *w,
 enum status version_writer_try(const struct settings *settings,
                                const struct raw_columns *columns,
                                const struct model *model, struct error *err) MUST_USE;
-/* Stores the side tables. *needs_all: the version must have every embedding row. */
+
+/* Which embedding rows and states of counters a version brings. */
+enum version_rows {
+    VERSION_ROWS_CHANGED,   /* since the last version of this writer */
+    VERSION_ROWS_DIFFERENT, /* from those of version_writer_chain() */
+    VERSION_ROWS_ALL        /* they replace all earlier ones */
+};
+/* Stores the side tables, and tells what the version must bring at least. A writer that has no
+ * parts continues those of the served version if they have the same tables and counters.
+ *
+ * `erasures` names the ids that have been erased from the model so far, and is below 2^63 or
+ * ERASURES_UNNAMED. Versions share parts only if they have the same name. */
 enum status version_writer_prepare(struct version_writer *w,
-                                   const struct side_source *sides, bool *needs_all,
-                                   struct error *err) MUST_USE;
+                                   const struct side_source *sides, uint64_t erasures,
+                                   enum version_rows *needs, struct error *err) MUST_USE;
+/* The parts that the version adds to. They are valid until it is written. */
+struct row_chain version_writer_chain(const struct version_writer *w);
+/* Whether so many servers should write these rows themselves: counts[n_tables]. */
+bool version_writer_wants_slices(const struct version_writer *w, enum version_rows rows,
+                                 const uint64_t *counts, size_t n_servers);
 /* Copies the catalogue of a retrieval task for the next version. NULL: there is none. */
 enum status version_writer_take_catalogue(struct version_writer *w,
                                           const struct catalogue *catalogue,
@@ -51,11 +69,11 @@ struct counter_source {
     const struct data_cfg *data;    /* ... they are computed from its files */
     struct histories *histories;    /* of the lists without times */
 };
-/* With publish.with_counters, copies all states or those that have changed since the last call.
+/* With publish.with_counters, copies these states. The changed ones are those since the last call.
  * Close *out also after a failure. */
 enum status version_writer_list_counters(const struct version_writer *w,
-                                         struct counter_source source, bool all,
-                                         struct state_lists *out,
+                                         struct counter_source source,
+                                         enum version_rows rows, struct state_lists *out,
                                          struct error *err) MUST_USE;
 /* Between versions: gives the results of finished merges their names. */
 void version_writer_tidy(struct version_writer *w);
@@ -71,9 +89,14 @@ struct version_contents {
     const struct served_comparison *comparison;
     struct dense_arrays dense;
     bool has_all;           /* the rows replace all earlier ones */
-    const uint64_t *counts; /* [n_tables] of these rows */
+    const uint64_t *counts; /* [n_tables] of those that `feed` gives */
     row_feed *feed;
     void *arg;
+    /* The others are in slices, which lie in this temporary folder. */
+    const char *slice_folder;
+    const struct chain_part *slices; /* [n_slices] */
+    size_t n_slices;
+    size_t n_servers;             /* that could write slices */
     struct state_lists *counters; /* has_all holds for them too */
 };
 /* *bytes: what it has written. After a failure, the folder has no new version, and the next

@@ -155,6 +155,11 @@ struct changed_rows {
 };
 enum status client_changed_rows(struct client *c, size_t server, size_t table, uint64_t first, size_t n,
                                 struct changed_rows *out, struct error *err) MUST_USE;
+/* Sends every server a WIRE_VERSION_FILES with the fields that `put` adds, and waits for all. Each reply
+ * can then be read until the next request. */
+enum status client_version_files(struct client *c, void (*put)(const void *arg, struct buffer *request),
+                                 const void *arg, struct error *err) MUST_USE;
+struct wire_reader *client_version_reply(struct client *c, size_t server);
 
 /* Goodbye: servers return from server_run when all workers have said it. */
 enum status client_bye(struct client *c, struct error *err) MUST_USE;

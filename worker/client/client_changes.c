@@ -49,3 +49,19 @@ enum status client_changed_rows(struct client *c, size_t server, size_t table,
     out->weights = wire_get_array(&r, n, c->dim[table] * sizeof *out->weights);
     return wire_close(&r, err);
 }
+
+enum status client_version_files(struct client *c,
+                                 void (*put)(const void *arg, struct buffer *request),
+                                 const void *arg, struct error *err)
+{
+    for (size_t i = 0; i < c->n_links; i++) {
+        wire_begin(&c->calls[i].request, WIRE_VERSION_FILES);
+        put(arg, &c->calls[i].request);
+    }
+    return client_call_all(c, "the servers' work on the files of a version", err);
+}
+
+struct wire_reader *client_version_reply(struct client *c, size_t server)
+{
+    return &c->calls[server].reader;
+}

@@ -21,10 +21,13 @@
 struct publish_request contest_candidate(const struct follow_run *f,
                                          const struct version_tables *tables)
 {
+    const struct journal_record *last = journal_last(f->journal, RECORD_VERSION);
     return (struct publish_request){.session = f->spec->session,
                                     .client = f->spec->client,
                                     .skew = &f->run.skew,
                                     .step = f->run.state.step,
+                                    .job = last ? last->version.job : NULL,
+                                    .erasure = f->stage->log.erasure.mark,
                                     .side_tables = &tables->data,
                                     .counts = join_state_counts(f->stage->log.joins)};
 }

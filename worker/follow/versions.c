@@ -96,7 +96,6 @@ static enum status publish(struct follow_run *f, const struct version_record *v,
         for (size_t i = 0; i < v->withheld.n; i++)
             withheld[k] |= !strcmp(v->withheld.v[i], s->tasks[k].name);
     request.version = f->versions.tried = v->number;
-    request.job = last_version(f)->job;
     request.withheld = withheld;
     request.is_tried_again = !f->versions.is_last_try;
     return publisher_publish(f->spec->publisher, &request, err);

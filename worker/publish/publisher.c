@@ -10,11 +10,13 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/notice.h"
+#include "common/base/os/file.h"
 #include "common/store/mirror/mirror.h"
 #include "model/assemble/calibration.h"
 #include "serve/publish/version_writer.h"
 #include "worker/ckpt/dense.h"
 #include "worker/publish/row_queue.h"
+#include "worker/publish/server_files.h"
 
 enum { PIECE_BYTES = 2 << 20 }; /* of the rows in one reply of a server */
 
@@ -22,8 +24,11 @@ enum { PIECE_BYTES = 2 << 20 }; /* of the rows in one reply of a server */
 struct publication {
     struct arena arena;
     struct version_contents contents;
-    uint64_t *server_counts; /* [n_servers, n_tables] */
+    enum version_rows rows;
+    uint64_t *server_counts; /* [n_servers, n_tables] of the listed rows */
+    uint64_t *counts;        /* [n_tables] of those that the leader writes */
     uint64_t n_rows;
+    char slice_folder[PATH_MAX]; /* temporary; empty: there is none */
     struct row_queue queue;
     struct state_lists counters;
     double begun; /* clock_seconds() */
@@ -39,6 +44,7 @@ struct publisher {
     uint64_t requested;    /* the highest number so far */
     uint64_t failed;       /* the last number that could not be written */
     _Atomic uint64_t newest;
+    bool slices_fail; /* the servers could not write the last ones */
     struct publication current;
     enum status status; /* of the last version */
     struct error err;
@@ -67,10 +73,17 @@ void publisher_await_mirror(struct publisher *p, struct mirror *mirror)
     p->mirror = mirror;
 }
 
+static void discard_slices(struct publication *v)
+{
+    if (*v->slice_folder) version_folder_discard(v->slice_folder);
+    *v->slice_folder = '\0';
+}
+
 /* Waits for the version that is on its way, if any, and makes room for the next. */
 static void end_publication(struct publication *v)
 {
     background_join(&v->thread);
+    discard_slices(v);
     row_queue_close(&v->queue);
     state_lists_close(&v->counters);
     arena_close(&v->arena);
@@ -163,6 +176,7 @@ static void *write_version(void *arg)
     else
         version_writer_forget_rows(p->writer);
     row_queue_end(&v->queue);
+    discard_slices(v);
     if (v->status == ST_OK && !c->comparison) {
         atomic_store(&p->newest, c->number);
         notice_end(NOTICE_PUBLISH_FAILED);
@@ -242,22 +256,81 @@ static enum status copy_dense(struct publication *v, const struct publish_reques
     return arena_status(&v->arena, "parameters to publish", err);
 }
 
-static enum status list_rows(struct publication *v, const struct publish_request *r,
+/* Servers that cannot tell what has changed, as after loading a checkpoint or moving buckets, list
+ * all keys and compare their rows with the published ones. */
+static enum status choose_rows(struct publisher *p, const struct publish_request *r,
+                               struct error *err)
+{
+    struct publication *v = &p->current;
+    const struct publish_cfg *cfg = &r->session->spec.settings->publish;
+    const struct row_chain chain = version_writer_chain(p->writer);
+    bool all = v->rows != VERSION_ROWS_CHANGED;
+    TRY(client_list_changes(r->client, cfg->min_count, cfg->max_age, &all,
+                            v->server_counts, err));
+    if (!all || v->rows == VERSION_ROWS_ALL) return ST_OK;
+    enum status st = server_files_subtract(r->client, &chain, r->session->tables->n,
+                                           v->server_counts, err);
+    v->rows = st == ST_OK ? VERSION_ROWS_DIFFERENT : VERSION_ROWS_ALL;
+    if (st == ST_OK || st == ST_PEER) return st;
+    if (st != ST_STOPPED)
+        log_line(LOG_WARN, "publish",
+                 "the published embedding rows cannot be read, so this version is a "
+                 "full one: %s",
+                 err->text);
+    return client_list_changes(r->client, cfg->min_count, cfg->max_age, &all,
+                               v->server_counts, err);
+}
+
+static enum status list_rows(struct publisher *p, const struct publish_request *r,
                              struct error *err)
 {
+    struct publication *v = &p->current;
     size_t n_tables = r->session->tables->n, n_servers = client_n_servers(r->client);
-    const struct publish_cfg *cfg = &r->session->spec.settings->publish;
-    uint64_t *counts;
     ARENA_ARRAY(&v->arena, v->server_counts, n_servers * n_tables);
-    ARENA_ARRAY(&v->arena, counts, n_tables);
+    ARENA_ARRAY(&v->arena, v->counts, n_tables);
     TRY(arena_status(&v->arena, "tables to publish", err));
-    TRY(client_list_changes(r->client, cfg->min_count, cfg->max_age, &v->contents.has_all,
-                            v->server_counts, err));
+    TRY(choose_rows(p, r, err));
     for (size_t i = 0; i < n_servers * n_tables; i++) {
-        counts[i % n_tables] += v->server_counts[i];
+        v->counts[i % n_tables] += v->server_counts[i];
         v->n_rows += v->server_counts[i];
     }
-    v->contents.counts = counts;
+    v->contents.has_all = v->rows == VERSION_ROWS_ALL;
+    v->contents.counts = v->counts;
+    v->contents.n_servers = p->slices_fail ? 1 : n_servers;
+    return ST_OK;
+}
+
+/* Lets the servers write a large version. Their folder is a new one, so a host that has only a
+ * local folder of the same name fails, and the leader then writes all rows itself. */
+static enum status write_slices(struct publisher *p, const struct publish_request *r,
+                                struct error *err)
+{
+    struct publication *v = &p->current;
+    const struct row_chain chain = version_writer_chain(p->writer);
+    const size_t n_servers = client_n_servers(r->client);
+    struct chain_part *slices;
+    if (!version_writer_wants_slices(p->writer, v->rows, v->counts, n_servers))
+        return ST_OK;
+    ARENA_ARRAY(&v->arena, slices, n_servers);
+    TRY(arena_status(&v->arena, "tables to publish", err));
+    TRY(file_mkdirs(version_folder_temp(chain.folder, v->slice_folder), err));
+    enum status st =
+        server_files_write(r->client, chain.shape, v->slice_folder, slices, err);
+    if (st != ST_OK && st != ST_PEER && !p->slices_fail)
+        log_line(LOG_WARN, "publish",
+                 "the servers cannot write their own embedding rows, so the leader "
+                 "writes all of them: %s",
+                 err->text);
+    p->slices_fail = st != ST_OK;
+    v->contents.n_servers = p->slices_fail ? 1 : n_servers;
+    if (st != ST_OK) {
+        discard_slices(v);
+        return st == ST_PEER ? st : ST_OK;
+    }
+    v->contents.slice_folder = v->slice_folder;
+    v->contents.slices = slices;
+    v->contents.n_slices = n_servers;
+    memset(v->counts, 0, r->session->tables->n * sizeof *v->counts);
     return ST_OK;
 }
 
@@ -285,15 +358,27 @@ static enum status copy_tables(struct publisher *p, const struct publish_request
     struct publication *v = &p->current;
     const struct counter_source counters = {r->counts, &r->session->spec.settings->data,
                                             &r->session->histories};
-    TRY(list_rows(v, r, err));
-    TRY(version_writer_list_counters(p->writer, counters, v->contents.has_all,
-                                     &v->counters, err));
+    TRY(list_rows(p, r, err));
+    TRY(write_slices(p, r, err));
+    TRY(version_writer_list_counters(p->writer, counters, v->rows, &v->counters, err));
     TRY(background_start(&v->thread, "publish", "the thread that writes a version",
                          write_version, p, err));
+    if (v->contents.n_slices) return ST_OK;
     for (size_t t = 0; t < r->session->tables->n; t++)
         for (size_t i = 0; i < client_n_servers(r->client); i++)
             TRY(copy_rows(v, r, i, t, err));
     return ST_OK;
+}
+
+/* Only a followed job numbers its erasures. In any other run, an id may have been erased again
+ * since the served version, so its parts are not continued. */
+static uint64_t name_erasures(const struct publish_request *r)
+{
+    const struct carried *carried = r->session->spec.carried;
+    uint64_t n_ids = carried ? carried->erased.n : 0;
+    if (!n_ids && !r->erasure) return 0;
+    if (!r->job) return ERASURES_UNNAMED;
+    return hash_bytes(r->job, strlen(r->job), hash_pair(r->erasure, n_ids)) >> 1 | 1;
 }
 
 /* ST_STOPPED if the thread has failed first. */
@@ -316,7 +401,7 @@ static enum status begin_publication(struct publisher *p, const struct publish_r
                                             .arg = &v->queue,
                                             .counters = &v->counters};
     snprintf(v->contents.job, sizeof v->contents.job, "%s", r->job ? r->job : "");
-    TRY(version_writer_prepare(p->writer, &sides, &v->contents.has_all, err));
+    TRY(version_writer_prepare(p->writer, &sides, name_erasures(r), &v->rows, err));
     TRY(version_writer_take_catalogue(p->writer, s->catalogue, err));
     TRY(copy_statistics(v, r, err));
     TRY(copy_dense(v, r, err));

@@ -1,11 +1,11 @@
 /* Publishes the model of a running job as versions that `mtps serve` reads
- * (docs/follow.md). The leader copies the changed embedding rows and the dense
- * parameters from the servers between two steps. A thread then writes them while training
- * continues. No checkpoint is involved.
+ * (docs/follow.md). Between two steps, the leader copies the dense parameters from the servers,
+ * and the changed embedding rows if they are few. Otherwise each server writes its own. A thread
+ * then completes the version while training continues. No checkpoint is involved.
  *
- * A version is a full one if it is the first of this publisher, if the configuration has
- * changed, or if the servers have loaded a checkpoint or moved buckets since the last one.
- * A rollback therefore only needs to load its checkpoint and publish again.
+ * After a start, a new configuration, a loaded checkpoint or moved buckets, the servers find the
+ * changes by comparing their rows with the published ones. A rollback therefore only needs to load
+ * its checkpoint and publish again. After an erasure, a version is a full one.
  *
  * Only the leader has a publisher, and only its main thread calls these functions. */
 #ifndef MTPS_WORKER_PUBLISH_PUBLISHER_H
@@ -54,6 +54,7 @@ struct publish_request {
     uint64_t step;
     const struct skew_profile *skew; /* or NULL */
     const char *job;                 /* the id of a followed job, or NULL */
+    uint64_t erasure;                /* the mark of that job's newest erasure, or 0 */
     bool is_tried_again; /* if it fails, so it need not wait long for a store */
     /* [n_tasks] tasks that clients do not get, never all; or NULL. */
     const bool *withheld;

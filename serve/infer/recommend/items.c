@@ -6,7 +6,7 @@
 
 #include "common/base/smaller.h"
 #include "data/feature/list_rules.h"
-#include "serve/infer/recommend/sides.h"
+#include "serve/infer/recommend/item_vectors.h"
 #include "serve/infer/scorer.h"
 
 enum { NO_ROW = UINT32_MAX };
@@ -158,82 +158,15 @@ static enum status list_items(struct item_index *items, struct error *err)
 
 /* ---- vectors ---- */
 
-struct embedding {
-    struct item_index *items;
-    struct mtps_scorer *scorer;
-    struct row_part part;
-    struct mtps_value *row;      /* [n_wide] */
-    float *vectors;              /* [CHUNK_ROWS, mtps_vector_width()] */
-    size_t in_chunk[CHUNK_ROWS]; /* the item of each row */
-    struct arena arena;
-};
-
-static enum status add_row(struct embedding *e, size_t item, struct error *err)
+static enum status embed(struct item_index *items, const struct items_work *work,
+                         struct error *err)
 {
-    struct item_index *items = e->items;
-    const struct loaded_catalogue *c = &items->model->catalogue;
-    char shown[160];
-    for (size_t cell = 0; cell < c->cells.n_cells; cell++)
-        if (c->places[cell] != SIZE_MAX)
-            e->row[c->places[cell]] = items_input(items, item, cell);
-    e->in_chunk[e->scorer->chunk.n_rows] = item;
-    enum status st =
-        row_parser_add(&e->scorer->parser, e->row, &e->part, &e->scorer->chunk, err);
-    if (st != ST_DATA) return st;
-    items->biases[item] = NAN;
-    if (items->n_unfit++) return ST_OK;
-    raw_text_print(items_id(items, item), 40, shown, sizeof shown);
-    error_set(&items->unfit, st, "item %s: %s", shown, err->text);
-    return ST_OK;
-}
-
-static enum status run_chunk(struct embedding *e, struct error *err)
-{
-    size_t n = e->scorer->chunk.n_rows, d = model_retrieval_width(e->items->model->model);
-    if (n) TRY(sides_run_chunk(e->scorer, SIDE_ITEM, e->vectors, err));
-    for (size_t i = 0; i < n; i++) {
-        const float *vector = e->vectors + i * (d + 1);
-        memcpy(e->items->vectors + e->in_chunk[i] * d, vector, d * sizeof *vector);
-        e->items->biases[e->in_chunk[i]] = vector[d];
-    }
-    return ST_OK;
-}
-
-static enum status embed_all(struct embedding *e, struct error *err)
-{
-    struct item_index *items = e->items;
-    const struct mtps_model *m = items->model;
-    size_t d = model_retrieval_width(m->model);
-    ARENA_WITH(mem_hot, &items->arena, items->vectors, items->n * d);
-    ARENA_ARRAY(&items->arena, items->biases, items->n);
-    TRY(arena_status(&items->arena, "the vectors of items", err));
-    ARENA_ARRAY(&e->arena, e->row, m->inputs.n_wide);
-    ARENA_ARRAY(&e->arena, e->vectors, CHUNK_ROWS * (d + 1));
-    TRY(sides_whole_item(m, &e->arena, &e->part, err));
-    for (size_t i = 0; i < items->n; i++) {
-        TRY(add_row(e, i, err));
-        if (e->scorer->chunk.n_rows == CHUNK_ROWS) TRY(run_chunk(e, err));
-    }
-    TRY(run_chunk(e, err));
+    size_t d = model_retrieval_width(items->model->model);
+    TRY(item_vectors_compute(items, work, err));
     const struct scan_items all = {items->n, d, items->vectors, items->biases};
     if (d <= SCAN_MAX_DIM) return scan_index_create(&all, &items->index, err);
     return error_set(err, ST_DATA, "the vectors of items have more than %d numbers",
                      SCAN_MAX_DIM);
-}
-
-static enum status embed(struct item_index *items, struct mtps_scorer *s,
-                         struct error *err)
-{
-    struct embedding e = {.items = items, .scorer = s};
-    size_t width = s->parser.width;
-    locale_t before = uselocale(s->model->plain);
-    s->parser.width = s->model->inputs.n_wide;
-    enum status st = embed_all(&e, err);
-    s->parser.width = width;
-    uselocale(before);
-    chunk_empty(&s->chunk);
-    arena_close(&e.arena);
-    return st;
 }
 
 /* ---- popular items ---- */
@@ -277,14 +210,14 @@ static enum status sort_by_popularity(struct item_index *items, struct error *er
 
 /* ---- the whole ---- */
 
-static enum status create(struct mtps_scorer *s, struct item_index **out,
+static enum status create(const struct items_work *work, struct item_index **out,
                           struct error *err)
 {
     struct item_index *items = mem_zeroed(1, sizeof *items);
     if (!items) return mem_error(err, "items", sizeof *items);
-    items->model = s->model;
+    items->model = work->scorers[0]->model;
     enum status st = list_items(items, err);
-    if (st == ST_OK) st = embed(items, s, err);
+    if (st == ST_OK) st = embed(items, work, err);
     if (st == ST_OK) st = sort_by_popularity(items, err);
     if (st == ST_OK && *items->unfit.text)
         error_wrap(&items->unfit, ST_DATA,
@@ -297,15 +230,21 @@ static enum status create(struct mtps_scorer *s, struct item_index **out,
     return st;
 }
 
-enum status items_get(struct mtps_scorer *s, const struct item_index **out,
-                      struct error *err)
+enum status items_make(const struct items_work *work, const struct item_index **out,
+                       struct error *err)
 {
-    struct loaded_catalogue *c = &s->model->catalogue;
+    struct loaded_catalogue *c = &work->scorers[0]->model->catalogue;
     pthread_mutex_lock(&c->lock);
-    enum status st = c->items ? ST_OK : create(s, &c->items, err);
+    enum status st = c->items ? ST_OK : create(work, &c->items, err);
     *out = c->items;
     pthread_mutex_unlock(&c->lock);
     return st;
+}
+
+enum status items_get(struct mtps_scorer *s, const struct item_index **out,
+                      struct error *err)
+{
+    return items_make(&(struct items_work){.scorers = &s, .n_scorers = 1}, out, err);
 }
 
 const char *items_warning(const struct item_index *items)

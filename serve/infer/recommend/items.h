@@ -26,6 +26,9 @@ struct item_index {
     uint32_t *popular;  /* [n - n_unfit] the most popular lately first */
     float *vectors;     /* [n, model_retrieval_width()] */
     float *biases;      /* [n]; NaN for an unfit item */
+    /* Hashes that tell the next version which vectors it can keep (item_vectors.h). */
+    uint64_t network, *inputs; /* [n], or NULL */
+    size_t n_kept;             /* of the version before */
     struct scan_index *index;
     struct arena arena;
 };
@@ -34,6 +37,15 @@ struct item_index {
  * that. The model has passed loaded_catalogue_check(). */
 enum status items_get(struct mtps_scorer *s, const struct item_index **out,
                       struct error *err) MUST_USE;
+/* The same for a server, which has several scorers and loads one version after another. */
+struct items_work {
+    struct mtps_scorer *const *scorers; /* [n_scorers] idle ones; each gets a thread */
+    size_t n_scorers;
+    const struct item_index *earlier; /* of another version, or NULL */
+    bool has_successors;              /* the result may be passed as `earlier` */
+};
+enum status items_make(const struct items_work *work, const struct item_index **out,
+                       struct error *err) MUST_USE;
 void items_destroy(struct item_index *items);
 
 /* What the user should be told about unfit items, or NULL. */

@@ -45,7 +45,8 @@ def numbers(section):
 def entries(path):
     """{(table or counter, key): bytes}; they are empty for a removal."""
     sections, found = read(path)[1], {}
-    for name in (name[: -len("/keys")] for name in sections if name.endswith("/keys")):
+    keyed = [name for name in sections if name.startswith(("table/", "counter/"))]
+    for name in (name[: -len("/keys")] for name in keyed if name.endswith("/keys")):
         keys = numbers(sections[f"{name}/keys"])
         if name.startswith("counter/"):
             data, offsets = sections[f"{name}/states"], numbers(sections[f"{name}/offsets"])

@@ -1,6 +1,8 @@
 mtps_e2e(follow_files files)
 mtps_e2e(follow_journal journal COST 10)
 mtps_e2e(follow_versions versions COST 8)
+mtps_e2e(follow_slices slices COST 10 ROOMS serve worker ps)
+mtps_e2e(follow_kept_vectors kept_vectors COST 2 ROOMS serve)
 mtps_e2e(follow_filters filters COST 5)
 mtps_e2e(follow_serving serving COST 8)
 mtps_e2e(follow_early_tables early_tables COST 8)

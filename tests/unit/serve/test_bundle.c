@@ -19,6 +19,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/hash.h"
+#include "serve/export/bundle_write.h"
 #include "serve/infer/bundle_layout.h"
 #include "serve/infer/loaded.h"
 #include "tests/unit/serve/bundle_sample.h"
@@ -72,6 +73,42 @@ static void paths_lead_to_the_file(void **state)
     tmpdir_path(&s->dir, "v/9", folder, sizeof folder);
     assert_int_equal(bundle_open(folder, BUNDLE_CHECK_ALL, &b, &s->err), ST_NOINPUT);
     assert_non_null(strstr(s->err.hint, "mtps export"));
+}
+
+static enum status add_nothing(UNUSED const void *arg, UNUSED struct bundle_writer *w, UNUSED struct error *err)
+{
+    return ST_OK;
+}
+
+/* Several threads read a large file as it was written, and name the first section that is damaged. */
+static void threads_read_and_check_a_large_file(void **state)
+{
+    enum { ROWS = BUNDLE_SMALL / 20, SECTIONS = 3 };
+    static const char *const names[SECTIONS] = {"a", "b", "c"};
+    struct bundle_sample *s = *state;
+    struct bundle_plan plan = {0};
+    struct stored_part file;
+    struct bundle *b;
+    char path[600];
+    uint64_t *numbers = mem_array(ROWS + SECTIONS, sizeof *numbers), offsets[SECTIONS];
+    for (size_t i = 0; i < ROWS + SECTIONS; i++) numbers[i] = hash_mix(i);
+    for (size_t i = 0; i < SECTIONS; i++)
+        assert_int_equal(bundle_plan_put(&plan, names[i], SECTION_U64, ROWS, 0, numbers + i, NULL), ST_OK);
+    tmpdir_path(&s->dir, "large", path, sizeof path);
+    assert_int_equal(bundle_write(path, &plan, "\"part\": \"rows\"", add_nothing, NULL, &file, NULL), ST_OK);
+    assert_int_equal(bundle_open_on_threads(path, BUNDLE_CHECK_ALL, 3, &b, &s->err), ST_OK);
+    for (size_t i = 0; i < SECTIONS; i++) {
+        assert_int_equal(memcmp(b->sections[i].data, numbers + i, ROWS * sizeof *numbers), 0);
+        offsets[i] = b->sections[i].offset;
+    }
+    bundle_close(b);
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    for (size_t i = 1; i < SECTIONS; i++) assert_int_equal(pwrite(fd, "damage", 6, (off_t)offsets[i] + ROWS), 6);
+    close(fd);
+    assert_int_equal(bundle_open_on_threads(path, BUNDLE_CHECK_ALL, 3, &b, &s->err), ST_DATA);
+    assert_non_null(strstr(s->err.text, "section 1 (b): the checksum does not match"));
+    bundle_plan_close(&plan);
+    mem_free(numbers);
 }
 
 /* ---- refusing ---- */
@@ -584,7 +621,7 @@ int main(void)
         CASE(an_id_belongs_to_its_header),  CASE(huge_headers_are_refused),     CASE(hostile_contents_are_refused),
         CASE(rows_that_are_not_finite_are_refused), CASE(hostile_side_tables_are_refused),
         CASE(other_files_are_refused),      CASE(a_bundle_larger_than_memory_is_mapped),
-        CASE(any_allocation_may_fail),
+        CASE(any_allocation_may_fail),      CASE(threads_read_and_check_a_large_file),
     };
     return cmocka_run_group_tests_name("bundle", tests, NULL, NULL);
 }

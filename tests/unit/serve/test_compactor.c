@@ -14,6 +14,7 @@
 #include "serve/export/state_lists.h"
 #include "serve/infer/lookup.h"
 #include "serve/publish/compactor.h"
+#include "serve/publish/row_slice.h"
 #include "serve/versions/destination.h"
 #include "tests/lib/tmpdir.h"
 
@@ -106,7 +107,7 @@ static void add_part(struct fixture *f, uint64_t every, uint64_t removes)
     const struct contents part = {.head = ROW_PART_HEAD, .shares = true, .rows = &source};
     assert_int_equal(contents_write(&part, temp, &stored, NULL), ST_OK);
     assert_int_equal(version_folder_add_part(c->folder, temp, stored.id, NULL), ST_OK);
-    compactor_add(c, &stored);
+    compactor_add(c, &(struct chain_part){stored, {0, N_BUCKETS}});
     state_lists_close(&states);
 }
 
@@ -143,12 +144,13 @@ static size_t check_chain(const struct fixture *f)
     size_t places[KEYS], stored = 0;
     for (size_t i = 0; i < c->n; i++) {
         char path[PATH_MAX];
-        version_folder_part(c->folder, c->chain[i].id, path);
+        version_folder_part(c->folder, c->chain[i].file.id, path);
         assert_int_equal(bundle_open(path, BUNDLE_CHECK_ALL, &files[i], NULL), ST_OK);
         assert_int_equal(lookup_open(files[i], "empty", 3, &init, 0, true, &empty, NULL),
                          ST_OK);
         assert_int_equal(
             lookup_open(files[i], "item", DIM, &init, 0, true, &layers[i], NULL), ST_OK);
+        layers[i].buckets = c->chain[i].buckets;
         if (i) layers[i - 1].base = &layers[i];
         stored += layers[i].keys.n;
     }
@@ -160,7 +162,7 @@ static size_t check_chain(const struct fixture *f)
         const float *row = lookup_row(layers, f->keys[i], places[i], scratch);
         assert_true(fabsf(row[DIM - 1] - f->value[i]) <= 1e-3f * f->value[i]);
     }
-    check_states(f, files, stored);
+    if (c->shape.n_counters) check_states(f, files, stored);
     for (size_t i = 0; i < c->n; i++) bundle_close(files[i]);
     return stored;
 }
@@ -222,9 +224,9 @@ static void test_damage_empties_the_chain(void **state)
     struct compactor *c = &f->compactor;
     char path[PATH_MAX];
     for (int i = 0; i < 4; i++) add_part(f, 1, 0);
-    version_folder_part(c->folder, c->chain[2].id, path);
+    version_folder_part(c->folder, c->chain[2].file.id, path);
     int fd = open(path, O_WRONLY | O_CLOEXEC);
-    assert_int_equal(pwrite(fd, "x", 1, (off_t)c->chain[2].bytes - 1000), 1);
+    assert_int_equal(pwrite(fd, "x", 1, (off_t)c->chain[2].file.bytes - 1000), 1);
     close(fd);
     compactor_start(c);
     await_merges(c);
@@ -232,7 +234,7 @@ static void test_damage_empties_the_chain(void **state)
     assert_int_equal(c->n, 0);
 
     add_part(f, 1, 0);
-    version_folder_part(c->folder, c->chain[0].id, path);
+    version_folder_part(c->folder, c->chain[0].file.id, path);
     assert_int_equal(unlink(path), 0);
     compactor_collect(c);
     assert_int_equal(c->n, 0);
@@ -242,23 +244,98 @@ static void test_damage_empties_the_chain(void **state)
 static void test_the_plan_bounds_work_and_length(void **state)
 {
     enum { MODEL = 1000, VERSIONS = 5000 };
-    struct stored_part chain[PARTS_MAX_OF_ROWS] = {{.bytes = MODEL}};
+    struct chain_part chain[PARTS_MAX_OF_ROWS] = {{.file.bytes = MODEL}};
     size_t n = 1;
     uint64_t written = 0;
     (void)state;
     for (int v = 0; v < VERSIONS; v++) {
         memmove(chain + 1, chain, n++ * sizeof *chain);
-        chain[0].bytes = 1;
+        chain[0].file.bytes = 1;
         size_t inputs = compactor_plan(chain, n);
         assert_true(n <= 13);
         if (!inputs) continue;
-        for (size_t i = 1; i < inputs; i++) chain[0].bytes += chain[i].bytes;
-        if (chain[0].bytes > MODEL) chain[0].bytes = MODEL;
-        written += chain[0].bytes;
+        for (size_t i = 1; i < inputs; i++) chain[0].file.bytes += chain[i].file.bytes;
+        if (chain[0].file.bytes > MODEL) chain[0].file.bytes = MODEL;
+        written += chain[0].file.bytes;
         memmove(chain + 1, chain + inputs, (n - inputs) * sizeof *chain);
         n -= inputs - 1;
     }
     assert_true(written < (uint64_t)6 * VERSIONS);
+}
+
+/* ---- slices ---- */
+
+static void copy_values(const void *fixture, UNUSED size_t table, struct listed_keys keys,
+                        uint8_t *removed, float *weights)
+{
+    const struct fixture *f = fixture;
+    for (size_t i = 0; i < keys.n; i++) {
+        const uint64_t *key = bsearch(&keys.keys[i], f->keys, KEYS, 8, by_mixed_hash);
+        removed[i] = f->value[key - f->keys] == 0;
+        for (size_t j = 0; j < DIM; j++) weights[i * DIM + j] = f->value[key - f->keys];
+    }
+}
+
+/* A server lists all its keys, and must be left with those whose value is not as before. */
+static void add_slice(struct fixture *f, const struct row_chain *published,
+                      const float *before, struct range buckets)
+{
+    struct compactor *c = &f->compactor;
+    struct listed_keys lists[2] = {{0}, {mem_array(KEYS, sizeof(uint64_t)), 0}};
+    const struct listed_rows rows = {buckets, 2, 2, names, dims, lists, copy_values, f};
+    uint64_t changed[KEYS];
+    size_t n_changed = 0;
+    for (size_t i = 0; i < KEYS; i++) {
+        if (!range_has(buckets, partition_bucket(f->keys[i]))) continue;
+        if (f->value[i] != 0) lists[1].keys[lists[1].n++] = f->keys[i];
+        if (f->value[i] != before[i]) changed[n_changed++] = f->keys[i];
+    }
+    assert_int_equal(row_slice_subtract(&rows, published, NULL), ST_OK);
+    assert_int_equal(lists[1].n, n_changed);
+    assert_memory_equal(lists[1].keys, changed, n_changed * sizeof *changed);
+    char temp[PATH_MAX];
+    struct chain_part slice;
+    version_folder_temp(c->folder, temp);
+    assert_int_equal(row_slice_write(&rows, &c->shape, temp, &slice, NULL), ST_OK);
+    assert_int_equal(version_folder_add_part(c->folder, temp, slice.file.id, NULL),
+                     ST_OK);
+    compactor_add(c, &slice);
+    mem_free(lists[1].keys);
+}
+
+static void add_slices(struct fixture *f, size_t n_servers)
+{
+    const struct compactor *c = &f->compactor;
+    struct chain_part parts[PARTS_MAX_OF_ROWS];
+    const struct row_chain published = {c->folder, &c->shape, parts, c->n};
+    float before[KEYS];
+    memcpy(parts, c->chain, sizeof parts);
+    memcpy(before, f->value, sizeof before);
+    for (size_t i = 0; i < KEYS; i++) {
+        uint64_t draw = hash_mix(++f->random) % 30;
+        if (draw < 3) f->value[i] = draw ? (float)(1 + f->random % 100000) : 0;
+    }
+    for (size_t s = n_servers; s-- > 0;)
+        add_slice(f, &published, before, partition_buckets(s, n_servers));
+}
+
+/* Each version comes from another number of servers, as after a restart. */
+static void test_slices_hold_the_differences_and_are_merged(void **state)
+{
+    struct fixture *f = *state;
+    struct compactor *c = &f->compactor;
+    c->shape.type = SECTION_I8;
+    c->shape.n_counters = 0;
+    add_part(f, 1, 0);
+    for (size_t v = 0; v < 24; v++) {
+        add_slices(f, 2 + v % 4);
+        check_chain(f);
+        compactor_start(c);
+        await_merges(c);
+        compactor_collect(c);
+        assert_true(check_chain(f) < (size_t)3 * KEYS);
+        assert_true(c->n < 24);
+    }
 }
 
 int main(void)
@@ -270,6 +347,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_removed_rows_leave_the_disk, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_damage_empties_the_chain, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_slices_hold_the_differences_and_are_merged,
+                                        setup, teardown),
         cmocka_unit_test(test_the_plan_bounds_work_and_length)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

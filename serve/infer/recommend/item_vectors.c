@@ -1,0 +1,246 @@
+/* Threads take blocks of items. If vectors can be kept, a block is read twice: first to find the
+ * items that have changed, and then to compute these in full chunks. */
+#include "serve/infer/recommend/item_vectors.h"
+
+#include <assert.h>
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/parallel.h"
+#include "common/base/smaller.h"
+#include "model/assemble/tables.h"
+#include "model/retrieval/sides.h"
+#include "serve/infer/recommend/sides.h"
+#include "serve/infer/scorer.h"
+
+enum { BLOCK_ITEMS = 32 * CHUNK_ROWS };
+
+/* The memory of one thread. */
+struct embedder {
+    struct item_index *items;
+    const struct item_index *earlier; /* with the same network, or NULL */
+    const struct row_part *part;
+    struct mtps_scorer *scorer;
+    struct mtps_value *row;        /* [n_wide] */
+    float *vectors;                /* [CHUNK_ROWS, mtps_vector_width()] */
+    uint32_t in_chunk[CHUNK_ROWS]; /* the item of each row */
+    uint32_t wanted[BLOCK_ITEMS];  /* whose vectors are to be computed */
+    size_t n_wanted, n_kept;
+    size_t first_unfit; /* SIZE_MAX: none */
+    struct error unfit; /* what is wrong with it */
+};
+
+/* ---- hashes ---- */
+
+/* The model has been opened, so its bundle has every tensor. */
+static uint64_t hash_network(const struct mtps_model *m)
+{
+    const struct side *side = &m->model->sides[SIDE_ITEM];
+    uint64_t hash = hash_bytes(m->bundle->settings, strlen(m->bundle->settings), 0);
+    for (size_t i = 0; i < side->m.n_tensors; i++) {
+        char name[BUNDLE_MAX_NAME + 1];
+        snprintf(name, sizeof name, "tensor/%s", side->whole[i]->name);
+        const struct bundle_section *s = bundle_find(m->bundle, name);
+        assert(s);
+        hash = hash_bytes(s->data, s->bytes, hash);
+    }
+    return hash;
+}
+
+static uint64_t hash_ids(const struct embeddings *e, size_t request, size_t row,
+                         uint64_t hash)
+{
+    const struct wanted_rows *w = &e->wanted[request];
+    const struct chunk_ids *ids = &e->chunk->ids[w->id];
+    const size_t bytes = e->model->kinds->dim[w->table] * sizeof(float);
+    for (size_t j = ids->off[row]; j < ids->off[row + 1]; j++) {
+        hash = hash_pair(hash, hash_pair(w->id, ids->keys[j]));
+        hash = hash_bytes(e->at[w->table][ids->idx[j]], bytes, hash);
+        if (ids->weighted) hash = hash_bytes(&ids->factor[j], sizeof(float), hash);
+    }
+    return hash;
+}
+
+/* Of a row of the chunk, whose embedding rows have been looked up. */
+static uint64_t hash_inputs(const struct embedder *e, size_t row)
+{
+    const struct chunk *c = &e->scorer->chunk;
+    const struct schema *schema = c->model->schema;
+    uint64_t hash = 0;
+    for (size_t k = 0; k < e->scorer->embeddings.n_requests; k++)
+        hash = hash_ids(&e->scorer->embeddings, k, row, hash);
+    for (size_t i = 0; i < schema->n_features; i++) {
+        const struct schema_feature *f = &schema->features[i];
+        if (!e->part->features[i] || f->kind == FEATURE_ID) continue;
+        if (f->kind == FEATURE_ONE_HOT)
+            hash = hash_pair(hash, c->one_hot[f->place][row]);
+        else
+            hash = hash_bytes(c->dense + row * schema->n_dense + f->place,
+                              f->width * sizeof *c->dense, hash);
+    }
+    return hash;
+}
+
+/* ---- chunks ---- */
+
+static enum status add_row(struct embedder *e, uint32_t item, struct error *err)
+{
+    struct item_index *items = e->items;
+    const struct loaded_catalogue *c = &items->model->catalogue;
+    char shown[160];
+    for (size_t cell = 0; cell < c->cells.n_cells; cell++)
+        if (c->places[cell] != SIZE_MAX)
+            e->row[c->places[cell]] = items_input(items, item, cell);
+    e->in_chunk[e->scorer->chunk.n_rows] = item;
+    enum status st =
+        row_parser_add(&e->scorer->parser, e->row, e->part, &e->scorer->chunk, err);
+    if (st != ST_DATA) return st;
+    items->biases[item] = NAN;
+    if (item >= e->first_unfit) return ST_OK;
+    e->first_unfit = item;
+    raw_text_print(items_id(items, item), 40, shown, sizeof shown);
+    error_set(&e->unfit, st, "item %s: %s", shown, err->text);
+    return ST_OK;
+}
+
+static void set_vector(struct item_index *items, size_t item, const float *vector,
+                       float bias)
+{
+    size_t d = model_retrieval_width(items->model->model);
+    memcpy(items->vectors + item * d, vector, d * sizeof *vector);
+    items->biases[item] = bias;
+}
+
+/* Copies the item's earlier vector if its inputs are the same. */
+static bool keep_vector(struct embedder *e, size_t item, uint64_t inputs)
+{
+    const struct item_index *earlier = e->earlier;
+    size_t d = model_retrieval_width(e->items->model->model);
+    uint32_t was = items_find(earlier, items_id(e->items, item));
+    if (was == SET_NONE || isnan(earlier->biases[was]) || earlier->inputs[was] != inputs)
+        return false;
+    set_vector(e->items, item, earlier->vectors + was * d, earlier->biases[was]);
+    e->items->inputs[item] = inputs;
+    e->n_kept++;
+    return true;
+}
+
+static void keep_unchanged(struct embedder *e, UNUSED const struct chunk_batch *b)
+{
+    for (size_t i = 0; i < e->scorer->chunk.n_rows; i++)
+        if (!keep_vector(e, e->in_chunk[i], hash_inputs(e, i)))
+            e->wanted[e->n_wanted++] = e->in_chunk[i];
+}
+
+static void compute(struct embedder *e, const struct chunk_batch *b)
+{
+    const struct mtps_model *m = e->items->model;
+    size_t d = model_retrieval_width(m->model);
+    infer_vectors(m->infer, &b->batch, &b->rows, SIDE_ITEM, e->scorer->work, e->vectors);
+    for (size_t i = 0; i < e->scorer->chunk.n_rows; i++) {
+        const float *vector = e->vectors + i * (d + 1);
+        set_vector(e->items, e->in_chunk[i], vector, vector[d]);
+        if (e->items->inputs) e->items->inputs[e->in_chunk[i]] = hash_inputs(e, i);
+    }
+}
+
+/* Reads the wanted items into chunks, and hands each to `use`. That may list them again, because
+ * the list is read ahead of where it is written. */
+static enum status read_wanted(struct embedder *e,
+                               void (*use)(struct embedder *, const struct chunk_batch *),
+                               struct error *err)
+{
+    struct chunk *chunk = &e->scorer->chunk;
+    const size_t n = e->n_wanted;
+    e->n_wanted = 0;
+    for (size_t i = 0; i < n; i++) {
+        struct chunk_batch b;
+        TRY(add_row(e, e->wanted[i], err));
+        bool is_due = chunk->n_rows == CHUNK_ROWS || (chunk->n_rows && i + 1 == n);
+        if (!is_due) continue;
+        TRY(embeddings_look_up(&e->scorer->embeddings, &b, err));
+        use(e, &b);
+        chunk_empty(chunk);
+    }
+    return ST_OK;
+}
+
+static enum status embed_block(void *embedders, size_t thread, size_t block,
+                               struct error *err)
+{
+    struct embedder *e = (struct embedder *)embedders + thread;
+    struct mtps_scorer *s = e->scorer;
+    const size_t first = block * BLOCK_ITEMS, width = s->parser.width;
+    e->n_wanted = smaller(e->items->n - first, BLOCK_ITEMS);
+    for (size_t i = 0; i < e->n_wanted; i++) e->wanted[i] = (uint32_t)(first + i);
+    locale_t before = uselocale(s->model->plain);
+    s->parser.width = s->model->inputs.n_wide;
+    enum status st = e->earlier ? read_wanted(e, keep_unchanged, err) : ST_OK;
+    if (st == ST_OK) st = read_wanted(e, compute, err);
+    s->parser.width = width;
+    uselocale(before);
+    chunk_empty(&s->chunk);
+    return st;
+}
+
+/* ---- the whole ---- */
+
+static enum status make_room(struct item_index *items, const struct items_work *work,
+                             struct error *err)
+{
+    const struct mtps_model *m = items->model;
+    ARENA_WITH(mem_hot, &items->arena, items->vectors,
+               items->n * model_retrieval_width(m->model));
+    ARENA_ARRAY(&items->arena, items->biases, items->n);
+    /* Projected rows take the place of embedding rows, so these cannot be hashed. */
+    if (work->has_successors && !m->tables.projected_width) {
+        ARENA_ARRAY(&items->arena, items->inputs, items->n + 1);
+        items->network = hash_network(m);
+    }
+    return arena_status(&items->arena, "the vectors of items", err);
+}
+
+static enum status embed_all(struct item_index *items, const struct items_work *work,
+                             struct arena *arena, struct error *err)
+{
+    const struct mtps_model *m = items->model;
+    const struct item_index *earlier = work->earlier;
+    const size_t n_blocks = (items->n + BLOCK_ITEMS - 1) / BLOCK_ITEMS;
+    const size_t n = parallel_threads(work->n_scorers, n_blocks + !n_blocks);
+    const bool may_keep =
+        items->inputs && earlier && earlier->inputs && earlier->network == items->network;
+    struct row_part part;
+    struct embedder *all;
+    ARENA_ARRAY(arena, all, n);
+    for (size_t i = 0; all && i < n; i++) {
+        all[i].items = items;
+        all[i].earlier = may_keep ? earlier : NULL;
+        all[i].part = &part;
+        all[i].scorer = work->scorers[i];
+        all[i].first_unfit = SIZE_MAX;
+        ARENA_ARRAY(arena, all[i].row, m->inputs.n_wide);
+        ARENA_ARRAY(arena, all[i].vectors,
+                    CHUNK_ROWS * (model_retrieval_width(m->model) + 1));
+    }
+    TRY(arena_status(arena, "the vectors of items", err));
+    TRY(sides_whole_item(m, arena, &part, err));
+    TRY(parallel_for(n, n_blocks, embed_block, all, err));
+    const struct embedder *first = all;
+    for (size_t i = 0; i < n; i++) {
+        items->n_kept += all[i].n_kept;
+        if (all[i].first_unfit < first->first_unfit) first = &all[i];
+    }
+    items->unfit = first->unfit;
+    return ST_OK;
+}
+
+enum status item_vectors_compute(struct item_index *items, const struct items_work *work,
+                                 struct error *err)
+{
+    struct arena arena = {0};
+    TRY(make_room(items, work, err));
+    enum status st = embed_all(items, work, &arena, err);
+    arena_close(&arena);
+    return st;
+}

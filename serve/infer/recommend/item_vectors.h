@@ -1,0 +1,16 @@
+/* Computes the vectors and biases of a model's items (items.h).
+ *
+ * A vector depends only on the network of the item's side and on what that network reads of the
+ * item: its embedding rows, levels and numbers. Both are hashed. So a new version takes a vector
+ * from the version before it if both hashes are the same. Once the dense parameters of that side
+ * have changed, all vectors are computed again. */
+#ifndef MTPS_SERVE_INFER_RECOMMEND_ITEM_VECTORS_H
+#define MTPS_SERVE_INFER_RECOMMEND_ITEM_VECTORS_H
+
+#include "serve/infer/recommend/items.h"
+
+/* Fills vectors, biases, unfit and the hashes of items that have been listed. */
+enum status item_vectors_compute(struct item_index *items, const struct items_work *work,
+                                 struct error *err) MUST_USE;
+
+#endif
