@@ -2,7 +2,10 @@
 #include "serve/http/protocol/recommend_json.h"
 
 #include <string.h>
+#include <sys/random.h>
 
+#include "common/base/clock.h"
+#include "common/base/hash.h"
 #include "common/base/text/raw_text.h"
 #include "serve/http/protocol/members.h"
 #include "serve/http/protocol/params_json.h"
@@ -21,17 +24,21 @@ enum member {
     FILTER,
     EXCLUDE,
     MAX_PER,
-    KEEP_SEEN
+    KEEP_SEEN,
+    AFTER,
+    EXPLORE
 };
 
 static const struct member_spelling list_members[] = {
     {"user", USER},       {"context", CONTEXT},       {"events", EVENTS},
     {"top_k", TOP_K},     {"candidates", CANDIDATES}, {"by", BY},
     {"params", PARAMS},   {"filter", FILTER},         {"exclude", EXCLUDE},
-    {"max_per", MAX_PER}, {"keep_seen", KEEP_SEEN},   {0}};
+    {"max_per", MAX_PER}, {"keep_seen", KEEP_SEEN},   {"after", AFTER},
+    {"explore", EXPLORE}, {0}};
 static const struct request_form list_form = {
     list_members, "a request to recommend",
-    "user, context, events, top_k, candidates, by, params, filter, exclude, max_per and keep_seen"};
+    "user, context, events, top_k, candidates, by, params, filter, exclude, max_per, "
+    "keep_seen, after and explore"};
 
 static const struct member_spelling vector_members[] = {
     {"user", USER}, {"context", CONTEXT}, {"events", EVENTS}, {0}};
@@ -160,6 +167,68 @@ static enum ask_status read_sizes(struct ask *a, struct members *m, struct error
     return ASK_OK;
 }
 
+/* ---- exploration ---- */
+
+/* It has 53 bits, so that it survives a client that reads all numbers as doubles. */
+static uint64_t random_seed(void)
+{
+    uint64_t bits;
+    if (getrandom(&bits, sizeof bits, GRND_NONBLOCK) != (ssize_t)sizeof bits)
+        bits = hash_mix((uint64_t)clock_nanoseconds());
+    return bits >> 11;
+}
+
+static enum ask_status read_real(struct jsonin *r, const char *name, double *out,
+                                 struct error *err)
+{
+    struct jsonin_number n;
+    if (!jsonin_number(r, &n)) return ask_bad(err, "%s: expected a number", name);
+    *out = n.real;
+    return ASK_OK;
+}
+
+static enum ask_status read_whole(struct jsonin *r, const char *name, uint64_t *out,
+                                  struct error *err)
+{
+    struct jsonin_number n;
+    if (!jsonin_number(r, &n) || !n.whole || !n.fits || n.integer < 0)
+        return ask_bad(err, "%s: expected a whole number from 0 to 2^63 - 1", name);
+    *out = (uint64_t)n.integer;
+    return ASK_OK;
+}
+
+static enum ask_status read_explore_member(struct jsonin *r, struct text key,
+                                           struct mtps_exploration *how,
+                                           struct error *err)
+{
+    if (raw_text_equal(key, raw_text_of("temperature")))
+        return read_real(r, "temperature", &how->temperature, err);
+    if (raw_text_equal(key, raw_text_of("new_share")))
+        return read_real(r, "new_share", &how->new_share, err);
+    if (raw_text_equal(key, raw_text_of("new_below")))
+        return read_whole(r, "new_below", &how->new_below, err);
+    if (raw_text_equal(key, raw_text_of("seed")))
+        return read_whole(r, "seed", &how->seed, err);
+    return ask_unknown_member(key, "this object",
+                              "temperature, new_share, new_below and seed", err);
+}
+
+static enum ask_status read_explore(struct ask *a, struct jsonin *r, struct error *err)
+{
+    struct mtps_exploration *how = &a->recommend->exploration;
+    struct text key;
+    if (jsonin_peek(r) != JSONIN_OBJECT)
+        return ask_bad(err, "expected an object; {} explores with the defaults");
+    *how = mtps_default_exploration();
+    how->seed = random_seed();
+    a->recommend->options.explore = how;
+    for (jsonin_object(r); jsonin_key(r, &key);)
+        if (!jsonin_passed_null(r)) ASK_TRY(read_explore_member(r, key, how, err));
+    return r->why ? ask_not_json(r, err) : ASK_OK;
+}
+
+/* ---- a request ---- */
+
 enum ask_status recommend_json_read(struct ask *a, const struct ask_body *body,
                                     struct error *err)
 {
@@ -178,6 +247,9 @@ enum ask_status recommend_json_read(struct ask *a, const struct ask_body *body,
         ASK_TRY(members_blame(read_excluded(a, &m.at[EXCLUDE], err), "exclude", err));
     if (m.name[MAX_PER])
         ASK_TRY(members_blame(read_limits(a, &m.at[MAX_PER], err), "max_per", err));
+    ASK_TRY(read_text(a, &m, AFTER, &a->recommend->options.after, err));
+    if (m.name[EXPLORE])
+        ASK_TRY(members_blame(read_explore(a, &m.at[EXPLORE], err), "explore", err));
     q->keeps_seen = keeps_seen;
     q->params = a->params;
     return ASK_OK;
@@ -197,6 +269,21 @@ enum ask_status recommend_json_read_vector(struct ask *a, const struct ask_body 
 
 /* ---- the answer ---- */
 
+/* The texts of the ids are the model's, which the request holds. */
+static bool keep_list(struct ask *a, const struct mtps_scorer *scorer)
+{
+    struct mtps_recommendations *list = &a->recommend->list;
+    struct mtps_page *page = &a->recommend->page;
+    mtps_last_page(scorer, page);
+    list->items = copy_of(a, list->items, list->n * sizeof *list->items);
+    list->scores = copy_of(a, list->scores,
+                           list->n * names_n_outputs(a->names) * sizeof *list->scores);
+    page->probabilities =
+        copy_of(a, page->probabilities, list->n * sizeof *page->probabilities);
+    page->next = copy_of(a, page->next, strlen(page->next));
+    return list->items && list->scores && page->probabilities && page->next;
+}
+
 enum mtps_status recommend_json_answer(struct ask *a, struct mtps_scorer *scorer,
                                        struct mtps_error *error)
 {
@@ -204,19 +291,17 @@ enum mtps_status recommend_json_answer(struct ask *a, struct mtps_scorer *scorer
     struct mtps_recommendations *list = &r->list;
     enum mtps_status code =
         r->vector ? mtps_user_vector(scorer, r->query.user, r->vector, error)
-                  : mtps_recommend(scorer, &r->query, list, error);
+                  : mtps_recommend_page(scorer, &r->query, &r->options, list, error);
     if (code != MTPS_OK) return code == MTPS_USAGE ? MTPS_DATA : code;
     a->n_rows = r->vector ? 1 : list->n_candidates;
-    /* The texts of the ids are the model's, which the request holds. */
-    list->items = copy_of(a, list->items, list->n * sizeof *list->items);
-    list->scores = copy_of(a, list->scores,
-                           list->n * names_n_outputs(a->names) * sizeof *list->scores);
-    return list->items && list->scores ? MTPS_OK : MTPS_NOMEM;
+    return r->vector || keep_list(a, scorer) ? MTPS_OK : MTPS_NOMEM;
 }
 
 static void write_list(const struct ask *a, struct jsonout *out)
 {
     const struct mtps_recommendations *list = &a->recommend->list;
+    const struct mtps_page *page = &a->recommend->page;
+    const struct mtps_exploration *explore = a->recommend->options.explore;
     jsonout_text_of(out, "by", names_output(a->names, list->by));
     jsonout_text_of(out, "retrieved_by", list->is_popular ? "popularity" : "model");
     jsonout_key(out, "items");
@@ -227,9 +312,15 @@ static void write_list(const struct ask *a, struct jsonout *out)
         jsonout_string(out, (struct text){list->items[i].u.text, list->items[i].n});
         rank_json_write_scores(a->names, list->scores + i * names_n_outputs(a->names),
                                out);
+        if (explore) {
+            jsonout_key(out, "probability");
+            jsonout_float(out, (float)page->probabilities[i]);
+        }
         jsonout_finish(out, '}');
     }
     jsonout_finish(out, ']');
+    jsonout_text_of(out, "next", page->next);
+    if (explore) jsonout_whole_of(out, "seed", explore->seed);
 }
 
 static void write_vector(const struct ask *a, struct jsonout *out)

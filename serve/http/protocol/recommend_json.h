@@ -9,6 +9,9 @@
  * inputs to that row. "events" is as in rows_json.h, and "params" as in params_json.h.
  * "candidates" is their number, and "keep_seen" allows items that the user has seen.
  *
+ * An answer has "next", which a request sends as "after" to get the next page. "explore" has the
+ * members of struct mtps_exploration. With it, the answer has "seed", and each item "probability".
+ *
  * The `:user_vector` form has only "user", "context" and "events".
  *
  *   {"user": 7} -> {"vector": [0.25, -1.5, 1]} */
@@ -22,7 +25,11 @@ enum { RECOMMEND_DEFAULT_TOP_K = 20 };
 struct ask_recommend {
     struct mtps_query query;
     struct mtps_limit limits[MTPS_MAX_LIMITS];
-    struct mtps_recommendations list; /* its arrays are in the request's memory */
+    struct mtps_page_options options;
+    struct mtps_exploration exploration;
+    /* The arrays of these two are in the request's memory. */
+    struct mtps_recommendations list;
+    struct mtps_page page;
     float *vector; /* [mtps_vector_width] if that is asked for instead; else NULL */
 };
 

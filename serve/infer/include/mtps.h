@@ -373,7 +373,7 @@ struct mtps_query {
     int keeps_seen; /* the items that the user has seen may be recommended too */
 };
 
-/* What it points to is the scorer's until its next call of mtps_recommend. */
+/* What it points to is the scorer's until it is asked for another list. */
 struct mtps_recommendations {
     size_t n; /* less than top_k only if the query allows no further item */
     const struct mtps_value *items; /* [n] the ids as TEXT, best first */
@@ -399,6 +399,58 @@ MTPS_API enum mtps_status mtps_recommend(struct mtps_scorer *scorer,
                                          const struct mtps_query *query,
                                          struct mtps_recommendations *list,
                                          struct mtps_error *error);
+
+/* ---- further pages, and exploration ----
+ *
+ *   struct mtps_exploration how = mtps_default_exploration();
+ *   how.seed = a random number;
+ *   struct mtps_page_options options = {.after = token, .explore = &how};
+ *   struct mtps_page page;
+ *   if (mtps_recommend_page(scorer, &query, &options, &list, &error) != MTPS_OK) ...
+ *   mtps_last_page(scorer, &page);
+ *
+ * An explored list is drawn place by place. With the probability new_share, a place goes to a new
+ * item that the query allows. All of them are equally likely; if there are more than
+ * MTPS_NEW_CANDIDATES, retrieval chooses that many. Any other place goes to a candidate, new or not,
+ * in proportion to exp(score / (temperature * the standard deviation of the candidates' scores)). */
+
+enum { MTPS_NEW_CANDIDATES = 1000, MTPS_MAX_SHOWN = 10000 };
+
+struct mtps_exploration {
+    double temperature; /* from 0 on; 0 always takes the best candidate */
+    double new_share;   /* from 0 to 1 */
+    /* An item is new while the first retrieval task has had fewer positive training rows of it. */
+    uint64_t new_below;
+    uint64_t seed; /* the same model, query and seed give the same list */
+};
+/* The temperature 0.25, the share 0.05, new_below 10 and the seed 0. */
+MTPS_API struct mtps_exploration mtps_default_exploration(void);
+
+struct mtps_page_options {
+    /* The `next` of the previous page, from any scorer and any version of the model. NULL or an empty
+     * text asks for the first page. Limits count the items of one page. */
+    const char *after;
+    const struct mtps_exploration *explore; /* NULL: best first */
+};
+/* mtps_recommend with options, which may be NULL. MTPS_USAGE also if a number of `explore` is out of
+ * range, or if `after` is damaged or holds more than MTPS_MAX_SHOWN items. */
+MTPS_API enum mtps_status mtps_recommend_page(struct mtps_scorer *scorer,
+                                              const struct mtps_query *query,
+                                              const struct mtps_page_options *options,
+                                              struct mtps_recommendations *list,
+                                              struct mtps_error *error);
+
+/* What it points to is valid as long as the list. `next` may be the `after` of the next call. */
+struct mtps_page {
+    size_t first_position; /* from 1, over all pages */
+    /* [n] with which each item got its place, given the places above it; 1 without exploration */
+    const double *probabilities;
+    const char *next; /* holds the items of all pages so far, in 5 characters each; safe in a URL */
+};
+/* Describes the scorer's last list. */
+MTPS_API void mtps_last_page(const struct mtps_scorer *scorer, struct mtps_page *page);
+
+/* ---- vectors ---- */
 
 /* The floats of a user's vector, and of the items' that `mtps export --item-vectors` writes; 0 if
  * the model has none. With a retrieval task, their dot product is its score. With two towers, they

@@ -40,6 +40,12 @@ struct text items_value(const struct item_index *items, size_t item, size_t colu
     return is_there ? t : (struct text){NULL, 0};
 }
 
+uint32_t items_count(const struct item_index *items, size_t item)
+{
+    uint32_t row = items->rows[0][item];
+    return row == NO_ROW ? 0 : items->model->catalogue.counts[row];
+}
+
 void items_prefetch(const struct item_index *items, struct items_ahead next,
                     size_t column)
 {

@@ -55,6 +55,8 @@ const char *items_warning(const struct item_index *items);
 struct text items_id(const struct item_index *items, size_t item);
 /* One of catalogue.columns. The s of a missing value is NULL. */
 struct text items_value(const struct item_index *items, size_t item, size_t column);
+/* The item's positive training rows of the first retrieval task. */
+uint32_t items_count(const struct item_index *items, size_t item);
 /* items_value() waits for memory three times in a row. Whoever reads many items therefore tells
  * which come later: each of these is ITEMS_AHEAD places after the one before. */
 enum { ITEMS_AHEAD = 6 };

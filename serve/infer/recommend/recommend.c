@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "serve/infer/recommend/recommender.h"
+#include "serve/infer/scorer.h"
 
 static enum status check_query(const struct mtps_scorer *s, const struct mtps_query *q,
                                const struct mtps_recommendations *out, struct error *err)
@@ -77,16 +78,37 @@ enum mtps_status mtps_choose_user_input(const struct mtps_model *model, size_t *
     return st == ST_OK ? MTPS_OK : loaded_fail(st, &err, error);
 }
 
+struct mtps_exploration mtps_default_exploration(void)
+{
+    return (struct mtps_exploration){.temperature = 0.25, .new_share = 0.05, .new_below = 10};
+}
+
+enum mtps_status mtps_recommend_page(struct mtps_scorer *scorer,
+                                     const struct mtps_query *query,
+                                     const struct mtps_page_options *options,
+                                     struct mtps_recommendations *list,
+                                     struct mtps_error *error)
+{
+    struct error err;
+    struct list_order order = {.query = query};
+    if (options) order.page = *options;
+    if (list) *list = (struct mtps_recommendations){0};
+    enum status st = check_query(scorer, query, list, &err);
+    if (st == ST_OK) st = recommender_list(scorer, &order, list, &err);
+    return st == ST_OK ? MTPS_OK : loaded_fail(st, &err, error);
+}
+
 enum mtps_status mtps_recommend(struct mtps_scorer *scorer,
                                 const struct mtps_query *query,
                                 struct mtps_recommendations *list,
                                 struct mtps_error *error)
 {
-    struct error err;
-    if (list) *list = (struct mtps_recommendations){0};
-    enum status st = check_query(scorer, query, list, &err);
-    if (st == ST_OK) st = recommender_run(scorer, query, list, &err);
-    return st == ST_OK ? MTPS_OK : loaded_fail(st, &err, error);
+    return mtps_recommend_page(scorer, query, NULL, list, error);
+}
+
+void mtps_last_page(const struct mtps_scorer *scorer, struct mtps_page *page)
+{
+    if (page) *page = recommender_last_page(scorer ? scorer->recommender : NULL);
 }
 
 size_t mtps_vector_width(const struct mtps_model *model)

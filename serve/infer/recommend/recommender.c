@@ -5,9 +5,12 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/hash.h"
 #include "common/base/smaller.h"
+#include "common/math/fmath.h"
 #include "common/math/vec.h"
 #include "serve/infer/rank/choice.h"
+#include "serve/infer/recommend/sampler.h"
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/recommend/user.h"
 #include "serve/infer/scorer.h"
@@ -18,20 +21,16 @@ enum {
     /* For the meter. */
     SCANNED_PER_STEP = 12, /* numbers of the items' vectors */
     HIT_STEPS = 100,
+    NEW_TEST_STEPS = 15, /* asking whether an item is new */
     LIST_BYTE_STEPS = 60,
     SORTED_ITEM_STEPS = 50
-};
-
-struct candidate {
-    double key; /* the score to order by */
-    uint32_t item;
-    uint32_t place; /* in the order of retrieval, over all rounds */
 };
 
 struct recommender {
     struct asking_user user;
     struct item_rules rules;
     struct scan_work scan;
+    struct sampler sampler;
     /* The items of the list so far, and behind them the candidates of this round. */
     struct candidate *candidates;
     size_t max_candidates;
@@ -49,6 +48,9 @@ struct recommender {
     size_t max_ids;
     float *listed_scores;
     size_t max_listed_scores;
+    double *probabilities;
+    size_t max_probabilities;
+    struct mtps_page page;
 };
 
 void recommender_destroy(struct recommender *r)
@@ -57,6 +59,7 @@ void recommender_destroy(struct recommender *r)
     user_close(&r->user);
     rules_close(&r->rules);
     scan_work_close(&r->scan);
+    sampler_close(&r->sampler);
     mem_free(r->candidates);
     mem_free(r->scores);
     mem_free(r->inputs);
@@ -64,6 +67,7 @@ void recommender_destroy(struct recommender *r)
     mem_free(r->keys);
     mem_free(r->ids);
     mem_free(r->listed_scores);
+    mem_free(r->probabilities);
     mem_free(r);
 }
 
@@ -72,9 +76,14 @@ struct job {
     struct mtps_scorer *s;
     struct recommender *r;
     const struct mtps_query *query;
+    const struct mtps_exploration *explore; /* or NULL */
     const struct item_index *items;
-    size_t by, width; /* among the scores, and their number */
-    bool keeps_order; /* of retrieval, because the list is by that task */
+    const float *sought; /* the vector that is searched with */
+    const struct asking_user *ranked_for;
+    size_t by, width;     /* among the scores, and their number */
+    bool is_popular;      /* the candidates are those that are popular lately */
+    bool is_by_retrieval; /* `by` is the task that searches */
+    bool keeps_order;     /* the list has the order in which the candidates come */
     size_t n_listed;  /* items so far */
     size_t n_earlier; /* candidates of the earlier rounds */
     size_t n;         /* and of this one */
@@ -105,7 +114,7 @@ static enum status offer(struct job *j, uint32_t item)
 
 static uint32_t item_at(const struct job *j, size_t place)
 {
-    return j->r->user.is_known ? j->r->scan.hits[place].item : j->items->popular[place];
+    return j->is_popular ? j->items->popular[place] : j->r->scan.hits[place].item;
 }
 
 /* Offers the found or the popular items, of which there are n, until the round is full. */
@@ -128,6 +137,15 @@ static enum status retrieve_popular(struct job *j, size_t wanted)
     return walk(j, j->items->n - j->items->n_unfit, wanted);
 }
 
+static enum status scan(const struct job *j, const struct scan_query *q)
+{
+    struct meter *meter = &j->s->parser.meter;
+    size_t d = model_retrieval_width(j->s->model->model);
+    TRY(meter_add(meter, METER_SEARCH, j->items->n * (d + 16) / SCANNED_PER_STEP, j->err));
+    TRY(scan_best(j->items->index, q, &j->r->scan, j->err));
+    return meter_add(meter, METER_SEARCH, j->r->scan.n_rescored * (HIT_STEPS + d), j->err);
+}
+
 /* Finds the best items that are still allowed, in r->scan. Each search of a request goes deeper
  * than the one before, and the last sorts all items. */
 static enum status search(struct job *j, size_t wanted)
@@ -144,13 +162,10 @@ static enum status search(struct job *j, size_t wanted)
     if (!is_first && j->depth > n / SORTED_SHARE) {
         j->depth = SIZE_MAX;
         TRY(meter_add(meter, METER_SEARCH, n * (SORTED_ITEM_STEPS + d), j->err));
-        TRY(scan_all(j->items->index, r->user.vector, &r->scan, j->err));
+        TRY(scan_all(j->items->index, j->sought, &r->scan, j->err));
     } else {
-        const struct scan_query q = {r->user.vector, j->depth, rules_allow_in_scan,
-                                     &r->rules, NULL};
-        TRY(meter_add(meter, METER_SEARCH, n * (d + 16) / SCANNED_PER_STEP, j->err));
-        TRY(scan_best(j->items->index, &q, &r->scan, j->err));
-        TRY(meter_add(meter, METER_SEARCH, r->scan.n_rescored * (HIT_STEPS + d), j->err));
+        TRY(scan(j, &(struct scan_query){j->sought, j->depth, rules_allow_in_scan,
+                                         &r->rules, NULL}));
     }
     j->n_found = r->scan.n_hits;
     return ST_OK;
@@ -182,7 +197,7 @@ static enum status retrieve(struct job *j, size_t wanted)
     j->n = 0;
     TRY(ARRAY_NEED(r->candidates, r->max_candidates, j->n_listed + wanted, "candidates",
                    j->err));
-    TRY(r->user.is_known ? retrieve_nearest(j, wanted) : retrieve_popular(j, wanted));
+    TRY(j->is_popular ? retrieve_popular(j, wanted) : retrieve_nearest(j, wanted));
     return check_rules(j);
 }
 
@@ -196,7 +211,7 @@ static enum status describe_candidates(const struct job *j, struct mtps_request 
     size_t n_cells = c->cells.n_cells;
     TRY(ARRAY_NEED(r->inputs, r->max_inputs, n_cells, "candidates", j->err));
     TRY(ARRAY_NEED(r->values, r->max_values, j->n * n_cells, "candidates", j->err));
-    *q = (struct mtps_request){r->user.row, r->inputs, 0,
+    *q = (struct mtps_request){j->ranked_for->row, r->inputs, 0,
                                r->values,   j->n,      j->query->params};
     for (size_t cell = 0; cell < n_cells; cell++)
         if (c->places[cell] != SIZE_MAX) r->inputs[q->n_inputs++] = c->places[cell];
@@ -254,12 +269,15 @@ static enum status score(const struct job *j)
                    j->err));
     float *scores = r->scores + j->n_earlier * j->width;
     if (j->width > 1) TRY(run_ranker(j, scores));
-    if (!j->keeps_order) return ST_OK;
+    if (!j->is_by_retrieval) return ST_OK;
     for (size_t i = 0; i < j->n; i++) {
-        size_t item = round_of(j)[i].item;
-        scores[i * j->width + j->by] =
-            vec_dot(d, r->user.vector, j->items->vectors + item * d) +
-            j->items->biases[item];
+        struct candidate *c = &round_of(j)[i];
+        float own = vec_dot(d, j->ranked_for->vector, j->items->vectors + c->item * d) +
+                    j->items->biases[c->item];
+        scores[i * j->width + j->by] = own;
+        if (j->keeps_order) continue;
+        /* Popular items have only their order. Popularity falls about like a power of the rank. */
+        c->key = j->is_popular ? -fmath_log(1 + (double)c->place) : (double)own;
     }
     return ST_OK;
 }
@@ -296,8 +314,8 @@ static size_t candidates_of_round(const struct job *j)
     const struct mtps_query *q = j->query;
     size_t n = q->n_candidates ? q->n_candidates : MTPS_DEFAULT_CANDIDATES;
     /* The tasks know nothing of an unknown user, so they only order what is popular lately. */
-    bool is_popular = !j->r->user.is_known && j->s->model->catalogue.lately;
-    if (is_popular && !q->n_candidates) n = q->top_k;
+    bool is_popular = j->is_popular && j->s->model->catalogue.lately;
+    if (is_popular && !j->is_by_retrieval && !q->n_candidates) n = q->top_k;
     if (n < q->top_k || j->keeps_order) n = q->top_k;
     return smaller(n, j->items->n);
 }
@@ -318,6 +336,100 @@ static enum status fill_list(struct job *j)
     return ST_OK;
 }
 
+/* ---- an explored list ---- */
+
+static bool allow_new(void *job, uint32_t item)
+{
+    const struct job *j = job;
+    return items_count(j->items, item) < j->explore->new_below &&
+           rules_allow(&j->r->rules, item);
+}
+
+/* It comes before the first round, whose candidates the rules no longer allow. */
+static enum status retrieve_new(struct job *j)
+{
+    struct recommender *r = j->r;
+    TRY(meter_add(&j->s->parser.meter, METER_SEARCH, j->items->n * NEW_TEST_STEPS,
+                  j->err));
+    TRY(scan(j, &(struct scan_query){j->sought, MTPS_NEW_CANDIDATES, allow_new, j, NULL}));
+    TRY(check_rules(j));
+    return sampler_set_new(&r->sampler, r->scan.hits, r->scan.n_hits, j->err);
+}
+
+static enum status pool_round(struct job *j)
+{
+    TRY(retrieve(j, candidates_of_round(j)));
+    if (!j->n) return ST_OK;
+    TRY(score(j));
+    qsort(round_of(j), j->n, sizeof *round_of(j), best_first);
+    j->n_earlier += j->n;
+    return sampler_set_scored(&j->r->sampler, round_of(j), j->n, j->err);
+}
+
+static enum status draw_item(struct job *j)
+{
+    struct recommender *r = j->r;
+    struct sampler_draw draw;
+    size_t n = j->n_listed + 1;
+    TRY(ARRAY_NEED(r->candidates, r->max_candidates, n, "candidates", j->err));
+    TRY(ARRAY_NEED(r->probabilities, r->max_probabilities, n, "probabilities", j->err));
+    TRY(sampler_draw(&r->sampler, r->rules.pages.n_earlier + n, &draw, j->err));
+    r->probabilities[j->n_listed] = draw.probability;
+    r->candidates[j->n_listed++] = draw.candidate;
+    return check_rules(j);
+}
+
+/* New items are drawn whatever their scores, so only those of the list are scored, as a last round. */
+static enum status score_new(struct job *j)
+{
+    struct recommender *r = j->r;
+    TRY(ARRAY_NEED(r->candidates, r->max_candidates, 2 * j->n_listed + 1, "candidates",
+                   j->err));
+    j->n = 0;
+    for (struct candidate *c = r->candidates; c < round_of(j); c++) {
+        if (c->place != CANDIDATE_UNSCORED) continue;
+        c->place = (uint32_t)(j->n_earlier + j->n);
+        round_of(j)[j->n++] = *c;
+    }
+    if (j->n) TRY(score(j));
+    j->n_earlier += j->n;
+    return ST_OK;
+}
+
+static enum status draw_list(struct job *j)
+{
+    struct sampler *sampler = &j->r->sampler;
+    struct mtps_exploration how = *j->explore;
+    /* Otherwise one seed would give all users their new items at the same places. */
+    how.seed = hash_bytes(j->sought, mtps_vector_width(j->s->model) * sizeof *j->sought,
+                          hash_mix(how.seed));
+    sampler_begin(sampler, how, &j->r->rules);
+    if (how.new_share > 0 && j->query->top_k) TRY(retrieve_new(j));
+    while (j->n_listed < j->query->top_k) {
+        if (!sampler->scored.n) TRY(pool_round(j));
+        if (!sampler->scored.n) break;
+        TRY(draw_item(j));
+    }
+    return score_new(j);
+}
+
+/* ---- the result ---- */
+
+static enum status write_page(const struct job *j)
+{
+    struct recommender *r = j->r;
+    struct pages *pages = &r->rules.pages;
+    TRY(ARRAY_NEED(r->probabilities, r->max_probabilities, j->n_listed + 1,
+                   "probabilities", j->err));
+    for (size_t i = 0; i < j->n_listed; i++) {
+        if (!j->explore) r->probabilities[i] = 1;
+        pages_add(pages, j->items->keys.keys[r->candidates[i].item]);
+    }
+    TRY(pages_finish(pages, j->err));
+    r->page = (struct mtps_page){pages->n_earlier + 1, r->probabilities, pages->token.text};
+    return ST_OK;
+}
+
 static enum status write_list(const struct job *j, struct mtps_recommendations *out)
 {
     struct recommender *r = j->r;
@@ -330,13 +442,14 @@ static enum status write_list(const struct job *j, struct mtps_recommendations *
                r->scores + r->candidates[i].place * j->width,
                j->width * sizeof *r->scores);
     }
+    TRY(write_page(j));
     r->n_listed = j->n_listed;
     *out = (struct mtps_recommendations){.n = j->n_listed,
                                          .items = r->ids,
                                          .scores = r->listed_scores,
                                          .by = j->by,
                                          .n_candidates = j->n_earlier,
-                                         .is_popular = !r->user.is_known};
+                                         .is_popular = j->is_popular};
     return ST_OK;
 }
 
@@ -359,7 +472,8 @@ static enum status choose_score(struct job *j)
     if (name || m->settings->ranking.scores.n)
         TRY(choice_of_score(m, name ? raw_text_of(name) : (struct text){0}, &j->by,
                             j->err));
-    j->keeps_order = j->by == searching_output(m);
+    j->is_by_retrieval = j->by == searching_output(m);
+    j->keeps_order = j->is_by_retrieval && !j->explore;
     return named_check_params(m, j->query->params, j->err);
 }
 
@@ -383,17 +497,24 @@ static enum status check_user(const struct job *j)
     return ST_OK;
 }
 
-static enum status run(struct job *j, size_t n_values, struct mtps_recommendations *out)
+static enum status run(struct job *j, const struct list_order *order, size_t n_values,
+                       struct mtps_recommendations *out)
 {
     struct recommender *r = j->r;
+    r->page = (struct mtps_page){0};
+    if (j->explore) TRY(sampler_check(j->explore, j->err));
     TRY(choose_score(j));
     TRY(items_get(j->s, &j->items, j->err));
     TRY(rules_begin(&r->rules, j->items, &j->s->parser, j->query, j->err));
+    TRY(pages_begin(&r->rules.pages, order->page.after, &j->s->parser.meter, j->err));
     TRY(user_read(&r->user, j->s, j->query->user, n_values, j->err));
     TRY(check_user(j));
     if (!j->query->keeps_seen) TRY(user_drop_seen(&r->user, j->s, &r->rules, j->err));
     TRY(user_drop_ids(&r->user, j->s, j->query, &r->rules, j->err));
-    TRY(fill_list(j));
+    j->ranked_for = &r->user;
+    j->sought = r->user.vector;
+    j->is_popular = !r->user.is_known;
+    TRY(j->explore ? draw_list(j) : fill_list(j));
     return write_list(j, out);
 }
 
@@ -423,14 +544,25 @@ static enum status give_back(struct mtps_scorer *s, struct borrowed_scorer befor
     return st;
 }
 
-enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *query,
-                            struct mtps_recommendations *out, struct error *err)
+enum status recommender_list(struct mtps_scorer *s, const struct list_order *order,
+                             struct mtps_recommendations *out, struct error *err)
 {
     struct borrowed_scorer before = {0};
     TRY(loaded_catalogue_check(s->model, err));
     TRY(borrow(s, &before, err));
-    struct job j = {.s = s, .r = s->recommender, .query = query, .err = err};
-    return give_back(s, before, run(&j, before.width, out));
+    struct job j = {.s = s, .r = s->recommender, .query = order->query, .explore = order->page.explore, .err = err};
+    return give_back(s, before, run(&j, order, before.width, out));
+}
+
+enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *query,
+                            struct mtps_recommendations *out, struct error *err)
+{
+    return recommender_list(s, &(struct list_order){.query = query}, out, err);
+}
+
+struct mtps_page recommender_last_page(const struct recommender *r)
+{
+    return r ? r->page : (struct mtps_page){0};
 }
 
 enum status recommender_last_list(struct mtps_scorer *s, struct mtps_request *out,
@@ -441,6 +573,7 @@ enum status recommender_last_list(struct mtps_scorer *s, struct mtps_request *ou
                           .r = r,
                           .query = &(struct mtps_query){0},
                           .items = r->rules.items,
+                          .ranked_for = &r->user,
                           .n = r->n_listed,
                           .err = err};
     return describe_candidates(&j, out);

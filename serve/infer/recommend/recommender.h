@@ -6,7 +6,9 @@
  *
  * Seen and filtered items never become candidates, so one round is enough unless the limits
  * leave too few. The next round then retrieves among the groups that still have room. It
- * goes on where the last search has stopped, so a request searches only a few times. */
+ * goes on where the last search has stopped, so a request searches only a few times.
+ *
+ * An explored list draws its items in step 3 (sampler.h), and searches once more for new items. */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_RECOMMENDER_H
 #define MTPS_SERVE_INFER_RECOMMEND_RECOMMENDER_H
 
@@ -19,9 +21,19 @@ void recommender_destroy(struct recommender *r);
 /* Turns a row of a log, row[n_wide], into a user: it makes the item's columns missing. */
 void recommender_clear_item(const struct mtps_model *m, struct mtps_value *row);
 
-/* The pointers of the query are valid. */
+/* What a list is asked for with. All its pointers are valid. */
+struct list_order {
+    const struct mtps_query *query;
+    struct mtps_page_options page;
+};
+enum status recommender_list(struct mtps_scorer *s, const struct list_order *order,
+                             struct mtps_recommendations *out,
+                             struct error *err) MUST_USE;
+/* The same for the first page, without exploration. */
 enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *query,
                             struct mtps_recommendations *out, struct error *err) MUST_USE;
+/* All zeros unless the last request for a list has succeeded. `r` may be NULL. */
+struct mtps_page recommender_last_page(const struct recommender *r);
 /* Describes the user and the items of the list that the scorer has just made, as a request to rank
  * with wide rows. It is valid as long as that list and its query. */
 enum status recommender_last_list(struct mtps_scorer *s, struct mtps_request *out,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/hash.h"
 
 enum { SHOWN = 40 };       /* characters of a name or an id in a message */
 enum { GROUP_STEPS = 40 }; /* for the meter: finding the group of a value */
@@ -99,6 +100,18 @@ bool rules_have_room(struct item_rules *r, uint32_t item)
     return true;
 }
 
+uint64_t rules_group_bits(struct item_rules *r, uint32_t item)
+{
+    char digits[VALUES_ID];
+    uint64_t bits = 0;
+    for (size_t i = 0; i < r->n_limits && !meter_is_over(&r->parser->meter); i++) {
+        struct text t = group_of(r, &r->limits[i], item, digits);
+        meter_note(&r->parser->meter, METER_SEARCH, ITEM_CELL_STEPS + t.n);
+        if (t.s) bits |= UINT64_C(1) << hash_bytes(t.s, t.n, i) % 64;
+    }
+    return bits;
+}
+
 enum status rules_count(struct item_rules *r, uint32_t item, struct error *err)
 {
     char digits[VALUES_ID];
@@ -144,10 +157,18 @@ void rules_drop(struct item_rules *r, uint32_t item)
     if (item != SET_NONE) set_bit(r->dropped, item);
 }
 
+static bool was_shown(struct item_rules *r, uint32_t item)
+{
+    if (!r->pages.n_earlier) return false;
+    meter_note(&r->parser->meter, METER_SEARCH, GROUP_STEPS);
+    return pages_have(&r->pages, r->items->keys.keys[item]);
+}
+
 bool rules_allow(struct item_rules *r, uint32_t item)
 {
     if (r->status != ST_OK || has_bit(r->dropped, item)) return false;
-    if (passes_filter(r, item) && rules_have_room(r, item)) return true;
+    if (!was_shown(r, item) && passes_filter(r, item) && rules_have_room(r, item))
+        return true;
     set_bit(r->dropped, item);
     return false;
 }
@@ -178,5 +199,6 @@ void rules_close(struct item_rules *r)
         text_set_close(&r->limits[i].groups);
         mem_free(r->limits[i].counts);
     }
+    pages_close(&r->pages);
     mem_free(r->dropped);
 }

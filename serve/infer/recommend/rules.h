@@ -1,5 +1,5 @@
-/* Which items a request allows: those that are not dropped, that pass its filter, and whose
- * groups have not reached their limits.
+/* Which items a request allows: those that are not dropped, that no earlier page has shown, that
+ * pass its filter, and whose groups have not reached their limits.
  *
  * A filter is evaluated only for the items that are asked about. The last few filters are
  * kept with their results, because requests repeat them. Rules belong to one scorer. */
@@ -7,6 +7,7 @@
 #define MTPS_SERVE_INFER_RECOMMEND_RULES_H
 
 #include "serve/infer/recommend/item_filter.h"
+#include "serve/infer/recommend/pages.h"
 
 enum { RULES_KEPT_FILTERS = 8 };
 
@@ -29,6 +30,7 @@ struct item_rules {
     struct item_filter *filter; /* of this request, or NULL */
     struct group_limit limits[MTPS_MAX_LIMITS];
     size_t n_limits;
+    struct pages pages; /* the caller begins it, after rules_begin() */
     uint32_t last_scanned; /* item */
     /* The first failure, of the filter or of the meter. After it, no item is allowed. */
     enum status status;
@@ -49,6 +51,8 @@ bool rules_allow_in_scan(void *rules, uint32_t item);
 void rules_prefetch(const struct item_rules *r, struct items_ahead next);
 /* Whether the item's groups all have room. An item without a value is in no group. */
 bool rules_have_room(struct item_rules *r, uint32_t item);
+/* A bit for each of the item's groups. Two items without a common bit share no group. */
+uint64_t rules_group_bits(struct item_rules *r, uint32_t item);
 /* Counts an item that joins the list. */
 enum status rules_count(struct item_rules *r, uint32_t item, struct error *err) MUST_USE;
 

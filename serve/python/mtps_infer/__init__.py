@@ -45,6 +45,7 @@ import decimal
 import difflib
 import itertools
 import math
+import numbers
 import operator
 import os
 import threading
@@ -52,7 +53,7 @@ import warnings
 import types
 import weakref
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import Any, Optional
 
 from ._foreign import _columns, _is_missing, _python, _shortest_float, _time
 
@@ -165,6 +166,27 @@ class _Recommendations(ctypes.Structure):
     ]
 
 
+class _Exploration(ctypes.Structure):
+    _fields_ = [
+        ("temperature", ctypes.c_double),
+        ("new_share", ctypes.c_double),
+        ("new_below", ctypes.c_uint64),
+        ("seed", ctypes.c_uint64),
+    ]
+
+
+class _PageOptions(ctypes.Structure):
+    _fields_ = [("after", ctypes.c_char_p), ("explore", ctypes.POINTER(_Exploration))]
+
+
+class _Page(ctypes.Structure):
+    _fields_ = [
+        ("first_position", ctypes.c_size_t),
+        ("probabilities", ctypes.POINTER(ctypes.c_double)),
+        ("next", ctypes.c_char_p),
+    ]
+
+
 class _Feature(ctypes.Structure):
     _fields_ = [
         ("name", ctypes.c_char_p),
@@ -255,7 +277,9 @@ def _load():
         ("mtps_combine", ctypes.c_int, pointer, ctypes.POINTER(_Value), floats, size, doubles, floats, error),
         ("mtps_rank", ctypes.c_int, pointer, ctypes.POINTER(_Request), size, size, ctypes.POINTER(size), floats, error),
         ("mtps_find_user_input", ctypes.c_ssize_t, pointer),
-        ("mtps_recommend", ctypes.c_int, pointer, ctypes.POINTER(_Query), ctypes.POINTER(_Recommendations), error),
+        ("mtps_default_exploration", _Exploration),
+        ("mtps_recommend_page", ctypes.c_int, pointer, *map(ctypes.POINTER, (_Query, _PageOptions, _Recommendations)), error),
+        ("mtps_last_page", None, pointer, ctypes.POINTER(_Page)),
         ("mtps_vector_width", size, pointer),
         ("mtps_user_vector", ctypes.c_int, pointer, ctypes.POINTER(_Value), floats, error),
         ("mtps_choose_score", ctypes.c_int, pointer, ctypes.c_char_p, ctypes.POINTER(size), error),
@@ -340,10 +364,15 @@ class _Layout:
 
 class Recommendations(list[dict[str, Any]]):
     """The items of Model.recommend(), best first. `by` names the score that has ordered them.
-    `retrieved_by` is "model", or "popularity" for a user whom the model does not know."""
+    `retrieved_by` is "model", or "popularity" for a user whom the model does not know.
+    `next` is the `after` of the next page, and `first_position` counts from 1 over all pages.
+    `seed` repeats an explored list, and is None for any other."""
 
     by: str
     retrieved_by: str
+    next: str
+    first_position: int
+    seed: Optional[int]
 
 
 class Model:
@@ -517,6 +546,7 @@ class Model:
     def recommend(
         self, user: Any, top_k: int = 20, *, context: Any = None, events: Any = None, by: Any = None, params: Any = None,
         candidates: Any = None, filter: Any = None, exclude: Any = (), max_per: Any = None, keep_seen: bool = False,
+        after: Optional[str] = None, explore: Any = None,
     ) -> Recommendations:
         """Returns the best top_k items of the whole catalogue, each as {"id": a text, "scores": as of score()}.
 
@@ -525,8 +555,11 @@ class Model:
         named score, or else that task. The first call computes the vectors of all items.
         filter is an expression over the item's columns that must be true, and exclude has ids.
         max_per maps columns of the item to the most items that may have the same value in them.
-        Items that the user has seen are left out unless keep_seen is set."""
-        names = [*self.tasks, *self.named_scores]
+        Items that the user has seen are left out unless keep_seen is set.
+        after is the `next` of the previous page, whose items and those before it are left out.
+        explore samples the list, and gives each item a "probability". It is a mapping that may have temperature,
+        new_share, new_below and seed; {} takes the defaults and a random seed."""
+        options = _PageOptions(_name("after", after), None if explore is None else ctypes.pointer(_exploration(explore)))
         own, wide, _keep_user = self._read_asking_user(user, context)
         excluded, n_excluded, _keep_ids = _read_ids(exclude)
         if not isinstance(max_per or {}, Mapping):
@@ -536,15 +569,26 @@ class Model:
             own, _count("top_k", top_k), _count("candidates", candidates or 0), _name("by", by), self._param_values(params),
             _name("filter", filter), excluded, n_excluded, (_Limit * len(limits))(*limits), len(limits), bool(keep_seen),
         )
-        scorer, found, error, width = self._scorer(wide, events), _Recommendations(), _Error(), len(names)
-        status = self._lib.mtps_recommend(scorer.pointer, query, found, ctypes.byref(error))
+        scorer, found, error = self._scorer(wide, events), _Recommendations(), _Error()
+        status = self._lib.mtps_recommend_page(scorer.pointer, query, options, found, ctypes.byref(error))
         error.row = _NO_ROW
         _check(status, error)
+        return self._last_list(scorer, found, options)
+
+    def _last_list(self, scorer: _Scorer, found: _Recommendations, options: _PageOptions) -> Recommendations:
+        names, page = [*self.tasks, *self.named_scores], _Page()
+        width = len(names)
+        self._lib.mtps_last_page(scorer.pointer, page)
         result = Recommendations(
             {"id": _shown_value(found.items[i]), "scores": dict(zip(names, found.scores[i * width : (i + 1) * width]))}
             for i in range(found.n)
         )
         result.by, result.retrieved_by = names[found.by], "popularity" if found.is_popular else "model"
+        result.next, result.first_position = page.next.decode(), page.first_position
+        result.seed = options.explore.contents.seed if options.explore else None
+        if options.explore:
+            for i, item in enumerate(result):
+                item["probability"] = page.probabilities[i]
         return result
 
     def user_vector(self, user: Any, *, context: Any = None, events: Any = None) -> list[float]:
@@ -759,6 +803,24 @@ def _name(what: str, text: Any) -> Any:
     if text and "\0" in text:
         raise ValueError(f"{what}: the text contains a NUL character")
     return None if text is None else text.encode("utf-8", "surrogateescape")
+
+
+def _exploration(members: Any) -> _Exploration:
+    if not isinstance(members, Mapping):
+        raise TypeError(f"explore: a mapping is expected, not {type(members).__name__}; {{}} explores with the defaults")
+    how: _Exploration = _library().mtps_default_exploration()
+    how.seed = int.from_bytes(os.urandom(8), "little") >> 11  # as many bits as a float holds
+    for name, value in members.items():
+        if name not in ("temperature", "new_share", "new_below", "seed"):
+            raise ValueError(f"explore: {name}: there is no such member; it has temperature, new_share, new_below and seed")
+        if value is None:
+            continue
+        if name in ("new_below", "seed") and not (isinstance(value, numbers.Integral) and 0 <= int(value) < 2**63):
+            raise ValueError(f"explore: {name}: expected a whole number from 0 to 2^63 - 1, not {value!r}")
+        if not isinstance(value, numbers.Real):
+            raise TypeError(f"explore: {name}: expected a number, not {type(value).__name__}")
+        setattr(how, name, value)
+    return how
 
 
 def _read_ids(ids: Any) -> tuple[Any, int, list[Any]]:

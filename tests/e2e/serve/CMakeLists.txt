@@ -15,6 +15,7 @@ mtps_e2e(counted_requests_followed counted_requests ARGS followed EXTENDED "the 
 mtps_e2e(histories histories COST 10)
 mtps_e2e(histories_whole histories ARGS whole THOROUGH TIMEOUT 900)
 mtps_e2e(recommend recommend)
+mtps_e2e(feed_lists feed_lists COST 4)
 mtps_e2e(request_rules request_rules COST 5)
 mtps_e2e(one_list one_list ARGS 1 12 COST 10 ROOMS data/prepared serve worker)
 mtps_e2e(one_list_more one_list ARGS 13 600 THOROUGH TIMEOUT 1800 ROOMS data/prepared serve worker)

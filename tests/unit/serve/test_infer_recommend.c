@@ -3,11 +3,13 @@
  * user 1 has seen the videos 1, 4, 7 and 10. */
 #include "serve/infer/include/mtps.h"
 
+#include <math.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -91,6 +93,93 @@ static void any_allocation_may_fail(UNUSED void **state)
     }
 }
 
+/* ---- exploration ---- */
+
+enum { VIDEOS = 20, FIRST_NEW = 12, PLACES = 4, LISTS = 100000 };
+enum { PREFIXES = (VIDEOS + 1) * (VIDEOS + 1) * (VIDEOS + 1) * (VIDEOS + 1) };
+
+/* The first videos of a list are the digits of an index, counted from 1. */
+struct prefix {
+    double n;           /* the lists that began so */
+    double probability; /* of its last video */
+};
+
+static size_t video_of(struct mtps_value id)
+{
+    size_t video = 0;
+    for (size_t i = 0; i < id.n; i++) video = 10 * video + (size_t)(id.u.text[i] - '0');
+    return video;
+}
+
+static void count_list(const struct mtps_recommendations *list,
+                       const struct mtps_page *page, struct prefix *prefixes)
+{
+    unsigned authors = 0;
+    assert_int_equal(list->n, PLACES);
+    prefixes[0].n++;
+    for (size_t i = 0, at = 0; i < list->n; i++) {
+        size_t video = video_of(list->items[i]);
+        unsigned author = video < FIRST_NEW ? 1U << video % 4 : 0;
+        assert_true(video < 15 && !(authors & author));
+        authors |= author;
+        at = at * (VIDEOS + 1) + video + 1;
+        /* It must not depend on the seed. */
+        assert_true(prefixes[at].n < 1 ||
+                    !islessgreater(prefixes[at].probability, page->probabilities[i]));
+        prefixes[at].probability = page->probabilities[i];
+        prefixes[at].n++;
+    }
+}
+
+/* Compares each count whose variance is large enough for the normal law. */
+static void compare_frequencies(const struct prefix *prefixes)
+{
+    double squares = 0, n = 0;
+    for (size_t at = 1; at < PREFIXES; at++) {
+        double tries = prefixes[at / (VIDEOS + 1)].n, p = prefixes[at].probability;
+        double variance = tries * p * (1 - p), miss = prefixes[at].n - tries * p;
+        if (variance < 20) continue;
+        assert_true(miss * miss < 25 * variance);
+        squares += miss * miss / variance;
+        n++;
+    }
+    /* The sum has the mean n, and about the variance 2 n. */
+    assert_true(n > 300 && fabs(squares - n) < 5 * sqrt(2 * n));
+}
+
+/* The limit often empties the five candidates, so that lists have a second round. */
+static void probabilities_are_the_frequencies(UNUSED void **state)
+{
+    struct mtps_model *model = open_model(BUNDLES "/recommending");
+    struct mtps_value user[MOST] = {0};
+    struct mtps_exploration how = {.temperature = 1, .new_share = 0.2, .new_below = 1};
+    const struct mtps_query query = {.user = user,
+                                     .top_k = PLACES,
+                                     .n_candidates = 5,
+                                     .filter = "length < 15",
+                                     .limits = &(struct mtps_limit){"author", 1},
+                                     .n_limits = 1};
+    const struct mtps_page_options options = {.explore = &how};
+    struct prefix *prefixes = calloc(PREFIXES, sizeof *prefixes);
+    struct mtps_scorer *scorer;
+    user[mtps_find_user_input(model)] = mtps_integer(1);
+    assert_int_equal(mtps_scorer_create(model, &scorer, NULL), MTPS_OK);
+    for (; how.seed < LISTS; how.seed++) {
+        struct mtps_recommendations list;
+        struct mtps_page page;
+        assert_int_equal(mtps_recommend_page(scorer, &query, &options, &list, NULL),
+                         MTPS_OK);
+        mtps_last_page(scorer, &page);
+        count_list(&list, &page, prefixes);
+    }
+    compare_frequencies(prefixes);
+    free(prefixes);
+    mtps_scorer_destroy(scorer);
+    mtps_close(model);
+}
+
+/* ---- misuse ---- */
+
 static void misuse_is_named(UNUSED void **state)
 {
     struct mtps_model *model = open_model(BUNDLES "/counted");
@@ -120,6 +209,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(first_requests_may_come_at_once),
                                        cmocka_unit_test(any_allocation_may_fail),
+                                       cmocka_unit_test(probabilities_are_the_frequencies),
                                        cmocka_unit_test(misuse_is_named)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

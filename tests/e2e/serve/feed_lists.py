@@ -1,0 +1,212 @@
+"""feed_lists.py data | check URL: the steps of feed_lists.sh.
+
+Each user keeps to one of six topics. The log has the items below 120, and the table has 1,200.
+Expected values come from scoring every item as a whole row, and from the files."""
+
+import csv
+import math
+import random
+import statistics
+import sys
+from collections import Counter
+
+import mtps_infer
+from asking import Server, raises
+
+HISTORY = """
+version: 2
+name: history
+data:
+  train: log.csv
+  user: user
+  time: time
+  joins: [{files: [items.csv], key: item}]
+  counters:
+    - {name: had, of: user, last: 10, value: item}
+    - {name: hated, of: user, last: 10, value: item, where: "like == 0"}
+features:
+  - {names: [item, topic]}
+  - {names: [had, hated], table: item, pool: mean}
+  - {name: price, kind: dense}
+tables: {default: {dim: 8, init: {normal: 0.1}, optimizer: {adagrad: {lr: 0.1}}}}
+tasks:
+  like: {label: like}
+  next: {retrieve: {item: item, catalogue: table, negatives: 32, user_side: {of: [had, hated]}, item_side: {of: [item, topic]}}}
+model: {type: dnn, bottom: {layers: [8]}}
+ranking: {scores: {feed: "a * (like + 0.001 * price) + b"}, params: {a: 1, b: 0}}
+train: {batch_size: 64, lanes: 1, epochs: 3}
+"""
+IDS = """
+version: 2
+name: ids
+data: {train: backwards.csv, user: user}
+features: [{names: [user, item]}]
+tables: {default: {dim: 8, init: {normal: 0.1}, optimizer: {adagrad: {lr: 0.3}}}}
+tasks: {next: {retrieve: {item: item, negatives: 32, temperature: 0.2}}}
+train: {batch_size: 64, lanes: 1, epochs: 8}
+"""
+TOPICS, LOGGED, LISTED, NEW_CANDIDATES = 6, 120, 1200, 1000
+
+
+def write(path, rows):
+    with open(path, "w", newline="") as file:
+        csv.writer(file, lineterminator="\n").writerows(rows)
+
+
+def read(path):
+    with open(path, newline="") as file:
+        return list(csv.DictReader(file))
+
+
+def make_data():
+    draw, log = random.Random(1), []
+    for _ in range(10):
+        for user in range(300):
+            item = user % TOPICS + TOPICS * int(LOGGED / TOPICS * draw.random() ** 2)
+            log.append((1700000000 + len(log), user, item, int(draw.random() < 0.7)))
+    for name, rows in (("log.csv", log), ("backwards.csv", log[::-1])):
+        write(name, [("time", "user", "item", "like"), *rows])
+    write("items.csv", [("item", "topic", "shop", "price"), *((i, f"t{i % TOPICS}", i % 7 or "", i % 50) for i in range(LISTED))])
+    for name, text in (("history.yaml", HISTORY), ("ids.yaml", IDS)):
+        with open(name, "w") as file:
+            file.write(text)
+
+
+def ids(items):
+    return [item["id"] for item in items]
+
+
+class World:
+    def __init__(self, model):
+        self.model, self.log = model, read("log.csv")
+        self.items = {row["item"]: row for row in read("items.csv")}
+        self.counts = Counter(row["item"] for row in self.log)
+
+    def seen(self, user):
+        return {row["item"] for row in self.log if row["user"] == str(user)}
+
+    def scores(self, **user):
+        return dict(zip(self.items, self.model.score([user | {"item": item} for item in self.items]), strict=True))
+
+
+# ---- exploration ----
+
+
+def probabilities(world, scores, listed, case):
+    """The probability of each item of a list, as docs/internals/retrieval.md defines it."""
+    how = {"temperature": 0.25, "new_share": 0.05, "new_below": 10} | case["explore"]
+    by, (column, most) = case.get("by", "feed"), next(iter(case.get("max_per", {"item": 1}).items()))
+    dearest = int(case.get("filter", "price < 99").split()[-1])
+    allowed = [item for item, row in world.items.items() if int(row["price"]) < dearest]
+    waiting = sorted(set(allowed) - world.seen(7), key=lambda item: -scores[item]["next"])
+    new = [item for item in waiting if world.counts[item] < how["new_below"]][:NEW_CANDIDATES]
+    pool, groups, size = [], Counter(), case.get("candidates", 200)
+    for item in listed:
+        if not pool:
+            pool, waiting = waiting[:size], waiting[size:]
+            scale = how["temperature"] * statistics.pstdev(scores[i][by] for i in pool)
+        best = max(scores[i][by] for i in pool)
+        weights = {i: math.exp((scores[i][by] - best) / scale) if scale else float(scores[i][by] == best) for i in pool}
+        share = how["new_share"] if new else 0
+        yield (1 - share) * weights.get(item, 0) / sum(weights.values()) + (share / len(new) if item in new else 0)
+        groups[world.items[item][column]] += 1
+        full = {group for group, n in groups.items() if group and n >= most}
+        pool, new, waiting = ([i for i in some if i != item and world.items[i][column] not in full] for some in (pool, new, waiting))
+
+
+def check_probabilities(ask, world):
+    scores = world.scores(user=7)
+    for case in (
+        {"explore": {}},
+        {"explore": {"new_share": 0.5, "temperature": 1}, "by": "next"},
+        {"explore": {"new_share": 0.3, "temperature": 0}, "by": "like"},
+        {"explore": {"new_share": 0.3, "new_below": 20}, "filter": "price < 9", "max_per": {"shop": 1}},
+        {"explore": {"new_share": 0.2, "temperature": 2}, "max_per": {"topic": 2}, "candidates": 12},  # in several rounds
+    ):
+        for seed in range(3):
+            got = ask(7, top_k=12, **case | {"explore": case["explore"] | {"seed": seed}})
+            assert len(set(ids(got))) == 12, (case, got)
+            for item, want in zip(got, probabilities(world, scores, ids(got), case), strict=True):
+                # Scores agree within 1e-6, and are divided by a scale of about 0.003.
+                assert math.isclose(item["probability"], want, rel_tol=2e-3), (case, seed, item, want)
+                assert all(abs(value - scores[item["id"]][name]) < 2e-5 for name, value in item["scores"].items()), item
+
+
+def check_exploration(model, server, world):
+    check_probabilities(model.recommend, world)
+    check_probabilities(lambda user, **members: server.post("recommend", user=user, **members)["items"], world)
+    first, second = (server.post("recommend", user=7, explore={}) for _ in range(2))
+    assert first["seed"] != second["seed"] and model.recommend(7, explore={}).seed != model.recommend(7, explore={}).seed
+    assert first == server.post("recommend", user=7, explore={"seed": first["seed"]})
+    assert ids(first["items"]) == ids(model.recommend(7, explore={"seed": first["seed"]}))
+
+    plain = model.recommend(7)
+    assert "probability" not in plain[0] and plain.seed is None
+    assert model.recommend(7, explore={"temperature": 0, "new_share": 0}) == [item | {"probability": 1} for item in plain]
+    # The unit of the scores does not matter.
+    lists = [ids(model.recommend(7, explore={"seed": 1}, params=params)) for params in ({}, {"a": 1000, "b": -70})]
+    assert lists[0] == lists[1] != ids(plain)
+
+    # The reserved places go to new items of all topics, although retrieval finds only those of the user's.
+    reserved = ids(model.recommend(7, 60, explore={"new_share": 1, "new_below": 1, "seed": 1}))
+    assert not any(world.counts[item] for item in reserved) and len({world.items[item]["topic"] for item in reserved}) > 4
+    guest = model.recommend("nobody", 5, by="next", explore={"temperature": 1, "new_share": 0, "seed": 1})
+    assert guest.retrieved_by == "popularity" and all(0 < item["probability"] < 1 for item in guest)
+
+    for part, explore in (
+        ("temperature: expected a number from 0 on", {"temperature": -1}),
+        ("temperature: expected a number from 0 on", {"temperature": math.nan}),
+        ("new_share: expected a number from 0 to 1", {"new_share": 1.5}),
+        ("new_share: expected a number", {"new_share": "much"}),
+        ("seed: expected a whole number", {"seed": -1}),
+        ("no such member", {"temprature": 1}),
+        ("explores with the defaults", True),
+    ):
+        server.refuses(part, "recommend", user=7, explore=explore)
+        raises(part, model.recommend, 7, explore=explore)
+
+
+# ---- pages ----
+
+
+def check_pages(model, other, server):
+    whole = ids(model.recommend(7, 30, by="next"))
+    first = server.post("recommend", user=7, top_k=10, by="next")
+    second = model.recommend(7, 10, by="next", after=first["next"])
+    third = server.post("recommend", user=7, top_k=10, by="next", after=second.next)
+    assert ids(first["items"]) + ids(second) + ids(third["items"]) == whole
+    assert second.first_position == 11 and len(third["next"]) == 6 + 5 * 30
+
+    # Two models take turns until both have nothing left.
+    shown, after = [], None
+    for turn in range(8):
+        explore = {"seed": turn} if turn % 4 < 2 else None
+        page = (model.recommend(7, 400, keep_seen=True, after=after, explore=explore) if turn % 2
+                else other.recommend(7, 30, keep_seen=True, after=after, explore=explore))
+        assert page.first_position == len(shown) + 1
+        shown, after = shown + ids(page), page.next
+    assert sorted(map(int, shown)) == list(range(LISTED))
+    assert server.post("recommend", user=7, after=after) == {"by": "feed", "retrieved_by": "model", "items": [], "next": after}
+
+    # A limit counts within a page.
+    one = model.recommend(7, max_per={"topic": 1})
+    two = model.recommend(7, max_per={"topic": 1}, after=one.next)
+    assert len(one) == len(two) == TOPICS and len({*ids(one), *ids(two)}) == 2 * TOPICS
+
+    token = first["next"]
+    changed = [token[:i] + ("B" if c == "A" else "A") + token[i + 1 :] for i, c in enumerate(token)]
+    for damaged in [*changed, *(token[:n] for n in range(1, len(token))), token + "AAAAA", token[:-1] + "é"]:
+        raises("the token is damaged", model.recommend, 7, after=damaged)
+    server.refuses("after: the token is damaged", "recommend", user=7, after=changed[9])
+    server.refuses("at most 10000 items", "recommend", user=7, after="a" + "A" * 50010)
+    server.refuses("after", "recommend", user=7, after=2)
+
+
+def check(url):
+    model, other, server = mtps_infer.Model("history"), mtps_infer.Model("ids"), Server(url, "m")
+    world = World(model)
+    check_exploration(model, server, world)
+    check_pages(model, other, server)
+
+
+{"data": make_data, "check": check}[sys.argv[1]](*sys.argv[2:])
