@@ -239,6 +239,22 @@ paths:
         "500": {$ref: "#/components/responses/Failed"}
         "503": {$ref: "#/components/responses/Busy"}
         default: {$ref: "#/components/responses/Error"}
+  /v1/models/{model}:similar:
+    parameters: [{$ref: "#/components/parameters/model"}]
+    post:
+      operationId: similar
+      summary: List the items that go with the given ones, by the newest version
+      requestBody: {$ref: "#/components/requestBodies/Similar"}
+      responses:
+        "200": {$ref: "#/components/responses/Recommend"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "411": {$ref: "#/components/responses/NoLength"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/OtherType"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Busy"}
+        default: {$ref: "#/components/responses/Error"}
   /v1/models/{model}:user_vector:
     parameters: [{$ref: "#/components/parameters/model"}]
     post:
@@ -313,6 +329,22 @@ paths:
       operationId: recommendVersion
       summary: Recommend the best items of the catalogue to one user with this version
       requestBody: {$ref: "#/components/requestBodies/Recommend"}
+      responses:
+        "200": {$ref: "#/components/responses/Recommend"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "411": {$ref: "#/components/responses/NoLength"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/OtherType"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Busy"}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/models/{model}/versions/{version}:similar:
+    parameters: [{$ref: "#/components/parameters/model"}, {$ref: "#/components/parameters/version"}]
+    post:
+      operationId: similarVersion
+      summary: List the items that go with the given ones, by this version
+      requestBody: {$ref: "#/components/requestBodies/Similar"}
       responses:
         "200": {$ref: "#/components/responses/Recommend"}
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -571,6 +603,47 @@ components:
                 description: For columns of the item, the most items of the list that may have the same value
                 additionalProperties: {type: integer, nullable: true, minimum: 1}
               keep_seen: {type: boolean, nullable: true, description: Also recommend items that the user has seen}
+              after: {type: string, nullable: true, maxLength: 50006, description: The `next` of the previous page}
+              explore:
+                type: object
+                nullable: true
+                description: Samples the list from the scores, and reserves a share of its places for new items
+                additionalProperties: false
+                properties:
+                  temperature: {type: number, nullable: true, minimum: 0, description: "In standard deviations of the candidates' scores. By default, 0.25."}
+                  new_share: {type: number, nullable: true, minimum: 0, maximum: 1, description: "By default, 0.05."}
+                  new_below: {type: integer, nullable: true, minimum: 0, description: "A new item has fewer positive training rows. By default, 10."}
+                  seed: {type: integer, nullable: true, minimum: 0, description: "By default, a random one."}
+    Similar:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            description: The members of a request to recommend, and the items whose related ones are wanted
+            additionalProperties: false
+            required: [items]
+            properties:
+              items:
+                description: An item or a list of them, the newest last. An item is an id, or an object with its columns.
+                anyOf:
+                  - {type: string}
+                  - {type: number}
+                  - {type: object, additionalProperties: {$ref: "#/components/schemas/Value"}}
+                  - {type: array, minItems: 1, maxItems: 256, items: {$ref: "#/components/schemas/UserOrId"}}
+              user: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/user"}
+              context: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/context"}
+              events: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/events"}
+              top_k: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/top_k"}
+              candidates: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/candidates"}
+              by: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/by"}
+              params: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/params"}
+              filter: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/filter"}
+              exclude: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/exclude"}
+              max_per: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/max_per"}
+              keep_seen: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/keep_seen"}
+              after: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/after"}
+              explore: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/explore"}
     UserVector:
       required: true
       content:
@@ -708,6 +781,9 @@ components:
                   properties:
                     id: {type: string}
                     scores: {type: object, additionalProperties: {type: number, nullable: true}}
+                    probability: {type: number, description: "Of an explored list: the chance of this place, given the items above it"}
+              next: {type: string, description: Send it as `after` to get the next page}
+              seed: {type: integer, description: It repeats an explored list}
     UserVector:
       description: The user's vector, which fits those that `mtps export --item-vectors` writes for the same version
       headers: {Mtps-Model-Version: {$ref: "#/components/headers/model_version"}}

@@ -1,5 +1,6 @@
 /* mtps recommend: the best items for each user of a file. A run is exported to a temporary
  * bundle first, so its lists are those that a server would give. */
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +21,8 @@ struct args {
     const char *bundle, *input[MAX_NAMES], *keep[MAX_NAMES];
     size_t n_input, n_keep;
     struct mtps_limit limits[MTPS_MAX_LIMITS];
-    bool keeps_seen, mmap;
+    struct mtps_exploration exploration;
+    bool explores, keeps_seen, mmap;
     struct list_file_spec file;
 };
 
@@ -52,6 +54,29 @@ static enum status read_limit(struct cli_parser *p, char *value)
     a->limits[a->file.query.n_limits++] =
         (struct mtps_limit){value, strtoull(number, NULL, 10)};
     return ST_OK;
+}
+
+static enum status read_number(struct cli_parser *p, const char *option,
+                               const char *value, double *out)
+{
+    char *end;
+    *out = strtod(value, &end);
+    if (*value && !*end && isfinite(*out) && *out >= 0) return ST_OK;
+    return cli_refuse(p, "%s: expected a number from 0 on, but got '%s'", option, value);
+}
+
+static enum status read_temperature(struct cli_parser *p, char *value)
+{
+    struct args *a = p->args;
+    return read_number(p, "--temperature", value, &a->exploration.temperature);
+}
+
+static enum status read_new_share(struct cli_parser *p, char *value)
+{
+    struct args *a = p->args;
+    TRY(read_number(p, "--new-share", value, &a->exploration.new_share));
+    if (a->exploration.new_share <= 1) return ST_OK;
+    return cli_refuse(p, "--new-share: expected at most 1, but got '%s'", value);
 }
 
 static enum status check_options(struct cli_parser *p)
@@ -90,8 +115,23 @@ static const struct cli_option options[] = {
              "(repeatable)"},
     {"keep-seen", AS_FLAG(keeps_seen),
      .help = "also recommend items that the user has seen"},
+    {"similar", AS_FLAG(file.is_similar),
+     .help = "list related items: each row has an item, and may have a user to rank for"},
+    {"explore", AS_FLAG(explores),
+     .help = "sample each list from the scores, and add the column 'probability'"},
+    {"explore-seed", 0, "N", AS_WHOLE(exploration.seed, 0, INT64_MAX), .needs = "explore",
+     .help = "the same seed and input give the same lists (default: 0)"},
+    {"temperature", 0, "T", AS_CUSTOM(read_temperature), .needs = "explore",
+     .help = "how far lists stray from the best items, in standard deviations of the "
+             "candidates' scores (default: 0.25)"},
+    {"new-share", 0, "S", AS_CUSTOM(read_new_share), .needs = "explore",
+     .help = "share of the places that are reserved for new items (default: 0.05)"},
+    {"new-below", 0, "N", AS_WHOLE(exploration.new_below, 0, UINT32_MAX),
+     .needs = "explore",
+     .help = "an item is new while it has fewer positive training rows (default: 10)"},
     {"keep", 'e', "COL,...", AS_NAMES(keep, n_keep, "columns for --keep"),
-     .help = "input columns that begin each line (default: that of data.user)"},
+     .help = "input columns that begin each line (default: that of data.user, or with "
+             "--similar the item's)"},
     {"escape-formulas", AS_FLAG(file.escape_formulas),
      .help =
          "for spreadsheets: put an apostrophe before text that could be read as a formula"},
@@ -112,8 +152,9 @@ static const struct cli_syntax command_line = {
              "task. The output has a line for each user and item, best first, with the "
              "item's rank and scores. With a run, the users' histories leave out the "
              "rows of data.eval, so that those can test the lists.\v"
-             "Example:\n"
-             "  mtps recommend runs/my -i users.csv --top-k 20 -o lists.csv"};
+             "Examples:\n"
+             "  mtps recommend runs/my -i users.csv --top-k 20 -o lists.csv\n"
+             "  mtps recommend runs/my -i items.csv --similar -o related.csv"};
 
 /* ---- the model ---- */
 
@@ -134,7 +175,8 @@ static enum status open_bundle(struct args *a, struct settings **settings,
                          &a->file.model, settings, err));
     TRY(check_retrieves(*settings, a->bundle, err));
     const struct mtps_model *m = a->file.model;
-    if (!a->keeps_seen && m->settings->retrieve->seen.text && !m->history.n_counters)
+    bool needs_seen = !a->keeps_seen && !a->file.is_similar;
+    if (needs_seen && m->settings->retrieve->seen.text && !m->history.n_counters)
         log_line(LOG_WARN, "recommend",
                  "the bundle lacks the users' histories, so it does not know which items "
                  "they have seen; export it with --with-counters");
@@ -164,6 +206,10 @@ static enum status choose_kept(struct args *a, struct error *err)
 {
     const struct mtps_model *m = a->file.model;
     if (a->n_keep) return ST_OK;
+    if (a->file.is_similar) {
+        a->keep[a->n_keep++] = m->catalogue.names[0];
+        return ST_OK;
+    }
     if (mtps_find_user_input(m) >= 0) {
         a->keep[a->n_keep++] = m->settings->data.user.text;
         return ST_OK;
@@ -179,11 +225,13 @@ static enum status choose_kept(struct args *a, struct error *err)
 
 static void print_result(const struct args *a, const struct list_counts *c)
 {
+    const char *rows = a->file.is_similar ? "given items" : "users";
     if (c->unknown_users)
         log_line(c->unknown_users == c->users ? LOG_WARN : LOG_INFO, "recommend",
-                 "the model does not know %llu of the %llu users, so they get the items "
+                 "the model does not know %llu of the %llu %s, so they get the items "
                  "that are popular lately",
-                 (unsigned long long)c->unknown_users, (unsigned long long)c->users);
+                 (unsigned long long)c->unknown_users, (unsigned long long)c->users,
+                 rows);
     if (c->short_lists)
         log_line(
             LOG_WARN, "recommend",
@@ -197,8 +245,8 @@ static void print_result(const struct args *a, const struct list_counts *c)
                                  (json_int_t)c->unknown_users),
                        0, NULL);
     else
-        printf("%llu items for %llu users: %s\n", (unsigned long long)c->items,
-               (unsigned long long)c->users, a->file.path);
+        printf("%llu items for %llu %s: %s\n", (unsigned long long)c->items,
+               (unsigned long long)c->users, rows, a->file.path);
 }
 
 static enum status write_lists(struct args *a, const struct settings *s, const char *ckpt,
@@ -217,6 +265,7 @@ static enum status write_lists(struct args *a, const struct settings *s, const c
     a->file.users = &users;
     a->file.n_keep = a->n_keep;
     a->file.query.keeps_seen = a->keeps_seen;
+    a->file.explore = a->explores ? &a->exploration : NULL;
     enum status st = list_file_write(&a->file, &counts, err);
     a->file.users = NULL;
     if (st == ST_OK) print_result(a, &counts);
@@ -232,6 +281,7 @@ int cmd_recommend(int argc, char **argv)
     struct settings *settings = NULL;
     struct error err = {0};
     char *ckpt = NULL;
+    a.exploration = mtps_default_exploration();
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.scoring.common, &err);
     if (st == ST_OK) st = open_model(&a, &ckpt, &settings, &err);
     if (st == ST_OK) st = write_lists(&a, settings, ckpt, &err);

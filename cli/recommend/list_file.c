@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/os/control_group.h"
 #include "common/base/parallel.h"
@@ -24,12 +25,13 @@ struct user_slice {
 
 struct recommending_thread {
     struct mtps_scorer *scorer;
-    struct mtps_value *row; /* [n_wide] */
+    struct mtps_value *row;  /* [n_wide] */
+    struct mtps_value *item; /* the same, for related items */
 };
 
 struct listing {
     const struct list_file_spec *spec;
-    const char *rank_name;
+    const char *item_name, *rank_name, *probability_name; /* of columns */
     struct recommending_thread threads[MAX_SLICES];
     size_t n_threads;
     struct user_slice slices[MAX_SLICES];
@@ -45,24 +47,31 @@ static bool is_column(const struct listing *l, const char *name)
 {
     for (size_t k = 0; k < l->spec->n_keep; k++)
         if (!strcmp(l->spec->keep[k], name)) return true;
-    return !strcmp(l->spec->model->catalogue.names[0], name) ||
-           mtps_find_score(l->spec->model, name) >= 0;
+    return !strcmp(l->item_name, name) || mtps_find_score(l->spec->model, name) >= 0;
+}
+
+static const char *unused_name(struct listing *l, const char *name)
+{
+    while (name && is_column(l, name)) name = arena_printf(&l->arena, "%s_", name);
+    return name;
 }
 
 static enum status name_columns(struct listing *l, struct error *err)
 {
     const struct list_file_spec *spec = l->spec;
+    l->item_name = arena_printf(&l->arena, "%s%s", spec->is_similar ? "similar_" : "",
+                                spec->model->catalogue.names[0]);
+    TRY(arena_status(&l->arena, "the names of columns", err));
     for (size_t k = 0; k < spec->n_keep; k++) {
         const char *name = spec->keep[k];
-        if (strcmp(name, spec->model->catalogue.names[0]) != 0 &&
-            mtps_find_score(spec->model, name) < 0)
+        if (strcmp(name, l->item_name) != 0 && mtps_find_score(spec->model, name) < 0)
             continue;
         error_set(err, ST_USAGE, "--keep: the lists have a column \"%s\" of their own",
                   name);
         return error_hint(err, ST_USAGE, "leave it out of --keep");
     }
-    for (l->rank_name = "rank"; l->rank_name && is_column(l, l->rank_name);)
-        l->rank_name = arena_printf(&l->arena, "%s_", l->rank_name);
+    l->rank_name = unused_name(l, "rank");
+    l->probability_name = unused_name(l, "probability");
     return arena_status(&l->arena, "the names of columns", err);
 }
 
@@ -70,26 +79,30 @@ static void put_header(const struct listing *l, struct score_text *t)
 {
     const struct mtps_model *m = l->spec->model;
     for (size_t k = 0; k < l->spec->n_keep; k++) score_text_name(t, l->spec->keep[k]);
-    score_text_name(t, m->catalogue.names[0]);
+    score_text_name(t, l->item_name);
     score_text_name(t, l->rank_name);
     for (size_t k = 0; k < mtps_n_scores(m); k++)
         score_text_name(t, mtps_score_name(m, k));
+    if (l->spec->explore) score_text_name(t, l->probability_name);
     score_text_end(t);
 }
 
 static void put_list(const struct listing *l, const struct text *kept,
-                     const struct mtps_recommendations *list, struct score_text *t)
+                     const struct mtps_recommendations *list, const double *probabilities,
+                     struct score_text *t)
 {
     const struct mtps_model *m = l->spec->model;
     const float *score = list->scores;
     for (size_t i = 0; i < list->n; i++) {
         for (size_t k = 0; k < l->spec->n_keep; k++)
             score_text_field(t, l->spec->keep[k], kept[k]);
-        score_text_field(t, m->catalogue.names[0],
+        score_text_field(t, l->item_name,
                          (struct text){list->items[i].u.text, list->items[i].n});
         score_text_value(t, l->rank_name, (float)(i + 1));
         for (size_t k = 0; k < mtps_n_scores(m); k++)
             score_text_value(t, mtps_score_name(m, k), *score++);
+        if (l->spec->explore)
+            score_text_value(t, l->probability_name, (float)probabilities[i]);
         score_text_end(t);
     }
 }
@@ -104,13 +117,44 @@ static enum status write_text(struct listing *l, struct score_text *t, struct er
 
 /* ---- users ---- */
 
-/* The file may be a log, whose rows also describe an item. */
-static void take_user(const struct listing *l, size_t user, struct mtps_value *row)
+/* The file may be a log, whose rows describe both a user and an item. False if the row has nothing
+ * of an item. */
+static bool divide_row(const struct listing *l, size_t row, struct recommending_thread *t)
 {
     const struct mtps_model *m = l->spec->model;
-    memcpy(row, l->block->values + user * l->block->n_values,
-           m->inputs.n_wide * sizeof *row);
-    recommender_clear_item(m, row);
+    const struct mtps_value *values = l->block->values + row * l->block->n_values;
+    bool has_item = false;
+    for (size_t i = 0; i < m->inputs.n_wide; i++) {
+        bool is_items = m->catalogue.is_item_input[i];
+        t->row[i] = is_items ? mtps_text(NULL) : values[i];
+        t->item[i] = is_items ? values[i] : mtps_text(NULL);
+        has_item |= t->item[i].kind != MTPS_MISSING;
+    }
+    return has_item;
+}
+
+static enum status make_list(const struct listing *l, size_t row,
+                             struct recommending_thread *t,
+                             struct mtps_recommendations *list, struct error *err)
+{
+    const struct list_file_spec *spec = l->spec;
+    ptrdiff_t id = mtps_find_user_input(spec->model);
+    struct mtps_query query = spec->query;
+    struct mtps_related related = {.items = t->item, .n = 1};
+    struct mtps_exploration how;
+    struct list_order order = {&query, .related = spec->is_similar ? &related : NULL};
+    /* An empty id is an unknown item, whereas a row without values would be refused. */
+    if (!divide_row(l, row, t))
+        t->item[mtps_find_item_input(spec->model)] = mtps_text("");
+    query.user = t->row;
+    related.is_for_user = id >= 0 && t->row[id].kind != MTPS_MISSING;
+    if (spec->explore) {
+        how = *spec->explore;
+        /* Rows that are alike, such as those of guests, still get lists of their own. */
+        how.seed = hash_pair(how.seed, l->block->index * SCORE_ROWS_BLOCK + row);
+        order.page.explore = &how;
+    }
+    return recommender_list(t->scorer, &order, list, err);
 }
 
 static enum status list_slice(void *listing, size_t thread, size_t i, struct error *err)
@@ -118,18 +162,18 @@ static enum status list_slice(void *listing, size_t thread, size_t i, struct err
     struct listing *l = listing;
     struct recommending_thread *t = &l->threads[thread];
     struct user_slice *slice = &l->slices[i];
-    struct mtps_query query = l->spec->query;
-    query.user = t->row;
     for (size_t u = i * SLICE_USERS; u < smaller((i + 1) * SLICE_USERS, l->block->n);
          u++) {
         struct mtps_recommendations list;
-        take_user(l, u, t->row);
-        TRY(recommender_run(t->scorer, &query, &list, err));
-        put_list(l, l->block->kept + u * l->spec->n_keep, &list, &slice->text);
+        struct mtps_page page;
+        TRY(make_list(l, u, t, &list, err));
+        mtps_last_page(t->scorer, &page);
+        put_list(l, l->block->kept + u * l->spec->n_keep, &list, page.probabilities,
+                 &slice->text);
         slice->counts.users++;
         slice->counts.items += list.n;
         slice->counts.unknown_users += list.is_popular != 0;
-        slice->counts.short_lists += list.n < query.top_k;
+        slice->counts.short_lists += list.n < l->spec->query.top_k;
     }
     score_text_flush(&slice->text);
     return ST_OK;
@@ -162,6 +206,7 @@ static enum status open_threads(struct listing *l, struct error *err)
             return error_set(err, ST_NOMEM, "%s", api.text);
         mtps_scorer_set_wide_rows(t->scorer, true);
         ARENA_ARRAY(&l->arena, t->row, l->spec->model->inputs.n_wide);
+        ARENA_ARRAY(&l->arena, t->item, l->spec->model->inputs.n_wide);
     }
     ARENA_ARRAY(&l->arena, l->has_value, l->spec->model->inputs.n);
     return arena_status(&l->arena, "users", err);
@@ -203,7 +248,8 @@ static enum status check_query(const struct listing *l, struct error *err)
     struct mtps_query query = l->spec->query;
     struct mtps_recommendations list;
     query.top_k = 0;
-    TRY(recommender_run(l->threads[0].scorer, &query, &list, err));
+    const struct list_order order = {&query, .page.explore = l->spec->explore};
+    TRY(recommender_list(l->threads[0].scorer, &order, &list, err));
     const char *unfit = items_warning(l->spec->model->catalogue.items);
     if (unfit) warn(NULL, unfit);
     return ST_OK;
@@ -211,8 +257,8 @@ static enum status check_query(const struct listing *l, struct error *err)
 
 static enum status list_users(struct listing *l, struct error *err)
 {
-    static const enum model_side side = SIDE_USER;
     const struct list_file_spec *spec = l->spec;
+    const enum model_side side = spec->is_similar ? SIDE_ITEM : SIDE_USER;
     const struct score_rows_spec rows = {.settings = spec->settings,
                                          .source = spec->users,
                                          .what = "--input",
@@ -233,7 +279,7 @@ static enum status list_users(struct listing *l, struct error *err)
     put_header(l, &l->slices[0].text);
     TRY(score_rows(&rows, &bad, &n_users, err));
     warn_bad_rows(&bad);
-    if (n_users) warn_of_context(l);
+    if (n_users && !spec->is_similar) warn_of_context(l);
     if (!n_users) score_text_flush(&l->slices[0].text);
     return write_text(l, &l->slices[0].text, err);
 }

@@ -1,6 +1,7 @@
 /* Writes the file of `mtps recommend`. Each row of the input is a user with a context, and gets
  * one line for each of its items, best first: the kept columns, the item's id, its rank from 1,
- * and its scores. The bytes do not depend on the number of threads. */
+ * its scores, and the probability of an explored list. With `is_similar`, a row is an item instead,
+ * which may come with a user. The bytes do not depend on the number of threads. */
 #ifndef MTPS_CLI_RECOMMEND_LIST_FILE_H
 #define MTPS_CLI_RECOMMEND_LIST_FILE_H
 
@@ -13,8 +14,10 @@ struct list_file_spec {
     const struct source_cfg *users;
     const char *const *keep; /* columns of the users' files */
     size_t n_keep;
-    struct mtps_query query; /* without its user */
-    const char *path;        /* common/store/output.h; "-" is stdout */
+    struct mtps_query query;                /* without its user */
+    const struct mtps_exploration *explore; /* or NULL */
+    bool is_similar;
+    const char *path; /* common/store/output.h; "-" is stdout */
     enum score_format format;
     bool escape_formulas;
 };

@@ -29,7 +29,8 @@ static void one(struct jsonout *out, const char *name, const char *type, const c
 static void put_forms(struct metrics *m, struct jsonout *out)
 {
     static const char *const labels[METRICS_FORMS] = {"form=\"infer\"", "form=\"predict\"", "form=\"rank\"",
-                                                      "form=\"recommend\"", "form=\"user_vector\"", "form=\"other\""};
+                                                      "form=\"recommend\"", "form=\"similar\"", "form=\"user_vector\"",
+                                                      "form=\"other\""};
     head(out, "mtps_answers_total", "counter", "HTTP responses, by kind of endpoint and status code.");
     for (size_t f = 0; f < METRICS_FORMS; f++) counts_write_answers(&m->forms[f], "mtps_answers_total", labels[f], out);
     head(out, "mtps_answer_seconds", "histogram", "Seconds from receiving the complete request to having the "

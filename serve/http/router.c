@@ -22,12 +22,14 @@ const struct route routes[] = {
     {"POST", "/v1/models/{model}:predict", ROUTE_PREDICT, true},
     {"POST", "/v1/models/{model}:rank", ROUTE_RANK, true},
     {"POST", "/v1/models/{model}:recommend", ROUTE_RECOMMEND, true},
+    {"POST", "/v1/models/{model}:similar", ROUTE_SIMILAR, true},
     {"POST", "/v1/models/{model}:user_vector", ROUTE_USER_VECTOR, true},
     {"GET", "/v1/models/{model}/versions/{version}", ROUTE_STATUS, false},
     {"GET", "/v1/models/{model}/versions/{version}/metadata", ROUTE_METADATA, false},
     {"POST", "/v1/models/{model}/versions/{version}:predict", ROUTE_PREDICT, true},
     {"POST", "/v1/models/{model}/versions/{version}:rank", ROUTE_RANK, true},
     {"POST", "/v1/models/{model}/versions/{version}:recommend", ROUTE_RECOMMEND, true},
+    {"POST", "/v1/models/{model}/versions/{version}:similar", ROUTE_SIMILAR, true},
     {"POST", "/v1/models/{model}/versions/{version}:user_vector", ROUTE_USER_VECTOR, true}};
 const size_t n_routes = sizeof routes / sizeof *routes;
 

@@ -23,6 +23,7 @@ enum route_operation {
     ROUTE_PREDICT,
     ROUTE_RANK,
     ROUTE_RECOMMEND,
+    ROUTE_SIMILAR,
     ROUTE_USER_VECTOR
 };
 

@@ -346,7 +346,7 @@ static void watch(struct served *v, struct mtps_scorer *scorer, const struct ask
     }
     if (!a->recommend)
         skew_watch_request(v->watch, &v->sampler, &r, clock_nanoseconds());
-    else if (!a->recommend->vector)
+    else if (!a->recommend->vector && !a->recommend->related.n) /* related items often have no user */
         watch_list(v, scorer, &a->recommend->list);
 }
 

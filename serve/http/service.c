@@ -35,6 +35,8 @@ static enum metrics_form form_of(const struct call *call)
         return METRICS_RANK;
     case ROUTE_RECOMMEND:
         return METRICS_RECOMMEND;
+    case ROUTE_SIMILAR:
+        return METRICS_SIMILAR;
     case ROUTE_USER_VECTOR:
         return METRICS_USER_VECTOR;
     default:
@@ -121,7 +123,7 @@ static void let_go(struct call *call)
 
 static void count_list(struct models_item *item, const struct ask_recommend *r)
 {
-    if (r->vector) return;
+    if (r->vector || r->related.n) return;
     atomic_fetch_add_explicit(&item->lists, 1, memory_order_relaxed);
     if (r->list.is_popular) atomic_fetch_add_explicit(&item->unknown_users, 1, memory_order_relaxed);
     if (r->list.n < r->query.top_k) atomic_fetch_add_explicit(&item->short_lists, 1, memory_order_relaxed);
@@ -192,6 +194,7 @@ static enum ask_status read_ask(struct call *call, struct error *err)
     if (call->route->operation == ROUTE_INFER) return kserve_read(&call->ask, &call->body, err);
     if (call->route->operation == ROUTE_RANK) return rank_json_read(&call->ask, &call->body, err);
     if (call->route->operation == ROUTE_RECOMMEND) return recommend_json_read(&call->ask, &call->body, err);
+    if (call->route->operation == ROUTE_SIMILAR) return recommend_json_read_similar(&call->ask, &call->body, err);
     if (call->route->operation == ROUTE_USER_VECTOR) return recommend_json_read_vector(&call->ask, &call->body, err);
     return rows_json_read(&call->ask, &call->body, err);
 }

@@ -7,7 +7,8 @@ mtps_library(infer_core
     rank/item_cache.c rank/item_reader.c rank/rank.c rank/ranker.c rank/recent_items.c
     rank/roles.c rank/shared.c rank/small_tables.c rank/warm_up.c
     recommend/item_filter.c recommend/item_vectors.c recommend/items.c recommend/loaded_catalogue.c
-    recommend/recommend.c recommend/recommender.c recommend/pages.c recommend/rules.c recommend/sampler.c recommend/sides.c recommend/user.c
+    recommend/recommend.c recommend/recommender.c recommend/pages.c recommend/related.c
+    recommend/rules.c recommend/sampler.c recommend/sides.c recommend/user.c
   PUBLIC mtps::base mtps::config_core mtps::feature mtps::assemble mtps::model mtps::math_core)
 add_dependencies(mtps_infer_core mtps_build_id)
 

@@ -4,13 +4,16 @@
     tests/bench/feeds.py events FILE [SEEDS]   a CSV with user, item, time and event, beside simple methods
     tests/bench/feeds.py kinds FILE [SEEDS]    the same, and the draft without its tasks for behaviours
     tests/bench/feeds.py sessions FOLDER       Diginetica: the draft, and configs/diginetica.yaml
+    tests/bench/feeds.py similar FOLDER        Diginetica: related items of configs/diginetica.yaml, beside item neighbours
     tests/bench/feeds.py pairs FOLDER          Gowalla: the draft, and a bare `retrieve`
     tests/bench/feeds.py last FOLDER           Amazon Beauty: the draft
 
 `events` hides the newest tenth of the rows, and asks once for 20 items for each of their users who has earlier
 rows. It prints the recall of the items that are new to the user, and of those that the user bought or liked,
 with standard errors over the users. Times are in seconds. The others use the test rows of their data sets.
-MTPS names the program. The script needs pandas and zstandard, and the first two also need scipy and implicit.
+`similar` asks for the 20 items that go with a session's last one, and prints how often the next item is among them.
+MTPS names the program, and RUN a run that `similar` need not train again. The script needs pandas and zstandard, and
+`events`, `kinds` and `similar` also need scipy and implicit.
 """
 
 import json
@@ -156,6 +159,60 @@ def sessions(folder: Path) -> None:
     show("shipped", train(TOP / "configs/diginetica.yaml", "shipped", "vars.dir=."))
 
 
+def show_hits(name: str, lists: Lists, cases: pd.DataFrame) -> None:
+    hits = pd.Series([item in lists.get(last, ()) for last, item in zip(cases.newest, cases.item, strict=True)])
+    print(f"{name:40} hit@{K} {hits.mean():.4f} ± {hits.sem():.4f}", flush=True)
+
+
+def show_neighbours(log: pd.DataFrame, cases: pd.DataFrame) -> None:
+    """No list has the given item itself, as with mtps."""
+    import implicit.nearest_neighbours as neighbours
+    import scipy.sparse
+
+    views = scipy.sparse.csr_matrix(([1.0] * len(log), (pd.factorize(log.session)[0], log.item)), dtype="float64")
+    for counted, matrix in (("views", views), ("sessions", views.sign())):
+        for kind in (neighbours.CosineRecommender, neighbours.TFIDFRecommender, neighbours.BM25Recommender):
+            model = kind(K=100, num_threads=1)
+            model.fit(matrix, show_progress=False)
+            lists = {last: [i for i in model.similar_items(last, K + 1)[0] if i != last][:K] for last in cases.newest.unique()}
+            show_hits(f"implicit {kind.__name__}, {counted}", lists, cases)
+
+
+def show_vectors(folder: Path, cases: pd.DataFrame) -> None:
+    """The second is what mtps gives if the user's side reads no history."""
+    import numpy as np
+
+    items = pd.Index(map(int, (folder / "item_ids.txt").read_text().split()))
+    table = np.fromfile(folder / "item_vectors.f32", "float32").reshape(len(items), -1)
+    vectors, biases = np.ascontiguousarray(table[:, :-1]), table[:, -1]
+    lists: dict[int, dict[int, Any]] = {0: {}, 1: {}}
+    for given in np.array_split(items.get_indexer(cases.newest.unique()), 100):
+        cosines = vectors[given] @ vectors.T
+        cosines[range(len(given)), given] = -np.inf
+        for weight, found in lists.items():
+            best = np.argpartition(-20 * cosines - weight * biases, K)[:, :K]
+            found.update(zip(items[given], items.to_numpy()[best], strict=True))
+    show_hits("cosine of the items' vectors", lists[0], cases)
+    show_hits("20 times that cosine, plus the bias", lists[1], cases)
+
+
+def similar(folder: Path) -> None:
+    log, cases = read(folder, "train"), read(folder, "test")
+    cases["newest"] = [int(str(history).split()[-1]) for history in cases.history]
+    print(f"the next item is the last one again in {(cases.newest == cases.item).mean():.1%} of the cases")
+    show_neighbours(log, cases)
+    run = os.environ.get("RUN", "shipped")
+    if "RUN" not in os.environ:
+        train(TOP / "configs/diginetica.yaml", run, f"vars.dir={folder}", "data.eval=null", "data.eval_counters=null")
+    pd.DataFrame({"item": cases.newest.unique()}).to_csv("given.csv", index=False)
+    log.drop_duplicates("item").to_csv("items.csv", index=False)
+    mtps("export", run, "-o", "bundle", "--version", "1", "--item-vectors", "items.csv")
+    show_vectors(Path("bundle/1"), cases)
+    for name, words in (("mtps", []), ("mtps, explored", ["--explore"]), ("mtps, explored without new items", ["--explore", "--new-share=0"])):
+        mtps("recommend", "bundle", "--similar", "-i", "given.csv", "--top-k", str(K), "-o", "lists.csv", *words)
+        show_hits(name, pd.read_csv("lists.csv").groupby("item").similar_item.agg(list).to_dict(), cases)
+
+
 def pairs(folder: Path) -> None:
     for name in ("train", "test"):
         read(folder, name).to_csv(f"{name}.csv", index=False)
@@ -176,7 +233,7 @@ def last(folder: Path) -> None:
 
 
 def main() -> None:
-    commands: dict[str, Any] = {command.__name__: command for command in (events, kinds, sessions, pairs, last)}
+    commands: dict[str, Any] = {command.__name__: command for command in (events, kinds, sessions, similar, pairs, last)}
     if len(sys.argv) < 3 or sys.argv[1] not in commands:
         sys.exit(__doc__)
     os.environ["OPENBLAS_NUM_THREADS"] = "1"  # as implicit asks

@@ -11,7 +11,7 @@
 #include "serve/http/served.h"
 #include "tests/fuzz/fuzz.h"
 
-enum { TENSORS = 1, BEHIND = 2, RANK = 4, COUNTED = 8, RECOMMEND = 16, VECTOR = 32 };
+enum { TENSORS = 1, BEHIND = 2, RANK = 4, COUNTED = 8, RECOMMEND = 16, VECTOR = 32, SIMILAR = 64 };
 
 /* Opened once: three bundles of another target's corpus. */
 static struct served *model(uint8_t form)
@@ -30,6 +30,7 @@ static enum ask_status read_form(uint8_t form, struct ask *a, const struct ask_b
     if (form & TENSORS) return kserve_read(a, body, err);
     if (form & RANK) return rank_json_read(a, body, err);
     if (form & VECTOR) return recommend_json_read_vector(a, body, err);
+    if (form & SIMILAR) return recommend_json_read_similar(a, body, err);
     return form & RECOMMEND ? recommend_json_read(a, body, err) : rows_json_read(a, body, err);
 }
 

@@ -90,6 +90,14 @@ static void recommend(struct mtps_model *m, struct mtps_scorer *s)
     (void)mtps_recommend(s, &(struct mtps_query){.top_k = 3}, &list, NULL);
     if (mtps_find_user_input(m) >= 0) user[mtps_find_user_input(m)] = mtps_integer(1);
     (void)mtps_recommend(s, &query, &list, NULL);
+
+    struct mtps_value item[INPUTS] = {0};
+    const struct mtps_exploration how = {.temperature = 1, .new_share = 0.5, .new_below = 1};
+    struct mtps_page page;
+    mtps_last_page(s, &page);
+    ptrdiff_t id = mtps_find_item_input(m);
+    if (id >= 0 && id < INPUTS) item[id] = mtps_integer(3);
+    (void)mtps_similar(s, &(struct mtps_related){item, 1, 1}, &query, &(struct mtps_page_options){page.next, &how}, &list, NULL);
 }
 
 static void score(struct mtps_model *m)

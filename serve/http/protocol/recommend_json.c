@@ -1,4 +1,4 @@
-/* Reads a `:recommend` or `:user_vector` request, and writes its answer. */
+/* Reads a `:recommend`, `:similar` or `:user_vector` request, and writes its answer. */
 #include "serve/http/protocol/recommend_json.h"
 
 #include <string.h>
@@ -14,6 +14,7 @@
 #include "serve/infer/loaded.h"
 
 enum member {
+    ITEMS,
     USER,
     CONTEXT,
     EVENTS,
@@ -29,16 +30,19 @@ enum member {
     EXPLORE
 };
 
+/* The first is only that of `:similar`. */
 static const struct member_spelling list_members[] = {
-    {"user", USER},       {"context", CONTEXT},       {"events", EVENTS},
-    {"top_k", TOP_K},     {"candidates", CANDIDATES}, {"by", BY},
-    {"params", PARAMS},   {"filter", FILTER},         {"exclude", EXCLUDE},
-    {"max_per", MAX_PER}, {"keep_seen", KEEP_SEEN},   {"after", AFTER},
-    {"explore", EXPLORE}, {0}};
+    {"items", ITEMS},     {"user", USER},       {"context", CONTEXT},
+    {"events", EVENTS},   {"top_k", TOP_K},     {"candidates", CANDIDATES},
+    {"by", BY},           {"params", PARAMS},   {"filter", FILTER},
+    {"exclude", EXCLUDE}, {"max_per", MAX_PER}, {"keep_seen", KEEP_SEEN},
+    {"after", AFTER},     {"explore", EXPLORE}, {0}};
 static const struct request_form list_form = {
-    list_members, "a request to recommend",
+    list_members + 1, "a request to recommend",
     "user, context, events, top_k, candidates, by, params, filter, exclude, max_per, "
     "keep_seen, after and explore"};
+static const struct request_form similar_form = {
+    list_members, "a request for related items", "items and those of :recommend"};
 
 static const struct member_spelling vector_members[] = {
     {"user", USER}, {"context", CONTEXT}, {"events", EVENTS}, {0}};
@@ -111,6 +115,51 @@ static enum ask_status read_user(struct ask *a, struct members *m, struct error 
                               "user", err));
     }
     return m->name[EVENTS] ? rows_json_events(a, &m->at[EVENTS], err) : ASK_OK;
+}
+
+/* ---- the items of `:similar` ---- */
+
+static enum ask_status read_item(struct ask *a, struct jsonin *r, struct mtps_value *row,
+                                 struct error *err)
+{
+    if (jsonin_peek(r) == JSONIN_OBJECT && !ask_is_coded(r))
+        return rows_json_row(a, r, row, err);
+    struct mtps_value *id = &row[mtps_find_item_input(a->names->model)];
+    return ask_scalar(r, id) ? ASK_OK : ask_not_json(r, err);
+}
+
+static enum ask_status read_items(struct ask *a, struct jsonin *r, struct error *err)
+{
+    struct mtps_related *related = &a->recommend->related;
+    bool is_list = jsonin_peek(r) == JSONIN_ARRAY;
+    struct jsonin ahead = *r;
+    size_t n = !is_list, width = a->names->n_wide;
+    if (is_list)
+        for (jsonin_array(&ahead); jsonin_item(&ahead); n++) jsonin_skip_unread(&ahead);
+    if (n < 1 || n > MTPS_MAX_RELATED)
+        return ask_bad(err, "expected 1 to %d items, but got %zu", MTPS_MAX_RELATED, n);
+    struct mtps_value *rows = pad_take(a->pad, n * width, sizeof *rows);
+    if (!rows) return ask_no_memory(err);
+    memset(rows, 0, n * width * sizeof *rows);
+    related->items = rows;
+    related->n = n;
+    if (!is_list) return read_item(a, r, rows, err);
+    jsonin_array(r);
+    for (size_t i = 0; i < n && jsonin_item(r); i++) {
+        enum ask_status st = read_item(a, r, rows + i * width, err);
+        if (st == ASK_BAD) error_wrap(err, ST_DATA, "item %zu", i);
+        ASK_TRY(st);
+    }
+    return r->why ? ask_not_json(r, err) : ASK_OK;
+}
+
+static enum ask_status read_related(struct ask *a, struct members *m, struct error *err)
+{
+    if (!m->name[ITEMS])
+        return ask_bad(err, "items is missing: send an item's id, or a list of ids");
+    a->is_wide = true;
+    a->recommend->related.is_for_user = m->name[USER] != NULL;
+    return members_blame(read_items(a, &m->at[ITEMS], err), "items", err);
 }
 
 /* ---- what is asked for ---- */
@@ -229,14 +278,15 @@ static enum ask_status read_explore(struct ask *a, struct jsonin *r, struct erro
 
 /* ---- a request ---- */
 
-enum ask_status recommend_json_read(struct ask *a, const struct ask_body *body,
-                                    struct error *err)
+static enum ask_status read_list(struct ask *a, const struct request_form *form,
+                                 const struct ask_body *body, struct error *err)
 {
     struct members m = {0};
     bool keeps_seen = false;
     if (loaded_catalogue_check(a->names->model, err) != ST_OK) return ASK_BAD;
-    ASK_TRY(members_find(&list_form, body, &m, err));
+    ASK_TRY(members_find(form, body, &m, err));
     ASK_TRY(read_user(a, &m, err));
+    if (form == &similar_form) ASK_TRY(read_related(a, &m, err));
     struct mtps_query *q = &a->recommend->query;
     ASK_TRY(read_sizes(a, &m, err));
     ASK_TRY(read_text(a, &m, BY, &q->by, err));
@@ -253,6 +303,18 @@ enum ask_status recommend_json_read(struct ask *a, const struct ask_body *body,
     q->keeps_seen = keeps_seen;
     q->params = a->params;
     return ASK_OK;
+}
+
+enum ask_status recommend_json_read(struct ask *a, const struct ask_body *body,
+                                    struct error *err)
+{
+    return read_list(a, &list_form, body, err);
+}
+
+enum ask_status recommend_json_read_similar(struct ask *a, const struct ask_body *body,
+                                            struct error *err)
+{
+    return read_list(a, &similar_form, body, err);
 }
 
 enum ask_status recommend_json_read_vector(struct ask *a, const struct ask_body *body,
@@ -291,7 +353,9 @@ enum mtps_status recommend_json_answer(struct ask *a, struct mtps_scorer *scorer
     struct mtps_recommendations *list = &r->list;
     enum mtps_status code =
         r->vector ? mtps_user_vector(scorer, r->query.user, r->vector, error)
-                  : mtps_recommend_page(scorer, &r->query, &r->options, list, error);
+        : r->related.n
+            ? mtps_similar(scorer, &r->related, &r->query, &r->options, list, error)
+            : mtps_recommend_page(scorer, &r->query, &r->options, list, error);
     if (code != MTPS_OK) return code == MTPS_USAGE ? MTPS_DATA : code;
     a->n_rows = r->vector ? 1 : list->n_candidates;
     return r->vector || keep_list(a, scorer) ? MTPS_OK : MTPS_NOMEM;

@@ -12,6 +12,8 @@
  * An answer has "next", which a request sends as "after" to get the next page. "explore" has the
  * members of struct mtps_exploration. With it, the answer has "seed", and each item "probability".
  *
+ * The `:similar` form also has "items": an item or a list of them, each an id or a row.
+ *
  * The `:user_vector` form has only "user", "context" and "events".
  *
  *   {"user": 7} -> {"vector": [0.25, -1.5, 1]} */
@@ -25,6 +27,7 @@ enum { RECOMMEND_DEFAULT_TOP_K = 20 };
 struct ask_recommend {
     struct mtps_query query;
     struct mtps_limit limits[MTPS_MAX_LIMITS];
+    struct mtps_related related; /* of `:similar`, with wide rows; else its n is 0 */
     struct mtps_page_options options;
     struct mtps_exploration exploration;
     /* The arrays of these two are in the request's memory. */
@@ -33,9 +36,11 @@ struct ask_recommend {
     float *vector; /* [mtps_vector_width] if that is asked for instead; else NULL */
 };
 
-/* Both set a->recommend. */
+/* All three set a->recommend. */
 enum ask_status recommend_json_read(struct ask *a, const struct ask_body *body,
                                     struct error *err) MUST_USE;
+enum ask_status recommend_json_read_similar(struct ask *a, const struct ask_body *body,
+                                            struct error *err) MUST_USE;
 enum ask_status recommend_json_read_vector(struct ask *a, const struct ask_body *body,
                                            struct error *err) MUST_USE;
 /* Fills the list or the vector, and counts the candidates in a->n_rows. A request that is wrong

@@ -450,6 +450,40 @@ struct mtps_page {
 /* Describes the scorer's last list. */
 MTPS_API void mtps_last_page(const struct mtps_scorer *scorer, struct mtps_page *page);
 
+/* ---- related items ----
+ *
+ *   item[mtps_find_item_input(model)] = mtps_text("v4711");
+ *   struct mtps_related related = {.items = item, .n = 1};
+ *   if (mtps_similar(scorer, &related, &query, NULL, &list, &error) != MTPS_OK) ...
+ *
+ * The candidates are those of an imagined user who has had only the given items. They are that
+ * user's history, if the user's side reads one and training has had them all. Otherwise the
+ * candidates are the items with the nearest vectors. */
+
+enum { MTPS_MAX_RELATED = 256 };
+
+struct mtps_related {
+    /* [n][mtps_n_inputs] the newest last. Each has an id, other columns of the item, or both. One that
+     * the model knows neither by its id nor by a feature is ignored. If all are, the list is_popular. */
+    const struct mtps_value *items;
+    size_t n; /* from 1 to MTPS_MAX_RELATED */
+    /* The candidates are ranked for the query's user, as mtps_recommend ranks them. Without this, or if
+     * the model does not know that user, they are ranked for the imagined one, and the default of
+     * `by` is the retrieval task. */
+    int is_for_user;
+};
+
+/* The place of the input with the item's id; -1 if the model has no catalogue. */
+MTPS_API ptrdiff_t mtps_find_item_input(const struct mtps_model *model);
+/* Lists the items that go with the given ones, which are left out themselves. The other arguments,
+ * the faults and mtps_last_page are those of mtps_recommend_page. */
+MTPS_API enum mtps_status mtps_similar(struct mtps_scorer *scorer,
+                                       const struct mtps_related *related,
+                                       const struct mtps_query *query,
+                                       const struct mtps_page_options *options,
+                                       struct mtps_recommendations *list,
+                                       struct mtps_error *error);
+
 /* ---- vectors ---- */
 
 /* The floats of a user's vector, and of the items' that `mtps export --item-vectors` writes; 0 if

@@ -4,7 +4,8 @@
 #include "serve/infer/recommend/recommender.h"
 #include "serve/infer/scorer.h"
 
-static enum status check_query(const struct mtps_scorer *s, const struct mtps_query *q,
+static enum status check_query(const char *function, const struct mtps_scorer *s,
+                               const struct mtps_query *q,
                                const struct mtps_recommendations *out, struct error *err)
 {
     const char *null = !s                              ? "scorer"
@@ -13,7 +14,7 @@ static enum status check_query(const struct mtps_scorer *s, const struct mtps_qu
                        : !q->excluded && q->n_excluded ? "query.excluded"
                        : !q->limits && q->n_limits     ? "query.limits"
                                                        : NULL;
-    return null ? error_set(err, ST_USAGE, "mtps_recommend: %s is NULL", null) : ST_OK;
+    return null ? error_set(err, ST_USAGE, "%s: %s is NULL", function, null) : ST_OK;
 }
 
 int mtps_can_recommend(const struct mtps_model *model)
@@ -80,7 +81,8 @@ enum mtps_status mtps_choose_user_input(const struct mtps_model *model, size_t *
 
 struct mtps_exploration mtps_default_exploration(void)
 {
-    return (struct mtps_exploration){.temperature = 0.25, .new_share = 0.05, .new_below = 10};
+    return (struct mtps_exploration){
+        .temperature = 0.25, .new_share = 0.05, .new_below = 10};
 }
 
 enum mtps_status mtps_recommend_page(struct mtps_scorer *scorer,
@@ -93,7 +95,7 @@ enum mtps_status mtps_recommend_page(struct mtps_scorer *scorer,
     struct list_order order = {.query = query};
     if (options) order.page = *options;
     if (list) *list = (struct mtps_recommendations){0};
-    enum status st = check_query(scorer, query, list, &err);
+    enum status st = check_query("mtps_recommend", scorer, query, list, &err);
     if (st == ST_OK) st = recommender_list(scorer, &order, list, &err);
     return st == ST_OK ? MTPS_OK : loaded_fail(st, &err, error);
 }
@@ -104,6 +106,30 @@ enum mtps_status mtps_recommend(struct mtps_scorer *scorer,
                                 struct mtps_error *error)
 {
     return mtps_recommend_page(scorer, query, NULL, list, error);
+}
+
+ptrdiff_t mtps_find_item_input(const struct mtps_model *model)
+{
+    return model && model->catalogue.is_there ? (ptrdiff_t)model->catalogue.places[0]
+                                              : -1;
+}
+
+enum mtps_status mtps_similar(struct mtps_scorer *scorer,
+                              const struct mtps_related *related,
+                              const struct mtps_query *query,
+                              const struct mtps_page_options *options,
+                              struct mtps_recommendations *list, struct mtps_error *error)
+{
+    struct error err;
+    struct list_order order = {.query = query, .related = related};
+    if (options) order.page = *options;
+    if (list) *list = (struct mtps_recommendations){0};
+    enum status st = check_query(__func__, scorer, query, list, &err);
+    if (st == ST_OK && (!related || (related->n && !related->items)))
+        st = error_set(&err, ST_USAGE, "%s: %s is NULL", __func__,
+                       related ? "related.items" : "related");
+    if (st == ST_OK) st = recommender_list(scorer, &order, list, &err);
+    return st == ST_OK ? MTPS_OK : loaded_fail(st, &err, error);
 }
 
 void mtps_last_page(const struct mtps_scorer *scorer, struct mtps_page *page)

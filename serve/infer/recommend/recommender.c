@@ -10,6 +10,7 @@
 #include "common/math/fmath.h"
 #include "common/math/vec.h"
 #include "serve/infer/rank/choice.h"
+#include "serve/infer/recommend/related.h"
 #include "serve/infer/recommend/sampler.h"
 #include "serve/infer/recommend/sides.h"
 #include "serve/infer/recommend/user.h"
@@ -28,6 +29,7 @@ enum {
 
 struct recommender {
     struct asking_user user;
+    struct related_items related;
     struct item_rules rules;
     struct scan_work scan;
     struct sampler sampler;
@@ -57,6 +59,7 @@ void recommender_destroy(struct recommender *r)
 {
     if (!r) return;
     user_close(&r->user);
+    related_close(&r->related);
     rules_close(&r->rules);
     scan_work_close(&r->scan);
     sampler_close(&r->sampler);
@@ -84,12 +87,12 @@ struct job {
     bool is_popular;      /* the candidates are those that are popular lately */
     bool is_by_retrieval; /* `by` is the task that searches */
     bool keeps_order;     /* the list has the order in which the candidates come */
-    size_t n_listed;  /* items so far */
-    size_t n_earlier; /* candidates of the earlier rounds */
-    size_t n;         /* and of this one */
-    size_t depth;     /* the items that the last search has asked for */
-    size_t n_found;   /* and those that it has found */
-    size_t n_walked;  /* of these, or of the popular items */
+    size_t n_listed;      /* items so far */
+    size_t n_earlier;     /* candidates of the earlier rounds */
+    size_t n;             /* and of this one */
+    size_t depth;         /* the items that the last search has asked for */
+    size_t n_found;       /* and those that it has found */
+    size_t n_walked;      /* of these, or of the popular items */
     struct error *err;
 };
 
@@ -141,9 +144,11 @@ static enum status scan(const struct job *j, const struct scan_query *q)
 {
     struct meter *meter = &j->s->parser.meter;
     size_t d = model_retrieval_width(j->s->model->model);
-    TRY(meter_add(meter, METER_SEARCH, j->items->n * (d + 16) / SCANNED_PER_STEP, j->err));
+    TRY(meter_add(meter, METER_SEARCH, j->items->n * (d + 16) / SCANNED_PER_STEP,
+                  j->err));
     TRY(scan_best(j->items->index, q, &j->r->scan, j->err));
-    return meter_add(meter, METER_SEARCH, j->r->scan.n_rescored * (HIT_STEPS + d), j->err);
+    return meter_add(meter, METER_SEARCH, j->r->scan.n_rescored * (HIT_STEPS + d),
+                     j->err);
 }
 
 /* Finds the best items that are still allowed, in r->scan. Each search of a request goes deeper
@@ -212,7 +217,7 @@ static enum status describe_candidates(const struct job *j, struct mtps_request 
     TRY(ARRAY_NEED(r->inputs, r->max_inputs, n_cells, "candidates", j->err));
     TRY(ARRAY_NEED(r->values, r->max_values, j->n * n_cells, "candidates", j->err));
     *q = (struct mtps_request){j->ranked_for->row, r->inputs, 0,
-                               r->values,   j->n,      j->query->params};
+                               r->values,          j->n,      j->query->params};
     for (size_t cell = 0; cell < n_cells; cell++)
         if (c->places[cell] != SIZE_MAX) r->inputs[q->n_inputs++] = c->places[cell];
     struct mtps_value *value = r->values;
@@ -351,7 +356,8 @@ static enum status retrieve_new(struct job *j)
     struct recommender *r = j->r;
     TRY(meter_add(&j->s->parser.meter, METER_SEARCH, j->items->n * NEW_TEST_STEPS,
                   j->err));
-    TRY(scan(j, &(struct scan_query){j->sought, MTPS_NEW_CANDIDATES, allow_new, j, NULL}));
+    TRY(scan(j,
+             &(struct scan_query){j->sought, MTPS_NEW_CANDIDATES, allow_new, j, NULL}));
     TRY(check_rules(j));
     return sampler_set_new(&r->sampler, r->scan.hits, r->scan.n_hits, j->err);
 }
@@ -426,7 +432,8 @@ static enum status write_page(const struct job *j)
         pages_add(pages, j->items->keys.keys[r->candidates[i].item]);
     }
     TRY(pages_finish(pages, j->err));
-    r->page = (struct mtps_page){pages->n_earlier + 1, r->probabilities, pages->token.text};
+    r->page =
+        (struct mtps_page){pages->n_earlier + 1, r->probabilities, pages->token.text};
     return ST_OK;
 }
 
@@ -463,17 +470,28 @@ static size_t searching_output(const struct mtps_model *m)
     return i;
 }
 
+/* Without a user whom the model knows, related items are ranked for the imagined one. */
+static void choose_users(struct job *j, const struct mtps_related *related)
+{
+    const struct asking_user *user = &j->r->user;
+    const struct asking_user *seeking = related ? &j->r->related.imagined : user;
+    j->sought = seeking->vector;
+    j->is_popular = !seeking->is_known;
+    j->ranked_for = related && related->is_for_user && user->is_known ? user : seeking;
+}
+
 static enum status choose_score(struct job *j)
 {
     const struct mtps_model *m = j->s->model;
     const char *name = j->query->by;
     j->width = mtps_n_scores(m);
     j->by = searching_output(m);
-    if (name || m->settings->ranking.scores.n)
+    if (name || (m->settings->ranking.scores.n && j->ranked_for == &j->r->user))
         TRY(choice_of_score(m, name ? raw_text_of(name) : (struct text){0}, &j->by,
                             j->err));
     j->is_by_retrieval = j->by == searching_output(m);
-    j->keeps_order = j->is_by_retrieval && !j->explore;
+    bool is_same_user = j->is_popular || j->ranked_for->vector == j->sought;
+    j->keeps_order = j->is_by_retrieval && is_same_user && !j->explore;
     return named_check_params(m, j->query->params, j->err);
 }
 
@@ -503,17 +521,19 @@ static enum status run(struct job *j, const struct list_order *order, size_t n_v
     struct recommender *r = j->r;
     r->page = (struct mtps_page){0};
     if (j->explore) TRY(sampler_check(j->explore, j->err));
-    TRY(choose_score(j));
     TRY(items_get(j->s, &j->items, j->err));
     TRY(rules_begin(&r->rules, j->items, &j->s->parser, j->query, j->err));
     TRY(pages_begin(&r->rules.pages, order->page.after, &j->s->parser.meter, j->err));
+    if (order->related) {
+        const struct related_request request = {order->related, j->query->user, n_values};
+        TRY(related_read(&r->related, j->s, &request, &r->rules, j->err));
+    }
     TRY(user_read(&r->user, j->s, j->query->user, n_values, j->err));
     TRY(check_user(j));
     if (!j->query->keeps_seen) TRY(user_drop_seen(&r->user, j->s, &r->rules, j->err));
     TRY(user_drop_ids(&r->user, j->s, j->query, &r->rules, j->err));
-    j->ranked_for = &r->user;
-    j->sought = r->user.vector;
-    j->is_popular = !r->user.is_known;
+    choose_users(j, order->related);
+    TRY(choose_score(j));
     TRY(j->explore ? draw_list(j) : fill_list(j));
     return write_list(j, out);
 }
@@ -550,7 +570,11 @@ enum status recommender_list(struct mtps_scorer *s, const struct list_order *ord
     struct borrowed_scorer before = {0};
     TRY(loaded_catalogue_check(s->model, err));
     TRY(borrow(s, &before, err));
-    struct job j = {.s = s, .r = s->recommender, .query = order->query, .explore = order->page.explore, .err = err};
+    struct job j = {.s = s,
+                    .r = s->recommender,
+                    .query = order->query,
+                    .explore = order->page.explore,
+                    .err = err};
     return give_back(s, before, run(&j, order, before.width, out));
 }
 

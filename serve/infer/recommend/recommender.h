@@ -8,7 +8,8 @@
  * leave too few. The next round then retrieves among the groups that still have room. It
  * goes on where the last search has stopped, so a request searches only a few times.
  *
- * An explored list draws its items in step 3 (sampler.h), and searches once more for new items. */
+ * An explored list draws its items in step 3 (sampler.h), and searches once more for new items.
+ * A list of related items is retrieved for an imagined user (related.h). */
 #ifndef MTPS_SERVE_INFER_RECOMMEND_RECOMMENDER_H
 #define MTPS_SERVE_INFER_RECOMMEND_RECOMMENDER_H
 
@@ -25,6 +26,7 @@ void recommender_clear_item(const struct mtps_model *m, struct mtps_value *row);
 struct list_order {
     const struct mtps_query *query;
     struct mtps_page_options page;
+    const struct mtps_related *related; /* or NULL */
 };
 enum status recommender_list(struct mtps_scorer *s, const struct list_order *order,
                              struct mtps_recommendations *out,

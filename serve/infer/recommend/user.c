@@ -126,18 +126,28 @@ enum status user_drop_seen(struct asking_user *u, const struct mtps_scorer *s,
     return drop_listed(u, s, c->seen_column, rules, err);
 }
 
-enum status user_drop_ids(struct asking_user *u, struct mtps_scorer *s,
-                          const struct mtps_query *query, struct item_rules *rules,
-                          struct error *err)
+enum status user_find_item(struct mtps_scorer *s, const struct item_index *items,
+                           const struct mtps_value *row, uint32_t *item,
+                           struct error *err)
 {
     const struct loaded_catalogue *c = &s->model->catalogue;
     const struct row_part id_alone = {&c->id_column, 1, .keeps_times = true};
     const struct raw_field *id = &s->parser.fields[c->id_column];
+    TRY(row_parser_read_part(&s->parser, row, &id_alone, err));
+    *item = id->n ? items_find(items, id->v[0]) : SET_NONE;
+    return ST_OK;
+}
+
+enum status user_drop_ids(struct asking_user *u, struct mtps_scorer *s,
+                          const struct mtps_query *query, struct item_rules *rules,
+                          struct error *err)
+{
     for (size_t i = 0; i < query->n_excluded; i++) {
-        u->id_row[c->places[0]] = query->excluded[i];
-        enum status st = row_parser_read_part(&s->parser, u->id_row, &id_alone, err);
+        uint32_t item = SET_NONE;
+        u->id_row[s->model->catalogue.places[0]] = query->excluded[i];
+        enum status st = user_find_item(s, rules->items, u->id_row, &item, err);
         if (st != ST_OK) return error_wrap(err, st, "exclude: id %zu", i);
-        if (id->n) rules_drop(rules, items_find(rules->items, id->v[0]));
+        rules_drop(rules, item);
     }
     return ST_OK;
 }

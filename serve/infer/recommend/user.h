@@ -32,6 +32,10 @@ enum status user_read(struct asking_user *u, struct mtps_scorer *s,
 /* Drops the seen items. It must come before the parser reads another row. */
 enum status user_drop_seen(struct asking_user *u, const struct mtps_scorer *s,
                            struct item_rules *rules, struct error *err) MUST_USE;
+/* Finds the item whose id a wide row has, or gives SET_NONE. */
+enum status user_find_item(struct mtps_scorer *s, const struct item_index *items,
+                           const struct mtps_value *row, uint32_t *item,
+                           struct error *err) MUST_USE;
 /* Drops the items with these ids, which are read like those of any request. */
 enum status user_drop_ids(struct asking_user *u, struct mtps_scorer *s,
                           const struct mtps_query *query, struct item_rules *rules,

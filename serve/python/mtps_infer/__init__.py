@@ -179,6 +179,10 @@ class _PageOptions(ctypes.Structure):
     _fields_ = [("after", ctypes.c_char_p), ("explore", ctypes.POINTER(_Exploration))]
 
 
+class _Related(ctypes.Structure):
+    _fields_ = [("items", ctypes.POINTER(_Value)), ("n", ctypes.c_size_t), ("is_for_user", ctypes.c_int)]
+
+
 class _Page(ctypes.Structure):
     _fields_ = [
         ("first_position", ctypes.c_size_t),
@@ -279,6 +283,8 @@ def _load():
         ("mtps_find_user_input", ctypes.c_ssize_t, pointer),
         ("mtps_default_exploration", _Exploration),
         ("mtps_recommend_page", ctypes.c_int, pointer, *map(ctypes.POINTER, (_Query, _PageOptions, _Recommendations)), error),
+        ("mtps_find_item_input", ctypes.c_ssize_t, pointer),
+        ("mtps_similar", ctypes.c_int, pointer, *map(ctypes.POINTER, (_Related, _Query, _PageOptions, _Recommendations)), error),
         ("mtps_last_page", None, pointer, ctypes.POINTER(_Page)),
         ("mtps_vector_width", size, pointer),
         ("mtps_user_vector", ctypes.c_int, pointer, ctypes.POINTER(_Value), floats, error),
@@ -363,7 +369,7 @@ class _Layout:
 
 
 class Recommendations(list[dict[str, Any]]):
-    """The items of Model.recommend(), best first. `by` names the score that has ordered them.
+    """The items of Model.recommend() or Model.similar(), best first. `by` names the score that has ordered them.
     `retrieved_by` is "model", or "popularity" for a user whom the model does not know.
     `next` is the `after` of the next page, and `first_position` counts from 1 over all pages.
     `seed` repeats an explored list, and is None for any other."""
@@ -433,6 +439,7 @@ class Model:
         features = (lib.mtps_feature(self._model, i).contents for i in range(lib.mtps_n_features(self._model)))
         self._features = [(_text(f.name), f.width, f.is_weighted) for f in features]
         self._user_place, self._vector_width = lib.mtps_find_user_input(self._model), lib.mtps_vector_width(self._model)
+        self._item_place = lib.mtps_find_item_input(self._model)
         self._describe()
         self._describe_named_scores()
         self._describe_events()
@@ -559,6 +566,34 @@ class Model:
         after is the `next` of the previous page, whose items and those before it are left out.
         explore samples the list, and gives each item a "probability". It is a mapping that may have temperature,
         new_share, new_below and seed; {} takes the defaults and a random seed."""
+        return self._list(None, user, top_k, context, events, by, params, candidates, filter, exclude, max_per, keep_seen, after, explore)
+
+    def similar(
+        self, items: Any, top_k: int = 20, *, user: Any = None, context: Any = None, events: Any = None, by: Any = None,
+        params: Any = None, candidates: Any = None, filter: Any = None, exclude: Any = (), max_per: Any = None,
+        keep_seen: bool = False, after: Optional[str] = None, explore: Any = None,
+    ) -> Recommendations:
+        """Returns the top_k items that go with the given ones, which are left out themselves.
+
+        items is one item, or a list or a table of them with the newest last. An item is an id, or a row with its
+        columns, which can describe a new one. With a user, the candidates are ranked for that user.
+        The other arguments and the result are those of recommend()."""
+        if not hasattr(items, "columns"):
+            items = items if hasattr(items, "items") and not hasattr(items, "to_list") else _python(items)
+            is_one = isinstance(items, (str, bytes, Mapping)) or not isinstance(items, Iterable)
+            name = self._wide.names[max(self._item_place, 0)]  # the library refuses a model without a catalogue
+            items = [item if hasattr(item, "items") else {name: item} for item in ([items] if is_one else items)]
+        try:
+            values, n, _, _keep = self._read(items, wide=True)
+        except Error as e:
+            raise Error(e.status, f"items: {e.text.replace('row', 'item', 1) if e.row is not None else e.text}", e.hint) from None
+        related = _Related(values, n, user is not None)
+        return self._list(related, user, top_k, context, events, by, params, candidates, filter, exclude, max_per, keep_seen, after, explore)
+
+    def _list(
+        self, related: Optional[_Related], user: Any, top_k: int, context: Any, events: Any, by: Any, params: Any,
+        candidates: Any, filter: Any, exclude: Any, max_per: Any, keep_seen: bool, after: Optional[str], explore: Any,
+    ) -> Recommendations:
         options = _PageOptions(_name("after", after), None if explore is None else ctypes.pointer(_exploration(explore)))
         own, wide, _keep_user = self._read_asking_user(user, context)
         excluded, n_excluded, _keep_ids = _read_ids(exclude)
@@ -569,8 +604,11 @@ class Model:
             own, _count("top_k", top_k), _count("candidates", candidates or 0), _name("by", by), self._param_values(params),
             _name("filter", filter), excluded, n_excluded, (_Limit * len(limits))(*limits), len(limits), bool(keep_seen),
         )
-        scorer, found, error = self._scorer(wide, events), _Recommendations(), _Error()
-        status = self._lib.mtps_recommend_page(scorer.pointer, query, options, found, ctypes.byref(error))
+        scorer, found, error = self._scorer(wide or related is not None, events), _Recommendations(), _Error()
+        if related is None:
+            status = self._lib.mtps_recommend_page(scorer.pointer, query, options, found, ctypes.byref(error))
+        else:
+            status = self._lib.mtps_similar(scorer.pointer, related, query, options, found, ctypes.byref(error))
         error.row = _NO_ROW
         _check(status, error)
         return self._last_list(scorer, found, options)

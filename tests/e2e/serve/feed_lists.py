@@ -4,9 +4,11 @@ Each user keeps to one of six topics. The log has the items below 120, and the t
 Expected values come from scoring every item as a whole row, and from the files."""
 
 import csv
+import glob
 import math
 import random
 import statistics
+import struct
 import sys
 from collections import Counter
 
@@ -67,6 +69,8 @@ def make_data():
     for name, rows in (("log.csv", log), ("backwards.csv", log[::-1])):
         write(name, [("time", "user", "item", "like"), *rows])
     write("items.csv", [("item", "topic", "shop", "price"), *((i, f"t{i % TOPICS}", i % 7 or "", i % 50) for i in range(LISTED))])
+    write("users.csv", [("user",), *[(7,)] * 70])
+    write("given.csv", [("item", "user", "topic"), (3, "", ""), (4, 7, ""), ("unheard", "", "t2"), ("", "", "")])
     for name, text in (("history.yaml", HISTORY), ("ids.yaml", IDS)):
         with open(name, "w") as file:
             file.write(text)
@@ -202,11 +206,90 @@ def check_pages(model, other, server):
     server.refuses("after", "recommend", user=7, after=2)
 
 
+# ---- related items ----
+
+
+def assert_best(got, values, by, without):
+    """The list has the items with the highest of these values."""
+    want = sorted((value for item, value in values.items() if item not in without), reverse=True)
+    assert len(got) == 20 and not without & {*ids(got)}, ids(got)
+    for item, best in zip(got, want, strict=False):
+        assert abs(values[item["id"]] - best) < 1e-4 and abs(item["scores"][by] - best) < 1e-4, (item, best)
+
+
+def check_by_history(ask, world):
+    for given in (["3"], ["3", "9", "4"]):
+        scores = world.scores(had=given)  # the list of disliked items stays empty
+        assert_best(ask(given), {item: s["next"] for item, s in scores.items()}, "next", {*given})
+    assert ask(3) == ask(["3"]) == ask({"item": 3}) == ask([3, "unheard"])
+    assert sum(int(item) % TOPICS == 3 for item in ids(ask(3))) == 20
+
+    candidates = ids(ask(3, top_k=50, exclude=sorted(world.seen(9))))
+    own = world.scores(user=9)
+    for by in ("feed", "next"):
+        assert_best(ask(3, user=9, candidates=50, by=by), {item: own[item][by] for item in candidates}, by, world.seen(9))
+    assert ask(3, user=9) == ask(3, user=9, by="feed") and ask(3, user="nobody") == ask(3)
+
+    ruled = [world.items[item] for item in ids(ask(3, top_k=6, filter="price < 9 and shop > 0", max_per={"shop": 1}))]
+    assert len({row["shop"] for row in ruled if int(row["price"]) < 9}) == 6
+    assert all(0 < item["probability"] < 1 for item in ask(3, explore={}))
+
+    # An item without rows is known by its features, from the table or from the request.
+    for new in (1004, {"topic": "t2"}, {"item": "unheard", "topic": "t2", "price": 3}):
+        assert {world.items[item]["topic"] for item in ids(ask(new))} == {"t2"}, new
+    assert "1004" not in ids(ask(1004, top_k=LISTED))
+
+
+def check_by_vectors(model):
+    with open(*glob.glob("ids/*/item_ids.txt")) as names, open(*glob.glob("ids/*/item_vectors.f32"), "rb") as floats:
+        vectors = dict(zip(names.read().split(), struct.iter_unpack("9f", floats.read()), strict=True))
+    vectors = {item: vector for item, vector in vectors.items() if int(item) < LOGGED}
+    for given in (["3"], ["3", "4"]):
+        total = [sum(vectors[item][i] for item in given) for i in range(8)]
+        cosines = {item: sum(a * b for a, b in zip(total, v, strict=False)) / math.hypot(*total) for item, v in vectors.items()}
+        assert_best(model.similar(given), {item: 20 * c + vectors[item][8] for item, c in cosines.items()}, "next", {*given})
+    assert sum(int(item) % TOPICS == 3 for item in ids(model.similar(3, 10))) >= 9
+    assert model.similar("unheard").retrieved_by == "popularity"
+
+
+def check_related(model, other, server, world):
+    check_by_history(model.similar, world)
+    check_by_history(lambda items, **members: server.post("similar", items=items, **members)["items"], world)
+    check_by_vectors(other)
+    first = server.post("similar", items=3, top_k=10)
+    assert ids(first["items"]) + ids(model.similar(3, 10, after=first["next"])) == ids(model.similar(3))
+    for part, items in (
+        ("expected 1 to 256 items, but got 0", []),
+        ("expected 1 to 256 items, but got 257", list(range(257))),
+        ("items: item 1: user: this column does not belong to the items", [3, {"user": 7}]),
+        ("items: item 1: expected an item's id", [3, None]),
+        ("items: item 0: colour", [{"colour": 1}]),
+    ):
+        server.refuses(part, "similar", items=items)
+        raises(part, model.similar, items)
+    server.refuses("items is missing", "similar", user=7)
+    server.refuses("no such member", "recommend", items=[3])
+
+
+def check_files(model, world):
+    rows = read("related.csv")
+    assert list(rows[0]) == ["item", "similar_item", "rank", "like", "next", "feed"]
+    want = model.similar(3, 5) + model.similar(4, 5, user=7) + model.similar({"item": "unheard", "topic": "t2"}, 5) + model.similar("", 5)
+    assert [row["similar_item"] for row in rows] == ids(want)
+    rows, scores = read("explored.csv"), world.scores(user=7)
+    lists = [[row["item"] for row in rows[i : i + 5]] for i in range(0, len(rows), 5)]
+    assert len({tuple(items) for items in lists}) > 60
+    for row, want in zip(rows, probabilities(world, scores, lists[0], {"explore": {"new_share": 0.5}}), strict=False):
+        assert math.isclose(float(row["probability"]), want, rel_tol=2e-3), (row, want)
+
+
 def check(url):
     model, other, server = mtps_infer.Model("history"), mtps_infer.Model("ids"), Server(url, "m")
     world = World(model)
     check_exploration(model, server, world)
     check_pages(model, other, server)
+    check_related(model, other, server, world)
+    check_files(model, world)
 
 
 {"data": make_data, "check": check}[sys.argv[1]](*sys.argv[2:])

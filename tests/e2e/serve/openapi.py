@@ -30,14 +30,17 @@ ACCEPTED = {
     ":recommend": [
         {"user": 1, "context": {"t": None}, "top_k": 3, "filter": "length < 9", "exclude": [2, "3"], "max_per": {"author": 1}},
         {"user": {"user": "new"}, "by": "next", "params": {"a": 1}, "candidates": 5, "keep_seen": True, "events": None},
+        {"user": 1, "after": "", "explore": {"temperature": 1, "new_share": 0.5, "new_below": 1, "seed": None}},
     ],
+    ":similar": [{"items": 3}, {"items": ["3", {"video": "new", "length": 4}], "user": 1, "explore": {}, "after": None}],
     ":user_vector": [{"user": "1", "context": None}, {}],
     "/infer": [{"id": None, "inputs": [TENSOR], "outputs": None, "parameters": {"params.a": None}}],
 }
 REFUSED = {
     ":predict": [{"instances": [{"user": {"id": 1}}]}, {"instances": [{}], "params": {"a": [1]}}, {"rows": []}],
     ":rank": [{"candidates": 7}, {"candidates": [], "top_k": -1}],
-    ":recommend": [{"candidates": [1]}, {"max_per": {"author": 0}}, {"filter": 1}],
+    ":recommend": [{"candidates": [1]}, {"max_per": {"author": 0}}, {"filter": 1}, {"items": 3}, {"explore": {"new_share": 2}}],
+    ":similar": [{}, {"items": []}, {"items": 3, "explore": True}],
     ":user_vector": [{"top_k": 1}],
     "/infer": [{"inputs": [TENSOR | {"datatype": "TEXT"}]}, {}],
 }
@@ -61,7 +64,7 @@ def faults(described, value):
 
 def exchange(url, path, body=None):
     """Checks the response against the page, and returns its status."""
-    names = {"model": "feed", "version": 1} if path.endswith((":recommend", ":user_vector")) else {"model": "m", "version": 3}
+    names = {"model": "feed", "version": 1} if path.endswith((":recommend", ":similar", ":user_vector")) else {"model": "m", "version": 3}
     request = urllib.request.Request(url + path.format(**names))
     if body is not None:
         request.data = json.dumps(body).encode()

@@ -73,8 +73,33 @@ static void first_requests_may_come_at_once(UNUSED void **state)
     mtps_close(model);
 }
 
+/* Two explored pages of the videos that go with video 3 and a new one. */
+static void *ask_related(void *asking)
+{
+    struct asking *a = asking;
+    struct mtps_value items[2 * MOST] = {0};
+    const struct mtps_exploration how = mtps_default_exploration();
+    const struct mtps_related related = {.items = items, .n = 2};
+    struct mtps_page_options options = {.explore = &how};
+    struct mtps_scorer *scorer;
+    struct mtps_page page = {0};
+    struct mtps_recommendations list = {0};
+    size_t id = (size_t)mtps_find_item_input(a->model);
+    items[id] = mtps_integer(3);
+    items[mtps_n_inputs(a->model) + id] = mtps_integer(15);
+    a->status = mtps_scorer_create(a->model, &scorer, NULL);
+    for (size_t i = 0; i < 2 && a->status == MTPS_OK; i++, options.after = page.next) {
+        a->status = mtps_similar(scorer, &related, &(struct mtps_query){.top_k = 12},
+                                 &options, &list, NULL);
+        mtps_last_page(scorer, &page);
+    }
+    snprintf(a->ids, sizeof a->ids, "%zu from %zu", list.n, page.first_position);
+    mtps_scorer_destroy(scorer);
+    return NULL;
+}
+
 /* A failure leaks nothing, and the model answers the next request. */
-static void any_allocation_may_fail(UNUSED void **state)
+static void fail_each_allocation(void *(*request)(void *), const char *answer)
 {
     uint64_t before = mem_live_bytes();
     bool has_failed = true;
@@ -82,15 +107,21 @@ static void any_allocation_may_fail(UNUSED void **state)
         struct asking a = {.model = open_model(BUNDLES "/recommending")};
         uint64_t calls = mem_calls();
         mem_fail_at(k);
-        ask(&a);
+        request(&a);
         mem_fail_at(0);
         has_failed = mem_calls() - calls >= k;
         assert_true(a.status == MTPS_OK || (a.status == MTPS_NOMEM && has_failed));
-        if (a.status != MTPS_OK) ask(&a);
-        assert_string_equal(a.ids, expected);
+        if (a.status != MTPS_OK) request(&a);
+        assert_string_equal(a.ids, answer);
         mtps_close(a.model);
         assert_int_equal(mem_live_bytes(), before);
     }
+}
+
+static void any_allocation_may_fail(UNUSED void **state)
+{
+    fail_each_allocation(ask, expected);
+    fail_each_allocation(ask_related, "6 from 13");
 }
 
 /* ---- exploration ---- */
@@ -199,6 +230,11 @@ static void misuse_is_named(UNUSED void **state)
         MTPS_USAGE);
     assert_non_null(strstr(err.text, "query.limits is NULL"));
     assert_int_equal(mtps_recommend(NULL, NULL, NULL, NULL), MTPS_USAGE);
+    assert_int_equal(
+        mtps_similar(scorer, NULL, &(struct mtps_query){0}, NULL, &list, &err),
+        MTPS_USAGE);
+    assert_non_null(strstr(err.text, "mtps_similar: related is NULL"));
+    assert_int_equal(mtps_find_item_input(model), -1);
     assert_int_equal(mtps_user_vector(scorer, NULL, vector, &err), MTPS_USAGE);
     assert_non_null(strstr(err.text, "no user or item vectors"));
     mtps_scorer_destroy(scorer);
@@ -207,9 +243,10 @@ static void misuse_is_named(UNUSED void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(first_requests_may_come_at_once),
-                                       cmocka_unit_test(any_allocation_may_fail),
-                                       cmocka_unit_test(probabilities_are_the_frequencies),
-                                       cmocka_unit_test(misuse_is_named)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(first_requests_may_come_at_once),
+        cmocka_unit_test(any_allocation_may_fail),
+        cmocka_unit_test(probabilities_are_the_frequencies),
+        cmocka_unit_test(misuse_is_named)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,38 @@
+/* Turns the items of a request for related ones into an *imagined user*, who has had only them.
+ *
+ * If the user's side reads a history of items, they are that history. The model has learnt what
+ * follows it, which predicts better than the likeness of vectors. Otherwise, and for an item that
+ * only its features describe, the imagined user's vector points along the items' own vectors. */
+#ifndef MTPS_SERVE_INFER_RECOMMEND_RELATED_H
+#define MTPS_SERVE_INFER_RECOMMEND_RELATED_H
+
+#include "serve/infer/recommend/user.h"
+
+/* It is a part of a scorer, like struct asking_user. A zeroed struct is ready. */
+struct related_items {
+    /* Of the last request. It is not known if the model can say nothing of any of the items. */
+    struct asking_user imagined;
+    /* Private. */
+    struct row_part item_side;
+    struct mtps_value *row;     /* [n_wide] */
+    float *vector, *sum;        /* [mtps_vector_width()] */
+    uint32_t *trained;          /* [MTPS_MAX_RELATED] the items that training has had */
+    struct history_list *lists; /* [n_lists]; none unless one of them has ids */
+    size_t n_lists;
+    struct arena arena;
+};
+void related_close(struct related_items *r);
+
+struct related_request {
+    const struct mtps_related *related;
+    const struct mtps_value *user; /* or NULL; the imagined user has its context */
+    size_t width;                  /* of that row, and of the items' */
+};
+
+/* Also drops the items from the rules. The rows of the scorer's parser must be wide. ST_USAGE if there
+ * are none or too many, and ST_DATA says what does not fit. */
+enum status related_read(struct related_items *r, struct mtps_scorer *s,
+                         const struct related_request *request, struct item_rules *rules,
+                         struct error *err) MUST_USE;
+
+#endif
