@@ -34,7 +34,7 @@ train: {batch_size: 4096, lanes: 1}
 checkpoint: {keep: 1}
 follow: {complete: rename, poll: 100 ms}
 guard: {passes: "off", models: "off"}
-publish: {keep: 1}
+publish: {keep: 2}
 YAML
 job=("$MTPS" train -c job.yaml --follow --run-dir run)
 full_versions() { grep -c 'all_rows=' job.log || true; }
