@@ -30,7 +30,7 @@ struct item_rules {
     struct item_filter *filter; /* of this request, or NULL */
     struct group_limit limits[MTPS_MAX_LIMITS];
     size_t n_limits;
-    struct pages pages; /* the caller begins it, after rules_begin() */
+    struct pages pages;    /* the caller begins it, after rules_begin() */
     uint32_t last_scanned; /* item */
     /* The first failure, of the filter or of the meter. After it, no item is allowed. */
     enum status status;
