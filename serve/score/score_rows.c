@@ -247,7 +247,7 @@ static enum status make_block(struct scoring *s, struct error *err)
     return arena_status(&s->arena, "scores", err);
 }
 
-/* A file of users or items has no labels in event logs, and lacks the time to look for them. */
+/* A file of users or items has no labels in event logs or counters, and lacks the time to look for them. */
 static enum status find_label_columns(struct scoring *s, struct raw_columns *out,
                                       struct error *err)
 {
@@ -262,6 +262,7 @@ static enum status find_label_columns(struct scoring *s, struct raw_columns *out
     out->n = 0;
     for (size_t i = 0; i < all->n; i++) {
         if (all->owner[i] >= 0 && s->files.data.joins[all->owner[i]].events.given) continue;
+        if (all->owner[i] == COLUMN_OF_COUNTER && s->spec->labels_optional) continue;
         names[out->n] = all->names[i];
         owners[out->n++] = all->owner[i];
     }

@@ -41,10 +41,10 @@ train: {batch_size: 64, lanes: 1, epochs: 3}
 IDS = """
 version: 2
 name: ids
-data: {train: backwards.csv, user: user}
+data: {train: backwards.csv, user: user, time: time, counters: [{name: depth, of: user}]}
 features: [{names: [user, item]}]
 tables: {default: {dim: 8, init: {normal: 0.1}, optimizer: {adagrad: {lr: 0.3}}}}
-tasks: {next: {retrieve: {item: item, negatives: 32, temperature: 0.2}}}
+tasks: {next: {label: "depth >= 0", retrieve: {item: item, negatives: 32, temperature: 0.2}}}
 train: {batch_size: 64, lanes: 1, epochs: 8}
 """
 TOPICS, LOGGED, LISTED, NEW_CANDIDATES = 6, 120, 1200, 1000

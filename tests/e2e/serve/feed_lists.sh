@@ -17,6 +17,8 @@ different "differ" "$(cat explored.csv)" "$(cat other.csv)"
 expect_exit 64 "a share without --explore" "$MTPS" recommend history -i users.csv --new-share 0.5
 expect_exit 64 "a share above 1" "$MTPS" recommend history -i users.csv --explore --new-share 2
 expect_exit 0 "related items of a file" "$MTPS" recommend history -i given.csv --similar --top-k 5 -o related.csv
+expect_exit 0 "users need no columns for a counter that only a label reads" "$MTPS" recommend ids -i users.csv
+expect_exit 0 "nor do items" "$MTPS" recommend ids -i items.csv --similar --top-k 1
 expect_exit 64 "a file without items" "$MTPS" recommend history -i users.csv --similar
 ask_server "the lists are those that the scores and the files call for" history feed_lists.py check
 finish
