@@ -163,7 +163,7 @@ static enum status make_items(struct served *v, const struct mtps_model *earlier
 {
     const struct item_index *items;
     if (!mtps_can_recommend(v->model)) return ST_OK;
-    const struct items_work work = {v->idle, v->n_idle, earlier ? earlier->catalogue.items : NULL, true};
+    const struct items_work work = {v->idle, LEND_THREADS(v->n_idle), earlier ? earlier->catalogue.items : NULL, true};
     TRY(items_make(&work, &items, err));
     if (items->n_kept)
         log_line(LOG_INFO, "serve", "%s: %zu of the %zu item vectors are unchanged", v->info.path, items->n_kept,
@@ -185,7 +185,7 @@ static uint64_t limit_of(const struct served *v, struct served_work work)
 static enum status fill(struct served *v, const char *path, uint64_t version, const struct served_spec *spec,
                         struct error *err)
 {
-    const struct loaded_server server = {spec->open, spec->n_open, spec->n_scorers};
+    const struct loaded_server server = {spec->open, spec->n_open, LEND_THREADS(spec->n_scorers)};
     TRY(loaded_open_to_score(path, spec->open_flags, &server, &v->model, err));
     mtps_describe(v->model, &v->info);
     v->version = version ? version : v->info.version;

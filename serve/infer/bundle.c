@@ -148,9 +148,9 @@ static enum status read_at(const struct bundle *b, int fd, size_t offset, void *
     return ST_OK;
 }
 
-static size_t threads_for(const struct bundle *b)
+static struct lent_threads threads_for(const struct bundle *b)
 {
-    return b->bytes > BUNDLE_SMALL ? b->n_threads : 1;
+    return b->bytes > BUNDLE_SMALL ? b->threads : (struct lent_threads){0};
 }
 
 enum { COPIED_BYTES = 8 << 20 }; /* by one thread at a time */
@@ -182,7 +182,7 @@ static enum status copy_contents(struct bundle *b, int fd, const struct stat *be
     b->contents = copy;
     mem_large(copy, b->bytes);
     size_t n_ranges = (b->bytes + COPIED_BYTES - 1) / COPIED_BYTES;
-    TRY(parallel_for(threads_for(b), n_ranges, copy_range, &(struct copying){b, fd, copy}, err));
+    TRY(parallel_on(threads_for(b), n_ranges, copy_range, &(struct copying){b, fd, copy}, err));
     bool same = fstat(fd, &after) == 0 && after.st_size == before->st_size &&
                 after.st_mtim.tv_sec == before->st_mtim.tv_sec && after.st_mtim.tv_nsec == before->st_mtim.tv_nsec;
     return same ? ST_OK : changed(b, err);
@@ -395,7 +395,7 @@ static enum status check_section(void *checking, UNUSED size_t thread, size_t i,
 static enum status check_sections(const struct bundle *b, unsigned flags,
                                   struct error *err)
 {
-    return parallel_for(threads_for(b), b->n_sections, check_section, &(struct checking){b, flags}, err);
+    return parallel_on(threads_for(b), b->n_sections, check_section, &(struct checking){b, flags}, err);
 }
 
 static bool is_under(const struct bundle_section *s, const char *prefix)
@@ -511,7 +511,7 @@ enum status bundle_open_file(const char *file, int *fd, struct error *err)
     return *fd >= 0 ? ST_OK : error_set(err, ST_NOINPUT, "%s: cannot open it: %s", file, strerror(errno));
 }
 
-enum status bundle_read(const char *file, int fd, unsigned flags, size_t n_threads, struct bundle **out,
+enum status bundle_read(const char *file, int fd, unsigned flags, struct lent_threads threads, struct bundle **out,
                         struct error *err)
 {
     struct arena *arena;
@@ -524,7 +524,7 @@ enum status bundle_read(const char *file, int fd, unsigned flags, size_t n_threa
     }
     b->arena = arena;
     b->path = copy;
-    b->n_threads = n_threads;
+    b->threads = threads;
     b->mapped = flags & BUNDLE_MAPPED;
     enum status st = read_file(b, fd, flags, err);
     if (st == ST_OK)
@@ -537,17 +537,17 @@ enum status bundle_read(const char *file, int fd, unsigned flags, size_t n_threa
 enum status bundle_open(const char *path, unsigned flags, struct bundle **out,
                         struct error *err)
 {
-    return bundle_open_on_threads(path, flags, 1, out, err);
+    return bundle_open_on_threads(path, flags, (struct lent_threads){0}, out, err);
 }
 
-enum status bundle_open_on_threads(const char *path, unsigned flags, size_t n_threads, struct bundle **out,
+enum status bundle_open_on_threads(const char *path, unsigned flags, struct lent_threads threads, struct bundle **out,
                                    struct error *err)
 {
     char file[PATH_MAX];
     int fd;
     TRY(bundle_locate(path, file, sizeof file, err));
     TRY(bundle_open_file(file, &fd, err));
-    enum status st = bundle_read(file, fd, flags, n_threads, out, err);
+    enum status st = bundle_read(file, fd, flags, threads, out, err);
     close(fd);
     return st;
 }

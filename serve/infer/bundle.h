@@ -20,6 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/parallel.h"
 #include "common/config/tree/node.h"
 
 #define BUNDLE_FILE "model.mtps"
@@ -85,7 +86,7 @@ struct bundle {
     const unsigned char *contents;
     uint64_t bytes;
     bool mapped;
-    size_t n_threads; /* that may read and check it, and its parts */
+    struct lent_threads threads; /* that may read and check it, and its parts */
 };
 
 enum bundle_flags {
@@ -105,13 +106,13 @@ enum { BUNDLE_SMALL = 16 << 20 };
 enum status bundle_open(const char *path, unsigned flags, struct bundle **out,
                         struct error *err) MUST_USE;
 /* The same, but a large file is read and checked on several threads. */
-enum status bundle_open_on_threads(const char *path, unsigned flags, size_t n_threads, struct bundle **out,
+enum status bundle_open_on_threads(const char *path, unsigned flags, struct lent_threads threads, struct bundle **out,
                                    struct error *err) MUST_USE;
 void bundle_close(struct bundle *b);
 /* The three steps of bundle_open(). The caller closes fd. */
 enum status bundle_locate(const char *path, char *file, size_t size, struct error *err) MUST_USE;
 enum status bundle_open_file(const char *file, int *fd, struct error *err) MUST_USE;
-enum status bundle_read(const char *file, int fd, unsigned flags, size_t n_threads, struct bundle **out,
+enum status bundle_read(const char *file, int fd, unsigned flags, struct lent_threads threads, struct bundle **out,
                         struct error *err) MUST_USE;
 
 /* The version that a name in a folder of versions stands for; 0: none. */

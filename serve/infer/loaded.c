@@ -23,7 +23,7 @@ struct loaded_options {
     bool all_tasks;
     struct mtps_model *const *open;
     size_t n_open;
-    size_t n_threads; /* 0 counts as 1 */
+    struct lent_threads threads;
     const struct ranking_cfg *ranking; /* NULL: the bundle's */
 };
 
@@ -316,7 +316,7 @@ static enum status load(struct mtps_model *m, const char *path, const struct loa
                         struct error *err)
 {
     bool check = !(options->flags & BUNDLE_CHECK_SMALL);
-    TRY(bundle_open_on_threads(path, options->flags, options->n_threads ? options->n_threads : 1, &m->bundle, err));
+    TRY(bundle_open_on_threads(path, options->flags, options->threads, &m->bundle, err));
     TRY(version_parts_open(m->bundle, options->flags, find_open_part, options, &m->parts, err));
     TRY(make_schema(m, err));
     TRY(make_model(m, err));
@@ -436,7 +436,7 @@ enum status loaded_open_to_score(const char *path, unsigned open_flags, const st
 {
     struct loaded_options options = {0};
     if (server)
-        options = (struct loaded_options){.open = server->open, .n_open = server->n_open, .n_threads = server->n_threads};
+        options = (struct loaded_options){.open = server->open, .n_open = server->n_open, .threads = server->threads};
     return open_with_flags(path, open_flags, options, out, err);
 }
 

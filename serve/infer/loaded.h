@@ -85,7 +85,7 @@ struct loaded_server {
      * have been opened with the same flags. */
     struct mtps_model *const *open;
     size_t n_open;
-    size_t n_threads; /* that read and check large files */
+    struct lent_threads threads; /* that read and check large files */
 };
 /* mtps_open with the errors of this program. server may be NULL. */
 enum status loaded_open_to_score(const char *path, unsigned open_flags, const struct loaded_server *server,

@@ -55,12 +55,12 @@ static enum status open_layer(void *layers, UNUSED size_t thread, size_t index,
     return ST_OK;
 }
 
-static size_t threads_to_check(const struct mtps_model *m)
+static struct lent_threads threads_to_check(const struct mtps_model *m)
 {
     uint64_t bytes = m->bundle->bytes;
     for (size_t i = 0; i < m->parts.n_of_rows; i++)
         if (m->parts.is_new[i]) bytes += m->parts.v[i]->bundle->bytes;
-    return bytes > BUNDLE_SMALL ? m->bundle->n_threads : 1;
+    return bytes > BUNDLE_SMALL ? m->bundle->threads : (struct lent_threads){0};
 }
 
 static enum status open_tables(struct mtps_model *m, bool check, struct error *err)
@@ -70,7 +70,7 @@ static enum status open_tables(struct mtps_model *m, bool check, struct error *e
     m->tables.v = arena_take(m->arena, n + 1, sizeof *m->tables.v);
     all.older = arena_take(m->arena, n * (all.n - 1) + 1, sizeof *all.older);
     if (!m->tables.v || !all.older) return loaded_no_memory(err);
-    TRY(parallel_for(threads_to_check(m), n * all.n, open_layer, &all, err));
+    TRY(parallel_on(threads_to_check(m), n * all.n, open_layer, &all, err));
     for (size_t t = 0; t < n; t++) {
         for (size_t i = 0; i < all.n; i++) m->info.n_rows += layer_of(&all, t, i)->keys.n;
         TRY(join_base(m, t, err));

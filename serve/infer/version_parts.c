@@ -98,7 +98,7 @@ static enum status read_part(const struct bundle *version, const char *id, int f
     char path[PATH_MAX];
     struct bundle *b;
     TRY(part_path(version, id, path, err));
-    TRY(bundle_read(path, fd, flags, version->n_threads, &b, err));
+    TRY(bundle_read(path, fd, flags, version->threads, &b, err));
     enum status st = share_part(b, id, out, err);
     if (st != ST_OK) bundle_close(b);
     return st;

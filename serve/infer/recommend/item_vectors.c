@@ -207,7 +207,7 @@ static enum status embed_all(struct item_index *items, const struct items_work *
     const struct mtps_model *m = items->model;
     const struct item_index *earlier = work->earlier;
     const size_t n_blocks = (items->n + BLOCK_ITEMS - 1) / BLOCK_ITEMS;
-    const size_t n = parallel_threads(work->n_scorers, n_blocks + !n_blocks);
+    const size_t n = work->threads.n ? work->threads.n : 1;
     const bool may_keep =
         items->inputs && earlier && earlier->inputs && earlier->network == items->network;
     struct row_part part;
@@ -225,7 +225,7 @@ static enum status embed_all(struct item_index *items, const struct items_work *
     }
     TRY(arena_status(arena, "the vectors of items", err));
     TRY(sides_whole_item(m, arena, &part, err));
-    TRY(parallel_for(n, n_blocks, embed_block, all, err));
+    TRY(parallel_on(work->threads, n_blocks, embed_block, all, err));
     const struct embedder *first = all;
     for (size_t i = 0; i < n; i++) {
         items->n_kept += all[i].n_kept;

@@ -250,7 +250,7 @@ enum status items_make(const struct items_work *work, const struct item_index **
 enum status items_get(struct mtps_scorer *s, const struct item_index **out,
                       struct error *err)
 {
-    return items_make(&(struct items_work){.scorers = &s, .n_scorers = 1}, out, err);
+    return items_make(&(struct items_work){.scorers = &s}, out, err);
 }
 
 const char *items_warning(const struct item_index *items)

@@ -12,6 +12,7 @@
 #define MTPS_SERVE_INFER_RECOMMEND_ITEMS_H
 
 #include "common/base/containers/sets.h"
+#include "common/base/parallel.h"
 #include "common/math/scan/scan.h"
 #include "serve/infer/loaded.h"
 
@@ -39,8 +40,9 @@ enum status items_get(struct mtps_scorer *s, const struct item_index **out,
                       struct error *err) MUST_USE;
 /* The same for a server, which has several scorers and loads one version after another. */
 struct items_work {
-    struct mtps_scorer *const *scorers; /* [n_scorers] idle ones; each gets a thread */
-    size_t n_scorers;
+    struct mtps_scorer *const
+        *scorers; /* idle ones: one for each thread, and at least one */
+    struct lent_threads threads;
     const struct item_index *earlier; /* of another version, or NULL */
     bool has_successors;              /* the result may be passed as `earlier` */
 };

@@ -96,7 +96,7 @@ static void threads_read_and_check_a_large_file(void **state)
         assert_int_equal(bundle_plan_put(&plan, names[i], SECTION_U64, ROWS, 0, numbers + i, NULL), ST_OK);
     tmpdir_path(&s->dir, "large", path, sizeof path);
     assert_int_equal(bundle_write(path, &plan, "\"part\": \"rows\"", add_nothing, NULL, &file, NULL), ST_OK);
-    assert_int_equal(bundle_open_on_threads(path, BUNDLE_CHECK_ALL, 3, &b, &s->err), ST_OK);
+    assert_int_equal(bundle_open_on_threads(path, BUNDLE_CHECK_ALL, LEND_THREADS(3), &b, &s->err), ST_OK);
     for (size_t i = 0; i < SECTIONS; i++) {
         assert_int_equal(memcmp(b->sections[i].data, numbers + i, ROWS * sizeof *numbers), 0);
         offsets[i] = b->sections[i].offset;
@@ -105,7 +105,7 @@ static void threads_read_and_check_a_large_file(void **state)
     int fd = open(path, O_WRONLY | O_CLOEXEC);
     for (size_t i = 1; i < SECTIONS; i++) assert_int_equal(pwrite(fd, "damage", 6, (off_t)offsets[i] + ROWS), 6);
     close(fd);
-    assert_int_equal(bundle_open_on_threads(path, BUNDLE_CHECK_ALL, 3, &b, &s->err), ST_DATA);
+    assert_int_equal(bundle_open_on_threads(path, BUNDLE_CHECK_ALL, LEND_THREADS(3), &b, &s->err), ST_DATA);
     assert_non_null(strstr(s->err.text, "section 1 (b): the checksum does not match"));
     bundle_plan_close(&plan);
     mem_free(numbers);
