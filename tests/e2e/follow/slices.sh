@@ -26,7 +26,7 @@ job=("$MTPS" train -c job.yaml --follow --run-dir job --publish out)
 keys() { python3 -B "$TOP/tests/e2e/export/bundle_keys.py" "$@"; }
 newest() { find out -mindepth 1 -maxdepth 1 -name '[0-9]*' | sort -V | tail -1; }
 parts() { keys files "$1" | tail -n +2 | sort; }
-slices() { parts "$1" | xargs grep -aoh '"buckets": \[[0-9, ]*\]' | tr -dc '0-9 \n' | sort -n | xargs; }
+slices() { parts "$1" | xargs cat | grep -ao '"buckets": \[[0-9, ]*\]' | tr -dc '0-9 \n' | sort -n | xargs; }
 scores() { "$MTPS" predict -q --bundle "$1" -i users.csv -o - 2>/dev/null | checksum; }
 written() { grep -oE '(all|changed)_rows=[0-9]+' "$err" | xargs; }
 bytes() { grep -E '(all|changed)_rows=' "$err" | tail -1 | sed 's/.*bytes=\([0-9]*\).*/\1/'; }
@@ -34,11 +34,11 @@ differences() { # OLD NEW: the rows that are new, changed or evicted
     echo "changed_rows=$({ keys list "$1" && keys list "$2"; } | grep ^table | sort | uniq -u | cut -d' ' -f1,2 | sort -u | wc -l)"
 }
 is_like_an_export() {
-    local export
-    export=$("$MTPS" export job -o "$(mktemp -d)" --with-counters --json | json path)
-    same "  the version has the rows and states of an export" "$(keys list "$export" | checksum)" "$(keys list "$(newest)" | checksum)"
-    same "  and its scores" "$(scores "$export")" "$(scores "$(newest)")"
-    rm -r "$export"
+    local exported
+    exported=$("$MTPS" export job -o "$(mktemp -d)" --with-counters --json | json path)
+    same "  the version has the rows and states of an export" "$(keys list "$exported" | checksum)" "$(keys list "$(newest)" | checksum)"
+    same "  and its scores" "$(scores "$exported")" "$(scores "$(newest)")"
+    rm -r "$exported"
 }
 
 deliver 1 0 5000
