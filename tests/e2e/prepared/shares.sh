@@ -69,5 +69,6 @@ YAML
 expect_exit 0 "one process trains in order" "$MTPS" train -c order.yaml --run-dir runs/order-1
 expect_exit 0 "so do three workers" counting "$MTPS" train -c order.yaml --run-dir runs/order-3
 same "  to the same model" "$(digest runs/order-1)" "$(digest runs/order-3)"
-check "  and each reads less than 60 % of the cache" reads_less $(($(cat ordered/*.segment | wc -c) * 6 / 10)) 0 1 2
+# The leader has two of the four lanes.
+check "  and each reads less than 70 % of the cache" reads_less $(($(cat ordered/*.segment | wc -c) * 7 / 10)) 0 1 2
 finish
