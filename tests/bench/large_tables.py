@@ -292,7 +292,7 @@ def one_round() -> dict[str, float]:
     ).seconds
     os.remove("zeros")
     drop_from_cache("run")
-    reading = Command("cat", *files_in("run/checkpoints")).seconds
+    reading = Command("sh", "-c", 'cat "$@" >/dev/null', "sh", *files_in("run/checkpoints")).seconds
     drop_from_cache("run")
     hot_start, known = timed_steps("next")
     _, small = timed_steps("few", "data.train=few.csv", "hot_start=null")
