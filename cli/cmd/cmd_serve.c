@@ -60,6 +60,9 @@ static const struct cli_option plain_options[] = {
              "the store is down (default: mtps/bundles in $XDG_CACHE_HOME or ~/.cache)"},
     {"listen", 0, "ADDRESS", AS_TEXT(spec.address),
      .help = "IP address to listen on (default: 127.0.0.1, reachable only from this machine)"},
+    {"log-lists", 0, "PLACE", AS_TEXT(spec.log_lists), .address = true,
+     .help = "write each recommended or ranked list as rows of JSON Lines into PLACE/MODEL, from which a job "
+             "can learn; PLACE is a folder or an address (default: no log)"},
     {"skip-big-checks", AS_FLAG(skip_big_checks),
      .help = "skip the checksums of bundle sections over 16 MiB, so that large bundles open faster"},
     {"mmap", AS_FLAG(mmap), .help = CLI_MMAP_HELP},

@@ -190,6 +190,7 @@ static enum status fill(struct served *v, const char *path, uint64_t version, co
     mtps_describe(v->model, &v->info);
     v->version = version ? version : v->info.version;
     TRY(names_open(&v->names, v->model, err));
+    TRY(list_columns_open(&v->log_columns, &v->names, err));
     TRY(skew_sampler_open(&v->sampler, v->model, err));
     const struct warm_up_limits limits = {spec->rank_cache, WARM_UP_SECONDS};
     enum status st = spec->earlier ? warm_up_model(v->model, spec->earlier, limits, err) : ST_OK;
@@ -204,6 +205,7 @@ static void destroy(struct served *v)
     while (v->n_idle) mtps_scorer_destroy(v->idle[--v->n_idle]);
     mem_free(v->idle);
     skew_sampler_close(&v->sampler);
+    list_columns_close(&v->log_columns);
     names_close(&v->names);
     mtps_close(v->model);
     pthread_cond_destroy(&v->back);

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "serve/http/counts.h"
+#include "serve/http/list_log/list_columns.h"
 #include "serve/http/protocol/names.h"
 #include "serve/http/skew_watch.h"
 
@@ -43,6 +44,7 @@ struct served {
     struct mtps_model *model;
     struct mtps_info info;
     struct names names;
+    struct list_columns log_columns;
     uint64_t version;
     struct served_stamp file; /* when it was opened; for models.c */
     struct answer_counts answers;    /* to requests for its scores */

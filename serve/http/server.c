@@ -50,7 +50,11 @@ const struct server_option server_options[] = {
     OPTION("body-time", body_time, "S", 1, 86400, 30, "timeout in seconds for receiving a request's body"),
     OPTION("idle-time", idle_time, "S", 1, 86400, 60, "seconds after which an idle connection is closed"),
     OPTION("write-time", write_time, "S", 1, 86400, 30, "timeout in seconds for sending a response"),
-    OPTION("drain-time", drain_time, "S", 0, 86400, 5, "seconds that requests in progress get to finish after SIGTERM")};
+    OPTION("drain-time", drain_time, "S", 0, 86400, 5, "seconds that requests in progress get to finish after SIGTERM"),
+    OPTION("log-interval", log_interval, "S", 1, 3600, 5,
+           "seconds between two files of --log-lists; a killed server loses the lists since its last file"),
+    OPTION("log-memory", log_memory, "BYTES", MIB, UINT64_C(1) << 40, 128 * (uint64_t)MIB,
+           "maximum memory for rows that wait to be written to --log-lists; further ones are lost and counted")};
 const size_t n_server_options = sizeof server_options / sizeof *server_options;
 
 void server_defaults(struct server_numbers *numbers)
@@ -71,6 +75,7 @@ struct model_server {
 void server_look(struct model_server *s)
 {
     folder_watch_look(s->watch);
+    list_log_flush(s->service.log);
     for (size_t i = 0; i < s->n_buckets; i++) bucket_watch_look(s->buckets[i]);
 }
 
@@ -185,6 +190,16 @@ static enum status start_batcher(struct model_server *s, struct error *err)
     return batcher_create(&spec, &s->service.batcher, err);
 }
 
+static enum status start_log(struct model_server *s, struct error *err)
+{
+    const struct server_numbers *n = &s->spec.numbers;
+    const struct list_log_spec spec = {.place = s->spec.log_lists,
+                                       .interval = (double)n->log_interval,
+                                       .last_seconds = (double)n->drain_time,
+                                       .max_memory = n->log_memory};
+    return spec.place ? list_log_start(&spec, s->service.models, &s->service.log, err) : ST_OK;
+}
+
 static enum status start_http(struct model_server *s, struct error *err)
 {
     const struct server_numbers *n = &s->spec.numbers;
@@ -210,6 +225,7 @@ static enum status start(struct model_server *s, struct error *err)
     TRY(allow_files(n->max_connections, err));
     TRY(open_models(s, err));
     TRY(open_buckets(s, err));
+    TRY(start_log(s, err));
     TRY(start_batcher(s, err));
     TRY(folder_watch_start(s->service.models, n->poll, &s->watch, err));
     return start_http(s, err);
@@ -240,10 +256,12 @@ struct models *server_models(const struct model_server *s)
 void server_stop(struct model_server *s)
 {
     if (!s) return;
+    list_log_flush(s->service.log); /* in case the process is killed while it drains */
     if (s->http) http_drain(s->http, (unsigned)s->spec.numbers.drain_time);
     batcher_stop(s->service.batcher); /* wakes what waits: nothing is suspended after it */
     http_stop(s->http);
     batcher_destroy(s->service.batcher);
+    list_log_stop(s->service.log);
     folder_watch_stop(s->watch);
     for (size_t i = 0; i < s->n_buckets; i++) bucket_watch_stop(s->buckets[i]);
     mem_free(s->buckets);

@@ -11,6 +11,7 @@ struct server_numbers {
     uint64_t batch_rows, batch_window, max_waiting, rank_cache;
     uint64_t max_rows, max_values, max_work, max_body, max_memory, max_connections;
     uint64_t header_time, body_time, idle_time, write_time, drain_time;
+    uint64_t log_interval, log_memory;
 };
 
 /* The one table of them: options of `mtps serve`, and docs/serving.md. */
@@ -35,6 +36,7 @@ struct model_server_spec {
     const struct server_place *places;
     size_t n_places;
     struct server_numbers numbers;
+    const char *log_lists; /* the place of list_log_spec; NULL: lists are not logged */
     unsigned open_flags; /* enum mtps_open_flags */
     bool plain;          /* of struct service */
     const char *version; /* of this program */
@@ -48,9 +50,10 @@ struct model_server;
 enum status server_start(const struct model_server_spec *spec, struct model_server **out, struct error *err) MUST_USE;
 const struct http *server_http(const struct model_server *s);
 struct models *server_models(const struct model_server *s);
-/* Look at the folders now, also at versions that could not be used. */
+/* Look at the folders now, also at versions that could not be used, and write the lists that wait. */
 void server_look(struct model_server *s);
-/* Ends when every request is answered, or after drain_time. NULL is fine. */
+/* Ends when every request is answered, or after drain_time. The log of lists then gets as long again.
+ * NULL is fine. */
 void server_stop(struct model_server *s);
 
 #endif

@@ -172,6 +172,7 @@ static void write_outcome(struct call *call)
 void service_finish(struct service *s, struct call *call)
 {
     if (!call->status) write_outcome(call);
+    if (call->status == 200 && call->ask.request_id) list_log_add(s->log, call->item, call->served, &call->ask);
     count(s, call);
     let_go(call);
 }
@@ -230,11 +231,21 @@ static bool answer_here(struct service *s, struct call *call)
     return !s->batcher;
 }
 
+static bool asks_for_list(const struct call *call)
+{
+    enum route_operation op = call->route->operation;
+    return op != ROUTE_INFER && op != ROUTE_PREDICT && op != ROUTE_USER_VECTOR;
+}
+
 static enum service_step score(struct service *s, struct call *call)
 {
     if (find_model(s, call)) {
         call->ask = (struct ask){.names = &call->served->names, .limits = &s->limits, .pad = call->pad, .plain = s->plain};
         call->job = (struct batch_job){.served = call->served, .alone = &call->ask, .done = wake};
+        if (s->log && asks_for_list(call)) {
+            list_log_make_id(s->log, call->request_id);
+            call->ask.request_id = call->request_id;
+        }
         if (!answer_here(s, call)) return SERVICE_WAIT;
     }
     service_finish(s, call);
@@ -326,6 +337,7 @@ static void tell(struct service *s, struct call *call)
     case ROUTE_METRICS:
         call->pad->may_exceed = true; /* an overloaded server must still be observed */
         metrics_write(&s->metrics, s->models, s->is_unbatched ? NULL : s->batcher, &s->memory, &out);
+        if (s->log) list_log_write_metrics(s->log, &out);
         type = "text/plain; version=0.0.4";
         break;
     case ROUTE_SERVER:

@@ -6,6 +6,7 @@
 
 #include "serve/http/protocol/ask.h"
 #include "serve/http/batcher.h"
+#include "serve/http/list_log/list_log.h"
 #include "serve/http/metrics.h"
 #include "serve/http/models.h"
 #include "serve/http/router.h"
@@ -17,6 +18,7 @@ struct service {
     struct ask_limits limits;
     struct budget memory; /* of large requests */
     struct metrics metrics;
+    struct list_log *log; /* NULL: lists are not logged */
     const char *version;  /* of this program */
     bool plain;           /* predict gives the scores of a single task without its name */
     atomic_bool draining; /* not ready any more; answers end their connections */
@@ -39,6 +41,7 @@ struct call {
     bool retry;          /* the client may try once more, soon */
     /* inside */
     struct ask ask;
+    char request_id[LIST_LOG_ID_BYTES];
     struct models_item *item;
     struct served *served;
     struct batch_job job;

@@ -30,7 +30,10 @@ struct ask {
     struct ask_recommend *recommend; /* of one to recommend (recommend_json.h), or NULL */
     struct mtps_value *events;       /* [n_events, mtps_n_event_inputs] */
     size_t n_events;
+    struct ask_column *logged; /* [n_logged] the members of "log" (log_json.h) */
+    size_t n_logged;
     /* of the answer */
+    const char *request_id; /* NULL unless its list is logged */
     bool with_features;
     struct text *features; /* JSON for each row, or each ranked candidate (features_json.h) */
     bool has_id;

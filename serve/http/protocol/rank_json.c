@@ -6,6 +6,7 @@
 
 #include "common/base/smaller.h"
 #include "common/base/text/raw_text.h"
+#include "serve/http/protocol/log_json.h"
 #include "serve/http/protocol/members.h"
 #include "serve/http/protocol/params_json.h"
 #include "serve/http/protocol/rows_json.h"
@@ -13,7 +14,7 @@
 
 /* ---- members ---- */
 
-enum member { USER, CANDIDATES, EVENTS, ITEM, TOP_K, BY, PARAMS, FEATURES, SIGNATURE };
+enum member { USER, CANDIDATES, EVENTS, ITEM, TOP_K, BY, PARAMS, FEATURES, LOG, SIGNATURE };
 
 static const struct member_spelling spellings[] = {{"user", USER},
                                                    {"context", USER},
@@ -27,12 +28,13 @@ static const struct member_spelling spellings[] = {{"user", USER},
                                                    {"by", BY},
                                                    {"params", PARAMS},
                                                    {"with_features", FEATURES},
+                                                   {"log", LOG},
                                                    {"signature_name", SIGNATURE},
                                                    {0}};
 
 static const struct request_form form = {
     spellings, "a request to rank",
-    "user, candidates, events, item, top_k, by, params and with_features"};
+    "user, candidates, events, item, top_k, by, params, with_features and log"};
 
 /* Appends a name to a list in text[size], as far as it fits. */
 static void list_name(char *text, size_t size, const char *name)
@@ -171,6 +173,7 @@ enum ask_status rank_json_read(struct ask *a, const struct ask_body *body,
     ASK_TRY(read_by(a, &m, err));
     if (m.name[PARAMS]) ASK_TRY(params_json_read(a, &m.at[PARAMS], err));
     ASK_TRY(members_read_flag(&m, FEATURES, &a->with_features, err));
+    if (m.name[LOG]) ASK_TRY(log_json_read(a, &m.at[LOG], err));
     ASK_TRY(read_user(a, &m, err));
     if (m.name[EVENTS]) ASK_TRY(rows_json_events(a, &m.at[EVENTS], err));
     ASK_TRY(read_candidates(a, &m, err));
@@ -209,5 +212,6 @@ void rank_json_write(const struct ask *a, struct jsonout *out)
         jsonout_finish(out, '}');
     }
     jsonout_finish(out, ']');
+    log_json_write_id(a, out);
     jsonout_finish(out, '}');
 }

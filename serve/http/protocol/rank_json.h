@@ -6,7 +6,8 @@
  * Candidates are rows or columns as in rows_json.h, or bare ids. These are values of the input
  * that "item" names, or else of the only one that the user leaves, apart from the time.
  * "events" is as in rows_json.h, and "params" as in params_json.h. "with_features" adds
- * the "features" of each ranked candidate (features_json.h). TensorFlow Serving's names work too:
+ * the "features" of each ranked candidate (features_json.h). "log" is as in log_json.h.
+ * TensorFlow Serving's names work too:
  * "context" for the user, and "examples", "instances" or "inputs" for the candidates. */
 #ifndef MTPS_SERVE_HTTP_PROTOCOL_RANK_JSON_H
 #define MTPS_SERVE_HTTP_PROTOCOL_RANK_JSON_H

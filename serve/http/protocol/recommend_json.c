@@ -7,6 +7,7 @@
 #include "common/base/clock.h"
 #include "common/base/hash.h"
 #include "common/base/text/raw_text.h"
+#include "serve/http/protocol/log_json.h"
 #include "serve/http/protocol/members.h"
 #include "serve/http/protocol/params_json.h"
 #include "serve/http/protocol/rank_json.h"
@@ -18,6 +19,7 @@ enum member {
     USER,
     CONTEXT,
     EVENTS,
+    LOG,
     TOP_K,
     CANDIDATES,
     BY,
@@ -36,11 +38,12 @@ static const struct member_spelling list_members[] = {
     {"events", EVENTS},   {"top_k", TOP_K},     {"candidates", CANDIDATES},
     {"by", BY},           {"params", PARAMS},   {"filter", FILTER},
     {"exclude", EXCLUDE}, {"max_per", MAX_PER}, {"keep_seen", KEEP_SEEN},
-    {"after", AFTER},     {"explore", EXPLORE}, {0}};
+    {"after", AFTER},     {"explore", EXPLORE}, {"log", LOG},
+    {0}};
 static const struct request_form list_form = {
     list_members + 1, "a request to recommend",
     "user, context, events, top_k, candidates, by, params, filter, exclude, max_per, "
-    "keep_seen, after and explore"};
+    "keep_seen, after, explore and log"};
 static const struct request_form similar_form = {
     list_members, "a request for related items", "items and those of :recommend"};
 
@@ -292,6 +295,7 @@ static enum ask_status read_list(struct ask *a, const struct request_form *form,
     ASK_TRY(read_text(a, &m, BY, &q->by, err));
     ASK_TRY(read_text(a, &m, FILTER, &q->filter, err));
     ASK_TRY(members_read_flag(&m, KEEP_SEEN, &keeps_seen, err));
+    if (m.name[LOG]) ASK_TRY(log_json_read(a, &m.at[LOG], err));
     if (m.name[PARAMS]) ASK_TRY(params_json_read(a, &m.at[PARAMS], err));
     if (m.name[EXCLUDE])
         ASK_TRY(members_blame(read_excluded(a, &m.at[EXCLUDE], err), "exclude", err));
@@ -400,5 +404,6 @@ void recommend_json_write(const struct ask *a, struct jsonout *out)
 {
     jsonout_begin(out, '{');
     (a->recommend->vector ? write_vector : write_list)(a, out);
+    log_json_write_id(a, out);
     jsonout_finish(out, '}');
 }

@@ -1,0 +1,42 @@
+/* The columns that one version of a model writes into the log of lists.
+ *
+ * Training must find the model's inputs under their own names. It must not find the columns of
+ * side tables and counters, because a column of the log would take their place. For the same two
+ * reasons, a column of the server gives way if the model uses its name.
+ *
+ * A *key* is what precedes a value in a row: a comma, the name in quotes, and a colon. The struct
+ * is read-only once it is open. */
+#ifndef MTPS_SERVE_HTTP_LIST_LOG_LIST_COLUMNS_H
+#define MTPS_SERVE_HTTP_LIST_LOG_LIST_COLUMNS_H
+
+#include "common/base/mem.h"
+#include "serve/http/protocol/log_json.h"
+
+/* A column that training reads from the log, or an input that it gets elsewhere. */
+struct list_column {
+    struct text key;
+    bool is_derived; /* by a side table or a counter; it is written only if it is sent */
+    bool is_cell;    /* of the catalogue, which has the value of a recommended item */
+    int64_t ticks;   /* in a second, if it holds the row's time; otherwise 0 */
+};
+
+struct list_columns {
+    /* The model's inputs come first, in the order of a wide row. The catalogue's columns and the
+     * times follow, unless they are inputs too. */
+    struct list_column *v;
+    struct text_set names; /* numbered like v */
+    struct text own[N_OWN_COLUMNS]; /* keys; that of served_at is empty if v has it */
+    struct text *cells;  /* [catalogue.cells.n_cells] keys */
+    struct text *scores; /* [names_n_outputs()] keys */
+    /* For warnings; NULL if there is none. */
+    const char *clash;         /* a name that the server has given up */
+    const char *unfilled_time; /* a time's expression that the server's clock cannot fill */
+    struct arena arena;
+};
+
+/* *c is zeroed before, and borrows the model. Close it also after a failure. */
+enum status list_columns_open(struct list_columns *c, const struct names *names,
+                              struct error *err) MUST_USE;
+void list_columns_close(struct list_columns *c);
+
+#endif
