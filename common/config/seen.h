@@ -17,6 +17,10 @@ static inline bool counter_is_seen_items(const struct counter_cfg *c)
 /* That counter, or NULL. */
 const struct counter_cfg *seen_items(const struct data_cfg *data);
 
+/* Whether the source's `where` is just the flag of an event log, such as `displayed`. A row that it
+ * drops was never shown, and so does not make its item seen. */
+bool seen_needs_event(const struct data_cfg *data, const struct source_cfg *source);
+
 /* The time that orders the rows of the log: data.time, or else that of the first counter with
  * times. NULL if there is none. */
 const struct text_cfg *seen_clock(const struct data_cfg *data);

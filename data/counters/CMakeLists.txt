@@ -1,8 +1,8 @@
 # The arithmetic of data.counters and its three drivers (arithmetic/state.h). The schema and the readers of rows call
 # them, so they are parts of those two libraries. Only the first part goes into libmtps_infer.
 target_sources(mtps_feature PRIVATE
-  arithmetic/cell.c arithmetic/key.c arithmetic/prior.c arithmetic/reader.c arithmetic/rows.c arithmetic/state.c
-  arithmetic/walk.c
+  arithmetic/cell.c arithmetic/continued.c arithmetic/key.c arithmetic/prior.c arithmetic/reader.c arithmetic/rows.c
+  arithmetic/state.c arithmetic/walk.c
   request/held.c request/request_events.c)
 target_sources(mtps_raw PRIVATE
   snapshots.c warnings.c

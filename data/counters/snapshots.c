@@ -355,6 +355,16 @@ enum status counter_past_add(const struct counter_cfg *cfg, struct snapshot_time
     return past->failed ? mem_error(err, "states of counters", past->n) : ST_OK;
 }
 
+void counter_past_hand_on(const struct counter_snapshot *s, const struct counter_cfg *heir,
+                          struct buffer *past)
+{
+    struct stored_snapshot head;
+    memcpy(&head, s->bytes.s, sizeof head);
+    head.definition = counter_definition(heir);
+    buffer_add(past, &head, sizeof head);
+    buffer_add(past, s->bytes.s + sizeof head, s->bytes.n - sizeof head);
+}
+
 /* ---- erasing ---- */
 
 struct erasing {

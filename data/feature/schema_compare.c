@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "data/counters/arithmetic/continued.h"
 #include "data/feature/schema_plan.h"
 
 /* ---- texts ---- */
@@ -52,6 +53,13 @@ static bool same_counter(const struct counter_cfg *a, const struct counter_cfg *
            a->half_life == b->half_life && a->delay == b->delay;
 }
 
+static bool is_declared_same(const struct settings *now, const struct counter_cfg *cfg,
+                             const struct data_cfg *earlier)
+{
+    return declares_same_meaning(&now->hot_start, "counter/", cfg->name) &&
+           counter_continued(&now->hot_start, cfg, earlier);
+}
+
 /* The list behind an indicator or a rate of `in`, or NULL. */
 static const char *list_of(const struct items_cfg *items, const char *column)
 {
@@ -83,7 +91,8 @@ static const char *other_column(const struct schema *a, size_t i, const struct s
     const struct data_cfg *da = &a->settings->data, *db = &b->settings->data;
     const struct counter_cfg *ca = counter_named(da, x->name),
                              *cb = counter_named(db, y->name);
-    if (ca && cb && !same_counter(ca, cb)) return "data.counters";
+    if (ca && cb && !same_counter(ca, cb) && !is_declared_same(a->settings, ca, db))
+        return "data.counters";
     if (other_items(&da->train.items, &db->train.items, x->name))
         return "data.train.items";
     if (x->owner < 0 || y->owner < 0) return NULL;

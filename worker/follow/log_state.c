@@ -31,6 +31,22 @@ static struct log_clock read_clock(struct text bytes, const struct timeline *t,
     return stored.by_rows == by_rows ? stored.clock : (struct log_clock){0};
 }
 
+/* Only hot_start.rename lets a changed counter go on, and that needs the earlier configuration. */
+static enum status open_joins(const struct settings *settings, struct ckpt *past,
+                              const struct log_clock *clock, struct join_state **out,
+                              struct error *err)
+{
+    struct stored_joins saved = join_state_stored(past);
+    struct settings *then = NULL;
+    if (past && settings->hot_start.rename.n) {
+        TRY(settings_parse(ckpt_meta(past)->config, ckpt_path(past), NULL, 0, &then, err));
+        saved.saver = &then->data;
+    }
+    enum status st = join_state_open(settings, saved, clock, out, err);
+    settings_destroy(then);
+    return st;
+}
+
 enum status log_state_open(const struct settings *settings, struct ckpt *past,
                            struct log_state *out, struct error *err)
 {
@@ -45,7 +61,7 @@ enum status log_state_open(const struct settings *settings, struct ckpt *past,
                          ckpt_path(past));
     const struct log_clock clock =
         read_clock(find_bytes(past, CLOCK_ARRAY), out->timeline, by_rows);
-    return join_state_open(settings, join_state_stored(past), &clock, &out->joins, err);
+    return open_joins(settings, past, &clock, &out->joins, err);
 }
 
 void log_state_close(struct log_state *s)

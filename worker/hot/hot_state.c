@@ -8,7 +8,7 @@
 #include "common/base/log.h"
 #include "common/config/config.h"
 #include "common/config/seen.h"
-#include "data/counters/arithmetic/key.h"
+#include "data/counters/arithmetic/continued.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/fit/lists.h"
 #include "data/prepared/follow/joins/join_state.h"
@@ -24,11 +24,11 @@ struct inheriting {
     struct buffer past;  /* the result */
 };
 
-static bool has_counter(const struct settings *s, const struct counter_cfg *cfg)
+static bool goes_on(const struct settings *now, const struct settings *then,
+                    const char *counter)
 {
-    const struct counter_cfg *same = counter_named(&s->data, cfg->name);
-    return same && counter_is_untimed(same) == counter_is_untimed(cfg) &&
-           counter_definition(same) == counter_definition(cfg);
+    const struct counter_cfg *cfg = counter_named(&now->data, counter);
+    return cfg && counter_continued(&now->hot_start, cfg, &then->data);
 }
 
 /* The lists of a sequence would no longer be aligned if only some of them went on. */
@@ -49,11 +49,12 @@ static bool is_excluded(const struct settings *s, const struct counter_cfg *cfg)
 }
 
 /* Pretraining has other data, which is no earlier part of the same log. */
-static bool is_wanted(const struct settings *now, const struct counter_cfg *cfg)
+static bool is_wanted(const struct inheriting *g, const struct counter_cfg *cfg)
 {
+    const struct settings *now = g->now;
     if (now->pretrain.settings || now->hot_start.mode == HOT_COLD) return false;
     if (counter_is_untimed(cfg) || is_excluded(now, cfg)) return false;
-    return has_counter(now, cfg) && has_same_neighbours(now, cfg);
+    return goes_on(now, g->then, cfg->name) && has_same_neighbours(now, cfg);
 }
 
 /* ---- a followed job ---- */
@@ -89,7 +90,7 @@ static enum status read_job(struct inheriting *g, struct error *err)
     enum status st =
         join_state_open(g->then, join_state_stored(g->ckpt), &no_clock, &joins, err);
     for (size_t i = 0; st == ST_OK && i < data->n_counters; i++)
-        if (is_wanted(g->now, &data->counters[i]))
+        if (is_wanted(g, &data->counters[i]))
             st = add_counts(g, join_state_counts(joins), i, err);
     join_state_close(joins);
     return st;
@@ -110,7 +111,7 @@ static enum status count_old_files(struct inheriting *g, struct raw_columns *col
     TRY(lists_attach(g->then, lists_of_ckpt(g->ckpt), g->then, err));
     TRY(raw_columns_read(data, &data->train, columns, err));
     for (size_t i = 0; i < data->n_counters; i++)
-        if (is_wanted(g->now, &data->counters[i]) &&
+        if (is_wanted(g, &data->counters[i]) &&
             carried_is_computed(columns, &data->counters[i]))
             which[spec.n++] = i;
     return carried_count(g->then, &spec, &g->after, err);
@@ -140,7 +141,7 @@ static enum status find_last_states(struct inheriting *g, struct text *out,
     const struct data_cfg *data = &g->then->data;
     bool wants_any = false;
     for (size_t i = 0; i < data->n_counters; i++)
-        wants_any |= is_wanted(g->now, &data->counters[i]);
+        wants_any |= is_wanted(g, &data->counters[i]);
     *out = g->old->after.snapshots;
     if (!wants_any || g->old->after.stored.n || !data->train.files.n) return ST_OK;
     TRY(join_state_stored(g->ckpt).state.n ? read_job(g, err) : read_old_files(g, err));
@@ -160,8 +161,9 @@ static void add_snapshots(struct inheriting *g, const struct counter_cfg *cfg,
     const struct snapshot_times *times = &last.v[0].times;
     size_t n = times->folded >= times->first ? before.n : 0;
     while (n && before.v[n - 1].times.first == times->first) n--;
-    if (n) buffer_add(&g->past, before.v[n - 1].bytes.s, before.v[n - 1].bytes.n);
-    buffer_add(&g->past, last.v[0].bytes.s, last.v[0].bytes.n);
+    const struct counter_cfg *heir = counter_named(&g->now->data, cfg->name);
+    if (n) counter_past_hand_on(&before.v[n - 1], heir, &g->past);
+    counter_past_hand_on(&last.v[0], heir, &g->past);
 }
 
 /* Raises *latest to the time of the latest row that the catalogue knows. */
@@ -206,7 +208,7 @@ static enum status inherit(struct inheriting *g, struct carried *into, struct er
     TRY(carried_read(g->old, g->ckpt, err));
     TRY(find_last_states(g, &after, err));
     for (size_t i = 0; i < data->n_counters; i++)
-        if (is_wanted(g->now, &data->counters[i]))
+        if (is_wanted(g, &data->counters[i]))
             add_snapshots(g, &data->counters[i], after);
     if (g->past.failed) return mem_error(err, "the states of counters", g->past.n);
     TRY(inherit_erasures(g, carried_latest(data, after), into, err));
@@ -273,6 +275,22 @@ static struct hot_note describe_snapshots(const struct hot_plan *p,
     return note;
 }
 
+/* The hint is given only if following it would keep the states. */
+static struct hot_note describe_change(const struct hot_plan *p,
+                                       const struct counter_cfg *cfg)
+{
+    const char *all[] = {"counter/*"};
+    const struct hot_start_cfg declared = {.rename = {.key = all, .value = all, .n = 1}};
+    if (!counter_continued(&declared, cfg, &p->then->data))
+        return restarted("its definition has changed", true);
+    return restarted(
+        arena_printf(p->arena,
+                     "its definition has changed; if it counts the same as before, "
+                     "set hot_start.rename={counter/%s: counter/%s}",
+                     cfg->name, cfg->name),
+        true);
+}
+
 static struct hot_note describe_counter(const struct hot_plan *p, const struct session *s,
                                         const struct counter_cfg *cfg)
 {
@@ -280,7 +298,7 @@ static struct hot_note describe_counter(const struct hot_plan *p, const struct s
         return restarted("pretraining has other data", false);
     if (!counter_named(&p->then->data, cfg->name))
         return restarted("the checkpoint has no such counter", true);
-    if (!has_counter(p->then, cfg)) return restarted("its definition has changed", true);
+    if (!goes_on(p->settings, p->then, cfg->name)) return describe_change(p, cfg);
     if (s->continues_job) return loaded("");
     if (p->settings->hot_start.mode == HOT_COLD) return restarted("mode cold", false);
     if (is_excluded(p->settings, cfg)) return restarted("in hot_start.exclude", false);

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "common/config/seen.h"
+#include "data/counters/arithmetic/continued.h"
+#include "data/counters/arithmetic/key.h"
 #include "data/prepared/items/collect.h"
 
 static struct text stored_bytes(struct ckpt *ckpt, const char *name)
@@ -96,11 +98,29 @@ static enum status take_items(struct session *s, struct text bytes, struct inher
     return earlier_rows_open(&h->rows, err);
 }
 
+/* Lets the lists that hot_start.rename declares take the histories of their earlier definitions. */
+static enum status continue_lists(struct session *s, struct error *err)
+{
+    const struct hot_start_cfg *hot = &s->spec.settings->hot_start;
+    struct settings *then;
+    if (!hot->rename.n) return ST_OK;
+    TRY(settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0, &then, err));
+    for (size_t i = 0; i < s->histories.n; i++) {
+        struct counter_histories *c = &s->histories.v[i];
+        const struct counter_cfg *earlier = counter_continued(hot, c->cfg, &then->data);
+        if (earlier && !counter_is_seen_items(c->cfg) && !counter_is_seen_items(earlier))
+            c->earlier_definition = counter_definition(earlier);
+    }
+    settings_destroy(then);
+    return ST_OK;
+}
+
 static enum status take(struct session *s, struct inheritance *h, struct error *err)
 {
     const struct text histories = stored_bytes(s->hot, HISTORIES_ARRAY);
     const struct text catalogue = stored_bytes(s->hot, CATALOGUE_ARRAY);
     size_t *n_groups = arena_take(s->schema->arena, s->histories.n + 1, sizeof *n_groups);
+    TRY(continue_lists(s, err));
     if (histories.n)
         TRY(histories_merge(&s->histories, histories, HISTORIES_OWN_TURNS, err));
     histories_end_holding(&s->histories);

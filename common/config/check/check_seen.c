@@ -14,6 +14,16 @@ const struct counter_cfg *seen_items(const struct data_cfg *data)
     return counter_is_seen_items(last) ? last : NULL;
 }
 
+bool seen_needs_event(const struct data_cfg *data, const struct source_cfg *source)
+{
+    const char *where = source->where.text;
+    for (size_t i = 0; where && i < data->n_joins; i++) {
+        const char *flag = data->joins[i].events.flag;
+        if (flag && !strcmp(flag, where)) return true;
+    }
+    return false;
+}
+
 const struct text_cfg *seen_clock(const struct data_cfg *data)
 {
     if (data->time.text) return &data->time;

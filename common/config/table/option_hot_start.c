@@ -91,7 +91,8 @@ static const struct option hot_start_rows[] = {
     {"rename", OPTION_PAIRS, .def = "{}", AT(hot_start_cfg, rename),
      .help = "Renamed parts, written as {NEW: OLD}. The part NEW of this model is loaded from the "
              "part OLD of the checkpoint. Names are table/T, task/T, feature/F, or a prefix of "
-             "tensor names."},
+             "tensor names. The same name on both sides declares that a changed task, feature or "
+             "counter/C still means the same; such a name may be a pattern, as in counter/*."},
     {"state", OPTION_GROUP, .group = &state,
      .help = "Whether the optimiser state is loaded or reset."},
     {"perturb", OPTION_NAMED, .group = &perturb, AT(hot_start_cfg, perturb),

@@ -30,6 +30,7 @@ static enum status set_up(struct followed_counts *c, struct error *err)
         return error_set(err, ST_USAGE,
                          "data.counters has too many entries for --follow");
     ARENA_ARRAY(&c->arena, c->definitions, n + 1);
+    ARENA_ARRAY(&c->arena, c->loaded_definitions, n + 1);
     ARENA_ARRAY(&c->arena, c->committed.times, n + 1);
     ARENA_ARRAY(&c->arena, c->ended.times, n + 1);
     ARENA_ARRAY(&c->arena, c->current.times, n + 1);
@@ -39,6 +40,7 @@ static enum status set_up(struct followed_counts *c, struct error *err)
     c->current.below = &c->ended;
     for (size_t i = 0; i < n; i++) {
         c->definitions[i] = counter_definition(&c->data->counters[i]);
+        c->loaded_definitions[i] = c->definitions[i];
         c->committed.times[i] =
             (struct counter_times){.folded = NAN, .present = NAN, .until = NAN};
     }

@@ -132,6 +132,23 @@ static enum status adopt(const struct followed_counts *c, struct counting x,
     return era ? put_states(x, &found->v[era - 1], begin, err) : ST_OK;
 }
 
+/* A counter that goes on with other expressions usually reads another log. The rows in which the two
+ * overlap cannot be recognised. */
+static void warn_of_overlap(struct followed_counts *c, struct counting x, struct text set)
+{
+    size_t n_rows = 0, n_older = 0;
+    if (c->loaded_definitions[x.counter] == c->definitions[x.counter] || !set.n) return;
+    c->loaded_definitions[x.counter] = c->definitions[x.counter];
+    for (size_t at = 0; at < set.n; at += record_at(set, at)->size, n_rows++)
+        n_older += record_at(set, at)->time < c->committed.times[x.counter].until;
+    if ((double)n_older <= LATE_SHARE * (double)n_rows) return;
+    log_line(LOG_WARN, "hot",
+             "hot start: counter/%s has already counted the time of %zu new rows, "
+             "so these rows see their own outcomes and count twice; "
+             "follow only later files, or first roll back to the pass before them",
+             x.cfg->name, n_older);
+}
+
 /* ---- all deliveries ---- */
 
 static enum status list_events(const struct counter_cfg *cfg,
@@ -196,6 +213,7 @@ enum status followed_join_past(struct followed_counts *c, struct counting x,
 {
     const struct counter_past *past = c->data->counter_past;
     const struct counter_times *times = &x.layer->times[x.counter];
+    warn_of_overlap(c, x, *set);
     if (is_beyond(past, times)) return ST_OK;
     const struct counter_snapshots found = counter_past_find(past->snapshots, x.cfg);
     if (isnan(times->folded)) TRY(adopt(c, x, &found, *set, err));

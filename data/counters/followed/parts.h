@@ -53,6 +53,9 @@ struct followed_counts {
     const struct data_cfg *data;
     struct arena arena;
     uint64_t *definitions; /* [data->n_counters] */
+    /* [data->n_counters] Those under which the groups are loaded. One that differs is reset after
+     * the counter's first delivery. */
+    uint64_t *loaded_definitions;
     struct followed_layer committed, ended, current;
     size_t ended_bytes;  /* of the changes that `ended` has */
     bool is_accepting;   /* followed_counts_commit_accepted() is at work */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "data/counters/arithmetic/key.h"
 #include "data/counters/followed/parts.h"
 
 /* In its place, 0.3.0 has the hash of a counter's definition. */
@@ -39,6 +40,12 @@ enum status followed_counts_save(struct followed_counts *c, struct buffer *head,
 
 /* ---- loading ---- */
 
+void followed_counts_continue(struct followed_counts *c, size_t counter,
+                              const struct counter_cfg *earlier)
+{
+    c->loaded_definitions[counter] = counter_definition(earlier);
+}
+
 /* Takes the times of the stored counters that are still configured, and gives the new owner of each
  * stored one. */
 static void match_counters(struct followed_counts *c, const char *stored, size_t n,
@@ -48,7 +55,8 @@ static void match_counters(struct followed_counts *c, const char *stored, size_t
         struct stored_counter counter;
         size_t i = 0;
         memcpy(&counter, stored + k * sizeof counter, sizeof counter);
-        while (i < c->data->n_counters && c->definitions[i] != counter.definition) i++;
+        while (i < c->data->n_counters && c->loaded_definitions[i] != counter.definition)
+            i++;
         bool is_kept = i < c->data->n_counters;
         if (is_kept) c->committed.times[i] = counter.times;
         owners[followed_owner(k, false)] =

@@ -283,15 +283,20 @@ static enum status add_slice(struct pass_maker *m, const struct page_slice *s,
     return ST_OK;
 }
 
-/* Notes the rows that are not among kept[n_kept], for the seen items. */
+/* Notes the rows that are not kept, for the seen items. `selected` are those that pass `where`. */
 static enum status add_left_out(struct pass_maker *m, const struct page_rows *rows,
-                                const uint32_t *kept, size_t n_kept, struct error *err)
+                                const struct page_slice *selected,
+                                const struct page_slice *kept, struct error *err)
 {
+    const struct data_cfg *data = &m->spec.settings->data;
     uint32_t others[PAGE_ROWS];
     struct page_slice s = {rows->page, others, 0, 0, others};
-    if (!seen_items(&m->spec.settings->data)) return ST_OK;
-    for (size_t row = rows->first, i = 0; row < rows->end; row++) {
-        if (i < n_kept && kept[i] == row)
+    if (!seen_items(data)) return ST_OK;
+    const bool only_selected = seen_needs_event(data, &data->train);
+    for (size_t k = 0, i = 0; k < (only_selected ? selected->n : rows->end - rows->first);
+         k++) {
+        const size_t row = only_selected ? selected->rows[k] : rows->first + k;
+        if (i < kept->n && kept->rows[i] == row)
             i++;
         else
             others[s.n++] = (uint32_t)row;
@@ -322,7 +327,7 @@ static enum status add_selected(struct pass_maker *m, const struct page_rows *ro
     m->open.selected += n_kept;
     assert(m->open.selected <= m->open.accepted);
     if (n_kept) TRY(add_slice(m, &sampled, selected, err));
-    TRY(add_left_out(m, rows, kept, n_kept, err));
+    TRY(add_left_out(m, rows, &s, &sampled, err));
     return census_add(&m->census, &s, err);
 }
 

@@ -5,6 +5,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/partition.h"
+#include "common/config/seen.h"
 #include "data/prepared/items/collect.h"
 #include "data/prepared/items/collect_share.h"
 #include "data/prepared/pass/feed.h"
@@ -35,6 +36,8 @@ struct collector {
     uint64_t turn;        /* of these rows in the histories */
     struct buffer shares; /* as share_end() appends them */
     struct page page;
+    struct filter shown; /* applies `where` alone, if it says which rows were shown */
+    bool has_unshown;
 };
 
 static enum status add_giver(struct collector *c, const struct source_cfg *source,
@@ -70,6 +73,10 @@ static enum status open_collector(struct collector *c, const struct eval_rows *e
 {
     if (c->into->histories) c->turn = histories_next_turn(c->into->histories);
     TRY(open_givers(c, eval, err));
+    const struct source_cfg *source = c->d->spec.source;
+    c->has_unshown = source && seen_needs_event(&c->d->spec.schema->settings->data, source);
+    if (c->has_unshown)
+        TRY(filter_open(&c->d->inputs.layout, source, USE_EVAL, &c->shown, err));
     TRY(page_open(&c->d->inputs.layout, &c->page, err));
     TRY(share_maker_open(&c->maker, c->d, c->into, eval->first_time, err));
     return c->maker.collects_rests ? catalogue_make_rests(c->into->catalogue, err)
@@ -80,6 +87,7 @@ static void close_collector(struct collector *c)
 {
     share_maker_close(&c->maker);
     for (size_t i = 0; i < c->n_givers; i++) filter_close(&c->givers[i].filter);
+    filter_close(&c->shown);
     page_close(&c->page);
     buffer_close(&c->shares);
 }
@@ -89,6 +97,20 @@ static void close_collector(struct collector *c)
 static void give_all(struct collector *c, enum row_role role)
 {
     for (size_t row = 0; row < PAGE_ROWS; row++) c->roles[row] = role;
+}
+
+/* A row that was never shown says nothing about its user, unless another source selects it. */
+static enum status add_shown(struct collector *c, const struct page_slice *s,
+                             struct error *err)
+{
+    bool is_shown[PAGE_ROWS] = {0};
+    uint32_t rows[PAGE_ROWS];
+    struct page_slice shown, kept = {s->page, rows, 0, s->first_row, rows};
+    TRY(filter_page(&c->shown, s->page, s->first_row, &shown, err));
+    for (size_t i = 0; i < shown.n; i++) is_shown[shown.rows[i]] = true;
+    for (const uint32_t *row = s->rows; row < s->rows + s->n; row++)
+        if (is_shown[*row] || c->roles[*row] != c->unselected) rows[kept.n++] = *row;
+    return share_add(&c->maker, &kept, c->roles, err);
 }
 
 static enum status add_slice(void *collector, const struct page_slice *s,
@@ -102,7 +124,7 @@ static enum status add_slice(void *collector, const struct page_slice *s,
         TRY(filter_page(&g->filter, s->page, s->first_row, &selected, err));
         for (size_t i = 0; i < selected.n; i++) c->roles[selected.rows[i]] = g->role;
     }
-    return share_add(&c->maker, s, c->roles, err);
+    return c->has_unshown ? add_shown(c, s, err) : share_add(&c->maker, s, c->roles, err);
 }
 
 static enum status add_seen_only(void *collector, const struct page_slice *s,

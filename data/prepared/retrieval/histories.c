@@ -517,7 +517,8 @@ enum status histories_merge(struct histories *h, struct text bytes, uint64_t tur
         const struct text packed = unpack_text(&u);
         if (u.bad) return damaged(err);
         for (struct counter_histories *c = h->v; c < h->v + h->n; c++) {
-            if (!takes(h, c->cfg, definition, is_released)) continue;
+            bool continues = c->earlier_definition && c->earlier_definition == definition;
+            if (!continues && !takes(h, c->cfg, definition, is_released)) continue;
             struct merging m = {
                 c, {packed.s, packed.n, false}, .turn = turn, .is_released = is_released};
             enum status st = merge_counter(&m, err);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/math/target.h"
+#include "data/counters/arithmetic/continued.h"
 #include "data/feature/schema_compare.h"
 #include "data/raw/raw.h"
 #include "model/assemble/assemble.h"
@@ -53,7 +54,7 @@ static const char *declared_name(const struct settings *s, const char *kind,
         if (!strncmp(r->key[i], kind, n) && !strcmp(r->key[i] + n, name) &&
             !strncmp(r->value[i], kind, n))
             return r->value[i] + n;
-    return NULL;
+    return declares_same_meaning(&s->hot_start, kind, name) ? name : NULL;
 }
 
 /* A failed allocation shows in the arena. */

@@ -125,11 +125,44 @@ static bool pairs_features(const struct planning *pl, const char *key, const cha
     return f && f->old != SIZE_MAX;
 }
 
+static bool has_prefix(const char *text, const char *prefix)
+{
+    return !strncmp(text, prefix, strlen(prefix));
+}
+
+/* The keys of a counter's groups include its name, so its states cannot move to another name. */
+static enum status check_declared_counters(struct planning *pl, const char *key, const char *value)
+{
+    const struct data_cfg *data = &pl->now.settings->data;
+    if (strcmp(key, value) != 0) {
+        error_set(pl->err, ST_MISMATCH, "hot_start.rename: '%s: %s': a counter cannot be renamed",
+                  key, value);
+        return error_hint(pl->err, ST_MISMATCH,
+                          "keep the counter's name, and write that name on both sides");
+    }
+    for (size_t i = 0; i < data->n_counters; i++)
+        if (!fnmatch(key + strlen("counter/"), data->counters[i].name, FNM_NOESCAPE)) return ST_OK;
+    error_set(pl->err, ST_MISMATCH, "hot_start.rename: '%s' matches nothing in data.counters", key);
+    return error_hint(pl->err, ST_MISMATCH, "write the name of a counter, or counter/* for all");
+}
+
+/* An entry with the same pattern on both sides declares that all these tasks or features mean the same. */
+static bool is_declaring_pattern(const char *key, const char *value)
+{
+    return (has_prefix(key, "task/") || has_prefix(key, "feature/")) && strpbrk(key, "*?") &&
+           !strcmp(key, value);
+}
+
 static enum status check_renames(struct planning *pl)
 {
     const struct pairs_cfg *r = &pl->h->rename;
     for (size_t i = 0; i < r->n; i++) {
         if (pairs_features(pl, r->key[i], r->value[i])) continue;
+        if (is_declaring_pattern(r->key[i], r->value[i])) continue;
+        if (has_prefix(r->key[i], "counter/")) {
+            TRY(check_declared_counters(pl, r->key[i], r->value[i]));
+            continue;
+        }
         if (!concerns_side(r->key[i], &pl->now))
             return fits_nothing(pl, "rename", r->key[i], "this model", &pl->now);
         if (!concerns_side(r->value[i], &pl->then))

@@ -13,6 +13,7 @@
 #include "common/base/os/file.h"
 #include "common/config/seen.h"
 #include "common/store/ckpt/ckpt.h"
+#include "data/counters/arithmetic/continued.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/rows/packed.h"
@@ -129,6 +130,16 @@ bool pass_note_find(const struct settings *settings, uint64_t pass,
 
 /* ---- opening and saving ---- */
 
+static void continue_counters(struct join_state *s, const struct data_cfg *earlier)
+{
+    const struct data_cfg *data = &s->settings->data;
+    for (size_t i = 0; i < data->n_counters; i++) {
+        const struct counter_cfg *then =
+            counter_continued(&s->settings->hot_start, &data->counters[i], earlier);
+        if (then) followed_counts_continue(s->counts, i, then);
+    }
+}
+
 static enum status load(struct join_state *s, struct stored_joins saved,
                         struct error *err)
 {
@@ -144,6 +155,7 @@ static enum status load(struct join_state *s, struct stored_joins saved,
     if (deferred.n) buffer_add(&s->deferred, deferred.s, deferred.n);
     TRY(packed_status(&s->deferred, "counters", err));
     s->judged = ledger_pass(s->ledger);
+    if (saved.saver) continue_counters(s, saved.saver);
     return followed_counts_load(s->counts, (struct text){u.at, u.left}, saved.counts,
                                 err);
 }
@@ -156,8 +168,8 @@ static struct text find_bytes(struct ckpt *c, const char *name)
 
 struct stored_joins join_state_stored(struct ckpt *c)
 {
-    return (struct stored_joins){find_bytes(c, JOIN_STATE_ARRAY),
-                                 find_bytes(c, JOIN_COUNTS_ARRAY)};
+    return (struct stored_joins){.state = find_bytes(c, JOIN_STATE_ARRAY),
+                                 .counts = find_bytes(c, JOIN_COUNTS_ARRAY)};
 }
 
 enum status join_state_open(const struct settings *settings, struct stored_joins saved,
