@@ -16,8 +16,9 @@ enum {
     BUFFER_BYTES = 1 << 20, /* of the widest column */
     MOST_BUFFER_ROWS = 8192,
     MOST_CHUNK_BYTES = 16 << 20,
-    DIRECT_ROWS = 1024,       /* shorter runs are buffered, to save system calls */
-    WRITEBACK_BYTES = 8 << 20 /* are written between two requests to the disk */
+    DIRECT_ROWS = 1024,        /* shorter runs are buffered, to save system calls */
+    WRITEBACK_BYTES = 8 << 20, /* are written between two requests to the disk */
+    CACHED_BYTES = 32 << 20    /* of a file stay in the page cache */
 };
 
 struct words {
@@ -40,7 +41,8 @@ struct list_writer {
     const char *path;
     struct h5 *h5;
     int fd;
-    uint64_t dirty_bytes; /* since the last request to the disk */
+    uint64_t dirty_bytes;  /* since the last request to the disk */
+    uint64_t cached_bytes; /* since the page cache was last released */
     struct words index;
     size_t n_lists;
     struct open_list list;
@@ -67,7 +69,15 @@ static enum status write_at(struct list_writer *w, uint64_t offset, const void *
         done += (size_t)n;
     }
     w->dirty_bytes += bytes;
+    w->cached_bytes += bytes;
     return ST_OK;
+}
+
+/* A large checkpoint is seldom read again soon. Giving its written pages back spares the cached
+ * training data, and the next write reuses them, which is faster than taking untouched memory. */
+static void release_cache(const struct list_writer *w)
+{
+    (void)posix_fadvise(w->fd, 0, 0, POSIX_FADV_DONTNEED);
 }
 
 /* ---- the file ---- */
@@ -145,7 +155,9 @@ enum status list_writer_finish(struct list_writer *w, struct ckpt_file_info *inf
     TRY(write_at(w, offset, w->index.v, bytes, err));
     info->bytes = offset + bytes;
     bytes_sha256(w->index.v, bytes, info->sha256);
-    return file_fsync(w->path, err);
+    TRY(file_fsync(w->path, err));
+    if (info->bytes > CACHED_BYTES) release_cache(w);
+    return ST_OK;
 }
 
 /* ---- a list ---- */
@@ -190,6 +202,10 @@ static enum status add_chunk(struct list_writer *w, struct error *err)
 {
     struct open_list *l = &w->list;
     uint64_t offsets[CKPT_COLUMNS];
+    if (w->cached_bytes > CACHED_BYTES) {
+        release_cache(w); /* now, because no earlier page will be written again */
+        w->cached_bytes = 0;
+    }
     for (size_t i = 0; i < l->n_columns; i++) {
         const struct ckpt_column *c = &l->columns[i];
         if (!l->data[i])
