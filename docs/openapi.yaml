@@ -434,6 +434,14 @@ components:
           items: {type: object, additionalProperties: {$ref: "#/components/schemas/Value"}}
         - type: object
           additionalProperties: {type: array, items: {$ref: "#/components/schemas/Value"}}
+    Log:
+      type: object
+      nullable: true
+      maxProperties: 64
+      description: Further columns for the rows in the log of lists. The model does not see them.
+      additionalProperties:
+        anyOf: [{type: string, nullable: true}, {type: number}, {type: boolean}]
+    RequestId: {type: string, description: "The id of the list's rows in the log, if the server runs with --log-lists"}
     WithFeatures: {type: boolean, nullable: true, description: Adds the values of the features to the response}
     Features:
       type: object
@@ -567,6 +575,7 @@ components:
               signature_name: {type: string, nullable: true, description: Ignored}
               events: {$ref: "#/components/schemas/Events"}
               with_features: {$ref: "#/components/schemas/WithFeatures"}
+              log: {$ref: "#/components/schemas/Log"}
     Recommend:
       required: true
       content:
@@ -612,8 +621,9 @@ components:
                 properties:
                   temperature: {type: number, nullable: true, minimum: 0, description: "In standard deviations of the candidates' scores. By default, 0.25."}
                   new_share: {type: number, nullable: true, minimum: 0, maximum: 1, description: "By default, 0.05."}
-                  new_below: {type: integer, nullable: true, minimum: 0, description: "A new item has fewer positive training rows. By default, 10."}
+                  new_if: {type: string, nullable: true, description: "An expression like a filter that is true for new items. By default, those with fewer than 10 positive training rows are new."}
                   seed: {type: integer, nullable: true, minimum: 0, description: "By default, a random one."}
+              log: {$ref: "#/components/schemas/Log"}
     Similar:
       required: true
       content:
@@ -644,6 +654,7 @@ components:
               keep_seen: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/keep_seen"}
               after: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/after"}
               explore: {$ref: "#/components/requestBodies/Recommend/content/application~1json/schema/properties/explore"}
+              log: {$ref: "#/components/schemas/Log"}
     UserVector:
       required: true
       content:
@@ -784,6 +795,7 @@ components:
                     probability: {type: number, description: "Of an explored list: the chance of this place, given the items above it"}
               next: {type: string, description: Send it as `after` to get the next page}
               seed: {type: integer, description: It repeats an explored list}
+              request_id: {$ref: "#/components/schemas/RequestId"}
     UserVector:
       description: The user's vector, which fits those that `mtps export --item-vectors` writes for the same version
       headers: {Mtps-Model-Version: {$ref: "#/components/headers/model_version"}}
@@ -801,6 +813,7 @@ components:
           schema:
             type: object
             properties:
+              request_id: {$ref: "#/components/schemas/RequestId"}
               by: {type: string}
               ranking:
                 type: array

@@ -126,9 +126,10 @@ static const struct cli_option options[] = {
              "candidates' scores (default: 0.25)"},
     {"new-share", 0, "S", AS_CUSTOM(read_new_share), .needs = "explore",
      .help = "share of the places that are reserved for new items (default: 0.05)"},
-    {"new-below", 0, "N", AS_WHOLE(exploration.new_below, 0, UINT32_MAX),
-     .needs = "explore",
-     .help = "an item is new while it has fewer positive training rows (default: 10)"},
+    {"new-if", 0, "EXPR", AS_TEXT(exploration.new_if), .needs = "explore",
+     .help =
+         "the items for which this expression is true are new (default: those with fewer "
+         "than 10 positive training rows)"},
     {"keep", 'e', "COL,...", AS_NAMES(keep, n_keep, "columns for --keep"),
      .help = "input columns that begin each line (default: that of data.user, or with "
              "--similar the item's)"},

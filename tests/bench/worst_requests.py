@@ -128,7 +128,7 @@ def costly_lists() -> Iterator[Request]:
         yield f"one for each brand, user {user}", "recommend", asking | {"max_per": {"brand": 1}}
         yield f"eight limits by retrieval, user {user}", "recommend", asking | {"max_per": limits, "by": "next"}
         yield f"eight limits, explored, user {user}", "recommend", asking | {"max_per": limits, "explore": {"new_share": 0.5}}
-        yield f"a cold sample, user {user}", "recommend", asking | {"explore": {"temperature": 1e-9, "new_below": 10**9}}
+        yield f"a cold sample, user {user}", "recommend", asking | {"explore": {"temperature": 1e-9, "new_if": "item >= 0"}}
     yield "related to many items", "similar", {"items": [{"item": i, "title": "x " * 2000} for i in range(256)], "top_k": ROWS}
     yield "a million excluded ids", "recommend", {"user": 7, "exclude": list(range(999_000))}
     yield "excluded ids that are huge numbers", "recommend", {"user": 7, "exclude": [1e300 / 7] * 300_000}

@@ -92,7 +92,7 @@ static void recommend(struct mtps_model *m, struct mtps_scorer *s)
     (void)mtps_recommend(s, &query, &list, NULL);
 
     struct mtps_value item[INPUTS] = {0};
-    const struct mtps_exploration how = {.temperature = 1, .new_share = 0.5, .new_below = 1};
+    const struct mtps_exploration how = {.temperature = 1, .new_share = 0.5};
     struct mtps_page page;
     mtps_last_page(s, &page);
     ptrdiff_t id = mtps_find_item_input(m);

@@ -57,8 +57,9 @@ static void read_state(struct text bytes)
         .data = {.counters = &counter, .n_counters = 1, .join_memory = 4096}};
     struct join_state *state;
     struct ledger *ledger;
-    enum status opened = join_state_open(&settings, (struct stored_joins){bytes, bytes, NULL},
-                                         &(struct log_clock){0}, &state, NULL);
+    enum status opened =
+        join_state_open(&settings, (struct stored_joins){bytes, bytes, NULL},
+                        &(struct log_clock){0}, &state, NULL);
     FUZZ_CHECK(opened != ST_INTERNAL);
     join_state_close(state);
     opened = ledger_open(bytes, &ledger, NULL);

@@ -34,12 +34,14 @@ enum member {
 
 /* The first is only that of `:similar`. */
 static const struct member_spelling list_members[] = {
-    {"items", ITEMS},     {"user", USER},       {"context", CONTEXT},
-    {"events", EVENTS},   {"top_k", TOP_K},     {"candidates", CANDIDATES},
-    {"by", BY},           {"params", PARAMS},   {"filter", FILTER},
-    {"exclude", EXCLUDE}, {"max_per", MAX_PER}, {"keep_seen", KEEP_SEEN},
-    {"after", AFTER},     {"explore", EXPLORE}, {"log", LOG},
-    {0}};
+    {"items", ITEMS},     {"user", USER},
+    {"context", CONTEXT}, {"events", EVENTS},
+    {"top_k", TOP_K},     {"candidates", CANDIDATES},
+    {"by", BY},           {"params", PARAMS},
+    {"filter", FILTER},   {"exclude", EXCLUDE},
+    {"max_per", MAX_PER}, {"keep_seen", KEEP_SEEN},
+    {"after", AFTER},     {"explore", EXPLORE},
+    {"log", LOG},         {0}};
 static const struct request_form list_form = {
     list_members + 1, "a request to recommend",
     "user, context, events, top_k, candidates, by, params, filter, exclude, max_per, "
@@ -249,20 +251,27 @@ static enum ask_status read_whole(struct jsonin *r, const char *name, uint64_t *
     return ASK_OK;
 }
 
-static enum ask_status read_explore_member(struct jsonin *r, struct text key,
-                                           struct mtps_exploration *how,
-                                           struct error *err)
+static enum ask_status read_new_if(struct ask *a, struct jsonin *r, struct error *err)
 {
+    struct text t;
+    if (!jsonin_string(r, &t)) return ask_bad(err, "new_if: expected a text");
+    return members_blame(keep_name(a, t, &a->recommend->exploration.new_if, err),
+                         "new_if", err);
+}
+
+static enum ask_status read_explore_member(struct ask *a, struct jsonin *r,
+                                           struct text key, struct error *err)
+{
+    struct mtps_exploration *how = &a->recommend->exploration;
     if (raw_text_equal(key, raw_text_of("temperature")))
         return read_real(r, "temperature", &how->temperature, err);
     if (raw_text_equal(key, raw_text_of("new_share")))
         return read_real(r, "new_share", &how->new_share, err);
-    if (raw_text_equal(key, raw_text_of("new_below")))
-        return read_whole(r, "new_below", &how->new_below, err);
+    if (raw_text_equal(key, raw_text_of("new_if"))) return read_new_if(a, r, err);
     if (raw_text_equal(key, raw_text_of("seed")))
         return read_whole(r, "seed", &how->seed, err);
     return ask_unknown_member(key, "this object",
-                              "temperature, new_share, new_below and seed", err);
+                              "temperature, new_share, new_if and seed", err);
 }
 
 static enum ask_status read_explore(struct ask *a, struct jsonin *r, struct error *err)
@@ -275,7 +284,7 @@ static enum ask_status read_explore(struct ask *a, struct jsonin *r, struct erro
     how->seed = random_seed();
     a->recommend->options.explore = how;
     for (jsonin_object(r); jsonin_key(r, &key);)
-        if (!jsonin_passed_null(r)) ASK_TRY(read_explore_member(r, key, how, err));
+        if (!jsonin_passed_null(r)) ASK_TRY(read_explore_member(a, r, key, err));
     return r->why ? ask_not_json(r, err) : ASK_OK;
 }
 

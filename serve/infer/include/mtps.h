@@ -414,16 +414,18 @@ MTPS_API enum mtps_status mtps_recommend(struct mtps_scorer *scorer,
  * MTPS_NEW_CANDIDATES, retrieval chooses that many. Any other place goes to a candidate, new or not,
  * in proportion to exp(score / (temperature * the standard deviation of the candidates' scores)). */
 
-enum { MTPS_NEW_CANDIDATES = 1000, MTPS_MAX_SHOWN = 10000 };
+enum { MTPS_NEW_CANDIDATES = 1000, MTPS_FEW_POSITIVES = 10, MTPS_MAX_SHOWN = 10000 };
 
 struct mtps_exploration {
     double temperature; /* from 0 on; 0 always takes the best candidate */
     double new_share;   /* from 0 to 1 */
-    /* An item is new while the first retrieval task has had fewer positive training rows of it. */
-    uint64_t new_below;
+    /* An expression like a query's filter that is true for new items, such as "impressions < 100" with
+     * a counter of that name. If it is NULL or empty, an item is new while the first retrieval task
+     * has had fewer than MTPS_FEW_POSITIVES positive training rows of it. */
+    const char *new_if;
     uint64_t seed; /* the same model, query and seed give the same list */
 };
-/* The temperature 0.25, the share 0.05, new_below 10 and the seed 0. */
+/* The temperature 0.25, the share 0.05, no new_if and the seed 0. */
 MTPS_API struct mtps_exploration mtps_default_exploration(void);
 
 struct mtps_page_options {
@@ -432,8 +434,8 @@ struct mtps_page_options {
     const char *after;
     const struct mtps_exploration *explore; /* NULL: best first */
 };
-/* mtps_recommend with options, which may be NULL. MTPS_USAGE also if a number of `explore` is out of
- * range, or if `after` is damaged or holds more than MTPS_MAX_SHOWN items. */
+/* mtps_recommend with options, which may be NULL. MTPS_USAGE also if a member of `explore` is
+ * invalid, or if `after` is damaged or holds more than MTPS_MAX_SHOWN items. */
 MTPS_API enum mtps_status mtps_recommend_page(struct mtps_scorer *scorer,
                                               const struct mtps_query *query,
                                               const struct mtps_page_options *options,

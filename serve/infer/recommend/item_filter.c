@@ -153,14 +153,15 @@ static enum status open_inputs(struct item_filter *f, struct error *err)
 }
 
 enum status item_filter_open(struct item_filter *f, const struct item_index *items,
-                             const char *text, struct error *err)
+                             const char *member, const char *text, struct error *err)
 {
     struct readable readable;
     char *own = arena_strdup(&f->arena, text);
     f->items = items;
+    f->member = member;
     TRY(find_readable(f, text, &readable, err));
     const struct text_cfg cfg = {
-        own, {"filter", 0, 0}, &items->model->settings->data.values};
+        own, {member, 0, 0}, &items->model->settings->data.values};
     enum status st = expr_parse_with_lists(&cfg, readable.names, readable.forms,
                                            readable.n, &f->expr, err);
     if (st != ST_OK)

@@ -18,7 +18,8 @@ enum { ITEM_CELL_STEPS = 220 };
 
 /* A zeroed struct is closed. */
 struct item_filter {
-    char *text; /* NULL unless it is open */
+    char *text;         /* NULL unless it is open */
+    const char *member; /* of the request, for messages; it outlives the filter */
     /* Private. */
     const struct item_index *items;
     struct expr *expr;
@@ -30,9 +31,11 @@ struct item_filter {
     struct arena arena;
 };
 
-/* ST_USAGE says what is wrong with the text. Close the filter also after a failure. */
+/* ST_USAGE says what is wrong with the text, and names the request's `member` that has it. Close the
+ * filter also after a failure. */
 enum status item_filter_open(struct item_filter *f, const struct item_index *items,
-                             const char *text, struct error *err) MUST_USE;
+                             const char *member, const char *text,
+                             struct error *err) MUST_USE;
 void item_filter_close(struct item_filter *f);
 
 /* The parser has read the request's user, whose time the counters take, and its meter counts the

@@ -81,8 +81,7 @@ enum mtps_status mtps_choose_user_input(const struct mtps_model *model, size_t *
 
 struct mtps_exploration mtps_default_exploration(void)
 {
-    return (struct mtps_exploration){
-        .temperature = 0.25, .new_share = 0.05, .new_below = 10};
+    return (struct mtps_exploration){.temperature = 0.25, .new_share = 0.05};
 }
 
 enum mtps_status mtps_recommend_page(struct mtps_scorer *scorer,

@@ -343,11 +343,9 @@ static enum status fill_list(struct job *j)
 
 /* ---- an explored list ---- */
 
-static bool allow_new(void *job, uint32_t item)
+static bool allow_new(void *rules, uint32_t item)
 {
-    const struct job *j = job;
-    return items_count(j->items, item) < j->explore->new_below &&
-           rules_allow(&j->r->rules, item);
+    return rules_is_new(rules, item) && rules_allow(rules, item);
 }
 
 /* It comes before the first round, whose candidates the rules no longer allow. */
@@ -356,8 +354,8 @@ static enum status retrieve_new(struct job *j)
     struct recommender *r = j->r;
     TRY(meter_add(&j->s->parser.meter, METER_SEARCH, j->items->n * NEW_TEST_STEPS,
                   j->err));
-    TRY(scan(j,
-             &(struct scan_query){j->sought, MTPS_NEW_CANDIDATES, allow_new, j, NULL}));
+    TRY(scan(j, &(struct scan_query){j->sought, MTPS_NEW_CANDIDATES, allow_new, &r->rules,
+                                     NULL}));
     TRY(check_rules(j));
     return sampler_set_new(&r->sampler, r->scan.hits, r->scan.n_hits, j->err);
 }
@@ -523,6 +521,7 @@ static enum status run(struct job *j, const struct list_order *order, size_t n_v
     if (j->explore) TRY(sampler_check(j->explore, j->err));
     TRY(items_get(j->s, &j->items, j->err));
     TRY(rules_begin(&r->rules, j->items, &j->s->parser, j->query, j->err));
+    if (j->explore) TRY(rules_define_new(&r->rules, j->explore->new_if, j->err));
     TRY(pages_begin(&r->rules.pages, order->page.after, &j->s->parser.meter, j->err));
     if (order->related) {
         const struct related_request request = {order->related, j->query->user, n_values};

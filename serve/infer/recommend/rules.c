@@ -38,22 +38,49 @@ static enum status take_filter(struct item_rules *r, const char *text, struct er
         if (r->filter->text && !strcmp(r->filter->text, text)) return ST_OK;
     r->filter = &r->kept[r->next_kept++ % RULES_KEPT_FILTERS];
     item_filter_close(r->filter);
-    return item_filter_open(r->filter, r->items, text, err);
+    return item_filter_open(r->filter, r->items, "filter", text, err);
+}
+
+/* No item passes after a failure. */
+static bool passes(struct item_rules *r, struct item_filter *f, uint32_t item)
+{
+    char shown[4 * SHOWN + 8];
+    bool result = false;
+    if (r->status != ST_OK) return false;
+    r->status = item_filter_test(f, r->parser, item, &result, &r->err);
+    if (r->status == ST_OK) return result;
+    raw_text_print(items_id(r->items, item), SHOWN, shown, sizeof shown);
+    error_wrap(&r->err, r->status, "%s: item %s", f->member, shown);
+    return false;
 }
 
 static bool passes_filter(struct item_rules *r, uint32_t item)
 {
-    char shown[4 * SHOWN + 8];
-    bool passes = false;
     if (!r->filter || has_bit(r->passed, item)) return true;
-    r->status = item_filter_test(r->filter, r->parser, item, &passes, &r->err);
-    if (r->status == ST_OK) {
-        if (passes) set_bit(r->passed, item);
-        return passes;
-    }
-    raw_text_print(items_id(r->items, item), SHOWN, shown, sizeof shown);
-    error_wrap(&r->err, r->status, "filter: item %s", shown);
-    return false;
+    if (!passes(r, r->filter, item)) return false;
+    set_bit(r->passed, item);
+    return true;
+}
+
+/* ---- new items ---- */
+
+enum status rules_define_new(struct item_rules *r, const char *new_if, struct error *err)
+{
+    static const char member[] = "explore: new_if";
+    r->has_new_if = new_if && *new_if;
+    if (!r->has_new_if) return ST_OK;
+    if (strlen(new_if) > MTPS_MAX_FILTER)
+        return error_set(err, ST_USAGE, "%s: the expression is longer than %d bytes",
+                         member, MTPS_MAX_FILTER);
+    if (r->new_if.text && !strcmp(r->new_if.text, new_if)) return ST_OK;
+    item_filter_close(&r->new_if);
+    return item_filter_open(&r->new_if, r->items, member, new_if, err);
+}
+
+bool rules_is_new(struct item_rules *r, uint32_t item)
+{
+    if (r->has_new_if) return passes(r, &r->new_if, item);
+    return items_count(r->items, item) < MTPS_FEW_POSITIVES;
 }
 
 /* ---- limits ---- */
@@ -195,6 +222,7 @@ bool rules_allow_in_scan(void *rules, uint32_t item)
 void rules_close(struct item_rules *r)
 {
     for (size_t i = 0; i < RULES_KEPT_FILTERS; i++) item_filter_close(&r->kept[i]);
+    item_filter_close(&r->new_if);
     for (size_t i = 0; i < MTPS_MAX_LIMITS; i++) {
         text_set_close(&r->limits[i].groups);
         mem_free(r->limits[i].counts);

@@ -28,6 +28,8 @@ struct item_rules {
     struct item_filter kept[RULES_KEPT_FILTERS];
     size_t next_kept;           /* the one that is replaced next */
     struct item_filter *filter; /* of this request, or NULL */
+    struct item_filter new_if;  /* of the last request that had one */
+    bool has_new_if;            /* this request is that one */
     struct group_limit limits[MTPS_MAX_LIMITS];
     size_t n_limits;
     struct pages pages;    /* the caller begins it, after rules_begin() */
@@ -43,6 +45,10 @@ void rules_close(struct item_rules *r);
 enum status rules_begin(struct item_rules *r, const struct item_index *items,
                         struct row_parser *parser, const struct mtps_query *query,
                         struct error *err) MUST_USE;
+/* Takes the new_if of an explored list, which may be NULL. ST_USAGE says what is wrong with it. */
+enum status rules_define_new(struct item_rules *r, const char *new_if,
+                             struct error *err) MUST_USE;
+bool rules_is_new(struct item_rules *r, uint32_t item);
 void rules_drop(struct item_rules *r, uint32_t item);
 bool rules_allow(struct item_rules *r, uint32_t item);
 /* The same as the `accepts` of a scan, which asks about items in their order. */

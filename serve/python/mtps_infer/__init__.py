@@ -170,7 +170,7 @@ class _Exploration(ctypes.Structure):
     _fields_ = [
         ("temperature", ctypes.c_double),
         ("new_share", ctypes.c_double),
-        ("new_below", ctypes.c_uint64),
+        ("new_if", ctypes.c_char_p),
         ("seed", ctypes.c_uint64),
     ]
 
@@ -565,7 +565,7 @@ class Model:
         Items that the user has seen are left out unless keep_seen is set.
         after is the `next` of the previous page, whose items and those before it are left out.
         explore samples the list, and gives each item a "probability". It is a mapping that may have temperature,
-        new_share, new_below and seed; {} takes the defaults and a random seed."""
+        new_share, new_if and seed; {} takes the defaults and a random seed."""
         return self._list(None, user, top_k, context, events, by, params, candidates, filter, exclude, max_per, keep_seen, after, explore)
 
     def similar(
@@ -849,11 +849,14 @@ def _exploration(members: Any) -> _Exploration:
     how: _Exploration = _library().mtps_default_exploration()
     how.seed = int.from_bytes(os.urandom(8), "little") >> 11  # as many bits as a float holds
     for name, value in members.items():
-        if name not in ("temperature", "new_share", "new_below", "seed"):
-            raise ValueError(f"explore: {name}: there is no such member; it has temperature, new_share, new_below and seed")
+        if name not in ("temperature", "new_share", "new_if", "seed"):
+            raise ValueError(f"explore: {name}: there is no such member; it has temperature, new_share, new_if and seed")
         if value is None:
             continue
-        if name in ("new_below", "seed") and not (isinstance(value, numbers.Integral) and 0 <= int(value) < 2**63):
+        if name == "new_if":
+            how.new_if = _name("explore: new_if", value)
+            continue
+        if name == "seed" and not (isinstance(value, numbers.Integral) and 0 <= int(value) < 2**63):
             raise ValueError(f"explore: {name}: expected a whole number from 0 to 2^63 - 1, not {value!r}")
         if not isinstance(value, numbers.Real):
             raise TypeError(f"explore: {name}: expected a number, not {type(value).__name__}")

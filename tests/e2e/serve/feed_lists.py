@@ -26,6 +26,7 @@ data:
   counters:
     - {name: had, of: user, last: 10, value: item}
     - {name: hated, of: user, last: 10, value: item, where: "like == 0"}
+    - {name: rows, of: item}
 features:
   - {names: [item, topic]}
   - {names: [had, hated], table: item, pool: mean}
@@ -98,12 +99,12 @@ class World:
 
 def probabilities(world, scores, listed, case):
     """The probability of each item of a list, as docs/internals/retrieval.md defines it."""
-    how = {"temperature": 0.25, "new_share": 0.05, "new_below": 10} | case["explore"]
+    how = {"temperature": 0.25, "new_share": 0.05, "new_if": "rows < 10"} | case["explore"]
     by, (column, most) = case.get("by", "feed"), next(iter(case.get("max_per", {"item": 1}).items()))
     dearest = int(case.get("filter", "price < 99").split()[-1])
     allowed = [item for item, row in world.items.items() if int(row["price"]) < dearest]
     waiting = sorted(set(allowed) - world.seen(7), key=lambda item: -scores[item]["next"])
-    new = [item for item in waiting if world.counts[item] < how["new_below"]][:NEW_CANDIDATES]
+    new = [item for item in waiting if world.counts[item] < int(how["new_if"].split()[-1])][:NEW_CANDIDATES]
     pool, groups, size = [], Counter(), case.get("candidates", 200)
     for item in listed:
         if not pool:
@@ -124,7 +125,7 @@ def check_probabilities(ask, world):
         {"explore": {}},
         {"explore": {"new_share": 0.5, "temperature": 1}, "by": "next"},
         {"explore": {"new_share": 0.3, "temperature": 0}, "by": "like"},
-        {"explore": {"new_share": 0.3, "new_below": 20}, "filter": "price < 9", "max_per": {"shop": 1}},
+        {"explore": {"new_share": 0.3, "new_if": "rows < 20"}, "filter": "price < 9", "max_per": {"shop": 1}},
         {"explore": {"new_share": 0.2, "temperature": 2}, "max_per": {"topic": 2}, "candidates": 12},  # in several rounds
     ):
         for seed in range(3):
@@ -152,7 +153,7 @@ def check_exploration(model, server, world):
     assert lists[0] == lists[1] != ids(plain)
 
     # The reserved places go to new items of all topics, although retrieval finds only those of the user's.
-    reserved = ids(model.recommend(7, 60, explore={"new_share": 1, "new_below": 1, "seed": 1}))
+    reserved = ids(model.recommend(7, 60, explore={"new_share": 1, "new_if": "rows < 1", "seed": 1}))
     assert not any(world.counts[item] for item in reserved) and len({world.items[item]["topic"] for item in reserved}) > 4
     guest = model.recommend("nobody", 5, by="next", explore={"temperature": 1, "new_share": 0, "seed": 1})
     assert guest.retrieved_by == "popularity" and all(0 < item["probability"] < 1 for item in guest)
@@ -162,6 +163,8 @@ def check_exploration(model, server, world):
         ("temperature: expected a number from 0 on", {"temperature": math.nan}),
         ("new_share: expected a number from 0 to 1", {"new_share": 1.5}),
         ("new_share: expected a number", {"new_share": "much"}),
+        ("new_if: ", {"new_if": 3}),
+        ("explore: new_if", {"new_if": "shown < 5"}),
         ("seed: expected a whole number", {"seed": -1}),
         ("no such member", {"temprature": 1}),
         ("explores with the defaults", True),

@@ -30,9 +30,10 @@ ACCEPTED = {
     ":recommend": [
         {"user": 1, "context": {"t": None}, "top_k": 3, "filter": "length < 9", "exclude": [2, "3"], "max_per": {"author": 1}},
         {"user": {"user": "new"}, "by": "next", "params": {"a": 1}, "candidates": 5, "keep_seen": True, "events": None},
-        {"user": 1, "after": "", "explore": {"temperature": 1, "new_share": 0.5, "new_below": 1, "seed": None}},
+        {"user": 1, "after": "", "explore": {"temperature": 1, "new_share": 0.5, "new_if": "length > 9", "seed": None}},
+        {"user": 1, "log": {"session": "a7", "depth": 2, "page": None}},
     ],
-    ":similar": [{"items": 3}, {"items": ["3", {"video": "new", "length": 4}], "user": 1, "explore": {}, "after": None}],
+    ":similar": [{"items": 3}, {"items": ["3", {"video": "new", "length": 4}], "user": 1, "explore": {}, "after": None, "log": {}}],
     ":user_vector": [{"user": "1", "context": None}, {}],
     "/infer": [{"id": None, "inputs": [TENSOR], "outputs": None, "parameters": {"params.a": None}}],
 }
@@ -40,7 +41,7 @@ REFUSED = {
     ":predict": [{"instances": [{"user": {"id": 1}}]}, {"instances": [{}], "params": {"a": [1]}}, {"rows": []}],
     ":rank": [{"candidates": 7}, {"candidates": [], "top_k": -1}],
     ":recommend": [{"candidates": [1]}, {"max_per": {"author": 0}}, {"filter": 1}, {"items": 3}, {"explore": {"new_share": 2}}],
-    ":similar": [{}, {"items": []}, {"items": 3, "explore": True}],
+    ":similar": [{}, {"items": []}, {"items": 3, "explore": True}, {"items": 3, "log": {"session": [1]}}],
     ":user_vector": [{"top_k": 1}],
     "/infer": [{"inputs": [TENSOR | {"datatype": "TEXT"}]}, {}],
 }

@@ -183,7 +183,8 @@ static void probabilities_are_the_frequencies(UNUSED void **state)
 {
     struct mtps_model *model = open_model(BUNDLES "/recommending");
     struct mtps_value user[MOST] = {0};
-    struct mtps_exploration how = {.temperature = 1, .new_share = 0.2, .new_below = 1};
+    struct mtps_exploration how = {
+        .temperature = 1, .new_share = 0.2, .new_if = "length >= 12"};
     const struct mtps_query query = {.user = user,
                                      .top_k = PLACES,
                                      .n_candidates = 5,
