@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <math.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -497,18 +498,19 @@ enum status remote_upload(const char *path, const char *address, struct error *e
 }
 
 /* The bytes go through a file. From a connection, rclone would store what it had received when
- * this process was killed. */
+ * this process was killed. A later process removes the file of a killed one. */
 enum status remote_put(const char *address, const void *data, size_t bytes,
                        struct error *err)
 {
+    static atomic_bool has_swept;
     char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/mtps-put-XXXXXX", rclone_temp_folder());
-    int fd = mkostemp(path, O_CLOEXEC);
-    if (fd < 0) return file_error(ST_IO, err, "cannot create", path);
-    enum status st = file_write_all(fd, path, data, bytes, err);
-    close(fd);
-    if (st == ST_OK) st = remote_upload(path, address, err);
-    unlink(path);
+    struct atomic_file file;
+    snprintf(path, sizeof path, "%s/mtps-put", rclone_temp_folder());
+    if (!atomic_exchange(&has_swept, true)) atomic_file_sweep_beside(path);
+    if (atomic_file_open(path, 0600, &file, err) != ST_OK) return ST_IO;
+    enum status st = file_write_all(file.fd, file.temp, data, bytes, err);
+    if (st == ST_OK) st = remote_upload(file.temp, address, err);
+    atomic_file_discard(&file);
     return st;
 }
 
