@@ -14,6 +14,7 @@
 #include "common/config/config.h"
 #include "common/config/tree/flow.h"
 #include "data/feature/values/values.h"
+#include "data/raw/raw.h"
 #include "serve/infer/rank/choice.h"
 #include "serve/infer/recommend/recommender.h"
 #include "serve/score/score_rows.h"
@@ -239,43 +240,49 @@ static bool recommends(struct mtps_scorer *scorer, const struct mtps_model *m,
     return is_listed(scorer, &query, item);
 }
 
-/* It follows ask_served(). The last kept column is the item's. */
-static void pair_lists(struct comparing *c, const struct scored_block *b, size_t row,
-                       struct paired_scores *task)
+/* It follows ask_served(). The last kept column is the item's. The weight is 0 if the row has no item. */
+static struct paired_row pair_lists(struct comparing *c, const struct scored_block *b,
+                                    size_t row)
 {
     const struct settings *s = c->spec->settings;
     char room[VALUES_ID];
     struct text item = b->kept[(row + 1) * c->n_kept - 1];
-    if (!item.s || task->n == MOST_RETRIEVALS) return;
+    if (!item.s) return (struct paired_row){0};
     item = values_id_by(&s->data.values, item, room);
     for (size_t i = 0; i < c->candidate->inputs.n_wide; i++)
         c->user[i] = i < b->n_values ? b->values[row * b->n_values + i] : mtps_text(NULL);
     size_t k = s->metrics.top_k.v[0];
-    task->rows[task->n++] = (struct paired_row){
-        1, 1, recommends(c->recommender, c->candidate, c->user, item, k),
-        recommends(c->scorer, c->served, c->request, item, k)};
+    return (struct paired_row){1, 1,
+                               recommends(c->recommender, c->candidate, c->user, item, k),
+                               recommends(c->scorer, c->served, c->request, item, k)};
+}
+
+/* All retrieval tasks are judged by the same lists, so a row asks for them only once. */
+static void pair_row(struct comparing *c, const struct scored_block *b, size_t row)
+{
+    const struct settings *s = c->spec->settings;
+    struct paired_row lists = {0};
+    for (size_t k = 0, i = row * s->n_tasks; k < s->n_tasks; k++, i++) {
+        struct paired_scores *task = &c->spec->tasks[k];
+        if (!task->is_served || isnan(b->labels[i]) || b->weights[i] == 0) continue;
+        if (k < s->n_ranking_tasks) {
+            task->rows[task->n++] = (struct paired_row){
+                b->labels[i], b->weights[i], b->scores[i], c->scores[c->output[k]]};
+        } else if (task->n < MOST_RETRIEVALS) {
+            if (lists.weight == 0) lists = pair_lists(c, b, row);
+            if (lists.weight != 0) task->rows[task->n++] = lists;
+        }
+    }
 }
 
 static enum status pair_block(void *comparing, const struct scored_block *b,
                               struct error *err)
 {
     struct comparing *c = comparing;
-    size_t n_tasks = c->spec->settings->n_tasks;
     if (b->index == SERVED_MOST_ROWS / SCORE_ROWS_BLOCK)
         return error_set(err, ST_STOPPED, "there are enough rows");
-    for (size_t row = 0; row < b->n; row++) {
-        if (!ask_served(c, b, row)) continue;
-        for (size_t k = 0, i = row * n_tasks; k < n_tasks; k++, i++) {
-            struct paired_scores *task = &c->spec->tasks[k];
-            if (!task->is_served || isnan(b->labels[i]) || b->weights[i] == 0) continue;
-            if (k >= c->spec->settings->n_ranking_tasks) {
-                pair_lists(c, b, row, task);
-                continue;
-            }
-            task->rows[task->n++] = (struct paired_row){
-                b->labels[i], b->weights[i], b->scores[i], c->scores[c->output[k]]};
-        }
-    }
+    for (size_t row = 0; row < b->n; row++)
+        if (ask_served(c, b, row)) pair_row(c, b, row);
     return ST_OK;
 }
 
@@ -319,14 +326,36 @@ static enum status match_names(struct comparing *c, struct error *err)
     return ST_OK;
 }
 
+/* A log of lists is told by two columns that `mtps serve` always writes. */
+static enum status find_list_log(const struct served_comparison *spec, bool *out,
+                                 struct error *err)
+{
+    struct data_cfg bare = spec->settings->data;
+    struct raw_columns columns = {0};
+    bool has_time = false, has_probability = false;
+    bare.n_joins = bare.n_counters = 0;
+    enum status st = raw_columns_read(&bare, spec->source, &columns, err);
+    for (size_t i = 0; st == ST_OK && i < columns.n; i++) {
+        has_time |= !strcmp(columns.names[i], "served_at");
+        has_probability |= !strcmp(columns.names[i], "probability");
+    }
+    raw_columns_close(&columns);
+    *out = has_time && has_probability;
+    return st;
+}
+
+/* The served version has chosen the items in a log of lists, so it recalls nearly all of them, however
+ * bad it is. Only ranking tasks can be compared on such rows. */
 static enum status prepare_lists(struct comparing *c, struct error *err)
 {
     const struct settings *s = c->spec->settings;
+    bool is_list_log;
     c->n_kept = c->served->inputs.n;
     if (!s->retrieve) return ST_OK;
+    TRY(find_list_log(c->spec, &is_list_log, err));
     c->names[c->n_kept++] = s->retrieve->item_column;
     for (size_t k = s->n_ranking_tasks; k < s->n_tasks; k++)
-        c->spec->tasks[k].is_served &= mtps_can_recommend(c->served) != 0;
+        c->spec->tasks[k].is_served &= mtps_can_recommend(c->served) && !is_list_log;
     ARENA_ARRAY(&c->arena, c->user, c->candidate->inputs.n_wide);
     if (!c->user || mtps_scorer_create(c->candidate, &c->recommender, NULL) != MTPS_OK)
         return mem_error(err, "the served version", sizeof *c);
