@@ -99,3 +99,16 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The server {{ $labels.instance }} has refused the newest version of {{ $labels.model }} for 15 minutes; its log says why."
+
+      - alert: MtpsCannotLogLists
+        expr: mtps_log_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The server {{ $labels.instance }} has been unable to write the log of {{ $labels.model }} for 5 minutes; its own log says why."
+
+      - alert: MtpsLosesLoggedRows
+        expr: increase(mtps_log_lost_rows_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The server {{ $labels.instance }} has lost rows of the log of {{ $labels.model }}; its own log says why."

@@ -355,8 +355,8 @@ enum status counter_past_add(const struct counter_cfg *cfg, struct snapshot_time
     return past->failed ? mem_error(err, "states of counters", past->n) : ST_OK;
 }
 
-void counter_past_hand_on(const struct counter_snapshot *s, const struct counter_cfg *heir,
-                          struct buffer *past)
+void counter_past_hand_on(const struct counter_snapshot *s,
+                          const struct counter_cfg *heir, struct buffer *past)
 {
     struct stored_snapshot head;
     memcpy(&head, s->bytes.s, sizeof head);

@@ -68,8 +68,8 @@ bool counter_past_is_valid(const struct data_cfg *data, struct text past);
 struct counter_snapshots counter_past_find(struct text past,
                                            const struct counter_cfg *cfg);
 /* Appends a snapshot to `past` as one of the counter that continues it (arithmetic/continued.h). */
-void counter_past_hand_on(const struct counter_snapshot *s, const struct counter_cfg *heir,
-                          struct buffer *past);
+void counter_past_hand_on(const struct counter_snapshot *s,
+                          const struct counter_cfg *heir, struct buffer *past);
 
 /* The columns of the marks in the last snapshot. */
 struct text counter_past_columns(struct text past);

@@ -39,7 +39,8 @@ static enum status open_joins(const struct settings *settings, struct ckpt *past
     struct stored_joins saved = join_state_stored(past);
     struct settings *then = NULL;
     if (past && settings->hot_start.rename.n) {
-        TRY(settings_parse(ckpt_meta(past)->config, ckpt_path(past), NULL, 0, &then, err));
+        TRY(settings_parse(ckpt_meta(past)->config, ckpt_path(past), NULL, 0, &then,
+                           err));
         saved.saver = &then->data;
     }
     enum status st = join_state_open(settings, saved, clock, out, err);

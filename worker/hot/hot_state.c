@@ -208,8 +208,7 @@ static enum status inherit(struct inheriting *g, struct carried *into, struct er
     TRY(carried_read(g->old, g->ckpt, err));
     TRY(find_last_states(g, &after, err));
     for (size_t i = 0; i < data->n_counters; i++)
-        if (is_wanted(g, &data->counters[i]))
-            add_snapshots(g, &data->counters[i], after);
+        if (is_wanted(g, &data->counters[i])) add_snapshots(g, &data->counters[i], after);
     if (g->past.failed) return mem_error(err, "the states of counters", g->past.n);
     TRY(inherit_erasures(g, carried_latest(data, after), into, err));
     if (!counters_read_earlier_rows(&g->now->data)) return ST_OK;

@@ -104,7 +104,8 @@ static enum status continue_lists(struct session *s, struct error *err)
     const struct hot_start_cfg *hot = &s->spec.settings->hot_start;
     struct settings *then;
     if (!hot->rename.n) return ST_OK;
-    TRY(settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0, &then, err));
+    TRY(settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0, &then,
+                       err));
     for (size_t i = 0; i < s->histories.n; i++) {
         struct counter_histories *c = &s->histories.v[i];
         const struct counter_cfg *earlier = counter_continued(hot, c->cfg, &then->data);

@@ -74,7 +74,8 @@ static enum status open_collector(struct collector *c, const struct eval_rows *e
     if (c->into->histories) c->turn = histories_next_turn(c->into->histories);
     TRY(open_givers(c, eval, err));
     const struct source_cfg *source = c->d->spec.source;
-    c->has_unshown = source && seen_needs_event(&c->d->spec.schema->settings->data, source);
+    c->has_unshown =
+        source && seen_needs_event(&c->d->spec.schema->settings->data, source);
     if (c->has_unshown)
         TRY(filter_open(&c->d->inputs.layout, source, USE_EVAL, &c->shown, err));
     TRY(page_open(&c->d->inputs.layout, &c->page, err));

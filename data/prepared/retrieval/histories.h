@@ -42,8 +42,9 @@ struct group_history {
 /* Those of one counter. */
 struct counter_histories {
     const struct counter_cfg *cfg;
-    uint64_t earlier_definition; /* of the counter that it continues in a hot start, or 0 */
-    struct text_set ids; /* by code */
+    uint64_t
+        earlier_definition; /* of the counter that it continues in a hot start, or 0 */
+    struct text_set ids;    /* by code */
     /* [ids.n] The key of each id for a feature with `key: hash`, and with `key: uint64`. */
     struct id_keys {
         uint64_t hash, number;

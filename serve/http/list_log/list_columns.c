@@ -48,7 +48,8 @@ static bool is_derived(const struct mtps_model *m, size_t input)
     for (size_t i = 0; i < data->n_counters; i++)
         if (strcmp(data->counters[i].name, m->inputs.v[input].name) == 0) return true;
     for (size_t i = 0; data->n_joins && i < plan->n_columns; i++)
-        if (m->inputs.columns[i].sent == input && plan->columns[i].owner >= 0) return true;
+        if (m->inputs.columns[i].sent == input && plan->columns[i].owner >= 0)
+            return true;
     return false;
 }
 
@@ -89,9 +90,13 @@ static int64_t ticks_by_name(const char *name)
     static const struct {
         const char *ending;
         int64_t ticks;
-    } units[] = {{"_ms", THOUSAND},    {"Ms", THOUSAND},         {"illis", THOUSAND},
-                 {"_us", BILLION / THOUSAND}, {"icros", BILLION / THOUSAND},
-                 {"_ns", BILLION},     {"anos", BILLION}};
+    } units[] = {{"_ms", THOUSAND},
+                 {"Ms", THOUSAND},
+                 {"illis", THOUSAND},
+                 {"_us", BILLION / THOUSAND},
+                 {"icros", BILLION / THOUSAND},
+                 {"_ns", BILLION},
+                 {"anos", BILLION}};
     for (size_t i = 0; i < sizeof units / sizeof *units; i++)
         if (raw_text_ends_with(name, units[i].ending)) return units[i].ticks;
     return 1;
@@ -147,7 +152,8 @@ static enum status add_time(struct list_columns *c, const struct text_cfg *time,
         return add_time_column(c, time->text, ticks_by_name(time->text), err);
     enum status st = expr_parse(time, NULL, 0, &e, err);
     if (st == ST_NOMEM) return st;
-    if (st != ST_OK) return add_time_column(c, time->text, 1, err); /* as in "time (UTC)" */
+    if (st != ST_OK)
+        return add_time_column(c, time->text, 1, err); /* as in "time (UTC)" */
     if (expr_n_columns(e) == 1) st = find_ticks(e, &ticks, err);
     if (ticks)
         st = add_time_column(c, expr_column(e, 0), ticks, err);

@@ -24,13 +24,14 @@ struct list_columns {
     /* The model's inputs come first, in the order of a wide row. The catalogue's columns and the
      * times follow, unless they are inputs too. */
     struct list_column *v;
-    struct text_set names; /* numbered like v */
+    struct text_set names;          /* numbered like v */
     struct text own[N_OWN_COLUMNS]; /* keys; that of served_at is empty if v has it */
-    struct text *cells;  /* [catalogue.cells.n_cells] keys */
-    struct text *scores; /* [names_n_outputs()] keys */
+    struct text *cells;             /* [catalogue.cells.n_cells] keys */
+    struct text *scores;            /* [names_n_outputs()] keys */
     /* For warnings; NULL if there is none. */
-    const char *clash;         /* a name that the server has given up */
-    const char *unfilled_time; /* a time's expression that the server's clock cannot fill */
+    const char *clash; /* a name that the server has given up */
+    const char
+        *unfilled_time; /* a time's expression that the server's clock cannot fill */
     struct arena arena;
 };
 

@@ -44,17 +44,19 @@ void list_files_begin(struct list_files *f, double time)
     struct tm t = {0};
     gmtime_r(&seconds, &t);
     snprintf(f->path, sizeof f->path,
-             "%s%s%s/%04d-%02d-%02d/%02d-%02d/%02d%02d%02d-%016" PRIx64 "-%" PRIu64 ".jsonl",
+             "%s%s%s/%04d-%02d-%02d/%02d-%02d/%02d%02d%02d-%016" PRIx64 "-%" PRIu64
+             ".jsonl",
              f->place, slash, f->model, t.tm_year + 1900, t.tm_mon + 1, t.tm_mday,
-             t.tm_hour, t.tm_min - t.tm_min % FOLDER_MINUTES, t.tm_hour, t.tm_min, t.tm_sec,
-             f->writer, ++f->n_named);
+             t.tm_hour, t.tm_min - t.tm_min % FOLDER_MINUTES, t.tm_hour, t.tm_min,
+             t.tm_sec, f->writer, ++f->n_named);
 }
 
 /* The folders are made for each file, because somebody may delete old ones. */
 static enum status make_folder(const struct list_files *f, struct error *err)
 {
     char folder[PATH_MAX];
-    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(f->path, '/') - f->path), f->path);
+    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(f->path, '/') - f->path),
+             f->path);
     return file_mkdirs(folder, err);
 }
 

@@ -37,7 +37,8 @@ struct model_log {
     const char *why_lost;
     /* The writer's own. */
     struct list_files files;
-    struct list_chain file; /* the lists of the current file, which stay the same until it exists */
+    struct list_chain
+        file; /* the lists of the current file, which stay the same until it exists */
     uint64_t n_reported_lost;
     double next_loss_warning, next_failure_warning;
     bool is_failure_reported;
@@ -65,7 +66,8 @@ struct list_log {
     struct buffer text; /* of the file that is being written */
 };
 
-static void say(const struct list_log *log, bool failed, const char *fmt, ...) PRINTF_LIKE(3, 4);
+static void say(const struct list_log *log, bool failed, const char *fmt, ...)
+    PRINTF_LIKE(3, 4);
 static void say(const struct list_log *log, bool failed, const char *fmt, ...)
 {
     char text[2048];
@@ -114,7 +116,8 @@ static void write_hex(uint64_t v, char out[16])
  * for a number. */
 void list_log_make_id(struct list_log *log, char id[LIST_LOG_ID_BYTES])
 {
-    const uint64_t count = atomic_fetch_add_explicit(&log->n_ids, 1, memory_order_relaxed);
+    const uint64_t count =
+        atomic_fetch_add_explicit(&log->n_ids, 1, memory_order_relaxed);
     write_hex(log->server, id);
     id[16] = '-';
     write_hex(hash_mix(log->id_key + count), id + 17);
@@ -171,7 +174,8 @@ void list_log_add(struct list_log *log, const struct models_item *model,
         a, &version->log_columns, version->version, clock_unix_seconds()});
 
     pthread_mutex_lock(&log->lock);
-    if (!*m->files.model) snprintf(m->files.model, sizeof m->files.model, "%s", model->name);
+    if (!*m->files.model)
+        snprintf(m->files.model, sizeof m->files.model, "%s", model->name);
     const char *why = why_refused(log, list);
     if (why) {
         m->counts[LOST] += n_rows;
@@ -202,15 +206,16 @@ static bool begin_file(struct list_log *log, struct model_log *m)
         m->file = m->queue;
         m->queue = (struct list_chain){0};
     }
-    while (m->queue.first &&
-           m->file.file_bytes + list_rows_file_bytes(m->queue.first) <= LIST_LOG_FILE_BYTES)
+    while (m->queue.first && m->file.file_bytes + list_rows_file_bytes(m->queue.first) <=
+                                 LIST_LOG_FILE_BYTES)
         chain_push(&m->file, chain_pop(&m->queue));
     pthread_mutex_unlock(&log->lock);
     if (m->file.first) list_files_begin(&m->files, clock_unix_seconds());
     return m->file.first != NULL;
 }
 
-static enum status write_file(struct list_log *log, struct model_log *m, struct error *err)
+static enum status write_file(struct list_log *log, struct model_log *m,
+                              struct error *err)
 {
     buffer_clear(&log->text);
     for (const struct logged_list *list = m->file.first; list; list = list->next)
@@ -234,13 +239,15 @@ static void note_written(struct list_log *log, struct model_log *m)
     m->is_failure_reported = false;
 }
 
-static void note_failure(struct list_log *log, struct model_log *m, const struct error *why)
+static void note_failure(struct list_log *log, struct model_log *m,
+                         const struct error *why)
 {
     pthread_mutex_lock(&log->lock);
     m->counts[FAILING] = 1;
     pthread_mutex_unlock(&log->lock);
     if (m->is_failure_reported || clock_seconds() < m->next_failure_warning) return;
-    say(log, true, "%s: the log of lists cannot be written, so its rows wait in memory: %s",
+    say(log, true,
+        "%s: the log of lists cannot be written, so its rows wait in memory: %s",
         m->files.model, why->text);
     m->is_failure_reported = true;
     m->next_failure_warning = clock_seconds() + QUIET_SECONDS;

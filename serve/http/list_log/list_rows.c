@@ -50,7 +50,8 @@ static void put_float(struct buffer *out, float v)
 static void put_real(struct buffer *out, double v)
 {
     char digits[VALUES_ID];
-    const struct text t = value_id_text(&(struct value){.kind = VALUE_FLOAT, .f = v}, digits);
+    const struct text t =
+        value_id_text(&(struct value){.kind = VALUE_FLOAT, .f = v}, digits);
     buffer_add(out, t.s, t.n);
 }
 
@@ -76,7 +77,8 @@ static void put_value(struct buffer *out, const struct mtps_value *v)
         break;
     case MTPS_INTEGER:
         if (v->u.integer < 0) buffer_puts(out, "-");
-        put_whole(out, v->u.integer < 0 ? -(uint64_t)v->u.integer : (uint64_t)v->u.integer);
+        put_whole(out,
+                  v->u.integer < 0 ? -(uint64_t)v->u.integer : (uint64_t)v->u.integer);
         break;
     case MTPS_REAL:
         put_real(out, v->u.real);
@@ -99,7 +101,8 @@ static void put_value(struct buffer *out, const struct mtps_value *v)
 static struct mtps_value clock_value(double seconds, int64_t ticks)
 {
     const double whole = floor(seconds);
-    return mtps_integer((int64_t)whole * ticks + (int64_t)((seconds - whole) * (double)ticks));
+    return mtps_integer((int64_t)whole * ticks +
+                        (int64_t)((seconds - whole) * (double)ticks));
 }
 
 /* The value of a column for which the request has no input: that in "log", or else the time. */
@@ -109,9 +112,11 @@ static struct mtps_value other_value(const struct answered_list *l, size_t colum
     const struct text name = text_set_get(&l->columns->names, column);
     const int64_t ticks = l->columns->v[column].ticks;
     for (size_t i = 0; i < a->n_logged; i++)
-        if (a->logged[i].value.kind != MTPS_MISSING && raw_text_equal(a->logged[i].name, name))
+        if (a->logged[i].value.kind != MTPS_MISSING &&
+            raw_text_equal(a->logged[i].name, name))
             return a->logged[i].value;
-    return ticks ? clock_value(l->time, ticks) : (struct mtps_value){.kind = MTPS_MISSING};
+    return ticks ? clock_value(l->time, ticks)
+                 : (struct mtps_value){.kind = MTPS_MISSING};
 }
 
 /* An input that was not sent is written as null, because training looks for its columns in the
@@ -128,10 +133,15 @@ static void put_column(const struct answered_list *l, size_t column,
 
 /* ---- what the rows have in common ---- */
 
+static bool is_for_related_items(const struct ask *a)
+{
+    return a->recommend && a->recommend->related.n;
+}
+
 static const char *endpoint_of(const struct ask *a)
 {
     if (a->rank) return "rank";
-    return a->recommend->related.n ? "similar" : "recommend";
+    return is_for_related_items(a) ? "similar" : "recommend";
 }
 
 static void put_request(const struct answered_list *l, struct buffer *out)
@@ -150,6 +160,20 @@ static void put_request(const struct answered_list *l, struct buffer *out)
     put_whole(out, l->version);
 }
 
+static void put_given_items(const struct answered_list *l, struct buffer *out)
+{
+    const struct names *names = l->ask->names;
+    const struct mtps_related *related = &l->ask->recommend->related;
+    const size_t id = (size_t)mtps_find_item_input(names->model);
+    put_key(out, l->columns->own[OWN_SIMILAR_TO]);
+    buffer_puts(out, "[");
+    for (size_t i = 0; i < related->n; i++) {
+        if (i) buffer_puts(out, ",");
+        put_value(out, &related->items[i * names->n_wide + id]);
+    }
+    buffer_puts(out, "]");
+}
+
 static void put_user(const struct answered_list *l, struct buffer *out)
 {
     const struct ask *a = l->ask;
@@ -160,7 +184,8 @@ static void put_user(const struct answered_list *l, struct buffer *out)
         if (rank && n_passed < rank->n_inputs && rank->inputs[n_passed] == i)
             n_passed++;
         else if (rank || !l->columns->v[i].is_cell)
-            put_column(l, i, i < a->names->n_wide ? user[i] : (struct mtps_value){0}, out);
+            put_column(l, i, i < a->names->n_wide ? user[i] : (struct mtps_value){0},
+                       out);
     }
 }
 
@@ -215,9 +240,10 @@ static void put_item(const struct answered_list *l, const struct mtps_value *id,
                      struct buffer *out)
 {
     const struct loaded_catalogue *catalogue = &l->ask->names->model->catalogue;
-    const uint32_t item = catalogue->cells.n_cells > 1
-                              ? items_find(catalogue->items, (struct text){id->u.text, id->n})
-                              : SET_NONE;
+    const uint32_t item =
+        catalogue->cells.n_cells > 1
+            ? items_find(catalogue->items, (struct text){id->u.text, id->n})
+            : SET_NONE;
     for (size_t cell = 0; cell < catalogue->cells.n_cells; cell++) {
         struct mtps_value v = cell == 0 ? *id : (struct mtps_value){.kind = MTPS_MISSING};
         if (cell > 0 && item != SET_NONE) v = items_input(catalogue->items, item, cell);
@@ -252,11 +278,13 @@ struct logged_list *list_rows_create(const struct answered_list *answer)
     struct buffer *out = &list->text;
     list->n_rows = list_rows_count(answer->ask);
     /* One allocation is enough for most lists. */
-    const size_t row_bytes = USUAL_ITEM + USUAL_SCORE * names_n_outputs(answer->ask->names);
+    const size_t row_bytes =
+        USUAL_ITEM + USUAL_SCORE * names_n_outputs(answer->ask->names);
     buffer_extend(out, USUAL_COMMON + list->n_rows * row_bytes);
     buffer_clear(out);
 
     put_request(answer, out);
+    if (is_for_related_items(answer->ask)) put_given_items(answer, out);
     put_user(answer, out);
     put_further_columns(answer, out);
     list->common_bytes = out->n;

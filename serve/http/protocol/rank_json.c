@@ -14,7 +14,18 @@
 
 /* ---- members ---- */
 
-enum member { USER, CANDIDATES, EVENTS, ITEM, TOP_K, BY, PARAMS, FEATURES, LOG, SIGNATURE };
+enum member {
+    USER,
+    CANDIDATES,
+    EVENTS,
+    ITEM,
+    TOP_K,
+    BY,
+    PARAMS,
+    FEATURES,
+    LOG,
+    SIGNATURE
+};
 
 static const struct member_spelling spellings[] = {{"user", USER},
                                                    {"context", USER},

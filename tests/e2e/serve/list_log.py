@@ -172,6 +172,8 @@ def rows():
     with Replica("rows", "--bundle", "other=wider") as server:
         plain = server.post("recommend", user="u1", context={"tab": 2}, log={"session": "a7", "tab": 0})
         timed = server.post("recommend", user="u1", log={"time_ms": START, "tab": 0})
+        explored = server.post("recommend", user="u1", after=plain["next"], explore={"temperature": 1})
+        related = server.post("similar", items=["i3", {"item": "new", "brand": "b2"}], top_k=3)
         empty = server.post("recommend", user="u1", filter='brand == "none"')
         candidates = [{"item": "i3", "price": 0.5}, {"item": "new", "brand": "b2"}, {"item": "i9"}]
         ranked = server.post("rank", user={"user": "u2", "time_ms": START}, candidates=candidates, by="click")
@@ -180,8 +182,12 @@ def rows():
         assert "request_id" not in server.post("user_vector", user="u1")
         server.refuses("nothing", "recommend", by="nothing")
     lists = read_log("rows/m")
-    assert lists.keys() == {a["request_id"] for a in (plain, timed, ranked)} and empty["request_id"]
+    assert lists.keys() == {a["request_id"] for a in (plain, timed, ranked, explored, related)} and empty["request_id"]
     assert_logged(lists, plain)
+    assert_logged(lists, explored, first=len(plain["items"]) + 1)
+    assert_logged(lists, related)
+    assert all(0 < row["probability"] < 1 for row in lists[explored["request_id"]][:3])
+    assert all((row["endpoint"], row["similar_to"]) == ("similar", ["i3", "new"]) for row in lists[related["request_id"]])
     assert_logged(read_log("rows/other"), other)
     for row in lists[plain["request_id"]]:
         assert began <= row["served_at"] == row["time_ms"] <= time.time() * 1000, row

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# launch/alerts.yaml notices a server that has no model, or that refuses the versions that it is given.
+# launch/alerts.yaml notices a server that has no model, refuses its versions, or cannot log its lists.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/../lib.sh"
 need curl promtool python3
@@ -20,7 +20,7 @@ small_data
 expect_exit 0 "(a model)" "$MTPS" train -c small.yaml --set train.max_steps=2 --run-dir run
 expect_exit 0 "(its bundle)" "$MTPS" export run -o bundle
 mkdir versions
-in_background "$MTPS" serve --bundle m=versions --port 0 --json --threads 1 --poll 1
+in_background "$MTPS" serve --bundle m=versions --port 0 --json --threads 1 --poll 1 --log-lists lists --log-interval 1
 until_true grep -q '"url"' "$out"
 url=$(json url <"$out")
 refused='mtps_newest_version_refused{model="m"}'
@@ -35,6 +35,11 @@ fires "one that is left with an old version" "$refused 1" MtpsServerRefusesVersi
 rm -r versions/3
 mkdir versions/4
 fires "a version that is withdrawn, or still has no file, is no refusal" "$refused 0"
+touch lists/m # takes the place of the model's folder
+curl -fs "$url/v1/models/m:rank" -H 'Content-Type: application/json' -d '{"candidates": [{"user": 1}], "by": "click"}' >answer.json
+fires "a log of lists that cannot be written" 'mtps_log_failing{model="m"} 1' MtpsCannotLogLists
+rm lists/m
+fires "one that is written again" 'mtps_log_written_rows_total{model="m"} 1'
 kill "$job"
 wait "$job" || true
 finish
