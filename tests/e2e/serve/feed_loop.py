@@ -1,0 +1,28 @@
+"""The loop of docs/impressions.md, for one seed of tests/bench/feed_loop."""
+
+import os
+import sys
+from pathlib import Path
+
+sys.path.append(os.environ["TOP"] + "/tests/bench/feed_loop")
+
+import measure
+from application import Server
+
+start = measure.begin(1, Path.cwd())
+events, loop = (measure.go_on(start, name) for name in (measure.EVENTS, measure.LOOP))
+print(events, loop, sep="\n")
+assert 1.15 * events["likes per list"] < loop["likes per list"] < loop["by the true tastes"]
+assert 0 < 3 * loop["lists with the best new item, first day"] < loop["the same, its best day"]
+
+# The served version has chosen the logged rows, so its recall on them must not hold the model back.
+log = Path(measure.LOOP, "job.log").read_text()
+assert "for the served one" not in log and "counter/history is restarted" not in log, log
+
+with Server(measure.MTPS, Path(measure.LOOP), False) as server:
+    rare = "impressions < 100"
+    reserved = server.recommend({"user": 7, "top_k": 5, "explore": {"new_share": 1, "new_if": rare}})["items"]
+    allowed = server.recommend({"user": 7, "top_k": 1000, "filter": rare})["items"]
+assert 5 < len(allowed) < measure.ITEMS and {"p_click", "p_like"} <= reserved[0]["scores"].keys()
+assert {item["id"] for item in reserved} <= {item["id"] for item in allowed}
+assert abs(reserved[0]["probability"] * len(allowed) - 1) < 1e-6
