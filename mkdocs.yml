@@ -48,7 +48,7 @@ nav:
       - Data: [data.md, joins.md, counters.md]
       - Models: [features.md, models.md, blocks.md, sequences.md, retrieval.md, tuning.md, compare.md]
       - Training: [running.md, hot-start.md, tables.md, cluster.md]
-      - Serving: [ranking.md, recommend.md, deployment.md]
+      - Serving: [ranking.md, recommend.md, impressions.md, deployment.md]
       - Production: [follow.md, object-storage.md, erasing.md]
   - Reference:
       - The program: [commands.md, configuration.md, block-kinds.md, combinations.md, configs.md, packages.md]
