@@ -62,7 +62,7 @@ class World:
         """Pairs of a time and a user, in order. The last half hour of a day is quiet."""
         rng = np.random.default_rng([self.seed, 1, day])
         times = FIRST_DAY + day * DAY + np.sort(rng.integers(DAY - 1800, size=self.n_users))
-        return zip(times.tolist(), rng.permutation(self.n_users).tolist())
+        return zip(times.tolist(), rng.permutation(self.n_users).tolist(), strict=True)
 
 
 class Audience:
@@ -95,7 +95,7 @@ class Audience:
         likes = clicks & (luck[1] < w.like(user, items))
         self.clicked[user, items[clicks]] = True
         events = []
-        for item, is_clicked, is_liked in zip(items.tolist(), clicks, likes):
+        for item, is_clicked, is_liked in zip(items.tolist(), clicks, likes, strict=True):
             steps = [("display", 2)] + [("click", 3)] * int(is_clicked) + [("like", 30)] * int(is_liked)
             for kind, seconds in steps:
                 time += seconds
@@ -110,7 +110,7 @@ class Audience:
         n_visits = PAST_VISITS * w.n_users
         times = FIRST_DAY - 1800 - rng.integers(PAST_DAYS * DAY, size=n_visits)
         rows = []
-        for time, user in zip(np.sort(times).tolist(), rng.integers(w.n_users, size=n_visits).tolist()):
+        for time, user in zip(np.sort(times).tolist(), rng.integers(w.n_users, size=n_visits).tolist(), strict=True):
             page = items[np.argsort(rng.exponential(size=len(items)) / w.prominence[items])[:PLACES]]
             rows += [(t, user, i, kind) for t, i, kind in self.look_at(time, user, page) if kind != "display"]
         return sorted(rows)

@@ -58,7 +58,7 @@ model: {type: lr}
 
 
 def mtps(*words, env=None):
-    done = subprocess.run([MTPS, *words], env=env, capture_output=True, text=True)
+    done = subprocess.run([MTPS, *words], env=env, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     return done
 
