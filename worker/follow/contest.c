@@ -319,8 +319,7 @@ static enum status compare_on_pass(struct follow_run *f, const struct follow_pas
         judge_round(f->settings, r);
         log_line(LOG_INFO, "publish", "pass %" PRIu64 " against version %" PRIu64 ": %s",
                  p->number, r->contest.served->number,
-                 r->outcome.matches ? "the new model is good enough to replace it"
-                                    : r->why);
+                 r->outcome.matches ? "the new model has passed the comparison" : r->why);
     } else {
         snprintf(r->why, sizeof r->why, "the two models cannot be compared: %.900s",
                  why.text);

@@ -73,6 +73,12 @@ static enum ask_status read_user(struct ask *a, struct members *m, struct error 
     if (!user) return ask_no_memory(err);
     a->rank->request.user = user;
     if (!m->name[USER]) return ASK_OK;
+    enum jsonin_kind kind = jsonin_peek(&m->at[USER]);
+    if (kind == JSONIN_NUMBER || kind == JSONIN_STRING)
+        return ask_bad(
+            err,
+            "%s: an object is expected, which names the input, as in {\"user_id\": 7}",
+            m->name[USER]);
     return members_blame(rows_json_row(a, &m->at[USER], user, err), m->name[USER], err);
 }
 

@@ -165,6 +165,7 @@ def rows():
         assert "mtps_log_" not in server.metrics()
         server.refuses("log: position: this name is reserved", "recommend", log={"position": 1})
         server.refuses("log: score_x: this name is reserved", "rank", candidates=[], by="click", log={"score_x": 1})
+        server.refuses("which names the input", "rank", user=7, candidates=[], by="click")
         server.refuses("at most 64 columns", "recommend", log={f"c{i}": 1 for i in range(65)})
         server.refuses("log: ", "recommend", log={"session": [1]})
 

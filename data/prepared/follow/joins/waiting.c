@@ -90,12 +90,15 @@ static void sleep_until(struct waiting *w, struct event_log *log, double until)
 {
     const struct join_cfg *cfg = event_log_cfg(log);
     const struct event_progress p = event_log_progress(log);
+    const char *where = cfg->source.where.text;
     double now = clock_seconds();
     double overdue = fmax(until - cfg->events.timeout / 2, p.advanced_at + 1.5 * p.pace);
     if (!p.settling && !w->said)
-        log_line(LOG_INFO, "follow",
-                 "rows wait until the event log %s reaches the end of their label window",
-                 cfg->source.files.v[0]);
+        log_line(
+            LOG_INFO, "follow",
+            "rows wait until the event log %s reaches the end of their label window%s%s",
+            cfg->source.files.v[0], where ? "; its events are the rows with " : "",
+            where ? where : "");
     w->said |= !p.settling;
     if (!p.settling && now >= overdue)
         notice_begin(NOTICE_JOIN_AWAITED, "rows wait unusually long for the event log %s",
