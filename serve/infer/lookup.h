@@ -60,8 +60,8 @@ struct lookup_request {
     const struct lookup *table;
     const uint64_t *keys; /* [n] */
     size_t n;
-    /* [n] out: the row; behind the table's own come those of its base, and of its; SIZE_MAX: nowhere.
-     * PAGED_FREQUENT may be added to it. */
+    /* [n] Receives each key's row, or SIZE_MAX if it has none. The table's own rows are numbered first,
+     * then those of its base, and so on. PAGED_FREQUENT may be added to a row's number. */
     size_t *place;
 };
 /* All of them; memory and disk are asked ahead. If a piece that was needed is damaged, the places

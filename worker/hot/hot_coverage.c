@@ -10,7 +10,7 @@
 enum {
     SAMPLE_PARTS = 64,
     PART_ROWS = 65536,
-    COUNTED_PARTS = 16 /* of a table whose rows are counted on several threads */
+    COUNTED_PARTS = 16 /* a table is cut into these, so that threads can count its rows */
 };
 
 struct covering {

@@ -466,7 +466,8 @@ enum { MTPS_MAX_RELATED = 256 };
 
 struct mtps_related {
     /* [n][mtps_n_inputs] the newest last. Each has an id, other columns of the item, or both. One that
-     * the model knows neither by its id nor by a feature is ignored. If all are, the list is_popular. */
+     * the model knows neither by its id nor by a feature is ignored. If it knows none of them, the
+     * list has the items that are popular lately, and its is_popular is set. */
     const struct mtps_value *items;
     size_t n; /* from 1 to MTPS_MAX_RELATED */
     /* The candidates are ranked for the query's user, as mtps_recommend ranks them. Without this, or if
