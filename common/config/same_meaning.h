@@ -1,0 +1,23 @@
+/* An entry of hot_start.rename that maps a name to itself, such as {task/click: task/click}, declares
+ * that a changed expression means the same as before. The name may be a pattern.
+ *
+ * Such an entry tends to stay in the configuration, but it speaks only of the change that it came
+ * with. So it is *spent* once the checkpoint's own configuration has it. */
+#ifndef MTPS_COMMON_CONFIG_SAME_MEANING_H
+#define MTPS_COMMON_CONFIG_SAME_MEANING_H
+
+#include "common/base/mem.h"
+#include "common/config/settings.h"
+
+/* Whether `now` has such an entry for this name, and it is not spent. `then` is of the checkpoint.
+ * `kind` is "counter/", "feature/" or "task/". */
+bool same_meaning_is_declared(const struct hot_start_cfg *now,
+                              const struct hot_start_cfg *then, const char *kind,
+                              const char *name);
+
+/* The end of a hint, "set hot_start.rename={...}", with an entry that is not spent. A failed
+ * allocation shows in the arena. */
+const char *same_meaning_hint(struct arena *arena, const struct hot_start_cfg *then,
+                              const char *kind, const char *name);
+
+#endif
