@@ -12,12 +12,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/containers/key_sort.h"
 #include "common/base/parallel.h"
 #include "ps/server_impl.h"
 #include "ps/table/changes.h"
 
 enum {
-    FEW_KEYS = 32,          /* of one cell are sorted by insertion */
     PARALLEL_ROWS = 2048,   /* fewer are not worth waking threads */
     PARALLEL_KEYS = 1 << 15 /* fewer are not worth starting threads */
 };
@@ -32,51 +32,20 @@ void changed_rows_close(struct server *s)
 
 /* ---- listing ---- */
 
-static int by_mixed_hash(const void *a, const void *b)
+static uint64_t mixed_hash_of(const uint64_t *key)
 {
-    uint64_t x = hash_mix(*(const uint64_t *)a), y = hash_mix(*(const uint64_t *)b);
-    return (x > y) - (x < y);
+    return hash_mix(*key);
 }
+KEY_SORT_DEFINE(sort_by_mixed_hash, uint64_t, mixed_hash_of)
 
-/* It takes about one comparison for each key if all are near their places. Gives the distinct
- * keys. */
-static size_t sort_by_insertion(uint64_t *keys, size_t n)
+/* Returns the number of distinct keys, which are left at the front. */
+static size_t sort_distinct(uint64_t *keys, uint64_t *scratch, size_t n)
 {
-    uint64_t highest = 0; /* of the mixed hashes so far */
     size_t kept = 0;
-    for (size_t i = 0; i < n; i++) {
-        uint64_t key = keys[i], mixed = hash_mix(key);
-        if (mixed >= highest) {
-            highest = mixed;
-            continue;
-        }
-        size_t j = i;
-        do keys[j] = keys[j - 1];
-        while (--j > 0 && hash_mix(keys[j - 1]) > mixed);
-        keys[j] = key;
-    }
+    sort_by_mixed_hash(keys, scratch, n);
     for (size_t i = 0; i < n; i++)
         if (!kept || keys[kept - 1] != keys[i]) keys[kept++] = keys[i];
     return kept;
-}
-
-/* Mixed hashes are spread evenly over the server's buckets, so a counting sort into as many
- * cells as keys leaves little to do. ends[n + 1] is zeroed. Gives the distinct keys. */
-static size_t sort_keys(struct range buckets, const uint64_t *keys, size_t n,
-                        size_t *ends, uint64_t *out)
-{
-    uint64_t low = (uint64_t)buckets.first << 54;
-    uint64_t scale = n * N_BUCKETS / (buckets.end - buckets.first);
-    for (size_t i = 0; i < n; i++)
-        ends[(size_t)((__uint128_t)(hash_mix(keys[i]) - low) * scale >> 64) + 1]++;
-    for (size_t i = 0; i < n; i++) ends[i + 1] += ends[i];
-    for (size_t i = 0; i < n; i++)
-        out[ends[(size_t)((__uint128_t)(hash_mix(keys[i]) - low) * scale >> 64)]++] =
-            keys[i];
-    for (size_t i = 0, first = 0; i < n; first = ends[i++])
-        if (ends[i] - first > FEW_KEYS)
-            qsort(out + first, ends[i] - first, sizeof *out, by_mixed_hash);
-    return sort_by_insertion(out, n);
 }
 
 struct listing {
@@ -97,19 +66,18 @@ static enum status list_table(void *arg, size_t thread, size_t table, struct err
     const struct listing *l = arg;
     const struct server *s = l->server;
     struct listed_keys *out = &s->listed[table];
-    size_t n = count_keys(l, table), *ends = mem_zeroed(n + 1, sizeof *ends);
-    uint64_t *keys = mem_array(n, sizeof *keys);
+    size_t n = count_keys(l, table);
+    uint64_t *scratch = mem_array(n, sizeof *scratch);
     (void)thread;
     out->keys = mem_array(n, sizeof *out->keys);
-    bool ok = keys && ends && out->keys;
+    bool ok = scratch && out->keys;
     size_t taken = 0;
     for (size_t i = 0; ok && i < s->spec.n_shards; i++)
         taken += changes_take(s->shards[i].tables[table], l->all, s->past.steps + s->step,
-                              keys + taken);
-    if (ok) out->n = sort_keys(s->buckets, keys, taken, ends, out->keys);
-    mem_free(keys);
-    mem_free(ends);
-    return ok ? ST_OK : mem_error(err, "keys to publish", 3 * n * sizeof *keys);
+                              out->keys + taken);
+    if (ok) out->n = sort_distinct(out->keys, scratch, taken);
+    mem_free(scratch);
+    return ok ? ST_OK : mem_error(err, "keys to publish", 2 * n * sizeof *scratch);
 }
 
 static bool all_changes_known(const struct server *s)

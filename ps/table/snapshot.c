@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/containers/key_sort.h"
 #include "common/base/mem.h"
 #include "common/base/smaller.h"
 #include "ps/table/table_impl.h"
@@ -425,46 +426,11 @@ static enum status sort_buckets(struct snapshot *s, struct error *err)
     return st;
 }
 
-static void sort_by_insertion(struct keyed_row *v, size_t n)
+static uint64_t key_of(const struct keyed_row *row)
 {
-    for (size_t i = 1; i < n; i++) {
-        const struct keyed_row row = v[i];
-        size_t at = i;
-        for (; at && v[at - 1].key > row.key; at--) v[at] = v[at - 1];
-        v[at] = row;
-    }
+    return row->key;
 }
-
-/* Spreads n distinct keys over bins of equal width. Hashes are then nearly in order. Keys that
- * crowd into one bin, as raw numbers may, are spread again; each level takes at least 4 bits off
- * their range. */
-static void sort_by_key(struct keyed_row *v, struct keyed_row *scratch, size_t n)
-{
-    enum { FEW = 12, LEAST_BITS = 4, MOST_BITS = 10 };
-    uint32_t end[(1 << MOST_BITS) + 1];
-    if (n <= FEW) {
-        sort_by_insertion(v, n);
-        return;
-    }
-    uint64_t low = UINT64_MAX, high = 0;
-    for (size_t i = 0; i < n; i++) {
-        if (v[i].key < low) low = v[i].key;
-        if (v[i].key > high) high = v[i].key;
-    }
-    assert(low < high);
-    int bits = LEAST_BITS, range_bits = 64 - __builtin_clzll(high - low);
-    while (bits < MOST_BITS && (size_t)1 << bits < 2 * n) bits++;
-    const int shift = range_bits > bits ? range_bits - bits : 0;
-    const size_t n_bins = (size_t)((high - low) >> shift) + 1;
-    memset(end, 0, (n_bins + 1) * sizeof *end);
-    for (size_t i = 0; i < n; i++) end[((v[i].key - low) >> shift) + 1]++;
-    for (size_t b = 0; b < n_bins; b++) end[b + 1] += end[b];
-    for (size_t i = 0; i < n; i++) scratch[end[(v[i].key - low) >> shift]++] = v[i];
-    memcpy(v, scratch, n * sizeof *v);
-    for (size_t b = 0, first = 0; b < n_bins; first = end[b++])
-        if (end[b] - first > FEW) sort_by_key(v + first, scratch, end[b] - first);
-    sort_by_insertion(v, n);
-}
+KEY_SORT_DEFINE(sort_by_key, struct keyed_row, key_of)
 
 enum status snapshot_select(struct snapshot *s, struct range buckets, size_t *most,
                             struct error *err)

@@ -10,6 +10,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
+#include "common/base/os/full_io.h"
 #include "common/config/tree/flow.h"
 #include "common/base/os/file.h"
 #include "serve/infer/bundle_layout.h"
@@ -158,13 +159,7 @@ static enum status failed(const struct bundle_writer *w, const char *what, struc
 static enum status write_at(const struct bundle_writer *w, uint64_t at, const void *data,
                             size_t bytes, struct error *err)
 {
-    const char *from = data;
-    for (size_t done = 0; done < bytes;) {
-        ssize_t n = pwrite(w->fd, from + done, bytes - done, (off_t)(at + done));
-        if (n < 0 && errno == EINTR) continue;
-        if (n <= 0) return failed(w, "write", err);
-        done += (size_t)n;
-    }
+    if (full_write(w->fd, data, bytes, at) < bytes) return failed(w, "write", err);
     return ST_OK;
 }
 

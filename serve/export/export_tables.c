@@ -7,13 +7,13 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/containers/key_sort.h"
 #include "common/base/partition.h"
 #include "common/base/row_filter.h"
 #include "common/store/ckpt/ckpt.h"
 #include "serve/infer/lookup.h"
 
-enum { PIECE_ROWS = 4096, BUCKET_BITS = 10 };
-_Static_assert(N_BUCKETS == 1 << BUCKET_BITS, "a bucket is the top bits of the mixed hash");
+enum { PIECE_ROWS = 4096 };
 
 struct item {
     uint64_t mixed, key;
@@ -41,8 +41,7 @@ struct table_writer {
     size_t n_removed, max_removed, removed_at;
     uint64_t n; /* rows given out */
     /* a bucket */
-    struct item *items, *sorted; /* [max_items] */
-    uint32_t *places;            /* [max_items + 1] */
+    struct item *items, *scratch; /* [max_items] */
     float *rows;
     size_t n_items, max_items;
     /* what is given out, to be written in pieces */
@@ -172,57 +171,24 @@ static bool make_room(struct table_writer *t)
 {
     if (t->n_items < t->max_items) return true;
     size_t max = array_next_capacity(t->max_items, t->n_items + 1);
-    if (!ARRAY_RESIZE(t->items, max) || !ARRAY_RESIZE(t->sorted, max) || !ARRAY_RESIZE(t->places, max + 1) ||
+    if (!ARRAY_RESIZE(t->items, max) || !ARRAY_RESIZE(t->scratch, max) ||
         !ARRAY_RESIZE(t->rows, (max + 1) * t->dim))
         return false;
     t->max_items = max;
     return true;
 }
 
-static int by_mixed(const void *a, const void *b)
+static uint64_t mixed_key_of(const struct item *x)
 {
-    uint64_t x = ((const struct item *)a)->mixed, y = ((const struct item *)b)->mixed;
-    return (x > y) - (x < y);
+    return x->mixed;
 }
-
-/* Insertion sort up to 32 items; qsort beyond, which only chosen ids reach. */
-static void sort_place(struct item *v, size_t n)
-{
-    enum { FEW = 32 };
-    if (n > FEW) {
-        qsort(v, n, sizeof *v, by_mixed);
-        return;
-    }
-    for (size_t i = 1; i < n; i++) {
-        struct item x = v[i];
-        size_t j = i;
-        for (; j > 0 && v[j - 1].mixed > x.mixed; j--) v[j] = v[j - 1];
-        v[j] = x;
-    }
-}
-
-/* items -> sorted. Mixed hashes are spread evenly: their bits behind the bucket's say where
- * an item stands, up to a few neighbours. */
-static void sort_bucket(struct table_writer *t)
-{
-    unsigned bits = lookup_bits(t->n_items);
-    size_t n_places = (size_t)1 << bits;
-    memset(t->places, 0, (n_places + 1) * sizeof *t->places);
-    for (size_t i = 0; i < t->n_items; i++)
-        t->places[lookup_entry(t->items[i].mixed << BUCKET_BITS, bits) + 1]++;
-    for (size_t i = 0; i < n_places; i++) t->places[i + 1] += t->places[i];
-    for (size_t i = 0; i < t->n_items; i++)
-        t->sorted[t->places[lookup_entry(t->items[i].mixed << BUCKET_BITS, bits)]++] = t->items[i];
-    /* places[i] is where place i ends now. */
-    for (size_t i = 0, first = 0; i < n_places; first = t->places[i++])
-        sort_place(t->sorted + first, t->places[i] - first);
-}
+KEY_SORT_DEFINE(sort_items, struct item, mixed_key_of)
 
 static enum status end_bucket(struct table_writer *t, struct error *err)
 {
-    if (t->n_items) sort_bucket(t);
+    sort_items(t->items, t->scratch, t->n_items);
     for (size_t i = 0; i < t->n_items; i++) {
-        const struct item *x = &t->sorted[i];
+        const struct item *x = &t->items[i];
         TRY(pass_base(t, x->mixed, err));
         TRY(give_out_item(t, x, err));
     }
@@ -329,8 +295,7 @@ static enum status go_over_table(const struct export *e, size_t i, struct table_
     enum status st = walk_table(t, e->table[i], err);
     *n = t->n;
     mem_free(t->items);
-    mem_free(t->sorted);
-    mem_free(t->places);
+    mem_free(t->scratch);
     mem_free(t->rows);
     mem_free(t->packed);
     mem_free(t->removed);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/containers/key_sort.h"
 #include "common/base/text/raw_text.h"
 
 #define WHAT "states of counters"
@@ -74,36 +75,18 @@ static struct text state_at(const struct state_list *list, size_t i)
 
 /* ---- order ---- */
 
-static int by_mixed_key(const void *a, const void *b)
+static uint64_t mixed_key_of(const struct listed_state *state)
 {
-    uint64_t x = hash_mix(((const struct listed_state *)a)->key);
-    uint64_t y = hash_mix(((const struct listed_state *)b)->key);
-    return (x > y) - (x < y);
+    return hash_mix(state->key);
 }
+KEY_SORT_DEFINE(sort_states, struct listed_state, mixed_key_of)
 
-/* Mixed keys are spread evenly, so their top bits place an entry among a few neighbours. */
 static enum status sort_list(struct state_list *list, struct error *err)
 {
-    enum { NEIGHBOURS = 4 };
-    unsigned bits = lookup_bits(list->n / NEIGHBOURS);
-    size_t n_places = (size_t)1 << bits;
-    size_t *ends = mem_zeroed(n_places + 1, sizeof *ends);
-    struct listed_state *sorted = ends ? mem_array(list->n + 1, sizeof *sorted) : NULL;
-    if (!sorted) {
-        mem_free(ends);
-        return mem_error(err, WHAT, list->n * sizeof *sorted);
-    }
-    for (size_t i = 0; i < list->n; i++)
-        ends[lookup_entry(hash_mix(list->v[i].key), bits) + 1]++;
-    for (size_t p = 0; p < n_places; p++) ends[p + 1] += ends[p];
-    for (size_t i = 0; i < list->n; i++)
-        sorted[ends[lookup_entry(hash_mix(list->v[i].key), bits)]++] = list->v[i];
-    for (size_t p = 0, first = 0; p < n_places; first = ends[p++])
-        qsort(sorted + first, ends[p] - first, sizeof *sorted, by_mixed_key);
-    mem_free(ends);
-    mem_free(list->v);
-    list->v = sorted;
-    list->capacity = list->n + 1;
+    struct listed_state *scratch = mem_array(list->n + 1, sizeof *scratch);
+    if (!scratch) return mem_error(err, WHAT, list->n * sizeof *scratch);
+    sort_states(list->v, scratch, list->n);
+    mem_free(scratch);
     return ST_OK;
 }
 

@@ -10,6 +10,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/os/full_io.h"
 #include "common/base/os/input.h"
 #include "common/base/mem.h"
 #include "serve/http/protocol/features_json.h"
@@ -62,16 +63,13 @@ static enum status read_all(const char *path, struct warm_up *w, struct error *e
     if (fd < 0) return error_set(err, ST_NOINPUT, "%s: %s", path, why);
     bool ok = fstat(fd, &s) == 0 && s.st_size <= SERVED_MAX_WARM_UP;
     if (ok) w->text = mem_alloc((size_t)s.st_size + 1);
-    while (ok && w->text && w->n < (size_t)s.st_size) {
-        ssize_t got = read(fd, w->text + w->n, (size_t)s.st_size - w->n);
-        if (got < 0 && errno == EINTR) continue;
-        if (got <= 0) break;
-        w->n += (size_t)got;
-    }
+    ssize_t got = w->text ? full_read(fd, w->text, (size_t)s.st_size, FULL_IO_NEXT) : 0;
     close(fd);
-    if (!ok) return error_set(err, ST_DATA, "%s: the warm-up request cannot be read, or is larger than %d bytes",
-                                            path, SERVED_MAX_WARM_UP);
+    if (!ok || got < 0)
+        return error_set(err, ST_DATA, "%s: the warm-up request cannot be read, or is larger than %d bytes",
+                         path, SERVED_MAX_WARM_UP);
     if (!w->text) return mem_error(err, path, (size_t)s.st_size);
+    w->n = (size_t)got;
     w->text[w->n] = 0;
     return ST_OK;
 }

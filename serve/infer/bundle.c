@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/base/hash.h"
+#include "common/base/os/full_io.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/parallel.h"
 #include "common/base/sha256.h"
@@ -139,13 +140,9 @@ static enum status changed(const struct bundle *b, struct error *err)
 
 static enum status read_at(const struct bundle *b, int fd, size_t offset, void *to, size_t bytes, struct error *err)
 {
-    for (size_t done = 0; done < bytes;) {
-        ssize_t n = pread(fd, (char *)to + done, bytes - done, (off_t)(offset + done));
-        if (n == 0) return changed(b, err);
-        if (n < 0 && errno != EINTR) return error_set(err, ST_IO, "%s: cannot read it: %s", b->path, strerror(errno));
-        if (n > 0) done += (size_t)n;
-    }
-    return ST_OK;
+    ssize_t got = full_read(fd, to, bytes, offset);
+    if (got < 0) return error_set(err, ST_IO, "%s: cannot read it: %s", b->path, strerror(errno));
+    return (size_t)got < bytes ? changed(b, err) : ST_OK;
 }
 
 static struct lent_threads threads_for(const struct bundle *b)

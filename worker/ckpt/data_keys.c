@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/containers/key_sort.h"
 #include "common/base/containers/sets.h"
 #include "common/base/smaller.h"
 
@@ -105,30 +106,11 @@ enum status data_keys_add(struct data_keys *k, struct dataset *data,
 
 /* ---- sorting ---- */
 
-/* Keys fall into bins by their bucket and their first `bits` bits. The bins are in the
- * wanted order, and hashed keys leave each of them with only a few. */
-static size_t bin_of(uint64_t key, unsigned bits)
+static uint64_t key_of(const struct key_use *use)
 {
-    return (size_t)partition_bucket(key) << bits | (size_t)(key >> 1 >> (63 - bits));
+    return use->key;
 }
-
-static int by_key(const void *a, const void *b)
-{
-    uint64_t x = ((const struct key_use *)a)->key, y = ((const struct key_use *)b)->key;
-    return (x > y) - (x < y);
-}
-
-static void sort_bin(struct key_use *v, size_t n)
-{
-    enum { FEW = 32 };
-    if (n > FEW) qsort(v, n, sizeof *v, by_key);
-    for (size_t i = 1; i < n; i++) {
-        const struct key_use use = v[i];
-        size_t at = i;
-        for (; at && v[at - 1].key > use.key; at--) v[at] = v[at - 1];
-        v[at] = use;
-    }
-}
+KEY_SORT_DEFINE(sort_by_key, struct key_use, key_of)
 
 /* 0 for a feature that does not have this table. */
 static size_t count_keys(const struct data_keys *k, size_t feature, size_t table)
@@ -137,43 +119,44 @@ static size_t count_keys(const struct data_keys *k, size_t feature, size_t table
     return f->kind == FEATURE_ID && f->table == table ? k->features[feature].set.n : 0;
 }
 
-/* ends[bins + 1] is zero, and is overwritten. */
-static void sort_uses(const struct data_keys *k, size_t table, unsigned bits,
-                      size_t *ends, struct key_use *uses)
+/* Fills uses[] in (bucket, key) order. */
+static enum status collect_uses(const struct data_keys *k, size_t table,
+                                struct key_use *uses, struct error *err)
 {
-    size_t n_features = k->session->schema->n_features,
-           n_bins = (size_t)N_BUCKETS << bits;
+    size_t n_features = k->session->schema->n_features;
+    size_t ends[N_BUCKETS + 1] = {0}, fullest = 0;
     for (size_t f = 0; f < n_features; f++)
         for (size_t i = 0, n = count_keys(k, f, table); i < n; i++)
-            ends[bin_of(k->features[f].set.keys[i], bits) + 1]++;
-    for (size_t bin = 0; bin < n_bins; bin++) ends[bin + 1] += ends[bin];
+            ends[partition_bucket(k->features[f].set.keys[i]) + 1]++;
+    for (size_t b = 0; b < N_BUCKETS; b++) {
+        if (ends[b + 1] > fullest) fullest = ends[b + 1];
+        ends[b + 1] += ends[b];
+    }
     for (size_t f = 0; f < n_features; f++)
         for (size_t i = 0, n = count_keys(k, f, table); i < n; i++) {
             const struct tally *t = &k->features[f];
-            uses[ends[bin_of(t->set.keys[i], bits)]++] =
+            uses[ends[partition_bucket(t->set.keys[i])]++] =
                 (struct key_use){t->set.keys[i], (uint32_t)f, t->times[i]};
         }
-    for (size_t bin = 0, first = 0; bin < n_bins; first = ends[bin++])
-        sort_bin(uses + first, ends[bin] - first);
+    struct key_use *scratch = mem_array(fullest, sizeof *scratch);
+    if (!scratch) return no_memory(fullest, err);
+    for (size_t b = 0, first = 0; b < N_BUCKETS; first = ends[b++])
+        sort_by_key(uses + first, scratch, ends[b] - first);
+    mem_free(scratch);
+    return ST_OK;
 }
 
 enum status data_keys_of_table(const struct data_keys *k, size_t table,
                                struct table_keys *out, struct error *err)
 {
-    enum { BIN_KEYS = 8 };
     size_t n = 0;
-    unsigned bits = 0;
     for (size_t f = 0; f < k->session->schema->n_features; f++)
         n += count_keys(k, f, table);
-    while (((size_t)N_BUCKETS << bits) * BIN_KEYS < n) bits++;
     *out = (struct table_keys){.uses = mem_array(n, sizeof *out->uses),
                                .keys = mem_array(n, sizeof *out->keys),
                                .n_uses = n};
     if (!out->uses || !out->keys) return no_memory(n, err);
-    size_t *ends = mem_zeroed(((size_t)N_BUCKETS << bits) + 1, sizeof *ends);
-    if (!ends) return no_memory(n, err);
-    sort_uses(k, table, bits, ends, out->uses);
-    mem_free(ends);
+    TRY(collect_uses(k, table, out->uses, err));
     for (size_t i = 0; i < n; i++)
         if (!i || out->uses[i].key != out->uses[i - 1].key)
             out->keys[out->n_keys++] = out->uses[i].key;

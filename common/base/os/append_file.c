@@ -5,6 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/os/full_io.h"
+
 bool append_file_open(const char *path, struct append_file *f)
 {
     int fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
@@ -48,19 +50,13 @@ bool append_file_add(struct append_file *f, const void *record, size_t n)
 {
     errno = EBADF;
     if (!f->is_open || !remove_torn(f)) return false;
-    for (size_t done = 0; done < n;) {
-        ssize_t written = write(f->fd, (const char *)record + done, n - done);
-        if (written > 0) {
-            done += (size_t)written;
-        } else if (written == 0 || errno != EINTR) {
-            int why = written ? errno : EIO;
-            f->torn = (off_t)done;
-            remove_torn(f);
-            errno = why;
-            return false;
-        }
-    }
-    return true;
+    size_t done = full_write(f->fd, record, n, FULL_IO_NEXT);
+    if (done == n) return true;
+    int why = errno;
+    f->torn = (off_t)done;
+    remove_torn(f);
+    errno = why;
+    return false;
 }
 
 void append_file_close(struct append_file *f)

@@ -14,6 +14,7 @@
 #include "common/base/order.h"
 #include "common/base/os/address.h"
 #include "common/base/os/atomic_file.h"
+#include "common/base/os/full_io.h"
 
 enum { PATH_BYTES = 4096, MAX_DEPTH = 32 };
 
@@ -84,20 +85,6 @@ static enum status open_regular(const char *path, int *out, uint64_t *bytes,
     return ST_OK;
 }
 
-/* As many bytes as there are, at most n; -1 on an error. */
-static ssize_t read_full(int fd, char *to, size_t n)
-{
-    size_t got = 0;
-    while (got < n) {
-        ssize_t r = read(fd, to + got, n - got);
-        if (r < 0 && errno == EINTR) continue;
-        if (r < 0) return -1;
-        if (r == 0) break;
-        got += (size_t)r;
-    }
-    return (ssize_t)got;
-}
-
 enum status file_read_all(const char *path, char **data, size_t *bytes, size_t limit,
                           struct error *err)
 {
@@ -113,7 +100,7 @@ enum status file_read_all(const char *path, char **data, size_t *bytes, size_t l
         st = mem_error(err, path, size + 1);
     if (st == ST_OK) {
         mem_large(block, size);
-        ssize_t got = read_full(fd, block, size);
+        ssize_t got = full_read(fd, block, size, FULL_IO_NEXT);
         if (got < 0)
             st = file_error(ST_IO, err, "cannot read it", path);
         else {
@@ -131,14 +118,7 @@ enum status file_read_all(const char *path, char **data, size_t *bytes, size_t l
 
 enum status file_write_all(int fd, const char *path, const void *data, size_t n, struct error *err)
 {
-    const char *from = data;
-    size_t done = 0;
-    while (done < n) {
-        ssize_t w = write(fd, from + done, n - done);
-        if (w < 0 && errno == EINTR) continue;
-        if (w <= 0) return file_error(ST_IO, err, "cannot write it", path);
-        done += (size_t)w;
-    }
+    if (full_write(fd, data, n, FULL_IO_NEXT) < n) return file_error(ST_IO, err, "cannot write it", path);
     return ST_OK;
 }
 

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/os/full_io.h"
+
 enum {
     MOST_PER_BYTE = 10, /* bytes that filter_byte() writes, with the final zero */
     BLOCK = 8 << 10
@@ -80,14 +82,7 @@ void terminal_escape(const char *text, char *out, size_t size)
 
 static bool write_all(int fd, const char *bytes, size_t n)
 {
-    while (n) {
-        ssize_t done = write(fd, bytes, n);
-        if (done < 0 && errno == EINTR) continue;
-        if (done < 0) return false;
-        bytes += done;
-        n -= (size_t)done;
-    }
-    return true;
+    return full_write(fd, bytes, n, FULL_IO_NEXT) == n;
 }
 
 /* Returns 0 after a failure, as stdio expects; errno has the reason. */

@@ -9,6 +9,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
+#include "common/base/os/full_io.h"
 #include "common/base/smaller.h"
 
 enum {
@@ -32,14 +33,9 @@ static enum status has_changed(const char *path, const char *why, struct error *
 static enum status read_extent(int fd, const char *path, struct extent e, void *out,
                                struct error *err)
 {
-    for (uint64_t done = 0; done < e.bytes;) {
-        ssize_t n =
-            pread(fd, (char *)out + done, e.bytes - done, (off_t)(e.offset + done));
-        if (n < 0 && errno == EINTR) continue;
-        if (n < 0) return file_error(ST_IO, err, "cannot read it", path);
-        if (n == 0) return has_changed(path, "it ends too early", err);
-        done += (uint64_t)n;
-    }
+    ssize_t got = full_read(fd, out, e.bytes, e.offset);
+    if (got < 0) return file_error(ST_IO, err, "cannot read it", path);
+    if ((uint64_t)got < e.bytes) return has_changed(path, "it ends too early", err);
     return ST_OK;
 }
 

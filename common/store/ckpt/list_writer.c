@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/os/full_io.h"
 #include "common/base/smaller.h"
 #include "common/store/ckpt/indexed_file.h"
 
@@ -61,13 +62,8 @@ static enum status add_words(struct words *to, const uint64_t *v, size_t n,
 static enum status write_at(struct list_writer *w, uint64_t offset, const void *from,
                             size_t bytes, struct error *err)
 {
-    for (size_t done = 0; done < bytes;) {
-        ssize_t n = pwrite(w->fd, (const char *)from + done, bytes - done,
-                           (off_t)(offset + done));
-        if (n < 0 && errno == EINTR) continue;
-        if (n < 0) return file_error(ST_IO, err, "cannot write it", w->path);
-        done += (size_t)n;
-    }
+    if (full_write(w->fd, from, bytes, offset) < bytes)
+        return file_error(ST_IO, err, "cannot write it", w->path);
     w->dirty_bytes += bytes;
     w->cached_bytes += bytes;
     return ST_OK;

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/os/file.h"
+#include "common/base/os/full_io.h"
 #include "common/store/ckpt/ckpt_internal.h"
 #include "common/store/journal.h"
 
@@ -130,7 +131,7 @@ enum status mirror_read_piece(const char *run_dir, const struct mirror_file *pie
     TRY(join(run_dir, piece->path, path, err));
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return file_error(ST_NOINPUT, err, "cannot be read", path);
-    ssize_t got = pread(fd, into, piece->bytes, (off_t)piece->offset);
+    ssize_t got = full_read(fd, into, piece->bytes, piece->offset);
     enum status st = ST_OK;
     if (got < 0)
         st = file_error(ST_NOINPUT, err, "cannot be read", path);

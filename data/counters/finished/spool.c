@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/os/full_io.h"
 #include "common/base/os/scratch.h"
 
 /* With less memory, the lists of extents would take more than it saves. */
@@ -47,15 +48,9 @@ void spool_close(struct spool *s)
 static enum status write_tail(struct spool *s, struct spool_bin *b, struct error *err)
 {
     TRY(ARRAY_NEED(b->extents, b->max_extents, b->n_extents + 1, "counters", err));
-    for (size_t done = 0; done < b->tail.n;) {
-        ssize_t n = pwrite(s->fd, b->tail.text + done, b->tail.n - done,
-                           (off_t)(s->file_bytes + done));
-        if (n < 0 && errno == EINTR) continue;
-        if (n < 0)
-            return error_set(err, ST_IO, "%s: cannot write a temporary file: %s", s->dir,
-                             strerror(errno));
-        done += (size_t)n;
-    }
+    if (full_write(s->fd, b->tail.text, b->tail.n, s->file_bytes) < b->tail.n)
+        return error_set(err, ST_IO, "%s: cannot write a temporary file: %s", s->dir,
+                         strerror(errno));
     b->extents[b->n_extents++] = (struct extent){s->file_bytes, b->tail.n};
     b->file_bytes += b->tail.n;
     s->file_bytes += b->tail.n;
@@ -113,14 +108,10 @@ static enum status read_extent(const struct spool *s, struct extent e,
 {
     char *to = buffer_extend(room, e.n);
     if (!to) return mem_error(err, "counters", e.n);
-    for (size_t done = 0; done < e.n;) {
-        ssize_t got = pread(s->fd, to + done, e.n - done, (off_t)(e.at + done));
-        if (got < 0 && errno == EINTR) continue;
-        if (got <= 0)
-            return error_set(err, ST_IO, "%s: cannot read a temporary file: %s", s->dir,
-                             got ? strerror(errno) : "unexpected end of file");
-        done += (size_t)got;
-    }
+    ssize_t got = full_read(s->fd, to, e.n, e.at);
+    if (got != (ssize_t)e.n)
+        return error_set(err, ST_IO, "%s: cannot read a temporary file: %s", s->dir,
+                         got < 0 ? strerror(errno) : "unexpected end of file");
     return ST_OK;
 }
 

@@ -10,6 +10,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/os/file.h"
+#include "common/base/os/full_io.h"
 
 struct footer {
     uint64_t n_pages, tail_bytes; /* the tail is the index and the report */
@@ -137,13 +138,9 @@ static enum status get(struct segment_reader *r, uint64_t offset, uint64_t n,
     buffer_clear(space);
     char *to = buffer_extend(space, n);
     if (!to) return mem_error(err, r->path, n);
-    for (size_t done = 0; done < n;) {
-        ssize_t got = pread(r->fd, to + done, n - done, (off_t)(offset + done));
-        if (got < 0 && errno != EINTR)
-            return file_error(ST_IO, err, "cannot read", r->path);
-        if (!got) return damaged(r, err);
-        if (got > 0) done += (size_t)got;
-    }
+    ssize_t got = full_read(r->fd, to, n, offset);
+    if (got < 0) return file_error(ST_IO, err, "cannot read", r->path);
+    if ((size_t)got < n) return damaged(r, err);
     *out = (struct text){to, n};
     return ST_OK;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/os/full_io.h"
 #include "common/base/os/input.h"
 #include "data/raw/objects/object_reader.h"
 
@@ -49,16 +50,10 @@ enum status source_input_read(struct source_input *in, uint64_t offset, void *to
                               size_t n, size_t *got, struct error *err)
 {
     if (in->object) return object_reader_read(in->object, offset, to, n, got, err);
-    for (*got = 0; *got < n;) {
-        const ssize_t more =
-            pread(in->fd, (char *)to + *got, n - *got, (off_t)(offset + *got));
-        if (!more) break;
-        if (more > 0)
-            *got += (size_t)more;
-        else if (errno != EINTR)
-            return error_set(err, ST_IO, "%s: cannot read it: %s", in->path,
-                             strerror(errno));
-    }
+    const ssize_t bytes = full_read(in->fd, to, n, offset);
+    *got = bytes < 0 ? 0 : (size_t)bytes;
+    if (bytes < 0)
+        return error_set(err, ST_IO, "%s: cannot read it: %s", in->path, strerror(errno));
     return ST_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
+#include "common/base/os/full_io.h"
 
 enum {
     MAGIC = 4,
@@ -30,7 +31,7 @@ static enum status copy(struct source_input *in, int fd, struct parquet_span spa
     for (size_t got = 1; st == ST_OK && got && span.begin < span.end; span.begin += got) {
         const size_t n = span.end - span.begin < BLOCK ? span.end - span.begin : BLOCK;
         st = source_input_read(in, span.begin, block, n, &got, err);
-        if (st == ST_OK && pwrite(fd, block, got, (off_t)span.begin) != (ssize_t)got)
+        if (st == ST_OK && full_write(fd, block, got, span.begin) < got)
             st = no_room(in, err);
     }
     mem_free(block);

@@ -4,13 +4,16 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
 
 #include "common/base/containers/array.h"
 #include "common/base/containers/buffer.h"
+#include "common/base/containers/key_sort.h"
 #include "common/base/containers/sets.h"
+#include "common/base/hash.h"
 #include "tests/lib/failing.h"
 
 static void test_an_array_keeps_its_elements_when_growing_fails(void **state)
@@ -91,6 +94,43 @@ static void test_sets_number_members_in_the_order_of_adding(void **state)
     text_set_close(&texts);
 }
 
+struct numbered {
+    uint64_t key, number;
+};
+
+static uint64_t key_of(const struct numbered *x)
+{
+    return x->key;
+}
+KEY_SORT_DEFINE(sort_numbered, struct numbered, key_of)
+
+static int by_key_and_number(const void *a, const void *b)
+{
+    const struct numbered *x = a, *y = b;
+    if (x->key != y->key) return x->key < y->key ? -1 : 1;
+    return (x->number > y->number) - (x->number < y->number);
+}
+
+/* The keys are hashes, repeated, all equal, descending, or crowded at every scale. */
+static void test_the_sort_of_keys_is_stable_and_agrees_with_qsort(void **state)
+{
+    (void)state;
+    enum { MOST = 20000, KINDS = 5 };
+    static struct numbered v[MOST], scratch[MOST], expected[MOST];
+    const size_t sizes[] = {0, 1, 12, 13, 700, MOST};
+    for (size_t k = 0; k < KINDS * sizeof sizes / sizeof *sizes; k++) {
+        const size_t n = sizes[k / KINDS];
+        for (size_t i = 0; i < n; i++) {
+            const uint64_t keys[KINDS] = {hash_mix(i), hash_mix(i % 37), 7, UINT64_MAX - i,
+                                          hash_mix(i) >> i % 64};
+            v[i] = expected[i] = (struct numbered){keys[k % KINDS], i};
+        }
+        qsort(expected, n, sizeof *v, by_key_and_number);
+        sort_numbered(v, scratch, n);
+        assert_memory_equal(v, expected, n * sizeof *v);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -98,6 +138,7 @@ int main(void)
         cmocka_unit_test(test_a_buffer_adds_nothing_after_a_failure),
         cmocka_unit_test(test_an_arena_remembers_any_failure),
         cmocka_unit_test(test_sets_number_members_in_the_order_of_adding),
+        cmocka_unit_test(test_the_sort_of_keys_is_stable_and_agrees_with_qsort),
     };
     return cmocka_run_group_tests_name("containers", tests, NULL, NULL);
 }
