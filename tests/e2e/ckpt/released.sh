@@ -12,6 +12,8 @@
 #   that followed a log, with its versions; and functions.txt, which lists the C functions.
 # released/4.tar.zst, by 0.4.0: runs and bundles with blocks, counters, dated tables and retrieval, and the
 #   bundles' lists for users.csv; a followed job that has erased a user. Its store/ is for mirror/released.sh.
+# released/5.tar.zst, by 0.5.0: a paused chain of increments from two servers; a bundle with a large table,
+#   whose log wide.sh prints; a drafted feed with a holdout, also as a followed job; and a log of served lists.
 # shellcheck disable=SC2154 # out, err: lib.sh
 . "${TOP:?}/tests/e2e/lib.sh"
 # shellcheck source=tests/e2e/ckpt/released_lib.sh
@@ -128,9 +130,35 @@ cp -r later/. .
 expect_exit 0 "0.4.0: a followed job goes on without its store" "$MTPS" train -c stream.yaml --follow \
     --set follow.stop_when_idle=0 --run-dir runs/stream
 same "  with its verdicts, to pass 12" "7 learnt 1 set aside 4 learnt" "$(outcomes)"
-
-# ---- flags, keys and C functions. The lists of 0.4.0 include those of all earlier releases.
 sed -i '/^key mtpsconfig/d' surface.txt # three commands that were listed as keys by mistake
+newer_keys_marked 0.4.0
+
+unpack 5
+checkpoint "0.5.0, chain" runs/chain test.csv scores/chain.csv scores/chain.digest
+checkpoint "0.5.0, wide" runs/wide wide-test.csv scores/wide.csv scores/wide.digest
+scores "0.5.0: the large table gives the scores that it gave" scores/bundle-wide.csv --bundle bundles/wide --input wide-test.csv
+expect_exit 0 "0.5.0, chain: a hot start from it" "$MTPS" train -c chain.yaml --run-dir hot \
+    --set 'hot_start={from: runs/chain, mode: all}' --set train.max_steps=0 --set data.eval=null
+scores "  gives the same scores" scores/chain.csv --ckpt hot --input test.csv
+expect_exit 0 "0.5.0, chain: the paused run resumes" "$MTPS" train -c chain.yaml --run-dir runs/chain
+check "  from its last increment" grep -qE 'resum.*step-0*30\b' "$err"
+expect_exit 0 "  and its checkpoints are sound" "$MTPS" ckpt verify runs/chain
+for name in feed stream; do
+    same "0.5.0, $name: the digest is the same to the bit" "$(digest "runs/$name")" "$(cat "scores/$name.digest")"
+    lists "0.5.0, $name: the bundle gives the lists that it gave" "scores/lists-$name.csv" "bundles/$name"
+    expect_exit 0 "0.5.0, $name: a bundle is exported from the checkpoint" "$MTPS" export "runs/$name" -o "$name.again" \
+        --with-joins --with-counters
+    lists "  and gives the same lists" "scores/lists-$name.csv" "$name.again"
+done
+expect_exit 0 "0.5.0, feed: the finished run is started again" "$MTPS" train -c feed.yaml --run-dir runs/feed
+same "  and keeps its model" "$(cat scores/feed.digest)" "$(digest runs/feed)"
+cp later/* events
+expect_exit 0 "0.5.0: a followed job goes on" "$MTPS" train -c feed.yaml --follow --publish bundles/stream \
+    --set follow.stop_when_idle=0 --run-dir runs/stream
+same "  to pass 20" "20 learnt" "$(outcomes)"
+expect_exit 0 "  and its newest version recommends" "$MTPS" recommend bundles/stream/20 -i users.csv
+
+# ---- flags, keys and C functions. The lists of 0.5.0 include those of all earlier releases.
 # offered RELEASE: the flags and keys of surface.txt.
 offered() {
     local gone=() line name command help
@@ -146,17 +174,17 @@ offered() {
     done <surface.txt
     same "$1: every flag and key is still offered" "gone:" "gone:${gone[*]}"
 }
-offered 0.4.0
-newer_keys_marked 0.4.0
+offered 0.5.0
+newer_keys_marked 0.5.0
 
 library=${BUILD:?the build folder}/serve/libmtps_infer.so
 nm -D --defined-only "$library" >symbols.txt
-same "0.4.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
+same "0.5.0: every C function is still there" "$(wc -l <functions.txt)" "$(grep -cwFf functions.txt symbols.txt)"
 
 # ---- Python
 python=$(python_with pandas) || skip "no Python has pandas (launch/install.sh test)"
 if ! nm -D "$library" | grep -qE '__(asan|tsan)_init'; then # Python lacks a sanitizer's runtime
-    for release in 2 3 4; do
+    for release in 2 3 4 5; do
         cd "$work/$release"
         expect_exit 0 "0.$release.0: a program that uses the Python packages runs" env MTPS_PROGRAM="$MTPS" \
             MTPS_INFER_LIBRARY="$library" PYTHONPATH="$TOP/serve/python" PYTHONDONTWRITEBYTECODE=1 "$python" use.py
