@@ -1,32 +1,36 @@
 mtps_library(worker
   SOURCES
-    early_stop.c loop.c loss_warning.c pause.c progress.c resume.c run.c skew_meter.c skip_cause.c train_run.c validation.c
+    early_stop.c loop.c loss_warning.c pause.c progress.c resume.c run.c skew_meter.c skip_cause.c train_run.c
+    validation.c
     bench/bench.c bench/bench_cluster.c bench/bench_data.c bench/bench_phases.c
     calibrate/calibrator.c calibrate/histograms.c calibrate/map_fit.c calibrate/maps.c calibrate/renewal.c
-    ckpt/ckpt_import.c ckpt/dense.c ckpt/erasure.c ckpt/erasure_retrieval.c ckpt/saver.c ckpt/saver_fallback.c ckpt/table_csv.c
-    ckpt/data_keys.c ckpt/needed_rows.c
+    calibrate/applied/session_calibration.c
+    checks/column_roles.c checks/list_lengths.c
+    ckpt/ckpt_import.c ckpt/data_keys.c ckpt/dense.c ckpt/needed_rows.c ckpt/saver.c ckpt/saver_fallback.c
+    ckpt/table_csv.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
-    eval/evaluator.c eval/recall.c eval/top_items.c eval/importance.c eval/scorer.c eval/slices.c
-    eval/named_scores.c eval/row_cache.c eval/unseen_ids.c eval/known_users.c eval/recall_warnings.c
-    guard/baseline.c guard/fitness.c guard/demand.c guard/ordinary.c guard/spelling.c
-    guard/guard.c guard/profile.c guard/rules.c guard/sample.c guard/seen.c
-    guard/pass_groups.c guard/periods.c guard/retrieval.c guard/review.c guard/series.c
-    follow/log_state.c
-    follow/follow.c follow/orders.c follow/pass_items.c follow/requests.c
-    follow/retention.c follow/stage.c follow/start.c follow/verdicts.c follow/versions.c follow/contest.c
-    follow/early_tables.c
-    hot/hot_coverage.c hot/hot_report.c hot/hot_start.c hot/hot_state.c
-    hot/plan/hot_names.c hot/plan/hot_plan.c hot/plan/hot_plan_check.c hot/plan/hot_plan_gate.c
-    hot/plan/hot_changes.c hot/plan/hot_plan_changes.c hot/plan/rates.c
-    hot/plan/hot_blocks.c hot/plan/hot_plan_fields.c
+    counters/inherit.c counters/stored.c
+    erase/erasure.c
+    eval/evaluator.c eval/importance.c eval/known_users.c eval/named_scores.c eval/recall.c
+    eval/recall_warnings.c eval/row_cache.c eval/scorer.c eval/slices.c eval/top_items.c eval/unseen_ids.c
+    follow/contest.c follow/early_tables.c follow/expiry.c follow/follow.c follow/log_state.c follow/orders.c
+    follow/pass_items.c follow/requests.c follow/retention.c follow/stage.c follow/start.c follow/verdicts.c
+    follow/versions.c
+    guard/baseline.c guard/demand.c guard/fitness.c guard/guard.c guard/ordinary.c guard/pass_groups.c
+    guard/periods.c guard/profile.c guard/retrieval.c guard/review.c guard/rules.c guard/sample.c guard/seen.c
+    guard/series.c guard/spelling.c
+    hot/hot_coverage.c hot/hot_report.c hot/hot_start.c
+    hot/plan/hot_blocks.c hot/plan/hot_changes.c hot/plan/hot_names.c hot/plan/hot_plan.c
+    hot/plan/hot_plan_changes.c hot/plan/hot_plan_check.c hot/plan/hot_plan_fields.c hot/plan/hot_plan_gate.c
+    hot/plan/rates.c
     publish/publisher.c publish/row_queue.c publish/served_recall.c publish/server_files.c
-    report/curves.c report/pass_report.c report/prometheus.c report/model_file.c report/report.c report/report_health.c report/tensorboard.c
-    report/wait_times.c
-    session/data_warnings.c session/inheritance.c session/kernels.c session/session.c session/session_data.c session/session_retrieval.c session/session_trends.c
-    session/session_calibration.c session/signals.c
-    session/column_roles.c session/list_lengths.c session/row_checks.c
-    state/expiry.c state/train_state.c
-    step/batches.c
-    step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c step/trainer.c
+    report/curves.c report/model_file.c report/pass_report.c report/prometheus.c report/report.c
+    report/report_health.c report/tensorboard.c report/wait_times.c
+    retrieval/erased_items.c retrieval/inheritance.c retrieval/session_retrieval.c retrieval/session_trends.c
+    session/data_warnings.c session/kernels.c session/row_checks.c session/session.c session/session_data.c
+    session/session_parts.c session/signals.c
+    state/arrays.c state/parts.c state/train_state.c
+    step/batches.c step/dwa.c step/lanes.c step/rebalance.c step/reply_queue.c step/stale_state.c
+    step/trainer.c
   PUBLIC mtps::base mtps::config mtps::net mtps::store mtps::prepared mtps::assemble mtps::model PkgConfig::JANSSON
   PRIVATE mtps::math mtps::publish)

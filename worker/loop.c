@@ -164,7 +164,7 @@ enum status loop_open(struct train_run *r, const struct loop_feed *feed,
                                       .end_step = feed->end_step,
                                       .position = feed->position,
                                       .dwa = r->dwa,
-                                      .ckpt = feed->ckpt};
+                                      .restored = feed->restored};
     return trainer_create(&spec, &r->trainer, err);
 }
 

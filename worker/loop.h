@@ -20,7 +20,7 @@ struct loop_feed {
     /* These three are as in struct trainer_spec. */
     uint64_t end_step;
     const struct pass_position *position;
-    struct ckpt *ckpt;
+    struct stale_state *restored;
 
     enum status (*advance)(void *arg, struct error *err);
     /* `requests` are the wire_flags that any worker has raised, the same on all. */

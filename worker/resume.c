@@ -179,7 +179,7 @@ enum status resume_plan_hot(const struct resume_spec *spec, struct error *err)
     /* A run that hot-starts from its own checkpoint continues its steps. One is left out, so that
      * the next checkpoint has a name of its own. */
     if (spec->from_journal) hot->plan->first_step = ckpt_meta(hot->ckpt)->step + 1;
-    TRY(session_rates(spec->session, NULL, hot->plan, err));
+    TRY(session_after_model(spec->session, NULL, hot->plan, err));
     if (spec->crew->worker != 0) return ST_OK;
     enum status st = hot_report_start(hot, spec->session, spec->crew->net, err);
     return st == ST_OK ? st : fall_back_if_damaged(spec, st, err);

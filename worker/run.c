@@ -221,7 +221,7 @@ static enum status train(struct train_run *r, struct error *err)
     bool one_pass = r->settings->data.one_pass;
     const struct loop_feed feed = {.end_step = r->total_steps,
                                    .position = one_pass ? &r->spec->start.position : NULL,
-                                   .ckpt = r->spec->start_ckpt,
+                                   .restored = r->parts.stale,
                                    .advance = one_pass ? advance_one_pass : advance_epochs,
                                    .serve = serve,
                                    .arg = r};

@@ -8,6 +8,7 @@
 #include "data/feature/negatives.h"
 #include "data/prepared/read/cursor.h"
 #include "worker/guard/sample.h"
+#include "worker/state/part_functions.h"
 
 #define WHAT "the profile of the features"
 
@@ -262,9 +263,15 @@ static const struct named_array *find_state(void *ckpt, const char *name)
     return ckpt_find_state(ckpt, name);
 }
 
-enum status skew_restore(struct skew_profile *p, struct ckpt *ckpt, struct error *err)
+enum status load_skew(struct run_parts *state, struct ckpt *from, struct error *err)
 {
     bool found;
-    TRY(ckpt_read_state(ckpt, err));
-    return skew_read(p, &(struct fit_source){find_state, ckpt}, &found, err);
+    return skew_read(state->skew, &(struct fit_source){find_state, from}, &found, err);
+}
+
+enum status store_skew(const struct run_parts *state, struct state_arrays *out,
+                       UNUSED struct error *err)
+{
+    state_arrays_copy(out, state->skew->arrays, SKEW_ARRAYS);
+    return ST_OK;
 }

@@ -22,8 +22,4 @@ enum status skew_measure_run(struct skew_profile *p, const struct scorer_spec *s
 enum status skew_measure_pass(struct skew_profile *p, const struct scorer_spec *scorer,
                               bool is_learnt, struct error *err) MUST_USE;
 
-/* Continues with the profile of a checkpoint, if that has one. */
-enum status skew_restore(struct skew_profile *p, struct ckpt *ckpt,
-                         struct error *err) MUST_USE;
-
 #endif

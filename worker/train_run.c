@@ -41,10 +41,7 @@ struct saver_spec run_saver(const struct train_run *r)
                                .mirror = r->spec->mirror,
                                .run_uuid = r->spec->run_uuid,
                                .build = r->spec->build,
-                               .balance = dwa_state(r->dwa),
-                               .more = r->more,
-                               .n_more = r->n_more,
-                               .lent = r->lent};
+                               .parts = r->parts};
 }
 
 /* A failure is a warning until it happens too often, or the run cannot do without. */
@@ -95,10 +92,7 @@ enum status run_measure_skew(struct train_run *r, struct calibration *maps,
                                        .client = r->spec->client,
                                        .crew = r->spec->crew,
                                        .threads = r->spec->threads};
-    TRY(skew_measure_run(&r->skew, &scorer, err));
-    r->more = r->skew.arrays;
-    r->n_more = SKEW_ARRAYS;
-    return ST_OK;
+    return skew_measure_run(&r->skew, &scorer, err);
 }
 
 /* All workers contribute what only they hold; then the leader begins to write. */
@@ -122,11 +116,11 @@ static enum status commit(struct train_run *r, struct calibration *maps, bool mu
     const struct session *session = r->spec->session;
     /* A followed job renews its calibration pass by pass; any other has just fitted
      * one. */
-    saver.calibration = session_follows(session) ? session->calibration : maps;
+    saver.parts.calibration = session_follows(session) ? session->calibration : maps;
     saver.base = &r->base;
     /* The last checkpoint of a run stands alone. */
     saver.full = r->state.step == r->total_steps || r->state.stopped_early;
-    saver.stale_state = stale_state;
+    saver.parts.stale = stale_state;
     r->saved = r->state;
     if (r->trainer) {
         r->saved.updates = trainer_updates(r->trainer);
@@ -190,7 +184,6 @@ static void leave_saving(struct train_run *r, enum status st)
     }
 }
 
-/* The sums of dynamic weight averaging are kept by lane, and so begin anew with other lanes. */
 enum status run_open(struct train_run *r, struct error *err)
 {
     const struct run_spec *spec = r->spec;
@@ -200,14 +193,21 @@ enum status run_open(struct train_run *r, struct error *err)
     if (leads(r)) TRY(skew_open(spec->session->schema, &r->skew, err));
     if (ckpt && leads(r))
         kernels_compare_resumed(&r->settings->train, ckpt_meta(ckpt)->kernels);
-    if (ckpt && ckpt_meta(ckpt)->lanes != r->settings->train.lanes) ckpt = NULL;
-    return dwa_create(spec->session, spec->crew, ckpt, &r->dwa, err);
+    TRY(dwa_create(spec->session, spec->crew, &r->dwa, err));
+    r->parts = (struct run_parts){.settings = r->settings,
+                                  .carried = spec->session->spec.carried,
+                                  .session = spec->session,
+                                  .dwa = r->dwa,
+                                  .skew = &r->skew};
+    return state_start(STATE_BEFORE_STEPS, &r->parts, session_origin(spec->session, ckpt),
+                       err);
 }
 
 void run_close(struct train_run *r, enum status st)
 {
     leave_saving(r, st);
     trainer_destroy(r->trainer);
+    stale_state_destroy(r->parts.stale);
     wait_times_destroy(r->waits);
     dwa_destroy(r->dwa);
     skew_close(&r->skew);

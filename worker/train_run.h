@@ -43,10 +43,8 @@ struct train_run {
     uint32_t asked; /* requests by the clock that are not answered yet */
     struct worker_progress *earlier; /* of the trainers of earlier passes, or NULL */
     uint64_t skipped_earlier, reported_step;
-    const struct named_array *more; /* [n_more] state for the next checkpoint */
-    size_t n_more;
-    const struct named_array *lent; /* as in struct saver_spec */
-    struct skew_profile skew;       /* at the leader: worker/skew_meter.h */
+    struct run_parts parts;   /* a followed job adds its own */
+    struct skew_profile skew; /* at the leader: worker/skew_meter.h */
 };
 
 static inline bool leads(const struct train_run *r)

@@ -16,7 +16,7 @@
 #include "worker/loss_warning.h"
 #include "worker/publish/served_recall.h"
 #include "worker/session/data_warnings.h"
-#include "worker/session/session_calibration.h"
+#include "worker/calibrate/applied/session_calibration.h"
 #include "worker/step/trainer.h"
 
 /* Lists the names of the scores i for which marked[i] is set, for a message. */

@@ -11,7 +11,7 @@
 #include "worker/calibrate/calibrator.h"
 #include "worker/eval/evaluator.h"
 #include "worker/report/report.h"
-#include "worker/session/session_calibration.h"
+#include "worker/calibrate/applied/session_calibration.h"
 
 enum { MAX_FILES = 4096, MAX_NAME = 255 };
 

@@ -17,7 +17,7 @@
 #include "worker/report/report.h"
 #include "worker/eval/slices.h"
 #include "worker/publish/served_recall.h"
-#include "worker/session/session_calibration.h"
+#include "worker/calibrate/applied/session_calibration.h"
 
 enum { MAX_COLUMNS = 64, MAX_FILES = 4096 };
 

@@ -13,7 +13,7 @@
 #include "common/base/text/raw_text.h"
 #include "common/store/lock.h"
 #include "common/store/mirror/mirror.h"
-#include "worker/ckpt/erasure.h"
+#include "worker/erase/erasure.h"
 
 enum { MOST_OPTIONS = 1024, MOST_FILE_BYTES = 256 << 20 };
 

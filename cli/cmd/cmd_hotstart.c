@@ -71,7 +71,7 @@ static enum status print(const struct args *a, const struct hot_start *h,
 static enum status cover(struct hot_start *h, struct session *session, struct hot_coverage **out,
                          struct error *err)
 {
-    TRY(session_rates(session, NULL, h->plan, err)); /* says what it refuses */
+    TRY(session_after_model(session, NULL, h->plan, err)); /* says what it refuses */
     if (h->ckpt) TRY(ckpt_check_unindexed(h->ckpt, err));
     return hot_coverage_make(h, session, NULL, out, err);
 }
@@ -87,7 +87,8 @@ static enum status plan(const struct args *a, struct settings *s, struct hot_sta
     TRY(inherit_from_checkpoint(s, NULL, h, err));
     struct session_spec spec = {.settings = s, .uses = SESSION_TRAIN};
     TRY(carried_create(&s->data, s->arena, &spec.carried, err));
-    TRY(hot_state_inherit(s, h->ckpt, spec.carried, err));
+    struct run_parts state = {.settings = s, .carried = spec.carried};
+    TRY(state_start(STATE_BEFORE_DATA, &state, (struct state_origin){.hot = h->ckpt}, err));
     TRY(session_open(&spec, session, err));
     (*session)->hot = h->ckpt;
     TRY(session_model(*session, NULL, err));

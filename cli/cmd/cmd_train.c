@@ -372,7 +372,7 @@ static enum status make_model(struct job *j, struct place *p, const char *resume
     TRY(job_make_model(j, ckpt, err));
     const struct resume_spec origin = job_resume_spec(j, &ckpt, &p->hot);
     if (!resume && j->settings->hot_start.given && !j->is_server) st = resume_plan_hot(&origin, err);
-    if (ckpt && !j->is_server) st = session_rates(j->session, ckpt, NULL, err);
+    if (ckpt && !j->is_server) st = session_after_model(j->session, ckpt, NULL, err);
     if (st == ST_OK && p->publisher) st = publisher_check(p->publisher, j->session, err);
     TRY(job_agree(j, st, "planning the hot start", err));
     return job_serve(j, err);
@@ -479,7 +479,9 @@ static enum status open_origin(struct job *j, const struct place *p, const char 
     if (resume) TRY(ckpt_open(resume, false, ckpt, err));
     TRY(carried_create(&s->data, s->arena, carried, err));
     if (!j->leader) return ST_OK;
-    return resume ? carried_read(*carried, *ckpt, err) : hot_state_inherit(s, p->hot.ckpt, *carried, err);
+    struct run_parts state = {.settings = s, .carried = *carried};
+    const struct state_origin origin = {.resumed = *ckpt, .hot = p->hot.ckpt};
+    return state_start(STATE_BEFORE_DATA, &state, origin, err);
 }
 
 /* Opens the data, and compares it with the checkpoint to resume if there is one. */

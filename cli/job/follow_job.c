@@ -120,16 +120,22 @@ static enum status open_checkpoint(struct following *g, struct error *err)
     return ST_OK;
 }
 
+static struct state_origin state_origin_of(const struct following *g)
+{
+    return (struct state_origin){.resumed = g->resumed,
+                                 .hot = g->f->hot->ckpt,
+                                 .continues_job = g->plan->checkpoint != NULL};
+}
+
 static enum status open_carried(struct following *g, struct error *err)
 {
     struct settings *s = g->j->settings;
-    struct ckpt *past = g->resumed ? g->resumed : g->f->hot->ckpt;
     if (g->j->is_server) return ST_OK;
     TRY(carried_create(&s->data, &g->carried_arena, &g->carried, err));
     carried_follow(g->carried);
     if (!g->j->leader) return ST_OK;
-    return g->plan->checkpoint ? carried_read(g->carried, past, err)
-                               : hot_state_inherit(s, past, g->carried, err);
+    struct run_parts state = {.settings = s, .carried = g->carried};
+    return state_start(STATE_BEFORE_DATA, &state, state_origin_of(g), err);
 }
 
 /* For a stage that awaits its first pass. */
@@ -143,8 +149,7 @@ static void report_idle(const struct following *g, const char *why)
 static enum status start_intake(struct following *g, struct error *err)
 {
     const struct job *j = g->j;
-    struct ckpt *past = g->resumed ? g->resumed : g->f->hot->ckpt;
-    TRY(stage_start(&g->stage, &g->request, j->settings, past, g->journal,
+    TRY(stage_start(&g->stage, &g->request, j->settings, state_origin_of(g), g->journal,
                     j->net ? threads_size(j->threads) : 0, err));
     if (g->stage.start.builds_model && g->stage.next == g->stage.start.end) {
         log_line(LOG_INFO, "follow", "the model will be built with the next pass from %s",
@@ -241,7 +246,7 @@ static enum status make_model(struct following *g, struct error *err)
     TRY(st == ST_PEER ? st : job_agree(j, st, "opening the first pass", err));
     TRY(job_make_model(j, g->resumed, err));
     const struct resume_spec origin = origin_of(g);
-    if (g->resumed) st = session_rates(j->session, g->resumed, NULL, err);
+    if (g->resumed) st = session_after_model(j->session, g->resumed, NULL, err);
     if (g->f->hot->ckpt) st = resume_plan_hot(&origin, err);
     struct publisher *publisher = g->f->run.publisher;
     if (st == ST_OK && publisher) st = publisher_check(publisher, j->session, err);
@@ -263,8 +268,6 @@ static enum status work(struct following *g, bool *again, json_t **result,
     if (j->leader && !g->resumed) session_log_model(j->session);
     if (j->leader) model_file_write(j->session->model, j->settings->run_dir);
     const struct follow_spec spec = {.run = &run,
-                                     .own_hot =
-                                         g->plan->checkpoint ? g->f->hot->ckpt : NULL,
                                      .request = &g->request,
                                      .stage = &g->stage,
                                      .journal = g->journal,

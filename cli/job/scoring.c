@@ -14,7 +14,7 @@
 #include "worker/ckpt/needed_rows.h"
 #include "worker/ckpt/saver.h"
 #include "worker/report/report.h"
-#include "worker/session/session_calibration.h"
+#include "worker/calibrate/applied/session_calibration.h"
 
 static enum status check_model(const struct settings *then, const struct settings *now,
                                const char *path, struct error *err)

@@ -245,7 +245,7 @@ struct rollback_record {
 };
 
 /* These ids are erased from the model that has learnt the passes before this record
- * (worker/ckpt/erasure.h). No rollback undoes that. */
+ * (worker/erase/erasure.h). No rollback undoes that. */
 struct erasure_record {
     const char *column;
     struct count_list hashes; /* ascending; a snapshot leaves them out */

@@ -7,7 +7,7 @@
 #include "common/base/log.h"
 #include "worker/calibrate/maps.h"
 #include "worker/eval/evaluator.h"
-#include "worker/session/session_calibration.h"
+#include "worker/calibrate/applied/session_calibration.h"
 
 /* ---- fitting ---- */
 

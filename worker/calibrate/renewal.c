@@ -11,7 +11,8 @@
 #include "model/metrics/progressive.h"
 #include "worker/calibrate/calibrator.h"
 #include "worker/calibrate/maps.h"
-#include "worker/session/session_calibration.h"
+#include "worker/calibrate/applied/session_calibration.h"
+#include "worker/state/part_functions.h"
 
 #define STATE_NAME "calibration_evidence"
 
@@ -32,17 +33,8 @@ struct renewal {
     struct arena arena;
 };
 
-static enum status restore(struct renewal *r, struct ckpt *resumed, struct error *err)
-{
-    TRY(ckpt_read_state(resumed, err));
-    const struct named_array *a = ckpt_find_state(resumed, STATE_NAME);
-    if (!a || a->type != DTYPE_U8) return ST_OK;
-    return evidence_read(&r->evidence, (struct text){a->data, a->rows},
-                         r->session->spec.settings->n_tasks, err);
-}
-
 enum status renewal_open(struct session *session, const struct scorer_spec *scorer,
-                         struct ckpt *resumed, struct renewal **out, struct error *err)
+                         struct renewal **out, struct error *err)
 {
     const struct settings *s = session->spec.settings;
     *out = NULL;
@@ -58,8 +50,7 @@ enum status renewal_open(struct session *session, const struct scorer_spec *scor
     TRY(arena_status(&r->arena, "the calibration", err));
     TRY(calibration_feature(session->schema, &r->by, err));
     TRY(progressive_create(s->tasks, s->n_tasks, &r->before, err));
-    TRY(progressive_create(s->tasks, s->n_tasks, &r->after, err));
-    return resumed && !r->team.self ? restore(r, resumed, err) : ST_OK;
+    return progressive_create(s->tasks, s->n_tasks, &r->after, err);
 }
 
 void renewal_close(struct renewal *r)
@@ -149,12 +140,21 @@ json_t *renewal_comparison(const struct renewal *r)
     return r ? r->comparison : NULL;
 }
 
-void renewal_list_state(const struct renewal *r, struct named_array *arrays, size_t *n)
+enum status store_evidence(const struct run_parts *state, struct state_arrays *out,
+                           UNUSED struct error *err)
 {
-    if (!r || !r->evidence.n) return;
-    arrays[(*n)++] =
-        (struct named_array){.name = STATE_NAME,
-                             .type = DTYPE_U8,
-                             .rows = r->evidence.n * sizeof *r->evidence.bins,
-                             .data = r->evidence.bins};
+    const struct renewal *r = state->renewal;
+    if (!r || !r->evidence.n) return ST_OK;
+    const struct named_array bins = state_bytes(STATE_NAME, r->evidence.bins,
+                                                r->evidence.n * sizeof *r->evidence.bins);
+    state_arrays_copy(out, &bins, 1);
+    return ST_OK;
+}
+
+enum status load_evidence(struct run_parts *state, struct ckpt *from, struct error *err)
+{
+    struct renewal *r = state->renewal;
+    const struct text bins = state_stored_bytes(from, STATE_NAME);
+    if (!r || !bins.n) return ST_OK;
+    return evidence_read(&r->evidence, bins, r->session->spec.settings->n_tasks, err);
 }

@@ -21,11 +21,9 @@
 
 struct renewal;
 /* *out is NULL if the configuration has no calibration, and the other functions then do
- * nothing. The scorer needs no data. `resumed` is the checkpoint that the session was made
- * from, or NULL. Not collective. Close the result also after a failure. */
+ * nothing. The scorer needs no data. Not collective. Close the result also after a failure. */
 enum status renewal_open(struct session *session, const struct scorer_spec *scorer,
-                         struct ckpt *resumed, struct renewal **out,
-                         struct error *err) MUST_USE;
+                         struct renewal **out, struct error *err) MUST_USE;
 void renewal_close(struct renewal *r);
 
 /* Collective. Scores a pass that is about to be learnt, and gives the session new maps.
@@ -37,7 +35,5 @@ enum status renewal_before_pass(struct renewal *r, struct dataset *pass,
 
 /* How the earlier maps did on the last pass (calibrator_comparison), or NULL. Borrowed. */
 json_t *renewal_comparison(const struct renewal *r);
-/* Appends the evidence as one array for a checkpoint, valid until the next pass. */
-void renewal_list_state(const struct renewal *r, struct named_array *arrays, size_t *n);
 
 #endif

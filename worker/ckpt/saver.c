@@ -12,11 +12,9 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/store/lock.h"
-#include "model/assemble/calibration.h"
 #include "worker/ckpt/dense.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/kernels.h"
-#include "worker/session/session_retrieval.h"
 
 enum {
     TENSOR_BYTES = 500,     /* in a file, beside its numbers */
@@ -42,10 +40,7 @@ struct saving {
     struct saver_base base, next; /* that it builds on, if it does; that it makes */
     bool changes;                 /* it holds those since the base alone */
     struct train_state state;
-    struct arena copies; /* of the spec's arrays, and of the next */
-    struct stored_retrieval retrieval;
-    struct named_array carried[CARRIED_ARRAYS];
-    size_t n_carried;
+    struct state_arrays arrays;
     struct ckpt_save *save;
     struct dense dense;
     struct ckpt_file_info *files; /* the servers', dense, state */
@@ -112,57 +107,6 @@ static enum status write_dense(struct saving *g, struct ckpt_file_info *info, st
     size_t n_slots = dense_slots(model, &g->dense, views + n, slots);
     enum status st = ckpt_dense_write(ckpt_save_path(g->save), views, n, slots, n_slots, info, err);
     mem_free(views);
-    return st;
-}
-
-static enum status write_state(const struct saving *g, struct ckpt_file_info *info,
-                               struct error *err)
-{
-    const struct saver_spec *s = &g->spec;
-    const struct train_state *state = &g->state;
-    const struct session *session = s->session;
-    const struct settings *settings = session->spec.settings;
-    struct train_state_arrays memory;
-    uint64_t shape[2] = {settings->train.lanes, settings->train.batch_size};
-    bool endless = settings->data.one_pass || session_follows(session);
-    uint64_t rows = endless ? state->position.rows : dataset_rows(session->train);
-    size_t n;
-    const struct named_array *fit = fit_arrays(session->fit, &n);
-    const struct rates *rates = session->rates;
-    size_t n_rates = rates ? rates->n_arrays : 0;
-    /* An export needs the names of the columns, and may run where the data is not. */
-    const struct raw_columns columns = schema_columns(session->schema);
-    char *names;
-    size_t n_names;
-    TRY(raw_columns_pack(&columns, &names, &n_names, err));
-    struct named_array *all =
-        mem_array(n + TRAIN_STATE_ARRAYS + 6 + s->n_more + g->retrieval.n + g->n_carried +
-                      session->n_lists + n_rates + STALE_STATE_ARRAYS,
-                  sizeof *all);
-    if (!all) {
-        mem_free(names);
-        return mem_error(err, "state", n * sizeof *all);
-    }
-    memcpy(all, fit, n * sizeof *all);
-    n += train_state_list(state, &memory, all + n);
-    all[n++] = (struct named_array){"lanes_batch_size", DTYPE_U64, 2, 0, 0, shape};
-    all[n++] = (struct named_array){"layer1_project", DTYPE_U8, session->schema->n_features, 0, 0,
-                                    session->project};
-    all[n++] = (struct named_array){"columns", DTYPE_U8, n_names, 0, 0, names};
-    all[n++] = (struct named_array){"data_rows", DTYPE_U64, 1, 0, 0, &rows};
-    for (size_t i = 0; i < session->n_lists; i++) all[n++] = session->lists[i];
-    if (n_rates) memcpy(all + n, rates->arrays, n_rates * sizeof *all);
-    n += n_rates;
-    if (s->balance) all[n++] = *s->balance;
-    for (size_t i = 0; i < s->n_more; i++) all[n++] = s->more[i];
-    for (size_t i = 0; i < g->retrieval.n; i++) all[n++] = g->retrieval.arrays[i];
-    for (size_t i = 0; i < g->n_carried; i++) all[n++] = g->carried[i];
-    if (s->lent) all[n++] = *s->lent;
-    enum status st = s->stale_state ? stale_state_list(s->stale_state, all + n, err) : ST_OK;
-    if (s->stale_state) n += STALE_STATE_ARRAYS;
-    if (st == ST_OK) st = ckpt_state_write(ckpt_save_path(g->save), all, n, info, err);
-    mem_free(names);
-    mem_free(all);
     return st;
 }
 
@@ -272,7 +216,8 @@ static enum status write_files(struct saving *g, struct error *err)
 {
     size_t n = g->n_sparse;
     enum status st = write_dense(g, &g->files[n], err);
-    if (st == ST_OK) st = write_state(g, &g->files[n + 1], err);
+    if (st == ST_OK)
+        st = ckpt_state_write(ckpt_save_path(g->save), g->arrays.v, g->arrays.n, &g->files[n + 1], err);
     pthread_mutex_lock(&g->lock);
     while (!g->servers_done) pthread_cond_wait(&g->told, &g->lock);
     pthread_mutex_unlock(&g->lock);
@@ -318,58 +263,18 @@ static void saving_free(struct saving *g)
     pthread_cond_destroy(&g->told);
     pthread_mutex_destroy(&g->lock);
     dense_close(&g->dense);
-    arena_close(&g->copies);
-    stale_state_destroy(g->spec.stale_state);
+    state_arrays_close(&g->arrays);
+    stale_state_destroy(g->spec.parts.stale);
     mem_free(g->files);
     mem_free(g);
-}
-
-static enum status copy_arrays(struct saving *g, const struct named_array **arrays, size_t n,
-                               struct error *err)
-{
-    struct named_array *copies;
-    if (!*arrays) return ST_OK;
-    ARENA_ARRAY(&g->copies, copies, n + 1);
-    for (size_t i = 0; copies && i < n; i++) {
-        const struct named_array *a = &(*arrays)[i];
-        size_t bytes = a->rows * (a->cols ? a->cols : 1) * dtype_bytes(a->type);
-        char *data;
-        ARENA_WITH(mem_array, &g->copies, data, bytes + 1);
-        if (data && bytes) memcpy(data, a->data, bytes);
-        copies[i] = *a;
-        copies[i].name = arena_strdup(&g->copies, a->name);
-        copies[i].data = data;
-    }
-    *arrays = copies;
-    return arena_status(&g->copies, "the state of a checkpoint", err);
-}
-
-/* Its arrays join the spec's `more`. */
-static enum status add_calibration(struct saving *g, struct error *err)
-{
-    struct saver_spec *s = &g->spec;
-    struct named_array *all;
-    if (!s->calibration) return ST_OK;
-    ARENA_ARRAY(&g->copies, all, s->n_more + s->calibration->n_arrays);
-    TRY(arena_status(&g->copies, "the state of a checkpoint", err));
-    if (s->n_more) memcpy(all, s->more, s->n_more * sizeof *all);
-    memcpy(all + s->n_more, s->calibration->arrays, s->calibration->n_arrays * sizeof *all);
-    s->more = all;
-    s->n_more += s->calibration->n_arrays;
-    s->calibration = NULL;
-    return ST_OK;
 }
 
 /* The checkpoint's contents are those of this moment. */
 static enum status take_snapshot(struct saving *g, struct error *err)
 {
     uint64_t step, updates;
-    TRY(copy_arrays(g, &g->spec.balance, 1, err));
-    TRY(add_calibration(g, err));
-    TRY(copy_arrays(g, &g->spec.more, g->spec.n_more, err));
-    TRY(session_store_retrieval(g->spec.session, &g->copies, &g->retrieval, err));
-    const struct carried *carried = g->spec.session->spec.carried;
-    if (carried) g->n_carried = carried_arrays(carried, g->carried);
+    g->spec.parts.progress = &g->state;
+    TRY(state_store(&g->spec.parts, &g->arrays, err));
     TRY(dense_make(g->spec.session, &g->dense, err));
     TRY(client_dense_get(g->spec.client, g->dense.params, g->dense.slots, &step, &updates, err));
     return client_save_as(g->spec.client, ckpt_save_path(g->save), &g->how, err);
@@ -420,7 +325,7 @@ enum status saver_begin(const struct saver_spec *s, const struct train_state *st
     checkpoints_dir(s, dir, sizeof dir);
     struct saving *g = mem_zeroed(1, sizeof *g);
     if (!g) {
-        stale_state_destroy(s->stale_state);
+        stale_state_destroy(s->parts.stale);
         return mem_error(err, "checkpoint", sizeof *g);
     }
     g->spec = *s;
@@ -560,7 +465,8 @@ static enum status load(const struct session *session, struct client *client, co
     struct train_state read;
     struct dense d;
     TRY(check_tables(session, ckpt, err));
-    TRY(train_state_read(ckpt, &read, err));
+    struct run_parts parts = {.progress = &read};
+    TRY(state_start(STATE_WITH_WEIGHTS, &parts, (struct state_origin){.resumed = ckpt}, err));
     TRY(dense_make(session, &d, err));
     enum status st = place_all(session, ckpt, &d, err);
     if (st == ST_OK) st = client_load_keys(client, path, keys, err);

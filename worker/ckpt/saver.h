@@ -33,15 +33,9 @@ struct saver_spec {
     struct mirror *mirror; /* or NULL */
     const char *run_uuid;
     const char *build; /* id of this program */
-    const struct named_array *balance; /* more state, or NULL; copied */
-    const struct named_array *more;    /* [n_more] likewise, without strides */
-    size_t n_more;
-    /* One more, or NULL. It is too large to copy, and must stay as it is until the saving ends. */
-    const struct named_array *lent;
-    const struct calibration *calibration; /* or NULL; copied */
+    struct run_parts parts; /* saver_begin() sets its `progress`, and takes its `stale` over */
     struct saver_base *base; /* renewed by saver_end */
     bool full;               /* all rows are written, whatever the configuration says */
-    struct stale_state *stale_state;                 /* the same; saver_begin takes it over */
 };
 
 struct saving; /* a checkpoint on its way; one at a time */

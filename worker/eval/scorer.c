@@ -10,7 +10,7 @@
 #include "data/prepared/read/store.h"
 #include "worker/eval/known_users.h"
 #include "worker/eval/row_cache.h"
-#include "worker/session/session_calibration.h"
+#include "worker/calibrate/applied/session_calibration.h"
 
 /* What one thread owns. */
 struct scorer_thread {

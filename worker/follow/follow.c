@@ -42,23 +42,14 @@ static void apply_retention(struct follow_run *f)
 #endif
 }
 
-/* Gives the next checkpoint its position in the journal, and the state besides the model. */
-static enum status list_state(struct follow_run *f, struct error *err)
+/* Gives the next checkpoint its position in the journal. */
+static enum status prepare_checkpoint(struct follow_run *f, struct error *err)
 {
     struct session *session = f->spec->session;
-    size_t n = 0;
     journal_position_text(f->stage->at, session->data_digest,
                           sizeof session->data_digest);
-    renewal_list_state(f->renewal, f->arrays, &n);
-    for (size_t i = 0; i < SKEW_ARRAYS; i++) f->arrays[n++] = f->run.skew.arrays[i];
-    TRY(verdicts_state(f->verdicts, &f->arrays[n++], err));
-    TRY(log_state_list(&f->stage->log, session, f->arrays, &n, err));
-    assert(n <= FOLLOW_MOST_ARRAYS);
-    f->run.more = f->arrays;
-    f->run.n_more = n;
-    f->run.lent = f->stage->log.groups.rows ? &f->stage->log.groups : NULL;
     f->retention_due = true;
-    return ST_OK;
+    return log_state_update_session(&f->stage->log, session, err);
 }
 
 /* Begins a checkpoint, unless this step has one. With `must`, it also waits for the outcome. */
@@ -72,7 +63,7 @@ static enum status save_checkpoint(struct follow_run *f, bool must, struct error
     bool has_one = r->last_commit == r->state.step && !r->failed_saves;
     TRY(crew_tell(f->spec->crew, &has_one, sizeof has_one, "the last checkpoint", err));
     if (has_one) return ST_OK;
-    if (leads(r)) TRY(list_state(f, err));
+    if (leads(r)) TRY(prepare_checkpoint(f, err));
     TRY(run_commit(r, must, err));
     return must ? run_settle(r, err) : ST_OK;
 }
@@ -331,6 +322,18 @@ static enum status report_finished(struct follow_run *f, json_t **result,
     return ST_OK;
 }
 
+static enum status start_state(struct follow_run *f, struct error *err)
+{
+    struct run_parts *parts = &f->run.parts;
+    parts->log = &f->stage->log;
+    parts->verdicts = f->verdicts;
+    parts->renewal = f->renewal;
+    TRY(state_start(STATE_BEFORE_PASSES, parts,
+                    session_origin(f->spec->session, f->spec->start_ckpt), err));
+    verdicts_report_start(f);
+    return ST_OK;
+}
+
 static enum status open_parts(struct follow_run *f, struct error *err)
 {
     const struct run_spec *run = f->spec;
@@ -342,10 +345,8 @@ static enum status open_parts(struct follow_run *f, struct error *err)
         f->run.last_commit = UINT64_MAX;
     }
     TRY(verdicts_open(f, scorer, err));
-    enum status st =
-        renewal_open(run->session, &scorer, run->start_ckpt, &f->renewal, err);
-    if (st == ST_OK && leads(&f->run) && f->past)
-        st = skew_restore(&f->run.skew, f->past, err);
+    enum status st = renewal_open(run->session, &scorer, &f->renewal, err);
+    if (st == ST_OK && leads(&f->run)) st = start_state(f, err);
     return team_agree(run->session->team, st, err);
 }
 
@@ -356,8 +357,6 @@ enum status follow_stage(const struct follow_spec *spec, bool *again, json_t **r
                            .spec = spec->run,
                            .settings = spec->run->session->spec.settings,
                            .run.spec = spec->run,
-                           .past = spec->run->start_ckpt ? spec->run->start_ckpt
-                                                         : spec->own_hot,
                            .journal = spec->journal,
                            .stage = spec->stage};
     enum order_kind end = ORDER_STOP;

@@ -16,7 +16,6 @@
 
 struct follow_spec {
     const struct run_spec *run; /* its session has no data, or the stage's first pass */
-    struct ckpt *own_hot; /* the run's own checkpoint, if the stage hot-starts from it */
     /* At the leader. */
     const struct follow_request *request;
     struct stage *stage;

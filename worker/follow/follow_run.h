@@ -40,18 +40,13 @@ struct order {
     struct follow_pass pass;
 };
 
-enum { FOLLOW_MOST_ARRAYS = 12 };
-
 struct follow_run {
     const struct follow_spec *follow;
     const struct run_spec *spec;
     const struct settings *settings;
     struct verdicts *verdicts;
-    struct renewal *renewal; /* of the calibration, or NULL */
-    struct train_run run;    /* run.state has the step */
-    /* The checkpoint with the state of the guard: resumed, or this run's own that the stage
-     * hot-starts from. NULL in a new run. */
-    struct ckpt *past;
+    struct renewal *renewal;    /* of the calibration, or NULL */
+    struct train_run run;       /* run.state has the step */
     uint32_t asked;             /* wire_flags of any rank that are still to be served */
     uint64_t passes;            /* since the last checkpoint */
     bool first_taken;           /* the stage has had a pass */
@@ -75,7 +70,6 @@ struct follow_run {
     bool caught_up, is_idle, has_new_files, retention_due;
     size_t n_accepts_tried;     /* of the earlier passes that the newest one accepts */
     char granted[NAME_MAX + 1]; /* the request that the next record answers, or "" */
-    struct named_array arrays[FOLLOW_MOST_ARRAYS];
 };
 
 /* orders.c, at the leader. It waits for at most FOLLOW_TICK_S. */

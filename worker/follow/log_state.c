@@ -6,17 +6,14 @@
 #include <string.h>
 
 #include "common/base/notice.h"
+#include "common/config/config.h"
 #include "data/prepared/fit/lists.h"
 #include "model/assemble/assemble.h"
+#include "worker/erase/erasure.h"
+#include "worker/state/part_functions.h"
 
 #define CLOCK_ARRAY "clock"
 #define TIMELINE_ARRAY "timeline"
-
-static struct text find_bytes(struct ckpt *past, const char *name)
-{
-    const struct named_array *a = past ? ckpt_find_state(past, name) : NULL;
-    return a && a->type == DTYPE_U8 ? (struct text){a->data, a->rows} : (struct text){0};
-}
 
 /* A clock of the other kind of times is of no use. Release 0.3.0 stored none, so its timeline says
  * what time it is. */
@@ -48,21 +45,29 @@ static enum status open_joins(const struct settings *settings, struct ckpt *past
     return st;
 }
 
-enum status log_state_open(const struct settings *settings, struct ckpt *past,
-                           struct log_state *out, struct error *err)
+enum status load_log(struct run_parts *state, struct ckpt *from, struct error *err)
 {
-    const struct text timeline = find_bytes(past, TIMELINE_ARRAY);
+    const struct settings *settings = state->settings;
+    struct log_state *out = state->log;
+    const struct text timeline = state_stored_bytes(from, TIMELINE_ARRAY);
     bool by_rows = settings->data.time.text != NULL;
     *out = (struct log_state){.timeline = mem_zeroed(1, sizeof *out->timeline),
                               .saved_clock.by_rows = by_rows};
     if (!out->timeline) return mem_error(err, "eviction", sizeof *out->timeline);
-    if (past) out->erasure = ckpt_last_erasure(past);
+    if (from) out->erasure = ckpt_last_erasure(from);
     if (timeline.n && !timeline_read(out->timeline, timeline.s, timeline.n))
         return error_set(err, ST_NOINPUT, "%s: the array '" TIMELINE_ARRAY "' is damaged",
-                         ckpt_path(past));
+                         ckpt_path(from));
     const struct log_clock clock =
-        read_clock(find_bytes(past, CLOCK_ARRAY), out->timeline, by_rows);
-    return open_joins(settings, past, &clock, &out->joins, err);
+        read_clock(state_stored_bytes(from, CLOCK_ARRAY), out->timeline, by_rows);
+    return open_joins(settings, from, &clock, &out->joins, err);
+}
+
+/* The log of another run is not this one. Its counts arrive with the part "counters". */
+enum status inherit_log(struct run_parts *state, UNUSED struct ckpt *from,
+                        struct error *err)
+{
+    return load_log(state, NULL, err);
 }
 
 void log_state_close(struct log_state *s)
@@ -161,26 +166,80 @@ static enum status update_lists(struct log_state *s, struct session *session,
     return same ? ST_OK : count_lists(s, data, session, err);
 }
 
-enum status log_state_list(struct log_state *s, struct session *session,
-                           struct named_array *arrays, size_t *n, struct error *err)
+static bool stores_joins(const struct settings *settings)
 {
-    const struct settings *settings = session->spec.settings;
-    if (evicts(settings))
-        arrays[(*n)++] = (struct named_array){
-            TIMELINE_ARRAY, DTYPE_U8, timeline_bytes(s->timeline), 0, 0, s->timeline};
+    return settings->data.n_joins || pass_note_is_needed(&settings->data);
+}
+
+enum status log_state_update_session(struct log_state *s, struct session *session,
+                                     struct error *err)
+{
     if (session->spec.carried && !followed_counts_need_past(join_state_counts(s->joins)))
         session->spec.carried->before = (struct carried_states){0};
-    if (s->erasure.mark) arrays[(*n)++] = ckpt_erasure_array(&s->erasure);
+    return stores_joins(session->spec.settings) ? update_lists(s, session, err) : ST_OK;
+}
+
+static void copy_bytes(struct state_arrays *out, const char *name, const void *bytes,
+                       size_t n)
+{
+    const struct named_array array = state_bytes(name, bytes, n);
+    state_arrays_copy(out, &array, 1);
+}
+
+static enum status store_joins(struct join_state *joins, struct state_arrays *out,
+                               struct error *err)
+{
+    struct stored_joins stored;
+    TRY(join_state_save(joins, &stored, err));
+    copy_bytes(out, JOIN_STATE_ARRAY, stored.state.s, stored.state.n);
+    /* The counts are too large to copy, and later passes leave these bytes as they are. */
+    const struct named_array counts =
+        state_bytes(JOIN_COUNTS_ARRAY, stored.counts.s, stored.counts.n);
+    if (counts.rows) state_arrays_lend(out, &counts, 1);
+    return ST_OK;
+}
+
+enum status store_log(const struct run_parts *state, struct state_arrays *out,
+                      struct error *err)
+{
+    const struct settings *settings = state->settings;
+    struct log_state *s = state->log;
+    if (!s) return ST_OK;
+    if (evicts(settings))
+        copy_bytes(out, TIMELINE_ARRAY, s->timeline, timeline_bytes(s->timeline));
+    const struct named_array erasure = ckpt_erasure_array(&s->erasure);
+    if (s->erasure.mark) state_arrays_copy(out, &erasure, 1);
     s->saved_clock.clock = *join_state_clock(s->joins);
     if (evicts(settings) || settings->data.time.text)
-        arrays[(*n)++] = (struct named_array){
-            CLOCK_ARRAY, DTYPE_U8, sizeof s->saved_clock, 0, 0, &s->saved_clock};
-    if (!settings->data.n_joins && !pass_note_is_needed(&settings->data)) return ST_OK;
-    struct stored_joins joins;
-    TRY(join_state_save(s->joins, &joins, err));
-    arrays[(*n)++] = (struct named_array){
-        JOIN_STATE_ARRAY, DTYPE_U8, joins.state.n, 0, 0, (void *)joins.state.s};
-    s->groups = (struct named_array){
-        JOIN_COUNTS_ARRAY, DTYPE_U8, joins.counts.n, 0, 0, (void *)joins.counts.s};
-    return update_lists(s, session, err);
+        copy_bytes(out, CLOCK_ARRAY, &s->saved_clock, sizeof s->saved_clock);
+    return stores_joins(settings) ? store_joins(s->joins, out, err) : ST_OK;
+}
+
+static enum status erase_groups(struct state_erasing *e, struct join_state *joins,
+                                struct error *err)
+{
+    const struct erasure *ids = e->ids;
+    struct stored_joins stored;
+    TRY(join_state_erase(joins, ids->column, ids->hashes, ids->n, &e->n_groups, err));
+    TRY(join_state_save(joins, &stored, err));
+    copy_bytes(&e->arrays, JOIN_STATE_ARRAY, stored.state.s, stored.state.n);
+    copy_bytes(&e->arrays, JOIN_COUNTS_ARRAY, stored.counts.s, stored.counts.n);
+    return ST_OK;
+}
+
+enum status erase_log(struct state_erasing *e, struct error *err)
+{
+    const struct stored_joins stored = join_state_stored(e->ckpt);
+    const struct log_clock no_clock = {0}; /* it is stored apart, and stays as it is */
+    struct join_state *joins = NULL;
+    struct carried *past;
+    if (!stored.state.n || !counters_read_earlier_rows(&e->settings->data)) return ST_OK;
+    /* The counts are opened as the job has left them, with what a hot start had brought. */
+    TRY(carried_create(&e->settings->data, &e->arrays.arena, &past, err));
+    TRY(carried_read(past, e->ckpt, err));
+    carried_follow(past);
+    enum status st = join_state_open(e->settings, stored, &no_clock, &joins, err);
+    if (st == ST_OK) st = erase_groups(e, joins, err);
+    join_state_close(joins);
+    return st;
 }

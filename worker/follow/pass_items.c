@@ -6,8 +6,8 @@
 
 #include "common/base/notice.h"
 #include "data/prepared/items/collect.h"
-#include "worker/session/session_retrieval.h"
-#include "worker/session/session_trends.h"
+#include "worker/retrieval/session_retrieval.h"
+#include "worker/retrieval/session_trends.h"
 
 /* Counted like the last_step of embedding rows. */
 static uint64_t current_step(const struct follow_run *f)

@@ -12,7 +12,7 @@
 #include "common/base/notice.h"
 #include "data/raw/raw.h"
 #include "model/assemble/tables.h"
-#include "worker/ckpt/erasure.h"
+#include "worker/erase/erasure.h"
 #include "worker/follow/requests.h"
 #include "worker/hot/plan/hot_changes.h"
 
@@ -579,13 +579,14 @@ static enum status hand_out_passes(struct stage *s, struct intake_spec *spec,
 }
 
 enum status stage_start(struct stage *s, const struct follow_request *r,
-                        const struct settings *settings, struct ckpt *past,
+                        const struct settings *settings, struct state_origin origin,
                         const struct journal *journal, size_t threads, struct error *err)
 {
     const struct journal_record *last = journal_last(journal, RECORD_PASS);
-    if (past) TRY(ckpt_read_state(past, err));
+    struct ckpt *past = origin.resumed ? origin.resumed : origin.hot;
+    struct run_parts state = {.settings = settings, .log = &s->log};
+    TRY(state_start(STATE_BEFORE_INTAKE, &state, origin, err));
     TRY(read_columns(s, past, err));
-    TRY(log_state_open(settings, s->checkpoint ? past : NULL, &s->log, err));
     /* If the last pass ended within a delivery, the next one is the delivery's next part. */
     bool is_within_delivery = last && last->pass.more;
     bool takes_new_files = s->start.then == THEN_FOLLOW;

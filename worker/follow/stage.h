@@ -65,9 +65,9 @@ enum status stage_settings(const char *config, const struct settings *wanted,
 enum status stage_columns(struct text_list texts, struct raw_columns *out,
                           struct error *err) MUST_USE;
 
-/* Starts the intake. `past` is the checkpoint that is resumed or hot-started from, or NULL. */
+/* Starts the intake. */
 enum status stage_start(struct stage *s, const struct follow_request *r,
-                        const struct settings *settings, struct ckpt *past,
+                        const struct settings *settings, struct state_origin origin,
                         const struct journal *journal, size_t threads,
                         struct error *err) MUST_USE;
 /* Waits up to so long for what the model is built from. *ready: s->columns is there, and

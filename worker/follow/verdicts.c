@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 #include "worker/calibrate/renewal.h"
 #include "worker/report/pass_report.h"
+#include "worker/state/part_functions.h"
 
 #define STATE_NAME "guard"
 
@@ -16,18 +17,7 @@ struct verdicts {
     struct verdict verdict; /* on the pass at work */
     /* At the leader. */
     struct pass_report *report;
-    struct buffer state;
 };
-
-/* Gives the guard the state that the checkpoint has of it. Without one it starts afresh. */
-static enum status restore_guard(const struct follow_run *f, struct error *err)
-{
-    TRY(ckpt_read_state(f->past, err));
-    const struct named_array *state = ckpt_find_state(f->past, STATE_NAME);
-    if (!state || state->type != DTYPE_U64) return ST_OK;
-    const struct text bytes = {state->data, state->rows * sizeof(uint64_t)};
-    return guard_unpack(f->verdicts->guard, bytes, f->past != f->spec->start_ckpt, err);
-}
 
 /* Every worker has a guard, but only the leader's has a past and a report. */
 static enum status open_guard(struct follow_run *f, struct scorer_spec scorer,
@@ -39,13 +29,16 @@ static enum status open_guard(struct follow_run *f, struct scorer_spec scorer,
     if (!g) return mem_error(err, "the guard", sizeof *g);
     TRY(guard_create(&scorer, &g->guard, err));
     if (!leads(&f->run)) return ST_OK;
-    TRY(pass_report_open(run->report, f->follow->prometheus, f->settings, &g->report,
-                         err));
-    if (f->past) TRY(restore_guard(f, err));
+    return pass_report_open(run->report, f->follow->prometheus, f->settings, &g->report,
+                            err);
+}
+
+void verdicts_report_start(const struct follow_run *f)
+{
+    const struct verdicts *g = f->verdicts;
     const struct journal_record *last = journal_last(f->journal, RECORD_PASS);
     pass_report_resume(g->report, journal_last_pass(f->journal), last ? last->time : 0,
                        guard_latest(g->guard));
-    return ST_OK;
 }
 
 enum status verdicts_open(struct follow_run *f, struct scorer_spec scorer,
@@ -59,19 +52,32 @@ void verdicts_close(struct verdicts *g)
     if (!g) return;
     pass_report_close(g->report);
     guard_destroy(g->guard);
-    buffer_close(&g->state);
     mem_free(g);
 }
 
-enum status verdicts_state(struct verdicts *g, struct named_array *out, struct error *err)
+enum status store_guard(const struct run_parts *state, struct state_arrays *out,
+                        struct error *err)
 {
-    buffer_clear(&g->state);
-    guard_pack(g->guard, &g->state);
-    *out = (struct named_array){.name = STATE_NAME,
-                                .type = DTYPE_U64,
-                                .rows = g->state.n / sizeof(uint64_t),
-                                .data = g->state.text};
-    return packed_status(&g->state, "the guard's state", err);
+    struct buffer packed = {0};
+    if (!state->verdicts) return ST_OK;
+    guard_pack(state->verdicts->guard, &packed);
+    const struct named_array words = {.name = STATE_NAME,
+                                      .type = DTYPE_U64,
+                                      .rows = packed.n / sizeof(uint64_t),
+                                      .data = packed.text};
+    enum status st = packed_status(&packed, "the guard's state", err);
+    if (st == ST_OK) state_arrays_copy(out, &words, 1);
+    buffer_close(&packed);
+    return st;
+}
+
+enum status load_guard(struct run_parts *state, struct ckpt *from, struct error *err)
+{
+    const struct named_array *words = ckpt_find_state(from, STATE_NAME);
+    if (!words || words->type != DTYPE_U64) return ST_OK;
+    const struct text bytes = {words->data, words->rows * sizeof(uint64_t)};
+    bool has_other_model = state->session->continues_job;
+    return guard_unpack(state->verdicts->guard, bytes, has_other_model, err);
 }
 
 /* ---- passes ---- */

@@ -30,8 +30,7 @@ const struct review *verdicts_review(const struct verdicts *g);
 /* These two come after the model has been offered for publishing. */
 void verdicts_report_pass(const struct follow_run *f, const struct follow_pass *p);
 void verdicts_report_version(const struct follow_run *f);
-/* The guard's state for a checkpoint, valid until the next call. */
-enum status verdicts_state(struct verdicts *g, struct named_array *out,
-                           struct error *err) MUST_USE;
+/* Reports where the job stands, once the guard has its state. */
+void verdicts_report_start(const struct follow_run *f);
 
 #endif

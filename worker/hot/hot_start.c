@@ -12,6 +12,7 @@
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/ckpt/saver.h"
+#include "worker/state/part_functions.h"
 
 /* Added to other logits it makes a share of exactly 0, whatever they are. */
 static const float CLOSED_BIAS = -1e30f;
@@ -81,7 +82,12 @@ void hot_start_close(struct hot_start *h)
 
 /* ---- the plan ---- */
 
-enum status hot_start_plan(struct hot_start *h, const struct session *s, struct error *err)
+static struct state_origin origin_of_state(const struct hot_start *h, const struct session *s)
+{
+    return (struct state_origin){.hot = h->ckpt, .continues_job = s->continues_job};
+}
+
+enum status hot_start_plan(struct hot_start *h, struct session *s, struct error *err)
 {
     size_t n_tensors;
     const struct model_tensor *tensors = model_tensors(s->model, &n_tensors);
@@ -94,7 +100,9 @@ enum status hot_start_plan(struct hot_start *h, const struct session *s, struct 
                           .changes = s->changes};
     if (h->ckpt) TRY(ckpt_read_state(h->ckpt, err));
     TRY(hot_plan_make(s->spec.settings, &m, h->ckpt, h->path, &h->plan, err));
-    return hot_state_describe(h->plan, s, &h->state, err);
+    const struct run_parts state = {.session = s, .plan = h->plan};
+    h->state = (struct state_notes){.arena = h->plan->arena};
+    return h->plan->then ? state_describe(&state, origin_of_state(h, s), &h->state, err) : ST_OK;
 }
 
 enum status hot_start_replace(struct hot_start *h, struct session *s, struct error *err)
@@ -308,22 +316,37 @@ static void continue_run(const struct train_state *old, uint64_t step, struct tr
     start->past = past;
 }
 
+enum status inherit_progress(struct run_parts *state, struct ckpt *from, struct error *err)
+{
+    struct train_state old, *start = state->progress;
+    if (!from) return ST_OK;
+    TRY(train_state_read(from, &old, err));
+    start->past = past_of(state->plan, &old);
+    if (state->plan->first_step)
+        continue_run(&old, state->plan->first_step, start);
+    else if (start->past.steps)
+        train_state_next_day(&old, start);
+    return ST_OK;
+}
+
+void describe_progress(const struct run_parts *state, struct state_notes *out)
+{
+    const struct hot_plan *p = state->plan;
+    if (p->then->train.early_stop && p->settings->train.early_stop)
+        state_note(out, "early stopping", note_restarted("the new run chooses its own best checkpoint", false));
+}
+
 enum status hot_start_load(const struct hot_start *h, const struct session *s,
                            struct client *client, struct train_state *start, struct error *err)
 {
-    struct train_state old;
+    struct run_parts state = {.plan = h->plan, .progress = start};
     struct dense d;
     *start = (struct train_state){0};
     if (!h->plan->n_loaded && !h->plan->first_step) {
         TRY(saver_init(s, client, err));
         return s->rates ? rates_put(s->rates, client, err) : ST_OK;
     }
-    TRY(train_state_read(h->ckpt, &old, err));
-    start->past = past_of(h->plan, &old);
-    if (h->plan->first_step)
-        continue_run(&old, h->plan->first_step, start);
-    else if (start->past.steps)
-        train_state_next_day(&old, start);
+    TRY(state_start(STATE_WITH_WEIGHTS, &state, origin_of_state(h, s), err));
     TRY(dense_make(s, &d, err));
     enum status st = fill_dense(h, s, &d, err);
     if (st == ST_OK) st = load_rows(h, client, err);

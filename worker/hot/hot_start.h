@@ -1,18 +1,17 @@
 /* A hot start from beginning to end (docs/hot-start.md):
  *
  *   hot_start_find    leader: the checkpoint, before all else
- *   hot_state_inherit leader: counters and erasures, before the data is opened (hot_state.h)
  *   hot_start_open    other workers: the same one
  *   (session->hot, session_model: statistics and model)
  *   hot_start_plan    every worker: what is taken from where (worker/hot/plan/hot_plan.h)
  *   hot_start_load    leader: rows and tensors to the servers, which check the rows as they read
  *
+ * Between these, the state beside the weights is inherited (worker/state/parts.h).
  * Nothing depends on the number of servers, workers or threads. */
 #ifndef MTPS_WORKER_HOT_HOT_START_H
 #define MTPS_WORKER_HOT_HOT_START_H
 
 #include "worker/client/client.h"
-#include "worker/hot/hot_state.h"
 #include "worker/hot/plan/hot_plan.h"
 #include "worker/session/session.h"
 #include "worker/state/train_state.h"
@@ -21,7 +20,7 @@ struct hot_start {
     char *path;         /* of the checkpoint; NULL: mode cold without one */
     struct ckpt *ckpt;
     struct hot_plan *plan;
-    struct hot_state_notes state; /* a part of the plan */
+    struct state_notes state; /* a part of the plan */
     /* Set by a job that holds its run directory, and kept by hot_start_close(). An address is then
      * fetched to there, where all ranks can read it, and otherwise to a temporary folder. */
     bool in_run_dir;
@@ -36,7 +35,7 @@ void hot_start_close(struct hot_start *h);
 /* Deletes what has been fetched to the run directory. */
 void hot_start_discard_fetched(const char *run_dir);
 
-enum status hot_start_plan(struct hot_start *h, const struct session *s,
+enum status hot_start_plan(struct hot_start *h, struct session *s,
                            struct error *err) MUST_USE;
 /* Leader, when the checkpoint has turned out to be damaged: the newest valid one of the same
  * training takes its place, with a new plan. */

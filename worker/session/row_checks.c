@@ -3,8 +3,8 @@
 #include "common/base/partition.h"
 #include "common/base/smaller.h"
 #include "data/prepared/read/cursor.h"
-#include "worker/session/column_roles.h"
-#include "worker/session/list_lengths.h"
+#include "worker/checks/column_roles.h"
+#include "worker/checks/list_lengths.h"
 
 /* Long stretches of consecutive rows have an item twice, however briefly items live. */
 enum { N_STRETCHES = 8, STRETCH_ROWS = COLUMN_ROLES_ROWS / N_STRETCHES };

@@ -5,15 +5,13 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/config/auto_epochs.h"
+#include "data/prepared/items/item_rows.h"
 #include "data/prepared/stream/stream.h"
 #include "model/assemble/assemble.h"
-#include "model/layer1/layer1_forms.h"
+#include "model/assemble/calibration.h"
 #include "worker/hot/plan/hot_changes.h"
 #include "worker/hot/plan/rates.h"
-#include "worker/session/data_warnings.h"
 #include "worker/session/row_checks.h"
-#include "worker/session/session_calibration.h"
-#include "worker/session/session_retrieval.h"
 #include "worker/state/epochs.h"
 
 enum status session_open(const struct session_spec *spec, struct session **out, struct error *err)
@@ -42,7 +40,9 @@ void session_close(struct session *s)
     rates_destroy(s->rates);
     hot_changes_destroy(s->changes);
     row_checks_destroy(s->row_checks);
-    session_close_retrieval(s);
+    item_rows_destroy(s->items);
+    catalogue_destroy(s->catalogue);
+    histories_close(&s->histories);
     fit_destroy(s->fit);
     dataset_close(s->train);
     dataset_close(s->valid);
@@ -60,7 +60,7 @@ size_t session_lane_rows(const struct settings *s)
     return s->train.batch_size / s->train.lanes;
 }
 
-static enum status make_model(struct session *s, struct model **out, struct error *err)
+enum status session_assemble(const struct session *s, struct model **out, struct error *err)
 {
     struct assembly a = {.settings = s->spec.settings,
                          .schema = s->schema,
@@ -70,75 +70,6 @@ static enum status make_model(struct session *s, struct model **out, struct erro
     return assemble_model(&a, out, err);
 }
 
-static struct layer1_form_choice form_choice(const struct session *s, size_t feature)
-{
-    const struct schema_feature *f = &s->schema->features[feature];
-    if (f->kind != FEATURE_ID)
-        return (struct layer1_form_choice){.kind = f->kind == FEATURE_DENSE ? INPUT_DENSE : INPUT_ONE_HOT};
-    return (struct layer1_form_choice){
-        .kind = INPUT_ID,
-        .dim = s->tables->dim[s->tables->deep_table[f->table]] / s->spec.settings->model.members,
-        .distinct_share = fit_distinct_share(s->fit, f->place),
-        .mean_per_row = fit_mean_per_row(s->fit, f->place)};
-}
-
-/* The form of each feature follows from how often its ids repeat in a lane. Without a layer 1,
- * which a first model (any form) tells, nothing is projected. */
-static enum status choose_forms(struct session *s, struct error *err)
-{
-    enum layer1_form form = s->spec.settings->train.form;
-    struct model *probe;
-    TRY(make_model(s, &probe, err));
-    size_t width = model_layer1_width(probe), n = s->schema->n_features, in_x = 0;
-    model_destroy(probe);
-    if (width == 0 || form == FORM_GATHER) return ST_OK;
-    struct layer1_form_choice *choices = mem_array(n, sizeof *choices);
-    if (choices == NULL) return mem_error(err, "model", n * sizeof *choices);
-    for (size_t i = 0; i < n; i++)
-        if (s->tables->deep[i]) choices[in_x++] = form_choice(s, i);
-    layer1_choose_forms(choices, in_x);
-    for (size_t i = 0, j = 0; i < n; i++) {
-        if (!s->tables->deep[i]) continue;
-        s->project[i] = form == FORM_PROJECT ? choices[j].kind == INPUT_ID : choices[j].project;
-        j++;
-    }
-    mem_free(choices);
-    return ST_OK;
-}
-
-static bool has_training_only(const struct settings *s)
-{
-    for (size_t i = 0; i < s->n_features; i++)
-        if (s->features[i].training_only) return true;
-    return false;
-}
-
-static enum status forms_from(struct session *s, struct ckpt *ckpt, struct error *err)
-{
-    /* Scoring needs no forms, and may know fewer features than training did. */
-    if (!(s->spec.uses & SESSION_TRAIN) && has_training_only(s->spec.settings)) return ST_OK;
-    const struct named_array *forms = ckpt_find_state(ckpt, "layer1_project");
-    if (!forms || forms->type != DTYPE_U8 || forms->rows != s->schema->n_features)
-        return error_set(err, ST_MISMATCH,
-                         "checkpoint: the array layer1_project is missing or does not match the "
-                         "model's %zu features",
-                         s->schema->n_features);
-    memcpy(s->project, forms->data, forms->rows);
-    return ST_OK;
-}
-
-static const struct named_array *find_state(void *ckpt, const char *name)
-{
-    return ckpt_find_state(ckpt, name);
-}
-
-static enum status fit_from(struct session *s, struct ckpt *ckpt, struct error *err)
-{
-    struct fit_source from = {find_state, ckpt};
-    enum status st = fit_from_arrays(s->schema, &from, &s->fit, err);
-    return st == ST_OK ? ST_OK : error_wrap(err, st, "checkpoint");
-}
-
 static enum status begin_model(struct session *s, struct ckpt *ckpt, struct error *err)
 {
     s->project = mem_zeroed(s->schema->n_features, 1);
@@ -146,32 +77,17 @@ static enum status begin_model(struct session *s, struct ckpt *ckpt, struct erro
     TRY(model_tables_make(s->spec.settings, s->schema, &s->tables, err));
     size_t by;
     TRY(calibration_feature(s->schema, &by, err));
-    if (ckpt) TRY(session_read_calibration(s, ckpt, err));
     if (!ckpt) ckpt = s->hot;
     return ckpt ? ckpt_read_state(ckpt, err) : ST_OK;
 }
 
 enum status session_model(struct session *s, struct ckpt *ckpt, struct error *err)
 {
-    const struct schema *schema = s->schema;
-    const struct settings *settings = s->spec.settings;
+    struct run_parts state = {.session = s};
     TRY(team_agree(s->team, begin_model(s, ckpt, err), err));
-    if (ckpt) {
-        TRY(fit_from(s, ckpt, err));
-        TRY(forms_from(s, ckpt, err));
-    } else {
-        struct hot_past past = {settings, s->hot};
-        struct fit_source tasks = {hot_past_task, &past};
-        TRY(fit_compute(s->train, session_lane_rows(settings), s->hot ? &tasks : NULL, &s->fit,
-                        err));
-        if (!team_self(s->team)) warn_labels(s->fit, settings);
-        if (!team_self(s->team)) warn_outliers(s->fit, schema);
-        if (s->hot) TRY(hot_changes_make(schema, s->fit, s->hot, &s->changes, err));
-        TRY(choose_forms(s, err));
-    }
-    TRY(session_open_retrieval(s, ckpt, err));
+    TRY(state_start(STATE_BEFORE_MODEL, &state, session_origin(s, ckpt), err));
     if (!ckpt && !session_follows(s)) TRY(row_checks_run(s, s->train, err));
-    return make_model(s, &s->model, err);
+    return session_assemble(s, &s->model, err);
 }
 
 void session_log_model(const struct session *s)
@@ -191,7 +107,7 @@ enum status session_count_params(const struct session *s, const struct settings 
     struct model *model = NULL;
     view.spec.settings = settings;
     TRY(model_tables_make(settings, s->schema, &view.tables, err));
-    enum status st = make_model(&view, &model, err);
+    enum status st = session_assemble(&view, &model, err);
     size_t n = 0;
     const struct model_tensor *tensors = st == ST_OK ? model_tensors(model, &n) : NULL;
     *params = 0;
@@ -201,18 +117,11 @@ enum status session_count_params(const struct session *s, const struct settings 
     return st;
 }
 
-enum status session_rates(struct session *s, struct ckpt *ckpt, const struct hot_plan *plan,
-                          struct error *err)
+enum status session_after_model(struct session *s, struct ckpt *ckpt, const struct hot_plan *plan,
+                                struct error *err)
 {
-    size_t n;
-    const struct model_tensor *tensors = model_tensors(s->model, &n);
-    struct rates_model m = {.tables = s->tables->name,
-                            .n_tables = s->tables->n,
-                            .tensors = tensors,
-                            .n_tensors = n,
-                            .n_params = model_n_params(s->model),
-                            .settings = s->spec.settings};
-    return ckpt ? rates_read(ckpt, &m, &s->rates, err) : rates_make(plan, &m, &s->rates, err);
+    struct run_parts state = {.session = s, .plan = plan};
+    return state_start(STATE_AFTER_MODEL, &state, session_origin(s, ckpt), err);
 }
 
 uint64_t session_epoch_steps(const struct session *s)

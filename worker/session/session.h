@@ -12,6 +12,7 @@
 #include "data/prepared/retrieval/histories.h"
 #include "model/assemble/tables.h"
 #include "worker/client/crew.h"
+#include "worker/state/parts.h"
 
 enum session_use { SESSION_TRAIN = 1, SESSION_VALID = 2, SESSION_EVAL = 4, SESSION_INPUT = 8 };
 
@@ -72,12 +73,19 @@ struct session {
     struct ckpt *hot;  /* borrowed: the checkpoint that training starts hot from, or NULL */
     bool continues_job; /* that checkpoint is the followed job's own, so its counts go on */
     struct inherited_items inherited;
+    struct learnt *learnt; /* which rows the model has learnt, or NULL */
     struct hot_changes *changes; /* of features and tasks since that checkpoint, or NULL */
 };
 
 static inline bool session_follows(const struct session *s)
 {
     return s->spec.columns != NULL;
+}
+
+/* `resumed` may be NULL. */
+static inline struct state_origin session_origin(const struct session *s, struct ckpt *resumed)
+{
+    return (struct state_origin){resumed, s->hot, s->continues_job};
 }
 
 /* Reads the headers, and opens the data sets in use. A training with data.one_pass leaves
@@ -104,10 +112,12 @@ enum status session_model(struct session *s, struct ckpt *ckpt, struct error *er
 /* Logs the parts of the model. */
 void session_log_model(const struct session *s);
 
-/* After session_model: the rates that a checkpoint of this run holds, or those of a plan. */
-struct hot_plan;
-enum status session_rates(struct session *s, struct ckpt *ckpt, const struct hot_plan *plan,
-                          struct error *err) MUST_USE;
+/* Makes a model of the session's features, statistics and forms. */
+enum status session_assemble(const struct session *s, struct model **out, struct error *err) MUST_USE;
+
+/* Starts the parts of STATE_AFTER_MODEL, from the resumed checkpoint or by the plan of a hot start. */
+enum status session_after_model(struct session *s, struct ckpt *ckpt, const struct hot_plan *plan,
+                                struct error *err) MUST_USE;
 
 /* Names the contents of all open data sets, as the same text in every release. The first 32
  * characters name the training data. */

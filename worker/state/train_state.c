@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "worker/state/part_functions.h"
+
 enum { POSITION_WORDS = sizeof(struct pass_position) / sizeof(uint64_t) };
 
 size_t train_state_list(const struct train_state *s, struct train_state_arrays *m,
@@ -65,6 +67,21 @@ enum status train_state_read(struct ckpt *ckpt, struct train_state *s, struct er
     s->n_days = days->rows;
     memcpy(s->days, days->data, s->n_days * sizeof *s->days);
     return ST_OK;
+}
+
+enum status store_progress(const struct run_parts *state, struct state_arrays *out,
+                           UNUSED struct error *err)
+{
+    struct train_state_arrays memory;
+    struct named_array arrays[TRAIN_STATE_ARRAYS];
+    size_t n = train_state_list(state->progress, &memory, arrays);
+    state_arrays_copy(out, arrays, n);
+    return ST_OK;
+}
+
+enum status load_progress(struct run_parts *state, struct ckpt *from, struct error *err)
+{
+    return train_state_read(from, state->progress, err);
 }
 
 /* A run without a step has seen nothing: it is no day. */

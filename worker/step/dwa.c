@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "common/base/partition.h"
 #include "model/train/balance.h"
+#include "worker/state/part_functions.h"
 
 /* The state is one table of columns task 0 ... task K - 1, extra:
  *   rows 0 ... lanes - 1   sums of the window that runs; extra: rows of the lane
@@ -29,9 +30,12 @@ static size_t table_size(const struct dwa *d)
     return (d->lanes + EXTRA_ROWS) * d->cols;
 }
 
-static enum status read_state(struct dwa *d, struct ckpt *ckpt, struct error *err)
+/* The sums are kept by lane, and so begin anew with other lanes. */
+enum status load_balance(struct run_parts *state, struct ckpt *from, struct error *err)
 {
-    const struct named_array *a = ckpt_find_state(ckpt, d->state.name);
+    struct dwa *d = state->dwa;
+    if (!d || ckpt_meta(from)->lanes != d->lanes) return ST_OK;
+    const struct named_array *a = ckpt_find_state(from, d->state.name);
     if (!a || a->type != DTYPE_F64 || a->rows != d->state.rows || a->cols != d->cols)
         return error_set(err, ST_MISMATCH,
                          "checkpoint: the saved state of model.balance=dwa is missing or does not "
@@ -42,7 +46,7 @@ static enum status read_state(struct dwa *d, struct ckpt *ckpt, struct error *er
 }
 
 enum status dwa_create(const struct session *s, const struct crew *crew,
-                       struct ckpt *ckpt, struct dwa **out, struct error *err)
+                       struct dwa **out, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
     *out = NULL;
@@ -66,11 +70,6 @@ enum status dwa_create(const struct session *s, const struct crew *crew,
     d->weight = d->before + d->cols;
     for (size_t k = 0; k < d->K; k++) d->weight[k] = 1;
     d->state = (struct named_array){"balance_dwa", DTYPE_F64, d->lanes + EXTRA_ROWS, d->cols, 0, d->table};
-    enum status st = ckpt ? read_state(d, ckpt, err) : ST_OK;
-    if (st != ST_OK) {
-        dwa_destroy(d);
-        return st;
-    }
     *out = d;
     return ST_OK;
 }
@@ -118,9 +117,11 @@ enum status dwa_collect(struct dwa *d, struct error *err)
                        err);
 }
 
-const struct named_array *dwa_state(const struct dwa *d)
+enum status store_balance(const struct run_parts *state, struct state_arrays *out,
+                          UNUSED struct error *err)
 {
-    return d ? &d->state : NULL;
+    if (state->dwa) state_arrays_copy(out, &state->dwa->state, 1);
+    return ST_OK;
 }
 
 /* Leader: mean losses of the window that ends, lanes in order; then the weights. */

@@ -20,11 +20,9 @@
 #include "worker/session/session.h"
 
 struct dwa;
-/* *out is NULL when the session's model has another balance. ckpt: where the run goes on
- * from (its state read), or NULL. ST_MISMATCH when its state is not there. */
+/* *out is NULL when the session's model has another balance. */
 enum status dwa_create(const struct session *s, const struct crew *crew,
-                       struct ckpt *ckpt, struct dwa **out,
-                       struct error *err) MUST_USE;
+                       struct dwa **out, struct error *err) MUST_USE;
 void dwa_destroy(struct dwa *d);
 
 /* Weights of the tasks for the next step: [n_tasks], valid until dwa_destroy. NULL of
@@ -38,9 +36,7 @@ bool dwa_ends(const struct dwa *d, uint64_t steps); /* a window, after so many s
 /* So many steps are done: at the end of a window new weights. Collective; nothing of NULL. */
 enum status dwa_edge(struct dwa *d, uint64_t steps, struct error *err) MUST_USE;
 
-/* The state for a checkpoint, collective; on the leader dwa_state() gives it then. */
+/* Collective. Gives the leader the sums of all lanes, for a checkpoint. */
 enum status dwa_collect(struct dwa *d, struct error *err) MUST_USE;
-/* NULL of NULL; valid until the next call for d. */
-const struct named_array *dwa_state(const struct dwa *d);
 
 #endif

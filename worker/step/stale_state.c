@@ -7,6 +7,8 @@
 
 #include "common/base/mem.h"
 #include "common/base/partition.h"
+#include "worker/session/session.h"
+#include "worker/state/part_functions.h"
 
 enum status stale_state_create(const struct stale_state *shape, struct stale_state **out,
                                struct error *err)
@@ -118,9 +120,11 @@ enum status stale_state_gather(struct stale_state *state, const struct crew *cre
 
 /* ---- checkpoints ---- */
 
-enum status stale_state_list(struct stale_state *state,
-                             struct named_array out[STALE_STATE_ARRAYS],
-                             struct error *err)
+enum { N_ARRAYS = 4 };
+
+/* The state owns the arrays. */
+static enum status flatten(struct stale_state *state, struct named_array out[N_ARRAYS],
+                           struct error *err)
 {
     size_t n_lists = state->n_steps * state->n_tables, n = 0, floats = 0;
     for (size_t i = 0; i < n_lists; i++) {
@@ -177,8 +181,9 @@ static enum status split_rows(struct stale_state *state, const uint64_t *counts,
     return n == keys->rows && floats == rows->rows ? ST_OK : ST_NOINPUT;
 }
 
-enum status stale_state_read(struct ckpt *ckpt, const struct stale_state *shape,
-                             struct stale_state **out, struct error *err)
+/* The result borrows the rows of the checkpoint. It is NULL if that has none. */
+static enum status read_state(struct ckpt *ckpt, const struct stale_state *shape,
+                              struct stale_state **out, struct error *err)
 {
     *out = NULL;
     if (!ckpt_find_state(ckpt, "late_network")) return ST_OK;
@@ -226,5 +231,34 @@ enum status stale_state_find_rows(const struct stale_state *state, size_t step,
                 "the training data may have changed since it was saved");
         memcpy(out + i * dim, r->rows + at * dim, dim * sizeof *out);
     }
+    return ST_OK;
+}
+
+/* ---- as a part of the state ---- */
+
+enum status store_stale(const struct run_parts *state, struct state_arrays *out,
+                        struct error *err)
+{
+    struct named_array arrays[N_ARRAYS];
+    if (!state->stale) return ST_OK;
+    TRY(flatten(state->stale, arrays, err));
+    state_arrays_lend(out, arrays, N_ARRAYS);
+    return ST_OK;
+}
+
+enum status load_stale(struct run_parts *state, struct ckpt *from, struct error *err)
+{
+    const struct session *s = state->session;
+    const struct stale_state shape = {.n_params = model_n_params(s->model),
+                                      .n_tables = s->tables->n,
+                                      .dim = s->tables->dim};
+    return read_state(from, &shape, &state->stale, err);
+}
+
+/* The older rows may be those of the erased ids. Without them, a run resumes as it does when
+ * train.staleness is first set. */
+enum status erase_stale(struct state_erasing *e, UNUSED struct error *err)
+{
+    state_arrays_drop(&e->arrays, "late_");
     return ST_OK;
 }

@@ -37,17 +37,6 @@ void stale_state_destroy(struct stale_state *state);
 enum status stale_state_gather(struct stale_state *state, const struct crew *crew,
                                struct error *err) MUST_USE;
 
-#define STALE_STATE_PREFIX "late_" /* of their names */
-enum { STALE_STATE_ARRAYS = 4 };
-/* Flattens the state into the arrays of a checkpoint; the state owns them. */
-enum status stale_state_list(struct stale_state *state,
-                             struct named_array out[STALE_STATE_ARRAYS],
-                             struct error *err) MUST_USE;
-/* Needs ckpt_read_state() first, and borrows the checkpoint's rows. *out is NULL when the
- * checkpoint has no stale state. */
-enum status stale_state_read(struct ckpt *ckpt, const struct stale_state *shape,
-                             struct stale_state **out, struct error *err) MUST_USE;
-
 /* Copies the rows of these keys into out[n, dim]. `step` counts from the checkpoint. A
  * missing key gives ST_MISMATCH. */
 enum status stale_state_find_rows(const struct stale_state *state, size_t step,

@@ -39,7 +39,6 @@ struct trainer {
     double *scale_now;                   /* [n_tasks] of this step */
     uint64_t step;                       /* next one to compute */
     struct reply_queue *replies;
-    struct stale_state *restored; /* of the checkpoint that this run goes on from, or NULL */
     struct in_flight_step *in_flight; /* [n_in_flight] by step */
     size_t n_in_flight;
     uint32_t flags; /* of the answers since the last edge; WIRE_SAVING when none came */
@@ -125,17 +124,14 @@ static enum status make_batches(struct trainer *t, struct error *err)
 static enum status make_replies(struct trainer *t, struct error *err)
 {
     const struct session *s = t->spec.session;
-    const struct stale_state shape = {
-        .n_params = model_n_params(s->model), .n_tables = t->n_tables, .dim = s->tables->dim};
     struct reply_queue_spec spec = {.client = t->spec.client,
                                 .staleness = staleness_of(&s->spec.settings->train),
                                 .start = t->spec.start_step,
                                 .end = t->spec.end_step,
                                 .n_tables = t->n_tables,
-                                .n_params = shape.n_params,
-                                .dim = shape.dim};
-    if (t->spec.ckpt) TRY(stale_state_read(t->spec.ckpt, &shape, &t->restored, err));
-    spec.restored = t->restored;
+                                .n_params = model_n_params(s->model),
+                                .dim = s->tables->dim,
+                                .restored = t->spec.restored};
     t->n_slots = (size_t)spec.staleness.rows + STREAM_SLOTS;
     t->n_in_flight = staleness_depth(&spec.staleness);
     return reply_queue_create(&spec, &t->replies, err);
@@ -207,7 +203,6 @@ void trainer_destroy(struct trainer *t)
     session_caps_close(&t->caps);
     model_work_destroy(t->work);
     reply_queue_destroy(t->replies);
-    stale_state_destroy(t->restored);
     arena_close(&t->arena);
     mem_free(t);
 }

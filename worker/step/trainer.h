@@ -29,7 +29,7 @@ struct trainer_spec {
     uint64_t start_step, end_step; /* steps [start, end) */
     const struct pass_position *position; /* of data.one_pass at start_step; or NULL (stream.h) */
     struct dwa *dwa;               /* gets the lanes' losses, gives weights; NULL: none */
-    struct ckpt *ckpt;             /* that start_step is from, its state read; NULL: none */
+    struct stale_state *restored;  /* of the checkpoint that start_step is from, or NULL */
     double sleep_s; /* benchmarks: a step sleeps so long in place of the model; gradients are 0 */
 };
 

@@ -143,7 +143,7 @@ static enum status add_items(struct choice *c, const struct schema *s, struct er
     return add_staying(c, s->settings->data.user.text, err);
 }
 
-/* The roles of the log's columns are checked on the rows (worker/session/column_roles.h). Most can
+/* The roles of the log's columns are checked on the rows (worker/checks/column_roles.h). Most can
  * be read from a feature. The time has a new value in each row, and is known to be no item's. */
 static enum status add_checked(struct choice *c, const struct schema *s,
                                struct error *err)

@@ -1,4 +1,4 @@
-/* worker/state/expiry.h, with the tables that carry out its orders. */
+/* worker/follow/expiry.h, with the tables that carry out its orders. */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "ps/table/table.h"
-#include "worker/state/expiry.h"
+#include "worker/follow/expiry.h"
 
 enum { PASSES = 6000, NEW_KEYS = 16, PERIOD = 300000, SHARDS = 3 };
 

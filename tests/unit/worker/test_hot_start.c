@@ -69,7 +69,7 @@ static void start(struct started *s, const char *const *sets)
     hot_sample_check(hot_start_open(path, &s->hot, &err), &err);
     hot_sample_open(&dir, sets, s->hot.ckpt, &s->side);
     hot_sample_check(hot_start_plan(&s->hot, s->side.session, &err), &err);
-    hot_sample_check(session_rates(s->side.session, NULL, s->hot.plan, &err), &err);
+    hot_sample_check(session_after_model(s->side.session, NULL, s->hot.plan, &err), &err);
     make_server(s);
     hot_sample_check(hot_start_load(&s->hot, s->side.session, s->client, &s->state, &err), &err);
     hot_sample_check(dense_make(s->side.session, &s->now, &err), &err);
@@ -712,7 +712,7 @@ static void rates_come_back_from_a_checkpoint(void **state)
     struct ckpt *c;
     hot_sample_check(ckpt_open(with_rates, true, &c, &err), &err);
     hot_sample_check(ckpt_read_state(c, &err), &err);
-    hot_sample_check(session_rates(again.session, c, NULL, &err), &err);
+    hot_sample_check(session_after_model(again.session, c, NULL, &err), &err);
     const struct rates *back = again.session->rates;
     assert_non_null(back);
     assert_int_equal(back->n, r->n);

@@ -14,14 +14,7 @@
 #include "common/store/ckpt/ckpt.h"
 #include "data/feature/fit_carry.h"
 #include "model/model.h"
-
-/* One line of the plan. */
-struct hot_note {
-    const char *name;   /* "feature/price", "task/click", "data" */
-    const char *action; /* "restarted", "refitted", "mapped", "shifted" or "kept" */
-    const char *reason; /* NULL: there is nothing to say */
-    bool warns;         /* the user may not expect it */
-};
+#include "worker/state/parts.h"
 
 struct hot_feature {
     struct hot_note note;

@@ -5,8 +5,8 @@
  *
  * An id is known only by its hash, hash_id() of its text. The result depends on nothing but the
  * checkpoint and the erasure. */
-#ifndef MTPS_WORKER_CKPT_ERASURE_H
-#define MTPS_WORKER_CKPT_ERASURE_H
+#ifndef MTPS_WORKER_ERASE_ERASURE_H
+#define MTPS_WORKER_ERASE_ERASURE_H
 
 #include "common/base/mem.h"
 #include "common/store/ckpt/ckpt_erasure.h"
@@ -42,11 +42,5 @@ struct erasure {
  * replaces the checkpoint of that step there, so none may build on that. The caller holds the lock. */
 enum status erasure_apply(const struct erasure *e, const char *path, const char *run_dir,
                           struct ckpt_erasure *out, struct error *err) MUST_USE;
-
-/* erasure_retrieval.c: if the array is the catalogue or the histories, replaces its bytes by some
- * that the arena owns. Adds the removed groups to *n_groups. */
-enum status erasure_rewrite_retrieval(const struct erasure *e, const struct settings *s,
-                                      struct arena *arena, struct named_array *array,
-                                      uint64_t *n_groups, struct error *err) MUST_USE;
 
 #endif

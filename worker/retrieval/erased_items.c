@@ -7,7 +7,8 @@
 #include "data/feature/values/values.h"
 #include "data/prepared/retrieval/catalogue.h"
 #include "data/prepared/retrieval/histories.h"
-#include "worker/ckpt/erasure.h"
+#include "worker/erase/erasure.h"
+#include "worker/state/part_functions.h"
 
 static bool has_id(const struct erasure *e, struct text id)
 {
@@ -33,8 +34,8 @@ static enum status erase_cells(const struct erasure *e, const struct settings *s
     return ST_OK;
 }
 
-static enum status erase_items(struct erasure *e, const struct settings *s,
-                               struct catalogue *c, struct error *err)
+static enum status erase_entries(struct erasure *e, const struct settings *s,
+                                 struct catalogue *c, struct error *err)
 {
     size_t column = catalogue_column(c, e->column);
     if (!column) return catalogue_remove(c, is_erased_item, e, err);
@@ -47,13 +48,13 @@ static enum status rewrite_catalogue(struct erasure e, const struct settings *s,
 {
     struct catalogue *c;
     TRY(catalogue_unpack(bytes, &c, err));
-    enum status st = erase_items(&e, s, c, err);
+    enum status st = erase_entries(&e, s, c, err);
     bool are_items = catalogue_column(c, e.column) == 0;
     if (are_items)
         for (size_t i = 0; st == ST_OK && i < e.n; i++)
             st = catalogue_add_erased(c, side_table_erased_mark(e.hashes[i]), err);
     for (enum rest_kind k = 0; st == ST_OK && k < N_RESTS && catalogue_rest(c, k); k++)
-        st = erase_items(&e, s, catalogue_rest(c, k), err);
+        st = erase_entries(&e, s, catalogue_rest(c, k), err);
     catalogue_pack(c, out);
     catalogue_destroy(c);
     return st;
@@ -99,23 +100,20 @@ static enum status rewrite_histories(struct erasure e, const struct settings *s,
     return st;
 }
 
-enum status erasure_rewrite_retrieval(const struct erasure *e, const struct settings *s,
-                                      struct arena *arena, struct named_array *array,
-                                      uint64_t *n_groups, struct error *err)
+enum status erase_items(struct state_erasing *e, struct error *err)
 {
-    const struct text bytes = {array->data, array->rows};
+    const struct text catalogue = state_stored_bytes(e->ckpt, CATALOGUE_ARRAY);
+    const struct text histories = state_stored_bytes(e->ckpt, HISTORIES_ARRAY);
     struct buffer rewritten = {0};
-    enum status st;
-    if (array->type != DTYPE_U8) return ST_OK;
-    if (!strcmp(array->name, CATALOGUE_ARRAY))
-        st = rewrite_catalogue(*e, s, bytes, &rewritten, err);
-    else if (!strcmp(array->name, HISTORIES_ARRAY))
-        st = rewrite_histories(*e, s, bytes, &rewritten, n_groups, err);
-    else
-        return ST_OK;
-    if (st != ST_OK || rewritten.failed) buffer_close(&rewritten);
-    TRY(st);
-    array->rows = rewritten.n;
-    array->data = arena_own(arena, rewritten.text, rewritten.n + 1, 1);
-    return arena_status(arena, array->name, err);
+    enum status st = ST_OK;
+    if (catalogue.n) {
+        st = rewrite_catalogue(*e->ids, e->settings, catalogue, &rewritten, err);
+        state_arrays_take(&e->arrays, CATALOGUE_ARRAY, &rewritten);
+    }
+    if (st == ST_OK && histories.n) {
+        st = rewrite_histories(*e->ids, e->settings, histories, &rewritten, &e->n_groups,
+                               err);
+        state_arrays_take(&e->arrays, HISTORIES_ARRAY, &rewritten);
+    }
+    return st;
 }

@@ -1,4 +1,4 @@
-#include "worker/session/session_trends.h"
+#include "worker/retrieval/session_trends.h"
 
 #include "common/base/log.h"
 #include "common/base/mem.h"

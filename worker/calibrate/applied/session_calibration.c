@@ -1,10 +1,12 @@
 /* Reads, shares and applies a session's calibration. The other workers read the leader's
  * from the same named arrays that a checkpoint holds, so all get the same bits. */
-#include "worker/session/session_calibration.h"
+#include "worker/calibrate/applied/session_calibration.h"
 
 #include "common/base/log.h"
 #include "common/store/ckpt/ckpt.h"
 #include "data/prepared/rows/packed.h"
+#include "worker/hot/plan/hot_plan.h"
+#include "worker/state/part_functions.h"
 
 void session_set_calibration(struct session *s, struct calibration *c)
 {
@@ -37,6 +39,36 @@ void session_warn_uncalibrated(const struct session *s, const char *checkpoint)
 {
     if (s->calibration || !s->spec.settings->calibration.given) return;
     log_line(LOG_WARN, "ckpt", CALIBRATION_MISSING, checkpoint);
+}
+
+/* ---- as a part of the state ---- */
+
+enum status store_calibration(const struct run_parts *state, struct state_arrays *out,
+                              UNUSED struct error *err)
+{
+    const struct calibration *c = state->calibration;
+    if (c) state_arrays_copy(out, c->arrays, c->n_arrays);
+    return ST_OK;
+}
+
+enum status load_calibration(struct run_parts *state, struct ckpt *from,
+                             struct error *err)
+{
+    return session_read_calibration(state->session, from, err);
+}
+
+void describe_calibration(const struct run_parts *state, struct state_notes *out)
+{
+    const struct hot_plan *p = state->plan;
+    if (!p->then->calibration.given) return;
+    const struct hot_note refitted = {
+        .action = "refitted", .reason = "it belongs to the earlier model's scores"};
+    const struct hot_note dropped = {
+        .action = "dropped",
+        .reason = "the checkpoint was calibrated, but the new model will not be; "
+                  "set `calibration`, or run `mtps calibrate` after training",
+        .warns = true};
+    state_note(out, "calibration", p->settings->calibration.given ? refitted : dropped);
 }
 
 /* ---- from the leader to all ---- */

@@ -1,19 +1,14 @@
 /* Only the leader reads side tables, and then tells the others the catalogue. */
-#include "worker/session/session_retrieval.h"
+#include "worker/retrieval/session_retrieval.h"
 
 #include "common/base/log.h"
 #include "common/config/seen.h"
 #include "data/feature/user_side.h"
 #include "data/prepared/items/collect.h"
 #include "data/prepared/items/item_rows.h"
-#include "worker/session/inheritance.h"
-#include "worker/session/session_trends.h"
-
-static struct text stored_bytes(struct ckpt *ckpt, const char *name)
-{
-    const struct named_array *a = ckpt ? ckpt_find_state(ckpt, name) : NULL;
-    return a && a->type == DTYPE_U8 ? (struct text){a->data, a->rows} : (struct text){0};
-}
+#include "worker/retrieval/inheritance.h"
+#include "worker/retrieval/session_trends.h"
+#include "worker/state/part_functions.h"
 
 static enum status lacks(struct ckpt *ckpt, const char *array, struct error *err)
 {
@@ -25,8 +20,8 @@ static enum status lacks(struct ckpt *ckpt, const char *array, struct error *err
 
 static enum status load(struct session *s, struct ckpt *ckpt, struct error *err)
 {
-    const struct text histories = stored_bytes(ckpt, HISTORIES_ARRAY);
-    const struct text catalogue = stored_bytes(ckpt, CATALOGUE_ARRAY);
+    const struct text histories = state_stored_bytes(ckpt, HISTORIES_ARRAY);
+    const struct text catalogue = state_stored_bytes(ckpt, CATALOGUE_ARRAY);
     bool retrieves = s->spec.settings->retrieve != NULL;
     if (s->histories.n && !histories.n) return lacks(ckpt, HISTORIES_ARRAY, err);
     if (retrieves && !catalogue.n) return lacks(ckpt, CATALOGUE_ARRAY, err);
@@ -151,8 +146,8 @@ enum status session_renew_items(struct session *s, struct error *err)
     return ST_OK;
 }
 
-enum status session_open_retrieval(struct session *s, struct ckpt *ckpt,
-                                   struct error *err)
+/* Collective. A followed job adds its rows and side tables itself. */
+static enum status open_items(struct session *s, struct ckpt *ckpt, struct error *err)
 {
     const struct settings *settings = s->spec.settings;
     bool has_any = settings->retrieve != NULL;
@@ -175,33 +170,29 @@ enum status session_open_retrieval(struct session *s, struct ckpt *ckpt,
     return trains ? session_trends_of_log(s, err) : ST_OK;
 }
 
-void session_close_retrieval(struct session *s)
+enum status load_items(struct run_parts *state, struct ckpt *from, struct error *err)
 {
-    item_rows_destroy(s->items);
-    catalogue_destroy(s->catalogue);
-    histories_close(&s->histories);
+    return open_items(state->session, from, err);
 }
 
-static void add_array(const char *name, struct buffer *bytes, struct arena *arena,
-                      struct stored_retrieval *to)
+enum status inherit_items(struct run_parts *state, UNUSED struct ckpt *from,
+                          struct error *err)
 {
-    if (bytes->failed) buffer_close(bytes);
-    void *owned = arena_own(arena, bytes->text, bytes->n + 1, 1);
-    to->arrays[to->n++] = (struct named_array){name, DTYPE_U8, bytes->n, 0, 0, owned};
+    return open_items(state->session, NULL, err);
 }
 
-enum status session_store_retrieval(const struct session *s, struct arena *arena,
-                                    struct stored_retrieval *out, struct error *err)
+enum status store_items(const struct run_parts *state, struct state_arrays *out,
+                        UNUSED struct error *err)
 {
-    struct buffer catalogue = {0}, histories = {0};
-    *out = (struct stored_retrieval){0};
+    const struct session *s = state->session;
+    struct buffer packed = {0};
     if (s->catalogue) {
-        catalogue_pack(s->catalogue, &catalogue);
-        add_array(CATALOGUE_ARRAY, &catalogue, arena, out);
+        catalogue_pack(s->catalogue, &packed);
+        state_arrays_take(out, CATALOGUE_ARRAY, &packed);
     }
     if (s->histories.n) {
-        histories_pack(&s->histories, &histories);
-        add_array(HISTORIES_ARRAY, &histories, arena, out);
+        histories_pack(&s->histories, &packed);
+        state_arrays_take(out, HISTORIES_ARRAY, &packed);
     }
-    return arena_status(arena, "the catalogue of a checkpoint", err);
+    return ST_OK;
 }

@@ -1,4 +1,4 @@
-#include "worker/session/column_roles.h"
+#include "worker/checks/column_roles.h"
 
 #include <assert.h>
 #include <math.h>

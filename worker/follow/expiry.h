@@ -7,8 +7,8 @@
  *
  * All this depends on the steps and times alone, so it is the same on any layout and in a
  * replay. Only the leader uses it. */
-#ifndef MTPS_WORKER_STATE_EXPIRY_H
-#define MTPS_WORKER_STATE_EXPIRY_H
+#ifndef MTPS_WORKER_FOLLOW_EXPIRY_H
+#define MTPS_WORKER_FOLLOW_EXPIRY_H
 
 #include "common/net/wire.h"
 

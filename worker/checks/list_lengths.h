@@ -1,7 +1,7 @@
 /* Finds the lists that stand side by side in a `sequence` block and differ in their lengths. One of
  * them then lacks an entry, and the items beyond that place are paired with the wrong partners. */
-#ifndef MTPS_WORKER_SESSION_LIST_LENGTHS_H
-#define MTPS_WORKER_SESSION_LIST_LENGTHS_H
+#ifndef MTPS_WORKER_CHECKS_LIST_LENGTHS_H
+#define MTPS_WORKER_CHECKS_LIST_LENGTHS_H
 
 #include "data/prepared/rows/page.h"
 #include "model/blocks/graph.h"

@@ -1,6 +1,6 @@
 /* The calibration that a session scores with (model/assemble/calibration.h). */
-#ifndef MTPS_WORKER_SESSION_SESSION_CALIBRATION_H
-#define MTPS_WORKER_SESSION_SESSION_CALIBRATION_H
+#ifndef MTPS_WORKER_CALIBRATE_APPLIED_SESSION_CALIBRATION_H
+#define MTPS_WORKER_CALIBRATE_APPLIED_SESSION_CALIBRATION_H
 
 #include "model/assemble/calibration.h"
 #include "worker/session/session.h"

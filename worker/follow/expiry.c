@@ -1,6 +1,6 @@
 /* The timeline is dense for recent times and sparse for old ones. It therefore stays small, and
  * suits any period, also one that is configured later. */
-#include "worker/state/expiry.h"
+#include "worker/follow/expiry.h"
 
 #include <math.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* Gives the items of a session their trends (data/prepared/retrieval/trends.h). They describe the
  * rows that are being learnt, so they are found again after a resume, and nothing stores them. */
-#ifndef MTPS_WORKER_SESSION_SESSION_TRENDS_H
-#define MTPS_WORKER_SESSION_SESSION_TRENDS_H
+#ifndef MTPS_WORKER_RETRIEVAL_SESSION_TRENDS_H
+#define MTPS_WORKER_RETRIEVAL_SESSION_TRENDS_H
 
 #include "worker/session/session.h"
 

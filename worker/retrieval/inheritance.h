@@ -1,6 +1,6 @@
 /* What a hot start takes of the earlier run's catalogue and histories (docs/hot-start-rules.md). */
-#ifndef MTPS_WORKER_SESSION_INHERITANCE_H
-#define MTPS_WORKER_SESSION_INHERITANCE_H
+#ifndef MTPS_WORKER_RETRIEVAL_INHERITANCE_H
+#define MTPS_WORKER_RETRIEVAL_INHERITANCE_H
 
 #include "data/prepared/items/earlier_rows.h"
 #include "worker/session/session.h"

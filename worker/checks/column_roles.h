@@ -6,8 +6,8 @@
  *
  * The last kind is not added to the catalogue. The rows cannot tell an item's property from a
  * context that limits the items, such as the shelf that a user looks at, which requests must send. */
-#ifndef MTPS_WORKER_SESSION_COLUMN_ROLES_H
-#define MTPS_WORKER_SESSION_COLUMN_ROLES_H
+#ifndef MTPS_WORKER_CHECKS_COLUMN_ROLES_H
+#define MTPS_WORKER_CHECKS_COLUMN_ROLES_H
 
 #include "data/prepared/rows/page.h"
 #include "model/assemble/tables.h"

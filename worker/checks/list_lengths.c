@@ -1,4 +1,4 @@
-#include "worker/session/list_lengths.h"
+#include "worker/checks/list_lengths.h"
 
 #include <inttypes.h>
 

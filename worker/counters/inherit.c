@@ -1,7 +1,5 @@
 /* The states of counters come from a finished run's snapshots, from a followed job's counts, or from
  * the files of a run that stored neither. */
-#include "worker/hot/hot_state.h"
-
 #include <math.h>
 #include <string.h>
 
@@ -10,10 +8,14 @@
 #include "common/config/seen.h"
 #include "data/counters/arithmetic/continued.h"
 #include "data/feature/schema_plan.h"
+#include "data/prepared/fit/carried.h"
 #include "data/prepared/fit/lists.h"
 #include "data/prepared/follow/joins/join_state.h"
 #include "data/prepared/retrieval/catalogue.h"
 #include "worker/hot/plan/hot_names.h"
+#include "worker/hot/plan/hot_plan.h"
+#include "worker/session/session.h"
+#include "worker/state/part_functions.h"
 
 struct inheriting {
     const struct settings *now;
@@ -216,14 +218,14 @@ static enum status inherit(struct inheriting *g, struct carried *into, struct er
                               err);
 }
 
-enum status hot_state_inherit(const struct settings *s, struct ckpt *ckpt,
-                              struct carried *into, struct error *err)
+enum status inherit_counters(struct run_parts *state, struct ckpt *from,
+                             struct error *err)
 {
-    struct inheriting g = {.now = s, .ckpt = ckpt};
-    if (!ckpt) return ST_OK;
-    TRY(ckpt_read_state(ckpt, err));
-    if (!counters_read_earlier_rows(&s->data) && !ckpt_erased_ids(ckpt).n) return ST_OK;
-    enum status st = inherit(&g, into, err);
+    const struct settings *s = state->settings;
+    struct inheriting g = {.now = s, .ckpt = from};
+    if (!from) return ST_OK;
+    if (!counters_read_earlier_rows(&s->data) && !ckpt_erased_ids(from).n) return ST_OK;
+    enum status st = inherit(&g, state->carried, err);
     buffer_close(&g.after);
     buffer_close(&g.past);
     settings_destroy(g.then);
@@ -232,25 +234,15 @@ enum status hot_state_inherit(const struct settings *s, struct ckpt *ckpt,
 
 /* ---- the lines of the plan ---- */
 
-static struct hot_note loaded(const char *reason)
-{
-    return (struct hot_note){.action = "loaded", .reason = reason};
-}
-
-static struct hot_note restarted(const char *reason, bool warns)
-{
-    return (struct hot_note){.action = "restarted", .reason = reason, .warns = warns};
-}
-
 static struct hot_note describe_snapshots(const struct hot_plan *p,
                                           const struct carried *c,
                                           const struct counter_cfg *cfg)
 {
     const struct counter_snapshots before = counter_past_find(c->before.snapshots, cfg);
     const struct counter_snapshots after = counter_past_find(c->after.snapshots, cfg);
-    if (!before.n) return restarted("the checkpoint has no states of it", true);
+    if (!before.n) return note_restarted("the checkpoint has no states of it", true);
     const struct counter_snapshot *s = &before.v[before.n - 1];
-    struct hot_note note = loaded(arena_printf(p->arena, "%zu states", s->n));
+    struct hot_note note = note_loaded(arena_printf(p->arena, "%zu states", s->n));
     const struct snapshot_times *own = &after.v[0].times;
     note.warns =
         after.n && (counter_snapshot_is_cut_at(s, own->first) ||
@@ -281,8 +273,8 @@ static struct hot_note describe_change(const struct hot_plan *p,
     const char *all[] = {"counter/*"};
     const struct hot_start_cfg declared = {.rename = {.key = all, .value = all, .n = 1}};
     if (!counter_continued(&declared, cfg, &p->then->data))
-        return restarted("its definition has changed", true);
-    return restarted(
+        return note_restarted("its definition has changed", true);
+    return note_restarted(
         arena_printf(p->arena,
                      "its definition has changed; if it counts the same as before, "
                      "set hot_start.rename={counter/%s: counter/%s}",
@@ -294,96 +286,40 @@ static struct hot_note describe_counter(const struct hot_plan *p, const struct s
                                         const struct counter_cfg *cfg)
 {
     if (p->settings->pretrain.settings && !s->continues_job)
-        return restarted("pretraining has other data", false);
+        return note_restarted("pretraining has other data", false);
     if (!counter_named(&p->then->data, cfg->name))
-        return restarted("the checkpoint has no such counter", true);
+        return note_restarted("the checkpoint has no such counter", true);
     if (!goes_on(p->settings, p->then, cfg->name)) return describe_change(p, cfg);
-    if (s->continues_job) return loaded("");
-    if (p->settings->hot_start.mode == HOT_COLD) return restarted("mode cold", false);
-    if (is_excluded(p->settings, cfg)) return restarted("in hot_start.exclude", false);
+    if (s->continues_job) return note_loaded("");
+    if (p->settings->hot_start.mode == HOT_COLD)
+        return note_restarted("mode cold", false);
+    if (is_excluded(p->settings, cfg))
+        return note_restarted("in hot_start.exclude", false);
     if (!has_same_neighbours(p->then, cfg))
-        return restarted("the other lists of its sequence have changed", true);
+        return note_restarted("the other lists of its sequence have changed", true);
     return describe_snapshots(p, s->spec.carried, cfg);
 }
 
-static struct hot_note describe_histories(const struct hot_plan *p,
-                                          const struct session *s, size_t i)
+void describe_counters(const struct run_parts *state, struct state_notes *out)
 {
-    const struct counter_cfg *cfg = s->histories.v[i].cfg;
-    size_t n = s->inherited.n_groups[i];
-    const struct counter_cfg *list = s->inherited.seen_list;
-    if (!n) return restarted("the checkpoint has none with this definition", true);
-    if (!counter_is_seen_items(cfg))
-        return loaded(arena_printf(p->arena, "%zu lists", n));
-    if (!list) return loaded(arena_printf(p->arena, "%zu users", n));
-    struct hot_note note = loaded(arena_printf(
-        p->arena,
-        "%zu users, but release 0.4.0 stored only the seen items that fit into the list %s; "
-        "to restore all of them, add the earlier files to data.train once, "
-        "and leave their rows out with `where`",
-        n, list->name));
-    note.warns = true;
-    return note;
-}
-
-static struct hot_note describe_catalogue(const struct hot_plan *p,
-                                          const struct session *s)
-{
-    const struct inherited_items *taken = &s->inherited;
-    if (!p->then->retrieve)
-        return restarted("the checkpoint has no retrieval task", true);
-    if (strcmp(p->then->retrieve->item_column, p->settings->retrieve->item_column) != 0)
-        return restarted("another column names the items", true);
-    if (!taken->n_lacking)
-        return loaded(arena_printf(p->arena, "%zu items", taken->n_items));
-    struct hot_note note = loaded(arena_printf(
-        p->arena,
-        "%zu items, but %zu of them lack the new column %s until they have a row in the "
-        "training files; put the column into a side table to fill it for all items",
-        taken->n_items, taken->n_lacking, taken->new_column));
-    note.warns = true;
-    return note;
-}
-
-static void add_note(struct hot_state_notes *to, const char *name, struct hot_note note)
-{
-    note.name = name;
-    to->v[to->n++] = note;
-}
-
-enum status hot_state_describe(const struct hot_plan *plan, const struct session *s,
-                               struct hot_state_notes *out, struct error *err)
-{
-    enum { OTHER_PARTS = 3 };
+    const struct hot_plan *plan = state->plan;
+    const struct session *s = state->session;
     const struct data_cfg *data = &plan->settings->data;
     const struct carried *c = s->spec.carried;
-    *out = (struct hot_state_notes){0};
-    if (!plan->then || !c) return ST_OK;
-    out->v = arena_take(plan->arena, data->n_counters + OTHER_PARTS, sizeof *out->v);
-    if (!out->v) return mem_error(err, "the plan of the hot start", data->n_counters);
+    if (!c) return;
     for (size_t i = 0; i < data->n_counters; i++) {
         const struct counter_cfg *cfg = &data->counters[i];
         if (session_keeps_states(s, cfg))
-            add_note(out, arena_printf(plan->arena, "counter/%s", cfg->name),
-                     describe_counter(plan, s, cfg));
+            state_note(out, arena_printf(plan->arena, "counter/%s", cfg->name),
+                       describe_counter(plan, s, cfg));
     }
-    for (size_t i = 0; i < s->histories.n; i++) {
-        const struct counter_cfg *cfg = s->histories.v[i].cfg;
-        if (!counter_is_untimed(cfg)) continue;
-        const char *name = counter_is_seen_items(cfg)
-                               ? "seen items"
-                               : arena_printf(plan->arena, "counter/%s", cfg->name);
-        add_note(out, name, describe_histories(plan, s, i));
-    }
-    if (s->catalogue) add_note(out, "catalogue", describe_catalogue(plan, s));
     if (c->erased.n)
-        add_note(out, "erasures",
-                 loaded(arena_printf(plan->arena, "%zu ids", c->erased.n)));
+        state_note(out, "erasures",
+                   note_loaded(arena_printf(plan->arena, "%zu ids", c->erased.n)));
     else if (ckpt_last_erasure(plan->ckpt).mark && !s->continues_job)
-        add_note(
-            out, "erasures",
-            restarted("the checkpoint is from a release that did not list the erased "
-                      "ids; run `mtps forget` on the new run too",
-                      true));
-    return arena_status(plan->arena, "the plan of the hot start", err);
+        state_note(out, "erasures",
+                   note_restarted(
+                       "the checkpoint is from a release that did not list the erased "
+                       "ids; run `mtps forget` on the new run too",
+                       true));
 }

@@ -1,10 +1,9 @@
 /* An id's embedding rows are in the tables of the id features that read its column as it is. A row
  * that is keyed by more than the id, such as that of a cross, cannot be told from the others. */
-#include "worker/ckpt/erasure.h"
+#include "worker/erase/erasure.h"
 
 #include <inttypes.h>
 #include <limits.h>
-#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -14,11 +13,9 @@
 #include "common/store/ckpt/ckpt_merge.h"
 #include "data/feature/schema_plan.h"
 #include "data/feature/values/values.h"
-#include "data/prepared/fit/carried.h"
-#include "data/prepared/follow/joins/join_state.h"
 #include "data/raw/raw.h"
 #include "model/assemble/tables.h"
-#include "worker/step/stale_state.h"
+#include "worker/state/parts.h"
 
 /* ---- the model ---- */
 
@@ -145,9 +142,7 @@ struct erasing {
     struct erasure_model model;
     struct arena arena;
     struct table_keys *tables; /* [ckpt_n_tables] */
-    struct join_state *joins;
-    struct named_array *state;
-    size_t n_state;
+    struct state_erasing state;
     struct ckpt_erasure done;
 };
 
@@ -201,112 +196,18 @@ static enum status count_rows(struct erasing *g, size_t table, struct error *err
     return st;
 }
 
-/* ---- the state ---- */
-
-static void set_array(struct erasing *g, struct named_array array)
-{
-    size_t i = 0;
-    while (i < g->n_state && strcmp(g->state[i].name, array.name) != 0) i++;
-    g->state[i] = array;
-    g->n_state += i == g->n_state;
-}
-
-static void set_bytes(struct erasing *g, const char *name, struct text bytes)
-{
-    set_array(g, (struct named_array){name, DTYPE_U8, bytes.n, 0, 0, (char *)bytes.s});
-}
-
-/* The older rows that train.staleness keeps for the next steps may be those of the ids. Without
- * them, a run resumes as it does when that key is first set. */
-static enum status copy_state(struct erasing *g, struct error *err)
-{
-    enum { NEW_ARRAYS = 3 + CARRIED_ARRAYS };
-    size_t n;
-    const struct named_array *old = ckpt_state(g->ckpt, &n);
-    ARENA_ARRAY(&g->arena, g->state, n + NEW_ARRAYS);
-    TRY(arena_status(&g->arena, "the state of training", err));
-    for (size_t i = 0; i < n; i++)
-        if (strncmp(old[i].name, STALE_STATE_PREFIX, strlen(STALE_STATE_PREFIX)) != 0)
-            g->state[g->n_state++] = old[i];
-    return ST_OK;
-}
-
-static enum status erase_groups(struct erasing *g, struct stored_joins joins,
-                                struct error *err)
-{
-    const struct erasure *e = g->erasure;
-    const struct log_clock no_clock = {0}; /* it is stored apart, and stays as it is */
-    TRY(join_state_open(g->model.settings, joins, &no_clock, &g->joins, err));
-    TRY(join_state_erase(g->joins, e->column, e->hashes, e->n, &g->done.groups, err));
-    TRY(join_state_save(g->joins, &joins, err));
-    set_bytes(g, JOIN_STATE_ARRAY, joins.state);
-    set_bytes(g, JOIN_COUNTS_ARRAY, joins.counts);
-    return ST_OK;
-}
-
-/* The exports of a finished run may count any of its files, so no row of these ids is new yet. */
-static enum status list_erased_ids(struct erasing *g, struct carried *c,
-                                   struct error *err)
-{
-    const struct erasure *e = g->erasure;
-    const struct erased_ids before = c->erased;
-    uint64_t *own, *all;
-    double *until;
-    ARENA_ARRAY(&g->arena, own, e->n + 1);
-    ARENA_ARRAY(&g->arena, all, before.n + e->n + 1);
-    ARENA_ARRAY(&g->arena, until, before.n + e->n + 1);
-    TRY(arena_status(&g->arena, "erased ids", err));
-    for (size_t i = 0; i < e->n; i++)
-        own[i] = all[i] = erased_id_fingerprint(e->column, e->hashes[i]);
-    for (size_t i = 0; i < before.n; i++) all[e->n + i] = before.fingerprints[i];
-    size_t n_own = erased_sort(own, e->n), n = erased_sort(all, before.n + e->n);
-    for (size_t i = 0; i < n; i++)
-        until[i] = erased_has(own, n_own, all[i]) ? (double)INFINITY
-                                                  : erased_until(&before, all[i]);
-    return carried_set_erased(c, (struct erased_ids){all, n, until}, err);
-}
-
-static enum status erase_snapshots(const struct erasing *g, struct carried *c,
-                                   struct carried_states *states, struct error *err)
-{
-    const struct erasure *e = g->erasure;
-    const struct erased_parts erased = {e->column, e->hashes, e->n};
-    struct buffer kept = {0};
-    if (!states->snapshots.n) return ST_OK;
-    enum status st = counter_past_erase(c->data, states->snapshots, erased, &kept, err);
-    if (st == ST_OK)
-        st = carried_set_states(c, states, (struct text){kept.text, kept.n}, err);
-    buffer_close(&kept);
-    return st;
-}
-
-static enum status erase_from_counters(struct erasing *g, struct error *err)
-{
-    const struct stored_joins joins = join_state_stored(g->ckpt);
-    struct data_cfg *data = &g->model.settings->data;
-    struct named_array arrays[CARRIED_ARRAYS];
-    struct carried *c;
-    TRY(carried_create(data, &g->arena, &c, err));
-    TRY(carried_read(c, g->ckpt, err));
-    if (joins.state.n) carried_follow(c);
-    if (joins.state.n && counters_read_earlier_rows(data))
-        TRY(erase_groups(g, joins, err));
-    TRY(erase_snapshots(g, c, &c->before, err));
-    TRY(erase_snapshots(g, c, &c->after, err));
-    TRY(list_erased_ids(g, c, err));
-    for (size_t i = 0, n = carried_arrays(c, arrays); i < n; i++) set_array(g, arrays[i]);
-    return ST_OK;
-}
-
-static enum status erase_from_retrieval(struct erasing *g, struct error *err)
-{
-    for (struct named_array *a = g->state; a < g->state + g->n_state; a++)
-        TRY(erasure_rewrite_retrieval(g->erasure, g->model.settings, &g->arena, a,
-                                      &g->done.groups, err));
-    return ST_OK;
-}
-
 /* ---- the whole ---- */
+
+static enum status erase_state(struct erasing *g, struct error *err)
+{
+    g->state = (struct state_erasing){
+        .ids = g->erasure, .ckpt = g->ckpt, .settings = g->model.settings};
+    TRY(state_erase(&g->state, err));
+    g->done.groups = g->state.n_groups;
+    const struct named_array outcome = ckpt_erasure_array(&g->done);
+    state_arrays_lend(&g->state.arrays, &outcome, 1);
+    return state_arrays_status(&g->state.arrays, err);
+}
 
 static enum status rewrite(struct erasing *g, const char *run_dir, struct error *err)
 {
@@ -317,13 +218,10 @@ static enum status rewrite(struct erasing *g, const char *run_dir, struct error 
     for (size_t t = 0; t < ckpt_n_tables(g->ckpt); t++)
         if (g->tables[t].are_hashes || g->tables[t].are_numbers)
             TRY(count_rows(g, t, err));
-    TRY(copy_state(g, err));
-    TRY(erase_from_counters(g, err));
-    TRY(erase_from_retrieval(g, err));
-    set_array(g, ckpt_erasure_array(&g->done));
+    TRY(erase_state(g, err));
     const struct ckpt_rewrite changes = {.config = ckpt_meta(g->ckpt)->config,
-                                         .state = g->state,
-                                         .n_state = g->n_state,
+                                         .state = g->state.arrays.v,
+                                         .n_state = g->state.arrays.n,
                                          .drops = is_erased_row,
                                          .arg = g,
                                          .replaces = true};
@@ -340,7 +238,7 @@ enum status erasure_apply(const struct erasure *e, const char *path, const char 
     TRY(ckpt_open(path, true, &g.ckpt, err));
     enum status st = rewrite(&g, run_dir, err);
     *out = g.done;
-    join_state_close(g.joins);
+    state_arrays_close(&g.state.arrays);
     arena_close(&g.arena);
     erasure_model_close(&g.model);
     ckpt_close(g.ckpt);

@@ -1,4 +1,4 @@
-#include "worker/session/inheritance.h"
+#include "worker/retrieval/inheritance.h"
 
 #include <string.h>
 
@@ -6,12 +6,8 @@
 #include "data/counters/arithmetic/continued.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/prepared/items/collect.h"
-
-static struct text stored_bytes(struct ckpt *ckpt, const char *name)
-{
-    const struct named_array *a = ckpt_find_state(ckpt, name);
-    return a && a->type == DTYPE_U8 ? (struct text){a->data, a->rows} : (struct text){0};
-}
+#include "worker/hot/plan/hot_plan.h"
+#include "worker/state/part_functions.h"
 
 void inheritance_close(struct inheritance *h)
 {
@@ -43,7 +39,7 @@ static enum status prepare_untimed(struct session *s, struct inheritance *h,
 {
     const struct settings *now = s->spec.settings;
     const struct counter_cfg *seen = seen_items(&now->data);
-    const struct text histories = stored_bytes(s->hot, HISTORIES_ARRAY);
+    const struct text histories = state_stored_bytes(s->hot, HISTORIES_ARRAY);
     size_t n_shared = 0;
     if (seen_clock(&now->data) && catalogue_latest(h->rows.catalogue)->n) return ST_OK;
     TRY(settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0,
@@ -118,8 +114,8 @@ static enum status continue_lists(struct session *s, struct error *err)
 
 static enum status take(struct session *s, struct inheritance *h, struct error *err)
 {
-    const struct text histories = stored_bytes(s->hot, HISTORIES_ARRAY);
-    const struct text catalogue = stored_bytes(s->hot, CATALOGUE_ARRAY);
+    const struct text histories = state_stored_bytes(s->hot, HISTORIES_ARRAY);
+    const struct text catalogue = state_stored_bytes(s->hot, CATALOGUE_ARRAY);
     size_t *n_groups = arena_take(s->schema->arena, s->histories.n + 1, sizeof *n_groups);
     TRY(continue_lists(s, err));
     if (histories.n)
@@ -197,4 +193,60 @@ enum status inheritance_settle(struct session *s, struct inheritance *h,
     if (!h->rows.catalogue) return ST_OK;
     TRY(earlier_rows_subtract(&h->rows, s->catalogue, s->team, err));
     return s->inherited.new_column ? fill_new_columns(s, h->rows.catalogue, err) : ST_OK;
+}
+
+/* ---- the lines of the plan ---- */
+
+static struct hot_note describe_histories(const struct hot_plan *p,
+                                          const struct session *s, size_t i)
+{
+    const struct counter_cfg *cfg = s->histories.v[i].cfg;
+    size_t n = s->inherited.n_groups[i];
+    const struct counter_cfg *list = s->inherited.seen_list;
+    if (!n) return note_restarted("the checkpoint has none with this definition", true);
+    if (!counter_is_seen_items(cfg))
+        return note_loaded(arena_printf(p->arena, "%zu lists", n));
+    if (!list) return note_loaded(arena_printf(p->arena, "%zu users", n));
+    struct hot_note note = note_loaded(arena_printf(
+        p->arena,
+        "%zu users, but release 0.4.0 stored only the seen items that fit into the list %s; "
+        "to restore all of them, add the earlier files to data.train once, "
+        "and leave their rows out with `where`",
+        n, list->name));
+    note.warns = true;
+    return note;
+}
+
+static struct hot_note describe_catalogue(const struct hot_plan *p,
+                                          const struct session *s)
+{
+    const struct inherited_items *taken = &s->inherited;
+    if (!p->then->retrieve)
+        return note_restarted("the checkpoint has no retrieval task", true);
+    if (strcmp(p->then->retrieve->item_column, p->settings->retrieve->item_column) != 0)
+        return note_restarted("another column names the items", true);
+    if (!taken->n_lacking)
+        return note_loaded(arena_printf(p->arena, "%zu items", taken->n_items));
+    struct hot_note note = note_loaded(arena_printf(
+        p->arena,
+        "%zu items, but %zu of them lack the new column %s until they have a row in the "
+        "training files; put the column into a side table to fill it for all items",
+        taken->n_items, taken->n_lacking, taken->new_column));
+    note.warns = true;
+    return note;
+}
+
+void describe_items(const struct run_parts *state, struct state_notes *out)
+{
+    const struct hot_plan *plan = state->plan;
+    const struct session *s = state->session;
+    for (size_t i = 0; i < s->histories.n; i++) {
+        const struct counter_cfg *cfg = s->histories.v[i].cfg;
+        if (!counter_is_untimed(cfg)) continue;
+        const char *name = counter_is_seen_items(cfg)
+                               ? "seen items"
+                               : arena_printf(plan->arena, "counter/%s", cfg->name);
+        state_note(out, name, describe_histories(plan, s, i));
+    }
+    if (s->catalogue) state_note(out, "catalogue", describe_catalogue(plan, s));
 }

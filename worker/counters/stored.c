@@ -1,0 +1,75 @@
+/* The counters' snapshots and the erased ids in checkpoints (data/prepared/fit/carried.h). */
+#include <math.h>
+
+#include "data/prepared/fit/carried.h"
+#include "worker/erase/erasure.h"
+#include "worker/state/part_functions.h"
+
+static void lend_arrays(const struct carried *c, struct state_arrays *out)
+{
+    struct named_array arrays[CARRIED_ARRAYS];
+    size_t n = carried_arrays(c, arrays);
+    state_arrays_lend(out, arrays, n);
+}
+
+enum status store_counters(const struct run_parts *state, struct state_arrays *out,
+                           UNUSED struct error *err)
+{
+    if (state->carried) lend_arrays(state->carried, out);
+    return ST_OK;
+}
+
+enum status load_counters(struct run_parts *state, struct ckpt *from, struct error *err)
+{
+    return carried_read(state->carried, from, err);
+}
+
+/* ---- erasing ---- */
+
+/* The exports of a finished run may count any of its files, so no row of these ids is new yet. */
+static enum status list_erased_ids(struct state_erasing *g, struct carried *c,
+                                   struct error *err)
+{
+    const struct erasure *e = g->ids;
+    const struct erased_ids before = c->erased;
+    uint64_t *own, *all;
+    double *until;
+    ARENA_ARRAY(c->arena, own, e->n + 1);
+    ARENA_ARRAY(c->arena, all, before.n + e->n + 1);
+    ARENA_ARRAY(c->arena, until, before.n + e->n + 1);
+    TRY(arena_status(c->arena, "erased ids", err));
+    for (size_t i = 0; i < e->n; i++)
+        own[i] = all[i] = erased_id_fingerprint(e->column, e->hashes[i]);
+    for (size_t i = 0; i < before.n; i++) all[e->n + i] = before.fingerprints[i];
+    size_t n_own = erased_sort(own, e->n), n = erased_sort(all, before.n + e->n);
+    for (size_t i = 0; i < n; i++)
+        until[i] = erased_has(own, n_own, all[i]) ? (double)INFINITY
+                                                  : erased_until(&before, all[i]);
+    return carried_set_erased(c, (struct erased_ids){all, n, until}, err);
+}
+
+static enum status erase_snapshots(const struct state_erasing *g, struct carried *c,
+                                   struct carried_states *states, struct error *err)
+{
+    const struct erasure *e = g->ids;
+    const struct erased_parts erased = {e->column, e->hashes, e->n};
+    struct buffer kept = {0};
+    if (!states->snapshots.n) return ST_OK;
+    enum status st = counter_past_erase(c->data, states->snapshots, erased, &kept, err);
+    if (st == ST_OK)
+        st = carried_set_states(c, states, (struct text){kept.text, kept.n}, err);
+    buffer_close(&kept);
+    return st;
+}
+
+enum status erase_counters(struct state_erasing *e, struct error *err)
+{
+    struct carried *c;
+    TRY(carried_create(&e->settings->data, &e->arrays.arena, &c, err));
+    TRY(carried_read(c, e->ckpt, err));
+    TRY(erase_snapshots(e, c, &c->before, err));
+    TRY(erase_snapshots(e, c, &c->after, err));
+    TRY(list_erased_ids(e, c, err));
+    lend_arrays(c, &e->arrays);
+    return ST_OK;
+}

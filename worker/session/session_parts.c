@@ -1,0 +1,182 @@
+/* The parts of a run's state that every session has (worker/state/parts.h). */
+#include <string.h>
+
+#include "model/layer1/layer1_forms.h"
+#include "worker/hot/plan/hot_changes.h"
+#include "worker/hot/plan/rates.h"
+#include "worker/session/data_warnings.h"
+#include "worker/session/session.h"
+#include "worker/state/part_functions.h"
+#include "worker/state/train_state.h"
+
+/* ---- the layout ---- */
+
+enum status store_layout(const struct run_parts *state, struct state_arrays *out,
+                         struct error *err)
+{
+    const struct session *s = state->session;
+    const struct settings *settings = s->spec.settings;
+    uint64_t shape[2] = {settings->train.lanes, settings->train.batch_size};
+    bool is_endless = settings->data.one_pass || session_follows(s);
+    uint64_t rows = is_endless ? state->progress->position.rows : dataset_rows(s->train);
+    /* An export needs the names of the columns, and may run where the data is not. */
+    const struct raw_columns columns = schema_columns(s->schema);
+    char *names;
+    size_t n_bytes;
+    TRY(raw_columns_pack(&columns, &names, &n_bytes, err));
+    const struct named_array arrays[] = {{"lanes_batch_size", DTYPE_U64, 2, 0, 0, shape},
+                                         {"data_rows", DTYPE_U64, 1, 0, 0, &rows},
+                                         state_bytes("columns", names, n_bytes)};
+    state_arrays_copy(out, arrays, sizeof arrays / sizeof *arrays);
+    state_arrays_lend(out, s->lists, s->n_lists);
+    mem_free(names);
+    return ST_OK;
+}
+
+/* ---- statistics ---- */
+
+enum status store_statistics(const struct run_parts *state, struct state_arrays *out,
+                             UNUSED struct error *err)
+{
+    size_t n;
+    const struct named_array *arrays = fit_arrays(state->session->fit, &n);
+    state_arrays_lend(out, arrays, n);
+    return ST_OK;
+}
+
+static const struct named_array *find_state(void *ckpt, const char *name)
+{
+    return ckpt_find_state(ckpt, name);
+}
+
+enum status load_statistics(struct run_parts *state, struct ckpt *from, struct error *err)
+{
+    struct session *s = state->session;
+    struct fit_source stored = {find_state, from};
+    enum status st = fit_from_arrays(s->schema, &stored, &s->fit, err);
+    return st == ST_OK ? ST_OK : error_wrap(err, st, "checkpoint");
+}
+
+enum status inherit_statistics(struct run_parts *state, struct ckpt *from,
+                               struct error *err)
+{
+    struct session *s = state->session;
+    const struct settings *settings = s->spec.settings;
+    struct hot_past past = {settings, from};
+    struct fit_source tasks = {hot_past_task, &past};
+    TRY(fit_compute(s->train, session_lane_rows(settings), from ? &tasks : NULL, &s->fit,
+                    err));
+    if (!team_self(s->team)) warn_labels(s->fit, settings);
+    if (!team_self(s->team)) warn_outliers(s->fit, s->schema);
+    return from ? hot_changes_make(s->schema, s->fit, from, &s->changes, err) : ST_OK;
+}
+
+/* ---- the forms of the first layer ---- */
+
+static struct layer1_form_choice form_choice(const struct session *s, size_t feature)
+{
+    const struct schema_feature *f = &s->schema->features[feature];
+    if (f->kind != FEATURE_ID)
+        return (struct layer1_form_choice){
+            .kind = f->kind == FEATURE_DENSE ? INPUT_DENSE : INPUT_ONE_HOT};
+    return (struct layer1_form_choice){
+        .kind = INPUT_ID,
+        .dim = s->tables->dim[s->tables->deep_table[f->table]] /
+               s->spec.settings->model.members,
+        .distinct_share = fit_distinct_share(s->fit, f->place),
+        .mean_per_row = fit_mean_per_row(s->fit, f->place)};
+}
+
+/* The form of each feature follows from how often its ids repeat in a lane. Without a layer 1,
+ * which a first model (any form) tells, nothing is projected. */
+enum status inherit_forms(struct run_parts *state, UNUSED struct ckpt *from,
+                          struct error *err)
+{
+    struct session *s = state->session;
+    enum layer1_form form = s->spec.settings->train.form;
+    struct model *probe;
+    TRY(session_assemble(s, &probe, err));
+    size_t width = model_layer1_width(probe), n = s->schema->n_features, in_x = 0;
+    model_destroy(probe);
+    if (width == 0 || form == FORM_GATHER) return ST_OK;
+    struct layer1_form_choice *choices = mem_array(n, sizeof *choices);
+    if (choices == NULL) return mem_error(err, "model", n * sizeof *choices);
+    for (size_t i = 0; i < n; i++)
+        if (s->tables->deep[i]) choices[in_x++] = form_choice(s, i);
+    layer1_choose_forms(choices, in_x);
+    for (size_t i = 0, j = 0; i < n; i++) {
+        if (!s->tables->deep[i]) continue;
+        s->project[i] =
+            form == FORM_PROJECT ? choices[j].kind == INPUT_ID : choices[j].project;
+        j++;
+    }
+    mem_free(choices);
+    return ST_OK;
+}
+
+static bool has_training_only(const struct settings *s)
+{
+    for (size_t i = 0; i < s->n_features; i++)
+        if (s->features[i].training_only) return true;
+    return false;
+}
+
+enum status load_forms(struct run_parts *state, struct ckpt *from, struct error *err)
+{
+    struct session *s = state->session;
+    /* Scoring needs no forms, and may know fewer features than training did. */
+    if (!(s->spec.uses & SESSION_TRAIN) && has_training_only(s->spec.settings))
+        return ST_OK;
+    const struct named_array *forms = ckpt_find_state(from, "layer1_project");
+    if (!forms || forms->type != DTYPE_U8 || forms->rows != s->schema->n_features)
+        return error_set(
+            err, ST_MISMATCH,
+            "checkpoint: the array layer1_project is missing or does not match the "
+            "model's %zu features",
+            s->schema->n_features);
+    memcpy(s->project, forms->data, forms->rows);
+    return ST_OK;
+}
+
+enum status store_forms(const struct run_parts *state, struct state_arrays *out,
+                        UNUSED struct error *err)
+{
+    const struct session *s = state->session;
+    const struct named_array forms =
+        state_bytes("layer1_project", s->project, s->schema->n_features);
+    state_arrays_lend(out, &forms, 1);
+    return ST_OK;
+}
+
+/* ---- factors of learning rates ---- */
+
+static struct rates_model rates_model_of(const struct session *s)
+{
+    struct rates_model m = {.tables = s->tables->name,
+                            .n_tables = s->tables->n,
+                            .n_params = model_n_params(s->model),
+                            .settings = s->spec.settings};
+    m.tensors = model_tensors(s->model, &m.n_tensors);
+    return m;
+}
+
+enum status store_rates(const struct run_parts *state, struct state_arrays *out,
+                        UNUSED struct error *err)
+{
+    const struct rates *r = state->session->rates;
+    if (r) state_arrays_lend(out, r->arrays, r->n_arrays);
+    return ST_OK;
+}
+
+enum status load_rates(struct run_parts *state, struct ckpt *from, struct error *err)
+{
+    const struct rates_model m = rates_model_of(state->session);
+    return rates_read(from, &m, &state->session->rates, err);
+}
+
+enum status inherit_rates(struct run_parts *state, UNUSED struct ckpt *from,
+                          struct error *err)
+{
+    const struct rates_model m = rates_model_of(state->session);
+    return state->plan ? rates_make(state->plan, &m, &state->session->rates, err) : ST_OK;
+}

@@ -1,0 +1,227 @@
+/* The table of a run's state. docs/internals/checkpoint-format.md describes the arrays. */
+#include "worker/state/parts.h"
+
+#include <assert.h>
+#include <fnmatch.h>
+#include <string.h>
+
+#include "common/base/containers/array.h"
+#include "worker/state/part_functions.h"
+
+enum { MOST_PATTERNS = 6 };
+
+struct part {
+    const char *name;
+    const char *arrays[MOST_PATTERNS]; /* their names, or patterns of names */
+    enum state_moment moment;
+    /* The part belongs to the log and not to the model. A followed job therefore loads it also
+     * when its configuration changes. */
+    bool is_of_log;
+    part_store *store;
+    part_start *load;
+    part_start *inherit;     /* NULL: the part of a new run begins empty, ... */
+    const char *why_restart; /* ... and the plan gives this reason, unless it is NULL */
+    part_describe *describe;
+    part_erase *erase; /* NULL: `mtps forget` leaves the part as it is */
+};
+
+/* The rows are in the order of a start, so a part may need those above it. All workers make the
+ * collective calls of a moment in this order. */
+static const struct part PARTS[] = {
+    /* The erased ids are here because they say which rows of the files are not counted. */
+    {.name = "counters",
+     .arrays = {"counters_*", "erased_*"},
+     .moment = STATE_BEFORE_DATA,
+     .is_of_log = true,
+     .store = store_counters,
+     .load = load_counters,
+     .inherit = inherit_counters,
+     .describe = describe_counters,
+     .erase = erase_counters},
+
+    {.name = "followed log",
+     .arrays = {"joins", "counter_groups", "clock", "timeline", "erasure"},
+     .moment = STATE_BEFORE_INTAKE,
+     .is_of_log = true,
+     .store = store_log,
+     .load = load_log,
+     .inherit = inherit_log,
+     .erase = erase_log},
+
+    /* Every start finds these out anew. Exports and later runs read them. */
+    {.name = "layout",
+     .arrays = {"lanes_batch_size", "columns", "data_rows", "fit/join/*"},
+     .moment = STATE_BEFORE_MODEL,
+     .store = store_layout},
+
+    {.name = "calibration",
+     .arrays = {"calibration/*"},
+     .moment = STATE_BEFORE_MODEL,
+     .store = store_calibration,
+     .load = load_calibration,
+     .describe = describe_calibration},
+
+    /* The plan describes them with their features and tasks. */
+    {.name = "statistics",
+     .arrays = {"fit/feature/*", "fit/task/*", "observed/*"},
+     .moment = STATE_BEFORE_MODEL,
+     .store = store_statistics,
+     .load = load_statistics,
+     .inherit = inherit_statistics},
+
+    {.name = "forms of the first layer",
+     .arrays = {"layer1_project"},
+     .moment = STATE_BEFORE_MODEL,
+     .store = store_forms,
+     .load = load_forms,
+     .inherit = inherit_forms},
+
+    /* One reading of the rows collects both. */
+    {.name = "catalogue and seen items",
+     .arrays = {"catalogue", "histories"},
+     .moment = STATE_BEFORE_MODEL,
+     .store = store_items,
+     .load = load_items,
+     .inherit = inherit_items,
+     .describe = describe_items,
+     .erase = erase_items},
+
+    {.name = "factors of learning rates",
+     .arrays = {"rates/*"},
+     .moment = STATE_AFTER_MODEL,
+     .store = store_rates,
+     .load = load_rates,
+     .inherit = inherit_rates},
+
+    {.name = "steps and early stopping",
+     .arrays = {"counts", "reals", "past", "days", "evicted", "one_pass"},
+     .moment = STATE_WITH_WEIGHTS,
+     .store = store_progress,
+     .load = load_progress,
+     .inherit = inherit_progress,
+     .describe = describe_progress},
+
+    {.name = "balance",
+     .arrays = {"balance_dwa"},
+     .moment = STATE_BEFORE_STEPS,
+     .store = store_balance,
+     .load = load_balance,
+     .why_restart = "the tasks' weights follow the losses of the new run"},
+
+    {.name = "staleness",
+     .arrays = {"late_*"},
+     .moment = STATE_BEFORE_STEPS,
+     .store = store_stale,
+     .load = load_stale,
+     .why_restart = "the first steps use the newest parameters",
+     .erase = erase_stale},
+
+    {.name = "guard",
+     .arrays = {"guard"},
+     .moment = STATE_BEFORE_PASSES,
+     .is_of_log = true,
+     .store = store_guard,
+     .load = load_guard,
+     .why_restart = "a job compares only its own passes"},
+
+    {.name = "evidence of the calibration",
+     .arrays = {"calibration_evidence"},
+     .moment = STATE_BEFORE_PASSES,
+     .store = store_evidence,
+     .load = load_evidence},
+
+    /* A run whose data has an end measures it anew for each checkpoint. */
+    {.name = "profile of the rows",
+     .arrays = {"skew/*"},
+     .moment = STATE_BEFORE_PASSES,
+     .is_of_log = true,
+     .store = store_skew,
+     .load = load_skew},
+};
+
+static const struct part *const PARTS_END = PARTS + sizeof PARTS / sizeof *PARTS;
+
+static bool owns(const struct part *p, const struct named_array *array)
+{
+    for (size_t i = 0; i < MOST_PATTERNS && p->arrays[i]; i++)
+        if (fnmatch(p->arrays[i], array->name, 0) == 0) return true;
+    return false;
+}
+
+static bool is_stored_in(const struct part *p, const struct ckpt *ckpt)
+{
+    size_t n;
+    const struct named_array *arrays = ckpt_state(ckpt, &n);
+    for (size_t i = 0; i < n; i++)
+        if (owns(p, &arrays[i])) return true;
+    return false;
+}
+
+static bool is_loaded(const struct part *p, struct state_origin origin)
+{
+    return origin.resumed || (origin.continues_job && p->is_of_log);
+}
+
+enum status state_start(enum state_moment moment, struct run_parts *state,
+                        struct state_origin origin, struct error *err)
+{
+    struct ckpt *from = origin.resumed ? origin.resumed : origin.hot;
+    assert(from || !origin.continues_job);
+    if (from) TRY(ckpt_read_state(from, err));
+    for (const struct part *p = PARTS; p < PARTS_END; p++) {
+        assert(p == PARTS || p[-1].moment <= p->moment);
+        part_start *start = is_loaded(p, origin) ? p->load : p->inherit;
+        if (p->moment == moment && start) TRY(start(state, from, err));
+    }
+    return ST_OK;
+}
+
+enum status state_store(const struct run_parts *state, struct state_arrays *out,
+                        struct error *err)
+{
+    assert(state->session && state->progress && !out->n);
+    for (const struct part *p = PARTS; p < PARTS_END; p++) {
+        size_t first = out->n;
+        TRY(p->store(state, out, err));
+        for (size_t i = first; i < out->n; i++) assert(owns(p, &out->v[i]));
+    }
+    return state_arrays_status(out, err);
+}
+
+void state_note(struct state_notes *to, const char *name, struct hot_note note)
+{
+    if (to->n == to->capacity) {
+        size_t capacity = array_next_capacity(to->capacity, to->n + 1);
+        struct hot_note *larger = arena_take(to->arena, capacity, sizeof *larger);
+        if (!larger) return;
+        if (to->n) memcpy(larger, to->v, to->n * sizeof *larger);
+        to->v = larger;
+        to->capacity = capacity;
+    }
+    note.name = name;
+    to->v[to->n++] = note;
+}
+
+enum status state_describe(const struct run_parts *state, struct state_origin origin,
+                           struct state_notes *out, struct error *err)
+{
+    assert(origin.hot && !origin.resumed);
+    for (const struct part *p = PARTS; p < PARTS_END; p++) {
+        bool restarts = p->why_restart && !is_loaded(p, origin);
+        if (restarts && is_stored_in(p, origin.hot))
+            state_note(out, p->name, note_restarted(p->why_restart, false));
+        if (p->describe) p->describe(state, out);
+    }
+    return arena_status(out->arena, "the plan of the hot start", err);
+}
+
+enum status state_erase(struct state_erasing *e, struct error *err)
+{
+    size_t n;
+    TRY(ckpt_read_state(e->ckpt, err));
+    const struct named_array *stored = ckpt_state(e->ckpt, &n);
+    state_arrays_lend(&e->arrays, stored, n);
+    for (const struct part *p = PARTS; p < PARTS_END; p++)
+        if (p->erase) TRY(p->erase(e, err));
+    return state_arrays_status(&e->arrays, err);
+}

@@ -1,0 +1,89 @@
+/* Everything that a run remembers beside its weights is a *part* of its state, and each part is a
+ * row of one ordered table (parts.c). Four functions walk that table:
+ *
+ *   state_start      a new run, a resume, a rollback, a replay and a hot start
+ *   state_store      a checkpoint
+ *   state_describe   the plan of a hot start
+ *   state_erase      mtps forget
+ *
+ * The functions that a row names are in the folder of its feature (part_functions.h). */
+#ifndef MTPS_WORKER_STATE_PARTS_H
+#define MTPS_WORKER_STATE_PARTS_H
+
+#include "worker/state/arrays.h"
+
+/* Where the parts are in memory. Everything is borrowed. A member is NULL if the run has no such
+ * thing, or has not made it yet. */
+struct run_parts {
+    const struct settings *settings;
+    struct carried *carried;
+    struct log_state *log;
+    struct session *session;
+    const struct hot_plan *plan;
+    struct train_state *progress;
+    const struct calibration *calibration; /* that a checkpoint gets */
+    struct dwa *dwa;
+    struct stale_state *stale; /* state_start() makes it, and its caller destroys it */
+    struct skew_profile *skew;
+    struct verdicts *verdicts;
+    struct renewal *renewal;
+};
+
+/* A start passes these moments in order. Each says who calls state_start(), and which members of
+ * struct run_parts it sets for that. */
+enum state_moment {
+    STATE_BEFORE_DATA,   /* the leader: settings, carried */
+    STATE_BEFORE_INTAKE, /* the leader of a followed job: settings, log */
+    STATE_BEFORE_MODEL,  /* all workers, collectively, and also for scoring: session */
+    STATE_AFTER_MODEL,   /* each worker: session, plan */
+    STATE_WITH_WEIGHTS,  /* the leader: progress, plan */
+    STATE_BEFORE_STEPS,  /* each worker: session, dwa */
+    STATE_BEFORE_PASSES /* the leader of a followed job: session, skew, verdicts, renewal */
+};
+
+/* What a run starts from. With neither checkpoint, it starts from scratch. */
+struct state_origin {
+    struct ckpt *resumed; /* which has the same model; a rollback resumes an older one */
+    struct ckpt *hot;     /* of a hot start, which counts only if nothing is resumed */
+    bool
+        continues_job; /* `hot` is the own one of a followed job with a new configuration */
+};
+
+/* Loads, inherits or begins the parts of one moment, in the order of the table. */
+enum status state_start(enum state_moment moment, struct run_parts *state,
+                        struct state_origin origin, struct error *err) MUST_USE;
+
+/* Leader. Gives `out`, which is empty, all parts as they are now. Training may go on while it is
+ * written, but no second list may be made until it is closed. */
+enum status state_store(const struct run_parts *state, struct state_arrays *out,
+                        struct error *err) MUST_USE;
+
+/* One line in the plan of a hot start. */
+struct hot_note {
+    const char *name;   /* such as "feature/price", "counter/clicks" or "catalogue" */
+    const char *action; /* such as "loaded", "restarted" or "refitted" */
+    const char *reason; /* NULL: there is nothing to say */
+    bool warns;         /* the user may not expect it */
+};
+
+struct state_notes {
+    struct hot_note *v; /* [n] */
+    size_t n, capacity;
+    struct arena *arena; /* owns the notes and their texts, and remembers a failure */
+};
+/* Says what a hot start does with each part. It needs `session`, with its model, and `plan`. */
+enum status state_describe(const struct run_parts *state, struct state_origin origin,
+                           struct state_notes *out, struct error *err) MUST_USE;
+
+/* A checkpoint from which ids are being erased (worker/erase/erasure.h). */
+struct state_erasing {
+    const struct erasure *ids;
+    struct ckpt *ckpt;
+    struct settings *settings;  /* the checkpoint's */
+    struct state_arrays arrays; /* the result, which borrows from the checkpoint */
+    uint64_t n_groups;          /* the states of counters that were removed */
+};
+/* Close e->arrays also after a failure. */
+enum status state_erase(struct state_erasing *e, struct error *err) MUST_USE;
+
+#endif
