@@ -13,6 +13,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
 #include "common/base/os/file.h"
 
@@ -29,7 +30,7 @@ static bool is_first_on_host(const struct transport *t)
 static bool wait_for_file(const char *path)
 {
     for (double end = clock_seconds() + FILE_WAIT_S; clock_seconds() < end;) {
-        int fd = open(path, O_RDONLY | O_CLOEXEC); /* stat() could answer from a cache */
+        int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC);
         if (fd >= 0) return close(fd) == 0;
         nanosleep(&(struct timespec){.tv_nsec = 50000000}, NULL);
     }

@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <math.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -26,15 +27,19 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/file_lock.h"
+#include "common/base/os/shared_file.h"
 
 enum {
     RECORD_BYTES = 512,
     POLL_MS = 50,
     BEAT_S = 1,
     GLANCE_S = 3 * BEAT_S, /* a living owner is almost surely seen in this time */
+    NOTE_EVERY_S = 30,
     BEAT_STACK_BYTES = 256 << 10,
 };
 static const char RELEASED[] = "released\n";
+
+static bool (*is_stopping)(void); /* or NULL; it stands for the signals of the process */
 
 struct lock {
     char path[PATH_MAX];
@@ -61,7 +66,7 @@ struct sighting {
 static struct sighting look_at(const char *path)
 {
     struct sighting s = {0};
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return s;
     if (fstat(fd, &s.file) || pread(fd, s.record, RECORD_BYTES - 1, 0) < 0)
         s = (struct sighting){0};
@@ -123,15 +128,22 @@ static enum holder_state owner_state(const struct sighting *s,
     return state == HOLDER_LIVES && is_copy ? HOLDER_GONE : state;
 }
 
-/* Whether the file changes within this time. */
+static bool has_changed(const struct sighting *before, const struct sighting *now)
+{
+    return now->file.st_mtim.tv_sec != before->file.st_mtim.tv_sec ||
+           now->file.st_mtim.tv_nsec != before->file.st_mtim.tv_nsec;
+}
+
+/* Whether the file changes within this time. A look that hangs counts little, because the owner
+ * cannot reach a file server that is away either. */
 static bool shows_life(const char *path, const struct sighting *before, double seconds)
 {
-    for (double until = clock_seconds() + seconds; clock_seconds() < until;) {
+    while (seconds > 0) {
+        double began = clock_seconds();
         pause_briefly();
         struct sighting now = look_at(path);
-        if (now.file.st_mtim.tv_sec != before->file.st_mtim.tv_sec ||
-            now.file.st_mtim.tv_nsec != before->file.st_mtim.tv_nsec)
-            return true;
+        if (has_changed(before, &now)) return true;
+        seconds -= fmin(clock_seconds() - began, BEAT_S);
     }
     return false;
 }
@@ -156,7 +168,7 @@ bool lock_is_held(const char *dir)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/LOCK", dir);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return errno != ENOENT;
     enum file_lock_result kernel = file_lock(fd, FILE_LOCK_SHARED);
     close(fd);
@@ -268,6 +280,51 @@ static enum status refuse(const char *path, struct error *err)
                       "wait for that job, stop it, or use another run directory");
 }
 
+/* Whether the file system may be keeping the lock for an owner that has died. */
+static bool may_be_orphaned(const struct lock *l, const struct sighting *s)
+{
+    const char *holder = text_after(s->record, "\nholder=");
+    if (l->kernel != FILE_LOCK_HELD || !*holder || strstr(holder, RELEASED)) return false;
+    return holder_state(holder, FILE_LOCK_UNSUPPORTED) != HOLDER_LIVES;
+}
+
+static enum status refuse_orphan(const char *path, const struct sighting *s,
+                                 struct error *err)
+{
+    return error_set(err, ST_BUSY,
+                     "%s: still locked for a job that gives no sign of life (%.*s); "
+                     "NFS 3 keeps the lock of a lost host until it returns, "
+                     "so if that host is down, remove this file and start again",
+                     path, first_line(s->record), s->record);
+}
+
+/* The lock is busy. Waits for the file system to drop it, unless its owner turns out to live. */
+static enum status outwait_orphan(struct lock *l, struct error *err)
+{
+    const struct sighting s = look_at(l->path);
+    if (!may_be_orphaned(l, &s)) return refuse(l->path, err);
+    for (int waited = 0; waited < LOCK_ORPHAN_WAIT_S; waited += BEAT_S) {
+        if (is_stopping && is_stopping())
+            return error_set(err, ST_STOPPED, "stopped while waiting for %s", l->path);
+        if (waited % NOTE_EVERY_S == GLANCE_S)
+            log_line(LOG_WARN, "lock",
+                     "%s: its owner (%.*s) gives no sign of life; "
+                     "waiting up to %d s for the file system to drop the lock. "
+                     "On NFS 3, remove this file if that host is down",
+                     l->path, first_line(s.record), s.record, LOCK_ORPHAN_WAIT_S - waited);
+        bool changed = shows_life(l->path, &s, BEAT_S); /* or it was removed */
+        enum status st = try_once(l, err);
+        if (st != ST_BUSY) return st;
+        if (changed) return refuse(l->path, err);
+    }
+    return refuse_orphan(l->path, &s, err);
+}
+
+void lock_stop_waiting_when(bool (*stopping)(void))
+{
+    is_stopping = stopping;
+}
+
 enum status lock_take(const char *dir, double wait_s, struct lock **out,
                       struct error *err)
 {
@@ -279,7 +336,7 @@ enum status lock_take(const char *dir, double wait_s, struct lock **out,
     double until = clock_seconds() + wait_s;
     enum status st;
     while ((st = try_once(l, err)) == ST_BUSY && clock_seconds() < until) pause_briefly();
-    if (st == ST_BUSY) st = refuse(l->path, err);
+    if (st == ST_BUSY) st = outwait_orphan(l, err);
     if (st == ST_OK) st = start_beating(l, err);
     if (st == ST_OK)
         *out = l;

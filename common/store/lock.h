@@ -16,12 +16,18 @@
 #include "common/base/status.h"
 
 enum { LOCK_SILENCE_S = 15 };
+/* A file server keeps the lock of a lost host: NFS 4 for 90 s, CephFS for 300 s, and NFS 3 until
+ * that host returns. */
+enum { LOCK_ORPHAN_WAIT_S = 360 };
 
 /* Waits up to wait_s for a living owner to end; then ST_BUSY names it. Finding out that an
- * owner is lost takes LOCK_SILENCE_S, whatever wait_s is. */
+ * owner is lost takes LOCK_SILENCE_S, and up to LOCK_ORPHAN_WAIT_S more while the file system
+ * keeps its lock, whatever wait_s is. */
 struct lock;
 enum status lock_take(const char *dir, double wait_s, struct lock **out,
                       struct error *err) MUST_USE;
+/* Makes that long wait end with ST_STOPPED on request. It holds for the whole process. */
+void lock_stop_waiting_when(bool (*stopping)(void));
 uint64_t lock_attempt(const struct lock *l); /* one more than the last owner's */
 /* True if the file system has no locks, so that only the record keeps other jobs out. */
 bool lock_is_weak(const struct lock *l);

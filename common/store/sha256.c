@@ -11,6 +11,7 @@
 #include <openssl/evp.h>
 
 #include "common/base/mem.h"
+#include "common/base/os/shared_file.h"
 #include "common/store/sha256.h"
 
 enum { READ_BYTES = 1 << 20, SHA256_BYTES = 32 };
@@ -59,7 +60,7 @@ enum status file_sha256(const char *path, char hex[SHA256_HEX],
                         struct error *err)
 {
     unsigned char out[SHA256_BYTES];
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
         return error_set(err, ST_NOINPUT, "%s: cannot open it: %s", path,
                          strerror(errno));

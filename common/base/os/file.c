@@ -15,6 +15,7 @@
 #include "common/base/os/address.h"
 #include "common/base/os/atomic_file.h"
 #include "common/base/os/full_io.h"
+#include "common/base/os/shared_file.h"
 
 enum { PATH_BYTES = 4096, MAX_DEPTH = 32 };
 
@@ -43,7 +44,7 @@ enum status file_hint(struct error *err, enum status st, int why)
 bool file_exists(const char *path)
 {
     struct stat s;
-    return stat(path, &s) == 0;
+    return shared_file_stat(path, &s) == 0;
 }
 
 bool file_is_same(const char *a, const char *b)
@@ -55,13 +56,13 @@ bool file_is_same(const char *a, const char *b)
 bool file_is_dir(const char *path)
 {
     struct stat s;
-    return stat(path, &s) == 0 && S_ISDIR(s.st_mode);
+    return shared_file_stat(path, &s) == 0 && S_ISDIR(s.st_mode);
 }
 
 enum status file_size(const char *path, uint64_t *bytes, struct error *err)
 {
     struct stat s;
-    if (stat(path, &s)) return file_error(ST_NOINPUT, err, "cannot read it", path);
+    if (shared_file_stat(path, &s)) return file_error(ST_NOINPUT, err, "cannot read it", path);
     if (!S_ISREG(s.st_mode))
         return error_set(err, ST_NOINPUT, "%s: not a regular file", path);
     *bytes = (uint64_t)s.st_size;
@@ -74,7 +75,7 @@ static enum status open_regular(const char *path, int *out, uint64_t *bytes,
                                 struct error *err)
 {
     struct stat s;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) return file_error(ST_NOINPUT, err, "cannot open it", path);
     if (fstat(fd, &s) || !S_ISREG(s.st_mode)) {
         close(fd);
@@ -124,7 +125,7 @@ enum status file_write_all(int fd, const char *path, const void *data, size_t n,
 
 enum status file_fsync(const char *path, struct error *err)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return file_error(ST_IO, err, "cannot open it", path);
     enum status st = fsync(fd) ? file_error(ST_IO, err, "cannot flush it to disk", path) : ST_OK;
     close(fd);
@@ -255,6 +256,10 @@ static enum status sorted_names(const struct buffer *all, size_t n, const char *
 enum status file_list(const char *dir, const char ***names, size_t *n, struct error *err)
 {
     DIR *d = opendir(dir);
+    if (!d) {
+        shared_file_refresh(dir);
+        d = opendir(dir);
+    }
     if (!d) return file_error(ST_NOINPUT, err, "cannot list the folder", dir);
     struct buffer all = {0};
     size_t count = 0;

@@ -6,6 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/os/shared_file.h"
+
 static const char *why_not(int fd)
 {
     struct stat info;
@@ -17,7 +19,7 @@ static const char *why_not(int fd)
 
 int input_open(const char *path, const char **why)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+    int fd = shared_file_open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     *why = fd < 0 ? strerror(errno) : why_not(fd);
     if (!*why) return fd;
     if (fd >= 0) close(fd);

@@ -10,6 +10,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/memory_use.h"
+#include "common/base/os/shared_file.h"
 
 /* ---- files ---- */
 
@@ -94,7 +95,7 @@ static herr_t check_link(hid_t group, const char *name, const H5L_info_t *info, 
 static enum status open_checked(struct h5 *f, struct error *err)
 {
     struct stat s;
-    if (stat(f->path, &s) || !S_ISREG(s.st_mode))
+    if (shared_file_stat(f->path, &s) || !S_ISREG(s.st_mode))
         return error_set(err, ST_NOINPUT, "%s: no such file", f->path);
     f->bytes = (uint64_t)s.st_size;
     hid_t access = access_list();

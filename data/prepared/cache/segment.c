@@ -11,6 +11,7 @@
 #include "common/base/hash.h"
 #include "common/base/os/file.h"
 #include "common/base/os/full_io.h"
+#include "common/base/os/shared_file.h"
 
 struct footer {
     uint64_t n_pages, tail_bytes; /* the tail is the index and the report */
@@ -148,7 +149,7 @@ static enum status get(struct segment_reader *r, uint64_t offset, uint64_t n,
 static enum status open_file(struct segment_reader *r, struct error *err)
 {
     struct stat info;
-    r->fd = open(r->path, O_RDONLY | O_CLOEXEC);
+    r->fd = shared_file_open(r->path, O_RDONLY | O_CLOEXEC);
     if (r->fd < 0 && errno == ENOENT) return unusable(r, "has been deleted", err);
     r->has_file = r->fd >= 0;
     if (r->fd < 0 || fstat(r->fd, &info))

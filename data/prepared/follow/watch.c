@@ -241,8 +241,7 @@ size_t watch_delivery_folder(const struct log_watch *w, const struct entry *e)
  * seen to change. */
 static double age_of(const struct log_watch *w, const struct entry *e)
 {
-    if (storage_has_writers_times(e->listed.path)) return w->now - e->changed_at;
-    return fmax(clock_unix_seconds() - 1e-9 * (double)e->state.modified_ns,
+    return fmax(storage_least_age(e->listed.path, e->state.modified_ns),
                 w->now - e->changed_at);
 }
 
@@ -257,7 +256,7 @@ static double complete_at(const struct log_watch *w, const struct entry *e)
     double at = at_once ? w->now : e->changed_at + w->cfg->settle_s;
     if (at > w->now) return at;
     const struct file_progress p = storage_progress(e->listed.path);
-    if (e->listed.local && p.has_writer) return INFINITY;
+    if (p.has_writer) return INFINITY;
     if (!e->renamed && p.ends_within_line)
         return e->changed_at + SETTLES_OF_OPEN_LINE * w->cfg->settle_s;
     return at;

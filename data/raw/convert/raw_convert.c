@@ -19,6 +19,7 @@
 #include "common/base/os/file.h"
 #include "common/base/mem.h"
 #include "common/base/os/scratch.h"
+#include "common/base/os/shared_file.h"
 #include "data/raw/convert/raw_command.h"
 #include "data/raw/convert/raw_items.h"
 #include "data/raw/io/source_compress.h"
@@ -341,13 +342,14 @@ static enum status convert_to_scratch(const struct source_cfg *source,
  * of KEY.rows; it is written last, so it marks a complete entry. */
 static bool find_cached(struct conversion *m, const char *info_path)
 {
+    shared_file_refresh(info_path);
     FILE *f = fopen(info_path, "re");
     uint64_t size = 0;
     struct stat s;
     bool ok = f && fscanf(f, "%" SCNu64 " %" SCNx64 " %" SCNx64 " %" SCNu64,
                           &m->text.bytes, &m->text.hash.a, &m->text.hash.b, &size) == 4;
     if (f) fclose(f);
-    return ok && stat(m->path, &s) == 0 && (uint64_t)s.st_size == size;
+    return ok && shared_file_stat(m->path, &s) == 0 && (uint64_t)s.st_size == size;
 }
 
 /* Without this file the text is converted again next time, so a failure is harmless. */

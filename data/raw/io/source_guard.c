@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/hash.h"
+#include "common/base/os/shared_file.h"
 #include "data/raw/objects/object_tree.h"
 
 /* Wraps around for dates after the year 2262, which is harmless in a comparison. */
@@ -49,7 +50,7 @@ bool source_guard_of_file(const char *path, struct source_guard *out)
     struct stat info;
     bool exists = false;
     if (address_is(path)) return find_object(path, out, &exists, NULL) == ST_OK && exists;
-    if (stat(path, &info) || !S_ISREG(info.st_mode)) return false;
+    if (shared_file_stat(path, &info) || !S_ISREG(info.st_mode)) return false;
     *out = source_guard_of(&info);
     return true;
 }
@@ -80,7 +81,7 @@ enum status source_guard_take(const char *path, struct source_guard *out,
 {
     struct stat info;
     if (address_is(path)) return take_of_object(path, out, err);
-    if (stat(path, &info))
+    if (shared_file_stat(path, &info))
         return error_set(err, ST_NOINPUT, "%s: %s", path, strerror(errno));
     *out = source_guard_of(&info);
     return ST_OK;

@@ -12,11 +12,17 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
 #include "common/base/containers/array.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
+#include "common/base/os/shared_file.h"
 #include "common/remote/remote.h"
 #include "data/raw/listing/storage_objects.h"
+
+/* By how much a file server's clock may differ from ours without harm. */
+static const double CLOCK_DOUBT_S = 1800;
+enum { ZFS_MAGIC = 0x2fc12fc1 };
 
 static enum storage_kind kind_of(unsigned type)
 {
@@ -30,7 +36,9 @@ int storage_stat(const char *path, struct storage_info *out)
     struct stat info;
     *out = (struct storage_info){0};
     if (address_is(path)) return objects_stat(path, out);
-    if (stat(path, &info)) return errno;
+    /* A file that grows on another host would seem to rest. Old files are not worth a round trip. */
+    bool is_old = !stat(path, &info) && clock_unix_seconds() - (double)info.st_ctime > CLOCK_DOUBT_S;
+    if (!is_old && shared_file_stat(path, &info)) return errno;
     *out = (struct storage_info){kind_of(IFTODT(info.st_mode)), source_guard_of(&info)};
     return 0;
 }
@@ -40,7 +48,7 @@ bool storage_has(const char *folder, const char *name)
     char path[2 * PATH_MAX];
     if (address_is(folder)) return objects_has(folder, name);
     snprintf(path, sizeof path, "%s/%s", folder, name);
-    return file_exists(path);
+    return access(path, F_OK) == 0; /* listing the folder has refreshed its names */
 }
 
 int storage_resolve(const char *path, char out[PATH_MAX])
@@ -52,7 +60,8 @@ int storage_resolve(const char *path, char out[PATH_MAX])
     return 0;
 }
 
-bool storage_has_writers_times(const char *path)
+/* Whether the file's times may be those that it had elsewhere, and say nothing of its arrival. */
+static bool has_writers_times(const char *path)
 {
     return address_is(path) && !remote_times_are_arrivals(path);
 }
@@ -61,12 +70,20 @@ bool storage_is_local(const char *path)
 {
     static const uint32_t local[] = {EXT4_SUPER_MAGIC,  XFS_SUPER_MAGIC,
                                      BTRFS_SUPER_MAGIC, TMPFS_MAGIC,
-                                     F2FS_SUPER_MAGIC,  OVERLAYFS_SUPER_MAGIC};
+                                     F2FS_SUPER_MAGIC,  OVERLAYFS_SUPER_MAGIC,
+                                     ZFS_MAGIC};
     struct statfs info;
     if (address_is(path) || statfs(path, &info)) return false;
     for (size_t i = 0; i < sizeof local / sizeof *local; i++)
         if ((uint32_t)info.f_type == local[i]) return true;
     return false;
+}
+
+double storage_least_age(const char *path, int64_t time_ns)
+{
+    if (has_writers_times(path)) return 0;
+    double age = clock_unix_seconds() - 1e-9 * (double)time_ns;
+    return address_is(path) || storage_is_local(path) ? age : age - CLOCK_DOUBT_S;
 }
 
 enum status storage_read(const char *path, char **text, size_t *n, struct error *err)
@@ -147,7 +164,8 @@ struct file_progress storage_progress(const char *path)
     struct stat info;
     int fd = address_is(path) ? -1 : open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0) return p;
-    p.has_writer = has_writer(fd);
+    /* NFS and SMB also refuse a lease whenever the server has not delegated the file. */
+    p.has_writer = has_writer(fd) && storage_is_local(path);
     p.ends_within_line = !fstat(fd, &info) && info.st_size > 0 &&
                          ends_within_line(fd, (uint64_t)info.st_size);
     close(fd);

@@ -32,8 +32,9 @@ bool storage_has(const char *folder, const char *name);
 int storage_resolve(const char *path, char out[PATH_MAX]);
 /* Whether the files there get their times from this host's clock. */
 bool storage_is_local(const char *path);
-/* Whether the file's times may be those that it had elsewhere, and say nothing of its arrival. */
-bool storage_has_writers_times(const char *path);
+/* The seconds that have surely passed since one of the file's times; 0 or less if it proves
+ * nothing. A file server's clock may be wrong, and some stores keep the times of the writer. */
+double storage_least_age(const char *path, int64_t time_ns);
 /* Reads a whole file, and appends a zero. The caller frees *text with mem_free(). */
 enum status storage_read(const char *path, char **text, size_t *n,
                          struct error *err) MUST_USE;

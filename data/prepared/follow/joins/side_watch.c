@@ -79,8 +79,7 @@ static enum status list_files(const struct side_watch *w, struct side_files *f,
         source_hash_add(&h, &g->bytes, sizeof g->bytes);
         source_hash_add(&h, &g->modified_ns, sizeof g->modified_ns);
         source_hash_add(&h, &g->changed_ns, sizeof g->changed_ns);
-        f->age = fmin(f->age, clock_unix_seconds() - 1e-9 * (double)g->changed_ns);
-        if (storage_has_writers_times(e->path)) f->age = 0;
+        f->age = fmin(f->age, storage_least_age(e->path, g->changed_ns));
         f->folder_done &= e->done.exists && e->done.modified_ns >= g->modified_ns;
         f->marked_done &= done_file_covers(&e->done, g) || has_own_done_file(e);
     }

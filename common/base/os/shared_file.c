@@ -1,0 +1,80 @@
+/* Lookups that bypass the caches of a network file system (shared_file.h). */
+#include "common/base/os/shared_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+static bool may_be_outdated(int why)
+{
+    return why == ENOENT || why == ESTALE;
+}
+
+/* Opens the folder that the first `length` bytes of the path name. */
+static bool visit_folder(const char *path, size_t length)
+{
+    char folder[PATH_MAX] = ".";
+    if (length) snprintf(folder, sizeof folder, "%.*s", (int)length, path);
+    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) return !may_be_outdated(errno);
+    close(fd);
+    return true;
+}
+
+/* The length of the folder above the first `length` bytes, with its slash. */
+static size_t parent_length(const char *path, size_t length)
+{
+    while (length && path[length - 1] == '/') length--;
+    while (length && path[length - 1] != '/') length--;
+    return length;
+}
+
+/* The folder may itself be remembered as missing. So this goes up to the first one that opens,
+ * and down again. */
+void shared_file_refresh(const char *path)
+{
+    const size_t parent = parent_length(path, strlen(path));
+    size_t length = parent;
+    while (!visit_folder(path, length) && length) length = parent_length(path, length);
+    while (length < parent) {
+        length += strcspn(path + length, "/") + 1;
+        if (!visit_folder(path, length)) return;
+    }
+}
+
+int shared_file_open(const char *path, int flags)
+{
+    int fd = open(path, flags);
+    if (fd >= 0 || !may_be_outdated(errno)) return fd;
+    shared_file_refresh(path);
+    return open(path, flags);
+}
+
+/* Makes the kernel fetch the file's size and times. Older C libraries have no such call. */
+static void refresh_attributes(const char *path)
+{
+#ifdef STATX_BASIC_STATS
+    struct statx unused;
+    (void)statx(AT_FDCWD, path, AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &unused);
+#else
+    (void)path;
+#endif
+}
+
+int shared_file_stat(const char *path, struct stat *out)
+{
+    if (stat(path, out) == 0) {
+        bool is_on_own_disk = major(out->st_dev) != 0;
+        if (is_on_own_disk || !S_ISREG(out->st_mode)) return 0;
+        refresh_attributes(path);
+    } else {
+        if (!may_be_outdated(errno)) return -1;
+        shared_file_refresh(path);
+    }
+    return stat(path, out);
+}

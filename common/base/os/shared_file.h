@@ -1,0 +1,19 @@
+/* Looks up files that another host may just have made or changed.
+ *
+ * An NFS client remembers for up to a minute that a name was missing, and what size and times
+ * a file had. Opening a folder makes it ask the server whether that folder has changed. These
+ * functions do so before they report a file as missing. They never wait for a file to appear.
+ * file.h and input.h use them, so most code need not. */
+#ifndef MTPS_BASE_OS_SHARED_FILE_H
+#define MTPS_BASE_OS_SHARED_FILE_H
+
+#include <sys/stat.h>
+
+/* Like open() without O_CREAT, and like stat(). */
+int shared_file_open(const char *path, int flags);
+int shared_file_stat(const char *path, struct stat *out);
+
+/* Drops what this host remembers of the path's name, for a caller that opens it in another way. */
+void shared_file_refresh(const char *path);
+
+#endif
