@@ -7,6 +7,7 @@
 
 #include "build_id.h"
 #include "cli/cli.h"
+#include "cli/launch/rank_variables.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/os/terminal.h"
 #include "common/base/text/nearest.h"
@@ -103,6 +104,7 @@ static void hold_standard_streams(void)
 int main(int argc, char **argv)
 {
     hold_standard_streams();
+    rank_variables_receive();
     terminal_protect();
     memory_use_fit_limit();
     /* Writing to a closed pipe or beyond `ulimit -f` is an error like any other, not a death. */

@@ -140,7 +140,7 @@ static enum status choose_lanes(struct job *j, const char *resume, struct error 
         lanes = (size_t)ckpt_meta(ckpt)->lanes;
         ckpt_close(ckpt);
     } else {
-        lanes = settings_lanes_for(j->settings, j->crew.n_workers);
+        lanes = settings_lanes_for(j->settings, j->planned_workers);
     }
     return settings_set_lanes(j->settings, lanes, err);
 }
@@ -636,6 +636,7 @@ int cmd_train(int argc, char **argv)
     struct job job;
     struct place place = {0};
     signals_install(); /* before other ranks are waited for */
+    lock_stop_waiting_when(signals_stopping);
     enum status st = cli_parse(&command_line, argc, argv, &a, &a.common, &err);
     if (st == ST_OK) st = cli_settings(&a.common, &settings, &err);
     st = job_open(&job, settings, a.servers, st, &err);

@@ -325,7 +325,7 @@ static enum status open_journal(struct following *g, struct error *err)
     bool lanes_auto = settings_lanes_auto(g->wanted);
     g->request = (struct follow_request){
         .settings = g->wanted,
-        .lanes = lanes_auto ? settings_lanes_for(g->wanted, j->crew.n_workers)
+        .lanes = lanes_auto ? settings_lanes_for(g->wanted, j->planned_workers)
                             : g->wanted->train.lanes,
         .lanes_auto = lanes_auto,
         .change = &g->change,

@@ -79,15 +79,16 @@ static void say_storage(double waited, double patience)
 
 static enum status open_ranks(struct job *j, size_t n_servers, struct error *err)
 {
+    if (n_servers == SIZE_MAX) n_servers = j->settings->cluster.servers;
     if (!j->net) {
         j->crew = (struct crew){.n_workers = 1};
         j->leader = true;
-        return ST_OK;
+        return layout_plan_workers(j, n_servers, err);
     }
     transport_deadline(j->net, j->settings->cluster.deadline_s);
     transport_patience(j->net, j->settings->cluster.storage_deadline_s, say_storage);
-    enum status st = make_topology(
-        j, n_servers == SIZE_MAX ? j->settings->cluster.servers : n_servers, err);
+    enum status st = make_topology(j, n_servers, err);
+    if (st == ST_OK) st = layout_plan_workers(j, n_servers, err);
     TRY(job_agree(j, st, "roles", err));
     TRY(handshake(j, err));
     j->is_server = j->topology.is_server;

@@ -29,6 +29,7 @@ struct job {
     bool is_server, leader;
     struct rank_resources *resources;  /* [ranks] at the leader (cli/job/layout.h); NULL in one process */
     size_t all_threads;         /* computing threads of all workers; at the leader */
+    size_t planned_workers;     /* with those of hosts that `mtps launch` had to leave out */
     struct crew crew;
     struct threads *threads;
     struct session *session;    /* workers */

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/launch/rank_variables.h"
 #include "common/base/os/control_group.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
@@ -124,6 +125,22 @@ enum status layout_hosts(const struct job *j, int **out, struct error *err)
         host[r] = same < r ? host[same] : serves ? n_hosts++ : -1;
     }
     *out = host;
+    return ST_OK;
+}
+
+enum status layout_plan_workers(struct job *j, size_t n_servers, struct error *err)
+{
+    const struct planned_hosts plan = rank_variables_plan();
+    size_t n = plan.hosts * plan.ranks_per_host;
+    j->planned_workers = j->net ? j->topology.n_workers : 1;
+    if (!n) return ST_OK;
+    if (!n_servers && j->settings->cluster.servers_on.n) n_servers = j->topology.n_servers;
+    int *host = mem_array(n, sizeof *host);
+    if (!host) return mem_error(err, "hosts", n * sizeof *host);
+    for (size_t r = 0; r < n; r++) host[r] = (int)(r / plan.ranks_per_host);
+    if (!n_servers) n_servers = topology_servers((int)n, host);
+    mem_free(host);
+    if (n > n_servers) j->planned_workers = n - n_servers;
     return ST_OK;
 }
 

@@ -20,12 +20,15 @@
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
 #include "common/base/os/file.h"
+#include "common/base/os/shared_file.h"
 #include "common/store/journal.h"
 
 static const double EXIT_WAIT_S =
     4; /* for mpirun, after the job has reported a failure */
 static const double STOP_REPEAT_S = 2; /* a stop request is lost if mpirun is not ready */
 static const double SECOND_SIGINT_S = 2; /* an earlier second Ctrl-C is ignored */
+static const double BEGIN_WAIT_S =
+    5; /* a stop request waits so long for the job to begin */
 enum { POLL_MS = 100, IDLE_POLL_MS = 500, LOCAL_POLL_MS = 20 };
 
 /* ---- signals ---- */
@@ -119,6 +122,7 @@ static bool read_status(const char *run_dir, struct job_status *s)
 {
     char path[4096];
     snprintf(path, sizeof path, "%s/status.json", run_dir);
+    shared_file_refresh(path);
     json_t *doc = json_load_file(path, 0, NULL);
     const char *name = json_string_value(json_object_get(doc, "state"));
     const char *message = json_string_value(json_object_get(doc, "message"));
@@ -145,13 +149,14 @@ static bool is_new(const struct job_status *s, const struct job_status *before)
 /* ---- mpirun ---- */
 
 /* Signals wait until the job has begun, because mpirun may fail on one that it cannot
- * forward yet. */
+ * forward yet. A job that is still waiting for a host or a lock has nothing to lose by that. */
 static void forward_signals(const struct mpirun *m, pid_t mpirun, bool begun,
                             double *stop_sent_at)
 {
     if (kill_requested) kill(-mpirun, SIGKILL);
-    if (!begun) return;
-    if (checkpoint_requested) {
+    bool is_overdue = stop_requested && clock_seconds() - stopped_at > BEGIN_WAIT_S;
+    if (!begun && !is_overdue) return;
+    if (begun && checkpoint_requested) {
         checkpoint_requested = 0;
         kill(mpirun, SIGUSR1);
     }

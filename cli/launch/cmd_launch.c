@@ -2,6 +2,7 @@
  * last checkpoint on the hosts that are still reachable. */
 #include <errno.h>
 #include <jansson.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +13,8 @@
 #include "cli/launch/attempt.h"
 #include "cli/launch/daemon_guard.h"
 #include "cli/launch/hosts.h"
+#include "cli/launch/probe.h"
+#include "cli/launch/rank_variables.h"
 #include "cli/launch/remote_shell.h"
 #include "cli/launch/restart_policy.h"
 #include "common/base/clock.h"
@@ -24,7 +27,11 @@
 
 enum { MAX_RANKS = 4096, MAX_RETRIES = 1000000, MAX_WAIT_S = 86400 };
 static const double HEALTHY_IDLE_S = 60;
-static const double PROBE_TIMEOUT_S = 10; /* the longest wait for a host to answer */
+/* How long a host may take to answer. Slurm runs a node's prolog before its first step. */
+static const double LOGIN_S = 120, PROLOG_S = 600, SHORTEST_LOGIN_S = 10,
+                    RESTART_LOGIN_S = 30;
+/* Ranks that have lost their peers end within cluster.deadline and this time. */
+static const double LOST_RANKS_END_S = 60, LOST_RANKS_PAUSE_S = 5;
 
 struct args {
     struct common_args common;
@@ -46,8 +53,8 @@ static const struct cli_option options[] = {
      .help = "give up after N consecutive restarts that produce no new checkpoint or "
              "pass (default: 5)"},
     {"wait", 'w', "SECONDS", AS_WHOLE(wait, 0, MAX_WAIT_S),
-     .help = "before the first attempt, wait up to this long for hosts that are not "
-             "reachable yet (default: 0)"},
+     .help = "before the first attempt, wait up to this long for hosts, and try those "
+             "again that fail (default: one try of up to 120 s, or 600 s under Slurm)"},
     {"local", 0, "N", AS_WHOLE(local, 1, MAX_RANKS),
      .help = "run the command line that follows, such as 'mtps predict ...', on N ranks "
              "of this host, without restarts"},
@@ -81,6 +88,7 @@ struct launch {
     bool message_printed; /* the job itself has printed why it ended */
     /* The line that the last attempt wrote into the run directory's lock file. */
     char owner[OWNER_SIZE];
+    double owner_ended_at; /* when that attempt ended */
 };
 
 /* Every host runs this same program, with the arguments from "train" on. */
@@ -145,25 +153,33 @@ static enum status report_outcome(const struct attempt *a, struct error *err)
                : a->st;
 }
 
-/* Probes until enough hosts answer. Only the first attempt waits, because hosts may
- * still be booting then. */
-static void probe_hosts(struct launch *l)
+/* A restart waits less than the first attempt, since it is usually for a host that is lost. */
+static double answer_limit_s(const struct launch *l)
 {
-    double end = clock_seconds() + (l->n ? 0 : (double)l->args.wait);
-    for (size_t n_up = 0;; n_up = 0) {
-        hosts_probe(&l->hosts, PROBE_TIMEOUT_S);
-        for (size_t i = 0; i < l->hosts.n; i++) n_up += l->hosts.v[i].reachable;
-        if (n_up == l->hosts.n || n_up >= l->args.use || clock_seconds() > end ||
-            attempt_stopping())
-            break;
-        pause_s(1);
+    if (l->n) return fmin(RESTART_LOGIN_S + 3 * l->hosts.slowest_login_s, PROLOG_S);
+    if (l->args.wait) return fmax((double)l->args.wait, SHORTEST_LOGIN_S);
+    return remote_shell_is_srun() ? PROLOG_S : LOGIN_S;
+}
+
+static enum status find_hosts(struct launch *l, struct error *err)
+{
+    const struct probe_spec spec = {.self = l->mpirun.self,
+                                    .run_dir = l->settings->run_dir,
+                                    .wanted = l->args.use,
+                                    .limit_s = answer_limit_s(l),
+                                    .retry_s = l->n ? 0 : (double)l->args.wait};
+    TRY(probe_hosts(&l->hosts, &spec, err));
+    if (attempt_stopping()) return ST_OK;
+    for (size_t i = 0, used = 0; i < l->hosts.n && used < l->args.use; i++) {
+        const struct host *host = &l->hosts.v[i];
+        used += host->reachable;
+        if (!host->reachable)
+            log_line(LOG_WARN, "launch", "the job runs without %s: %s", host->name,
+                     host->reason);
     }
-    if (attempt_stopping()) return;
-    for (size_t i = 0; i < l->hosts.n; i++)
-        if (!l->hosts.v[i].reachable)
-            log_line(LOG_WARN, "launch",
-                     "%s does not answer; the job runs without this host",
-                     l->hosts.v[i].name);
+    if (l->hosts.remote)
+        rank_variables_set_plan((struct planned_hosts){l->args.use, l->args.per_host});
+    return ST_OK;
 }
 
 static enum status stopped(const char *when, struct error *err)
@@ -176,7 +192,7 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
 {
     char *hosts;
     size_t n;
-    probe_hosts(l);
+    TRY(find_hosts(l, err));
     if (attempt_stopping()) return stopped("while waiting for hosts", err);
     enum status st =
         hosts_line(&l->hosts, l->args.use, l->args.per_host, &hosts, &n, err);
@@ -201,14 +217,6 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
     return attempt_run(a, err);
 }
 
-/* Whether another job has locked the run directory. Ranks of our previous attempt may
- * hold the lock until they die, which is no reason to give up. */
-static bool locked_by_other_job(struct launch *l, const struct attempt *a)
-{
-    if (a->owned_run_dir) memcpy(l->owner, a->owner, sizeof l->owner);
-    return a->st == ST_BUSY && strcmp(a->owner, l->owner) != 0;
-}
-
 /* A measure of progress, which stays the same if the job keeps failing at one place. A followed job may
  * write no checkpoint for lack of files, so its passes and its long idle attempts count too. */
 static uint64_t progress_of(struct launch *l, const struct attempt *a)
@@ -217,6 +225,22 @@ static uint64_t progress_of(struct launch *l, const struct attempt *a)
     l->n_healthy += a->idle_s >= HEALTHY_IDLE_S;
     return a->earlier_checkpoints + a->checkpoint + attempt_passes(l->settings->run_dir) +
            l->n_healthy;
+}
+
+/* Ranks of our previous attempt may hold the lock until they notice that they are alone. Waiting
+ * for them uses up no retry. The lock of a dead rank is waited for by the job itself. */
+static bool tries_again(struct launch *l, const struct attempt *a)
+{
+    if (a->owned_run_dir) {
+        memcpy(l->owner, a->owner, sizeof l->owner);
+        l->owner_ended_at = clock_seconds();
+    }
+    if (a->st != ST_BUSY || a->owned_run_dir)
+        return restart_policy_retry(&l->policy, a->st, progress_of(l, a), a->trained);
+    l->policy.pause_s = LOST_RANKS_PAUSE_S;
+    bool is_own_lock = *l->owner && !strcmp(a->owner, l->owner);
+    return is_own_lock &&
+           clock_seconds() - l->owner_ended_at < a->deadline_s + LOST_RANKS_END_S;
 }
 
 static enum status run_attempts(struct launch *l, struct error *err)
@@ -231,10 +255,7 @@ static enum status run_attempts(struct launch *l, struct error *err)
         /* A job that a signal killed cannot write its own final status. */
         if (a.st == ST_PEER && (a.owned_run_dir || !a.hosts))
             report_failed(l->settings->run_dir, a.st, a.message);
-        bool again =
-            !locked_by_other_job(l, &a) &&
-            restart_policy_retry(&l->policy, a.st, progress_of(l, &a), a.trained) &&
-            !attempt_stopping();
+        bool again = tries_again(l, &a) && !attempt_stopping();
         write_attempt(l, &a, again);
         mem_free((char *)a.hosts);
         l->message_printed = a.message_printed && !again;
@@ -280,6 +301,7 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
     TRY(make_command(l, argc, argv, err));
     TRY(train_settings(argc, argv, &l->settings, &l->dry_run, err));
     TRY(hosts_read(l->args.hosts, &l->hosts, err));
+    if (l->args.use > l->hosts.n) l->args.use = l->hosts.n;
     TRY(file_mkdirs(l->settings->run_dir, err));
     const struct attempt none = {.checkpoint = attempt_checkpoint(l->settings->run_dir)};
     l->policy = (struct restart_policy){.retries = l->args.retries,
@@ -334,6 +356,7 @@ int cmd_launch(int argc, char **argv)
     struct error err = {0};
     if (argc > 2 && !strcmp(argv[1], "--guard")) return daemon_guard_run(argv + 2);
     if (argc > 2 && !strcmp(argv[1], "--shell")) return remote_shell_run(argv + 2);
+    if (argc > 2 && !strcmp(argv[1], "--probe")) return probe_answer(argv[2]);
     if (argc > 4 && !strcmp(argv[1], "--proxy")) return remote_shell_proxy(argv + 2);
     int n_own = count_own_args(argc, argv), code = 0;
     enum status st = cli_parse(&command_line, n_own, argv, &l.args, &l.args.common, &err);

@@ -1,4 +1,4 @@
-/* Reading the list of hosts, and probing them (hosts.h). */
+/* Reading the list of hosts (hosts.h). */
 #include "cli/launch/hosts.h"
 
 #include <assert.h>
@@ -6,16 +6,12 @@
 #include <errno.h>
 #include <ifaddrs.h>
 #include <netdb.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "cli/launch/attempt.h"
-#include "cli/launch/remote_shell.h"
-#include "common/base/clock.h"
 #include "common/base/containers/array.h"
 #include "common/base/containers/buffer.h"
 #include "common/base/mem.h"
@@ -24,9 +20,6 @@
 
 enum { MAX_FILE_BYTES = 16 << 20 };
 static const char DIGITS[] = "0123456789";
-/* A host counts as unreachable once its probe has taken SLOWER times as long as the slowest
- * successful one, and at least MIN_WAIT_S. */
-static const double SLOWER = 5, MIN_WAIT_S = 2;
 
 /* ---- the list ---- */
 
@@ -39,7 +32,7 @@ static enum status add(struct hosts *h, const char *name, size_t length,
     TRY(ARRAY_NEED(h->v, h->capacity, h->n + 1, "hosts", err));
     char *copy = mem_strndup(name, length);
     if (!copy) return mem_error(err, "hosts", length);
-    h->v[h->n++] = (struct host){copy, true};
+    h->v[h->n++] = (struct host){.name = copy, .reachable = true};
     return ST_OK;
 }
 
@@ -193,7 +186,7 @@ void hosts_close(struct hosts *h)
     *h = (struct hosts){0};
 }
 
-/* ---- probing ---- */
+/* ---- using it ---- */
 
 static bool same_address(const struct sockaddr *a, const struct sockaddr *b)
 {
@@ -227,65 +220,6 @@ bool hosts_is_local(const char *name)
     return here;
 }
 
-/* Starts a probe in its own process group, so that it can be killed with its children.
- * Gives 0 if it cannot be started. */
-static pid_t start_probe(const char *name)
-{
-    char shell[REMOTE_SHELL_SIZE];
-    const char *words[REMOTE_SHELL_WORDS + 3] = {0};
-    size_t n = remote_shell_words(shell, words);
-    words[n] = name;
-    words[n + 1] = "true";
-    const struct child_stream null = {.path = "/dev/null"};
-    const struct child_spec spec = {
-        .argv = words, .in = null, .out = null, .errors = null, .own_group = true};
-    pid_t pid;
-    return child_start(&spec, &pid, NULL) == ST_OK ? pid : 0;
-}
-
-/* Reaps the finished probes; true if none is left. *last is the time of the latest success. */
-static bool collect(struct hosts *h, pid_t *pids, double *last)
-{
-    bool all = true;
-    for (size_t i = 0; i < h->n; i++) {
-        struct child_exit end;
-        if (pids[i] <= 0) continue;
-        if (!child_poll(pids[i], &end)) {
-            all = false;
-            continue;
-        }
-        h->v[i].reachable = end.code == 0;
-        if (h->v[i].reachable) *last = clock_seconds();
-        pids[i] = 0;
-    }
-    return all;
-}
-
-void hosts_probe(struct hosts *h, double seconds)
-{
-    pid_t *pids = mem_zeroed(h->n, sizeof *pids);
-    for (size_t i = 0; i < h->n; i++) {
-        bool local = hosts_is_local(h->v[i].name);
-        h->remote |= !local;
-        h->v[i].reachable = !pids || local;
-        if (!h->v[i].reachable) pids[i] = start_probe(h->v[i].name);
-    }
-    double start = clock_seconds(), last = 0;
-    while (pids && !collect(h, pids, &last)) {
-        double waited = clock_seconds() - start, slowest = last - start;
-        if (waited > seconds || attempt_stopping() ||
-            (last > 0 && waited > MIN_WAIT_S && waited > SLOWER * slowest))
-            break;
-        nanosleep(&(struct timespec){.tv_nsec = 20000000}, NULL);
-    }
-    for (size_t i = 0; pids && i < h->n; i++) {
-        if (pids[i] <= 0) continue;
-        kill(-pids[i], SIGKILL);
-        child_wait(pids[i]);
-    }
-    mem_free(pids);
-}
-
 enum status hosts_line(const struct hosts *h, size_t most, size_t per_host, char **out,
                        size_t *n, struct error *err)
 {
@@ -298,7 +232,8 @@ enum status hosts_line(const struct hosts *h, size_t most, size_t per_host, char
         ++*n;
     }
     if (*n) return buffer_take(&line, out, err);
-    error_set(err, ST_PEER, "none of the %zu hosts is reachable", h->n);
+    error_set(err, ST_PEER, "none of the %zu hosts is reachable; %s: %s", h->n,
+              h->v[0].name, h->v[0].reason);
     return error_hint(err, ST_PEER,
-                      "check that 'ssh HOST true' works without a password");
+                      "check that 'ssh HOST mtps version' works without a password");
 }

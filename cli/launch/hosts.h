@@ -7,15 +7,19 @@
 
 #include "common/base/status.h"
 
+enum { HOST_REASON_SIZE = 320 };
+
 struct host {
     char *name;
     bool reachable;
+    char reason[HOST_REASON_SIZE]; /* why it is not */
 };
 
 struct hosts {
     struct host *v;
     size_t n, capacity;
-    bool remote; /* hosts_probe() has found one that is not this host */
+    bool remote;            /* probe_hosts() has found one that is not this host */
+    double slowest_login_s; /* of all probes that have succeeded */
 };
 
 /* `list` is host names, or a file of them, separated by commas, spaces or line ends. Comments,
@@ -27,11 +31,6 @@ void hosts_close(struct hosts *h);
 
 /* Whether a name or an address is one of this host's. */
 bool hosts_is_local(const char *name);
-
-/* Finds out which hosts are reachable. It probes all remote hosts in parallel, with the
- * command that mpirun uses (remote_shell.h). It waits at most `seconds`, and less if other
- * hosts answered much faster or a stop was requested. */
-void hosts_probe(struct hosts *h, double seconds);
 
 /* The value of mpirun's --host, "a:2,b:2", for the first `most` reachable hosts. *n is
  * their number. The caller frees *out with mem_free(). ST_PEER if no host is reachable. */

@@ -10,11 +10,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/launch/rank_variables.h"
 #include "cli/launch/remote_shell.h"
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
 #include "common/base/os/control_group.h"
-#include "common/remote/environment.h"
 
 enum { MAX_OPTIONS = 48 };
 
@@ -118,10 +118,10 @@ enum status mpirun_find(enum launcher_kind kind, struct mpirun *out, struct erro
 
 struct command_line {
     const char **argv;
-    size_t n, most_options;
+    size_t n;
     struct arena arena; /* owns argv */
     char ranks[32], hosts[48];
-    char guard[2 * PATH_MAX + 32], shell[PATH_MAX + REMOTE_SHELL_SIZE + 32];
+    char shell[PATH_MAX + REMOTE_SHELL_SIZE + 32];
 };
 
 #define ADD(line, ...) add_words(line, (const char *const[]){__VA_ARGS__, NULL})
@@ -129,7 +129,7 @@ struct command_line {
 static void add_words(struct command_line *line, const char *const *words)
 {
     while (*words) line->argv[line->n++] = *words++;
-    assert(line->n < line->most_options);
+    assert(line->n < MAX_OPTIONS);
 }
 
 /* The names that changed between Open MPI 4 and 5. */
@@ -168,9 +168,13 @@ static void open_mpi_remote(const struct mpirun *m, const struct open_mpi_names 
 {
     char daemon[PATH_MAX];
     daemon_path(m, names->daemon, daemon);
-    snprintf(line->guard, sizeof line->guard, "%s launch --guard %s", m->self, daemon);
-    ADD(line, "--leave-session-attached", names->option, names->launch_agent,
-        line->guard);
+    const char *libraries = remote_shell_library_path();
+    const char *guard =
+        arena_printf(&line->arena, "%s launch --guard %s", m->self, daemon);
+    if (guard && libraries)
+        guard = arena_printf(&line->arena, "/usr/bin/env LD_LIBRARY_PATH=%s %s",
+                             libraries, guard);
+    ADD(line, "--leave-session-attached", names->option, names->launch_agent, guard);
     /* With these settings TCP detects a silent host after 11 s. That holds only while
      * mpirun sends nothing to it; otherwise the kernel retransmits for 15 minutes. */
     ADD(line, names->option, "oob_tcp_keepalive_time", "5");
@@ -191,36 +195,6 @@ static void open_mpi_remote(const struct mpirun *m, const struct open_mpi_names 
     ADD(line, names->option, names->shell, line->shell);
 }
 
-static size_t count_store_variables(void)
-{
-    size_t n = 0;
-    for (char **entry = environ; *entry; entry++) n += remote_needs_variable(*entry);
-    return n;
-}
-
-/* Over ssh, Open MPI gives the ranks only the variables that it is told to. It is told only their
- * names, and sends the values over its own connection, so no key is on a command line. It refuses -x
- * if the user has a list of such names, so then they join that list. */
-static void pass_store_variables(struct command_line *line)
-{
-    static const char list_name[] = "OMPI_MCA_mca_base_env_list";
-    const char *list = getenv(list_name);
-    const char *delimiter = getenv("OMPI_MCA_mca_base_env_list_delimiter");
-    for (char **entry = environ; *entry; entry++) {
-        if (!remote_needs_variable(*entry)) continue;
-        const char *name = arena_strndup(&line->arena, *entry, strcspn(*entry, "="));
-        if (!name) return;
-        if (!list) {
-            ADD(line, "-x", name);
-            continue;
-        }
-        list =
-            arena_printf(&line->arena, "%s%s%s", name, delimiter ? delimiter : ";", list);
-        if (!list) return;
-    }
-    if (list) setenv(list_name, list, 1);
-}
-
 static void open_mpi_options(const struct mpirun *m, const struct mpirun_job *job,
                              struct command_line *line)
 {
@@ -232,7 +206,6 @@ static void open_mpi_options(const struct mpirun *m, const struct mpirun_job *jo
     if (job->hosts) ADD(line, "--host", job->hosts);
     if (job->remote) {
         open_mpi_remote(m, names, line);
-        pass_store_variables(line);
         return;
     }
     /* mpirun does not start without a remote shell, even if it needs none. */
@@ -261,9 +234,9 @@ enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, p
 {
     size_t words = 0;
     while (job->command[words]) words++;
-    struct command_line line = {.most_options =
-                                    MAX_OPTIONS + 2 * count_store_variables()};
-    ARENA_ARRAY(&line.arena, line.argv, words + line.most_options);
+    if (job->remote && m->kind != LAUNCHER_HYDRA) TRY(rank_variables_send(err));
+    struct command_line line = {0};
+    ARENA_ARRAY(&line.arena, line.argv, words + MAX_OPTIONS);
     if (!line.argv) return arena_status(&line.arena, "mpirun's command line", err);
     snprintf(line.ranks, sizeof line.ranks, "%zu", job->n_ranks);
     /* Called by its full path, Open MPI 4 puts its folder first in the ranks' PATH. They

@@ -32,7 +32,7 @@ struct mpirun_job {
 };
 
 /* Starts mpirun in a process group of its own. Ranks are not bound to cores, and
- * get the variables that lead to object stores (common/remote/environment.h). A SIGTERM to
+ * get the variables of rank_variables.h. A SIGTERM to
  * all processes of the job ends only those ranks that do not handle it. This sets variables
  * in the caller's environment. ST_NOINPUT if mpirun cannot be started. */
 enum status mpirun_start(const struct mpirun *m, const struct mpirun_job *job, pid_t *pid,

@@ -1,6 +1,7 @@
 /* Running commands on other hosts (remote_shell.h). */
 #include "cli/launch/remote_shell.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #include "cli/launch/hosts.h"
 #include "cli/launch/mpirun.h"
 #include "common/base/containers/buffer.h"
+#include "common/base/mem.h"
 #include "common/base/os/child.h"
 
 enum { NOT_STARTED = 127 };
@@ -36,8 +38,17 @@ void remote_shell_text(char text[REMOTE_SHELL_SIZE])
     text[strcspn(text, ":")] = '\0'; /* the first of several alternatives */
 }
 
-size_t remote_shell_words(char text[REMOTE_SHELL_SIZE],
-                          const char *words[REMOTE_SHELL_WORDS])
+const char *remote_shell_library_path(void)
+{
+    const char *path = getenv("LD_LIBRARY_PATH");
+    if (!path || !*path || remote_shell_is_srun()) return NULL;
+    for (const char *c = path; *c; c++) /* Open MPI hands it to a shell as it is */
+        if (!isalnum((unsigned char)*c) && !strchr("/:._-+@=,", *c)) return NULL;
+    return path;
+}
+
+/* The words of remote_shell_text(), which point into `text`. Gives their number. */
+static size_t shell_words(char text[REMOTE_SHELL_SIZE], const char **words)
 {
     size_t n = 0;
     remote_shell_text(text);
@@ -80,24 +91,65 @@ static void add_quoted(struct buffer *line, const char *word)
     buffer_puts(line, "'");
 }
 
-/* ssh takes a line for the remote shell. srun takes words, so it is given a shell. */
-static int run_on(const char *host, const char *line)
+static size_t count_words(const char *const *words)
+{
+    size_t n = 0;
+    while (words[n]) n++;
+    return n;
+}
+
+static void write_line(const char *const *command, struct buffer *line)
+{
+    const char *libraries = remote_shell_library_path();
+    buffer_puts(line, "exec");
+    if (libraries) buffer_printf(line, " /usr/bin/env LD_LIBRARY_PATH=%s", libraries);
+    for (; *command; command++) add_quoted(line, *command);
+}
+
+/* srun takes words, and ssh takes a line for the shell of the other host. */
+enum status remote_shell_start(const char *host, const char *const *command,
+                               struct child_spec spec, pid_t *pid, struct error *err)
 {
     char text[REMOTE_SHELL_SIZE];
-    const char *words[REMOTE_SHELL_WORDS + 5];
-    size_t n = remote_shell_words(text, words);
+    struct buffer line = {0};
+    size_t n_command = count_words(command);
+    const char **words = mem_zeroed(REMOTE_SHELL_WORDS + n_command + 2, sizeof *words);
+    if (!words) return mem_error(err, "command", n_command * sizeof *words);
+    size_t n = shell_words(text, words);
     words[n++] = host;
     if (remote_shell_is_srun()) {
-        words[n++] = "/bin/sh";
-        words[n++] = "-c";
+        memcpy(words + n, command, n_command * sizeof *words);
+    } else {
+        write_line(command, &line);
+        words[n] = line.text;
     }
-    words[n++] = line;
-    words[n] = NULL;
-    const struct child_spec spec = {.argv = words, .death_signal = SIGKILL};
-    pid_t pid;
+    spec.argv = words;
+    enum status st =
+        line.failed ? mem_error(err, "command", line.n) : child_start(&spec, pid, err);
+    buffer_close(&line);
+    mem_free(words);
+    return st;
+}
+
+static int run_guarded_on(const char *host, const char *const *command)
+{
+    char self[PATH_MAX];
+    if (!realpath(CHILD_SELF, self)) return not_started("mtps");
+    const char *const guard[] = {self, "launch", "--guard"};
+    size_t n_guard = sizeof guard / sizeof *guard, n = count_words(command);
+    const char **words = mem_zeroed(n_guard + n + 1, sizeof *words);
+    if (!words) return not_started(self);
+    memcpy(words, guard, sizeof guard);
+    memcpy(words + n_guard, command, n * sizeof *words);
+    const struct child_spec spec = {.death_signal = SIGKILL};
+    struct error err;
+    pid_t pid = 0;
     block_sigterm();
-    if (child_start(&spec, &pid, NULL) != ST_OK) return not_started(words[0]);
-    return child_wait(pid).code;
+    enum status st = remote_shell_start(host, words, spec, &pid, &err);
+    mem_free(words);
+    if (st == ST_OK) return child_wait(pid).code;
+    fprintf(stderr, "error: %s\n", err.text);
+    return NOT_STARTED;
 }
 
 int remote_shell_proxy(char **argv)
@@ -110,15 +162,7 @@ int remote_shell_proxy(char **argv)
         command[0]++;
     }
     if (hosts_is_local(host)) return daemon_guard_run(command);
-    char self[PATH_MAX];
-    if (!realpath(CHILD_SELF, self)) return not_started("mtps");
-    struct buffer line = {0};
-    buffer_puts(&line, "exec");
-    add_quoted(&line, self);
-    buffer_puts(&line, " launch --guard");
-    for (; *command; command++) add_quoted(&line, *command);
-    int code = line.failed ? not_started(self) : run_on(host, line.text);
-    buffer_close(&line);
+    int code = run_guarded_on(host, (const char *const *)command);
     if (code && launch > 0) kill(launch, REMOTE_SHELL_LOST);
     return code;
 }

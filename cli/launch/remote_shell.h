@@ -7,15 +7,23 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "common/base/os/child.h"
+
 enum { REMOTE_SHELL_SIZE = 1024, REMOTE_SHELL_WORDS = 16 };
 enum { REMOTE_SHELL_LOST = SIGURG }; /* a signal that is ignored by default */
 
 bool remote_shell_is_srun(void);
 /* The command, which a host and the words to run there have to follow. */
 void remote_shell_text(char text[REMOTE_SHELL_SIZE]);
-/* The same as words, which point into `text`. Gives their number. */
-size_t remote_shell_words(char text[REMOTE_SHELL_SIZE],
-                          const char *words[REMOTE_SHELL_WORDS]);
+/* ssh does not carry the environment, in which modules name their libraries. This is our
+ * LD_LIBRARY_PATH if a command on another host needs to be given it, or else NULL. It needs no
+ * quotes. */
+const char *remote_shell_library_path(void);
+
+/* Starts a command, which ends with NULL, on another host. `spec` needs no argv. */
+enum status remote_shell_start(const char *host, const char *const *command,
+                               struct child_spec spec, pid_t *pid,
+                               struct error *err) MUST_USE;
 
 /* The helpers that mpirun runs. Their arguments end with NULL, and they give an exit code.
  *

@@ -1,0 +1,235 @@
+/* Probing the hosts of a job (probe.h). */
+#include "cli/launch/probe.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <math.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/launch/attempt.h"
+#include "cli/launch/remote_shell.h"
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/mem.h"
+#include "common/base/os/child.h"
+#include "common/base/os/shared_file.h"
+#include "common/base/os/unique.h"
+
+enum { POLL_MS = 20, MARKER_POLL_MS = 200, MARKER_SIZE = 2 * PATH_MAX };
+static const double RETRY_PAUSE_S = 1, FIRST_NOTE_S = 5, NOTE_EVERY_S = 30;
+static const double MARKER_WAIT_S = 5; /* some file systems show a new file late */
+/* Hosts are used in the order given, so a spare replaces only one that is clearly slower. */
+static const double SPARE_DELAY_S = 2;
+
+struct probe {
+    pid_t pid;  /* 0 while none runs */
+    int errors; /* the pipe of its stderr, while it runs */
+    double started_at, next_at;
+    bool lacks_folder;
+    char line[HOST_REASON_SIZE]; /* the incomplete current line, of n bytes */
+    size_t n;
+    char said[HOST_REASON_SIZE]; /* the last line that may be a reason */
+};
+
+struct round {
+    struct hosts *hosts;
+    const struct probe_spec *spec;
+    struct probe *probes; /* one for each host */
+    char marker[MARKER_SIZE];
+    double start, last_answer_s;
+};
+
+int probe_answer(const char *marker)
+{
+    struct stat info;
+    for (double end = clock_seconds() + MARKER_WAIT_S; shared_file_stat(marker, &info);) {
+        if (clock_seconds() > end) return status_exit_code(ST_CANTCREATE);
+        poll(NULL, 0, MARKER_POLL_MS);
+    }
+    return 0;
+}
+
+/* ---- one host ---- */
+
+/* ssh and srun add such lines after the one that gives the reason. */
+static bool is_afterword(const char *line)
+{
+    return strstr(line, "Exited with exit code") || strstr(line, "Terminating StepId") ||
+           strstr(line, "Disconnected from");
+}
+
+static void end_line(struct probe *p)
+{
+    p->line[p->n] = '\0';
+    if (p->n && !(*p->said && is_afterword(p->line))) memcpy(p->said, p->line, p->n + 1);
+    p->n = 0;
+}
+
+static void read_errors(struct probe *p)
+{
+    char text[1 << 16]; /* all that a pipe holds */
+    ssize_t n = read(p->errors, text, sizeof text);
+    for (ssize_t i = 0; i < n; i++)
+        if (text[i] == '\n' || text[i] == '\r')
+            end_line(p);
+        else if (p->n < sizeof p->line - 1)
+            p->line[p->n++] = text[i];
+}
+
+/* The probe has its own process group, so that it can be killed with its children. */
+static enum status start(const struct round *r, const char *host, struct probe *p,
+                         struct error *err)
+{
+    const char *const command[] = {r->spec->self, "launch", "--probe", r->marker, NULL};
+    const struct child_stream null = {.path = "/dev/null"};
+    int ends[2];
+    assert(!p->pid);
+    *p = (struct probe){.started_at = clock_seconds(), .next_at = INFINITY};
+    if (pipe2(ends, O_CLOEXEC))
+        return error_set(err, ST_IO, "it cannot be probed: %s", strerror(errno));
+    fcntl(ends[0], F_SETFL, O_NONBLOCK);
+    p->errors = ends[0];
+    const struct child_spec spec = {
+        .in = null, .out = null, .errors = {.fd = ends[1]}, .own_group = true};
+    enum status st = remote_shell_start(host, command, spec, &p->pid, err);
+    close(ends[1]);
+    if (st != ST_OK) close(ends[0]);
+    return st;
+}
+
+static void conclude(struct round *r, struct host *host, struct probe *p, int code)
+{
+    double now = clock_seconds();
+    end_line(p);
+    close(p->errors);
+    p->pid = 0;
+    host->reachable = code == 0;
+    if (host->reachable) {
+        r->last_answer_s = now - r->start;
+        r->hosts->slowest_login_s = fmax(r->hosts->slowest_login_s, now - p->started_at);
+        return;
+    }
+    if (now - r->start < r->spec->retry_s) p->next_at = now + RETRY_PAUSE_S;
+    p->lacks_folder = code == status_exit_code(ST_CANTCREATE);
+    if (p->lacks_folder)
+        snprintf(host->reason, sizeof host->reason,
+                 "the run directory %.200s is not shared with it", r->spec->run_dir);
+    else if (*p->said)
+        memcpy(host->reason, p->said, sizeof host->reason);
+    else
+        snprintf(host->reason, sizeof host->reason,
+                 "starting mtps there failed with exit code %d", code);
+}
+
+static void advance(struct round *r, struct host *host, struct probe *p)
+{
+    struct child_exit end;
+    struct error why;
+    if (clock_seconds() >= p->next_at && start(r, host->name, p, &why) != ST_OK)
+        snprintf(host->reason, sizeof host->reason, "%.250s", why.text);
+    if (!p->pid) return;
+    bool has_ended = child_poll(p->pid, &end);
+    read_errors(p);
+    if (has_ended) conclude(r, host, p, end.code);
+}
+
+static void give_up(const struct round *r, struct host *host, struct probe *p)
+{
+    if (!p->pid) return;
+    kill(-p->pid, SIGKILL);
+    child_wait(p->pid);
+    close(p->errors);
+    if (*host->reason) return; /* that of an earlier try says more */
+    snprintf(host->reason, sizeof host->reason, "it did not answer within %.0f s%s%.200s",
+             clock_seconds() - r->start, *p->said ? "; its last message was: " : "",
+             p->said);
+}
+
+/* ---- all hosts ---- */
+
+struct tally {
+    size_t ready, awaited;
+    const struct host *first_awaited; /* NULL if only spares are */
+};
+
+static struct tally advance_all(struct round *r)
+{
+    struct tally t = {0};
+    for (size_t i = 0; i < r->hosts->n; i++) {
+        struct host *host = &r->hosts->v[i];
+        struct probe *p = &r->probes[i];
+        advance(r, host, p);
+        t.ready += host->reachable;
+        if (!p->pid && isinf(p->next_at)) continue;
+        if (!t.awaited++ && t.ready < r->spec->wanted) t.first_awaited = host;
+    }
+    return t;
+}
+
+static void await_answers(struct round *r)
+{
+    for (double next_note = FIRST_NOTE_S; !attempt_stopping(); poll(NULL, 0, POLL_MS)) {
+        const struct tally t = advance_all(r);
+        const struct host *first = t.first_awaited;
+        double waited = clock_seconds() - r->start;
+        bool spares_step_in =
+            t.ready >= r->spec->wanted && waited > 2 * r->last_answer_s + SPARE_DELAY_S;
+        if (!first || spares_step_in || waited > r->spec->limit_s) return;
+        if (waited < next_note) continue;
+        next_note = waited + NOTE_EVERY_S;
+        log_line(LOG_INFO, "launch", "waiting up to %.0f s more for %s%s%s%s",
+                 r->spec->limit_s - waited, first->name,
+                 t.awaited > 1 ? " and other hosts" : "", *first->reason ? ": " : "",
+                 first->reason);
+    }
+}
+
+/* If no file can be made, the hosts look for the root folder, and the job reports the cause. */
+static bool make_marker(const char *run_dir, char marker[MARKER_SIZE])
+{
+    char here[PATH_MAX] = "";
+    if (*run_dir != '/' && !getcwd(here, sizeof here)) *here = '\0';
+    snprintf(marker, MARKER_SIZE, "%s%s%s/.launch-%08x", here, *here ? "/" : "", run_dir,
+             unique_number());
+    int fd = open(marker, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    if (fd >= 0)
+        close(fd);
+    else
+        snprintf(marker, MARKER_SIZE, "/");
+    return fd >= 0;
+}
+
+/* Hosts may share a folder among themselves, but not with this one. The job checks that. */
+static void admit_hosts_with_own_folder(struct round *r)
+{
+    for (size_t i = 0; i < r->hosts->n; i++)
+        if (r->hosts->v[i].reachable) return;
+    for (size_t i = 0; i < r->hosts->n; i++)
+        r->hosts->v[i].reachable = r->probes[i].lacks_folder;
+}
+
+enum status probe_hosts(struct hosts *h, const struct probe_spec *spec, struct error *err)
+{
+    assert(spec->wanted > 0 && spec->retry_s <= spec->limit_s);
+    struct round r = {h, spec, .probes = mem_zeroed(h->n, sizeof *r.probes)};
+    if (!r.probes) return mem_error(err, "hosts", h->n * sizeof *r.probes);
+    for (size_t i = 0; i < h->n; i++) {
+        bool is_local = hosts_is_local(h->v[i].name);
+        h->remote |= !is_local;
+        h->v[i].reachable = is_local;
+        *h->v[i].reason = '\0';
+        if (is_local) r.probes[i].next_at = INFINITY;
+    }
+    bool has_marker = h->remote && make_marker(spec->run_dir, r.marker);
+    r.start = clock_seconds();
+    await_answers(&r);
+    for (size_t i = 0; i < h->n; i++) give_up(&r, &h->v[i], &r.probes[i]);
+    admit_hosts_with_own_folder(&r);
+    if (has_marker) unlink(r.marker);
+    mem_free(r.probes);
+    return ST_OK;
+}

@@ -1,0 +1,26 @@
+/* Finds out which hosts can take part in a job. It runs mtps itself on all of them at once, in
+ * the way that mpirun will (remote_shell.h), and lets it look for a new file in the run
+ * directory. So it finds a refused key, a missing program or library, and a folder that is not
+ * shared. */
+#ifndef MTPS_CLI_LAUNCH_PROBE_H
+#define MTPS_CLI_LAUNCH_PROBE_H
+
+#include "cli/launch/hosts.h"
+
+struct probe_spec {
+    const char *self; /* the path of mtps */
+    const char *run_dir;
+    size_t wanted;  /* so many hosts are enough; the others are spares */
+    double limit_s; /* how long a host may take to answer */
+    double retry_s; /* for how long a host that has failed is tried again */
+};
+
+/* Sets `reachable` and `reason` of each host, and logs whom it is waiting for. It returns early
+ * if a stop is requested. */
+enum status probe_hosts(struct hosts *h, const struct probe_spec *spec,
+                        struct error *err) MUST_USE;
+
+/* `mtps launch --probe FILE`, on the other host. Gives an exit code. */
+int probe_answer(const char *marker);
+
+#endif

@@ -1,0 +1,63 @@
+/* Passing environment variables to the ranks (rank_variables.h). */
+#include "cli/launch/rank_variables.h"
+
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/mem.h"
+#include "common/base/text/raw_text.h"
+#include "common/remote/environment.h"
+
+#define IN_TRANSIT "OMPI_MTPS_"
+#define PLAN "MTPS_PLANNED_"
+
+static void set_count(const char *name, size_t count)
+{
+    char text[32];
+    snprintf(text, sizeof text, "%zu", count);
+    setenv(name, text, 1);
+}
+
+static size_t get_count(const char *name)
+{
+    const char *text = getenv(name);
+    size_t count = text ? strtoul(text, NULL, 10) : 0;
+    return count <= INT16_MAX ? count : 0; /* a product of two must fit an int */
+}
+
+void rank_variables_set_plan(struct planned_hosts plan)
+{
+    set_count(PLAN "HOSTS", plan.hosts);
+    set_count(PLAN "RANKS_PER_HOST", plan.ranks_per_host);
+}
+
+struct planned_hosts rank_variables_plan(void)
+{
+    return (struct planned_hosts){get_count(PLAN "HOSTS"),
+                                  get_count(PLAN "RANKS_PER_HOST")};
+}
+
+/* Both loops use indices, because a new variable may move `environ`. */
+enum status rank_variables_send(struct error *err)
+{
+    for (size_t i = 0; environ[i]; i++) {
+        const char *entry = environ[i], *equals = strchr(entry, '=');
+        bool is_needed =
+            remote_needs_variable(entry) || raw_text_begins_with(entry, PLAN);
+        if (!equals || !is_needed) continue;
+        char name[1024];
+        snprintf(name, sizeof name, IN_TRANSIT "%.*s", (int)(equals - entry), entry);
+        if (setenv(name, equals + 1, 1)) return mem_error(err, name, strlen(entry));
+    }
+    return ST_OK;
+}
+
+void rank_variables_receive(void)
+{
+    for (size_t i = 0; environ[i]; i++)
+        if (raw_text_begins_with(environ[i], IN_TRANSIT))
+            putenv(environ[i] + strlen(IN_TRANSIT));
+}

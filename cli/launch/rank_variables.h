@@ -1,0 +1,27 @@
+/* The environment variables that `mtps launch` gives its ranks: those that lead to object stores
+ * (common/remote/environment.h), and the hosts that it was asked to use.
+ *
+ * MPICH passes on all variables. Over ssh, Open MPI passes on only those that begin with OMPI_,
+ * and refuses its option -x wherever a site has set mca_base_env_list. So each variable travels
+ * under such a name. It goes over MPI's own connection, and no key is on a command line. */
+#ifndef MTPS_CLI_LAUNCH_RANK_VARIABLES_H
+#define MTPS_CLI_LAUNCH_RANK_VARIABLES_H
+
+#include <stddef.h>
+
+#include "common/base/status.h"
+
+struct planned_hosts {
+    size_t hosts, ranks_per_host;
+};
+
+/* For launch, in this order. Both change its own environment. */
+void rank_variables_set_plan(struct planned_hosts plan);
+enum status rank_variables_send(struct error *err) MUST_USE;
+
+/* For a rank, before it has threads: gives the variables their own names back. */
+void rank_variables_receive(void);
+/* All zero unless launch has started this rank, and was given another host than its own. */
+struct planned_hosts rank_variables_plan(void);
+
+#endif
