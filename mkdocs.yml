@@ -47,7 +47,7 @@ nav:
       - Get started: [tutorial.md, essentials.md, install.md, init.md, python.md]
       - Data: [data.md, joins.md, counters.md]
       - Models: [features.md, models.md, blocks.md, sequences.md, retrieval.md, tuning.md, compare.md]
-      - Training: [running.md, hot-start.md, tables.md, cluster.md]
+      - Training: [running.md, hot-start.md, tables.md, several-hosts.md, cluster.md]
       - Serving: [ranking.md, recommend.md, impressions.md, deployment.md]
       - Production: [follow.md, object-storage.md, erasing.md]
   - Reference:

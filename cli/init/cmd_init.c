@@ -102,7 +102,7 @@ static const struct cli_syntax command_line = {
     .about = "Draft a configuration from the data. The command detects ids, id lists, "
              "numbers and timestamps, drops columns that leak a label, holds out evaluation rows, and tunes "
              "the model with short trial runs. The draft is ready to train, and its comments explain each "
-             "choice. A log of events without labels gets a feed, with a retrieval task for each kind of event.\v"
+             "choice. An interaction log without labels gets a feed, with a retrieval task for each kind of event.\v"
              "Examples:\n"
              "  mtps init --data events.csv -o feed.yaml\n"
              "  mtps init --data 'train*.csv' --label click buy -o my.yaml"};
@@ -111,7 +111,7 @@ static const struct cli_syntax command_line = {
 
 /* ---- the first lines of the draft ---- */
 
-/* A log of events is read to its end. */
+/* An interaction log is read to its end. */
 static unsigned long long rows_read(const struct guess *g)
 {
     return g->retrieval ? (unsigned long long)g->retrieval->log.rows : g->rows_seen;

@@ -83,7 +83,8 @@ static enum status receive(const struct connection *c, void *into, size_t n, siz
     const double deadline = clock_seconds() + c->silent_seconds;
     for (;;) {
         if (c->stop && *c->stop)
-            return error_set(c->err, ST_IO, "the request was given up");
+            return error_set(c->err, ST_IO,
+                             "mtps cancelled the request before its reply came");
         ssize_t received = recv(c->fd, into, n, MSG_DONTWAIT);
         if (received >= 0) {
             *got = (size_t)received;

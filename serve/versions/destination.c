@@ -73,7 +73,10 @@ static enum status open_address(struct destination *d, const char *address,
     TRY(bucket_cache_open(&d->cache, d->address, d->folder.dir, err));
     TRY(list(d, err));
     if (!d->index.is_one_version) return ST_OK;
-    error_set(err, ST_CANTCREATE, "%s: this address is a single version", d->address);
+    error_set(
+        err, ST_CANTCREATE,
+        "%s: expected a folder of numbered versions, but this address holds a single version",
+        d->address);
     return error_hint(err, ST_CANTCREATE, "name the address above the numbered versions");
 }
 
@@ -128,7 +131,10 @@ enum status destination_claim(struct destination *d, const char *place, const ch
     }
     snprintf(file, sizeof file, "%s/" BUNDLE_FILE, d->folder.dir);
     if (file_exists(file)) {
-        error_set(err, ST_CANTCREATE, "%s: this folder is a single version", place);
+        error_set(
+            err, ST_CANTCREATE,
+            "%s: expected a folder of numbered versions, but this folder holds a single version",
+            place);
         return error_hint(err, ST_CANTCREATE,
                           "name the folder that contains the numbered versions");
     }

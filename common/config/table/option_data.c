@@ -209,8 +209,9 @@ static const struct option join_rows[] = {
          "each key occurs, and how often its item is also in other lists (docs/joins.md)."},
     {"events", OPTION_GROUP, .group = &events, FLAG(join_cfg, events.given),
      .def_text = "an ordinary side table", .unhashed = UNHASHED_ALWAYS,
-     .help = "Makes the side table a log of events, such as likes, that provide labels "
-             "some time after the impression. It needs data.time (docs/joins.md)."},
+     .help =
+         "Makes the side table an event log, whose rows, such as likes, provide labels "
+         "some time after the impression. It needs data.time (docs/joins.md)."},
 };
 static const struct option_group join = {ROWS(join_rows),
                                          .shared = &reading,

@@ -26,7 +26,7 @@ def check_writing(store):
 
     with case("a version is never overwritten, and other named scores get the next number"):
         refused(73, f"{MODELS}/10: this version already exists", "export", "early", "-o", MODELS + "/")
-        refused(73, "is a single version", "export", "early", "-o", f"{MODELS}/10")
+        refused(73, "holds a single version", "export", "early", "-o", f"{MODELS}/10")
         assert export("early", "--set", "ranking.scores.both=click * like")["version"] == 11
         store.remove(f"{MODELS}/11")
 

@@ -1,9 +1,11 @@
-# README.md: the feed's commands run as printed, on a part of the log. The others get the reader's own files.
+# README.md: the commands on the shipped logs run as printed, on a part of the rows. The others get the reader's own files.
 # shellcheck shell=bash disable=SC2154 # out: lib.sh
 before() {
     own_data
     few_rows
     few_events
+    use_plain_mpirun
+    [ "$mpi" = open_mpi ] || shrink ' --oversubscribe' ''
     mv train.csv train1.csv
     rows 2001 4000 | sed '1s/like/buy/' | cut -d, -f1-7 >train2.csv
     rm my.yaml
@@ -24,7 +26,9 @@ after() {
     check "both are measured on the rows of test.csv" test "$(grep -cE '^(click|buy) .*auc 0\.[0-9]+ .*rows 1000' "$out")" = 2
     check "every row has a score" test "$(wc -l <scores.csv)" = 1001
 
-    expect_exit 0 "the configuration that is shown trains" "$MTPS" train -c shown.yaml --run-dir runs/shown
-    expect_exit 0 "and so does the quick start's" "$MTPS" train -c configs/kuairand-mmoe.yaml --run-dir runs/quick
-    same "both give the same model" "$(digest runs/quick)" "$(digest runs/shown)"
+    check "the second mpirun has resumed" grep -rq 'resumed from' runs/base/logs
+    expect_exit 0 "one process trains the same job" "$MTPS" train -c configs/kuairand-hot-base.yaml --set train.lanes=2 --run-dir runs/alone
+    same "and gives the same model" "$(digest runs/alone)" "$(digest runs/base)"
+    same "the hot start has loaded the embeddings" table "$(loaded_kinds runs/like)"
+    check "and has learnt the new task" grep -q '^like  *auc' printed
 }

@@ -114,6 +114,18 @@ log_and_users() {
     }' >users.csv
 }
 
+# Makes `mpirun` the one of the program's MPI, which root may use too.
+use_plain_mpirun() {
+    find_mpirun
+    ln -s "$mpirun_path" build/release/bin/mpirun
+    export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
+}
+
+# For after(): prints which of "table" and "tensor" the hot start of a run has loaded.
+loaded_kinds() { # RUN
+    grep -B 1 '"action": "loaded"' "$1/hot_start.json" | sed -n 's/.*"kind": "\(.*\)",/\1/p' | sort -u | paste -sd ' '
+}
+
 before() { :; }
 after() { :; }
 name=${page##*/}
