@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures the loop of docs/impressions.md in the world of world.py. MTPS names the program.
 
-A feed runs on events for two days. Three copies of it then go on for ten days, and the last five count."""
+A feed runs on events for two days. Four copies of it then go on for ten days, and the last five count."""
 
 import argparse
 import concurrent.futures
@@ -17,6 +17,8 @@ MTPS = Path(os.environ.get("MTPS", "build/release/bin/mtps")).resolve()
 USERS, ITEMS = 1500, 400
 FORK_DAY, COUNTED_DAY, END_DAY = 2, 7, 12
 EVENTS, LOOP, GREEDY = "events alone", "the loop", "the loop without exploration"
+ORDINARY = "events alone, without exploration"
+ARMS = (ORDINARY, EVENTS, LOOP, GREEDY)
 
 
 def best_new_item(world):
@@ -60,9 +62,9 @@ def begin(seed, folder):
 
 def go_on(start, name):
     feed = start.fork(start.folder.with_name(name))
-    if name != EVENTS:
+    if name in (LOOP, GREEDY):
         feed.go_over_to_impressions()
-    if name == GREEDY:
+    if name in (ORDINARY, GREEDY):
         feed.explore = None
     return live_on(feed)
 
@@ -73,14 +75,14 @@ def main():
     seeds = range(1, parser.parse_args().seeds + 1)
     with tempfile.TemporaryDirectory() as work, concurrent.futures.ProcessPoolExecutor() as pool:
         starts = list(pool.map(begin, seeds, [Path(work, str(seed)) for seed in seeds]))
-        running = {name: pool.map(go_on, starts, [name] * len(starts)) for name in (EVENTS, LOOP, GREEDY)}
+        running = {name: pool.map(go_on, starts, [name] * len(starts)) for name in ARMS}
         results = {name: list(runs) for name, runs in running.items()}
     for name, runs in results.items():
         for figure in runs[0]:
             values = [run[figure] for run in runs]
             print(f"{name}: {figure}: {np.mean(values):.3f} ({' '.join(f'{v:.3f}' for v in values)})")
-    ratios = [a["likes per list"] / b["likes per list"] for a, b in zip(results[LOOP], results[EVENTS], strict=True)]
-    print(f"the loop over events alone: {np.mean(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})")
+    ratios = [a["likes per list"] / b["likes per list"] for a, b in zip(results[LOOP], results[ORDINARY], strict=True)]
+    print(f"the loop over an ordinary feed: {np.mean(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})")
 
 
 if __name__ == "__main__":
