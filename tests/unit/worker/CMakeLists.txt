@@ -15,6 +15,7 @@ mtps_test(unit worker_step LINK mtps::worker mtps::ps mtps::prepared mtps::model
           SOURCES ../../lib/rows_digest.c)
 mtps_test(unit expiry LINK mtps::worker mtps::ps)
 mtps_test(unit train_state LINK mtps::worker)
+mtps_test(unit state_arrays LINK mtps::worker)
 mtps_test(unit hot_names LINK mtps::worker)
 mtps_test(unit hot_plan LINK mtps::worker mtps::math SOURCES hot_sample.c)
 mtps_test(unit hot_report LINK mtps::worker mtps::math PkgConfig::JANSSON SOURCES hot_sample.c)
