@@ -8,6 +8,7 @@
 #include "build_id.h"
 #include "cli/cli.h"
 #include "cli/launch/rank_variables.h"
+#include "common/base/os/mapped_file.h"
 #include "common/base/os/memory_use.h"
 #include "common/base/os/terminal.h"
 #include "common/base/text/nearest.h"
@@ -110,6 +111,7 @@ int main(int argc, char **argv)
     /* Writing to a closed pipe or beyond `ulimit -f` is an error like any other, not a death. */
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
+    mapped_file_catch_faults();
     if (argc < 2) {
         print_help(stderr);
         return status_exit_code(ST_USAGE);

@@ -16,6 +16,7 @@
 #include "data/raw/raw.h"
 #include "model/assemble/calibration.h"
 #include "model/assemble/tables.h"
+#include "serve/infer/damage.h"
 
 /* ---- the checkpoint ---- */
 
@@ -394,6 +395,7 @@ enum status export_write_bundle(const struct export *e, struct contents c, const
     c.catalogue = &e->catalogue;
     enum status st = contents_write(&c, e->spec->project ? plain : path, out, err);
     mem_free(head);
+    if (e->base) st = damage_confirm(e->base, st, err);
     if (st == ST_OK && e->ckpt) st = ckpt_check_rest(e->ckpt, err);
     if (st != ST_OK || !e->spec->project) return st;
     TRY(export_project(e, plain, path, out, err));

@@ -245,7 +245,7 @@ enum status export_open_base(struct export *e, struct error *err)
     char path[PATH_MAX];
     if (!e->spec->delta_from) return ST_OK;
     TRY(find_base(e, path, err));
-    enum status st = loaded_open(path, BUNDLE_CHECK_ALL | (e->spec->mmap ? BUNDLE_MAPPED : 0), &e->base, err);
+    enum status st = loaded_open(path, BUNDLE_CHECK_ALL | BUNDLE_WATCHED | (e->spec->mmap ? BUNDLE_MAPPED : 0), &e->base, err);
     if (st == ST_NOINPUT) return hint_candidates(e, error_wrap(err, st, "--delta-from"), err);
     TRY(st);
     const struct mtps_model *b = e->base;

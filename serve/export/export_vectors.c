@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "serve/infer/damage.h"
 #include "serve/score/score_rows.h"
 
 struct writing {
@@ -107,6 +108,7 @@ enum status export_vectors(const struct export *e, const char *path, const char 
     enum status st = w.ids && w.vectors ? write_rows(e, m, &w, err) : cannot_write(&w, err);
     bool closed = close_file(w.ids) & close_file(w.vectors);
     if (st == ST_OK && !closed) st = cannot_write(&w, err);
+    st = damage_confirm(m, st, err);
     loaded_release(m);
     return st;
 }

@@ -104,6 +104,18 @@ static void report(struct bucket_watch *w, enum status st, const struct error *w
     if (w->item) atomic_store(&w->item->fetch_fails, st != ST_OK);
 }
 
+/* Files are verified when they arrive, so damage in an open version has happened on this disk.
+ * The next update fetches what this removes. */
+static void remove_damaged_copies(struct bucket_watch *w)
+{
+    struct error why;
+    if (!w->item->damage.is_fresh) return;
+    w->item->damage.is_fresh = false;
+    w->cache.state = 0;
+    if (version_folder_remove_damaged(&w->cache.files.folder, &why) != ST_OK)
+        say(w, true, "damaged copies cannot be removed: %s", why.text);
+}
+
 static void look(struct bucket_watch *w, bool again)
 {
     struct error why;
@@ -114,6 +126,7 @@ static void look(struct bucket_watch *w, bool again)
         key_set_clear(&w->refused);
         open_versions(w, true);
     }
+    remove_damaged_copies(w);
     enum status st = bucket_cache_update(&w->cache, &server, &why);
     if (atomic_load(&w->stop)) return;
     report(w, st, &why);

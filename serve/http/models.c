@@ -167,6 +167,11 @@ static void remember_broken(struct models_item *item, struct models_broken broke
     *(known ? known : &item->broken[item->n_broken++]) = broken;
 }
 
+static bool is_damaged(struct models_item *item, const struct served *v)
+{
+    return damage_collect(v->model, &item->damage);
+}
+
 /* ---- opening ---- */
 
 static enum status not_followed(const char *path, struct error *err)
@@ -177,7 +182,7 @@ static enum status not_followed(const char *path, struct error *err)
 }
 
 /* version 0: the place is a bundle itself. */
-static enum status load(const struct models *m, const struct models_item *item, uint64_t version, struct served **out,
+static enum status load(const struct models *m, struct models_item *item, uint64_t version, struct served **out,
                         struct error *err)
 {
     char path[PATH_MAX], rows[PATH_MAX], parts[PATH_MAX];
@@ -192,9 +197,11 @@ static enum status load(const struct models *m, const struct models_item *item, 
     snprintf(parts, sizeof parts, "%s/" PARTS_FOLDER, item->path);
     if (is_link(parts)) return not_followed(parts, err);
     struct mtps_model *open[MODELS_MAX_VERSIONS];
-    for (size_t i = 0; i < item->n_versions; i++) open[i] = item->versions[i]->model;
+    size_t n_open = 0;
+    for (size_t i = 0; i < item->n_versions; i++)
+        if (!is_damaged(item, item->versions[i])) open[n_open++] = item->versions[i]->model;
     struct served_spec spec = {m->spec.n_scorers, m->spec.open_flags, stat(rows, &s) == 0 ? rows : NULL, open,
-                               item->n_versions, m->spec.rank_cache, item->n_versions ? open[0] : NULL, m->spec.work};
+                               n_open, m->spec.rank_cache, n_open ? open[0] : NULL, m->spec.work, &item->damage};
     return served_open(path, version, &spec, out, err);
 }
 
@@ -288,14 +295,15 @@ static struct served *open_stamped(struct models *m, struct models_item *item, c
     return NULL;
 }
 
-/* Returns the open version if its file is unchanged. Otherwise it loads the new file, and keeps the
- * open version if that fails. NULL means that there is no version of this number. */
+/* Returns the open version if it is sound and its file is unchanged. Otherwise it loads the file, and keeps a
+ * sound open version if that fails. NULL means that there is no version of this number. */
 static struct served *get_version(struct models *m, struct models_item *item, const struct folder *f, uint64_t version,
                                   enum status *st, struct error *err)
 {
     struct served_stamp t;
     if (!stamp(item, version, &t)) return NULL;
     struct served *old = open_one(item, version);
+    if (old && is_damaged(item, old)) old = NULL;
     struct served *v = old && same_file(old->file, t) ? NULL : open_stamped(m, item, f, version, t, st, err);
     if (v || !old) return v;
     served_hold(old);
@@ -321,9 +329,10 @@ static void put_versions(struct models *m, struct models_item *item, struct serv
 }
 
 /* A folder without its file is no version yet. */
-static bool is_newest_broken(const struct models_item *item, const struct folder *f)
+static bool is_newest_broken(struct models_item *item, const struct folder *f)
 {
     struct served_stamp t;
+    if (item->n_versions && is_damaged(item, item->versions[0])) return true;
     for (size_t i = 0; i < f->versions.n; i++) {
         if (!stamp(item, f->versions.v[i], &t)) continue;
         const struct served *v = open_one(item, f->versions.v[i]);
@@ -366,12 +375,30 @@ void models_give_way_to_requests(void)
     (void)syscall(SYS_sched_setattr, 0, &attr, 0); /* without it, requests only wait longer */
 }
 
+/* A place that is a bundle has no other version to return to, but its file may be sound again. */
+static void reopen_if_damaged(struct models *m, struct models_item *item)
+{
+    struct served *v;
+    struct error why;
+    if (!item->n_versions || !is_damaged(item, item->versions[0])) return;
+    const bool fails = open_version(m, item, 0, &v, &why) != ST_OK;
+    if (!fails) put_versions(m, item, &v, 1);
+    const bool failed_before = atomic_exchange(&item->newest_is_broken, fails);
+    if (!fails || failed_before) return;
+    atomic_fetch_add(&item->refused, 1);
+    say(m, true, "%s: the bundle is damaged, and cannot be loaded again: %s", item->name, why.text);
+}
+
 void models_look(struct models *m, bool again)
 {
     struct error err;
     for (size_t i = 0; i < m->n_items; i++) {
         struct models_item *item = &m->items[i];
-        if (item->is_fetched || is_bundle(item->path)) continue;
+        if (item->is_fetched) continue;
+        if (is_bundle(item->path)) {
+            reopen_if_damaged(m, item);
+            continue;
+        }
         /* Nothing usable on disk: what is open goes on. */
         if (models_look_at(m, item, again, &err) != ST_OK) continue;
     }

@@ -6,7 +6,11 @@
  * folder opens new ones, warm, before anything changes, and lets go of old ones, and of
  * those that were removed from disk. A version that cannot be opened is left out until a
  * file of the folder changes, such as the base of a delta: what was served before stays. A file warm_up.jsonl beside the versions
- * holds rows that every version must be able to score. */
+ * holds rows that every version must be able to score.
+ *
+ * A mapped version that shows damage is opened again, which succeeds if its file was replaced by a
+ * sound one. Otherwise the next older version takes its place. If there is none, it stays open for the
+ * requests that it can still answer. */
 #ifndef MTPS_SERVE_HTTP_MODELS_H
 #define MTPS_SERVE_HTTP_MODELS_H
 
@@ -45,6 +49,7 @@ struct models_item {
     size_t n_versions;
     struct models_broken *broken;
     size_t n_broken;
+    struct damage_places damage; /* that its versions have shown while they were open */
 };
 
 struct models {

@@ -185,6 +185,7 @@ static enum status fill(struct served *v, const char *path, uint64_t version, co
 {
     const struct loaded_server server = {spec->open, spec->n_open, LEND_THREADS(spec->n_scorers)};
     TRY(loaded_open_to_score(path, spec->open_flags, &server, &v->model, err));
+    if (spec->damage) TRY(damage_probe(v->model, spec->damage, err));
     mtps_describe(v->model, &v->info);
     v->version = version ? version : v->info.version;
     TRY(names_open(&v->names, v->model, err));
@@ -194,6 +195,7 @@ static enum status fill(struct served *v, const char *path, uint64_t version, co
     enum status st = spec->earlier ? warm_up_model(v->model, spec->earlier, limits, err) : ST_OK;
     if (st == ST_OK) st = make_scorers(v, spec, err);
     if (st == ST_OK) st = make_items(v, spec->earlier, err);
+    st = damage_confirm(v->model, st, err);
     v->max_steps = limit_of(v, spec->work);
     return st == ST_OK ? ST_OK : error_wrap(err, st, "%s", path);
 }

@@ -12,6 +12,7 @@
 #include "serve/http/list_log/list_columns.h"
 #include "serve/http/protocol/names.h"
 #include "serve/http/skew_watch.h"
+#include "serve/infer/damage.h"
 
 /* The limit on the work of a request, in the steps of serve/infer/meter.h. */
 struct served_work {
@@ -28,6 +29,7 @@ struct served_spec {
     size_t rank_cache; /* bytes of each scorer's cache of items */
     struct mtps_model *earlier; /* whose recent requests to rank warm it up, and whose item vectors it may keep; or NULL */
     struct served_work work;
+    const struct damage_places *damage; /* where its files are tried first; or NULL */
 };
 
 /* What tells a file from the one that takes its place. */

@@ -72,11 +72,17 @@ struct model_server {
     size_t n_buckets;
 };
 
+static void look_for_versions(void *server)
+{
+    struct model_server *s = server;
+    folder_watch_look(s->watch);
+    for (size_t i = 0; i < s->n_buckets; i++) bucket_watch_look(s->buckets[i]);
+}
+
 void server_look(struct model_server *s)
 {
-    folder_watch_look(s->watch);
+    look_for_versions(s);
     list_log_flush(s->service.log);
-    for (size_t i = 0; i < s->n_buckets; i++) bucket_watch_look(s->buckets[i]);
 }
 
 /* ---- parts ---- */
@@ -221,6 +227,8 @@ static enum status start(struct model_server *s, struct error *err)
     s->service.limits = (struct ask_limits){n->max_rows, n->max_values};
     s->service.memory.max = n->max_memory;
     s->service.version = s->spec.version;
+    s->service.on_damage = look_for_versions;
+    s->service.arg = s;
     s->service.plain = s->spec.plain;
     TRY(allow_files(n->max_connections, err));
     TRY(open_models(s, err));

@@ -154,11 +154,13 @@ static void write_scores(struct call *call)
     if (call->ask.recommend) count_list(call->item, call->ask.recommend);
 }
 
-static void write_outcome(struct call *call)
+static void write_outcome(const struct service *s, struct call *call)
 {
     const struct mtps_error *e = &call->job.error;
-    if (call->job.status == MTPS_IO && !atomic_exchange(&call->served->is_damaged, true))
+    if (call->job.status == MTPS_IO && !atomic_exchange(&call->served->is_damaged, true)) {
         log_line(LOG_ERROR, "serve", "requests that need damaged rows get status 500: %s; %s", e->text, e->hint);
+        if (s->on_damage) s->on_damage(s->arg);
+    }
     if (call->job.status == MTPS_OK)
         write_scores(call);
     else if (call->job.status == MTPS_DATA)
@@ -171,7 +173,7 @@ static void write_outcome(struct call *call)
 
 void service_finish(struct service *s, struct call *call)
 {
-    if (!call->status) write_outcome(call);
+    if (!call->status) write_outcome(s, call);
     if (call->status == 200 && call->ask.request_id) list_log_add(s->log, call->item, call->served, &call->ask);
     count(s, call);
     let_go(call);

@@ -16,6 +16,9 @@ struct service {
     struct batcher *batcher; /* NULL: the calling thread scores */
     bool is_unbatched;       /* the batcher only gets what the calling thread cannot answer at once */
     struct ask_limits limits;
+    /* Called once for each version in which a request meets damage. It must not wait, and may be NULL. */
+    void (*on_damage)(void *arg);
+    void *arg;
     struct budget memory; /* of large requests */
     struct metrics metrics;
     struct list_log *log; /* NULL: lists are not logged */

@@ -6,6 +6,7 @@
 
 #include "build_id.h"
 #include "common/base/hash.h"
+#include "serve/infer/damage.h"
 #include "serve/infer/scorer.h"
 #include "serve/infer/shown.h"
 
@@ -255,6 +256,7 @@ static enum mtps_status score(struct mtps_scorer *s, const struct rows *r, size_
     uselocale(before);
     if (st == ST_OK) return MTPS_OK;
     chunk_empty(&s->chunk);
+    st = damage_confirm(s->model, st, &err);
     if (st == ST_DATA || st == ST_USAGE) error_wrap(&err, st, "row %zu", row);
     enum mtps_status code = loaded_fail(st, &err, error);
     if (error) error->row = row;
@@ -292,6 +294,7 @@ enum mtps_status mtps_make_keys(struct mtps_scorer *scorer, const struct mtps_va
     if (!columns) return misuse("mtps_make_keys: columns is NULL", error);
     locale_t before = uselocale(scorer->model->plain);
     enum status st = capture_rows(&scorer->capture, &scorer->parser, rows ? rows : &none, n_rows, columns, durations, &row, &err);
+    st = damage_confirm(scorer->model, st, &err);
     uselocale(before);
     if (st == ST_OK) return MTPS_OK;
     if (st == ST_DATA) error_wrap(&err, st, "row %zu", row);
@@ -310,6 +313,7 @@ enum mtps_status mtps_show_features(struct mtps_scorer *scorer, const struct mtp
     if (!shown) return misuse("mtps_show_features: shown is NULL", error);
     locale_t before = uselocale(scorer->model->plain);
     enum status st = shown_features(&scorer->parser, row ? row : &none, &scorer->shown, shown, &err);
+    st = damage_confirm(scorer->model, st, &err);
     uselocale(before);
     return st == ST_OK ? MTPS_OK : loaded_fail(st, &err, error);
 }

@@ -18,6 +18,7 @@
 #include "common/base/sha256.h"
 #include "common/base/smaller.h"
 #include "common/config/tree/flow.h"
+#include "serve/infer/damage.h"
 #include "serve/infer/pieces.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "bundles are read in place");
@@ -122,16 +123,6 @@ enum status bundle_locate(const char *path, char *out, size_t size, struct error
     return error_set(err, ST_NOINPUT, "%s: the path is too long", path);
 }
 
-static enum status map_contents(struct bundle *b, int fd, struct error *err)
-{
-    void *map = mmap(NULL, b->bytes, PROT_READ, MAP_SHARED, fd, 0);
-    if (map == MAP_FAILED)
-        return error_set(err, ST_IO, "%s: cannot map %llu bytes: %s", b->path, (unsigned long long)b->bytes,
-                         strerror(errno));
-    b->contents = map;
-    return ST_OK;
-}
-
 static enum status changed(const struct bundle *b, struct error *err)
 {
     damaged(b, err, "the file changed while it was being read");
@@ -216,16 +207,19 @@ static enum status read_prefix(const struct bundle *b, int fd, struct bundle_pre
 }
 
 /* The prefix comes first, so that a foreign or incomplete file costs no memory. */
-static enum status read_contents(struct bundle *b, int fd, struct bundle_prefix *p, struct error *err)
+static enum status read_contents(struct bundle *b, int fd, unsigned flags, struct bundle_prefix *p, struct error *err)
 {
+    enum { SMALL_PART = 1 << 20 };
     struct stat s;
     if (fstat(fd, &s) || !S_ISREG(s.st_mode)) return error_set(err, ST_NOINPUT, "%s: not a regular file", b->path);
     b->bytes = (uint64_t)s.st_size;
     TRY(read_prefix(b, fd, p, err));
+    /* Each mapped file costs a system call in every request, and a version may have dozens of small parts. */
+    if (flags & BUNDLE_CHECK_ON_USE && p->version == BUNDLE_VERSION_SHARED && b->bytes <= SMALL_PART) b->mapped = false;
     /* A bundle that does not fit in memory can only be mapped. */
     uint64_t available = b->bytes > BUNDLE_SMALL ? memory_use_available("") : 0;
     if (available && b->bytes > available) b->mapped = true;
-    TRY(b->mapped ? map_contents(b, fd, err) : copy_contents(b, fd, &s, err));
+    TRY(b->mapped ? damage_watch_open(b, fd, err) : copy_contents(b, fd, &s, err));
     if (hash_bytes(b->contents + BUNDLE_PREFIX, p->header_bytes, 0) != p->header_checksum)
         return damaged(b, err, "corrupt bundle: the checksum of the header does not match");
     return ST_OK;
@@ -409,6 +403,19 @@ static enum status leave_rows_unchecked(struct bundle *b, struct error *err)
     return ST_OK;
 }
 
+/* Readers rely on what they have checked in these sections, and answers point into the catalogue after they
+ * are confirmed. So these must not change with the file. */
+static enum status copy_trusted_sections(struct bundle *b, struct error *err)
+{
+    for (struct bundle_section *s = b->sections; s < b->sections + b->n_sections; s++) {
+        if (!is_under(s, "state/") && !is_under(s, "catalogue/")) continue;
+        void *copy = arena_take(b->arena, s->bytes / sizeof(uint64_t) + 1, sizeof(uint64_t));
+        if (!copy) return mem_error(err, b->path, s->bytes);
+        s->data = memcpy(copy, s->data, s->bytes);
+    }
+    return ST_OK;
+}
+
 /* In memory, all rows are equally near, so the copy of the frequent ones is given back. */
 static void release_section(struct bundle_section *s)
 {
@@ -489,14 +496,19 @@ static enum status parse_header(struct bundle *b, const struct bundle_prefix *p,
 static enum status read_file(struct bundle *b, int fd, unsigned flags, struct error *err)
 {
     struct bundle_prefix p;
-    TRY(read_contents(b, fd, &p, err));
+    TRY(read_contents(b, fd, flags, &p, err));
     TRY(parse_header(b, &p, err));
     uint64_t end = BUNDLE_PREFIX + p.header_bytes, at = bundle_align(end);
     if (at > b->bytes || !all_zero(b->contents + end, at - end))
         return damaged(b, err, "corrupt bundle: the padding after the header is not 0");
     TRY(read_sections(b, at, err));
-    if (b->mapped && flags & BUNDLE_CHECK_ON_USE) TRY(leave_rows_unchecked(b, err));
+    if (b->mapped && flags & BUNDLE_CHECK_ON_USE) {
+        TRY(leave_rows_unchecked(b, err));
+        TRY(copy_trusted_sections(b, err));
+    }
     TRY(check_sections(b, flags, err));
+    if (damage_confirm_file(b, NULL) != ST_OK) return changed(b, err);
+    if (!(flags & (BUNDLE_CHECK_ON_USE | BUNDLE_WATCHED))) damage_watch_end(b);
     advise_kernel(b);
     return ST_OK;
 }
@@ -552,10 +564,8 @@ enum status bundle_open_on_threads(const char *path, unsigned flags, struct lent
 void bundle_close(struct bundle *b)
 {
     if (!b) return;
-    if (!b->mapped)
-        mem_free((void *)b->contents);
-    else if (b->contents)
-        munmap((void *)b->contents, b->bytes);
+    if (!b->mapped) mem_free((void *)b->contents);
+    damage_watch_close(b);
     arena_destroy(b->arena);
 }
 

@@ -70,7 +70,7 @@ struct bundle_section {
     size_t rows, cols; /* cols 0: one-dimensional */
     uint64_t offset, bytes;
     uint64_t checksum; /* XXH3-64 */
-    const void *data;  /* inside bundle.contents; NULL for the frequent rows of a file that is not mapped */
+    const void *data;  /* NULL for the frequent rows of a file that is not mapped */
     const struct bundle_pieces *pieces; /* not NULL: it is unchecked, and must be read through pieces.h */
 };
 
@@ -86,6 +86,7 @@ struct bundle {
     const unsigned char *contents;
     uint64_t bytes;
     bool mapped;
+    struct damage_watch *watch;  /* of a mapped file (damage.h) */
     struct lent_threads threads; /* that may read and check it, and its parts */
 };
 
@@ -93,10 +94,11 @@ enum bundle_flags {
     BUNDLE_CHECK_ALL = 0,   /* every section's checksum */
     BUNDLE_CHECK_SMALL = 1, /* only those of sections up to BUNDLE_SMALL bytes, so damage in
                                big tables is not noticed */
-    BUNDLE_MAPPED = 2,      /* mmap instead of a copy. The file must stay as it is: writing to
-                               it changes scores, and truncating it raises SIGBUS */
-    BUNDLE_CHECK_ON_USE = 4 /* if the file is mapped, sections of embedding rows that have checksums of
-                               their pieces are not read now, and are later read at random */
+    BUNDLE_MAPPED = 2,      /* mmap instead of a copy. Without one of the next two flags, the file
+                               must stay as it is once it is open */
+    BUNDLE_CHECK_ON_USE = 4, /* if the file is mapped, sections of embedding rows that have checksums of
+                                their pieces are not read now, and are later read at random. It implies: */
+    BUNDLE_WATCHED = 8       /* the caller confirms each result (damage.h), so the file may change */
 };
 enum { BUNDLE_SMALL = 16 << 20 };
 

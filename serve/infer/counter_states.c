@@ -166,6 +166,8 @@ static enum status open_layers(struct mtps_model *m, size_t counter, bool check,
     struct counter_states *layers =
         arena_take(m->arena, p->n_of_rows + 1, sizeof *layers);
     if (!layers) return loaded_no_memory(err);
+    bool may_change = m->bundle->mapped;
+    for (size_t i = 0; i < p->n_of_rows; i++) may_change |= p->v[i]->bundle->mapped;
     size_t n = 0;
     for (size_t i = 0; i < p->n_of_rows; i++)
         if (!version_parts_is_slice(p->v[i]->buckets))
@@ -173,7 +175,7 @@ static enum status open_layers(struct mtps_model *m, size_t counter, bool check,
                                     &layers[n++], err));
     if (!n) TRY(counter_states_open(m->bundle, cfg, check, &layers[n++], err));
     for (size_t i = 0; i < n; i++) {
-        layers[i].is_checked = check;
+        layers[i].is_checked = check && !may_change;
         if (i) layers[i - 1].base = &layers[i];
     }
     TRY(find_below(m, cfg, &layers[n - 1].base, err));

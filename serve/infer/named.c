@@ -8,6 +8,7 @@
 #include "common/base/smaller.h"
 #include "common/base/text/raw_text.h"
 #include "data/feature/values/values.h"
+#include "serve/infer/damage.h"
 #include "serve/infer/scorer.h"
 
 enum status named_work_open(struct mtps_scorer *s, struct error *err)
@@ -107,6 +108,7 @@ static enum mtps_status finish(struct batch_of_rows *b, enum status st,
                                struct mtps_error *error)
 {
     uselocale(b->before);
+    st = damage_confirm(b->scorer->model, st, &b->err);
     if (st == ST_OK) return MTPS_OK;
     if (st == ST_DATA) error_wrap(&b->err, st, "row %zu", b->row);
     enum mtps_status code = loaded_fail(st, &b->err, error);

@@ -7,6 +7,7 @@
 
 #include "common/base/clock.h"
 #include "serve/infer/bundle_layout.h"
+#include "serve/infer/damage.h"
 
 enum status pieces_open(struct bundle *b, struct bundle_section *s, struct error *err)
 {
@@ -102,12 +103,23 @@ bool pieces_check(const struct bundle_pieces *p, size_t row, struct piece_damage
         const struct bundle_section s = piece_at(p, piece);
         if (!matches_sum(p, piece) || !bundle_is_finite(&s)) {
             *damage = (struct piece_damage){p, piece};
+            damage_note_piece(p->file, s.offset);
             return false;
         }
         atomic_fetch_or_explicit(&p->checked[piece / 64], UINT64_C(1) << piece % 64,
                                  memory_order_relaxed);
     }
     return true;
+}
+
+bool pieces_find_change(const struct bundle_pieces *p, uint64_t *offset)
+{
+    for (size_t piece = 0; piece < bundle_most_pieces(p->section->bytes); piece++) {
+        if (!pieces_has_bit(p, piece) || matches_sum(p, piece)) continue;
+        *offset = piece_at(p, piece).offset;
+        return true;
+    }
+    return false;
 }
 
 enum status pieces_report(struct piece_damage damage, struct error *err)

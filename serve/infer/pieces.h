@@ -70,6 +70,9 @@ struct piece_damage {
  * are finite. Returns false, and fills *damage, if the row must not be used. */
 bool pieces_check(const struct bundle_pieces *p, size_t row, struct piece_damage *damage);
 
+/* Checks the checked pieces again. *offset is the place in the file of the first that now fails. */
+bool pieces_find_change(const struct bundle_pieces *p, uint64_t *offset);
+
 /* ST_OK without damage. Otherwise it is ST_IO, because the request that met the damage is not at
  * fault, and the text names the file, the section and the bytes. */
 enum status pieces_report(struct piece_damage damage, struct error *err) MUST_USE;

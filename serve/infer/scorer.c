@@ -2,6 +2,7 @@
  * mtps.h. */
 #include "serve/infer/scorer.h"
 
+#include "serve/infer/damage.h"
 #include "serve/infer/recommend/recommender.h"
 
 static enum status create(struct mtps_scorer *s, struct error *err)
@@ -74,5 +75,5 @@ enum status scorer_run_chunk(struct mtps_scorer *s, float *scores, struct error 
     else
         infer_forward(s->model->infer, &b.batch, &b.rows, s->work, s->logits);
     scorer_finish_chunk(s, scores);
-    return ST_OK;
+    return damage_confirm(s->model, ST_OK, err);
 }

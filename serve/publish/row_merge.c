@@ -7,6 +7,7 @@
 
 #include "common/base/hash.h"
 #include "serve/infer/counter_states.h"
+#include "serve/infer/damage.h"
 #include "serve/infer/lookup.h"
 
 enum {
@@ -52,7 +53,8 @@ static enum status open_input(struct merging *m, size_t i, struct error *err)
     const struct row_shape *shape = m->spec->shape;
     char path[PATH_MAX];
     version_folder_part(m->spec->folder, m->spec->inputs[i].file.id, path);
-    TRY(bundle_open(path, BUNDLE_CHECK_ALL | BUNDLE_MAPPED, &m->files[i], err));
+    TRY(bundle_open(path, BUNDLE_CHECK_ALL | BUNDLE_MAPPED | BUNDLE_WATCHED, &m->files[i],
+                    err));
     if (strcmp(m->files[i]->id, m->spec->inputs[i].file.id) != 0)
         return error_set(err, ST_DATA, "%s: the file was replaced", path);
     for (size_t t = 0; t < shape->n_tables; t++)
@@ -289,7 +291,12 @@ enum status row_merge_write(const struct row_merge *spec, const char *path,
 {
     struct merging m = {.spec = spec};
     enum status st = merge(&m, path, out, err);
-    for (size_t i = 0; i < spec->n_inputs; i++) bundle_close(m.files[i]);
+    for (size_t i = 0; i < spec->n_inputs; i++) {
+        /* The output would give valid checksums to rows that changed during the merge. */
+        if (m.files[i] && damage_confirm_file(m.files[i], err) != ST_OK) st = ST_DATA;
+        bundle_close(m.files[i]);
+    }
+    if (st != ST_OK) version_folder_discard(path);
     arena_close(&m.arena);
     return st;
 }

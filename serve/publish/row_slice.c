@@ -8,6 +8,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/parallel.h"
 #include "common/base/smaller.h"
+#include "serve/infer/damage.h"
 #include "serve/infer/lookup.h"
 
 #define WHAT "embedding rows to publish"
@@ -268,6 +269,7 @@ static enum status verify_part(void *arg, UNUSED size_t thread, size_t i,
 {
     const struct subtraction *s = arg;
     const struct chain_part *part = &s->chain->parts[i];
+    if (s->files[i]) TRY(damage_confirm_file(s->files[i], err));
     if (!range_has(s->rows->buckets, part->buckets.first)) return ST_OK;
     return version_folder_check(s->files[i]->path, part->file.id, err);
 }
@@ -284,7 +286,8 @@ static enum status subtract(struct subtraction *s, struct error *err)
             part->buckets.first >= rows->buckets.end)
             continue;
         version_folder_part(s->chain->folder, part->file.id, path);
-        TRY(bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &s->files[i], err));
+        TRY(bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED | BUNDLE_WATCHED,
+                        &s->files[i], err));
     }
     for (size_t t = 0; t < rows->n_tables; t++) s->most += rows->tables[t].n;
     s->most /= 2;

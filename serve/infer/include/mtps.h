@@ -70,7 +70,7 @@ enum mtps_open_flags {
                                  faster, and damage in them is not noticed */
     MTPS_MMAP = 4, /* maps the file instead of reading it, so that processes share its pages.
                       One that does not fit in memory is always mapped. The file must then not be
-                      overwritten while the model is open: that changes scores or raises SIGBUS.
+                      overwritten while the model is open: calls then fail or raise SIGBUS.
                       Its large tables are checked page by page as they are first used, and a call
                       that needs a damaged page returns MTPS_IO */
     MTPS_BF16 = 2 /* matrix products of operands rounded to 8 significant bits, for

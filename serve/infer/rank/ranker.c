@@ -6,6 +6,7 @@
 
 #include "common/base/containers/array.h"
 #include "common/base/smaller.h"
+#include "serve/infer/damage.h"
 #include "serve/infer/rank/item_cache.h"
 #include "serve/infer/rank/item_reader.h"
 #include "serve/infer/rank/roles.h"
@@ -457,7 +458,7 @@ enum status ranker_score(struct mtps_scorer *s, const struct mtps_request *reque
     chunk_empty(&s->chunk);
     uselocale(before);
     *at = j.at;
-    return st;
+    return damage_confirm(s->model, st, err);
 }
 
 /* ---- warming up ---- */

@@ -9,6 +9,7 @@
 #include "common/base/smaller.h"
 #include "common/math/fmath.h"
 #include "common/math/vec.h"
+#include "serve/infer/damage.h"
 #include "serve/infer/rank/choice.h"
 #include "serve/infer/recommend/related.h"
 #include "serve/infer/recommend/sampler.h"
@@ -574,7 +575,8 @@ enum status recommender_list(struct mtps_scorer *s, const struct list_order *ord
                     .query = order->query,
                     .explore = order->page.explore,
                     .err = err};
-    return give_back(s, before, run(&j, order, before.width, out));
+    enum status st = run(&j, order, before.width, out);
+    return give_back(s, before, damage_confirm(s->model, st, err));
 }
 
 enum status recommender_run(struct mtps_scorer *s, const struct mtps_query *query,
@@ -612,5 +614,5 @@ enum status recommender_user_vector(struct mtps_scorer *s, const struct mtps_val
     enum status st = user_read(u, s, user, before.width, err);
     if (st == ST_OK)
         memcpy(vector, u->vector, mtps_vector_width(s->model) * sizeof *vector);
-    return give_back(s, before, st);
+    return give_back(s, before, damage_confirm(s->model, st, err));
 }

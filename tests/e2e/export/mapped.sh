@@ -74,5 +74,52 @@ status_for() { # LAST-USER
         curl -s -m 60 -o /dev/null -w '%{http_code}' -H 'Content-Type: application/json' --data-binary @- "$url/v1/models/large:predict"
 }
 same "a server fails only the requests that need the damaged rows" "500 200 500" "$(status_for 5999) $(status_for 99) $(status_for 5999)"
-same "and logs the place once" 1 "$(grep -c 'section table/user/rows: .* offset' "$err")"
+same "and logs that once" 1 "$(grep -c 'status 500: .*section table/user/rows: .* offset' "$err")"
+alerts() { curl -s "$url/metrics" | grep -q "^mtps_newest_version_refused.* $1\$"; }
+eventually "and raises its alert" alerts 1
+
+scores() { # of every 20th user; it prints nothing unless the status is 200
+    seq -f '{"user":%g,"item":"1"}' 0 "${1:-20}" 5999 | paste -sd , | sed 's/.*/{"instances":[&]}/' |
+        curl -sf -m 60 -H 'Content-Type: application/json' --data-binary @- "$url/v1/models/large:predict" | checksum
+}
+scores_are() { [ "$(scores)" = "$1" ]; }
+start_server() { # PLACE: without polling, so that only requests can meet the damage
+    kill "$job" && wait "$job"
+    in_background "$MTPS" serve --port 0 --json --bundle "$1" --mmap --max-rows 6000 --poll 0 --threads 1
+    until_true grep -q '"url"' "$out"
+    url=$(json url <"$out")
+}
+restore() { cp sound/2/model.mtps next && mv next "$1" && kill -HUP "$job"; }
+overwrite_rows() { dd if=/dev/zero of="$1" bs=4096 seek=500 count=100 conv=notrunc status=none; }
+expect_exit 0 "two versions" "$MTPS" export run -o served --version 1 --rows int8
+expect_exit 0 "  of different models" "$MTPS" export even -o sound --version 2 --rows int8
+start_server served
+older=$(scores)
+mkdir served/2
+restore served/2/model.mtps
+until_true grep -q 'version 1 is closed' "$err"
+newer=$(scores)
+different "  give different scores" "$older" "$newer"
+touch served/2/model.mtps
+same "a mapped file may be touched" "$newer" "$(scores)"
+for harm in "truncate -s 0" "truncate -s 3000001" overwrite_rows; do
+    $harm served/2/model.mtps
+    check "$harm: the request that meets it gets no scores" test -z "$(scores)"
+    eventually "  the server returns to the older version" scores_are "$older"
+    eventually "  and alerts" alerts 1
+    restore served/2/model.mtps
+    eventually "  a sound copy is served again" scores_are "$newer"
+    eventually "  and ends the alert" alerts 0
+done
+
+sections damage served/2 table/user/rows
+start_server served
+check "damage from before the start fails a request" test -z "$(scores 1)"
+eventually "  and the older version takes over" scores_are "$older"
+
+# A truncation under another name does to the mapping what a rename on another NFS client does.
+cp sound/2/model.mtps single.mtps
+start_server single.mtps
+mv single.mtps stale.mtps && cp served/1/model.mtps single.mtps && truncate -s 0 stale.mtps
+eventually "a single file that was replaced and became stale is opened again" scores_are "$older"
 finish

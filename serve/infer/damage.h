@@ -1,0 +1,52 @@
+/* Damage that shows in a mapped bundle after it was opened. There are two kinds:
+ *
+ * - A piece fails its check at its first use (pieces.h). Only the calls that need it fail.
+ * - The file is *spoilt*: a page can no longer be read, or bytes have changed after their check.
+ *   Every later call fails.
+ *
+ * Readers stay inside their sections whatever these hold. They compute first, and then confirm
+ * that the file is not spoilt. Any thread may call these functions on an open bundle. */
+#ifndef MTPS_SERVE_INFER_DAMAGE_H
+#define MTPS_SERVE_INFER_DAMAGE_H
+
+#include "serve/infer/bundle.h"
+
+/* ---- for bundle.c and pieces.c ---- */
+
+/* Maps the file, and sets b->contents and b->watch. */
+enum status damage_watch_open(struct bundle *b, int fd, struct error *err) MUST_USE;
+/* For a bundle whose readers will not confirm their results. */
+void damage_watch_end(struct bundle *b);
+void damage_watch_close(struct bundle *b);
+void damage_note_piece(const struct bundle *b, uint64_t offset);
+
+/* ---- for readers ---- */
+
+/* ST_IO if the file is spoilt. If its size or time has changed, all that was checked is checked
+ * again, so that a mere `touch` does no harm. */
+enum status damage_confirm_file(const struct bundle *b, struct error *err) MUST_USE;
+/* The same for all files of a model. If none is spoilt, it returns st and leaves *err alone. */
+struct mtps_model;
+enum status damage_confirm(const struct mtps_model *m, enum status st,
+                           struct error *err) MUST_USE;
+
+/* ---- for a server ---- */
+
+/* The latest places where damage was met. Versions share files, so each new version is tried there
+ * before it is served. A zeroed struct is empty. One thread at a time uses it. */
+enum { DAMAGE_MOST_PLACES = 64 };
+struct damage_places {
+    struct damage_place {
+        char id[BUNDLE_ID]; /* of the file */
+        uint64_t offset;
+    } v[DAMAGE_MOST_PLACES];
+    size_t n_added;
+    bool is_fresh; /* damage has been collected since the owner last cleared this */
+};
+/* Whether a file of the model has shown damage of either kind. Adds its places to `met`. */
+bool damage_collect(const struct mtps_model *m, struct damage_places *met);
+/* ST_IO if the model's files are still damaged at one of these places. */
+enum status damage_probe(const struct mtps_model *m, const struct damage_places *met,
+                         struct error *err) MUST_USE;
+
+#endif
