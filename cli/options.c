@@ -365,7 +365,7 @@ static bool wants_help(int argc, char **argv)
 {
     for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
         if (!strcmp(argv[i], "--help") || !strcmp(argv[i], "--usage") ||
-            !strcmp(argv[i], "-?"))
+            !strcmp(argv[i], "-?") || !strcmp(argv[i], "-h"))
             return true;
     return false;
 }
@@ -379,16 +379,21 @@ static void leave_help(void)
 }
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): the type is argp's */
-static error_t ignore(int key, char *value, struct argp_state *state)
+static error_t help_on_h(int key, char *value, struct argp_state *state)
 {
-    (void)key, (void)value, (void)state;
+    (void)value;
+    if (key == 'h') argp_state_help(state, stdout, ARGP_HELP_STD_HELP);
     return 0;
 }
 
 /* Returns only if the word that asked for help was the value of another option. */
 static void print_help(struct argp argp, int argc, char **argv)
 {
-    argp.parser = ignore;
+    static const struct argp_option letter[] = {{.key = 'h', .flags = OPTION_HIDDEN}, {0}};
+    const struct argp short_help = {.options = letter, .parser = help_on_h};
+    const struct argp_child children[] = {{.argp = &short_help}, {0}};
+    argp.children = children;
+    argp.parser = help_on_h;
     helping = atexit(leave_help) == 0;
     argp_parse(&argp, argc, argv, ARGP_IN_ORDER, NULL, NULL);
     helping = false;
