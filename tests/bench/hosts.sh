@@ -8,6 +8,8 @@
 #                                             brackets, the error of the step time of `mtps plan`
 #   tests/bench/hosts.sh --short [GBIT...]    the best setting at batch 1,024, as a fraction of the bound
 #                                             or of the link's limit, whichever is lower (2 minutes)
+#   tests/bench/hosts.sh --second [GBIT...]   rows a second of one host, and of two with the default and the
+#                                             tuned settings; stderr gets the advice of the log
 #   tests/bench/hosts.sh --account [GBIT...]  the mean microseconds of a step on one host, by `perf record`;
 #                                             then the hosts' fraction of the bound by processor time
 #
@@ -23,7 +25,7 @@ click=$(realpath -m "${CLICK:-$TOP/build/hosts/click}")
 [ "$(nproc --all)" -ge 2 ] || skip "two cores are needed"
 BURST=${BURST:-72kb} # one large segment: an idle cable saves up no bandwidth
 mode=full
-case ${1:-} in --short | --account) mode=${1#--} && shift ;; esac
+case ${1:-} in --short | --second | --account) mode=${1#--} && shift ;; esac
 links=("" 1)
 [ $# = 0 ] || links=("$@")
 both="train.staleness=1 cluster.wire=bf16"
@@ -44,7 +46,7 @@ choose() { # WORKLOAD BATCH: sets the folder to run in, the steps and the common
         [ -f "$click/dnn.yaml" ] || "${PYTHON:-python3}" "$TOP/tests/bench/peers/click_log.py" "$click" --rows 250000 >&2
         folder=$click config=dnn.yaml steps=$((160 * 1024 / $2 / 4 * 4))
     fi
-    common=(-q -c "$config" --set "data.cache=$work/cache" --set data.eval=null --set train.epochs=100
+    common=(-c "$config" --set "data.cache=$work/cache" --set data.eval=null --set train.epochs=100
         --set "train.max_steps=$steps" --set "log.every=$((steps / 4)) steps" --set cluster.threads=1
         --set checkpoint.every=never --set train.fresh_steps=0)
 }
@@ -142,6 +144,19 @@ short() { # GBIT START_OF_ROW
     show ' %.2f |\n' "$(median stale)"
 }
 
+second() { # GBIT START_OF_ROW
+    for _ in $(seq "${ROUNDS:-3}"); do
+        settings "$batch" 1
+        note one "$(speed run taskset -c 0 "$MTPS")"
+        note default "$(two_hosts "")"
+        grep -o 'workers wait.*' "$out" | sed 's/^/default: /' >figures/advice
+        note tuned "$(two_hosts "$both")"
+        grep -o 'workers wait.*' "$out" | sed 's/^/tuned: /' >>figures/advice
+    done
+    show "$2 $batch | %.0f | %.0f | %.0f |\n" "$(median one), $(median default), $(median tuned)"
+    cat figures/advice >&2
+}
+
 # Reads the samples of a run, with their call chains, and prints "ROLE ITEM MICROSECONDS" for one
 # step on one host. Training lasts from the first sample in an optimiser to the last one.
 profile() { # RUN HOSTS
@@ -224,9 +239,10 @@ find_hosts_mpirun slot
 case $mode in
 full) heading workload link batch "one core, rows/s" plain "${variants[@]:1:2}" both bound ;;
 short) heading workload link "bound, rows/s" "link's limit, rows/s" cluster.wire=bf16 "and train.staleness=1" ;;
+second) heading workload link batch "one host, rows/s" "two hosts" "two hosts with $both" ;;
 account) heading workload link µs "one process" worker server difference ;;
 esac
-[ "$mode" = full ] || BATCHES=1024
+[ "$mode" = full ] || [ "$mode" = second ] || BATCHES=1024
 for gbit in "${links[@]}"; do
     [ -z "$gbit" ] || hosts_rate "${gbit}gbit"
     for workload in ${WORKLOADS:-kuairand-w2 click}; do
@@ -237,6 +253,7 @@ for gbit in "${links[@]}"; do
             case $mode in
             full) full "$gbit" "$start" ;;
             short) short "$gbit" "$start" ;;
+            second) second "$gbit" "$start" ;;
             account) account "$gbit" "$start" ;;
             esac
         done

@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 
 static const double MIN_SHARE = 0.1;
+static const double MIN_GAIN = 1.05;       /* by which one host must seem faster */
 static const double MIN_LOG_INTERVAL = 60; /* seconds */
 
 struct wait_times {
@@ -138,6 +139,43 @@ static bool on_one_host(const struct transport *t)
     return true;
 }
 
+/* How many workers share the cores of the leader's host. */
+static size_t workers_of_first_host(const struct crew *crew)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < crew->n_workers; i++)
+        n += !strcmp(transport_host(crew->net, crew->topology->worker_rank[i]),
+                     transport_host(crew->net, 0));
+    return n;
+}
+
+double wait_times_one_host(const struct stage_times *workers, size_t n_workers,
+                           size_t per_host, double serving_s)
+{
+    assert(per_host > 0 && per_host <= n_workers);
+    double now = 0, alone = serving_s;
+    for (size_t i = 0; i < n_workers; i++) {
+        now += (working(&workers[i]) + workers[i].wait) / (double)n_workers;
+        alone += working(&workers[i]) / (double)per_host;
+    }
+    return alone > 0 ? now / alone : 0;
+}
+
+static bool overlaps(const struct settings *s)
+{
+    return s->train.staleness && s->train.network_staleness;
+}
+
+/* Where the servers work at the same time as the workers, the workers' times include theirs. */
+static bool one_host_is_faster(const struct wait_times *w)
+{
+    double serving_s = 0;
+    for (size_t i = 0; i < w->n_servers && !overlaps(w->settings); i++)
+        serving_s = fmax(serving_s, w->servers[i].busy_s);
+    return wait_times_one_host(w->workers, w->crew->n_workers,
+                               workers_of_first_host(w->crew), serving_s) > MIN_GAIN;
+}
+
 static double lanes_of(const struct wait_times *w, size_t worker)
 {
     struct range r = partition_part(w->settings->train.lanes, worker, w->crew->n_workers);
@@ -154,28 +192,35 @@ static bool has_more_lanes(const struct wait_times *w)
     return lanes * lanes * all > n * working(&w->workers[w->diagnosis.index]);
 }
 
-/* What the user can do about the diagnosed cause. A wait for servers or the network gets the
- * advice to use staleness first, and other advice only once that is in use. */
-static const char *advice(const struct wait_times *w)
+/* What the user can do about a cause other than the servers or the network; else NULL. */
+static const char *advice_on_workers(const struct wait_times *w)
 {
-    const struct settings *s = w->settings;
-    bool overlaps = s->train.staleness && s->train.network_staleness;
     enum wait_cause cause = w->diagnosis.cause;
     if (cause == WAIT_READING) return "put data.cache on a faster disk";
     if (on_one_host(w->crew->net))
         return "all ranks are on one host, so train without mpirun";
-    if (cause == WAIT_WORKER) {
-        if (has_more_lanes(w)) return "use a number of workers that divides train.lanes";
-        if (overlaps) return "remove that host from the job";
-        return "remove that host from the job, or set train.staleness=1 if it is only "
-               "slow now and then";
-    }
-    if (!s->train.staleness) return "set train.staleness=1";
-    if (!overlaps) return "set train.network_staleness=1";
-    if (cause == WAIT_SERVER)
-        return "raise cluster.server_threads, cluster.servers or train.batch_size";
-    return s->cluster.wire == WIRE_FORMAT_BF16 ? "raise train.batch_size"
-                                               : "set cluster.wire=bf16";
+    if (cause != WAIT_WORKER) return NULL;
+    if (has_more_lanes(w)) return "use a number of workers that divides train.lanes";
+    if (overlaps(w->settings)) return "remove that host from the job";
+    return "remove that host from the job, or set train.staleness=1 if it is only "
+           "slow now and then";
+}
+
+/* On a slow network no single setting is enough, so this names all that are not yet in use. */
+static void advise_on_traffic(const struct wait_times *w, char *out, size_t size)
+{
+    const struct settings *s = w->settings;
+    const char *stale = s->train.staleness ? "set train.network_staleness=1, "
+                                           : "set train.staleness=1, ";
+    snprintf(
+        out, size, "%s%s%sraise %strain.batch_size",
+        one_host_is_faster(w)
+            ? "one host would be faster, if the model fits there; to gain from several, "
+            : "",
+        overlaps(s) ? "" : stale,
+        s->cluster.wire == WIRE_FORMAT_BF16 ? "" : "set cluster.wire=bf16, ",
+        w->diagnosis.cause == WAIT_SERVER ? "cluster.server_threads, cluster.servers or "
+                                          : "");
 }
 
 static const char *const causes[WAIT_CAUSES] = {"nothing", "reading", "worker", "server",
@@ -185,7 +230,7 @@ void wait_times_line(const struct wait_times *w, char out[WAIT_TIMES_LINE])
 {
     const struct wait_diagnosis *v = &w->diagnosis;
     const struct topology *t = w->crew->topology;
-    char what[WAIT_TIMES_LINE / 2];
+    char what[WAIT_TIMES_LINE / 4], traffic[WAIT_TIMES_LINE / 2];
     if (v->cause == WAIT_NOTHING) {
         snprintf(out, WAIT_TIMES_LINE,
                  "workers wait %.0f%% of their time: computation is the bottleneck",
@@ -201,8 +246,10 @@ void wait_times_line(const struct wait_times *w, char out[WAIT_TIMES_LINE])
                  v->cause == WAIT_READING    ? "prepared data"
                  : on_one_host(w->crew->net) ? "messages"
                                              : "the network");
+    const char *advice = advice_on_workers(w);
+    if (!advice) advise_on_traffic(w, traffic, sizeof traffic);
     snprintf(out, WAIT_TIMES_LINE, "workers wait %.0f%% of their time for %s: %s",
-             100 * v->share, what, advice(w));
+             100 * v->share, what, advice ? advice : traffic);
 }
 
 json_t *wait_times_json(const struct wait_times *w)

@@ -33,6 +33,11 @@ struct wait_diagnosis wait_times_diagnose(const struct stage_times *workers,
                                           const struct wire_stats *servers,
                                           size_t n_servers);
 
+/* Estimates how many times as fast one host would have been. It does the work of all workers,
+ * `per_host` at a time, and `serving_s` of the servers' work, but waits for nobody. */
+double wait_times_one_host(const struct stage_times *workers, size_t n_workers,
+                           size_t per_host, double serving_s);
+
 /* The state at the leader of a job with several ranks. The arguments are borrowed. */
 struct wait_times;
 enum status wait_times_create(const struct settings *s, const struct crew *crew,
@@ -47,7 +52,7 @@ void wait_times_record(struct wait_times *w, size_t worker,
 enum status wait_times_end_period(struct wait_times *w, struct client *c,
                                   struct wire_stats *all, struct error *err) MUST_USE;
 
-/* Both describe the last period. The line names the cause and the setting that would
+/* Both describe the last period. The line names the cause and the settings that would
  * help. The JSON is a new reference to {"waits_for": {"cause", "share"}, "servers":
  * [{"bytes_per_s", "keys_per_s", "busy", "rows", "resident"}]}. */
 enum { WAIT_TIMES_LINE = 512 };

@@ -40,10 +40,21 @@ static void test_the_largest_cause_is_named(void **state)
     }
 }
 
+static void test_one_host_does_all_work_without_waiting(void **state)
+{
+    (void)state;
+    const struct stage_times t = {.keys = 5, .model = 15, .wait = 80},
+                             workers[] = {t, t, t, t};
+    assert_true(wait_times_one_host(workers, 2, 1, 10) == 2);
+    assert_true(wait_times_one_host(workers, 4, 2, 10) == 2);
+    assert_true(wait_times_one_host(workers, 4, 1, 120) == 0.5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_largest_cause_is_named),
+        cmocka_unit_test(test_one_host_does_all_work_without_waiting),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
