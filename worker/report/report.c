@@ -67,7 +67,9 @@ static enum status put_json(const char *dir, const char *name, const json_t *doc
     snprintf(path, sizeof path, "%s/%s", dir, name);
     char *text = json_dumps(doc, JSON_INDENT(2) | JSON_REAL_PRECISION(17));
     if (!text) return mem_error(err, name, 1024);
-    enum status st = file_write_atomic(path, text, strlen(text), err);
+    /* Training waits for this, and the status of a running job is void after a power cut anyway. */
+    bool is_transient = !last && !strcmp(name, file_names[FILE_STATUS]);
+    enum status st = atomic_file_write(path, text, strlen(text), is_transient ? ATOMIC_SYNC_NONE : ATOMIC_SYNC_ALL, err);
     if (st != ST_OK && last && overwrite(path, text)) st = ST_OK;
     free(text);
     return st;

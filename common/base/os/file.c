@@ -178,6 +178,9 @@ enum status file_mkdirs(const char *path, struct error *err)
     TRY(address_refuse(path, err));
     if (n == 0 || n >= sizeof part)
         return error_set(err, ST_CANTCREATE, "%s: not a usable path", path);
+    /* Each mkdir() is a round trip to a file server, and usually the folder is there. */
+    int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (folder >= 0 && close(folder) == 0) return ST_OK;
     memcpy(part, path, n + 1);
     for (size_t i = 1; i <= n; i++) {
         if (part[i] != '/' && part[i] != '\0') continue;
