@@ -12,6 +12,8 @@ set(zsh_functions site-functions)
 if(EXISTS /etc/debian_version AND CMAKE_INSTALL_PREFIX STREQUAL /usr)
   set(zsh_functions vendor-completions)
 endif()
+# ssh loads no modules on other hosts, so the program remembers where its libraries are.
+set_target_properties(mtps PROPERTIES INSTALL_RPATH_USE_LINK_PATH ON)
 install(TARGETS mtps RUNTIME COMPONENT mtps)
 install(FILES ${man_page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT mtps)
 install(FILES cli/install/completion.bash RENAME mtps

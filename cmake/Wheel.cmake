@@ -1,6 +1,5 @@
 # The component "wheel": what pyproject.toml puts into site-packages beside the Python sources.
 # mtps/native is a prefix, so the program finds its examples as in any other installation.
-set_target_properties(mtps PROPERTIES INSTALL_RPATH_USE_LINK_PATH ON) # it runs without loaded modules
 install(TARGETS mtps RUNTIME DESTINATION mtps/native/bin COMPONENT wheel EXCLUDE_FROM_ALL)
 install(DIRECTORY configs datasets DESTINATION mtps/native/share/mtps COMPONENT wheel EXCLUDE_FROM_ALL)
 # A wheel cannot hold symbolic links.

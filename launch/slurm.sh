@@ -6,8 +6,10 @@
 # The arguments after the script are passed to `mtps train`. Ten minutes before the limit Slurm sends
 # SIGUSR2 to this shell: the job saves a checkpoint, exits with code 75 and is requeued. `scancel`
 # ends it permanently, after a checkpoint if that is written within Slurm's KillWait.
+# --exclusive asks for all cores of a node, and --mem=0 for all its memory.
 #SBATCH --job-name=mtps
 #SBATCH --exclusive
+#SBATCH --mem=0
 #SBATCH --ntasks-per-node=2
 #SBATCH --signal=B:USR2@600
 #SBATCH --requeue
