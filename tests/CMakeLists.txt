@@ -21,6 +21,10 @@ target_link_libraries(mtps_memory_store PUBLIC mtps_options mtps::base)
 add_library(mtps_faults MODULE lib/faults.c)
 target_link_libraries(mtps_faults PRIVATE mtps_options Threads::Threads ${CMAKE_DL_LIBS})
 set_target_properties(mtps_faults PROPERTIES C_VISIBILITY_PRESET default)
+# Another one: the habits of NFS and UCX, and a clock that runs fast.
+add_library(mtps_site MODULE lib/site.c)
+target_link_libraries(mtps_site PRIVATE mtps_options Threads::Threads ${CMAKE_DL_LIBS})
+set_target_properties(mtps_site PROPERTIES C_VISIBILITY_PRESET default)
 # Another one: a qsort and a libm that give other results.
 add_library(mtps_other_libc MODULE lib/other_libc.c)
 target_link_libraries(mtps_other_libc PRIVATE mtps_options ${CMAKE_DL_LIBS})

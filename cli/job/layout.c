@@ -13,6 +13,7 @@
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/math/gemm/blas.h"
+#include "common/net/mpi_network.h"
 
 enum { MAX_LOGGED_HOSTS = 16 }; /* hosts that get a log line each */
 
@@ -187,6 +188,17 @@ static void describe_host(const struct job *j, int first, char *out, size_t size
     *busy = threads[0] > threads[1] ? threads[0] : threads[1];
 }
 
+static void log_network(size_t hosts)
+{
+    const struct mpi_network network = mpi_network_in_use();
+    if (!*network.name) return;
+    log_line(LOG_INFO, "job", "the transport between hosts is %s%s", network.name,
+             hosts == 1 ? ", but all ranks are on one host" : "");
+    if (hosts > 1 && network.ignores_rdma)
+        log_line(LOG_WARN, "job",
+                 "this host has an RDMA adapter, but MPI uses TCP; try OMPI_MCA_pml=ucx");
+}
+
 static void log_hosts(const struct job *j)
 {
     size_t hosts = 0;
@@ -214,6 +226,7 @@ static void log_hosts(const struct job *j)
     }
     if (hosts > MAX_LOGGED_HOSTS)
         log_line(LOG_INFO, "job", "and %zu more hosts", hosts - MAX_LOGGED_HOSTS);
+    log_network(hosts);
 }
 
 void layout_log(const struct job *j, bool trains)

@@ -6,7 +6,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <jansson.h>
-#include <poll.h>
+#include <math.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,6 +17,7 @@
 #include "cli/launch/stderr_relay.h"
 #include "cli/launch/restart_policy.h"
 #include "common/base/clock.h"
+#include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
 #include "common/base/os/file.h"
@@ -175,15 +176,29 @@ static double exit_wait_s(const struct attempt *a, const struct job_status *s)
                : 0;
 }
 
+/* Until it has ranks, a job cannot say what it is waiting for. */
+static void note_slow_start(const struct stderr_relay *relay, double began,
+                            double *noted_at)
+{
+    double now = clock_seconds();
+    if (now - fmax(*noted_at, relay->heard_at) < 1.5 * LONG_WAIT_S) return;
+    *noted_at = now;
+    log_line(LOG_INFO, "launch", "waited %.0f s so far for the job to start",
+             now - began);
+}
+
 /* Waits for mpirun and gives its exit code. *killed is set if it outlived the job. */
 static int supervise(struct attempt *a, pid_t mpirun, struct stderr_relay *relay,
                      const struct job_status *before, bool *killed)
 {
     double stop_sent_at = 0, ended_at = 0;
+    double began = clock_seconds(), noted_at = began;
     struct child_exit end;
     while (!child_poll(mpirun, &end)) {
         struct job_status s;
         bool begun = read_status(a->run_dir, &s) && is_new(&s, before);
+        long_wait_renew(a->storage);
+        if (!begun && !a->dry_run) note_slow_start(relay, began, &noted_at);
         double limit = begun ? exit_wait_s(a, &s) : 0;
         if (host_lost && !limit) limit = EXIT_WAIT_S;
         forward_signals(a->mpirun, mpirun, begun, &stop_sent_at);
@@ -279,6 +294,32 @@ static void make_utf8(char *text)
     json_decref(valid);
 }
 
+/* Starts mpirun with its stderr in the relay, which end_relayed() closes. */
+static enum status start_relayed(const struct mpirun *m, struct mpirun_job job,
+                                 pid_t *pid, struct stderr_relay *relay,
+                                 struct error *err)
+{
+    int ends[2];
+    daemon_guard_adopt_orphans();
+    if (pipe2(ends, O_CLOEXEC))
+        return error_set(err, ST_INTERNAL, "mpirun cannot be started: %s",
+                         strerror(errno));
+    fcntl(ends[0], F_SETFL, O_NONBLOCK);
+    relay->from = ends[0];
+    job.errors = ends[1];
+    enum status st = mpirun_start(m, &job, pid, err);
+    close(ends[1]);
+    if (st != ST_OK) close(ends[0]);
+    return st;
+}
+
+static void end_relayed(struct stderr_relay *relay)
+{
+    daemon_guard_kill_children(); /* mpirun may have left ranks on this host */
+    stderr_relay_forward(relay, 0);
+    if (relay->from >= 0) close(relay->from);
+}
+
 enum status attempt_run(struct attempt *a, struct error *err)
 {
     assert(a->hosts && a->n_ranks > 0 && a->command[0] && err);
@@ -288,25 +329,13 @@ enum status attempt_run(struct attempt *a, struct error *err)
     read_status(a->run_dir, &before);
     a->checkpoint = attempt_checkpoint(a->run_dir);
     host_lost = 0;
-    daemon_guard_adopt_orphans();
-    int ends[2];
     pid_t pid = 0;
-    if (pipe2(ends, O_CLOEXEC))
-        return error_set(err, ST_INTERNAL, "mpirun cannot be started: %s",
-                         strerror(errno));
-    const struct mpirun_job job = {a->hosts, a->remote, a->n_ranks, a->command, ends[1]};
-    enum status st = mpirun_start(a->mpirun, &job, &pid, err);
-    close(ends[1]);
-    if (st != ST_OK) {
-        close(ends[0]);
-        return st;
-    }
-    fcntl(ends[0], F_SETFL, O_NONBLOCK);
-    struct stderr_relay relay = {.from = ends[0], .to = STDERR_FILENO};
+    const struct mpirun_job job = {a->hosts, a->remote, a->n_ranks,
+                                   .command = a->command};
+    struct stderr_relay relay = {.to = STDERR_FILENO};
+    TRY(start_relayed(a->mpirun, job, &pid, &relay, err));
     a->code = supervise(a, pid, &relay, &before, &killed);
-    daemon_guard_kill_children(); /* mpirun may have left ranks on this host */
-    stderr_relay_forward(&relay, 0);
-    if (relay.from >= 0) close(relay.from);
+    end_relayed(&relay);
     bool own = read_status(a->run_dir, &now) && is_new(&now, &before) &&
                a->code != status_exit_code(ST_BUSY);
     a->owned_run_dir = own;
@@ -323,14 +352,14 @@ enum status attempt_run_local(const struct mpirun *mpirun, size_t n_ranks, char 
     const struct mpirun_job job = {.n_ranks = n_ranks, .command = command};
     struct child_exit end;
     double stop_sent_at = 0;
-    pid_t pid;
-    daemon_guard_adopt_orphans();
-    TRY(mpirun_start(mpirun, &job, &pid, err));
+    pid_t pid = 0;
+    struct stderr_relay relay = {.to = STDERR_FILENO};
+    TRY(start_relayed(mpirun, job, &pid, &relay, err));
     while (!child_poll(pid, &end)) {
         forward_signals(mpirun, pid, true, &stop_sent_at);
-        poll(NULL, 0, LOCAL_POLL_MS);
+        stderr_relay_forward(&relay, LOCAL_POLL_MS);
     }
-    daemon_guard_kill_children();
+    end_relayed(&relay);
     *code = mpirun_exit_code(mpirun, end.code);
     return ST_OK;
 }

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "cli/launch/mpirun.h"
+#include "common/base/long_wait.h"
 #include "common/base/status.h"
 
 enum { OWNER_SIZE = 512 };
@@ -16,10 +17,11 @@ struct attempt {
     const char *hosts; /* "a:2,b:2" */
     bool remote;       /* one of them may be another host */
     size_t n_ranks;
-    char **command;      /* the program and its arguments; ends with NULL */
-    const char *run_dir; /* its status.json has the job's progress and outcome */
-    double deadline_s;   /* cluster.deadline */
-    bool dry_run;        /* the job writes no status */
+    char **command;            /* the program and its arguments; ends with NULL */
+    const char *run_dir;       /* its status.json has the job's progress and outcome */
+    double deadline_s;         /* cluster.deadline */
+    bool dry_run;              /* the job writes no status */
+    struct long_wait *storage; /* renewed while the run directory does not block us */
 
     /* attempt_run() fills in the rest. */
     enum status st;               /* ST_STOPPED if the job stopped on request */

@@ -83,9 +83,10 @@ struct launch {
     bool dry_run;
     struct hosts hosts;
     struct restart_policy policy;
-    size_t n;             /* attempts so far */
-    size_t n_healthy;     /* those that have waited for files for HEALTHY_IDLE_S */
-    bool message_printed; /* the job itself has printed why it ended */
+    struct long_wait storage; /* for the run directory; every loop renews it */
+    size_t n;                 /* attempts so far */
+    size_t n_healthy;         /* those that have waited for files for HEALTHY_IDLE_S */
+    bool message_printed;     /* the job itself has printed why it ended */
     /* The line that the last attempt wrote into the run directory's lock file. */
     char owner[OWNER_SIZE];
     double owner_ended_at; /* when that attempt ended */
@@ -132,10 +133,10 @@ static void write_attempt(const struct launch *l, const struct attempt *a, bool 
     json_decref(doc);
 }
 
-static void pause_s(double seconds)
+static void pause_s(struct launch *l, double seconds)
 {
     for (double end = clock_seconds() + seconds;
-         clock_seconds() < end && !attempt_stopping();)
+         clock_seconds() < end && !attempt_stopping(); long_wait_renew(&l->storage))
         nanosleep(&(struct timespec){.tv_nsec = 50000000}, NULL);
 }
 
@@ -165,6 +166,7 @@ static enum status find_hosts(struct launch *l, struct error *err)
 {
     const struct probe_spec spec = {.self = l->mpirun.self,
                                     .run_dir = l->settings->run_dir,
+                                    .storage = &l->storage,
                                     .wanted = l->args.use,
                                     .limit_s = answer_limit_s(l),
                                     .retry_s = l->n ? 0 : (double)l->args.wait};
@@ -211,6 +213,7 @@ static enum status one_attempt(struct launch *l, struct attempt *a, struct error
                           .command = l->command,
                           .run_dir = l->settings->run_dir,
                           .dry_run = l->dry_run,
+                          .storage = &l->storage,
                           .deadline_s = l->settings->cluster.deadline_s};
     l->n++;
     log_line(LOG_INFO, "launch", "attempt %zu: %zu ranks on %s", l->n, a->n_ranks, hosts);
@@ -266,7 +269,7 @@ static enum status run_attempts(struct launch *l, struct error *err)
                  l->n, a.seconds, (unsigned long long)a.step, a.message,
                  (unsigned long long)a.checkpoint, l->policy.pause_s);
         if (l->policy.has_run && l->settings->checkpoint.mirror) mark_as_restart(l);
-        pause_s(l->policy.pause_s);
+        pause_s(l, l->policy.pause_s);
         if (attempt_stopping()) return stopped("between two attempts", err);
     }
 }
@@ -302,14 +305,13 @@ static enum status start(struct launch *l, int argc, char **argv, struct error *
     TRY(train_settings(argc, argv, &l->settings, &l->dry_run, err));
     TRY(hosts_read(l->args.hosts, &l->hosts, err));
     if (l->args.use > l->hosts.n) l->args.use = l->hosts.n;
+    long_wait_begin(&l->storage, "the file system of %s to answer", l->settings->run_dir);
     TRY(file_mkdirs(l->settings->run_dir, err));
     const struct attempt none = {.checkpoint = attempt_checkpoint(l->settings->run_dir)};
     l->policy = (struct restart_policy){.retries = l->args.retries,
                                         .step = progress_of(l, &none)};
     attempt_signals();
-    /* Without this, every srun (also the one inside mpirun) would wait for the
-     * previous job step, which Slurm may still be ending on a lost host. */
-    setenv("SLURM_OVERLAP", "1", 0);
+    remote_shell_prepare_srun();
     return run_attempts(l, err);
 }
 
@@ -361,6 +363,7 @@ int cmd_launch(int argc, char **argv)
     int n_own = count_own_args(argc, argv), code = 0;
     enum status st = cli_parse(&command_line, n_own, argv, &l.args, &l.args.common, &err);
     if (st == ST_OK) st = run(&l, argc - n_own, argv + n_own, &code, &err);
+    long_wait_end(&l.storage);
     hosts_close(&l.hosts);
     settings_destroy(l.settings);
     mem_free(l.command);

@@ -20,7 +20,7 @@
 #include "common/base/os/unique.h"
 
 enum { POLL_MS = 20, MARKER_POLL_MS = 200, MARKER_SIZE = 2 * PATH_MAX };
-static const double RETRY_PAUSE_S = 1, FIRST_NOTE_S = 5, NOTE_EVERY_S = 30;
+static const double RETRY_PAUSE_S = 1, FIRST_NOTE_S = 5;
 static const double MARKER_WAIT_S = 5; /* some file systems show a new file late */
 /* Hosts are used in the order given, so a spare replaces only one that is clearly slower. */
 static const double SPARE_DELAY_S = 2;
@@ -173,6 +173,7 @@ static struct tally advance_all(struct round *r)
 static void await_answers(struct round *r)
 {
     for (double next_note = FIRST_NOTE_S; !attempt_stopping(); poll(NULL, 0, POLL_MS)) {
+        long_wait_renew(r->spec->storage);
         const struct tally t = advance_all(r);
         const struct host *first = t.first_awaited;
         double waited = clock_seconds() - r->start;
@@ -180,7 +181,7 @@ static void await_answers(struct round *r)
             t.ready >= r->spec->wanted && waited > 2 * r->last_answer_s + SPARE_DELAY_S;
         if (!first || spares_step_in || waited > r->spec->limit_s) return;
         if (waited < next_note) continue;
-        next_note = waited + NOTE_EVERY_S;
+        next_note = waited + LONG_WAIT_S;
         log_line(LOG_INFO, "launch", "waiting up to %.0f s more for %s%s%s%s",
                  r->spec->limit_s - waited, first->name,
                  t.awaited > 1 ? " and other hosts" : "", *first->reason ? ": " : "",

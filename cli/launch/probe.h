@@ -7,12 +7,15 @@
 
 #include "cli/launch/hosts.h"
 
+#include "common/base/long_wait.h"
+
 struct probe_spec {
     const char *self; /* the path of mtps */
     const char *run_dir;
-    size_t wanted;  /* so many hosts are enough; the others are spares */
-    double limit_s; /* how long a host may take to answer */
-    double retry_s; /* for how long a host that has failed is tried again */
+    struct long_wait *storage; /* renewed while the run directory does not block us */
+    size_t wanted;             /* so many hosts are enough; the others are spares */
+    double limit_s;            /* how long a host may take to answer */
+    double retry_s;            /* for how long a host that has failed is tried again */
 };
 
 /* Sets `reachable` and `reason` of each host, and logs whom it is waiting for. It returns early

@@ -23,6 +23,17 @@ bool remote_shell_is_srun(void)
     return !mpirun_remote_shell() && getenv("SLURM_JOB_ID");
 }
 
+void remote_shell_prepare_srun(void)
+{
+    /* Otherwise a step waits for the previous one, which Slurm may still be ending on a lost host. */
+    setenv("SLURM_OVERLAP", "1", 0);
+    /* A step has one task on each host, which starts all ranks there. Each of these stands for
+     * --cpus-per-task or --exact in some release, and would give it the cores of one rank. */
+    static const char *const limits[] = {"SLURM_CPUS_PER_TASK", "SRUN_CPUS_PER_TASK",
+                                         "SLURM_TRES_PER_TASK", "SLURM_EXACT"};
+    for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) unsetenv(limits[i]);
+}
+
 void remote_shell_text(char text[REMOTE_SHELL_SIZE])
 {
     static const char srun[] =

@@ -13,6 +13,8 @@ enum { REMOTE_SHELL_SIZE = 1024, REMOTE_SHELL_WORDS = 16 };
 enum { REMOTE_SHELL_LOST = SIGURG }; /* a signal that is ignored by default */
 
 bool remote_shell_is_srun(void);
+/* Sets up our environment for every srun that follows, also the one inside mpirun. */
+void remote_shell_prepare_srun(void);
 /* The command, which a host and the words to run there have to follow. */
 void remote_shell_text(char text[REMOTE_SHELL_SIZE]);
 /* ssh does not carry the environment, in which modules name their libraries. This is our

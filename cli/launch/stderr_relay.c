@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <limits.h>
 #include <poll.h>
+#include <stdbool.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -33,23 +34,74 @@ static int wait_for(int fd, short event, double until)
     return poll(&p, 1, left > 0 ? (int)(left * 1000) + 1 : 0);
 }
 
+#define RULER                                                                            \
+    "--------------------------------------------------------------------------\n"
+
+static char *find(char *from, const char *end, const char *text)
+{
+    return memmem(from, (size_t)(end - from), text, strlen(text));
+}
+
+static bool is_about_exit_code(char *banner, const char *end)
+{
+    return find(banner, end, "a non-zero exit code. Per user-direction") ||
+           find(banner, end, "one or more processes exited with non-zero status");
+}
+
+/* mpirun writes a banner in one piece, between two rulers. Gives the new size. */
+static size_t drop_banners(char *text, size_t size)
+{
+    char *end = text + size;
+    for (char *banner = text; (banner = find(banner, end, RULER));) {
+        char *after = find(banner + strlen(RULER), end, RULER);
+        if (!after) break;
+        after += strlen(RULER);
+        if (is_about_exit_code(banner, after)) {
+            memmove(banner, after, (size_t)(end - after));
+            end -= after - banner;
+        } else {
+            banner = after;
+        }
+    }
+    return (size_t)(end - text);
+}
+
+/* It empties the pipe, so that no banner is cut in two. */
+static void receive(struct stderr_relay *relay)
+{
+    ssize_t n = read(relay->from, relay->text, sizeof relay->text);
+    if (n == 0) { /* all writers have closed the pipe */
+        close(relay->from);
+        relay->from = -1;
+    }
+    if (n <= 0) return;
+    relay->heard_at = clock_seconds();
+    relay->sent = 0;
+    relay->size = drop_banners(relay->text, (size_t)n);
+    scan_lines(relay, relay->text, relay->size);
+}
+
+/* A write of PIPE_BUF bytes to a ready pipe does not block. Text that is refused is dropped. */
+static void send_some(struct stderr_relay *relay)
+{
+    size_t n = relay->size - relay->sent;
+    if (n > PIPE_BUF) n = PIPE_BUF;
+    ssize_t done = write(relay->to, relay->text + relay->sent, n);
+    relay->sent += done > 0 ? (size_t)done : n;
+}
+
 void stderr_relay_forward(struct stderr_relay *relay, int ms)
 {
-    char text[PIPE_BUF]; /* a write of this size to a ready pipe does not block */
-    assert(ms >= 0);
+    assert(ms >= 0 && relay->sent <= relay->size);
     double until = clock_seconds() + ms / 1000.0, grace = ms ? 0 : DRAIN_WAIT_S;
-    /* poll() ignores a descriptor of -1, so after the end of the pipe this only sleeps. */
-    while (wait_for(relay->from, POLLIN, until) > 0 &&
-           wait_for(relay->to, POLLOUT, until + grace) > 0) {
-        ssize_t n = read(relay->from, text, sizeof text);
-        if (n > 0) {
-            scan_lines(relay, text, (size_t)n);
-            for (ssize_t at = 0, done; at < n; at += done)
-                if ((done = write(relay->to, text + at, (size_t)(n - at))) <= 0) break;
-        } else if (n == 0) { /* all writers have closed the pipe */
-            close(relay->from);
-            relay->from = -1;
+    do {
+        if (relay->sent < relay->size) {
+            if (wait_for(relay->to, POLLOUT, until + grace) <= 0) return;
+            send_some(relay);
+        } else {
+            /* poll() ignores a descriptor of -1, so after the end of the pipe this only sleeps. */
+            if (wait_for(relay->from, POLLIN, until) <= 0) return;
+            receive(relay);
         }
-        if (ms && clock_seconds() >= until) break;
-    }
+    } while (!ms || clock_seconds() < until);
 }

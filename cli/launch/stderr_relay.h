@@ -1,10 +1,11 @@
-/* Forwards a job's stderr, and remembers the last error message in it. */
+/* Forwards a job's stderr, and remembers the last error message in it. It leaves out Open MPI's
+ * banners that call any exit code but 0 an abort, since the job has said why it ended. */
 #ifndef MTPS_CLI_LAUNCH_STDERR_RELAY_H
 #define MTPS_CLI_LAUNCH_STDERR_RELAY_H
 
 #include <stddef.h>
 
-enum { STDERR_RELAY_LINE = 600 };
+enum { STDERR_RELAY_LINE = 600, STDERR_RELAY_PIPE_BYTES = 1 << 16 };
 
 struct stderr_relay {
     int from; /* a non-blocking pipe; closed and set to -1 at its end */
@@ -12,10 +13,14 @@ struct stderr_relay {
     char line[STDERR_RELAY_LINE]; /* the incomplete current line, of n bytes */
     size_t n;
     char error[STDERR_RELAY_LINE]; /* the text of the last "error: " line */
+    double heard_at;               /* when text last came, by clock_seconds() */
+    char text
+        [STDERR_RELAY_PIPE_BYTES]; /* read from the pipe; [sent, size) is still to be written */
+    size_t sent, size;
 };
 
 /* Forwards for `ms` milliseconds, or with 0 until the pipe is empty. Text that `to` cannot
- * take yet stays in the pipe, so a slow reader never blocks the caller for long. */
+ * take yet is kept, so a slow reader never blocks the caller for long. */
 void stderr_relay_forward(struct stderr_relay *relay, int ms);
 
 #endif

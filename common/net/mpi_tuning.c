@@ -4,20 +4,12 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 void mpi_tuning_before_init(void)
 {
     /* Bytes that are read ahead take an extra copy. They also make one poll read the segments
      * after a head, for which no receive is posted yet, and that costs another copy. */
     setenv("OMPI_MCA_btl_tcp_endpoint_cache", "0", 0);
-}
-
-bool mpi_tuning_may_use_ucx(void)
-{
-    const char *pml = getenv("OMPI_MCA_pml");
-    if (pml && *pml != '^') return strstr(pml, "ucx") != NULL;
-    return access("/dev/infiniband", F_OK) == 0;
 }
 
 void mpi_tuning_stop_yielding(void)

@@ -2,15 +2,8 @@
 #ifndef MTPS_NET_MPI_TUNING_H
 #define MTPS_NET_MPI_TUNING_H
 
-#include <stdbool.h>
-
 /* Call it before MPI_Init. It sets environment variables, unless the user has set them. */
 void mpi_tuning_before_init(void);
-
-/* Whether Open MPI may send through UCX. It must then be asked for MPI_THREAD_MULTIPLE, although
- * one thread calls it at a time: for MPI_THREAD_SERIALIZED, releases before 2024 tell UCX that
- * there is only one thread, and UCX then omits a flush that InfiniBand adapters need. */
-bool mpi_tuning_may_use_ucx(void);
 
 /* Call it once the ranks have met. With more ranks than cores, Open MPI gives up the core for a
  * whole time slice at every poll that finds nothing. That suits its own waits at the start, but

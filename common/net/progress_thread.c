@@ -12,9 +12,11 @@
 #include <time.h>
 
 #include "common/base/clock.h"
+#include "common/base/long_wait.h"
 #include "common/net/transport_impl.h"
 
 static const double MAX_INTERVAL = 0.5; /* seconds between two polls */
+static const double MAX_SILENCE = 55;   /* seconds that a blocked rank says nothing */
 /* The interval while a message is partly transferred, and the limit to which it grows
  * while one is only awaited. */
 static const double TRANSFER_INTERVAL = 1e-3, AWAIT_INTERVAL = 16e-3;
@@ -34,13 +36,15 @@ static void report_progress(struct transport *t)
     double cpu_s = owner_cpu_s(p);
     if (progress != p->progress || cpu_s > p->cpu_s) {
         p->last_active = t->now;
-        p->warned = false;
+        p->warned_at = 0;
     }
     p->cpu_s = cpu_s;
     double idle = t->now - p->last_active;
     if (idle < t->patience) t->events++;
-    if (idle > t->deadline && !p->warned) {
-        p->warned = true;
+    bool is_due = p->warned_at > 0 ? t->now - p->warned_at > LONG_WAIT_S
+                                   : idle > fmin(t->deadline, MAX_SILENCE);
+    if (is_due) {
+        p->warned_at = t->now;
         if (t->on_storage) t->on_storage(idle, t->patience);
     }
     transport_poll(t);

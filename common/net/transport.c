@@ -5,6 +5,8 @@
 #include <time.h>
 
 #include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/base/long_wait.h"
 #include "common/base/mem.h"
 #include "common/net/transport_impl.h"
 
@@ -246,6 +248,19 @@ static int most_silent(const struct transport *t)
     return silent;
 }
 
+static void warn_of_silence(struct transport *t, int peer, double seconds)
+{
+    char who[400], text[600];
+    /* The larger the job, the further apart are its heartbeats. */
+    double usual = 1 + (double)t->size / BEATS_PER_S;
+    if (seconds < LONG_WAIT_S + usual || t->now < t->next_warning) return;
+    t->next_warning = t->now + LONG_WAIT_S;
+    describe(t, peer, who, sizeof who);
+    snprintf(text, sizeof text, "%s has been silent for %.0f s; the job waits up to %.0f s (cluster.deadline)",
+             who, seconds, t->deadline);
+    log_apart(LOG_WARN, "job", text);
+}
+
 /* Is this wait still worth while? */
 static enum status check_alive(struct transport *t, const struct inbox *boxes, size_t n,
                                const char *what, double start, struct error *err)
@@ -253,6 +268,7 @@ static enum status check_alive(struct transport *t, const struct inbox *boxes, s
     for (size_t i = 0; i < n; i++) {
         double sign = t->peers[boxes[i].peer].sign;
         TRY(peer_lost(t, boxes[i].peer, what, sign > start ? sign : start, err));
+        warn_of_silence(t, boxes[i].peer, t->now - (sign > start ? sign : start));
     }
     if (t->now - (t->changed > start ? t->changed : start) <= t->deadline) return ST_OK;
     int silent = most_silent(t);

@@ -70,7 +70,7 @@ struct progress_thread {
     double cpu_s;       /* its reading at the last check */
     uint64_t progress;  /* this rank's counter at the last check */
     double last_active; /* when the rank last did any work, on the transport's clock */
-    bool warned;        /* that a file system keeps the rank waiting */
+    double warned_at;   /* last, that a file system keeps the rank waiting; 0: not yet */
 };
 
 struct transport {
@@ -90,7 +90,7 @@ struct transport {
     /* A clock that stands still while this process is stopped: no step of it is
      * larger than MAX_TICK, so that a long stop does not look like silent peers. */
     double now, clock;
-    double next_beat, next_check;
+    double next_beat, next_check, next_warning;
     bool ends;         /* this rank gives up: beats say so */
     bool checked;      /* the last poll looked at heartbeats */
     double changed;    /* when any rank's progress last grew */

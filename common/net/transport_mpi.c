@@ -19,8 +19,10 @@
 #include <unistd.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/long_wait.h"
 #include "common/base/mem.h"
 #include "common/net/identity.h"
+#include "common/net/mpi_network.h"
 #include "common/net/mpi_tuning.h"
 #include "common/net/transport_impl.h"
 #include "common/net/transport_shared.h"
@@ -748,7 +750,7 @@ static enum status open_world(struct mpi_transport *m, struct error *err)
 {
     int provided = 0, rank = 0, size = 0;
     mpi_tuning_before_init();
-    bool multiple = transport_mpi_launcher() != LAUNCHER_HYDRA && mpi_tuning_may_use_ucx();
+    bool multiple = transport_mpi_launcher() != LAUNCHER_HYDRA && mpi_network_needs_thread_multiple();
     int level = multiple ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED;
     if (MPI_Init_thread(NULL, NULL, level, &provided) != MPI_SUCCESS)
         return error_set(err, ST_PEER, "MPI cannot be initialised");
@@ -796,7 +798,11 @@ enum status transport_mpi_open(double deadline, struct transport **out, struct e
     if (!m) return mem_error(err, "transport", sizeof *m);
     wake_open(&m->wake);
     limit_start(deadline);
+    struct long_wait start = {0};
+    if (launcher_rank() < 2) /* one of the two may be the late one */
+        long_wait_begin(&start, "all ranks to start MPI and reach each other");
     enum status st = open_world(m, err);
+    long_wait_end(&start);
     alarm(0);
     if (st != ST_OK) {
         free_all(m);

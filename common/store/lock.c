@@ -24,6 +24,7 @@
 #include "common/base/background.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/long_wait.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/file_lock.h"
@@ -34,7 +35,6 @@ enum {
     POLL_MS = 50,
     BEAT_S = 1,
     GLANCE_S = 3 * BEAT_S, /* a living owner is almost surely seen in this time */
-    NOTE_EVERY_S = 30,
     BEAT_STACK_BYTES = 256 << 10,
 };
 static const char RELEASED[] = "released\n";
@@ -47,6 +47,7 @@ struct lock {
     enum file_lock_result kernel;
     uint64_t attempt;
     char record[RECORD_BYTES]; /* what we wrote */
+    struct long_wait storage;  /* each try and each beat shows that the file system answers */
 
     struct background thread;
     pthread_mutex_t mutex; /* guards `stops` */
@@ -186,6 +187,7 @@ static void *beat(void *lock)
     pthread_mutex_lock(&l->mutex);
     while (!l->stops) {
         (void)futimens(l->fd, NULL); /* if it fails for long, lock_is_ours() will tell */
+        long_wait_renew(&l->storage);
         background_wait_until(&l->wake, &l->mutex, clock_seconds() + BEAT_S);
     }
     pthread_mutex_unlock(&l->mutex);
@@ -256,6 +258,7 @@ static enum status succeed(struct lock *l, const struct sighting *last, struct e
 /* On ST_BUSY the file is closed again, so that a job that waits holds nothing. */
 static enum status try_once(struct lock *l, struct error *err)
 {
+    long_wait_renew(&l->storage);
     l->fd = open(l->path, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
     if (l->fd < 0)
         return error_set(err, ST_CANTCREATE, "%s: cannot create it: %s", l->path,
@@ -306,7 +309,7 @@ static enum status outwait_orphan(struct lock *l, struct error *err)
     for (int waited = 0; waited < LOCK_ORPHAN_WAIT_S; waited += BEAT_S) {
         if (is_stopping && is_stopping())
             return error_set(err, ST_STOPPED, "stopped while waiting for %s", l->path);
-        if (waited % NOTE_EVERY_S == GLANCE_S)
+        if (waited % LONG_WAIT_S == GLANCE_S)
             log_line(LOG_WARN, "lock",
                      "%s: its owner (%.*s) gives no sign of life; "
                      "waiting up to %d s for the file system to drop the lock. "
@@ -333,6 +336,7 @@ enum status lock_take(const char *dir, double wait_s, struct lock **out,
     struct lock *l = mem_zeroed(1, sizeof *l);
     if (!l) return mem_error(err, "lock", sizeof *l);
     snprintf(l->path, sizeof l->path, "%s/LOCK", dir);
+    long_wait_begin(&l->storage, "the file system of %s to answer", dir);
     double until = clock_seconds() + wait_s;
     enum status st;
     while ((st = try_once(l, err)) == ST_BUSY && clock_seconds() < until) pause_briefly();
@@ -376,5 +380,6 @@ void lock_release(struct lock *l)
         (void)n; /* without the line, the next owner finds out as after a kill */
     }
     if (l->fd >= 0) close(l->fd); /* the file stays, with the number of the attempt */
+    long_wait_end(&l->storage);
     mem_free(l);
 }

@@ -11,6 +11,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
 #include "common/base/os/full_io.h"
+#include "common/base/os/shared_file.h"
 #include "common/config/tree/flow.h"
 #include "common/base/os/file.h"
 #include "serve/infer/bundle_layout.h"
@@ -255,7 +256,7 @@ enum status bundle_writer_add(struct bundle_writer *w, const char *name, const v
 
 static enum status open_file(struct bundle_writer *w, struct error *err)
 {
-    w->fd = open(w->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    w->fd = shared_file_create(w->path, O_WRONLY | O_EXCL | O_CLOEXEC, 0666);
     if (w->fd < 0)
         return error_set(err, ST_CANTCREATE, "%s: cannot create it: %s", w->path, strerror(errno));
     /* What is between sections reads as 0; a full disk shows now. */

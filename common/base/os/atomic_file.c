@@ -11,6 +11,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
 #include "common/base/os/file_lock.h"
+#include "common/base/os/shared_file.h"
 #include "common/base/os/unique.h"
 
 enum {
@@ -43,7 +44,7 @@ enum status atomic_file_open(const char *path, mode_t mode, struct atomic_file *
         f->fd = -1;
         errno = ENAMETOOLONG;
         if (n > 0 && (size_t)n < sizeof f->temp)
-            f->fd = open(f->temp, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+            f->fd = shared_file_create(f->temp, O_RDWR | O_EXCL | O_CLOEXEC, mode);
         if (f->fd < 0 && errno == EEXIST) continue;
         if (f->fd < 0) return file_error(ST_CANTCREATE, err, "cannot create it", path);
         if (lock_new_file(f->fd)) return ST_OK;

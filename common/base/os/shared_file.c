@@ -47,12 +47,22 @@ void shared_file_refresh(const char *path)
     }
 }
 
-int shared_file_open(const char *path, int flags)
+static int open_afresh(const char *path, int flags, mode_t mode)
 {
-    int fd = open(path, flags);
+    int fd = open(path, flags, mode);
     if (fd >= 0 || !may_be_outdated(errno)) return fd;
     shared_file_refresh(path);
-    return open(path, flags);
+    return open(path, flags, mode);
+}
+
+int shared_file_open(const char *path, int flags)
+{
+    return open_afresh(path, flags, 0);
+}
+
+int shared_file_create(const char *path, int flags, mode_t mode)
+{
+    return open_afresh(path, flags | O_CREAT, mode);
 }
 
 /* Makes the kernel fetch the file's size and times. Older C libraries have no such call. */

@@ -12,6 +12,8 @@
 /* Like open() without O_CREAT, and like stat(). */
 int shared_file_open(const char *path, int flags);
 int shared_file_stat(const char *path, struct stat *out);
+/* Like open() with O_CREAT, in a folder that another host may just have made. */
+int shared_file_create(const char *path, int flags, mode_t mode);
 
 /* Drops what this host remembers of the path's name, for a caller that opens it in another way. */
 void shared_file_refresh(const char *path);

@@ -43,6 +43,7 @@ static struct h5 *file_new(const char *path, bool writing)
 enum status h5_create(const char *path, struct h5 **out, struct error *err)
 {
     if (!memory_use_can_map(H5_WORK_BYTES)) return mem_error(err, path, H5_WORK_BYTES);
+    shared_file_refresh(path); /* another host may just have made the folder */
     h5_enter();
     struct h5 *f = file_new(path, true);
     if (!f) return h5_leave(mem_error(err, path, sizeof *f));

@@ -3,6 +3,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
+#include "common/base/long_wait.h"
 #include "common/base/notice.h"
 #include "data/prepared/follow/joins/copies.h"
 #include "data/prepared/follow/joins/joiner_parts.h"
@@ -64,6 +66,7 @@ static enum status check_side(struct joiner *j, size_t i, bool *has_one,
 /* No row can be read before a table has its first version. */
 static enum status await_side(struct joiner *j, size_t i, struct error *err)
 {
+    const double began = clock_seconds();
     for (bool has_one;; usleep(NAP_US)) {
         if (*j->spec.cancelled) return joiner_stopped(err);
         TRY(check_side(j, i, &has_one, err));
@@ -74,6 +77,10 @@ static enum status await_side(struct joiner *j, size_t i, struct error *err)
         if (idle)
             notice_begin(NOTICE_JOIN_AWAITED,
                          "rows wait for a first version of the side table %s",
+                         j->cfg->joins[i].source.files.v[0]);
+        else if (!has_one && clock_seconds() - began > LONG_WAIT_S)
+            notice_begin(NOTICE_JOIN_AWAITED,
+                         "rows wait for the side table %s, which is still being written",
                          j->cfg->joins[i].source.files.v[0]);
         set_idle(j, i, idle);
         if (has_one) break;

@@ -1,0 +1,69 @@
+/* Warnings about a long wait (long_wait.h). */
+#include "common/base/long_wait.h"
+
+#include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+
+/* Time is counted in ticks, so that a process that was suspended has not waited. */
+enum { TICKS_PER_LINE = 10, STACK_BYTES = 256 << 10 };
+
+static void *count_ticks(void *wait)
+{
+    struct long_wait *w = wait;
+    const double tick_s = (double)LONG_WAIT_S / TICKS_PER_LINE;
+    char line[sizeof w->what + 64];
+    pthread_mutex_lock(&w->mutex);
+    while (!w->ends) {
+        for (double until = clock_seconds() + tick_s;
+             !w->ends && clock_seconds() < until;)
+            background_wait_until(&w->wake, &w->mutex, until);
+        unsigned ticks = atomic_fetch_add(&w->ticks, 1) + 1;
+        if (w->ends || ticks % TICKS_PER_LINE) continue;
+        snprintf(line, sizeof line, "waited %.0f s so far for %s", ticks * tick_s,
+                 w->what);
+        log_apart(LOG_WARN, "job", line); /* the log's file may be what hangs */
+    }
+    pthread_mutex_unlock(&w->mutex);
+    return NULL;
+}
+
+static void free_locks(struct long_wait *w)
+{
+    pthread_cond_destroy(&w->wake);
+    pthread_mutex_destroy(&w->mutex);
+}
+
+void long_wait_begin(struct long_wait *w, const char *what, ...)
+{
+    assert(!w->thread.running && !w->ends);
+    va_list args;
+    va_start(args, what);
+    vsnprintf(w->what, sizeof w->what, what, args);
+    va_end(args);
+    background_condition_init(&w->wake);
+    pthread_mutex_init(&w->mutex, NULL);
+    w->thread.stack_bytes = STACK_BYTES;
+    if (background_start(&w->thread, "long wait", "a timer", count_ticks, w, NULL) !=
+        ST_OK)
+        free_locks(w);
+}
+
+void long_wait_renew(struct long_wait *w)
+{
+    atomic_store(&w->ticks, 0);
+}
+
+void long_wait_end(struct long_wait *w)
+{
+    if (!w->thread.running) return;
+    pthread_mutex_lock(&w->mutex);
+    w->ends = true;
+    pthread_cond_signal(&w->wake);
+    pthread_mutex_unlock(&w->mutex);
+    background_join(&w->thread);
+    free_locks(w);
+}

@@ -1,0 +1,29 @@
+/* Warns of a wait in which the caller cannot speak itself, such as a call of a file server that
+ * is away. A thread writes "waited 30 s so far for WHAT" to stderr, and repeats it. */
+#ifndef MTPS_BASE_LONG_WAIT_H
+#define MTPS_BASE_LONG_WAIT_H
+
+#include <stdatomic.h>
+
+#include "common/base/background.h"
+
+enum { LONG_WAIT_S = 30 }; /* between two lines about any wait */
+
+/* It starts as zeros, and stays at its address until long_wait_end(). Its fields are private. */
+struct long_wait {
+    char what[400];
+    atomic_uint ticks; /* of the thread, since the last renewal */
+    struct background thread;
+    pthread_mutex_t mutex; /* guards `ends` */
+    pthread_cond_t wake;
+    bool ends;
+};
+
+/* If no thread can be started, the wait stays silent. */
+void long_wait_begin(struct long_wait *w, const char *what, ...) PRINTF_LIKE(2, 3);
+/* Counts from zero again, for a loop that shows that it still turns. Any thread may call it. */
+void long_wait_renew(struct long_wait *w);
+/* Does nothing unless it has begun. */
+void long_wait_end(struct long_wait *w);
+
+#endif

@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# `mtps launch` with hosts that are slow or broken, and with the settings of a site. All hosts are
+# this one, behind a remote shell that connects nowhere and passes no environment.
+. "${TOP:?}/tests/e2e/lib.sh"
+small_data
+find_mpirun
+site=$BUILD/tests/libmtps_site.so
+train=(train -c small.yaml --set data.eval=null --set train.max_steps=4 --set train.lanes=auto --set cluster.threads=1)
+mpi_on_network lo
+export OMPI_MCA_rtc=^hwloc # daemons on one machine would share its memory
+cat >shell <<END
+#!/bin/sh
+host=\$1
+shift
+case \$host in
+*.3) [ -e $PWD/awake ] || { until grep -q 'waiting up to' $err; do sleep 0.1; done; touch $PWD/awake; } ;;
+*.4) printf 'Welcome\r\nPermission denied (publickey).\r\n' >&2; exit 255 ;;
+*.5) printf '%s\n' 'libhdf5.so: cannot open shared object file' 'srun: error: task 0: Exited with exit code 127' >&2; exit 127 ;;
+*.6) set -- "\$(echo "\$*" | sed s,/runs/,/other-disk/,)" ;;
+*.7) exec sleep 1000 ;;
+esac
+mkdir -p $TMPDIR/\$host
+exec env -i PATH="$PATH" HOME="$HOME" TMPDIR=$TMPDIR/\$host sh -c "\$*"
+END
+chmod +x shell
+unset OMPI_MCA_orte_tmpdir_base PRTE_MCA_prte_tmpdir_base
+launch() { with_remote_shell "$PWD/shell" "$MTPS" launch --retries 0 "$@"; }
+said() { check "$1" grep -qE -e "$2" "$err"; }
+
+# ---- who takes part
+expect_exit 0 "a job starts on five hosts, of which three are broken" \
+    launch --hosts "$(echo 127.0.0.{2..6})" --use 4 "${train[@]}" --run-dir runs/five
+same "it waits for the slow one" 127.0.0.2:2,127.0.0.3:2 "$(json hosts <runs/five/attempts.jsonl)"
+said "and says so" 'waiting up to [0-9]+ s more for 127.0.0.[23]'
+said "a refused key is named" 'without 127.0.0.4: Permission denied \(publickey\).$'
+said "so is a missing library" 'without 127.0.0.5: libhdf5.so: cannot open'
+said "and a folder that is not shared" 'without 127.0.0.6: the run directory runs/five is not shared'
+said "the log names the transport" "transport between hosts is (TCP|MPICH's device)"
+expect_exit 0 "a job gets one host of two" launch --hosts 127.0.0.2,127.0.0.4 "${train[@]}" --run-dir runs/half
+same "and has the lanes of both" 2 "$(cat runs/half/checkpoints/step-*/MANIFEST.json | json lanes)"
+LD_PRELOAD=$site SITE_SPEED=100 expect_error 76 '127.0.0.7: it did not answer within' "a silent host is given up" \
+    launch --hosts 127.0.0.7 "${train[@]}" --run-dir runs/silent
+
+# ---- the environment
+mkdir -p home/.openmpi bin
+echo 'mca_base_env_list = OF_SITE=1' >home/.openmpi/mca-params.conf
+printf '#!/bin/sh\nenv >%s/seen.env\nexit 1\n' "$PWD" >bin/srun
+chmod +x bin/srun
+HOME=$PWD/home MTPS_RCLONE=$PWD/bin/srun RCLONE_CONFIG_DISK_TYPE=alias LD_LIBRARY_PATH=${LD_LIBRARY_PATH:-/lib}:/module/lib \
+    expect_exit 64 "a site's list of variables does not abort mpirun" \
+    launch --hosts 127.0.0.2 "${train[@]}" --set data.train=rclone://disk/log --run-dir runs/site
+check "the ranks get the variables of stores" grep -qx RCLONE_CONFIG_DISK_TYPE=alias seen.env
+check "and the libraries of modules" grep -q '^LD_LIBRARY_PATH=.*/module/lib' seen.env
+same "a wrong setting prints no banner" 0 "$(grep -c non-zero "$err")"
+PATH=$PWD/bin:$PATH SLURM_JOB_ID=1 SLURM_CPUS_PER_TASK=4 SRUN_CPUS_PER_TASK=4 SLURM_TRES_PER_TASK=cpu=4 \
+    run "$MTPS" launch --hosts 127.0.0.2 "${train[@]}" --run-dir runs/slurm
+same "srun is not limited to the cores of one task" SLURM_JOB_ID=1 "$(grep -E '^SLURM_JOB_ID|_PER_TASK' seen.env)"
+
+# ---- stops, and UCX
+for level in 1 2; do
+    OMPI_MCA_pml=ucx expect_exit 75 "a job stops as asked" \
+        launch --local 2 env LD_PRELOAD="$site" SITE_UCX=$level "$MTPS" "${train[@]}" --until 2 --run-dir runs/ucx$level
+    same "without a banner" 0 "$(grep -c -e non-zero -e '^-----' "$err")"
+    [ "$mpi" = mpich ] || said "MPI is asked for no more threads than UCX has" "MPI thread level $((level + 1))"
+done
+ruler=$(printf -- '-%.0s' {1..74})
+run launch --local 1 sh -c "printf '%s\n' $ruler 'no route' $ruler >&2; exit 64"
+said "other banners stay" '^no route'
+
+for command in launch train ckpt 'data cache'; do
+    # shellcheck disable=SC2086 # a command may have two words
+    same_bytes "$command -h prints the help" <("$MTPS" $command --help) <("$MTPS" $command -h)
+done
+finish
