@@ -6,6 +6,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/numa.h"
 #include "common/base/rng.h"
+#include "common/math/optim_convert.h"
 #include "common/math/perturb.h"
 #include "common/base/smaller.h"
 #include "common/store/ckpt/ckpt.h"
@@ -20,6 +21,7 @@ struct sink {
     const struct wire_load *how; /* NULL: as it is */
     struct rng noise;
     float *row;                 /* [dim] a row on its way */
+    float *slot;                /* [saved->dim] a converted slot; it follows `row` */
     atomic_uint_fast64_t *rows; /* of all shards so far */
 };
 
@@ -57,6 +59,25 @@ static void copy_members(const struct sink *sink, const float *saved, float *w)
         copy_columns(sink->how, p.dim, p.old, saved + m * p.old, w + m * p.dim);
 }
 
+static const float *converted(const struct sink *sink, size_t slot, const float *saved)
+{
+    const struct wire_load *how = sink->how;
+    if (!how || !how->converts_state) return saved;
+    const struct optimizer_cfg *cfg = &sink->server->tables[sink->table].optimizer;
+    const struct optim_conversion c = {{how->state_factor[0], how->state_factor[1]},
+                                       how->old_initial_state};
+    for (size_t j = 0; j < smaller(sink->saved->slot_width[slot], sink->saved->dim); j++)
+        sink->slot[j] = optim_convert(cfg, &c, slot, saved[j]);
+    return sink->slot;
+}
+
+static void anchor(const struct sink *sink, const float *w, float *state)
+{
+    const struct server_table *table = &sink->server->tables[sink->table];
+    for (size_t j = 0; table->optimizer.kind == OPT_FTRL && j < table->dim; j++)
+        state[j] = optim_anchor(&table->optimizer, w[j], state[j], state[table->dim + j]);
+}
+
 /* What is beyond the saved width stays fresh. */
 static void fill_state(const struct sink *sink, const struct ckpt_rows *rows, size_t i,
                        float *state)
@@ -64,7 +85,7 @@ static void fill_state(const struct sink *sink, const struct ckpt_rows *rows, si
     const struct server_table *table = &sink->server->tables[sink->table];
     for (size_t k = 0; k < table->layout.n_slots; k++) {
         size_t width = table->layout.width[k], old = sink->saved->slot_width[k];
-        const float *saved = rows->slots[k] + i * old;
+        const float *saved = converted(sink, k, rows->slots[k] + i * old);
         if (width == table->dim && old == sink->saved->dim)
             copy_members(sink, saved, state);
         else /* one value for the whole row */
@@ -86,6 +107,13 @@ static void perturb_row(const struct sink *sink, uint64_t key, float *w)
     }
 }
 
+static void scale_padding(const struct sink *sink, float *w)
+{
+    struct parts p = parts_of(sink);
+    for (size_t m = 0; m < p.n; m++)
+        for (size_t j = p.old; j < p.dim; j++) w[m * p.dim + j] *= (float)sink->how->padding;
+}
+
 static const float *make_weights(const struct sink *sink, const struct table *table,
                                  const struct ckpt_rows *rows, size_t i)
 {
@@ -96,6 +124,7 @@ static const float *make_weights(const struct sink *sink, const struct table *ta
     bool mapped = how && how->n_columns;
     if (dim == old && !perturbed && !mapped) return saved;
     if (dim > old || mapped) table_initial(table, rows->keys[i], sink->row);
+    if (dim > old && how && how->resize) scale_padding(sink, sink->row);
     copy_members(sink, saved, sink->row);
     if (perturbed) perturb_row(sink, rows->keys[i], sink->row);
     return sink->row;
@@ -130,6 +159,7 @@ static enum status put_row(const struct sink *sink, const struct ckpt_rows *rows
         table_changed(table, r, w);
     }
     if (!sink->how || sink->how->keep_state) fill_state(sink, rows, i, state);
+    if (sink->how && sink->how->anchors) anchor(sink, w, state);
     return ST_OK;
 }
 
@@ -257,9 +287,10 @@ static enum status load_table(struct sink *sink, struct ckpt *c, struct error *e
     sink->saved = ckpt_table(c, from);
     sink->noise = rng_named(s->spec.seed, RNG_HOT_NOISE, s->tables[sink->table].name);
     TRY(reserve(sink, ckpt_table_rows(c, from), err));
-    sink->row = mem_array(s->tables[sink->table].dim, sizeof *sink->row);
-    if (!sink->row)
-        return mem_error(err, "a row", s->tables[sink->table].dim * sizeof(float));
+    const size_t dim = s->tables[sink->table].dim;
+    sink->row = mem_array(dim + sink->saved->dim, sizeof *sink->row);
+    if (!sink->row) return mem_error(err, "a row", dim * sizeof(float));
+    sink->slot = sink->row + dim;
     /* Rules for rows look at their newest version alone. */
     const struct ckpt_replay replay = {sink_rows, drop_rows, change_rows, sink};
     enum status st =

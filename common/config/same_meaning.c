@@ -3,11 +3,16 @@
 #include <fnmatch.h>
 #include <string.h>
 
-static bool maps_to_itself(const struct hot_start_cfg *h, const char *entry)
+bool rename_has_entry(const struct hot_start_cfg *h, const char *key, const char *value)
 {
     for (size_t i = 0; i < h->rename.n; i++)
-        if (!strcmp(h->rename.key[i], entry)) return !strcmp(h->rename.value[i], entry);
+        if (!strcmp(h->rename.key[i], key)) return !strcmp(h->rename.value[i], value);
     return false;
+}
+
+static bool maps_to_itself(const struct hot_start_cfg *h, const char *entry)
+{
+    return rename_has_entry(h, entry, entry);
 }
 
 bool same_meaning_is_declared(const struct hot_start_cfg *now,

@@ -9,6 +9,9 @@
 #include "common/base/mem.h"
 #include "common/config/settings.h"
 
+/* Whether `rename` has {key: value}. An entry of two different names is spent in the same way. */
+bool rename_has_entry(const struct hot_start_cfg *h, const char *key, const char *value);
+
 /* Whether `now` has such an entry for this name, and it is not spent. `then` is of the checkpoint.
  * `kind` is "counter/", "feature/" or "task/". */
 bool same_meaning_is_declared(const struct hot_start_cfg *now,

@@ -269,6 +269,12 @@ void wire_put_load(struct buffer *b, const struct wire_load *l)
     wire_put(b, l->min_step);
     put_real(b, l->shrink);
     put_real(b, l->noise);
+    put_real(b, l->padding);
+    wire_put(b, l->converts_state);
+    wire_put(b, l->anchors);
+    put_real(b, l->state_factor[0]);
+    put_real(b, l->state_factor[1]);
+    put_real(b, l->old_initial_state);
 }
 
 void wire_get_load(struct wire_reader *r, struct wire_load *l)
@@ -286,6 +292,12 @@ void wire_get_load(struct wire_reader *r, struct wire_load *l)
     l->min_step = wire_get(r);
     l->shrink = get_real(r);
     l->noise = get_real(r);
+    l->padding = get_real(r);
+    l->converts_state = wire_get(r) != 0;
+    l->anchors = wire_get(r) != 0;
+    l->state_factor[0] = get_real(r);
+    l->state_factor[1] = get_real(r);
+    l->old_initial_state = get_real(r);
 }
 
 void wire_put_rates(struct buffer *b, const struct wire_rates *r)

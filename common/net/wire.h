@@ -295,6 +295,10 @@ struct wire_load {
     uint32_t from[WIRE_MAX_COLUMNS];
     uint64_t min_count, min_step; /* other rows are left out */
     double shrink, noise;         /* w becomes shrink w + noise z, z normal; 1 and 0: as it is */
+    double padding;               /* with resize, the factor on the first values of new columns */
+    /* Whether optim_convert() applies to a kept state, and optim_anchor() to any state. */
+    bool converts_state, anchors;
+    double state_factor[2], old_initial_state; /* as in struct optim_conversion */
 };
 void wire_put_load(struct buffer *b, const struct wire_load *l);
 void wire_get_load(struct wire_reader *r, struct wire_load *l);

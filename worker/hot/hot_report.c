@@ -14,6 +14,12 @@ static const char *mode_name(const struct hot_start *h)
     return hot_mode_name(h->plan->settings->hot_start.mode);
 }
 
+static const char *state_name(const struct hot_target *t)
+{
+    if (t->converts_state) return "converted";
+    return t->keep_state ? "kept" : "fresh";
+}
+
 /* ---- JSON ---- */
 
 static json_t *shape_json(size_t rows, size_t cols)
@@ -36,7 +42,7 @@ static json_t *target_json(const struct hot_target *t, size_t rows)
         json_object_set_new(o, "source_shape", shape_json(t->source_rows, t->source_cols));
     }
     if (t->action == HOT_LOADED)
-        json_object_set_new(o, "state", json_string(t->keep_state ? "kept" : "fresh"));
+        json_object_set_new(o, "state", json_string(state_name(t)));
     return o;
 }
 
@@ -90,6 +96,7 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
         json_object_set_new(doc, "step", json_integer((json_int_t)ckpt_meta(h->ckpt)->step));
     if (doc) json_object_set_new(doc, "changes", notes_json(p->notes, p->n_notes));
     if (doc) json_object_set_new(doc, "state", notes_json(h->state.v, h->state.n));
+    if (doc && p->advice) json_object_set_new(doc, "advice", json_string(p->advice));
     if (doc && coverage) json_object_set_new(doc, "coverage", coverage_json(coverage));
     return doc;
 }
@@ -108,7 +115,7 @@ static bool same_fate(const struct hot_target *a, const struct hot_target *b)
 {
     size_t n = unit_of(a);
     return !a->is_table && !b->is_table && a->action == b->action && !strcmp(a->reason, b->reason) &&
-           a->keep_state == b->keep_state && unit_of(b) == n && !strncmp(a->name, b->name, n);
+           !strcmp(state_name(a), state_name(b)) && unit_of(b) == n && !strncmp(a->name, b->name, n);
 }
 
 static void put_source(FILE *f, const struct hot_target *t, size_t unit)
@@ -146,7 +153,10 @@ static size_t put_line(FILE *f, const struct hot_plan *p, const struct hot_cover
     else
         fprintf(f, "  [%zu, %zu]", t->rows, t->cols);
     put_source(f, t, t->is_table ? strlen(t->name) : hot_unit(t->name));
-    if (t->action == HOT_LOADED) fputs(t->keep_state ? "  with state" : "  state fresh", f);
+    if (t->converts_state)
+        fputs("  state converted", f);
+    else if (t->action == HOT_LOADED)
+        fputs(t->keep_state ? "  with state" : "  state fresh", f);
     fprintf(f, "%s%s\n", *t->reason ? "  " : "", t->reason);
     return n;
 }
@@ -189,6 +199,7 @@ enum status hot_report_text(const struct hot_start *h, const struct hot_coverage
     put_notes(f, p->notes, p->n_notes);
     for (size_t i = 0; i < p->n;) i += put_line(f, p, coverage, i);
     put_notes(f, h->state.v, h->state.n);
+    if (p->advice) fprintf(f, "%s\n", p->advice);
     if (coverage) put_coverage(f, coverage);
     bool written = fclose(f) == 0;
     *out = written ? mem_strdup(text) : NULL;

@@ -1,9 +1,10 @@
 /* The report of a hot start: every table and tensor with what happens to it and why, and
  * what share of the data the loaded rows cover. For people as lines, for programs as JSON:
  *
- *   {"from":…,"mode":…,"step":…,"loaded":N,
+ *   {"from":…,"mode":…,"step":…,"loaded":N,"advice":…,
  *    "targets":[{"name":…,"kind":"table"|"tensor","action":"loaded"|"initialised"|"skipped",
- *                "reason":…,"source":…,"shape":[r,c],"source_shape":[r,c],"state":"kept"|"fresh"}…],
+ *                "reason":…,"source":…,"shape":[r,c],"source_shape":[r,c],
+ *                "state":"kept"|"converted"|"fresh"}…],
  *    "changes":[{"name":…,"action":…,"reason":…}…],
  *    "state":[{"name":…,"action":"loaded"|"restarted","reason":…}…],
  *    "coverage":{"features":{NAME:{"table":…,"distinct":…,"distinct_found":…,"lookups":…,

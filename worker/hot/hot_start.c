@@ -167,7 +167,9 @@ static void fill_gap(const struct origin_of *o, size_t r, size_t j, float *w)
     const struct hot_target *t = o->t;
     if (t->columns)
         *w = o->bias ? CLOSED_BIAS : 0;
-    else if (source_row(t, r) == SIZE_MAX && source_column(t, j) != SIZE_MAX)
+    else if (source_column(t, j) == SIZE_MAX)
+        *w *= (float)t->padding;
+    else if (source_row(t, r) == SIZE_MAX)
         *w = 0;
 }
 
@@ -192,12 +194,28 @@ static void load_values(const struct origin_of *o, const struct model_tensor *m,
         }
 }
 
-static void load_state(const struct origin_of *o, const struct model_tensor *m, float *slot)
+static void load_state(const struct origin_of *o, const struct model_tensor *m, size_t slot,
+                       struct dense *d)
 {
+    const struct hot_target *t = o->t;
     for (size_t r = 0; r < m->rows; r++)
         for (size_t j = 0; j < m->cols; j++) {
             const float *v = source_value(o, r, j);
-            if (v) slot[m->offset + r * m->stride + j] = *v;
+            if (!v) continue;
+            d->slots[slot][m->offset + r * m->stride + j] =
+                t->converts_state ? optim_convert(&t->optimizer, &t->conversion, slot, *v) : *v;
+        }
+}
+
+static void anchor(const struct origin_of *o, const struct model_tensor *m, struct dense *d)
+{
+    float *z = d->slots[0], *n = d->slots[1];
+    for (size_t r = 0; r < m->rows; r++)
+        for (size_t j = 0; j < m->cols; j++) {
+            const size_t i = m->offset + r * m->stride + j;
+            /* A schedule sets the bias of an expert that is still being phased in. */
+            bool may_open = o->t->columns && o->bias && n[i] == 0;
+            if (!may_open) z[i] = optim_anchor(&o->t->optimizer, d->params[i], z[i], n[i]);
         }
 }
 
@@ -240,8 +258,9 @@ static enum status load_tensor(const struct hot_start *h, const struct hot_targe
         a = ckpt_find_slot(h->ckpt, layout->name[i], t->source);
         if (!a) return missing(t->source, err);
         o = origin_of(t, a);
-        load_state(&o, m, d->slots[i]);
+        load_state(&o, m, i, d);
     }
+    if (t->anchors) anchor(&o, m, d);
     return ST_OK;
 }
 
@@ -277,7 +296,12 @@ static enum status load_rows(const struct hot_start *h, struct client *client, s
                                       .min_count = p->settings->hot_start.rows.min_count,
                                       .min_step = t->min_step,
                                       .shrink = t->shrink,
-                                      .noise = t->noise};
+                                      .noise = t->noise,
+                                      .padding = t->padding,
+                                      .converts_state = t->converts_state,
+                                      .anchors = t->anchors,
+                                      .state_factor = {t->conversion.factor[0], t->conversion.factor[1]},
+                                      .old_initial_state = t->conversion.old_initial};
         if (t->action != HOT_LOADED) continue;
         snprintf(loads[i].source, sizeof loads[i].source, "%s", t->source + strlen("table/"));
         loads[i].n_columns = t->columns ? t->cols / t->members : 0;
@@ -289,19 +313,28 @@ static enum status load_rows(const struct hot_start *h, struct client *client, s
     return st;
 }
 
+/* These targets share one count of updates. Only Adam reads it, so its targets decide if there are any. */
+static bool continues_count(const struct hot_target *targets, size_t n)
+{
+    bool has_adam = false, keeps_state = false;
+    for (const struct hot_target *t = targets; t < targets + n; t++) {
+        if (t->optimizer.kind == OPT_ADAM && t->keep_state) return true;
+        has_adam |= t->optimizer.kind == OPT_ADAM;
+        keeps_state |= t->keep_state;
+    }
+    return keeps_state && !has_adam;
+}
+
 /* Rows' ages go on when rows were loaded, t of an optimiser where its state was kept. */
 static struct wire_past past_of(const struct hot_plan *p, const struct train_state *old)
 {
     struct wire_past past = {0};
-    for (size_t i = 0; i < p->n_tables + p->n_tensors; i++) {
-        const struct hot_target *t = &p->targets[i];
-        if (t->action != HOT_LOADED) continue;
-        if (t->is_table) past.steps = old->past.steps + old->step;
-        if (t->is_table && t->keep_state)
-            past.sparse_updates = old->past.sparse_updates + old->updates;
-        if (!t->is_table && t->keep_state)
-            past.dense_updates = old->past.dense_updates + old->updates;
-    }
+    for (size_t i = 0; i < p->n_tables; i++)
+        if (p->targets[i].action == HOT_LOADED) past.steps = old->past.steps + old->step;
+    if (continues_count(p->targets, p->n_tables))
+        past.sparse_updates = old->past.sparse_updates + old->updates;
+    if (continues_count(p->targets + p->n_tables, p->n_tensors))
+        past.dense_updates = old->past.dense_updates + old->updates;
     return past;
 }
 

@@ -14,8 +14,8 @@ static const char *const resizes[] = {"error", "pad", "cut", NULL};
 
 static const struct option state_rows[] = {
     {"sparse", OPTION_ENUM, .def = "keep", .names = states, AT(hot_start_cfg, state_sparse),
-     .help = "Whether loaded embedding rows keep their optimiser state. keep requires the same "
-             "optimiser as in the checkpoint."},
+     .help = "Whether loaded embedding rows keep their optimiser state. Even with keep, a state "
+             "that no longer fits is converted or reset."},
     {"dense", OPTION_ENUM, .def_text = "keep if mode is all, otherwise reset", .names = states,
      AT(hot_start_cfg, state_dense),
      .help = "Whether loaded dense tensors keep their optimiser state."},

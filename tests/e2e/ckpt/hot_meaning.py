@@ -1,5 +1,5 @@
 """A hot start across a change of any key that shapes a feature or a task is refused, or
-is no worse than a cold start. A key that is in neither CHANGES nor HARMLESS fails the test.
+is no worse than a cold start. hot_optimizer.py checks that no key lacks a decision.
 
 Each change gets a short training, in which wrongly loaded values still show.
 """
@@ -114,7 +114,7 @@ CHANGES = [
     ),
     change("tables.TABLE.dim", {"tables.default.dim": 2}, "refused"),
     change("tables.TABLE.dtype", {"tables.default.dtype": "bf16"}),
-    change("tables.TABLE.optimizer*", {"tables.default.optimizer": "adam"}, "refused"),
+    change("tables.TABLE.optimizer", {"tables.default.optimizer": "adam"}),
     change("tasks.TASK.label", {"tasks.y.label": "1 - click"}, "restarted task/y"),
     change("tasks.TASK.label", {"tasks.y.label": "1 - click"}, "restarted task/y", {"model": LR}),
     change("tasks.TASK.label", {"tasks.y.label": "1 - click"}, "restarted task/y", {"model": DEEPFM}),
@@ -204,14 +204,13 @@ HARMLESS = {
 }
 
 
-def undecided_keys():
+def undecided_keys(decided_elsewhere):
     page = subprocess.run([MTPS, "config", "docs"], capture_output=True, text=True, check=True).stdout
     rows = [re.split(r"(?<!\\)\|", line) for line in page.splitlines() if line.startswith("| `")]
     keys = [r[1].strip(" `") for r in rows if len(r) > 5 and re.search("data|model|training", r[4])]
-    keys = [k for k in keys if re.match(r"(features|tables|tasks|data)\b", k)]
     leaves = [k for k in keys if not any(o.startswith((k + ".", k + "[")) for o in keys)]
     assert len(leaves) > 80, "the page of keys has another form"
-    decided = [c[0] for c in CHANGES] + " ".join(HARMLESS.values()).split()
+    decided = [c[0] for c in CHANGES] + " ".join(HARMLESS.values()).split() + decided_elsewhere
     return [k for k in leaves if not any(fnmatch.fnmatch(k, p.replace("[]", "[[]]")) for p in decided)]
 
 
@@ -286,7 +285,7 @@ def fault_of(number, old, new, says, checkpoints):
     if code:
         return log
     with open(f"runs/hot{number}/hot_start.json") as f:
-        lines = [f"{c['action']} {c['name']}" for c in json.load(f)["changes"]]
+        lines = [f"{c['action']} {c['name']}" for c in json.load(f)["changes"] if "optimiser/" not in c["name"]]
     if says not in lines if says else lines:
         return f"the plan says {lines}, not {says}"
     _, _, cold = train(f"cold{number}", old, {k: v for k, v in new.items() if "hot_start" not in k}, today)
@@ -295,7 +294,7 @@ def fault_of(number, old, new, says, checkpoints):
 
 
 def main():
-    faults = [f"{key}: add it to CHANGES or HARMLESS" for key in undecided_keys()]
+    faults = []
     write_data()
     checkpoints = {}
     for number, (key, old, new, says) in enumerate(CHANGES):
@@ -307,4 +306,5 @@ def main():
     return bool(faults)
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())

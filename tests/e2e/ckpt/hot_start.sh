@@ -263,10 +263,6 @@ expect_exit 0 "ids of one definition" train numbers-on $(shape mmoe) "${numbers[
     --set hot_start.from=runs/numbers
 bad 78 'table/user: its features use uint64 keys, but the checkpoint used hash keys' "ids of another definition" \
     "${numbers[@]}" --set hot_start.from=runs/numbers --set features.user.key=uint64
-bad 78 'a different optimiser' "another optimiser of rows" "${from[@]}" --set tables.default.optimizer=adam
-bad 78 'a different optimiser' "another optimiser of tensors" "${from[@]}" --set train.optimizer=adagrad
-expect_exit 0 "which reset allows" train optimiser $(shape mmoe) "${from[@]}" --set train.optimizer=adagrad \
-    --set hot_start.state.dense=reset --set train.max_steps=0
 bad 78 'but task like is new' "a task both frozen and new" --set hot_start.from=runs/ple --set hot_start.mode=all \
     --set model.type=ple --set model.experts.levels=3 --set 'hot_start.freeze=[{names: [task/like]}]'
 bad 78 'no table or tensor of' "nothing loaded at all" --set hot_start.from=runs/mmoe --set 'hot_start.exclude=["*"]'
@@ -275,8 +271,8 @@ bad 78 'cannot copy gate/level0/like' "a gate to copy that is not there" --set h
     --set hot_start.mode=all --set model.type=ple --set model.experts.levels=3 --set hot_start.new_task.gate=like
 bad 78 'exclude every embedding row of' "rows of which the filter leaves none" --set hot_start.from=runs/mmoe --set hot_start.rows.min_count=100000
 bad 64 "needs 'from'" "no source" --set hot_start.mode=sparse
-expect_error 78 'a different optimiser' "said once under mpirun" ranks 3 "$MTPS" train -c small.yaml --servers 1 \
-    --set data.eval=null --run-dir runs/bad-ranks "${from[@]}" --set train.optimizer=adagrad
+expect_error 78 'but the checkpoint has dim' "said once under mpirun" ranks 3 "$MTPS" train -c small.yaml --servers 1 \
+    --set data.eval=null --run-dir runs/bad-ranks "${from[@]}" --set tables.default.dim=3
 check "nothing was committed" test -z "$(find runs/bad runs/bad-ranks -name 'step-*')"
 expect_exit 0 "cold starts from nothing" train cold $(shape mmoe) --set hot_start.mode=cold --set train.max_steps=5
 expect_exit 0 "(a run without hot_start)" train fresh $(shape mmoe) --set train.max_steps=5

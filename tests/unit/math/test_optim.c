@@ -8,6 +8,7 @@
 
 #include "common/base/rng.h"
 #include "common/math/optim.h"
+#include "common/math/optim_convert.h"
 #include "tests/lib/reference.h"
 
 enum { MAX_DIM = 129, STEPS = 5 };
@@ -243,6 +244,24 @@ static void test_schedules(void **state)
     near(optim_lr(&s, 2, 40, 0), 0.2);
 }
 
+/* A constant gradient makes Adam step by lr, whatever its size and the betas. */
+static void test_converted_adam_keeps_its_step(void **state)
+{
+    (void)state;
+    const struct optimizer_cfg then = {.kind = OPT_ADAM, .beta1 = 0.9, .beta2 = 0.999};
+    const struct optimizer_cfg now = {.kind = OPT_ADAM, .beta1 = 0.99, .beta2 = 0.9};
+    float w = 0, moments[2] = {0};
+    for (uint64_t t = 1; t <= STEPS; t++) {
+        const struct optim o = optim_make(&then, 1, t);
+        optim_row(&o, 1, &(float){300}, &w, moments);
+    }
+    const struct optim_conversion c = optim_conversion_make(&now, &then, 0.01, STEPS);
+    for (size_t s = 0; s < 2; s++) moments[s] = optim_convert(&now, &c, s, moments[s]);
+    const struct optim o = optim_make(&now, 1, STEPS + 1);
+    optim_row(&o, 1, &(float){3}, &w, moments);
+    assert_true(fabsf(w + STEPS + 1) < 1e-4f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -254,6 +273,7 @@ int main(void)
         cmocka_unit_test(test_ftrl_without_penalties_is_adagrad),
         cmocka_unit_test(test_ftrl_penalties),
         cmocka_unit_test(test_ftrl_fresh_state_keeps_the_weight),
+        cmocka_unit_test(test_converted_adam_keeps_its_step),
         cmocka_unit_test(test_layouts),
         cmocka_unit_test(test_schedules),
     };

@@ -355,18 +355,17 @@ static void new_tasks_are_not_frozen(void **state)
             "'tower/*' freezes tower/buy/layer0/w, but task buy is new", "only_new");
 }
 
-/* Rows are only taken when their ids mean the same and the optimiser is the same. */
+/* Rows are only taken when their ids mean the same, and their state when the optimiser is the same. */
 static void rows_must_be_of_the_same_kind(void **state)
 {
     (void)state;
     struct pair p;
     const char *adam = "tables.default.optimizer=adam";
-    refused(NULL, SETS(FROM, adam), "a different optimiser", "hot_start.state.sparse=reset");
-    pair_open(&p, NULL, SETS(FROM, adam, "hot_start.state.sparse=reset"));
+    pair_open(&p, NULL, SETS(ALL, adam));
     is(&p, "table/user", HOT_LOADED, "");
+    assert_false(find(&p, "table/user")->keep_state);
+    assert_true(find(&p, "tower/click/layer0/w")->keep_state);
     pair_close(&p);
-    refused(NULL, SETS(ALL, "train.optimizer=sgd"), "tensors: the checkpoint holds the state of "
-            "a different optimiser", "hot_start.state.dense=reset");
     pair_open(&p, NULL, SETS(FROM, "hot_start.mode=sparse+shared", "train.optimizer=sgd"));
     assert_int_equal(p.st, ST_OK);
     pair_close(&p);

@@ -3,23 +3,24 @@
  * return that key, or NULL if the meaning is the same. */
 #include "worker/hot/plan/hot_changes.h"
 
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "common/config/same_meaning.h"
 #include "common/math/target.h"
-#include "data/counters/arithmetic/continued.h"
 #include "data/feature/schema_compare.h"
 #include "data/raw/raw.h"
 #include "model/assemble/assemble.h"
 #include "model/assemble/describe.h"
 #include "worker/hot/plan/hot_blocks.h"
+#include "worker/hot/plan/hot_gradients.h"
 #include "worker/hot/plan/hot_names.h"
 
 enum {
     MOVED_LABELS = 10, /* factor by which a mean target may change without a warning */
     LONGER_LISTS = 2,  /* factor by which pooled inputs may grow or shrink */
-    LOWER_WEIGHT = 10  /* factor by which a task's weight may fall */
 };
 
 struct comparing {
@@ -45,16 +46,31 @@ static struct text text_of(const char *s)
 
 /* The old name that hot_start.rename gives to a feature or task, or NULL. kind ends
  * with a slash. */
-static const char *declared_name(const struct settings *s, const char *kind,
-                                 const char *name)
+static const char *old_name(const struct hot_start_cfg *now,
+                            const struct hot_start_cfg *then, const char *kind,
+                            const char *name)
 {
-    const struct pairs_cfg *r = &s->hot_start.rename;
+    const struct pairs_cfg *r = &now->rename;
     size_t n = strlen(kind);
     for (size_t i = 0; i < r->n; i++)
         if (!strncmp(r->key[i], kind, n) && !strcmp(r->key[i] + n, name) &&
-            !strncmp(r->value[i], kind, n))
+            !strncmp(r->value[i], kind, n) &&
+            !rename_has_entry(then, r->key[i], r->value[i]))
             return r->value[i] + n;
-    return declares_same_meaning(&s->hot_start, kind, name) ? name : NULL;
+    return same_meaning_is_declared(now, then, kind, name) ? name : NULL;
+}
+
+static const char *declared_name(const struct comparing *g, const char *kind,
+                                 const char *name)
+{
+    return old_name(&g->settings->hot_start, &g->c->old_settings->hot_start, kind, name);
+}
+
+static const char *rename_hint(struct comparing *g, const struct hot_note *note)
+{
+    const char *kind = !strncmp(note->name, "task/", 5) ? "task/" : "feature/";
+    return same_meaning_hint(&g->c->arena, &g->c->old_settings->hot_start, kind,
+                             note->name + strlen(kind));
 }
 
 /* A failed allocation shows in the arena. */
@@ -74,9 +90,8 @@ static void say(struct comparing *g, struct hot_note *note, const char *action,
 
 static void say_other_source(struct comparing *g, struct hot_note *note, const char *key)
 {
-    say(g, note, "restarted", true,
-        "`%s` changed; if the values mean the same, set hot_start.rename={%s: %s}", key,
-        note->name, note->name);
+    say(g, note, "restarted", true, "`%s` changed; if the values mean the same, %s", key,
+        rename_hint(g, note));
 }
 
 /* ---- features ---- */
@@ -139,7 +154,7 @@ static bool reads_other_table(struct comparing *g, const struct fit_pair *p)
 {
     const struct schema *now = g->c->now, *then = g->c->then;
     const char *table = now->table_names[now->features[p->feature].table];
-    const char *source = declared_name(g->settings, "table/", table);
+    const char *source = declared_name(g, "table/", table);
     if (!source) source = table;
     if (!strcmp(source, then->table_names[then->features[p->old_feature].table]))
         return false;
@@ -204,12 +219,12 @@ static enum status compare_values(struct comparing *g, const struct fit_pair *p,
         return ST_OK;
     }
     const char *name = g->c->now->features[p->feature].name;
-    if (keep && fit_is_outdated(p) && !declared_name(g->settings, "feature/", name)) {
+    if (keep && fit_is_outdated(p) && !declared_name(g, "feature/", name)) {
         f->other_ids = f->other_input = true;
         say(g, &f->note, "restarted", true,
             "its values have another scale than in the checkpoint; to keep its "
-            "statistics and weights, set hot_start.rename={%s: %s}",
-            f->note.name, f->note.name);
+            "statistics and weights, %s",
+            rename_hint(g, &f->note));
         return ST_OK;
     }
     TRY(fit_carry(p, keep, &carried, g->err));
@@ -231,7 +246,7 @@ static enum status compare_feature(struct comparing *g, size_t i)
     const struct hot_changes *c = g->c;
     const struct schema_feature *now = &c->now->features[i];
     struct hot_feature *f = &c->features[i];
-    const char *declared = declared_name(g->settings, "feature/", now->name);
+    const char *declared = declared_name(g, "feature/", now->name);
     uint32_t old = text_set_find(&g->old_names, text_of(declared ? declared : now->name));
     f->old = old == SET_NONE ? SIZE_MAX : old;
     f->note.name = arena_printf(&g->c->arena, "feature/%s", now->name);
@@ -258,8 +273,7 @@ static enum status compare_feature(struct comparing *g, size_t i)
 
 /* ---- tasks ---- */
 
-/* Whether outputs and gradients grow with the labels. */
-static bool has_units(enum loss_kind loss)
+bool hot_has_units(enum loss_kind loss)
 {
     return loss == LOSS_MSE || loss == LOSS_HUBER || loss == LOSS_WEIGHTED_LOGISTIC;
 }
@@ -316,8 +330,9 @@ static const char *other_output(struct comparing *g, size_t k, size_t old)
 /* A mean near 0 of labels with both signs says nothing about their scale. */
 static bool has_moved(enum loss_kind loss, double from, double to)
 {
-    if (predicts_label(loss) && (from < 1 || to < 1)) return false;
-    return to > MOVED_LABELS * from || from > MOVED_LABELS * to;
+    if (predicts_label(loss) && (from <= 0 || to <= 0)) return false;
+    double least = predicts_label(loss) ? 1 : 0;
+    return to > MOVED_LABELS * fmax(from, least) || from > MOVED_LABELS * fmax(to, least);
 }
 
 /* Compares the mean targets of a task that keeps its output. If a setting has changed which rows
@@ -342,11 +357,6 @@ static void compare_base(struct comparing *g, size_t k, size_t old, struct hot_t
         from, to);
 }
 
-static bool has_smaller_gradients(const struct task_cfg *now, const struct task_cfg *then)
-{
-    return then->weight > LOWER_WEIGHT * now->weight && now->weight > 0;
-}
-
 static enum status no_labels(struct comparing *g, size_t k, const char *key)
 {
     error_set(g->err, ST_MISMATCH,
@@ -358,32 +368,39 @@ static enum status no_labels(struct comparing *g, size_t k, const char *key)
 
 /* Decides on a task that the checkpoint has too, under its own name or a declared one. Its output
  * restarts if the loss or the label's definition has changed, which needs labels in the new data.
- * A declared name says that the label still means the same. */
+ * A declared name says that the label still means the same, unless its scale shows otherwise. */
 static enum status compare_task(struct comparing *g, size_t k)
 {
     struct hot_changes *c = g->c;
     const struct settings *then = c->old_settings;
     const struct task_cfg *now = &g->settings->tasks[k];
     struct hot_task *t = &c->tasks[k];
-    const char *declared = declared_name(g->settings, "task/", now->name);
+    const char *declared = declared_name(g, "task/", now->name);
     size_t old = 0;
     while (old < then->n_tasks &&
            strcmp(then->tasks[old].name, declared ? declared : now->name) != 0)
         old++;
     t->note.name = arena_printf(&c->arena, "task/%s", now->name);
     if (!t->note.name) return no_memory(g->err);
-    if (old == then->n_tasks) return ST_OK;
+    t->old = old < then->n_tasks ? old : SIZE_MAX;
+    if (t->old == SIZE_MAX) return ST_OK;
 
-    const char *label = declared ? NULL : schema_other_label(c->now, k, c->then, old);
+    const bool had_units = hot_has_units(then->tasks[old].loss);
+    const bool other_scale =
+        had_units && has_moved(now->loss, fit_base(g->old_fit, old), fit_base(g->fit, k));
+    const char *label = schema_other_label(c->now, k, c->then, old);
+    if (declared && !other_scale) label = NULL;
     const char *key = other_output(g, k, old);
+    t->other_labels = label || other_scale;
     t->other_output = label || key;
-    t->other_units =
-        has_units(then->tasks[old].loss) && (label || same_string(key, "loss"));
-    c->other_gradients |= t->other_units || has_smaller_gradients(now, &then->tasks[old]);
+    t->other_units = had_units && (label || same_string(key, "loss"));
     if (t->other_output && fit_labels(g->fit, k) != FIT_LABELS_GIVEN)
         return no_labels(g, k, key ? key : label);
     if (key)
         say(g, &t->note, "restarted", true, "`%s` changed", key);
+    else if (label && other_scale)
+        say(g, &t->note, "restarted", true,
+            "`%s` changed, and its values have another scale", label);
     else if (label)
         say_other_source(g, &t->note, label);
     else
@@ -448,6 +465,7 @@ static enum status compare_all(struct comparing *g)
 {
     struct hot_changes *c = g->c;
     ARENA_ARRAY(&c->arena, c->features, c->now->n_features);
+    ARENA_ARRAY(&c->arena, c->old_input_stays, c->then->n_features);
     ARENA_ARRAY(&c->arena, c->tasks, g->settings->n_tasks);
     if (c->arena.failed_bytes || !index_features(c->now, &c->names) ||
         !index_features(c->then, &g->old_names))
@@ -462,10 +480,20 @@ static enum status compare_all(struct comparing *g)
             "`%s` changed, so an id that is read differently starts without its embedding row; "
             "the plan shows the share of ids that have one",
             g->other_reading);
-    for (size_t i = 0; i < c->now->n_features; i++) TRY(compare_feature(g, i));
+    for (size_t i = 0; i < c->now->n_features; i++) {
+        const struct hot_feature *f = &c->features[i];
+        TRY(compare_feature(g, i));
+        if (f->old != SIZE_MAX && !f->other_input) c->old_input_stays[f->old] = true;
+    }
     for (size_t k = 0; k < g->settings->n_tasks; k++) TRY(compare_task(g, k));
-    TRY(arena_status(&c->arena, "plan of the hot start", g->err));
+    TRY(hot_gradients_make(c, g->graph, g->fit, g->old_fit, g->err));
     return fit_relist(g->fit, g->err);
+}
+
+/* A trained retrieval model may have no tensors either, but it records its data's columns. */
+bool hot_is_imported(struct ckpt *ckpt)
+{
+    return !ckpt_n_tensors(ckpt) && !ckpt_find_state(ckpt, "columns");
 }
 
 enum status hot_changes_make(const struct schema *now, struct fit *fit, struct ckpt *ckpt,
@@ -476,7 +504,7 @@ enum status hot_changes_make(const struct schema *now, struct fit *fit, struct c
     TRY(ckpt_read_state(ckpt, err));
     bool cold =
         h->mode == HOT_COLD && !h->include.n && h->statistics == HOT_STATISTICS_FIT;
-    if (cold || !ckpt_n_tensors(ckpt)) return ST_OK;
+    if (cold || hot_is_imported(ckpt)) return ST_OK;
     struct comparing g = {.settings = now->settings, .fit = fit, .err = err};
     if (!(g.c = mem_zeroed(1, sizeof *g.c))) return no_memory(err);
     g.c->now = now;
@@ -499,6 +527,7 @@ enum status hot_changes_make(const struct schema *now, struct fit *fit, struct c
 void hot_changes_destroy(struct hot_changes *c)
 {
     if (!c) return;
+    hot_gradients_close(c->gradients);
     model_destroy(c->old_model);
     schema_destroy(c->then);
     settings_destroy(c->old_settings);
@@ -519,7 +548,16 @@ const struct named_array *hot_past_task(void *past, const char *name)
     static const char prefix[] = "fit/task/";
     const struct hot_past *p = past;
     const char *task = name + strlen(prefix);
-    const char *declared = declared_name(p->settings, "task/", task);
+    const char *declared = NULL;
+    struct settings *old;
+    struct error
+        unused; /* hot_changes_make() reports a configuration that cannot be read */
+    if (p->settings->hot_start.rename.n &&
+        settings_parse(ckpt_meta(p->ckpt)->config, ckpt_path(p->ckpt), NULL, 0, &old,
+                       &unused) == ST_OK) {
+        declared = old_name(&p->settings->hot_start, &old->hot_start, "task/", task);
+        settings_destroy(old);
+    }
     char then[HOT_NAME];
     snprintf(then, sizeof then, "%s%s", prefix, declared ? declared : task);
     return ckpt_find_state(p->ckpt, then);

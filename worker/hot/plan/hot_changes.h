@@ -5,7 +5,7 @@
  * The comparison runs before the model is built, because it decides the statistics and
  * so the number of one-hot inputs. The plan then applies it to tables and tensors. An
  * entry in hot_start.rename, even of a name to itself, declares that the source or the
- * label is the same. */
+ * label is the same, unless the entry is spent (same_meaning.h). */
 #ifndef MTPS_WORKER_HOT_PLAN_HOT_CHANGES_H
 #define MTPS_WORKER_HOT_PLAN_HOT_CHANGES_H
 
@@ -26,6 +26,8 @@ struct hot_feature {
 
 struct hot_task {
     struct hot_note note;
+    size_t old;        /* index among the checkpoint's tasks; SIZE_MAX: the task is new */
+    bool other_labels; /* their definition or their scale has changed */
     bool other_output; /* its output layer does not apply */
     bool other_units;  /* nor does its tower, which computed in the old label's units */
     double bias_shift; /* added to its output bias */
@@ -39,7 +41,8 @@ struct hot_changes {
     struct hot_note reading;      /* of keys such as data.values */
     bool
         informative; /* some feature gives the dense layers what they have learned from */
-    bool other_gradients; /* their size has changed, so no optimiser state applies */
+    bool *old_input_stays; /* [then->n_features] some feature gives the model the same input */
+    struct hot_gradients *gradients; /* hot_gradients.h */
     struct settings *old_settings;
     struct model
         *old_model;        /* the checkpoint's, which tells what its tensors stand for */
@@ -53,6 +56,12 @@ struct hot_changes {
 enum status hot_changes_make(const struct schema *now, struct fit *fit, struct ckpt *ckpt,
                              struct hot_changes **out, struct error *err) MUST_USE;
 void hot_changes_destroy(struct hot_changes *c);
+
+/* Whether the checkpoint, whose state is read, has only imported tables and no model. */
+bool hot_is_imported(struct ckpt *ckpt);
+
+/* Whether outputs and gradients grow with the labels. */
+bool hot_has_units(enum loss_kind loss);
 
 /* The feature of the new run with this name, or NULL. */
 const struct hot_feature *hot_changes_feature(const struct hot_changes *c,

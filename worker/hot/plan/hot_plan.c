@@ -78,7 +78,7 @@ static enum status list_now(struct planning *pl, const struct hot_model *m)
         if (!t->name) return hot_no_memory(pl);
         t->action = HOT_INITIALISED;
         t->task = hot_task_of(p->settings, t->name);
-        t->shrink = 1;
+        t->shrink = t->padding = 1;
         t->members = t->source_members = 1;
         side->names[side->n] = t->name;
     }
@@ -226,6 +226,10 @@ static enum status check_shape(struct planning *pl, struct hot_target *t)
     bool fits = pl->h->resize == HOT_RESIZE_PAD   ? !rows_less && !cols_less
                 : pl->h->resize == HOT_RESIZE_CUT ? !rows_more && !cols_more
                                                   : false;
+    if (!fits && pl->is_trial) {
+        t->action = HOT_SKIPPED;
+        return ST_OK;
+    }
     if (!fits) return other_shape(pl, t);
     t->resized = true;
     t->reason = pl->h->resize == HOT_RESIZE_PAD ? "padded" : "cut";
@@ -235,7 +239,7 @@ static enum status check_shape(struct planning *pl, struct hot_target *t)
 /* Rows that were imported without a model are those of all members when they are as wide. */
 static void count_members(const struct planning *pl, struct hot_target *t)
 {
-    bool of_all = !ckpt_n_tensors(pl->ckpt) && t->source_cols == t->cols;
+    bool of_all = hot_is_imported(pl->ckpt) && t->source_cols == t->cols;
     size_t old = members_of(of_all ? &pl->now : &pl->then);
     t->members = members_of(&pl->now);
     t->source_members = t->source_cols % old ? 1 : old;
@@ -379,14 +383,13 @@ static enum status plan_targets(struct planning *pl)
     find_new_tasks(pl);
     TRY(hot_check_frozen(pl));
     pl->one_key_kind = hot_has_one_key_kind(pl);
-    bool dense = false, dense_state = false;
+    bool dense = false;
     for (size_t i = 0; i < p->n; i++) {
         struct hot_target *t = &p->targets[i];
         TRY(t->is_table ? plan_table(pl, t) : plan_tensor(pl, t));
     }
     hot_change_tensors(pl);
     for (size_t i = p->n_tables; i < p->n; i++) {
-        dense_state |= p->targets[i].keep_state;
         if (p->targets[i].action != HOT_LOADED) continue;
         dense = true;
         if (!hot_add_prefixes(&pl->loaded, p->targets[i].name)) return hot_no_memory(pl);
@@ -399,7 +402,7 @@ static enum status plan_targets(struct planning *pl)
         else
             plan_new_feature(pl, t);
     }
-    return dense_state ? hot_check_dense(pl) : ST_OK;
+    return ST_OK;
 }
 
 /* What is left of the checkpoint. Ids that wait for a row go with their table. */
@@ -473,18 +476,25 @@ static enum status make(struct planning *pl, const struct hot_model *m)
     }
     TRY(read_settings(pl));
     TRY(list_then(pl));
-    TRY(hot_check_patterns(pl));
     TRY(hot_begin_changes(pl));
+    TRY(hot_drop_spent_renames(pl));
+    TRY(hot_check_patterns(pl));
     TRY(plan_targets(pl));
     hot_list_notes(pl);
+    TRY(hot_fit_states(pl));
+    TRY(hot_plan_padding(pl));
+    hot_note_repeated(pl);
+    hot_drop_spent_wait(pl);
     TRY(find_min_steps(pl));
     list_skipped(pl);
     TRY(arena_status(p->arena, "plan of the hot start", pl->err));
     return check_loaded(pl);
 }
 
-enum status hot_plan_make(const struct settings *s, const struct hot_model *m, struct ckpt *ckpt,
-                          const char *path, struct hot_plan **out, struct error *err)
+/* `trial` replaces s->hot_start, unless it is NULL. */
+static enum status make_plan(const struct settings *s, const struct hot_start_cfg *trial,
+                             const struct hot_model *m, struct ckpt *ckpt, const char *path,
+                             struct hot_plan **out, struct error *err)
 {
     struct hot_plan *p = mem_zeroed(1, sizeof *p);
     if (!p) return mem_error(err, "plan of the hot start", sizeof *p);
@@ -492,9 +502,10 @@ enum status hot_plan_make(const struct settings *s, const struct hot_model *m, s
     if (st == ST_OK) {
         p->settings = s;
         p->ckpt = ckpt;
+        p->only_new = s->hot_start.new_task.only_new;
         p->path = arena_strdup(p->arena, path ? path : "");
-        struct planning pl = {.p = p, .h = &s->hot_start, .ckpt = ckpt, .changes = m->changes,
-                              .err = err};
+        struct planning pl = {.p = p, .h = trial ? trial : &s->hot_start, .ckpt = ckpt,
+                              .changes = m->changes, .is_trial = trial != NULL, .err = err};
         st = p->path ? make(&pl, m) : hot_no_memory(&pl);
         hot_side_close(&pl.now);
         hot_side_close(&pl.then);
@@ -507,6 +518,64 @@ enum status hot_plan_make(const struct settings *s, const struct hot_model *m, s
     else
         hot_plan_destroy(p);
     return st;
+}
+
+/* Adds the first component of a tensor's name to a list such as "bottom, tower". */
+static const char *with_stem(struct arena *a, struct text_set *stems, const char *list, const char *name)
+{
+    enum { MOST_STEMS = 8 };
+    name += hot_member(name).n;
+    const struct text stem = {name, strcspn(name, "/")};
+    if (text_set_find(stems, stem) != SET_NONE) return list;
+    uint32_t place = text_set_add(stems, stem);
+    if (place >= MOST_STEMS) return place == MOST_STEMS ? arena_printf(a, "%s, ...", list) : list;
+    return arena_printf(a, "%s%s%.*s", list, place ? ", " : "", (int)stem.n, name);
+}
+
+static const char *what_all_adds(const struct hot_plan *p, const struct hot_plan *all)
+{
+    struct text_set stems = {0};
+    const char *list = "";
+    size_t n = 0;
+    bool has_misfits = false;
+    for (size_t i = p->n_tables; list && i < p->n_tables + p->n_tensors; i++) {
+        has_misfits |= all->targets[i].action == HOT_SKIPPED;
+        if (all->targets[i].action != HOT_LOADED || p->targets[i].action == HOT_LOADED) continue;
+        n++;
+        list = with_stem(p->arena, &stems, list, p->targets[i].name);
+    }
+    text_set_close(&stems);
+    if (!n || !list) return NULL;
+    return arena_printf(p->arena, "hot_start.mode=all would also load %zu of the %zu dense tensors (%s), "
+                        "which now start untrained%s", n, p->n_tensors, list,
+                        has_misfits ? "; others have another shape, and would need hot_start.resize "
+                                      "or hot_start.exclude" : "");
+}
+
+/* The network of a pretraining is meant to be discarded. If `all` would be refused, there is no advice. */
+static void advise(struct hot_plan *p, const struct hot_model *m)
+{
+    struct hot_start_cfg h = p->settings->hot_start;
+    struct hot_plan *all = NULL;
+    struct error unused;
+    if (h.mode != HOT_SPARSE || !p->ckpt || !m->changes || hot_is_pretrained(p)) return;
+    h.mode = HOT_ALL;
+    if (make_plan(p->settings, &h, m, p->ckpt, p->path, &all, &unused) == ST_OK)
+        p->advice = what_all_adds(p, all);
+    hot_plan_destroy(all);
+}
+
+bool hot_is_pretrained(const struct hot_plan *p)
+{
+    return p->settings->pretrain.given && !p->then->pretrain.given;
+}
+
+enum status hot_plan_make(const struct settings *s, const struct hot_model *m, struct ckpt *ckpt,
+                          const char *path, struct hot_plan **out, struct error *err)
+{
+    TRY(make_plan(s, NULL, m, ckpt, path, out, err));
+    advise(*out, m);
+    return ST_OK;
 }
 
 void hot_plan_destroy(struct hot_plan *p)

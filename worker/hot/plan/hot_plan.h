@@ -9,6 +9,7 @@
 #ifndef MTPS_WORKER_HOT_PLAN_HOT_PLAN_H
 #define MTPS_WORKER_HOT_PLAN_HOT_PLAN_H
 
+#include "common/math/optim_convert.h"
 #include "common/store/ckpt/ckpt.h"
 #include "model/model.h"
 #include "worker/hot/plan/hot_changes.h"
@@ -40,8 +41,13 @@ struct hot_target {
     double shift;       /* added to the loaded values */
     bool restarted;     /* initialised because its meaning has changed */
     bool zero;          /* initialised with zeros */
+    struct optimizer_cfg optimizer; /* in the new run */
     bool keep_state;
+    bool converts_state; /* the kept state goes through `conversion` */
+    struct optim_conversion conversion;
+    bool anchors;       /* optim_anchor() applies, to a kept or a fresh state */
     bool resized;
+    double padding;     /* the factor on the first values of the columns that resizing adds */
     uint64_t min_step;  /* of a table: rows seen last before it are left out */
     size_t task;        /* the new configuration's that it belongs to, or SIZE_MAX */
     double shrink, noise;
@@ -54,6 +60,8 @@ struct hot_plan {
     size_t n_loaded;
     struct hot_note *notes; /* [n_notes] changes of meaning; texts are those of the changes */
     size_t n_notes;
+    const char *advice; /* what mode `all` would load beyond this plan, or NULL */
+    uint64_t only_new;  /* hot_start.new_task.only_new, if it applies */
     bool *new_task; /* [n_tasks] nothing of it is in the checkpoint */
     /* Above 0 for a hot start within a run, whose steps continue here. The steps in `hot_start`
      * count from it. */
@@ -78,7 +86,7 @@ struct hot_model {
 };
 
 /* Statuses: ST_MISMATCH for everything that does not fit, one line each: a pattern that fits
- * nothing, two sources for one target, a shape, other ids, another optimiser, nothing loaded.
+ * nothing, two sources for one target, a shape, other ids, nothing loaded.
  * ckpt NULL (mode cold without a checkpoint): everything is initialised. settings and the
  * names of m are borrowed. */
 enum status hot_plan_make(const struct settings *s, const struct hot_model *m, struct ckpt *ckpt,

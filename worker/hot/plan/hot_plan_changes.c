@@ -112,7 +112,6 @@ void hot_change_table(struct planning *pl, struct hot_target *t)
         if (!own || !c->features[i].other_input) note_feature(pl, &c->features[i]);
         applies |= own;
     }
-    if (c->other_gradients) t->keep_state = false;
     if (!applies)
         hot_restart(pl, t, "its ids have another meaning in the checkpoint");
     else if (rows_are_output(pl) && hot_change_column(pl, 0))
@@ -229,7 +228,6 @@ void hot_change_tensors(struct planning *pl)
     for (size_t i = 0; i < pl->p->n_tensors; i++) {
         struct hot_target *t = &pl->p->targets[pl->p->n_tables + i];
         if (t->action != HOT_LOADED) continue;
-        if (pl->changes->other_gradients) t->keep_state = false;
         change_features(pl, t);
         if (t->action == HOT_LOADED) hot_follow_fields(pl, t);
         if (served_task(pl, t) != SIZE_MAX) change_task(pl, t, served_task(pl, t));
@@ -262,15 +260,27 @@ static enum status link_readers(struct planning *pl)
     return ST_OK;
 }
 
+enum { MOST_SINGLE_NOTES = 16 }; /* the pairs of name and action that hot_note_once() gets */
+
 enum status hot_begin_changes(struct planning *pl)
 {
-    if (!pl->changes) return ST_OK;
-    TRY(link_readers(pl));
-    size_t n = pl->changes->now->n_features + pl->now.settings->n_tasks;
-    pl->noted = arena_take(pl->p->arena, n, sizeof *pl->noted);
-    pl->p->notes = arena_take(pl->p->arena, n + pl->now.graph.graph->n_blocks + 1,
-                              sizeof *pl->p->notes);
-    return pl->noted && pl->p->notes ? ST_OK : hot_no_memory(pl);
+    size_t n = pl->changes ? pl->changes->now->n_features + pl->now.settings->n_tasks : 0;
+    size_t n_blocks = pl->changes ? pl->now.graph.graph->n_blocks : 0;
+    pl->most_notes = n + n_blocks + 1 + MOST_SINGLE_NOTES;
+    pl->noted = arena_take(pl->p->arena, n + 1, sizeof *pl->noted);
+    pl->p->notes = arena_take(pl->p->arena, pl->most_notes, sizeof *pl->p->notes);
+    if (!pl->noted || !pl->p->notes) return hot_no_memory(pl);
+    return pl->changes ? link_readers(pl) : ST_OK;
+}
+
+void hot_note_once(struct planning *pl, struct hot_note note)
+{
+    struct hot_plan *p = pl->p;
+    for (size_t i = p->n_notes; i-- > 0;)
+        if (!strcmp(p->notes[i].name, note.name) && !strcmp(p->notes[i].action, note.action))
+            return;
+    assert(p->n_notes < pl->most_notes);
+    p->notes[p->n_notes++] = note;
 }
 
 void hot_list_notes(struct planning *pl)

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/base/text/nearest.h"
-#include "common/math/optim.h"
 #include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_plan_impl.h"
 
@@ -85,6 +84,7 @@ static enum status check_lists(struct planning *pl)
     for (size_t i = 0; i < h->include.n; i++) TRY(must_fit(pl, "include", h->include.v[i]));
     for (size_t i = 0; i < h->exclude.n; i++) {
         if (pl->ckpt && fits_side(h->exclude.v[i], &pl->then)) continue;
+        if (pl->ckpt && hot_was_excluded(pl, h->exclude.v[i])) continue;
         if (fits_counter(h->exclude.v[i], &pl->now.settings->data)) continue;
         TRY(must_fit(pl, "exclude", h->exclude.v[i]));
     }
@@ -257,55 +257,7 @@ static enum status check_ids(struct planning *pl, const struct hot_target *t)
                       "hot_start.exclude");
 }
 
-static enum status other_optimiser(struct planning *pl, const char *what, const char *key)
-{
-    error_set(pl->err, ST_MISMATCH,
-              "hot_start: %s: the checkpoint holds the state of a different optimiser", what);
-    return error_hint(pl->err, ST_MISMATCH,
-                      "set hot_start.state.%s=reset, or use the same optimiser as the checkpoint",
-                      key);
-}
-
-static enum status check_state(struct planning *pl, const struct hot_target *t)
-{
-    const struct ckpt_table *saved = ckpt_table(pl->ckpt, t->place);
-    struct table_cfg cfg = model_tables_cfg(pl->now.settings, t->name + 6);
-    struct optim_layout layout = optim_layout(cfg.optimizer.kind, saved->dim);
-    bool same = layout.n_slots == saved->n_slots;
-    for (size_t i = 0; same && i < layout.n_slots; i++)
-        same = !strcmp(layout.name[i], saved->slot_name[i]) &&
-               layout.width[i] == saved->slot_width[i];
-    return same ? ST_OK : other_optimiser(pl, t->name, "sparse");
-}
-
 enum status hot_check_table(struct planning *pl, const struct hot_target *t)
 {
-    if (!pl->one_key_kind) TRY(check_ids(pl, t));
-    return t->keep_state ? check_state(pl, t) : ST_OK;
-}
-
-/* Does the checkpoint have the slots of this optimiser? */
-static bool has_slots(struct ckpt *ckpt, enum optimizer_kind kind)
-{
-    struct optim_layout layout = optim_layout(kind, 1);
-    bool all = true;
-    for (size_t i = 0; all && i < layout.n_slots; i++) {
-        all = false;
-        for (size_t k = 0; k < ckpt_n_slots(ckpt); k++)
-            all |= !strcmp(layout.name[i], ckpt_slot(ckpt, k));
-    }
-    return all && (layout.n_slots || !ckpt_n_slots(ckpt));
-}
-
-enum status hot_check_dense(struct planning *pl)
-{
-    const struct settings *s = pl->now.settings;
-    bool wide = false;
-    for (size_t i = 0; i < pl->p->n; i++) {
-        const struct hot_target *t = &pl->p->targets[i];
-        wide |= t->action == HOT_LOADED && !strncmp(t->name + hot_member(t->name).n, "wide/", 5);
-    }
-    bool same = has_slots(pl->ckpt, s->train.optimizer.kind) &&
-                (!wide || has_slots(pl->ckpt, s->model.wide_optimizer.kind));
-    return same ? ST_OK : other_optimiser(pl, "tensors", "dense");
+    return pl->one_key_kind ? ST_OK : check_ids(pl, t);
 }

@@ -3,6 +3,7 @@
 #define MTPS_WORKER_HOT_PLAN_HOT_PLAN_IMPL_H
 
 #include "common/base/containers/name_index.h"
+#include "common/config/same_meaning.h"
 #include "worker/hot/plan/hot_blocks.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/hot/plan/hot_plan.h"
@@ -40,8 +41,13 @@ struct planning {
     size_t *next_reader;     /* ... and [features] the next one of that table, or SIZE_MAX */
     bool one_key_kind;       /* the id features of both sides have the same `key` */
     bool restarted;          /* some target is */
+    size_t most_notes;       /* that p->notes has room for */
+    bool is_trial;           /* it only counts what fits, so a tensor of another shape is no error */
     struct error *err;
 };
+
+/* Whether the checkpoint is the result of `pretrain`. */
+bool hot_is_pretrained(const struct hot_plan *p);
 
 /* hot_plan_check.c: the patterns all fit something, renames do not contradict. */
 enum status hot_check_patterns(struct planning *pl) MUST_USE;
@@ -49,10 +55,19 @@ enum status hot_check_patterns(struct planning *pl) MUST_USE;
 enum status hot_check_frozen(struct planning *pl) MUST_USE;
 /* Whether all id features of both sides have the same `key`. */
 bool hot_has_one_key_kind(const struct planning *pl);
-/* What a table needs besides a name: ids of one definition, dim, optimiser. */
+/* What a table needs besides a name: ids of one definition. */
 enum status hot_check_table(struct planning *pl, const struct hot_target *t) MUST_USE;
-/* Optimiser of the tensors, when their state is kept. */
-enum status hot_check_dense(struct planning *pl) MUST_USE;
+
+/* hot_plan_state.c and hot_plan_pad.c: both need the actions and shapes of all targets. */
+enum status hot_fit_states(struct planning *pl) MUST_USE;
+enum status hot_plan_padding(struct planning *pl) MUST_USE;
+
+/* hot_plan_repeated.c: keys of hot_start that the checkpoint's configuration has too. The first
+ * function replaces pl->h. The last two need the actions of all targets. */
+enum status hot_drop_spent_renames(struct planning *pl) MUST_USE;
+bool hot_was_excluded(const struct planning *pl, const char *pattern);
+void hot_note_repeated(struct planning *pl);
+void hot_drop_spent_wait(struct planning *pl);
 
 /* hot_plan_changes.c: a target that would be loaded is restarted, mapped or shifted. */
 enum status hot_begin_changes(struct planning *pl) MUST_USE;
@@ -65,6 +80,8 @@ void hot_restart_block(struct planning *pl, struct hot_target *t, const char *re
 /* Whether the task's column in tables with one per task is restarted. */
 bool hot_change_column(struct planning *pl, size_t task);
 void hot_list_notes(struct planning *pl);
+/* Adds a note, unless the plan has one with the same name and action. */
+void hot_note_once(struct planning *pl, struct hot_note note);
 
 /* hot_plan_fields.c: the place of a tensor's source among the checkpoint's names, or SIZE_MAX.
  * `by_name` is the place that its name alone gives. */

@@ -102,8 +102,7 @@ static struct wire_rate rate_of(const struct hot_plan *plan, const struct hot_ta
     for (size_t i = 0; i < h->n_freeze; i++)
         for (size_t j = 0; j < h->freeze[i].names.n; j++)
             if (hot_fits(h->freeze[i].names.v[j], t->name, s, &plan->features)) rate.from = h->freeze[i].until;
-    if (t->action == HOT_LOADED && rate.from < h->new_task.only_new)
-        rate.from = h->new_task.only_new;
+    if (t->action == HOT_LOADED && rate.from < plan->only_new) rate.from = plan->only_new;
     return rate;
 }
 
@@ -193,7 +192,7 @@ static enum status mark_all(struct rates *r, const struct hot_plan *plan,
         TRY(mark_tensor(r, &plan->targets[m->n_tables + i], &m->tensors[i], plan, &old, err));
     for (struct wire_rate *v = r->v + 1; v < r->v + r->n; v++)
         if (v->from != UINT64_MAX) v->from += plan->first_step;
-    r->ramp_from = plan->first_step + n->only_new;
+    r->ramp_from = plan->first_step + plan->only_new;
     r->ramp = n->ramp;
     for (size_t k = 0; k < r->n_tasks; k++) r->ramped[k] = n->ramp && plan->new_task[k];
     return ST_OK;

@@ -1,0 +1,96 @@
+/* Chooses how large the new columns of `resize: pad` start.
+ *
+ * A layer ignores new inputs, because their weights are 0. A product of two padded vectors cannot:
+ * random values would change it, and zeros on both sides would never get a gradient. So what goes
+ * into a product starts very small. */
+#include <math.h>
+#include <string.h>
+
+#include "model/assemble/tables.h"
+#include "worker/hot/plan/hot_plan_impl.h"
+
+static const double SMALL_EMBEDDING = 1e-3, SMALL_SHARE = 1e-2;
+
+static bool is_product(const struct block *b)
+{
+    return b->kind == &block_match || b->kind == &block_dot || b->kind == &block_fm ||
+           b->kind == &block_pairs || b->kind == &block_scale;
+}
+
+/* Whether the block's old columns depend on how many columns there are. */
+static bool depends_on_width(const struct block *b)
+{
+    const struct mlp_cfg *mlp = graph_hidden_layers(b);
+    if (mlp) return mlp->layers.n && mlp->norm == NORM_LAYER;
+    return b->kind == &block_norm || b->kind == &block_senet || b->kind == &block_slice ||
+           b->kind == &block_attention || b->kind == &block_self_attention ||
+           b->kind == &block_transfer;
+}
+
+static void warn_of_widths(struct planning *pl, const struct block *b, bool is_resized)
+{
+    const struct block *old = hot_graph_find(&pl->then.graph, hot_old_name(pl, b->name));
+    if (!old || !depends_on_width(b)) return;
+    bool has_wider_input = b->of.n && old->of.n && !graph_hidden_layers(b) &&
+                           b->of.v[0]->shape.width != old->of.v[0]->shape.width;
+    if (!is_resized && !has_wider_input) return;
+    const char *reason = hot_text(
+        pl, "block %s depends on its width, so padding changes the scores at once",
+        b->name);
+    hot_note_once(pl, (struct hot_note){"hot_start.resize", "applied", reason, true});
+}
+
+/* Marks the blocks and features that a product reads with no layer in between. */
+static enum status find_factors(struct planning *pl, bool *is_factor,
+                                struct name_index *tables)
+{
+    const struct graph *g = pl->now.graph.graph;
+    for (size_t i = g->n_blocks; i-- > g->n_features;) {
+        const struct block *b = g->blocks[i];
+        bool passes_on = is_factor[i] && !graph_hidden_layers(b);
+        if (!is_product(b) && !passes_on) continue;
+        for (size_t j = 0; j < b->reads.n; j++) is_factor[b->reads.v[j]->index] = true;
+    }
+    for (size_t i = 0; i < g->n_features; i++)
+        if (is_factor[i] && g->features[i].table)
+            TRY(name_index_add(tables, g->features[i].table, i, pl->err));
+    return ST_OK;
+}
+
+static double padding_of(const struct planning *pl, const struct hot_target *t,
+                         const bool *is_factor, const struct name_index *tables)
+{
+    if (t->is_table) {
+        const char *name = t->name + strlen("table/");
+        double size = fabs(model_tables_cfg(pl->now.settings, name).init.scale);
+        bool is_read = name_index_find(tables, name) != SIZE_MAX;
+        return is_read && size > SMALL_EMBEDDING ? SMALL_EMBEDDING / size : 1;
+    }
+    if (!t->block) return 1;
+    if (t->block->kind == &block_fm) return SMALL_SHARE;
+    bool gives_factor = is_factor[t->block->index] && graph_hidden_layers(t->block) &&
+                        hot_is_last_layer(&pl->now, t->name);
+    return gives_factor ? SMALL_SHARE : 1;
+}
+
+enum status hot_plan_padding(struct planning *pl)
+{
+    const struct graph *g = pl->now.graph.graph;
+    if (pl->h->resize != HOT_RESIZE_PAD || !pl->changes) return ST_OK;
+    struct name_index tables = {0};
+    bool *is_factor = arena_take(pl->p->arena, g->n_blocks, sizeof *is_factor);
+    if (!is_factor) return hot_no_memory(pl);
+    enum status st = find_factors(pl, is_factor, &tables);
+    bool pads_tensors = false;
+    for (size_t i = 0; st == ST_OK && i < pl->p->n; i++) {
+        struct hot_target *t = &pl->p->targets[i];
+        if (!t->resized) continue;
+        t->padding = padding_of(pl, t, is_factor, &tables);
+        pads_tensors |= !t->is_table;
+        if (t->block && t->cols != t->source_cols) warn_of_widths(pl, t->block, true);
+    }
+    for (size_t i = g->n_features; pads_tensors && i < g->n_blocks; i++)
+        warn_of_widths(pl, g->blocks[i], false);
+    name_index_close(&tables);
+    return st;
+}

@@ -1,0 +1,97 @@
+/* Handles the keys of hot_start that were written for one change, and have stayed in the
+ * configuration since. The checkpoint's own configuration then has them too. */
+#include <string.h>
+
+#include "worker/hot/plan/hot_plan_impl.h"
+
+/* The checkpoint already has the new names, and a swap would be undone. */
+enum status hot_drop_spent_renames(struct planning *pl)
+{
+    const struct pairs_cfg all = pl->h->rename;
+    struct arena *a = pl->p->arena;
+    if (!all.n) return ST_OK;
+    struct hot_start_cfg *h = arena_take(a, 1, sizeof *h);
+    struct pairs_cfg left = {.key = (const char **)arena_take(a, all.n, sizeof *left.key),
+                             .value =
+                                 (const char **)arena_take(a, all.n, sizeof *left.value)};
+    if (!h || !left.key || !left.value) return hot_no_memory(pl);
+    for (size_t i = 0; i < all.n; i++) {
+        if (!rename_has_entry(&pl->p->then->hot_start, all.key[i], all.value[i])) {
+            left.key[left.n] = all.key[i];
+            left.value[left.n++] = all.value[i];
+            continue;
+        }
+        const char *reason = hot_text(
+            pl, "an entry applies only once, and the checkpoint already had '%s: %s'",
+            all.key[i], all.value[i]);
+        hot_note_once(pl,
+                      (struct hot_note){"hot_start.rename", "ignored", reason, false});
+    }
+    *h = *pl->h;
+    h->rename = left;
+    pl->h = h;
+    return ST_OK;
+}
+
+bool hot_was_excluded(const struct planning *pl, const char *pattern)
+{
+    const struct list_cfg *then = &pl->p->then->hot_start.exclude;
+    for (size_t i = 0; i < then->n; i++)
+        if (!strcmp(then->v[i], pattern)) return true;
+    return false;
+}
+
+static bool was_perturbed(const struct planning *pl, const char *pattern)
+{
+    const struct hot_start_cfg *then = &pl->p->then->hot_start;
+    for (size_t i = 0; i < then->n_perturb; i++)
+        if (!strcmp(then->perturb[i].name, pattern)) return true;
+    return false;
+}
+
+static bool touches_learnt(const struct planning *pl, const char *pattern)
+{
+    const struct settings *s = pl->now.settings;
+    for (size_t i = 0; i < pl->now.n; i++)
+        if (pl->p->targets[i].source &&
+            hot_fits(pattern, pl->now.names[i], s, pl->now.features))
+            return true;
+    for (size_t i = 0; i < s->data.n_counters; i++)
+        if (hot_fits_counter(pattern, &s->data.counters[i])) return true;
+    return false;
+}
+
+static void warn_repeated(struct planning *pl, const char *key, const char *pattern)
+{
+    if (!touches_learnt(pl, pattern)) return;
+    const char *reason =
+        hot_text(pl,
+                 "the checkpoint's run began with '%s' too; if that was meant "
+                 "for one hot start, remove it",
+                 pattern);
+    hot_note_once(pl, (struct hot_note){key, "repeated", reason, true});
+}
+
+/* These may be meant for every day, so they apply again. But they discard what was learnt. */
+void hot_note_repeated(struct planning *pl)
+{
+    const struct hot_start_cfg *h = pl->h;
+    for (size_t i = 0; i < h->exclude.n; i++)
+        if (hot_was_excluded(pl, h->exclude.v[i]))
+            warn_repeated(pl, "hot_start.exclude", h->exclude.v[i]);
+    for (size_t i = 0; i < h->n_perturb; i++)
+        if (was_perturbed(pl, h->perturb[i].name))
+            warn_repeated(pl, "hot_start.perturb", h->perturb[i].name);
+}
+
+/* With no new parameter, nothing at all would learn in those steps. */
+void hot_drop_spent_wait(struct planning *pl)
+{
+    struct hot_plan *p = pl->p;
+    if (!p->only_new || !p->then->hot_start.new_task.only_new) return;
+    for (size_t i = 0; i < pl->now.n; i++)
+        if (p->targets[i].action != HOT_LOADED) return;
+    p->only_new = 0;
+    hot_note_once(pl, (struct hot_note){"hot_start.new_task.only_new", "ignored",
+                                        "no table or tensor is new", false});
+}

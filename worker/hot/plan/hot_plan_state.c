@@ -1,0 +1,214 @@
+/* Decides whether each loaded table and tensor keeps its optimiser state, has it converted,
+ * or starts with a fresh one. */
+#include <assert.h>
+#include <math.h>
+#include <string.h>
+
+#include "model/assemble/tables.h"
+#include "worker/hot/plan/hot_gradients.h"
+#include "worker/hot/plan/hot_plan_impl.h"
+#include "worker/state/train_state.h"
+
+enum {
+    NOTABLE = 2, /* the smallest factor on gradients for which a state is converted */
+    VAGUE = 10   /* the ratio of a factor's bounds from which it counts as unknown */
+};
+
+static const char *table_of(const char *name)
+{
+    return name + strlen("table/");
+}
+
+static struct optimizer_cfg optimizer_of(const struct settings *s, const char *name,
+                                         bool is_table)
+{
+    if (is_table) return model_tables_cfg(s, table_of(name)).optimizer;
+    /* The wide part's tensors are wide/TASK/w/FEATURE. Another block may be called "wide" too. */
+    const struct hot_part task = hot_task(name);
+    bool is_wide = !strncmp(name + hot_member(name).n, "wide/", strlen("wide/")) &&
+                   hot_task_of(s, name) != SIZE_MAX &&
+                   !strncmp(task.at + task.n, "/w/", 3);
+    return is_wide ? s->model.wide_optimizer : s->train.optimizer;
+}
+
+/* The plan gives only the first reason for each action on tables, and on tensors. */
+static void note(struct planning *pl, const struct hot_target *t, const char *action,
+                 const char *reason)
+{
+    const char *name = t->is_table ? "optimiser/sparse" : "optimiser/dense";
+    hot_note_once(pl, (struct hot_note){name, action, reason, !t->keep_state});
+}
+
+static void reset(struct planning *pl, struct hot_target *t, const char *reason)
+{
+    assert(reason);
+    t->keep_state = t->converts_state = false;
+    note(pl, t, "reset", reason);
+}
+
+/* ---- the size of gradients ---- */
+
+/* The name under which hot_gradients.h knows a table or tensor. */
+static const char *part_of(struct planning *pl, const struct hot_side *side,
+                           const char *name)
+{
+    const size_t at = hot_side_find(side, name);
+    assert(at < side->n);
+    if (at < side->n_tables)
+        return hot_text(pl, "table/%s", model_tables_source(table_of(name)));
+    const struct model_tensor *m = side->tensors[at];
+    const struct block *b = m ? hot_graph_find(&side->graph, m->block) : NULL;
+    if (b && !(b->kind->flags & BLOCK_ALL_TASKS)) return b->name;
+    const size_t task = hot_task_of(side->settings, name);
+    return task == SIZE_MAX ? ""
+                            : hot_text(pl, "task/%s", side->settings->tasks[task].name);
+}
+
+/* A list that is summed or weighted gives its table larger gradients than a mean does. */
+static struct hot_factor with_lists(struct planning *pl, const struct hot_target *t,
+                                    struct hot_factor f)
+{
+    const struct schema *then = pl->changes->then;
+    const char *table = model_tables_source(table_of(t->source));
+    for (size_t j = 0; j < then->n_features; j++) {
+        const struct schema_feature *list = &then->features[j];
+        if (pl->changes->old_input_stays[j] || list->kind != FEATURE_ID) continue;
+        bool is_large = list->weighted || (list->multi && list->pool != POOL_MEAN);
+        if (!is_large || strcmp(then->table_names[list->table], table) != 0) continue;
+        const char *cause =
+            hot_text(pl, "the list %s is no longer pooled as before", list->name);
+        return hot_factor_times(f, hot_factor_up_to(0, cause));
+    }
+    return f;
+}
+
+/* A clipped gradient has the size of the limit, whatever else has changed. */
+static struct hot_factor with_clipping(const struct planning *pl, struct hot_factor f)
+{
+    const double now = pl->now.settings->train.clip_norm;
+    const double then = pl->then.settings->train.clip_norm;
+    if (now == 0 && then == 0) return f;
+    double limits = now == 0 ? (double)INFINITY : 0;
+    if (now > 0 && then > 0) limits = now / then;
+    return (struct hot_factor){fmin(f.low, limits), fmax(f.high, limits),
+                               now == then ? f.cause : "`train.clip_norm` changed"};
+}
+
+static struct hot_factor factor_of(struct planning *pl, const struct hot_target *t)
+{
+    /* pretrain.weight exists to choose the size of the state that the main training gets. */
+    if (!pl->changes || hot_is_pretrained(pl->p)) return HOT_SAME_SIZE;
+    const struct hot_gradient_of part = {
+        .name = part_of(pl, &pl->now, t->name),
+        .old_name = part_of(pl, &pl->then, t->source),
+        .has_task_columns = t->is_table && hot_is_by_task(&pl->now, t->name),
+        .is_summed = t->optimizer.kind != OPT_ADAM};
+    struct hot_factor share = hot_gradients_share(pl->changes->gradients);
+    /* Adam has a mean over steps, and the noise of a step falls with the root of its examples. */
+    if (!part.is_summed) share.low = share.high = sqrt(share.low);
+    const struct hot_factor f =
+        hot_factor_times(hot_gradients_factor(pl->changes->gradients, &part), share);
+    return t->is_table ? with_lists(pl, t, f) : with_clipping(pl, f);
+}
+
+/* The one factor to convert a state by, or 0 if none is safe. A sum of squares that is too small
+ * catches up in one step, so it takes the lower bound. Adam's mean is slow in both directions. */
+static double choose_factor(enum optimizer_kind kind, struct hot_factor f)
+{
+    const bool is_vague = f.high >= VAGUE * f.low;
+    if (is_vague && (kind == OPT_ADAM || VAGUE * f.low <= 1)) return 0;
+    const double x = kind == OPT_ADAM ? sqrt(f.low * f.high) : f.low;
+    return x >= NOTABLE || NOTABLE * x <= 1 ? x : 1;
+}
+
+/* ---- one target ---- */
+
+/* An imported table may have other slots than its checkpoint's configuration says. */
+static bool has_slots(const struct planning *pl, const struct hot_target *t)
+{
+    if (!t->is_table) return true;
+    const struct ckpt_table *saved = ckpt_table(pl->ckpt, t->place);
+    const struct optim_layout layout = optim_layout(t->optimizer.kind, saved->dim);
+    bool same = layout.n_slots == saved->n_slots;
+    for (size_t i = 0; same && i < layout.n_slots; i++)
+        same = !strcmp(layout.name[i], saved->slot_name[i]) &&
+               layout.width[i] == saved->slot_width[i];
+    return same;
+}
+
+/* Why a state that fits the gradients must still be converted, or NULL. */
+static const char *other_meaning(struct planning *pl, const struct hot_target *t,
+                                 const struct optimizer_cfg *then)
+{
+    const char *key = optim_other_meaning(&t->optimizer, then);
+    if (key) return hot_text(pl, "the optimiser's `%s` changed", key);
+    bool is_moved = t->shrink != 1 || t->noise != 0 || t->shift != 0;
+    if (then->kind != OPT_FTRL || !is_moved) return NULL;
+    return "the state of ftrl follows the weights that the hot start moves";
+}
+
+/* Returns why the state must be reset, or NULL. *converted says why it is converted. */
+static const char *fit_state(struct planning *pl, struct hot_target *t,
+                             const struct train_state *old, const char **converted)
+{
+    const struct optimizer_cfg then =
+        optimizer_of(pl->then.settings, t->source, t->is_table);
+    if (then.kind != t->optimizer.kind || !has_slots(pl, t))
+        return "the checkpoint holds the state of a different optimiser";
+    if (then.kind == OPT_SGD) return NULL;
+    const struct hot_factor f = factor_of(pl, t);
+    const double x = choose_factor(then.kind, f);
+    if (x == 0)
+        return hot_text(pl, "%s, so the old state may not fit the new gradients",
+                        f.cause);
+    *converted =
+        x == 1
+            ? other_meaning(pl, t, &then)
+            : hot_text(pl,
+                       "%s, so the state is scaled for gradients of %.2g times the size",
+                       f.cause, x);
+    const uint64_t past =
+        t->is_table ? old->past.sparse_updates : old->past.dense_updates;
+    t->converts_state = *converted != NULL;
+    t->conversion = optim_conversion_make(&t->optimizer, &then, x, past + old->updates);
+    return NULL;
+}
+
+static bool is_dense_adam(const struct hot_target *t)
+{
+    return !t->is_table && t->optimizer.kind == OPT_ADAM;
+}
+
+/* FTRL takes a weight with a fresh state to stand where it is, but only without l1 and l2. */
+static bool needs_anchor(const struct hot_target *t)
+{
+    if (t->action != HOT_LOADED || t->optimizer.kind != OPT_FTRL) return false;
+    return t->keep_state ? t->converts_state : t->optimizer.l1 + t->optimizer.l2 > 0;
+}
+
+enum status hot_fit_states(struct planning *pl)
+{
+    struct train_state old;
+    const size_t n = pl->p->n_tables + pl->p->n_tensors;
+    const char **converted =
+        (const char **)arena_take(pl->p->arena, n + 1, sizeof *converted);
+    if (!converted) return hot_no_memory(pl);
+    TRY(train_state_read(pl->ckpt, &old, pl->err));
+    /* All tensors share Adam's count of updates, and fresh moments need a fresh count. */
+    const char *why_adam_restarts = NULL;
+    for (size_t i = 0; i < n; i++) {
+        struct hot_target *t = &pl->p->targets[i];
+        t->optimizer = optimizer_of(pl->now.settings, t->name, t->is_table);
+        if (t->action != HOT_LOADED) t->keep_state = false;
+        const char *misfit = t->keep_state ? fit_state(pl, t, &old, &converted[i]) : NULL;
+        if (misfit) reset(pl, t, misfit);
+        if (misfit && is_dense_adam(t)) why_adam_restarts = misfit;
+    }
+    for (size_t i = 0; i < n; i++) {
+        struct hot_target *t = &pl->p->targets[i];
+        if (why_adam_restarts && is_dense_adam(t)) reset(pl, t, why_adam_restarts);
+        if (t->converts_state) note(pl, t, "converted", converted[i]);
+        t->anchors = needs_anchor(t);
+    }
+    return ST_OK;
+}
