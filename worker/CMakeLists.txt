@@ -1,6 +1,6 @@
 mtps_library(worker
   SOURCES
-    early_stop.c loop.c loss_warning.c pause.c progress.c resume.c run.c skew_meter.c skip_cause.c train_run.c
+    early_stop.c loop.c loss_warning.c pause.c progress.c resume.c resume_changes.c run.c skew_meter.c skip_cause.c train_run.c
     validation.c
     bench/bench.c bench/bench_cluster.c bench/bench_data.c bench/bench_phases.c
     calibrate/calibrator.c calibrate/histograms.c calibrate/map_fit.c calibrate/maps.c calibrate/renewal.c
@@ -24,6 +24,7 @@ mtps_library(worker
     hot/plan/hot_plan_changes.c hot/plan/hot_plan_check.c hot/plan/hot_plan_fields.c hot/plan/hot_gradients.c
     hot/plan/hot_plan_pad.c hot/plan/hot_plan_repeated.c hot/plan/hot_plan_state.c hot/plan/hot_plan_gate.c
     hot/plan/rates.c
+    learnt/held_out.c
     publish/publisher.c publish/row_queue.c publish/served_recall.c publish/server_files.c
     report/curves.c report/model_file.c report/pass_report.c report/prometheus.c report/report.c
     report/report_health.c report/tensorboard.c report/wait_times.c

@@ -51,16 +51,26 @@ bool early_stop_better(const struct settings *s, double value, double than)
     return early_stop_rises(s) ? value > than : value < than;
 }
 
-static bool watch_the_same(const struct train_cfg *a, const struct train_cfg *b)
+/* The counters of validation files, and the users of a retrieval task, shape the metrics too. */
+static bool validate_alike(const struct settings *then, const struct settings *now)
 {
-    return a->early_stop && b->early_stop && !strcmp(a->early_stop_task, b->early_stop_task) &&
-           !strcmp(a->early_stop_metric, b->early_stop_metric);
+    const struct data_cfg *a = &then->data, *b = &now->data;
+    if (a->valid.source.files.n && a->n_counters && a->eval_counters != b->eval_counters) return false;
+    if (!now->retrieve) return true;
+    return !strcmp(a->user.text ? a->user.text : "", b->user.text ? b->user.text : "");
+}
+
+bool early_stop_watches_same(const struct settings *then, const struct settings *now)
+{
+    const struct train_cfg *a = &then->train, *b = &now->train;
+    if (!a->early_stop || !b->early_stop || !validate_alike(then, now)) return false;
+    return !strcmp(a->early_stop_task, b->early_stop_task) && !strcmp(a->early_stop_metric, b->early_stop_metric);
 }
 
 void early_stop_resume(const struct settings *then, const struct settings *now,
                        struct train_state *state)
 {
-    if (!watch_the_same(&then->train, &now->train)) {
+    if (!early_stop_watches_same(then, now)) {
         state->has_best = false;
         state->best = 0;
         state->best_step = state->stale = 0;

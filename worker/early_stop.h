@@ -15,6 +15,8 @@ double early_stop_value(const struct settings *s, const struct metric_result *re
 /* True for metrics of which more is better. */
 bool early_stop_rises(const struct settings *s);
 bool early_stop_better(const struct settings *s, double value, double than);
+/* Whether both stop early, by values that can be compared. */
+bool early_stop_watches_same(const struct settings *then, const struct settings *now);
 
 /* What a run that goes on with the settings `now` keeps of a checkpoint that was made with
  * `then`: the best value, when both watch the same, and the end only when it has come with

@@ -10,9 +10,11 @@
 #include "common/base/mem.h"
 #include "worker/eval/evaluator.h"
 #include "worker/eval/recall_warnings.h"
+#include "worker/learnt/held_out.h"
 #include "worker/loop.h"
 #include "worker/loss_warning.h"
 #include "worker/pause.h"
+#include "worker/resume_changes.h"
 #include "worker/validation.h"
 
 /* One pass may be this much longer or shorter than its estimate without a warning. */
@@ -269,6 +271,7 @@ static json_t *result_json(const struct train_run *r)
     }
     if (doc && r->spec->publisher)
         json_object_set_new(doc, "version", json_integer((json_int_t)publisher_newest(r->spec->publisher)));
+    if (doc) held_out_add_json(r->spec->session, doc);
     if (doc && r->calibrated) json_object_set(doc, "calibrated", r->calibrated);
     if (doc && r->spec->session->eval) {
         json_object_set_new(doc, "calibration", report_calibration_json(r->settings, r->results));
@@ -283,10 +286,14 @@ static void add_held_out(const struct train_run *r, uint64_t step, json_t *doc)
     const json_t *first = r->spec->held_out;
     const char *where = r->settings->data.holdout.text;
     json_t *eval = json_object_get(first, "eval");
+    json_t *learnt = json_object_get(json_object_get(first, "learnt"), "eval");
+    if (learnt && !json_object_get(doc, "learnt")) json_object_set_new(doc, "learnt", json_object());
+    if (learnt) json_object_set(json_object_get(doc, "learnt"), "eval", learnt);
     json_object_set_new(doc, "holdout", json_pack("{s:s, s:s}", "where", where, "run_dir", r->settings->holdout->run_dir));
     json_object_set(doc, "calibration", json_object_get(first, "calibration"));
     json_object_set(doc, "eval", eval);
-    report_line(r->spec->report, "holdout", step, json_pack("{s:s, s:O}", "where", where, "tasks", eval));
+    report_line(r->spec->report, "holdout", step,
+                json_pack("{s:s, s:O, s:O*}", "where", where, "tasks", eval, "note", json_object_get(learnt, "note")));
 }
 
 /* A finished run that is started again keeps the speed of its training. */
@@ -335,13 +342,14 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     TRY(validation_load_best(r, &scored, err));
     TRY(validation_load_calibration(r, err));
     TRY(session_open_eval(r->spec->session, err));
+    TRY(held_out_check(r->spec->session, err));
     if (r->spec->session->eval) TRY(validation_measure(r, r->spec->session->eval, "eval", scored, err));
     TRY(validation_compare(r, &r->calibrated, err));
     if (!leads(r)) return ST_OK;
     const struct session *s = r->spec->session;
     if (s->valid && !s->eval && r->valid_step == scored) {
         loss_warn_held_out(s, s->valid, "data.valid", r->valid, scored);
-        recall_warn(r->settings, r->valid, "data.valid");
+        if (!held_out_is_spoilt(s, s->valid)) recall_warn(r->settings, r->valid, "data.valid");
     }
     if (r->spec->publisher) TRY(publish_result(r, scored, err));
     *result = result_json(r);
@@ -370,6 +378,7 @@ enum status run_train(const struct run_spec *spec, json_t **result, struct error
     struct train_run r = {.spec = spec};
     enum status st = run_open(&r, err);
     if (st == ST_OK) measure_data(&r);
+    if (st == ST_OK) st = resume_changes_apply(&r, err);
     if (st == ST_OK) st = name_best(&r, err);
     bool trains = st == ST_OK && r.state.step < r.total_steps && !r.state.stopped_early;
     if (trains) st = look_at_start(&r, err);

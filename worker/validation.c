@@ -3,6 +3,7 @@
 #include "worker/validation.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <math.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@
 #include "worker/early_stop.h"
 #include "worker/eval/evaluator.h"
 #include "worker/eval/recall_warnings.h"
+#include "worker/learnt/held_out.h"
 #include "worker/loss_warning.h"
 #include "worker/publish/served_recall.h"
 #include "worker/session/data_warnings.h"
@@ -84,13 +86,15 @@ enum status validation_measure(struct train_run *r, struct dataset *data,
     struct health *health = scorer.health;
     if (st == ST_OK && leads(r)) st = health_finalize(health, &found, err);
     if (st == ST_OK && leads(r))
-        report_metrics(r->spec->report, kind, step, r->results,
-                       last ? model_n_members(session->model) : 0, &found);
+        report_metrics(r->spec->report,
+                       (struct measured_rows){kind, held_out_note(session, data)}, step,
+                       r->results, last ? model_n_members(session->model) : 0, &found);
     if (st == ST_OK && last && leads(r)) {
         const char *what = r->settings->split_by ? "data.holdout" : "data.eval";
         unseen_warn(scorer.unseen, what);
         warn_results(r->settings, r->results, what);
-        recall_warn(r->settings, r->results, what);
+        if (!held_out_is_spoilt(session, data))
+            recall_warn(r->settings, r->results, what);
         loss_warn_held_out(session, data, what, r->results, step);
     }
     unseen_destroy(scorer.unseen);
@@ -99,31 +103,42 @@ enum status validation_measure(struct train_run *r, struct dataset *data,
 }
 
 /* The results are those of the model that the run would end with. */
-static void keep_valid(struct train_run *r)
+static void keep_valid(struct train_run *r, uint64_t step)
 {
     memcpy(r->valid, r->results, r->settings->n_scores * sizeof *r->valid);
-    r->valid_step = r->state.step;
+    r->valid_step = step;
+}
+
+/* Makes the model of this step the best one, if r->results say so. */
+static enum status compete(struct train_run *r, uint64_t step, bool *better,
+                           struct error *err)
+{
+    double value;
+    TRY(watch(r, &value, err));
+    *better = !r->state.has_best || early_stop_better(r->settings, value, r->state.best);
+    if (!*better) return ST_OK;
+    keep_valid(r, step);
+    r->state.has_best = true;
+    r->state.best = value;
+    r->state.best_step = step;
+    r->state.stale = 0;
+    return ST_OK;
 }
 
 enum status validation_look(struct train_run *r, bool *better, struct error *err)
 {
-    double value;
     *better = false;
     TRY(validation_measure(r, r->spec->session->valid, "valid", r->state.step, err));
     r->last_valid_s = clock_seconds();
-    if (!r->settings->train.early_stop) {
-        keep_valid(r);
-        return ST_OK;
-    }
-    TRY(watch(r, &value, err));
-    *better = !r->state.has_best || early_stop_better(r->settings, value, r->state.best);
-    if (!*better) return ST_OK;
-    keep_valid(r);
-    r->state.has_best = true;
-    r->state.best = value;
-    r->state.best_step = r->state.step;
-    r->state.stale = 0;
+    if (r->settings->train.early_stop) return compete(r, r->state.step, better, err);
+    keep_valid(r, r->state.step);
     return ST_OK;
+}
+
+static void path_of_step(const struct train_run *r, uint64_t step, char out[PATH_MAX])
+{
+    snprintf(out, PATH_MAX, "%s/checkpoints/step-%012llu", r->spec->run_dir,
+             (unsigned long long)step);
 }
 
 static enum status load_checkpoint(const struct train_run *r, const char *path,
@@ -142,10 +157,9 @@ static enum status load_best_or_last(struct train_run *r, uint64_t *step,
                                      struct error *err)
 {
     assert(leads(r) && r->state.has_best);
-    char path[4200];
+    char path[PATH_MAX];
     struct error why;
-    snprintf(path, sizeof path, "%s/checkpoints/step-%012llu", r->spec->run_dir,
-             (unsigned long long)r->state.best_step);
+    path_of_step(r, r->state.best_step, path);
     enum status st = load_checkpoint(r, path, &why);
     if (st == ST_OK) {
         *step = r->state.best_step;
@@ -176,6 +190,54 @@ enum status validation_load_best(struct train_run *r, uint64_t *step, struct err
             "model is the result; check the new data's labels and the learning rates");
     return crew_tell(r->spec->crew, step, sizeof *step,
                      "the best checkpoint to be loaded", err);
+}
+
+/* ---- another early stopping ---- */
+
+static enum status load_earlier_best(const struct train_run *r, uint64_t step,
+                                     bool *is_loaded, struct error *err)
+{
+    char path[PATH_MAX];
+    path_of_step(r, step, path);
+    enum status st = load_checkpoint(r, path, err);
+    *is_loaded = st == ST_OK;
+    if (!saver_may_be_damage(st) || !ckpt_is_damaged(path)) return st;
+    log_line(LOG_WARN, "ckpt", "the earlier best checkpoint is given up: %s", err->text);
+    return ST_OK;
+}
+
+/* Its metrics are not reported, since a step back in metrics.jsonl stands for a restart. */
+static enum status judge_earlier_best(struct train_run *r, uint64_t step,
+                                      struct error *err)
+{
+    struct scorer_spec scorer = scorer_of(r, r->spec->session->valid);
+    bool is_loaded = false, better;
+    scorer.uncalibrated = true;
+    if (leads(r)) TRY(load_earlier_best(r, step, &is_loaded, err));
+    TRY(crew_tell(r->spec->crew, &is_loaded, sizeof is_loaded,
+                  "the best checkpoint to be loaded", err));
+    if (is_loaded) TRY(evaluate(&scorer, r->results, err));
+    if (is_loaded) TRY(compete(r, step, &better, err));
+    if (leads(r)) TRY(load_checkpoint(r, r->spec->start_path, err));
+    return crew_tell(r->spec->crew, &is_loaded, sizeof is_loaded,
+                     "the last checkpoint to be loaded", err);
+}
+
+enum status validation_rejudge(struct train_run *r, uint64_t earlier_best,
+                               struct error *err)
+{
+    bool better;
+    assert(!r->trainer && !r->state.has_best);
+    if (earlier_best != r->state.step) TRY(judge_earlier_best(r, earlier_best, err));
+    TRY(validation_look(r, &better, err));
+    if (leads(r))
+        log_line(
+            LOG_INFO, "train",
+            "early stopping has changed, so the best and the last checkpoint were measured again; "
+            "step %llu is the best, with %s %.5f, and the patience starts again",
+            (unsigned long long)r->state.best_step, r->settings->train.early_stop_metric,
+            r->state.best);
+    return ST_OK;
 }
 
 /* ---- calibration ---- */

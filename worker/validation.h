@@ -18,6 +18,12 @@ enum status validation_look(struct train_run *r, bool *better, struct error *err
  * step of the model that the servers hold afterwards. */
 enum status validation_load_best(struct train_run *r, uint64_t *step, struct error *err);
 
+/* For a run that resumes with another early stopping, before its first step. The resumed model and
+ * the checkpoint of `earlier_best` are evaluated, and r->state records the better one. The servers
+ * then hold the resumed model again. */
+enum status validation_rejudge(struct train_run *r, uint64_t earlier_best,
+                               struct error *err) MUST_USE;
+
 /* Fits the calibration for a checkpoint of this step. *out is NULL except at the leader, and also
  * there if the configuration has none, the job follows a log, or it hurries to stop. */
 enum status validation_calibrate(struct train_run *r, struct calibration **out,

@@ -10,6 +10,7 @@
 #include "common/store/ckpt/ckpt_merge.h"
 #include "worker/calibrate/calibrator.h"
 #include "worker/eval/evaluator.h"
+#include "worker/learnt/held_out.h"
 #include "worker/report/report.h"
 #include "worker/calibrate/applied/session_calibration.h"
 
@@ -175,6 +176,7 @@ static enum status write_run(const struct args *a, const struct job *j, const ch
     TRY(write_checkpoint(j, from, a->output, &path, err));
     json_t *result = json_pack("{s:I, s:s*, s:O}", "steps", (json_int_t)j->step,
                                "checkpoint", path, "calibrated", comparison);
+    held_out_add_json(j->session, result);
     bool whole = result && (!on_eval || add_eval(result, j->settings, on_eval));
     enum status st = whole ? write_report(j, a->output, result, err)
                            : mem_error(err, "result", sizeof *result);
@@ -240,7 +242,10 @@ int cmd_calibrate(int argc, char **argv)
     st = job_open(&job, settings, a.scoring.servers, st, &err);
     const struct session_spec data = {
         .settings = settings, .net = job.net, .uses = uses, .calibrates = true};
-    if (st == ST_OK) st = scoring_open(&job, &data, path, path, &err);
+    const char *eval_name = a.n_files ? "the given files" : NULL;
+    if (st == ST_OK) st = job_data(&job, &data, &err);
+    if (st == ST_OK) st = scoring_check_rows(&job, path, eval_name, &err);
+    if (st == ST_OK) st = scoring_load(&job, path, path, NULL, &err);
     if (st == ST_OK && !job.is_server) st = calibrate(&a, &job, path, &err);
     int code = job_close(&job, st, &err);
     settings_destroy(settings);

@@ -10,6 +10,7 @@
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"
 #include "worker/calibrate/calibrator.h"
+#include "worker/learnt/held_out.h"
 #include "worker/session/data_warnings.h"
 #include "worker/eval/evaluator.h"
 #include "worker/eval/recall_warnings.h"
@@ -98,10 +99,11 @@ static void print_text(const struct settings *s, const struct metric_result *res
     }
 }
 
-static void print_json(const struct settings *s, uint64_t rows, const struct metric_result *results,
+static void print_json(const struct session *session, uint64_t rows, const struct metric_result *results,
                        size_t n_members, const struct health_result *health, bool by, const struct slice *slices,
                        size_t n, json_t *calibrated)
 {
+    const struct settings *s = session->spec.settings;
     json_t *doc = json_pack("{s:I, s:o}", "rows", (json_int_t)rows, "eval", report_scores_json(s, results));
     if (n_members) json_object_set_new(doc, "members", report_members_json(s, results, n_members));
     if (calibrated) json_object_set(doc, "calibrated", calibrated);
@@ -113,6 +115,7 @@ static void print_json(const struct settings *s, uint64_t rows, const struct met
     json_t *found = json_object();
     report_health_json(s, health, found);
     json_object_set_new(doc, "health", found);
+    held_out_add_json(session, doc);
     cli_print_json(doc, JSON_REAL_PRECISION(12), NULL);
 }
 
@@ -133,7 +136,7 @@ static enum status print(const struct args *a, const struct job *j, uint64_t row
     report_health_line(j->settings, &found, text, sizeof text);
     if (*text) log_line(LOG_INFO, a->on->name, "%s", text);
     if (a->scoring.common.json)
-        print_json(j->settings, rows, results, members, &found, a->by != NULL, slices, n, calibrated);
+        print_json(j->session, rows, results, members, &found, a->by != NULL, slices, n, calibrated);
     else
         print_text(j->settings, results, members, slices, n);
     if (!a->scoring.common.json) calibrator_print(calibrated, stdout);
@@ -162,7 +165,8 @@ static enum status measure(const struct args *a, struct job *j, const char *path
     if (st == ST_OK) st = evaluate(&watched, results, err);
     if (st == ST_OK && j->leader) {
         if (a->on->use == SESSION_EVAL && !a->uncalibrated) served_recall_measure(j->session, path, results);
-        if (a->on->use != SESSION_TRAIN) recall_warn(j->settings, results, a->on->what);
+        if (a->on->use != SESSION_TRAIN && !held_out_is_spoilt(j->session, scorer.data))
+            recall_warn(j->settings, results, a->on->what);
         unseen_warn(watched.unseen, a->on->what);
         warn_results(j->settings, results, a->on->what);
         loss_warn_held_out(j->session, scorer.data, a->on->what, results, j->step);
@@ -214,6 +218,7 @@ static enum status run(const struct args *a, struct job *j, const char *path, st
     }
     st = job_agree(j, st, "--by", err);
     if (st == ST_OK) st = job_data(j, &data, err);
+    if (st == ST_OK) st = scoring_check_rows(j, path, a->on->what, err);
     if (st == ST_OK) st = scoring_load(j, path, a->scoring.ckpt, only_scored(a, j), err);
     if (st == ST_USAGE && as_column && strstr(err->text, "--by")) *err = syntax;
     if (st == ST_OK && !j->is_server) st = measure(a, j, path, a->by ? &text : NULL, err);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/job/holdout.h"
 #include "cli/passes/pass_request.h"
 #include "common/base/containers/array.h"
 #include "common/base/hash.h"
@@ -365,8 +366,8 @@ static enum status run(struct forgetting *f, struct error *err)
     TRY(erasure_check(&f->model, f->args->column, err));
     TRY(read_ids(f, err));
     warn_of_earlier_training(run_dir, "pretrain");
-    warn_of_earlier_training(run_dir, SETTINGS_HOLDOUT_DIR);
     TRY(journal_exists(run_dir) ? forget_followed(f, err) : forget_finished(f, err));
+    TRY(holdout_drop_checkpoints(run_dir, err));
     warn_of_no_match(f);
     return print_outcome(f, err);
 }

@@ -264,7 +264,9 @@ static enum status run(const struct args *a, struct job *j, const char *path,
     struct groups groups = {0};
     struct session_spec data = {
         .settings = j->settings, .net = j->net, .uses = SESSION_EVAL};
-    enum status st = scoring_open(j, &data, path, a->scoring.ckpt, err);
+    TRY(job_data(j, &data, err));
+    TRY(scoring_check_rows(j, path, NULL, err));
+    enum status st = scoring_load(j, path, a->scoring.ckpt, NULL, err);
     if (st == ST_OK && !j->is_server) {
         st = make_groups(a, j->session->schema, &groups, err);
         if (st == ST_OK) st = measure(a, j, &groups, err);

@@ -25,6 +25,7 @@
 #include "common/store/journal.h"
 #include "common/store/lock.h"
 #include "worker/calibrate/calibrator.h"
+#include "worker/learnt/held_out.h"
 #include "worker/report/model_file.h"
 #include "worker/report/report.h"
 #include "worker/run.h"
@@ -219,6 +220,7 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
     TRY(inherit_from_checkpoint(j->settings, p->resume, &p->hot, err));
     TRY(choose_lanes(j, p->resume, err));
     if (p->resume) TRY(resume_check_settings(s, p->resume, err));
+    if (p->resume && s->holdout) TRY(holdout_check_resume(s, p->resume, err));
     if (!a->dry_run) TRY(report_open(s->run_dir, s, &p->report, err)); /* it leaves what a run said */
     report_state(p->report, "preparing", 0, NULL);
     return ST_OK;
@@ -283,6 +285,7 @@ static void print_result(const struct args *a, json_t *result)
         putchar('\n');
     }
     calibrator_print(json_object_get(result, "calibrated"), stdout);
+    held_out_print(result);
     if (held_out) puts("The saved model has learnt those rows too.");
     printf("checkpoint    %s\n", json_string_value(json_object_get(result, "checkpoint")));
     json_t *version = json_object_get(result, "version");
@@ -317,7 +320,6 @@ static enum status work(const struct args *a, struct job *j, struct place *p,
                             .pause_fd = j->net ? 0 : (int)a->pause_fd};
     json_t *result = NULL;
     enum status st = job_mirror_finish(p->mirror, run_train(&spec, &result, err), err);
-    if (p->held_out && (st == ST_OK || st == ST_STOPPED)) holdout_drop_checkpoints(j->settings);
     if (st == ST_OK && result && !a->is_earlier) print_result(a, result);
     json_decref(result);
     return st;
@@ -418,7 +420,7 @@ static enum status plan_holdout(const struct args *a, const struct settings *s, 
                                 char **trains, struct error *err)
 {
     if (a->dry_run && holdout_has_begun(s)) return ST_OK;
-    TRY(holdout_find(s, p->resume != NULL, &p->held_out, err));
+    TRY(holdout_find(s, p->resume, &p->held_out, err));
     if (p->held_out) return ST_OK;
     log_line(LOG_INFO, "train", "data.holdout: a first training in %s has the rows where %s as its data.eval",
              s->holdout->run_dir, s->data.holdout.text);
@@ -431,6 +433,7 @@ static enum status take_held_out(const struct settings *s, struct place *p, stru
 {
     p->held_out = report_last_result(s->holdout->run_dir);
     if (!p->held_out) return error_set(err, ST_IO, "%s/result.json cannot be read", s->holdout->run_dir);
+    holdout_trim_checkpoints(s, p->held_out);
     log_line(LOG_INFO, "train", "data.holdout: the run's own model now learns all rows");
     report_state(p->report, "preparing", 0, NULL);
     return report_settings(p->report, err); /* for the lanes */
@@ -522,6 +525,46 @@ static enum status open_data(struct job *j, const char *resume, struct ckpt *ckp
     return open_data_once(j, ckpt, carried, err);
 }
 
+/* Gives every rank the checkpoint that a first training should start from in place of the hot start's own, which
+ * has learnt its test rows (mem_free). It is NULL if that has not, or if there is no other. */
+static enum status choose_counterpart(struct job *j, const struct place *p, char **path, struct error *err)
+{
+    bool is_known = false;
+    *path = j->leader && p->hot.path ? holdout_counterpart(p->hot.path) : NULL;
+    TRY(job_tell(j, path, err));
+    if (!*path) return ST_OK;
+    enum status st = j->is_server ? ST_OK : held_out_is_known_to(j->session, p->hot.ckpt, &is_known, err);
+    TRY(st == ST_PEER ? st : job_agree(j, st, "looking for learnt rows", err));
+    if (!j->leader || !is_known) {
+        mem_free(*path);
+        *path = NULL;
+    }
+    return job_tell(j, path, err);
+}
+
+/* The data is opened again, because its counters go on from those of the checkpoint. */
+static enum status avoid_learnt_holdout(struct job *j, struct place *p, struct error *err)
+{
+    char *path;
+    struct ckpt *none = NULL;
+    struct carried *carried = NULL;
+    enum status st = choose_counterpart(j, p, &path, err);
+    bool changes = st == ST_OK && path;
+    if (changes && j->leader) {
+        log_line(LOG_INFO, "train", "data.holdout: the first training starts from the earlier run's first training, "
+                                    "because %s has learnt the test rows", p->hot.path);
+        hot_start_close(&p->hot);
+        st = hot_start_open(path, &p->hot, err);
+    }
+    mem_free(path);
+    if (!changes) return st;
+    session_close(j->session);
+    j->session = NULL;
+    if (st == ST_OK) st = open_origin(j, p, NULL, &none, &carried, err);
+    TRY(job_agree(j, st, "opening the checkpoint", err));
+    return open_data_once(j, NULL, carried, err);
+}
+
 static enum status train(const struct args *a, struct job *j, struct place *p, struct error *err)
 {
     const struct settings *s = j->settings;
@@ -542,6 +585,7 @@ static enum status train(const struct args *a, struct job *j, struct place *p, s
     struct carried *carried = NULL;
     if (st == ST_OK) st = job_agree(j, open_origin(j, p, resume, &ckpt, &carried, err), "opening the checkpoint", err);
     if (st == ST_OK) st = open_data(j, resume, ckpt, carried, err);
+    if (st == ST_OK && s->split_by && !resume) st = avoid_learnt_holdout(j, p, err);
     if (st == ST_OK && a->dry_run) st = dry_run(j, err);
     else if (st == ST_OK) st = make_model(j, p, resume, ckpt, err);
     if (st == ST_OK && !j->is_server && !a->dry_run) {

@@ -137,11 +137,24 @@ static enum status print(const struct compare *c, bool json, json_t *doc,
     return st;
 }
 
+/* The runs' own warnings are only in their logs. One seed stands for its variant. */
+static void warn_of_learnt_rows(const struct compare *c)
+{
+    for (const struct compare_run *r = c->runs; r < c->runs + c->n_runs; r++)
+        for (enum compare_on on = 0; on < N_ON; on++) {
+            if (!r->notes[on]) continue;
+            const struct compare_run *first = c->runs;
+            while (first->cell != r->cell || !first->notes[on]) first++;
+            if (first == r) log_line(LOG_WARN, "compare", "%s: %s", c->cells[r->cell].label, r->notes[on]);
+        }
+}
+
 /* What there is after the runs, whole or not. A request to stop prints nothing. */
 static enum status report(struct compare *c, bool say, bool json, struct error *err)
 {
     json_t *doc = NULL;
     TRY(compare_read(c, err));
+    if (say) warn_of_learnt_rows(c);
     if (c->args->halving) c->baseline = halving_best(c); /* the first is rarely trained to its end */
     TRY(compare_json(c, &doc, err));
     enum status st = compare_write(c, doc, err);

@@ -85,6 +85,7 @@ struct compare_run {
     uint64_t until; /* step at which training pauses; 0: its end */
     uint64_t steps;
     json_t *metrics[N_ON]; /* {TASK: {METRIC: x}}; NULL when not measured */
+    const char *notes[N_ON]; /* say that the model has learnt some of those rows, or are NULL */
     json_t *lines;         /* metrics.jsonl, an array in order of steps */
     json_t *valid_lines;   /* by curves_read_valid; with --halving only */
 };

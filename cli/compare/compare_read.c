@@ -54,6 +54,11 @@ enum status compare_read_run(struct compare *c, struct compare_run *r, struct er
     double rows = json_number_value(json_object_get(result, "rows"));
     r->train_s = speed > 0 ? rows / speed : 0;
     r->steps = (uint64_t)json_integer_value(json_object_get(result, "steps"));
+    for (enum compare_on on = 0; on < N_ON; on++) {
+        const json_t *learnt = json_object_get(json_object_get(result, "learnt"), compare_on_names[on]);
+        const char *note = json_string_value(json_object_get(learnt, "note"));
+        r->notes[on] = note ? arena_strdup(c->arena, note) : NULL;
+    }
     json_decref(result);
     for (enum compare_on on = 0; on < N_ON; on++) {
         char name[32];

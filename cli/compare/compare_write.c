@@ -82,6 +82,7 @@ static json_t *run_json(const struct compare *c, const struct compare_run *r)
                   "seed", (json_int_t)r->seed, "params", (json_int_t)cell->params, "cell",
                   (json_int_t)r->cell, "eval", r->metrics[c->on[0]], "state",
                   state_names[r->state], "run_dir", r->dir);
+    if (r->notes[c->on[0]]) json_object_set_new(o, "note", json_string(r->notes[c->on[0]]));
     if (r->state == RUN_DONE) {
         json_object_set_new(o, "steps", json_integer((json_int_t)r->steps));
         json_object_set_new(o, "train_s", json_real(r->train_s));

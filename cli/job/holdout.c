@@ -1,7 +1,9 @@
 #include "cli/job/holdout.h"
 
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/containers/buffer.h"
@@ -10,6 +12,7 @@
 #include "common/config/print/flat.h"
 #include "common/config/table/options.h"
 #include "worker/report/report.h"
+#include "worker/resume_changes.h"
 
 static const char *path_of(const struct settings *s, const char *name, char out[PATH_MAX])
 {
@@ -24,11 +27,10 @@ bool holdout_has_begun(const struct settings *s)
 }
 
 /* The folder is renamed first, so that a kill leaves no half of it in its place. */
-static enum status discard(const struct settings *s, const char *folder,
-                           struct error *err)
+static enum status discard(const char *folder, struct error *err)
 {
     char aside[PATH_MAX];
-    snprintf(aside, sizeof aside, "%s.discarded", s->holdout->run_dir);
+    snprintf(aside, sizeof aside, "%s.discarded", folder);
     TRY(file_remove_tree(aside, err));
     if (!file_exists(folder)) return ST_OK;
     if (!file_rename_new(folder, aside))
@@ -50,52 +52,220 @@ static enum status give_same_result(struct settings *then, const struct settings
     return st;
 }
 
-/* An unfinished training of the same rows is left to the rules of resuming, which lose nothing. */
-static enum status is_usable(const struct settings *s, bool is_finished, bool *out,
-                             struct error *err)
+/* ---- the run and its first training ---- */
+
+/* How far a training has come. All is 0 if it has no checkpoint. */
+struct reached {
+    uint64_t step;
+    uint64_t planned,
+        last; /* its last step by its checkpoint's settings, and by the present ones */
+    bool can_resume, has_other_hot_start;
+    bool has_stopped_early;
+};
+
+static bool start_alike(const struct hot_start_cfg *a, const struct hot_start_cfg *b)
 {
-    char path[PATH_MAX];
+    if (!a->from || !b->from) return a->from == b->from;
+    return !strcmp(a->from, b->from) && a->mode == b->mode;
+}
+
+static enum status read_reached(const struct settings *now, struct ckpt *ckpt,
+                                struct reached *out, struct error *err)
+{
+    struct train_state state;
     struct settings *then;
-    *out = false;
-    enum status st = settings_load(path_of(s, "config.yaml", path), NULL, 0, &then, err);
-    if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
-    const char *rows = then->data.eval.where.text;
-    if (is_finished)
-        st = give_same_result(then, s->holdout, out, err);
-    else
-        *out = rows && !strcmp(rows, s->holdout->data.eval.where.text);
+    char *differences = NULL;
+    size_t n = 0;
+    TRY(train_state_read(ckpt, &state, err));
+    TRY(settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then, err));
+    enum status st = settings_diff_resume(then, now, &differences, &n, err);
+    *out = (struct reached){.step = state.step,
+                            .planned = resume_last_step(then, ckpt),
+                            .last = resume_last_step(now, ckpt),
+                            .can_resume = n == 0,
+                            .has_other_hot_start =
+                                !start_alike(&then->hot_start, &now->hot_start),
+                            .has_stopped_early = state.stopped_early};
+    mem_free(differences);
     settings_destroy(then);
     return st;
 }
 
-static enum status discard_outdated(const struct settings *s, bool is_finished,
-                                    bool *is_kept, struct error *err)
+static enum status find_reached(const struct settings *now, const char *path,
+                                struct reached *out, struct error *err)
 {
-    *is_kept = false;
-    if (!holdout_has_begun(s)) return ST_OK;
-    TRY(is_usable(s, is_finished, is_kept, err));
-    if (*is_kept) return ST_OK;
-    log_line(LOG_INFO, "train", "%s has other settings, so it starts again",
-             s->holdout->run_dir);
-    return discard(s, s->holdout->run_dir, err);
-}
-
-enum status holdout_find(const struct settings *s, bool run_resumes, json_t **result,
-                         struct error *err)
-{
-    json_t *stored = report_last_result(s->holdout->run_dir);
-    bool is_finished = json_object_get(stored, "eval"), is_kept;
-    enum status st = discard_outdated(s, is_finished, &is_kept, err);
-    bool holds = st == ST_OK && is_finished && is_kept && run_resumes;
-    *result = holds ? json_incref(stored) : NULL;
-    json_decref(stored);
+    struct ckpt *ckpt;
+    *out = (struct reached){0};
+    if (!path) return ST_OK;
+    TRY(ckpt_open(path, false, &ckpt, err));
+    enum status st = read_reached(now, ckpt, out, err);
+    ckpt_close(ckpt);
     return st;
 }
 
-void holdout_drop_checkpoints(const struct settings *s)
+static enum status find_first_reached(const struct settings *s, struct reached *out,
+                                      struct error *err)
+{
+    char folder[PATH_MAX], *path = NULL;
+    if (file_is_dir(path_of(s, "checkpoints", folder)))
+        TRY(ckpt_newest(folder, NULL, NULL, &path, err));
+    enum status st = find_reached(s->holdout, path, out, err);
+    mem_free(path);
+    return st;
+}
+
+/* A cosine decay whose length changes in the middle of the run is closer to a new one than to a finished
+ * one that goes on. */
+static bool follows_better_anew(const struct settings *s, const struct reached *run)
+{
+    bool is_under_way = run->step < run->planned && !run->has_stopped_early;
+    return s->train.schedule.decay == DECAY_COSINE && is_under_way &&
+           run->last != run->planned;
+}
+
+enum first_training { FIRST_STARTS, FIRST_RESUMES, FIRST_HOLDS };
+
+static enum status compare_with(const struct settings *s, struct settings *then,
+                                const struct reached *run, bool is_finished,
+                                enum first_training *out, struct error *err)
+{
+    struct reached first;
+    bool is_same = false;
+    if (is_finished) TRY(give_same_result(then, s->holdout, &is_same, err));
+    if (is_same) {
+        /* While the run has no checkpoint, only the first training's notices that the data have changed. */
+        *out = run->can_resume ? FIRST_HOLDS : FIRST_RESUMES;
+        return ST_OK;
+    }
+    const char *rows = then->data.eval.where.text;
+    if (!rows || strcmp(rows, s->holdout->data.eval.where.text) != 0) return ST_OK;
+    TRY(find_first_reached(s, &first, err));
+    if (first.step > first.last) return ST_OK;
+    if (!run->can_resume && first.has_other_hot_start) return ST_OK;
+    /* An unfinished training is left to the rules of resuming, which lose nothing. */
+    bool follows_run =
+        run->can_resume && first.can_resume && !follows_better_anew(s, run);
+    if (!is_finished || follows_run) *out = FIRST_RESUMES;
+    return ST_OK;
+}
+
+static enum status decide(const struct settings *s, const struct reached *run,
+                          bool is_finished, enum first_training *out, struct error *err)
+{
+    char path[PATH_MAX];
+    struct settings *then;
+    *out = FIRST_STARTS;
+    if (!holdout_has_begun(s)) return ST_OK;
+    enum status st = settings_load(path_of(s, "config.yaml", path), NULL, 0, &then, err);
+    if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
+    st = compare_with(s, then, run, is_finished, out, err);
+    settings_destroy(then);
+    return st;
+}
+
+static enum status start_again(const struct settings *s, const struct reached *run,
+                               struct error *err)
+{
+    if (run->has_other_hot_start)
+        log_line(
+            LOG_WARN, "train",
+            "data.holdout: the run began with another hot_start than the first training now has, "
+            "so the metrics may not describe the run's model");
+    if (!holdout_has_begun(s)) return ST_OK;
+    log_line(LOG_INFO, "train", "%s has other settings, so it starts again",
+             s->holdout->run_dir);
+    return discard(s->holdout->run_dir, err);
+}
+
+enum status holdout_check_resume(const struct settings *s, const char *resume,
+                                 struct error *err)
+{
+    struct reached run;
+    TRY(find_reached(s, resume, &run, err));
+    if (run.step <= run.last) return ST_OK;
+    error_set(err, ST_MISMATCH,
+              "the checkpoint of step %" PRIu64 " is already past the last step, %" PRIu64
+              ", "
+              "that train.epochs and train.max_steps allow, "
+              "so the metrics of data.holdout would describe another model",
+              run.step, run.last);
+    return error_hint(err, ST_MISMATCH,
+                      "use a new run directory (--run-dir NEW), or undo the change");
+}
+
+enum status holdout_find(const struct settings *s, const char *resume, json_t **result,
+                         struct error *err)
+{
+    char path[PATH_MAX];
+    struct reached run;
+    enum first_training first;
+    *result = NULL;
+    TRY(find_reached(s, resume, &run, err));
+    json_t *stored = report_last_result(s->holdout->run_dir);
+    enum status st =
+        decide(s, &run, json_object_get(stored, "eval") != NULL, &first, err);
+    if (st == ST_OK && first == FIRST_HOLDS) *result = json_incref(stored);
+    json_decref(stored);
+    if (st != ST_OK || first == FIRST_HOLDS) return st;
+    if (first == FIRST_STARTS) return start_again(s, &run, err);
+    /* After a kill, the old result would count as that of the new settings. */
+    return resume ? file_remove_tree(path_of(s, "result.json", path), err) : ST_OK;
+}
+
+/* ---- its checkpoints ---- */
+
+/* The name of a result's checkpoint, or "". The run may have moved since, so the rest of the path is of no use. */
+static const char *checkpoint_name(const json_t *result)
+{
+    const char *path = json_string_value(json_object_get(result, "checkpoint"));
+    const char *slash = path ? strrchr(path, '/') : NULL;
+    return slash ? slash + 1 : "";
+}
+
+void holdout_trim_checkpoints(const struct settings *s, const json_t *result)
 {
     char path[PATH_MAX];
     struct error why;
-    if (discard(s, path_of(s, "checkpoints", path), &why) != ST_OK)
+    if (ckpt_retire(path_of(s, "checkpoints", path), 1, checkpoint_name(result), &why) !=
+        ST_OK)
         log_line(LOG_WARN, "train", "%s", why.text);
+}
+
+enum status holdout_drop_checkpoints(const char *run_dir, struct error *err)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/" SETTINGS_HOLDOUT_DIR "/checkpoints", run_dir);
+    return discard(path, err);
+}
+
+static char *find_counterpart(const char *checkpoint, const char *run_dir,
+                              struct arena *arena)
+{
+    const char *first_dir = arena_printf(arena, "%s/" SETTINGS_HOLDOUT_DIR, run_dir);
+    if (!first_dir) return NULL;
+    json_t *run = report_last_result(run_dir), *first = report_last_result(first_dir);
+    const char *model =
+        arena_printf(arena, "%s/checkpoints/%s", run_dir, checkpoint_name(run));
+    const char *path =
+        arena_printf(arena, "%s/checkpoints/%s", first_dir, checkpoint_name(first));
+    bool belong_together =
+        json_object_get(run, "holdout") &&
+        json_equal(json_object_get(run, "eval"), json_object_get(first, "eval"));
+    json_decref(run);
+    json_decref(first);
+    if (!belong_together || !model || !path || !file_is_same(model, checkpoint))
+        return NULL;
+    return ckpt_is(path) && !ckpt_is_damaged(path) ? mem_strdup(path) : NULL;
+}
+
+char *holdout_counterpart(const char *checkpoint)
+{
+    char run_dir[PATH_MAX];
+    struct arena arena = {0};
+    const char *above = arena_printf(&arena, "%s/../..", checkpoint);
+    char *path = above && realpath(above, run_dir)
+                     ? find_counterpart(checkpoint, run_dir, &arena)
+                     : NULL;
+    arena_close(&arena);
+    return path;
 }

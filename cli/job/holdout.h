@@ -1,10 +1,10 @@
 /* The folder of the first training of data.holdout, at the leader of a job that has locked the run
- * directory. Each function takes the run's own settings, which have `holdout`.
+ * directory. The settings are the run's own, which have `holdout`.
  *
  * The first training is a run like any other. Its result.json is the stored figures, and its
- * config.yaml says which settings they belong to. It keeps its checkpoints until the run has one
- * of its own, because only a checkpoint notices that the data have changed. Figures that are lost
- * or belong to other settings are measured again. */
+ * config.yaml says which settings they belong to. It keeps its last and its best checkpoint,
+ * so that it can do whatever the run does later: resume with other settings, or give a hot start a
+ * model that has not learnt the test rows. Figures that are lost are measured again. */
 #ifndef MTPS_CLI_JOB_HOLDOUT_H
 #define MTPS_CLI_JOB_HOLDOUT_H
 
@@ -15,12 +15,24 @@
 /* Whether a first training has been started in this run directory. */
 bool holdout_has_begun(const struct settings *s);
 
+/* ST_MISMATCH if the run's checkpoint is past its last step, so that no first training with these
+ * settings describes its model. */
+enum status holdout_check_resume(const struct settings *s, const char *resume,
+                                 struct error *err) MUST_USE;
+
 /* Gives the stored result (a new reference) if the run resumes and the result still holds.
- * Otherwise *result is NULL, and the folder is ready for the first training to start or resume. */
-enum status holdout_find(const struct settings *s, bool run_resumes, json_t **result,
+ * Otherwise *result is NULL, and the folder is ready for the first training to start or resume.
+ * `resume` is the run's checkpoint, or NULL. */
+enum status holdout_find(const struct settings *s, const char *resume, json_t **result,
                          struct error *err) MUST_USE;
 
-/* For a run that has a checkpoint of its own. Trouble is a warning. */
-void holdout_drop_checkpoints(const struct settings *s);
+/* Deletes the checkpoints that a finished first training need not keep. Trouble is a warning. */
+void holdout_trim_checkpoints(const struct settings *s, const json_t *result);
+/* Deletes all of them, for an erasure. */
+enum status holdout_drop_checkpoints(const char *run_dir, struct error *err) MUST_USE;
+
+/* If this checkpoint is the result of a run with data.holdout, gives the sound checkpoint of that
+ * run's first training (mem_free). Otherwise it gives NULL. */
+char *holdout_counterpart(const char *checkpoint);
 
 #endif

@@ -13,6 +13,7 @@
 #include "model/assemble/describe.h"
 #include "worker/ckpt/needed_rows.h"
 #include "worker/ckpt/saver.h"
+#include "worker/learnt/held_out.h"
 #include "worker/report/report.h"
 #include "worker/calibrate/applied/session_calibration.h"
 
@@ -187,6 +188,12 @@ enum status scoring_open(struct job *j, const struct session_spec *data, const c
 {
     TRY(job_data(j, data, err));
     return scoring_load(j, path, given, NULL, err);
+}
+
+enum status scoring_check_rows(struct job *j, const char *path, const char *eval_name, struct error *err)
+{
+    enum status st = held_out_check_model(j->session, path, eval_name, err);
+    return st == ST_PEER ? st : job_agree(j, st, "looking for learnt rows", err);
 }
 
 enum status scoring_load(struct job *j, const char *path, const char *given, struct dataset *only,

@@ -62,6 +62,11 @@ enum status scoring_open(struct job *j, const struct session_spec *data, const c
 enum status scoring_load(struct job *j, const char *path, const char *given, struct dataset *only,
                          struct error *err) MUST_USE;
 
+/* A command that gives metrics calls this between job_data() and scoring_load(). It leaves out or
+ * reports the rows that the model has learnt (held_out_check_model()). */
+enum status scoring_check_rows(struct job *j, const char *path, const char *eval_name,
+                               struct error *err) MUST_USE;
+
 /* Prints a line for each of results[n_scores]. */
 void scoring_print_metrics(const struct settings *s, const struct metric_result *results, const char *indent);
 /* Prints those lines, or with --json an object that also has the number of rows. results may be NULL. */

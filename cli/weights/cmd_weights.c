@@ -185,6 +185,7 @@ static enum status get_rows(struct weights *w, struct job *j, bool *scored,
     char *missing = NULL;
     w->n_splits = j->settings->data.eval.files.n ? N_SPLITS : 1;
     TRY(job_data(j, &data, err));
+    TRY(scoring_check_rows(j, w->ckpt, NULL, err));
     enum status st = job_agree(j, open_rows(w, j, &missing, err), "reading scores", err);
     if (st == ST_OK) st = job_tell(j, &missing, err);
     *scored = missing != NULL;

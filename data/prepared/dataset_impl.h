@@ -29,6 +29,8 @@ struct dataset {
     bool sampled_files; /* not for training, but from files of data.negatives.sampled */
     size_t n_blocks;
     uint64_t *before; /* [n_blocks + 1] selected rows in earlier blocks */
+    /* NULL, or a bit for each accepted row that is never selected (learnt/overlap.h). */
+    uint64_t *excluded, excluded_hash;
     /* Of a pass of a followed log: its bytes, unless they are lent. */
     struct buffer sample;
     struct text

@@ -170,6 +170,9 @@ static void put_kind(struct buffer *b, const struct export *e, size_t kind, cons
         put_holdout(b, line);
     else
         put_valid(b, &d->valid);
+    const char *note = json_string_value(json_object_get(line, "note"));
+    if (note) buffer_puts(b, ".\n\nNote on ");
+    if (note) export_put_cell(b, note);
     buffer_puts(b, ".\n\n| task | metrics |\n| --- | --- |\n");
     for (size_t k = 0; k < e->settings->n_scores; k++) {
         const char *name = e->settings->scores[k].name;

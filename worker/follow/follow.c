@@ -16,6 +16,7 @@
 #include "worker/follow/retention.h"
 #include "worker/follow/verdicts.h"
 #include "worker/follow/versions.h"
+#include "worker/learnt/held_out.h"
 #include "worker/loop.h"
 #include "worker/progress.h"
 #include "worker/session/row_checks.h"
@@ -189,6 +190,8 @@ static enum status learn_pass(struct follow_run *f, const struct follow_pass *p,
 {
     assert(!p->aside);
     enum status st = versions_before_pass(f, p, err);
+    if (st == ST_OK && leads(&f->run))
+        st = held_out_learn_pass(f->spec->session, &p->record->pass, err);
     TRY(team_agree(f->spec->session->team, st == ST_OK ? count_pass(f, err) : st, err));
     TRY(renewal_before_pass(f->renewal, p->data, f->run.state.position.rows, err));
     /* A model that has learnt nothing says nothing about a pass. */

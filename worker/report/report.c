@@ -470,11 +470,12 @@ static void show_valid(struct report *r, const struct metric_result *results)
     redraw_progress(r);
 }
 
-void report_metrics(struct report *r, const char *kind, uint64_t step,
+void report_metrics(struct report *r, struct measured_rows rows, uint64_t step,
                     const struct metric_result *results, size_t n_members,
                     const struct health_result *health)
 {
     if (!r) return;
+    const char *kind = rows.kind;
     bool valid = !strcmp(kind, "valid");
     json_t *line = json_object(), *tasks = json_object();
     for (size_t k = 0; k < r->settings->n_scores; k++) {
@@ -490,6 +491,7 @@ void report_metrics(struct report *r, const char *kind, uint64_t step,
         mem_free(text);
     }
     json_object_set_new(line, "tasks", tasks);
+    if (rows.note) json_object_set_new(line, "note", json_string(rows.note));
     if (n_members) json_object_set_new(line, "members", report_members_json(r->settings, results, n_members));
     report_health_json(r->settings, health, line);
     char text[512];

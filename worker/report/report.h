@@ -47,8 +47,12 @@ void report_end(struct report *r, enum status st, const char *message);
  * is that of the leader's last report. Does nothing before there is one. */
 void report_failed(const char *run_dir, enum status st, const char *message);
 void report_progress(struct report *r, const struct progress *p);
+struct measured_rows {
+    const char *kind;
+    const char *note; /* says that the model has learnt some of them, or is NULL */
+};
 /* kind: "valid" or "eval". results[n_scores], then those of n_members; health of the same rows. */
-void report_metrics(struct report *r, const char *kind, uint64_t step,
+void report_metrics(struct report *r, struct measured_rows rows, uint64_t step,
                     const struct metric_result *results, size_t n_members,
                     const struct health_result *health);
 void report_commit(struct report *r, uint64_t step, const char *path, double seconds);

@@ -6,6 +6,7 @@
 #include "common/base/mem.h"
 #include "common/config/auto_epochs.h"
 #include "data/prepared/items/item_rows.h"
+#include "data/prepared/learnt/record.h"
 #include "data/prepared/stream/stream.h"
 #include "model/assemble/assemble.h"
 #include "model/assemble/calibration.h"
@@ -43,6 +44,7 @@ void session_close(struct session *s)
     item_rows_destroy(s->items);
     catalogue_destroy(s->catalogue);
     histories_close(&s->histories);
+    learnt_destroy(s->learnt);
     fit_destroy(s->fit);
     dataset_close(s->train);
     dataset_close(s->valid);

@@ -49,6 +49,11 @@ part_store store_layout, store_statistics, store_forms, store_rates;
 part_start load_statistics, inherit_statistics, load_forms, inherit_forms, load_rates,
     inherit_rates;
 
+/* worker/learnt */
+part_store store_learnt;
+part_start load_learnt, inherit_learnt;
+part_describe describe_learnt;
+
 /* worker/retrieval */
 part_store store_items;
 part_start load_items, inherit_items;

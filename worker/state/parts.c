@@ -54,6 +54,15 @@ static const struct part PARTS[] = {
      .moment = STATE_BEFORE_MODEL,
      .store = store_layout},
 
+    /* It leaves learnt rows out of the test rows, before the catalogue reads those. */
+    {.name = "learnt files",
+     .arrays = {"learnt"},
+     .moment = STATE_BEFORE_MODEL,
+     .store = store_learnt,
+     .load = load_learnt,
+     .inherit = inherit_learnt,
+     .describe = describe_learnt},
+
     {.name = "calibration",
      .arrays = {"calibration/*"},
      .moment = STATE_BEFORE_MODEL,

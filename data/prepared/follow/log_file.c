@@ -120,8 +120,8 @@ static uint64_t hash_samples(struct reader *r, uint64_t bytes)
     return hash;
 }
 
-static enum status hash_stored(const char *path, uint64_t bytes, uint64_t *out,
-                               struct error *err)
+enum status log_file_hash_stored(const char *path, uint64_t bytes, uint64_t *out,
+                                 struct error *err)
 {
     struct reader r;
     open_reader(&r, path, false, err);
@@ -132,7 +132,7 @@ static enum status hash_stored(const char *path, uint64_t bytes, uint64_t *out,
 enum status log_file_describe(struct log_file *f, struct error *err)
 {
     struct reader r;
-    TRY(hash_stored(f->path, f->bytes, &f->hash, err));
+    TRY(log_file_hash_stored(f->path, f->bytes, &f->hash, err));
     open_reader(&r, f->path, true, err);
     f->text_hash = r.archive ? hash_until(&r, UINT64_MAX) : 0;
     f->text_bytes = r.at;
@@ -157,7 +157,7 @@ enum status log_file_hash_lines(struct log_file *f, struct error *err)
 enum status log_file_check(const struct log_file *f, struct error *err)
 {
     uint64_t hash;
-    TRY(hash_stored(f->path, f->bytes, &hash, err));
+    TRY(log_file_hash_stored(f->path, f->bytes, &hash, err));
     if (hash == f->hash) return ST_OK;
     return error_set(err, ST_NOINPUT, "%s: the file has changed since it was read",
                      f->path);
@@ -171,7 +171,8 @@ enum status log_file_continues(const struct log_file *f, const struct log_file *
 {
     struct reader r;
     uint64_t hash = 0;
-    if (f->bytes >= known->bytes) TRY(hash_stored(f->path, known->bytes, &hash, err));
+    if (f->bytes >= known->bytes)
+        TRY(log_file_hash_stored(f->path, known->bytes, &hash, err));
     *out = hash == known->hash;
     if (*out) return ST_OK;
     open_reader(&r, f->path, true, err);

@@ -37,8 +37,11 @@ static inline uint64_t log_file_text_bytes(const struct log_file *f)
     return f->text_bytes ? f->text_bytes : f->bytes;
 }
 
-/* The next five fail if the file cannot be read, with ST_DATA if its compression is damaged. */
+/* The next six fail if the file cannot be read, with ST_DATA if its compression is damaged. */
 
+/* Computes only log_file.hash, of the first `bytes` bytes. */
+enum status log_file_hash_stored(const char *path, uint64_t bytes, uint64_t *out,
+                                 struct error *err) MUST_USE;
 /* Sets hash, text_bytes and text_hash from the path and the size. */
 enum status log_file_describe(struct log_file *f, struct error *err) MUST_USE;
 /* Sets `lines` of a described file to a hash of its text that does not depend on the order of the

@@ -107,6 +107,7 @@ static enum status begin_selection(struct dataset *d, bool *all, struct error *e
 {
     struct cursor *c;
     d->n_blocks = (dataset_rows_all(d) + BLOCK_ROWS - 1) / BLOCK_ROWS;
+    mem_free(d->before);
     d->before = mem_zeroed(d->n_blocks + 1, sizeof *d->before);
     if (!d->before)
         return mem_error(err, "blocks of rows", d->n_blocks * sizeof *d->before);

@@ -186,6 +186,17 @@ enum status filter_open(const struct layout *l, const struct source_cfg *source,
     return open_part(out, l, &v->by, "valid.by", &out->by, err);
 }
 
+void filter_exclude(struct filter *f, const uint64_t *bits, uint64_t their_hash)
+{
+    f->excluded = bits;
+    if (bits) source_hash_add(&f->hash, &their_hash, sizeof their_hash);
+}
+
+static bool is_excluded(const struct filter *f, uint64_t number)
+{
+    return f->excluded && f->excluded[number / 64] >> number % 64 & 1;
+}
+
 void filter_close(struct filter *f)
 {
     row_expr_close(&f->where);
@@ -200,12 +211,12 @@ static bool splits(const struct filter *f)
 
 bool filter_selects_all(const struct filter *f)
 {
-    return !f->where.expr && !splits(f) && !f->negatives;
+    return !f->where.expr && !splits(f) && !f->negatives && !f->excluded;
 }
 
 bool filter_uses_numbers(const struct filter *f)
 {
-    return (f->fraction > 0 && !f->by.expr) || f->negatives;
+    return (f->fraction > 0 && !f->by.expr) || f->negatives || f->excluded;
 }
 
 static enum status is_validation_row(struct filter *f, size_t row, uint64_t number,
@@ -244,6 +255,7 @@ enum status filter_page(struct filter *f, const struct page *p, uint64_t first_r
     for (uint32_t row = 0; row < p->n_rows; row++) {
         bool selected = true, valid = f->wants_valid;
         if (filter_drops(f, p, row, first_row + row)) continue;
+        if (is_excluded(f, first_row + row)) continue;
         if (f->where.expr) TRY(is_true(&f->where, row, &selected, err));
         if (selected && splits(f))
             TRY(is_validation_row(f, row, first_row + row, &valid, err));

@@ -56,6 +56,7 @@ struct filter {
     bool wants_valid;
     const struct negatives_cfg *negatives; /* NULL: all negative rows are kept */
     struct rng negatives_rng;
+    const uint64_t *excluded;
     struct source_hash hash; /* of all that decides the selection */
     uint32_t rows[PAGE_ROWS];
 };
@@ -68,6 +69,8 @@ void filter_drop_negatives(struct filter *f, const struct settings *s);
 /* Whether it drops this row of the page as a negative, given the row's number. */
 bool filter_drops(const struct filter *f, const struct page *p, size_t row,
                   uint64_t number);
+/* Makes it drop the rows whose numbers have a bit set. The bits are borrowed, or NULL. */
+void filter_exclude(struct filter *f, const uint64_t *bits, uint64_t their_hash);
 void filter_close(struct filter *f);
 bool filter_selects_all(const struct filter *f);
 /* Whether the selection depends on the rows' numbers, and so on the files before them. */

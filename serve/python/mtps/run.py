@@ -101,6 +101,7 @@ class Run:
         """One row per task: the metrics on the evaluation data, or else those of the validation of the kept model.
 
         With data.holdout, they are those of the first training on the held-out rows, which attrs["holdout"] names.
+        attrs["learnt"] is set if the model had learnt some of the rows (docs/metrics.md).
         A run that `mtps calibrate` made without evaluation data has those of the rows that it was fitted on."""
         result = self._read("result.json") if self.status["state"] == "done" else {}
         tasks = result.get("eval")
@@ -114,6 +115,8 @@ class Run:
         frame = _pandas().DataFrame.from_dict(tasks, orient="index")
         if "holdout" in result:
             frame.attrs["holdout"] = result["holdout"]["where"]
+        if "learnt" in result:
+            frame.attrs["learnt"] = result["learnt"]
         return frame
 
     @property

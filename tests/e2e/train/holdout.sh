@@ -38,7 +38,7 @@ like_two_runs() {
 like_two_runs plain 'day > 8' 'day <= 8' 'day > 8'
 check "the output says where the metrics come from" grep -q 'day > 8, from a first training' "$out"
 cp "$out" printed
-check "the first training's checkpoints are gone" test ! -e plain/holdout/checkpoints
+same "the first training keeps its model" "$(digest plain-split)" "$(digest plain/holdout)"
 cp plain/holdout/metrics.jsonl first.jsonl
 expect_exit 0 "the finished run starts again" "${held[@]}" --run-dir plain
 same_bytes "  and prints the same" printed "$out"

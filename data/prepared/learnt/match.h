@@ -1,0 +1,23 @@
+/* Finds the learnt files among those of a data set, also if they have been renamed, copied or
+ * compressed, or have grown. */
+#ifndef MTPS_DATA_PREPARED_LEARNT_MATCH_H
+#define MTPS_DATA_PREPARED_LEARNT_MATCH_H
+
+#include "data/prepared/learnt/record.h"
+
+/* Accepted rows of one file of the data set, of which a training has learnt those that its split selects. */
+struct learnt_span {
+    uint64_t file_row;   /* the data set's number of the file's first row */
+    uint64_t first, end; /* within the file */
+    uint64_t number;     /* that the training gave to the file's first row */
+    uint32_t split;
+    uint32_t is_earlier; /* the training is that of an earlier run */
+};
+
+/* Leader. Appends the spans to `out`, in the order of the files. It sets *is_uncertain if a file was
+ * learnt, but its learnt rows cannot be told from the others. */
+enum status learnt_match(const struct learnt *l, const struct dataset *d,
+                         struct buffer *out, bool *is_uncertain,
+                         struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,281 @@
+/* The leader matches the files. Each worker then tests its share of the selected rows, and all
+ * exchange the marks. */
+#include "data/prepared/learnt/overlap.h"
+
+#include <assert.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/partition.h"
+#include "data/prepared/learnt/match.h"
+#include "data/prepared/read/cursor.h"
+
+#define WHAT "the split of an earlier training"
+
+/* The learnt rows among 64 accepted ones. */
+struct marks {
+    uint64_t word, learnt, own; /* `own` are those that the model's own run has learnt */
+};
+
+struct search {
+    struct dataset *data;
+    struct dataset *wider; /* the same with more kept columns, if the splits need them */
+    struct buffer message; /* from the leader */
+    struct learnt *splits; /* a record without files */
+    const struct learnt_span *spans;
+    size_t n_spans, next_span;
+    struct filter *
+        *filters; /* by split; NULL if no span has it, or if it cannot be applied */
+    const char **columns; /* that the splits read and the data set does not keep */
+    size_t n_columns, max_columns;
+    struct buffer marks;
+    struct marks last;
+    bool is_uncertain, has_failed_split;
+    struct arena arena;
+};
+
+/* ---- spans ---- */
+
+static enum status pack_spans(const struct learnt *l, struct search *s, struct error *err)
+{
+    const struct learnt splits = {.splits = l->splits, .n_splits = l->n_splits};
+    struct buffer spans = {0};
+    enum status st = learnt_match(l, s->data, &spans, &s->is_uncertain, err);
+    pack_u64(&s->message, s->is_uncertain);
+    pack_u64(&s->message, spans.n / sizeof *s->spans);
+    pack(&s->message, spans.text, spans.n);
+    learnt_pack(&splits, &s->message);
+    buffer_close(&spans);
+    return st;
+}
+
+static enum status unpack_spans(struct search *s, struct error *err)
+{
+    struct unpacker u = unpacker_of(&s->message);
+    s->is_uncertain = unpack_u64(&u) != 0;
+    s->n_spans = unpack_u64(&u);
+    s->spans = unpack(&u, s->n_spans, sizeof *s->spans);
+    TRY(learnt_create(&s->splits, err));
+    return learnt_unpack(s->splits, &u, err);
+}
+
+/* ---- the filters of the splits ---- */
+
+static struct text_cfg expression(const struct search *s, const char *text)
+{
+    return (struct text_cfg){
+        *text ? text : NULL, {WHAT, 1, 1}, &s->data->spec.schema->settings->data.values};
+}
+
+/* An expression that does not fit these files is noticed when its filter is opened. */
+static enum status list_columns(struct search *s, const char *text, struct error *err)
+{
+    const struct raw_columns known = schema_columns(s->data->spec.schema);
+    const struct text_cfg cfg = expression(s, text);
+    struct expr *e;
+    if (!cfg.text) return ST_OK;
+    enum status st = expr_parse(&cfg, known.names, known.n, &e, err);
+    if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
+    st = ARRAY_NEED(s->columns, s->max_columns, s->n_columns + expr_n_columns(e), WHAT,
+                    err);
+    for (size_t i = 0; st == ST_OK && i < expr_n_columns(e); i++)
+        if (layout_kept(&s->data->inputs.layout, expr_column(e, i)) == SIZE_MAX)
+            s->columns[s->n_columns++] = arena_strdup(&s->arena, expr_column(e, i));
+    expr_destroy(e);
+    return st;
+}
+
+static enum status plan_filters(struct search *s, struct error *err)
+{
+    s->filters = arena_take(&s->arena, s->splits->n_splits, sizeof(struct filter *));
+    for (size_t i = 0; s->filters && i < s->n_spans; i++) {
+        uint32_t k = s->spans[i].split;
+        if (s->filters[k]) continue;
+        s->filters[k] = arena_take(&s->arena, 1, sizeof(struct filter));
+        TRY(list_columns(s, s->splits->splits[k].where, err));
+        TRY(list_columns(s, s->splits->splits[k].valid_where, err));
+        TRY(list_columns(s, s->splits->splits[k].valid_by, err));
+    }
+    return arena_status(&s->arena, WHAT, err);
+}
+
+/* A requested column is kept as text and makes no row bad, so the rows keep their numbers. */
+static enum status open_wider(struct search *s, struct error *err)
+{
+    struct dataset_spec spec = s->data->spec;
+    struct bad_rows bad = s->data->limit;
+    if (!s->n_columns) return ST_OK;
+    spec.keep = (struct keep_request){s->columns, s->n_columns, WHAT};
+    enum status st = dataset_open(&spec, &bad, &s->wider, err);
+    if (st != ST_OK) return st == ST_USAGE ? ST_OK : st;
+    if (dataset_rows_all(s->wider) == dataset_rows_all(s->data)) return ST_OK;
+    /* The files have grown in the meantime. */
+    dataset_close(s->wider);
+    s->wider = NULL;
+    return ST_OK;
+}
+
+static enum status open_filter(const struct search *s, const struct layout *l, size_t k,
+                               struct error *err)
+{
+    const struct learnt_split *split = &s->splits->splits[k];
+    const struct text_cfg where = expression(s, split->where);
+    const struct text_cfg valid = expression(s, split->valid_where);
+    const struct text_cfg by = expression(s, split->valid_by);
+    struct filter *f = s->filters[k];
+    TRY(filter_open(l, NULL, USE_TRAIN, f, err));
+    f->fraction = split->valid_fraction;
+    f->rng = rng_make(split->seed, RNG_VALID, 0);
+    TRY(row_expr_open(l, &where, WHAT, &f->where, err));
+    TRY(row_expr_open(l, &valid, WHAT, &f->valid, err));
+    return row_expr_open(l, &by, WHAT, &f->by, err);
+}
+
+static enum status open_filters(struct search *s, const struct layout *l,
+                                struct error *err)
+{
+    for (size_t k = 0; k < s->splits->n_splits; k++) {
+        enum status st = s->filters[k] ? open_filter(s, l, k, err) : ST_OK;
+        if (st == ST_NOMEM) return st;
+        if (st == ST_OK) continue;
+        filter_close(s->filters[k]);
+        s->filters[k] = NULL;
+        s->is_uncertain = true;
+    }
+    return ST_OK;
+}
+
+/* ---- marking rows ---- */
+
+enum { BY_EARLIER_RUN = 1, BY_OWN_RUN = 2 };
+
+static enum status apply_span(struct search *s, const struct learnt_span *span,
+                              const struct page_slice *rows, uint8_t learnt[PAGE_ROWS],
+                              struct error *err)
+{
+    uint64_t in_file = rows->first_row - span->file_row;
+    struct page_slice chosen;
+    if (in_file >= span->end || !s->filters[span->split]) return ST_OK;
+    enum status st = filter_page(s->filters[span->split], rows->page,
+                                 span->number + in_file, &chosen, err);
+    s->has_failed_split |= st != ST_OK;
+    if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
+    for (size_t i = 0; i < chosen.n; i++) {
+        uint64_t row = in_file + chosen.rows[i];
+        if (row >= span->first && row < span->end)
+            learnt[chosen.rows[i]] |= span->is_earlier ? BY_EARLIER_RUN : BY_OWN_RUN;
+    }
+    return ST_OK;
+}
+
+static void flush_marks(struct search *s, uint64_t next_word)
+{
+    if (s->last.learnt) pack(&s->marks, &s->last, sizeof s->last);
+    s->last = (struct marks){.word = next_word};
+}
+
+/* A page has rows of one file only, and the pages come in order. */
+static enum status mark_slice(void *search, const struct page_slice *rows,
+                              struct error *err)
+{
+    struct search *s = search;
+    uint8_t learnt[PAGE_ROWS] = {0};
+    TRY(dataset_check_stop(&s->data->spec, err));
+    for (; s->next_span < s->n_spans; s->next_span++)
+        if (s->spans[s->next_span].file_row + s->spans[s->next_span].end >
+            rows->first_row)
+            break;
+    for (size_t i = s->next_span;
+         i < s->n_spans && s->spans[i].file_row <= rows->first_row; i++)
+        TRY(apply_span(s, &s->spans[i], rows, learnt, err));
+    for (size_t i = 0; i < rows->n; i++) {
+        uint64_t row = rows->first_row + rows->rows[i], bit = UINT64_C(1) << row % 64;
+        if (row / 64 != s->last.word) flush_marks(s, row / 64);
+        if (learnt[rows->rows[i]]) s->last.learnt |= bit;
+        if (learnt[rows->rows[i]] & BY_OWN_RUN) s->last.own |= bit;
+    }
+    return ST_OK;
+}
+
+static enum status mark_share(struct search *s, struct error *err)
+{
+    const struct dataset *d = s->wider ? s->wider : s->data;
+    const struct team *team = d->spec.team;
+    const struct range own =
+        partition_part(dataset_rows(d), team_self(team), team_size(team));
+    struct cursor *cursor;
+    TRY(open_filters(s, &d->inputs.layout, err));
+    TRY(cursor_open(d, &cursor, err));
+    enum status st = cursor_walk(cursor, NULL, own.first, own.end, mark_slice, s, err);
+    cursor_close(cursor);
+    flush_marks(s, 0);
+    return st;
+}
+
+static void fold_failure(void *search, void *is_uncertain)
+{
+    *(bool *)is_uncertain |= ((struct search *)search)->has_failed_split;
+}
+
+static enum status mark_rows(const struct learnt *l, struct search *s, struct error *err)
+{
+    const struct team *team = s->data->spec.team;
+    TRY(team_agree(team, team_self(team) ? ST_OK : pack_spans(l, s, err), err));
+    TRY(team_tell(team, &s->message, err));
+    TRY(team_agree(team, unpack_spans(s, err), err));
+    if (!s->n_spans) return ST_OK;
+    TRY(team_agree(team, plan_filters(s, err), err));
+    TRY(open_wider(s, err));
+    TRY(team_agree(team, mark_share(s, err), err));
+    TRY(team_fold(team, &s->is_uncertain, sizeof s->is_uncertain, fold_failure, s, err));
+    return team_concatenate(team, &s->marks, err);
+}
+
+/* ---- the result ---- */
+
+static enum status set_excluded(const struct search *s, struct error *err)
+{
+    struct dataset *d = s->data;
+    size_t n_words = (dataset_rows_all(d) + 63) / 64;
+    struct unpacker u = unpacker_of(&s->marks);
+    d->excluded = mem_zeroed(n_words, sizeof *d->excluded);
+    if (!d->excluded) return mem_error(err, "learnt rows", n_words * sizeof *d->excluded);
+    for (const struct marks *m; (m = unpack(&u, 1, sizeof *m));)
+        d->excluded[m->word] |= m->learnt;
+    d->excluded_hash = hash_bytes(d->excluded, n_words * sizeof *d->excluded, 0);
+    return ST_OK;
+}
+
+static enum status conclude(const struct search *s, bool leaves_out, struct overlap *out,
+                            struct error *err)
+{
+    struct unpacker u = unpacker_of(&s->marks);
+    *out =
+        (struct overlap){.rows = dataset_rows(s->data), .is_uncertain = s->is_uncertain};
+    for (const struct marks *m; (m = unpack(&u, 1, sizeof *m));) {
+        out->learnt += (uint64_t)__builtin_popcountll(m->learnt);
+        if (m->own) leaves_out = false;
+    }
+    out->is_left_out =
+        leaves_out && out->learnt && out->learnt + OVERLAP_LEAST_ROWS <= out->rows;
+    if (!out->is_left_out) return ST_OK;
+    TRY(team_agree(s->data->spec.team, set_excluded(s, err), err));
+    return dataset_select(s->data, err);
+}
+
+enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_out,
+                         struct overlap *out, struct error *err)
+{
+    struct search s = {.data = d};
+    assert(!d->excluded && d->spec.use != USE_TRAIN);
+    enum status st = mark_rows(l, &s, err);
+    if (st == ST_OK) st = conclude(&s, leaves_out, out, err);
+    for (size_t k = 0; s.filters && k < s.splits->n_splits; k++)
+        if (s.filters[k]) filter_close(s.filters[k]);
+    dataset_close(s.wider);
+    learnt_destroy(s.splits);
+    buffer_close(&s.message);
+    buffer_close(&s.marks);
+    mem_free(s.columns);
+    arena_close(&s.arena);
+    return st;
+}

@@ -1,0 +1,24 @@
+/* Finds the rows of test or validation data that a model has learnt, by applying the splits of its
+ * trainings to the files that they have read. */
+#ifndef MTPS_DATA_PREPARED_LEARNT_OVERLAP_H
+#define MTPS_DATA_PREPARED_LEARNT_OVERLAP_H
+
+#include "data/prepared/learnt/record.h"
+
+/* Learnt rows are left out only if so many others remain. */
+enum { OVERLAP_LEAST_ROWS = 100 };
+
+struct overlap {
+    uint64_t rows;     /* that the data set had selected */
+    uint64_t learnt;   /* of those */
+    bool is_left_out;  /* the data set no longer selects the learnt ones */
+    bool is_uncertain; /* the model may have learnt others too */
+};
+
+/* Collective, and only the leader needs the record. With `leaves_out`, the data set stops selecting
+ * the learnt rows, unless too few would remain or the model's own run has learnt any: its
+ * configuration asks for that. The data set may then have no open scan. */
+enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_out,
+                         struct overlap *out, struct error *err) MUST_USE;
+
+#endif

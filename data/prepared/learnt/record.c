@@ -1,0 +1,316 @@
+/* Builds the record, and converts it to and from bytes (docs/internals/checkpoint-format.md). */
+#include "data/prepared/learnt/record.h"
+
+#include <assert.h>
+
+#include "common/base/containers/array.h"
+#include "common/base/os/address.h"
+#include "common/base/parallel.h"
+#include "data/prepared/dataset_impl.h"
+#include "data/prepared/follow/log_file.h"
+#include "data/prepared/pass/feed.h"
+#include "data/raw/io/source_input.h"
+
+#define WHAT "the record of learnt files"
+
+enum { FORMAT = 1 };
+static_assert(sizeof(struct learnt_file) == 72, "checkpoints store this struct");
+
+enum status learnt_create(struct learnt **out, struct error *err)
+{
+    *out = mem_zeroed(1, sizeof **out);
+    return *out ? ST_OK : mem_error(err, WHAT, sizeof **out);
+}
+
+void learnt_destroy(struct learnt *l)
+{
+    if (!l) return;
+    mem_free(l->splits);
+    mem_free(l->files);
+    arena_close(&l->texts);
+    mem_free(l);
+}
+
+/* ---- splits ---- */
+
+static const char *text_of(const struct text_cfg *t)
+{
+    return t->text ? t->text : "";
+}
+
+struct learnt_split learnt_split_of(const struct settings *s,
+                                    const struct source_cfg *source)
+{
+    const struct valid_cfg *valid = &s->data.valid;
+    struct learnt_split split = {
+        .where = text_of(&source->where), .valid_where = "", .valid_by = ""};
+    for (size_t i = 0; i < source->command.n; i++)
+        split.command =
+            hash_bytes(source->command.v[i], strlen(source->command.v[i]), split.command);
+    if (source != &s->data.train || s->follow.enabled) return split;
+    if (!valid->given || valid->source.files.n) return split;
+    split.valid_where = text_of(&valid->where);
+    if (valid->where.text) return split;
+    split.valid_by = text_of(&valid->by);
+    split.valid_fraction = valid->fraction;
+    split.seed = s->seed;
+    return split;
+}
+
+bool learnt_validate_alike(const struct learnt_split *a, const struct learnt_split *b)
+{
+    if (a->valid_fraction != b->valid_fraction || a->seed != b->seed) return false;
+    return !strcmp(a->valid_where, b->valid_where) && !strcmp(a->valid_by, b->valid_by);
+}
+
+static enum status append_split(struct learnt *l, struct learnt_split split,
+                                struct error *err)
+{
+    TRY(ARRAY_NEED(l->splits, l->max_splits, l->n_splits + 1, WHAT, err));
+    split.where = arena_strdup(&l->texts, split.where);
+    split.valid_where = arena_strdup(&l->texts, split.valid_where);
+    split.valid_by = arena_strdup(&l->texts, split.valid_by);
+    TRY(arena_status(&l->texts, WHAT, err));
+    l->splits[l->n_splits++] = split;
+    return ST_OK;
+}
+
+static enum status add_split(struct learnt *l, const struct settings *s, uint32_t *index,
+                             struct error *err)
+{
+    const struct learnt_split split = learnt_split_of(s, &s->data.train);
+    for (*index = 0; *index < l->n_splits; ++*index) {
+        const struct learnt_split *known = &l->splits[*index];
+        bool reads_alike =
+            known->command == split.command && !strcmp(known->where, split.where);
+        if (reads_alike && learnt_validate_alike(known, &split)) return ST_OK;
+    }
+    return append_split(l, split, err);
+}
+
+/* ---- as bytes ---- */
+
+void learnt_pack(const struct learnt *l, struct buffer *out)
+{
+    pack_u64(out, FORMAT);
+    pack_u64(out, l->is_incomplete);
+    pack_u64(out, l->n_splits);
+    for (size_t i = 0; i < l->n_splits; i++) {
+        const struct learnt_split *s = &l->splits[i];
+        pack_string(out, s->where);
+        pack_string(out, s->valid_where);
+        pack_string(out, s->valid_by);
+        pack(out, &s->valid_fraction, sizeof s->valid_fraction);
+        pack_u64(out, s->seed);
+        pack_u64(out, s->command);
+    }
+    pack_u64(out, l->n_earlier);
+    pack_u64(out, l->n_files);
+    pack(out, l->files, l->n_files * sizeof *l->files);
+}
+
+static struct learnt_split unpack_split(struct unpacker *u)
+{
+    struct learnt_split s;
+    s.where = unpack_string(u);
+    s.valid_where = unpack_string(u);
+    s.valid_by = unpack_string(u);
+    const double *fraction = unpack(u, 1, sizeof *fraction);
+    s.valid_fraction = fraction ? *fraction : 0;
+    s.seed = unpack_u64(u);
+    s.command = unpack_u64(u);
+    return s;
+}
+
+static enum status damaged(struct error *err)
+{
+    return error_set(err, ST_NOINPUT,
+                     "the array '" LEARNT_ARRAY "' is damaged, or from a later release");
+}
+
+enum status learnt_unpack(struct learnt *l, struct unpacker *u, struct error *err)
+{
+    assert(!l->n_splits && !l->n_files);
+    if (unpack_u64(u) != FORMAT) return damaged(err);
+    l->is_incomplete = unpack_u64(u) != 0;
+    for (uint64_t left = unpack_u64(u); left && !u->bad; left--)
+        TRY(append_split(l, unpack_split(u), err));
+    uint64_t n_earlier = unpack_u64(u);
+    uint64_t n = unpack_u64(u);
+    const struct learnt_file *files = unpack(u, n, sizeof *files);
+    if (u->bad || n_earlier > n) return damaged(err);
+    TRY(ARRAY_NEED(l->files, l->max_files, n, WHAT, err));
+    for (size_t i = 0; i < n; i++) {
+        if (files[i].split >= l->n_splits || files[i].first_row > files[i].end_row)
+            return damaged(err);
+        l->files[l->n_files++] = files[i];
+    }
+    l->n_earlier = n_earlier;
+    return ST_OK;
+}
+
+/* ---- growing ---- */
+
+static void forget_oldest(struct learnt *l)
+{
+    if (l->n_files <= LEARNT_MOST_FILES) return;
+    size_t n = l->n_files - LEARNT_MOST_FILES;
+    memmove(l->files, l->files + n, LEARNT_MOST_FILES * sizeof *l->files);
+    l->n_files -= n;
+    l->n_earlier = l->n_earlier > n ? l->n_earlier - n : 0;
+    l->is_incomplete = true;
+}
+
+enum status learnt_hand_on(struct learnt *l, struct error *err)
+{
+    struct key_set entries = {0};
+    size_t n = 0;
+    uint32_t index = 0;
+    for (size_t i = 0; i < l->n_files && index != SET_NONE; i++) {
+        index = key_set_add(&entries, hash_bytes(&l->files[i], sizeof *l->files, 0));
+        if (index == n) l->files[n++] = l->files[i];
+    }
+    key_set_close(&entries);
+    l->n_earlier = l->n_files = n;
+    forget_oldest(l);
+    return index == SET_NONE ? mem_error(err, WHAT, n * sizeof(uint64_t)) : ST_OK;
+}
+
+/* ---- finished data ---- */
+
+enum status learnt_place_files(const struct dataset *d, struct file_place **out,
+                               struct error *err)
+{
+    const struct inputs *in = &d->inputs;
+    assert(d->spec.one_pass || d->n_segments == in->n_ranges);
+    *out = mem_zeroed(in->n_files, sizeof **out);
+    if (!*out) return mem_error(err, WHAT, in->n_files * sizeof **out);
+    for (size_t i = in->n_ranges; i-- > 0;) {
+        struct file_place *p = &(*out)[in->ranges[i].file];
+        if (d->spec.one_pass)
+            *p = (struct file_place){one_pass_row_number(i, 0), LEARNT_UNCOUNTED};
+        else
+            *p = (struct file_place){d->segments[i].first_row,
+                                     p->n_rows + d->segments[i].n_rows};
+    }
+    return ST_OK;
+}
+
+struct sampling {
+    const struct dataset *data;
+    const struct input_file *inputs; /* [n] */
+    struct learnt_file *files;       /* [n] */
+    size_t n;
+};
+
+/* A large compressed file is not read through for the hash of its text, and an object costs one request. */
+static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i,
+                               struct error *err)
+{
+    const struct sampling *s = sampling;
+    struct log_file f = {.path = s->inputs[i].path, .bytes = s->inputs[i].guard.bytes};
+    uint64_t heads[LOG_FILE_HEADS];
+    size_t n_heads;
+    if (!f.bytes) return ST_OK;
+    TRY(dataset_check_stop(&s->data->spec, err));
+    if (i + SOURCE_FILES_AHEAD < s->n)
+        source_expect(s->inputs[i + SOURCE_FILES_AHEAD].path, 0, SOURCE_PEEK);
+    TRY(log_file_heads(f.path, heads, &n_heads, err));
+    if (f.bytes <= LEARNT_HEAD_BYTES)
+        TRY(log_file_describe(&f, err));
+    else if (!address_is(f.path))
+        TRY(log_file_hash_stored(f.path, f.bytes, &f.hash, err));
+    s->files[i] = (struct learnt_file){.bytes = f.bytes,
+                                       .hash = f.hash,
+                                       .head = heads[n_heads - 1],
+                                       .text_bytes = f.text_bytes,
+                                       .text_hash = f.text_hash};
+    return ST_OK;
+}
+
+/* No earlier file is forgotten here, since a resumed run must leave out the same validation rows. */
+enum status learnt_add_files(struct learnt *l, const struct dataset *train,
+                             struct error *err)
+{
+    const struct inputs *in = &train->inputs;
+    size_t first = in->n_files > LEARNT_MOST_FILES ? in->n_files - LEARNT_MOST_FILES : 0;
+    size_t n = in->n_files - first;
+    uint32_t split;
+    struct file_place *places;
+    l->is_incomplete |= first > 0;
+    TRY(add_split(l, train->spec.schema->settings, &split, err));
+    TRY(ARRAY_NEED(l->files, l->max_files, l->n_files + n + 1, WHAT, err));
+    struct sampling s = {train, in->files + first, l->files + l->n_files, n};
+    memset(s.files, 0, n * sizeof *s.files);
+    TRY(parallel_for(train->spec.threads, n, sample_file, &s, err));
+    TRY(learnt_place_files(train, &places, err));
+    for (size_t i = 0; i < n; i++) {
+        struct learnt_file f = s.files[i];
+        f.end_row = places[first + i].n_rows;
+        f.number = l->splits[split].valid_fraction > 0 ? places[first + i].number : 0;
+        f.split = split;
+        f.is_whole = true;
+        if (f.bytes && f.end_row) l->files[l->n_files++] = f;
+    }
+    mem_free(places);
+    return ST_OK;
+}
+
+/* ---- a followed log ---- */
+
+/* The pass's rows are not at hand, so an earlier run with another `where` does not count. */
+static bool repeats_earlier_run(const struct learnt *l, const struct learnt_file *f)
+{
+    for (size_t i = 0; i < l->n_earlier; i++) {
+        const struct learnt_file *e = &l->files[i];
+        bool begins_alike = e->bytes >= LEARNT_HEAD_BYTES && e->head == f->head;
+        if (e->hash != f->hash && !begins_alike) continue;
+        if (f->first_row >= e->end_row || e->first_row >= f->end_row) continue;
+        const char *then = l->splits[e->split].where, *now = l->splits[f->split].where;
+        if (!*then || !*now || !strcmp(then, now)) return true;
+    }
+    return false;
+}
+
+/* A file that is read in many passes has one entry. */
+static struct learnt_file *find_rows_before(const struct learnt *l,
+                                            const struct learnt_file *f)
+{
+    for (size_t i = l->n_files; f->first_row && i-- > l->n_earlier;) {
+        struct learnt_file *e = &l->files[i];
+        if (e->number == f->number && e->split == f->split && e->end_row == f->first_row)
+            return e;
+    }
+    return NULL;
+}
+
+enum status learnt_add_pass(struct learnt *l, const struct settings *s,
+                            struct file_entries files, struct error *err)
+{
+    uint32_t split;
+    TRY(add_split(l, s, &split, err));
+    TRY(ARRAY_NEED(l->files, l->max_files, l->n_files + files.n, WHAT, err));
+    for (size_t i = 0; i < files.n; i++) {
+        const struct file_entry *e = &files.v[i];
+        struct learnt_file f = {.bytes = e->bytes,
+                                .hash = e->hash,
+                                .head = e->head,
+                                .text_bytes = e->text_bytes,
+                                .text_hash = e->text_hash,
+                                .first_row = e->first_row,
+                                .end_row = e->first_row + e->rows,
+                                .number = e->id,
+                                .split = split};
+        if (!e->rows) continue;
+        l->has_repeated = l->has_repeated || repeats_earlier_run(l, &f);
+        struct learnt_file *entry = find_rows_before(l, &f);
+        if (entry)
+            f.first_row = entry->first_row;
+        else
+            entry = &l->files[l->n_files++];
+        f.is_whole = e->complete && !f.first_row;
+        *entry = f;
+    }
+    forget_oldest(l);
+    return ST_OK;
+}

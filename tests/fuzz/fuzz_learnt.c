@@ -1,0 +1,35 @@
+/* The array `learnt` of a checkpoint. Bytes that are accepted can be handed on, and what is packed
+ * from them is accepted again. */
+#include <stdlib.h>
+
+#include "data/prepared/learnt/record.h"
+#include "tests/fuzz/fuzz.h"
+
+static void use(struct learnt *l)
+{
+    struct learnt *copy;
+    struct buffer bytes = {0};
+    struct error err;
+    for (size_t i = 0; i < l->n_files; i++) FUZZ_CHECK(l->files[i].split < l->n_splits);
+    FUZZ_CHECK(learnt_hand_on(l, &err) == ST_OK);
+    learnt_pack(l, &bytes);
+    struct unpacker u = unpacker_of(&bytes);
+    FUZZ_CHECK(learnt_create(&copy, &err) == ST_OK);
+    FUZZ_CHECK(learnt_unpack(copy, &u, &err) == ST_OK);
+    FUZZ_CHECK(!u.left && copy->n_earlier == l->n_files);
+    learnt_destroy(copy);
+    buffer_close(&bytes);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
+{
+    char *aligned = fuzz_text(data, n);
+    struct unpacker u = {aligned, n, false};
+    struct learnt *l;
+    struct error err;
+    FUZZ_CHECK(learnt_create(&l, &err) == ST_OK);
+    if (learnt_unpack(l, &u, &err) == ST_OK) use(l);
+    learnt_destroy(l);
+    free(aligned);
+    return 0;
+}

@@ -1,0 +1,63 @@
+/* data/prepared/learnt: the record of a followed job stays small. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "data/prepared/learnt/record.h"
+
+static const struct settings followed = {.follow.enabled = true};
+
+static void test_many_files_keep_the_newest(UNUSED void **state)
+{
+    enum { FILES = 200000, PER_PASS = 500 };
+    static struct file_entry pass[PER_PASS];
+    struct learnt *l;
+    struct buffer bytes = {0};
+    assert_int_equal(learnt_create(&l, NULL), ST_OK);
+    for (uint64_t n = 0; n < FILES; n += PER_PASS) {
+        assert_int_equal(l->is_incomplete, n > 20000);
+        for (size_t i = 0; i < PER_PASS; i++)
+            pass[i] = (struct file_entry){.hash = n + i, .id = n + i, .rows = 9};
+        assert_int_equal(
+            learnt_add_pass(l, &followed, (struct file_entries){pass, PER_PASS}, NULL),
+            ST_OK);
+    }
+    assert_int_equal(l->files[0].hash, FILES - 20000);
+    assert_int_equal(l->files[l->n_files - 1].hash, FILES - 1);
+    learnt_pack(l, &bytes);
+    assert_true(bytes.n < 1500000);
+    buffer_close(&bytes);
+    learnt_destroy(l);
+}
+
+/* The rows from 20 to 30 are those of a pass that was set aside. */
+static void test_adjacent_passes_of_a_file_are_one_entry(UNUSED void **state)
+{
+    static const uint64_t first_rows[] = {0, 10, 30, 40};
+    struct learnt *l;
+    assert_int_equal(learnt_create(&l, NULL), ST_OK);
+    for (size_t i = 0; i < 4; i++) {
+        struct file_entry e = {
+            .id = 7, .first_row = first_rows[i], .rows = 10, .complete = i == 3};
+        assert_int_equal(
+            learnt_add_pass(l, &followed, (struct file_entries){&e, 1}, NULL), ST_OK);
+    }
+    assert_int_equal(l->n_files, 2);
+    assert_int_equal(l->files[0].end_row, 20);
+    assert_int_equal(l->files[1].first_row, 30);
+    assert_int_equal(l->files[1].end_row, 50);
+    assert_false(l->files[0].is_whole || l->files[1].is_whole);
+    learnt_destroy(l);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_many_files_keep_the_newest),
+        cmocka_unit_test(test_adjacent_passes_of_a_file_are_one_entry),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,313 @@
+/* Only the leader has the record. Every worker knows which data sets have been checked. */
+#include "worker/learnt/held_out.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "common/base/log.h"
+#include "data/prepared/learnt/overlap.h"
+#include "data/raw/raw.h"
+#include "worker/state/part_functions.h"
+
+struct finding {
+    const char *name; /* of the rows */
+    bool
+        is_suspected; /* a checkpoint without a record names their files as its training data */
+    bool is_checked;
+    struct overlap overlap;
+    char note[256];
+};
+
+struct held_out {
+    struct finding valid, eval;
+};
+
+static bool leads(const struct session *s)
+{
+    return !team_self(s->team);
+}
+
+/* Other sessions score, or only make a model to look at it. */
+static bool is_training(const struct session *s)
+{
+    return s->spec.carried != NULL;
+}
+
+/* ---- reading the record ---- */
+
+static enum status read_record(struct ckpt *ckpt, struct learnt *into, struct error *err)
+{
+    TRY(ckpt_read_state(ckpt, err));
+    const struct text bytes = state_stored_bytes(ckpt, LEARNT_ARRAY);
+    struct unpacker u = {bytes.s, bytes.n, false};
+    into->is_incomplete = !bytes.n;
+    enum status st = bytes.n ? learnt_unpack(into, &u, err) : ST_OK;
+    if (!ckpt_meta(ckpt)->step) into->n_files = into->n_earlier;
+    return st == ST_OK ? st : error_wrap(err, st, "%s", ckpt_path(ckpt));
+}
+
+static bool shares_files(const struct source_cfg *a, const struct source_cfg *b)
+{
+    size_t n;
+    return a->files.n && b->files.n && raw_common_files(a, b, &n, NULL) == ST_OK && n > 0;
+}
+
+/* Releases up to 0.5.0 stored no record, so only the names of their files can be compared. With a
+ * `where`, a shared file is most likely split on purpose. */
+static enum status suspect_by_names(struct session *s, struct ckpt *ckpt,
+                                    struct error *err)
+{
+    const struct data_cfg *now = &s->spec.settings->data;
+    struct settings *then;
+    if (ckpt_find_state(ckpt, LEARNT_ARRAY) || !ckpt_meta(ckpt)->step) return ST_OK;
+    enum status st =
+        settings_parse(ckpt_meta(ckpt)->config, ckpt_path(ckpt), NULL, 0, &then, err);
+    if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
+    const struct source_cfg *train = &then->data.train;
+    const struct source_cfg *valid =
+        now->valid.source.files.n ? &now->valid.source : &now->train;
+    if (!train->where.text) {
+        s->held_out->eval.is_suspected = shares_files(train, &now->eval);
+        s->held_out->valid.is_suspected =
+            s->valid && !then->data.valid.given && shares_files(train, valid);
+    }
+    settings_destroy(then);
+    return ST_OK;
+}
+
+/* `from` is NULL for a model that has learnt nothing. */
+static enum status begin(struct session *s, struct ckpt *from, struct error *err)
+{
+    assert(!s->held_out && !s->learnt);
+    s->held_out = arena_take(s->schema->arena, 1, sizeof *s->held_out);
+    if (!s->held_out) return mem_error(err, "learnt rows", sizeof *s->held_out);
+    s->held_out->valid.name = "data.valid";
+    s->held_out->eval.name = s->spec.settings->split_by ? "data.holdout" : "data.eval";
+    if (!leads(s)) return ST_OK;
+    TRY(learnt_create(&s->learnt, err));
+    if (!from) return ST_OK;
+    TRY(read_record(from, s->learnt, err));
+    return suspect_by_names(s, from, err);
+}
+
+/* ---- checking ---- */
+
+static bool is_spoilt(const struct overlap *o)
+{
+    return o->is_uncertain || (o->learnt && !o->is_left_out);
+}
+
+static void write_note(struct finding *f)
+{
+    const struct overlap *o = &f->overlap;
+    if (o->is_left_out)
+        snprintf(f->note, sizeof f->note,
+                 "%s: %" PRIu64 " of %" PRIu64 " rows are left out of the metrics, "
+                 "because an earlier run has learnt them%s",
+                 f->name, o->learnt, o->rows,
+                 o->is_uncertain ? "; the model may have learnt others too" : "");
+    else if (o->learnt)
+        snprintf(f->note, sizeof f->note,
+                 "%s: the model has learnt %" PRIu64 " of these %" PRIu64 " rows, "
+                 "so the metrics on them are not held out",
+                 f->name, o->learnt, o->rows);
+    else if (o->is_uncertain)
+        snprintf(f->note, sizeof f->note,
+                 "%s: the model may have learnt some of these rows, "
+                 "since it was trained on these files or on another version of them",
+                 f->name);
+}
+
+static const char *advice(const struct session *s, const struct finding *f)
+{
+    const struct settings *settings = s->spec.settings;
+    if (!is_spoilt(&f->overlap)) return "";
+    if (f == &s->held_out->valid && is_training(s) && settings->train.early_stop)
+        return "; early stopping relies on them, so choose rows that no run has trained on";
+    return "; choose rows that no run has trained on";
+}
+
+static enum status check(struct session *s, struct dataset *d, struct finding *f,
+                         struct error *err)
+{
+    struct learnt record = {0}; /* a view of the leader's */
+    if (!d || f->is_checked) return ST_OK;
+    f->is_checked = true;
+    if (leads(s)) record = *s->learnt;
+    /* A training never learns the validation rows that it splits off itself. */
+    bool is_split_off = d == s->valid && !s->spec.settings->data.valid.source.files.n;
+    if (is_training(s) && is_split_off) record.n_files = record.n_earlier;
+    TRY(overlap_find(&record, d, true, &f->overlap, err));
+    if (!leads(s)) return ST_OK;
+    f->overlap.is_uncertain |= f->is_suspected;
+    write_note(f);
+    if (*f->note)
+        log_line(LOG_WARN, "data", "%s%s", f->note, advice(s, f));
+    else if (record.is_incomplete)
+        log_line(LOG_INFO, "data",
+                 "%s: the checkpoint does not list all its training files, "
+                 "so it is unknown whether the model has learnt these rows",
+                 f->name);
+    return ST_OK;
+}
+
+enum status held_out_check(struct session *s, struct error *err)
+{
+    if (!s->held_out) return ST_OK;
+    TRY(check(s, s->valid, &s->held_out->valid, err));
+    return check(s, s->eval, &s->held_out->eval, err);
+}
+
+enum status held_out_check_model(struct session *s, const char *path,
+                                 const char *eval_name, struct error *err)
+{
+    struct ckpt *ckpt = NULL;
+    if (!s) return ST_OK;
+    enum status st = leads(s) ? ckpt_open(path, false, &ckpt, err) : ST_OK;
+    if (st == ST_OK) st = begin(s, ckpt, err);
+    ckpt_close(ckpt);
+    TRY(team_agree(s->team, st, err));
+    if (eval_name) s->held_out->eval.name = eval_name;
+    return held_out_check(s, err);
+}
+
+static bool loads_weights(const struct settings *s)
+{
+    return s->hot_start.mode != HOT_COLD || s->hot_start.include.n;
+}
+
+enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
+                                 struct error *err)
+{
+    struct learnt *record;
+    struct overlap overlap = {0};
+    TRY(session_open_eval(s, err));
+    enum status st = learnt_create(&record, err);
+    if (st == ST_OK && leads(s) && loads_weights(s->spec.settings))
+        st = read_record(hot, record, err);
+    st = team_agree(s->team, st, err);
+    if (st == ST_OK) st = overlap_find(record, s->eval, false, &overlap, err);
+    learnt_destroy(record);
+    *out = is_spoilt(&overlap);
+    return st;
+}
+
+/* ---- telling ---- */
+
+static const struct finding *finding_of(const struct session *s, const struct dataset *d)
+{
+    static const struct finding none;
+    if (!s->held_out || !d || d == s->train) return &none;
+    return d == s->valid ? &s->held_out->valid : &s->held_out->eval;
+}
+
+const char *held_out_note(const struct session *s, const struct dataset *d)
+{
+    const char *note = finding_of(s, d)->note;
+    return *note ? note : NULL;
+}
+
+bool held_out_is_spoilt(const struct session *s, const struct dataset *d)
+{
+    return is_spoilt(&finding_of(s, d)->overlap);
+}
+
+static json_t *finding_json(const struct finding *f)
+{
+    const struct overlap *o = &f->overlap;
+    if (!*f->note) return NULL;
+    return json_pack("{s:I, s:I, s:b, s:b, s:s}", "rows", (json_int_t)o->rows, "learnt",
+                     (json_int_t)o->learnt, "left_out", o->is_left_out, "held_out",
+                     !is_spoilt(o), "note", f->note);
+}
+
+void held_out_add_json(const struct session *s, json_t *result)
+{
+    json_t *both =
+        json_pack("{s:o*, s:o*}", "valid", finding_json(finding_of(s, s->valid)), "eval",
+                  finding_json(finding_of(s, s->eval)));
+    if (json_object_size(both)) json_object_set(result, "learnt", both);
+    json_decref(both);
+}
+
+void held_out_print(const json_t *result)
+{
+    const char *rows;
+    json_t *finding;
+    json_object_foreach (json_object_get(result, "learnt"), rows, finding) {
+        const char *note = json_string_value(json_object_get(finding, "note"));
+        if (note) printf("%s.\n", note);
+    }
+}
+
+/* ---- the part of a run's state ---- */
+
+enum status held_out_learn_pass(struct session *s, const struct pass_record *pass,
+                                struct error *err)
+{
+    bool has_warned = s->learnt->has_repeated;
+    TRY(learnt_add_pass(s->learnt, s->spec.settings, pass->files, err));
+    if (s->learnt->has_repeated && !has_warned)
+        log_line(LOG_WARN, "follow",
+                 "pass %" PRIu64
+                 " has rows that the checkpoint of the hot start has learnt, "
+                 "so the metrics of such passes are not held out",
+                 pass->number);
+    return ST_OK;
+}
+
+/* A run whose data has an end lists its files once. They count as learnt from its first step on. */
+static enum status list_own_files(struct session *s, struct error *err)
+{
+    if (session_follows(s)) return ST_OK;
+    bool has_steps = session_step_limit(s) > 0;
+    return has_steps ? learnt_add_files(s->learnt, s->train, err) : ST_OK;
+}
+
+enum status load_learnt(struct run_parts *state, struct ckpt *from, struct error *err)
+{
+    struct session *s = state->session;
+    if (!is_training(s)) return ST_OK;
+    enum status st = begin(s, from, err);
+    if (st == ST_OK && leads(s) && s->learnt->n_files == s->learnt->n_earlier)
+        st = list_own_files(s, err);
+    TRY(team_agree(s->team, st, err));
+    return held_out_check(s, err);
+}
+
+enum status inherit_learnt(struct run_parts *state, struct ckpt *from, struct error *err)
+{
+    struct session *s = state->session;
+    if (!is_training(s)) return ST_OK;
+    enum status st = begin(s, loads_weights(s->spec.settings) ? from : NULL, err);
+    if (st == ST_OK && leads(s)) st = learnt_hand_on(s->learnt, err);
+    if (st == ST_OK && leads(s)) st = list_own_files(s, err);
+    TRY(team_agree(s->team, st, err));
+    return held_out_check(s, err);
+}
+
+enum status store_learnt(const struct run_parts *state, struct state_arrays *out,
+                         struct error *err)
+{
+    struct buffer bytes = {0};
+    if (!state->session->learnt) return ST_OK;
+    learnt_pack(state->session->learnt, &bytes);
+    enum status st = packed_status(&bytes, "the record of learnt files", err);
+    state_arrays_take(out, LEARNT_ARRAY, &bytes);
+    return st;
+}
+
+void describe_learnt(const struct run_parts *state, struct state_notes *out)
+{
+    const struct session *s = state->session;
+    if (!s->learnt || s->continues_job) return;
+    size_t n = s->learnt->n_earlier;
+    struct hot_note note = note_loaded(
+        arena_printf(out->arena, "%zu file%s%s", n, n == 1 ? "" : "s",
+                     s->learnt->is_incomplete ? "; older ones are unknown" : ""));
+    if (!ckpt_find_state(s->hot, LEARNT_ARRAY))
+        note = note_restarted("the checkpoint does not list them", false);
+    if (!loads_weights(s->spec.settings)) note = note_restarted("mode cold", false);
+    state_note(out, "learnt files", note);
+}

@@ -1,0 +1,39 @@
+/* Checks that a session's validation and test rows are new to its model, and says so where they are
+ * not (docs/metrics.md). The record of learnt files is a part of a run's state, whose start makes the
+ * check for a training. */
+#ifndef MTPS_WORKER_LEARNT_HELD_OUT_H
+#define MTPS_WORKER_LEARNT_HELD_OUT_H
+
+#include <jansson.h>
+
+#include "worker/session/session.h"
+
+/* ---- collective ---- */
+
+/* Checks the open data sets that have not been checked yet, which may leave rows out of them. */
+enum status held_out_check(struct session *s, struct error *err) MUST_USE;
+/* The same for a command that measures the checkpoint at this path. `eval_name` is what messages call the
+ * test rows, and is borrowed; NULL stands for their key. A server's session is NULL. */
+enum status held_out_check_model(struct session *s, const char *path,
+                                 const char *eval_name, struct error *err) MUST_USE;
+/* Whether a hot start from the leader's checkpoint would know some of the test rows. */
+enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
+                                 struct error *err) MUST_USE;
+
+/* ---- at the leader ---- */
+
+/* The sentence that belongs to the metrics on s->valid or s->eval, or NULL if none is needed. */
+const char *held_out_note(const struct session *s, const struct dataset *d);
+/* Whether the metrics on those rows are, or may be, about learnt ones. */
+bool held_out_is_spoilt(const struct session *s, const struct dataset *d);
+/* Adds the member "learnt" to a result, if there is a note. */
+void held_out_add_json(const struct session *s, json_t *result);
+/* Prints the notes of a result. */
+void held_out_print(const json_t *result);
+
+/* Records a pass that a followed job learns. */
+struct pass_record;
+enum status held_out_learn_pass(struct session *s, const struct pass_record *pass,
+                                struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,15 @@
+/* What becomes of a run's state when it resumes with other settings (docs/running.md has the table). */
+#ifndef MTPS_WORKER_RESUME_CHANGES_H
+#define MTPS_WORKER_RESUME_CHANGES_H
+
+#include "worker/train_run.h"
+
+/* The step at which these settings end a training on the data of the checkpoint, whose state has been
+ * read. It is UINT64_MAX if only the data's end does, or if the checkpoint has no step to tell from. */
+uint64_t resume_last_step(const struct settings *s, struct ckpt *ckpt);
+
+/* Collective, before the first step of a run whose data has an end. Logs the consequences of the
+ * changes, and chooses the best checkpoint again if early stopping has changed. */
+enum status resume_changes_apply(struct train_run *r, struct error *err) MUST_USE;
+
+#endif
