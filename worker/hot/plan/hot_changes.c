@@ -19,8 +19,9 @@
 #include "worker/hot/plan/hot_names.h"
 
 enum {
-    MOVED_LABELS = 10, /* factor by which a mean target may change without a warning */
-    LONGER_LISTS = 2,  /* factor by which pooled inputs may grow or shrink */
+    MOVED_LABELS = 10,   /* factor by which a mean target may change without a warning */
+    DOMINANT_LOSS = 400, /* a weighted loss that drowns the other tasks */
+    LONGER_LISTS = 2,    /* factor by which pooled inputs may grow or shrink */
 };
 
 struct comparing {
@@ -408,6 +409,43 @@ static enum status compare_task(struct comparing *g, size_t k)
     return ST_OK;
 }
 
+/* The task's weight, relative to the heaviest other task. */
+static double relative_weight(const struct settings *s, size_t task)
+{
+    double others = 0;
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (k != task) others = fmax(others, s->tasks[k].weight);
+    return others > 0 ? s->tasks[task].weight / others : 1;
+}
+
+/* The loss is that of an error as large as the mean label. */
+static bool was_dominant(const struct comparing *g, size_t old)
+{
+    const struct settings *then = g->c->old_settings;
+    const struct task_cfg *t = &then->tasks[old];
+    if (!predicts_label(t->loss) || t->weight == 0) return false;
+    const double mean = fabs(fit_base(g->old_fit, old));
+    const double loss = mean * (t->loss == LOSS_MSE ? mean : fmin(mean, t->huber_delta));
+    return loss * relative_weight(then, old) >= DOMINANT_LOSS;
+}
+
+static bool stays_dominant(const struct comparing *g, size_t old)
+{
+    const struct settings *now = g->settings, *then = g->c->old_settings;
+    for (size_t k = 0; k < now->n_tasks; k++) {
+        if (g->c->tasks[k].old != old) continue;
+        bool has_smaller_labels =
+            MOVED_LABELS * fabs(fit_base(g->fit, k)) < fabs(fit_base(g->old_fit, old));
+        if (g->c->tasks[k].other_labels && has_smaller_labels) return false;
+        if (now->n_tasks == 1 || then->n_tasks == 1) return true;
+        if (MOVED_LABELS * now->tasks[k].huber_delta <= then->tasks[old].huber_delta)
+            return false;
+        return now->tasks[k].loss == then->tasks[old].loss &&
+               MOVED_LABELS * relative_weight(now, k) > relative_weight(then, old);
+    }
+    return false;
+}
+
 /* ---- the whole ---- */
 
 static const struct named_array *find_state(void *ckpt, const char *name)
@@ -486,6 +524,9 @@ static enum status compare_all(struct comparing *g)
         if (f->old != SIZE_MAX && !f->other_input) c->old_input_stays[f->old] = true;
     }
     for (size_t k = 0; k < g->settings->n_tasks; k++) TRY(compare_task(g, k));
+    for (size_t old = 0; old < c->old_settings->n_tasks; old++)
+        if (was_dominant(g, old) && !stays_dominant(g, old))
+            c->dominant_task = c->old_settings->tasks[old].name;
     TRY(hot_gradients_make(c, g->graph, g->fit, g->old_fit, g->err));
     return fit_relist(g->fit, g->err);
 }

@@ -41,7 +41,11 @@ struct hot_changes {
     struct hot_note reading;      /* of keys such as data.values */
     bool
         informative; /* some feature gives the dense layers what they have learned from */
-    bool *old_input_stays; /* [then->n_features] some feature gives the model the same input */
+    /* A regression of the checkpoint whose large labels shaped the shared layers, and no longer
+     * do; or NULL. */
+    const char *dominant_task;
+    bool *
+        old_input_stays; /* [then->n_features] some feature gives the model the same input */
     struct hot_gradients *gradients; /* hot_gradients.h */
     struct settings *old_settings;
     struct model

@@ -215,11 +215,37 @@ static bool all_tasks_have_other_units(const struct planning *pl)
     return any;
 }
 
+static bool had_shared_layers(const struct planning *pl)
+{
+    const struct graph *g = pl->then.graph.graph;
+    for (size_t i = g->n_features; i < g->n_blocks; i++)
+        if (pl->then.blocks[i].has_tensors && g->blocks[i]->task == BLOCK_NONE)
+            return true;
+    return false;
+}
+
+/* Shared layers grow to the size of large labels. Their outputs then switch off the units of the
+ * other towers, which never recover. */
+static void restart_dominated(struct planning *pl, struct hot_target *t)
+{
+    for (size_t i = 0; i < pl->h->include.n; i++)
+        if (hot_fits(pl->h->include.v[i], t->name, pl->now.settings, pl->now.features))
+            return;
+    const char *reason = hot_text(pl,
+                                  "it was fitted to the large labels of task %s; "
+                                  "to load it anyway, set hot_start.include=[\"*\"]",
+                                  pl->changes->dominant_task);
+    hot_note_once(pl, (struct hot_note){"dense network", "restarted", reason, true});
+    hot_restart(pl, t, "it was fitted to large labels");
+    t->zero = false;
+}
+
 /* Layers that never saw one of today's inputs have learned nothing of use, and their
  * units may be inactive for every example. */
 void hot_change_tensors(struct planning *pl)
 {
     if (!pl->changes) return;
+    const bool was_dominated = pl->changes->dominant_task && had_shared_layers(pl);
     const char *why_all_restart = NULL;
     if (!pl->changes->informative)
         why_all_restart = "every feature has changed or was constant";
@@ -234,6 +260,7 @@ void hot_change_tensors(struct planning *pl)
         if (is_of(t, &block_fm) && t->tensor->of_rows.field && rows_are_output(pl) &&
             hot_change_column(pl, 0))
             hot_restart(pl, t, "its task has changed");
+        if (was_dominated && !why_all_restart) restart_dominated(pl, t);
         if (!why_all_restart) continue;
         hot_restart(pl, t, why_all_restart);
         t->zero = false;
@@ -260,7 +287,9 @@ static enum status link_readers(struct planning *pl)
     return ST_OK;
 }
 
-enum { MOST_SINGLE_NOTES = 16 }; /* the pairs of name and action that hot_note_once() gets */
+enum {
+    MOST_SINGLE_NOTES = 16
+}; /* the pairs of name and action that hot_note_once() gets */
 
 enum status hot_begin_changes(struct planning *pl)
 {
@@ -277,7 +306,8 @@ void hot_note_once(struct planning *pl, struct hot_note note)
 {
     struct hot_plan *p = pl->p;
     for (size_t i = p->n_notes; i-- > 0;)
-        if (!strcmp(p->notes[i].name, note.name) && !strcmp(p->notes[i].action, note.action))
+        if (!strcmp(p->notes[i].name, note.name) &&
+            !strcmp(p->notes[i].action, note.action))
             return;
     assert(p->n_notes < pl->most_notes);
     p->notes[p->n_notes++] = note;

@@ -106,8 +106,14 @@ static struct hot_factor factor_of(struct planning *pl, const struct hot_target 
     struct hot_factor share = hot_gradients_share(pl->changes->gradients);
     /* Adam has a mean over steps, and the noise of a step falls with the root of its examples. */
     if (!part.is_summed) share.low = share.high = sqrt(share.low);
-    const struct hot_factor f =
+    struct hot_factor f =
         hot_factor_times(hot_gradients_factor(pl->changes->gradients, &part), share);
+    /* This accumulator is a mean over the row, whose gradient now spreads over more columns. */
+    if (t->optimizer.kind == OPT_ROWWISE_ADAGRAD && t->resized &&
+        t->members == t->source_members) {
+        const double x = sqrt((double)t->source_cols / (double)t->cols);
+        f = hot_factor_times(f, (struct hot_factor){x, x, "`dim` changed"});
+    }
     return t->is_table ? with_lists(pl, t, f) : with_clipping(pl, f);
 }
 
