@@ -46,6 +46,7 @@ SelectTypeParameters=CR_Core
 SwitchType=switch/none
 JobRequeue=1
 KillWait=60
+DefMemPerNode=1
 NodeName=node[1-$1] NodeAddr=10.77.0.[1-$1] CPUs=2 State=UNKNOWN
 PartitionName=main Nodes=ALL Default=YES MaxTime=INFINITE State=UP
 CONF

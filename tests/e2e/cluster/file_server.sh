@@ -41,6 +41,12 @@ says "the wait for a real writer is named" 'items.csv, which is still being writ
 exec {writer}>&-
 kill "$job"
 ends_with 75 "and can be stopped"
+touch items.csv log/_SUCCESS
+in_background env LD_PRELOAD="$BUILD/tests/libmtps_site.so $BUILD/tests/libmtps_faults.so" FAULTS='clock * 1200000 -1 0;' \
+    SITE_NFS=1 SITE_SPEED=10 "${follow[@]}" --set follow.complete=auto --set 'follow.settle=15 min' --run-dir runs/ahead
+says "a clock that is 20 minutes ahead does not make a new table look settled" 'items.csv, which is still being written'
+kill "$job"
+ends_with 75 "(stopped)"
 
 # ---- the lock of a lost host, which this shell keeps as a file server would
 lose_host() { # RUN

@@ -143,4 +143,9 @@ expect_error 64 batchsize "an error of configuration ends it at once" \
 expect_error 66 absent "a missing file is not tried again" \
     on_host 1 "$MTPS" launch --ranks-per-host 3 train "${common[@]}" --set 'data.train={files: [absent.csv]}' --run-dir runs/absent
 same "(one attempt)" 1 "$(wc -l <runs/absent/attempts.jsonl)"
+BURST=4kb hosts_rate 2mbit
+expect_exit 0 "two hosts train over a slow link" on_host 1 "$MTPS" launch --hosts 10.77.0.1,10.77.0.2 train "${common[@]}" \
+    --set 'cluster.deadline=60 s' --run-dir runs/slow-link
+check "and the log advises one host, or all settings" \
+    grep -q 'one host would be faster.*train.staleness=1.*cluster.wire=bf16.*train.batch_size' "$err"
 finish

@@ -41,7 +41,8 @@ submit() { # RUN: job number in $job. The job cannot end until `rm hold`.
     until_true grep -q '"kind":"train"' "runs/$1/metrics.jsonl"
 }
 
-submit limit
+SRUN_CPUS_PER_TASK=1 submit limit
+check "the script asks for all memory of a node" grep -q 'MinMemoryNode=0 ' <(on_host 1 scontrol show job "$job")
 on_host 1 scancel --batch --signal=USR2 "$job" # as Slurm does before the time limit
 rm hold
 until_true is PENDING
