@@ -389,7 +389,8 @@ static error_t help_on_h(int key, char *value, struct argp_state *state)
 /* Returns only if the word that asked for help was the value of another option. */
 static void print_help(struct argp argp, int argc, char **argv)
 {
-    static const struct argp_option letter[] = {{.key = 'h', .flags = OPTION_HIDDEN}, {0}};
+    static const struct argp_option letter[] = {{.key = 'h', .flags = OPTION_HIDDEN},
+                                                {0}};
     const struct argp short_help = {.options = letter, .parser = help_on_h};
     const struct argp_child children[] = {{.argp = &short_help}, {0}};
     argp.children = children;

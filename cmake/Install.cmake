@@ -13,7 +13,10 @@ if(EXISTS /etc/debian_version AND CMAKE_INSTALL_PREFIX STREQUAL /usr)
   set(zsh_functions vendor-completions)
 endif()
 # ssh loads no modules on other hosts, so the program remembers where its libraries are.
-set_target_properties(mtps PROPERTIES INSTALL_RPATH_USE_LINK_PATH ON)
+# A system's own package leaves that to the loader.
+if(NOT CMAKE_INSTALL_PREFIX STREQUAL /usr)
+  set_target_properties(mtps PROPERTIES INSTALL_RPATH_USE_LINK_PATH ON)
+endif()
 install(TARGETS mtps RUNTIME COMPONENT mtps)
 install(FILES ${man_page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT mtps)
 install(FILES cli/install/completion.bash RENAME mtps

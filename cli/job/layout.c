@@ -135,7 +135,8 @@ enum status layout_plan_workers(struct job *j, size_t n_servers, struct error *e
     size_t n = plan.hosts * plan.ranks_per_host;
     j->planned_workers = j->net ? j->topology.n_workers : 1;
     if (!n) return ST_OK;
-    if (!n_servers && j->settings->cluster.servers_on.n) n_servers = j->topology.n_servers;
+    if (!n_servers && j->settings->cluster.servers_on.n)
+        n_servers = j->topology.n_servers;
     int *host = mem_array(n, sizeof *host);
     if (!host) return mem_error(err, "hosts", n * sizeof *host);
     for (size_t r = 0; r < n; r++) host[r] = (int)(r / plan.ranks_per_host);

@@ -37,7 +37,8 @@ int storage_stat(const char *path, struct storage_info *out)
     *out = (struct storage_info){0};
     if (address_is(path)) return objects_stat(path, out);
     /* A file that grows on another host would seem to rest. Old files are not worth a round trip. */
-    bool is_old = !stat(path, &info) && clock_unix_seconds() - (double)info.st_ctime > CLOCK_DOUBT_S;
+    bool is_old = !stat(path, &info) &&
+                  clock_unix_seconds() - (double)info.st_ctime > CLOCK_DOUBT_S;
     if (!is_old && shared_file_stat(path, &info)) return errno;
     *out = (struct storage_info){kind_of(IFTODT(info.st_mode)), source_guard_of(&info)};
     return 0;
@@ -68,10 +69,9 @@ static bool has_writers_times(const char *path)
 
 bool storage_is_local(const char *path)
 {
-    static const uint32_t local[] = {EXT4_SUPER_MAGIC,  XFS_SUPER_MAGIC,
-                                     BTRFS_SUPER_MAGIC, TMPFS_MAGIC,
-                                     F2FS_SUPER_MAGIC,  OVERLAYFS_SUPER_MAGIC,
-                                     ZFS_MAGIC};
+    static const uint32_t local[] = {
+        EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC,       BTRFS_SUPER_MAGIC, TMPFS_MAGIC,
+        F2FS_SUPER_MAGIC, OVERLAYFS_SUPER_MAGIC, ZFS_MAGIC};
     struct statfs info;
     if (address_is(path) || statfs(path, &info)) return false;
     for (size_t i = 0; i < sizeof local / sizeof *local; i++)
