@@ -15,7 +15,7 @@ struct finding {
     bool
         is_suspected; /* a checkpoint without a record names their files as its training data */
     bool is_checked;
-    struct overlap overlap;
+    struct learnt_overlap overlap;
     char note[256];
 };
 
@@ -93,14 +93,14 @@ static enum status begin(struct session *s, struct ckpt *from, struct error *err
 
 /* ---- checking ---- */
 
-static bool is_spoilt(const struct overlap *o)
+static bool is_spoilt(const struct learnt_overlap *o)
 {
     return o->is_uncertain || (o->learnt && !o->is_left_out);
 }
 
 static void write_note(struct finding *f)
 {
-    const struct overlap *o = &f->overlap;
+    const struct learnt_overlap *o = &f->overlap;
     if (o->is_left_out)
         snprintf(f->note, sizeof f->note,
                  "%s: %" PRIu64 " of %" PRIu64 " rows are left out of the metrics, "
@@ -181,7 +181,7 @@ enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
                                  struct error *err)
 {
     struct learnt *record;
-    struct overlap overlap = {0};
+    struct learnt_overlap overlap = {0};
     TRY(session_open_eval(s, err));
     enum status st = learnt_create(&record, err);
     if (st == ST_OK && leads(s) && loads_weights(s->spec.settings))
@@ -215,7 +215,7 @@ bool held_out_is_spoilt(const struct session *s, const struct dataset *d)
 
 static json_t *finding_json(const struct finding *f)
 {
-    const struct overlap *o = &f->overlap;
+    const struct learnt_overlap *o = &f->overlap;
     if (!*f->note) return NULL;
     return json_pack("{s:I, s:I, s:b, s:b, s:s}", "rows", (json_int_t)o->rows, "learnt",
                      (json_int_t)o->learnt, "left_out", o->is_left_out, "held_out",

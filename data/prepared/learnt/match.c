@@ -1,8 +1,10 @@
-/* The entries are indexed by their heads, so a file is compared only with those that begin like it. */
+/* The entries are indexed by their heads and by their first labels, so a file is compared only with
+ * those that begin like it. */
 #include "data/prepared/learnt/match.h"
 
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/follow/log_file.h"
+#include "data/prepared/learnt/first_rows.h"
 #include "data/raw/io/source_input.h"
 
 struct matching {
@@ -10,26 +12,41 @@ struct matching {
     const struct dataset *data;
     struct learnt_split split; /* of the data set */
     struct file_place *places;
-    struct key_set heads;
-    uint32_t *first,
-        *next; /* a list of entries for each head; index + 1, and 0 at its end */
+    /* Each key has a list of links. Entry i has the links 2i + 1 and 2i + 2, and 0 ends a list. */
+    struct key_set keys;
+    uint32_t *first, *next;
+    size_t *matched; /* by entry: the last file that has continued it, plus 1 */
+    struct arena arena;
     struct buffer *spans;
     bool is_uncertain;
 };
 
-static enum status index_heads(struct matching *m, struct error *err)
+static size_t entry_of(uint32_t link)
+{
+    return (link - 1) / 2;
+}
+
+static enum status make_index(struct matching *m, struct error *err)
 {
     size_t n = m->record->n_files;
-    m->first = mem_zeroed(2 * n, sizeof *m->first);
-    if (!m->first) return mem_error(err, "learnt files", 2 * n * sizeof *m->first);
-    m->next = m->first + n;
-    for (uint32_t i = 0; i < n; i++) {
-        uint32_t head = key_set_add(&m->heads, m->record->files[i].head);
-        if (head == SET_NONE) return mem_error(err, "learnt files", n * sizeof(uint64_t));
-        m->next[i] = m->first[head];
-        m->first[head] = i + 1;
+    ARENA_ARRAY(&m->arena, m->first, 2 * n);
+    ARENA_ARRAY(&m->arena, m->next, 2 * n + 1);
+    ARENA_ARRAY(&m->arena, m->matched, n);
+    TRY(arena_status(&m->arena, "learnt files", err));
+    for (uint32_t link = 1; link <= 2 * n; link++) {
+        const struct learnt_file *e = &m->record->files[entry_of(link)];
+        uint32_t key = key_set_add(&m->keys, link % 2 ? e->head : e->columns[0]);
+        if (key == SET_NONE) return mem_error(err, "learnt files", n * sizeof(uint64_t));
+        m->next[link] = m->first[key];
+        m->first[key] = link;
     }
     return ST_OK;
+}
+
+static uint32_t first_link(const struct matching *m, uint64_t key)
+{
+    uint32_t index = key_set_find(&m->keys, key);
+    return index == SET_NONE ? 0 : m->first[index];
 }
 
 static bool validates_by_number(const struct learnt_split *s)
@@ -49,6 +66,20 @@ static bool was_held_out(const struct matching *m, const struct learnt_file *e,
            (e->number == place.number && e->end_row == place.n_rows);
 }
 
+/* Only the training's conditions can show that it has none of the rows. */
+static void add_guess(struct matching *m, const struct learnt_file *e,
+                      struct file_place place)
+{
+    const struct learnt_span span = {.file_row = place.number,
+                                     .end = place.n_rows,
+                                     .split = e->split,
+                                     .is_guess = true};
+    if (m->data->spec.one_pass)
+        m->is_uncertain = true;
+    else
+        pack(m->spans, &span, sizeof span);
+}
+
 static void add_span(struct matching *m, const struct learnt_file *e,
                      struct file_place place, bool is_same_size)
 {
@@ -58,7 +89,7 @@ static void add_span(struct matching *m, const struct learnt_file *e,
                          validates_by_number(&m->record->splits[e->split]);
     bool lacks_end = !is_all && e->end_row == LEARNT_UNCOUNTED;
     if (lacks_numbers || lacks_end || m->data->spec.one_pass) {
-        m->is_uncertain = true;
+        add_guess(m, e, place);
         return;
     }
     const struct learnt_span span = {
@@ -84,14 +115,15 @@ static enum status compare(struct matching *m, size_t file, const struct learnt_
     if (was_held_out(m, e, m->places[file])) return ST_OK;
     bool continues = now.bytes == then.bytes;
     if (then.hash) TRY(log_file_continues(&now, &then, &continues, err));
+    if (continues) m->matched[e - m->record->files] = file + 1;
     if (continues)
         add_span(m, e, m->places[file], now.bytes == then.bytes);
     else if (log_file_text_bytes(&then) >= LEARNT_HEAD_BYTES)
-        m->is_uncertain = true; /* the file has been edited or shortened */
+        add_guess(m, e, m->places[file]); /* the file has been edited or shortened */
     return ST_OK;
 }
 
-static enum status match_file(struct matching *m, size_t file, struct error *err)
+static enum status match_bytes(struct matching *m, size_t file, struct error *err)
 {
     const struct inputs *in = &m->data->inputs;
     uint64_t heads[LOG_FILE_HEADS];
@@ -101,13 +133,35 @@ static enum status match_file(struct matching *m, size_t file, struct error *err
     if (file + SOURCE_FILES_AHEAD < in->n_files)
         source_expect(in->files[file + SOURCE_FILES_AHEAD].path, 0, SOURCE_PEEK);
     TRY(log_file_heads(in->files[file].path, heads, &n_heads, err));
-    for (size_t i = 0; i < n_heads; i++) {
-        uint32_t head = key_set_find(&m->heads, heads[i]);
-        if (head == SET_NONE) continue;
-        for (uint32_t link = m->first[head]; link; link = m->next[link - 1])
-            TRY(compare(m, file, &m->record->files[link - 1], err));
-    }
+    for (size_t i = 0; i < n_heads; i++)
+        for (uint32_t link = first_link(m, heads[i]); link; link = m->next[link])
+            TRY(compare(m, file, &m->record->files[entry_of(link)], err));
     return ST_OK;
+}
+
+/* A file with the same first rows is taken for the same if it has as many. */
+static void compare_rows(struct matching *m, size_t file, const struct first_rows *rows,
+                         size_t entry)
+{
+    const struct learnt_file *e = &m->record->files[entry];
+    if (m->matched[entry] == file + 1 || !first_rows_have(rows, e->columns)) return;
+    if (was_held_out(m, e, m->places[file])) return;
+    if (e->end_row == m->places[file].n_rows)
+        add_span(m, e, m->places[file], true);
+    else
+        add_guess(m, e, m->places[file]);
+}
+
+static enum status match_file(struct matching *m, size_t file, struct error *err)
+{
+    struct first_rows rows;
+    TRY(match_bytes(m, file, err));
+    enum status st = first_rows_read(m->data, m->places[file], &rows, err);
+    for (size_t k = rows.n_ids; st == ST_OK && k < rows.n; k++)
+        for (uint32_t link = first_link(m, rows.v[k].hash); link; link = m->next[link])
+            compare_rows(m, file, &rows, entry_of(link));
+    mem_free(rows.v);
+    return st;
 }
 
 enum status learnt_match(const struct learnt *l, const struct dataset *d,
@@ -119,13 +173,13 @@ enum status learnt_match(const struct learnt *l, const struct dataset *d,
                              learnt_split_of(d->spec.schema->settings, d->spec.source),
                          .spans = out};
     if (!l->n_files) return ST_OK;
-    enum status st = index_heads(&m, err);
+    enum status st = make_index(&m, err);
     if (st == ST_OK) st = learnt_place_files(d, &m.places, err);
     for (size_t i = 0; st == ST_OK && i < d->inputs.n_files; i++)
         st = match_file(&m, i, err);
     *is_uncertain |= m.is_uncertain;
-    key_set_close(&m.heads);
-    mem_free(m.first);
+    key_set_close(&m.keys);
+    arena_close(&m.arena);
     mem_free(m.places);
     return st == ST_OK ? packed_status(out, "learnt files", err) : st;
 }

@@ -11,11 +11,13 @@ struct learnt_span {
     uint64_t first, end; /* within the file */
     uint64_t number;     /* that the training gave to the file's first row */
     uint32_t split;
-    uint32_t is_earlier; /* the training is that of an earlier run */
+    uint16_t
+        is_guess; /* the training may have had any rows of the file, under other numbers */
+    uint16_t is_earlier; /* the training is that of an earlier run */
 };
 
-/* Leader. Appends the spans to `out`, in the order of the files. It sets *is_uncertain if a file was
- * learnt, but its learnt rows cannot be told from the others. */
+/* Leader. Appends the spans to `out`, in the order of the files. A sample of one pass has no
+ * spans, and *is_uncertain is set if it has a learnt file. */
 enum status learnt_match(const struct learnt *l, const struct dataset *d,
                          struct buffer *out, bool *is_uncertain,
                          struct error *err) MUST_USE;

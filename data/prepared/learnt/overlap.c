@@ -29,7 +29,7 @@ struct search {
     size_t n_columns, max_columns;
     struct buffer marks;
     struct marks last;
-    bool is_uncertain, has_failed_split;
+    bool is_uncertain;
     struct arena arena;
 };
 
@@ -123,7 +123,6 @@ static enum status open_filter(const struct search *s, const struct layout *l, s
     const struct text_cfg by = expression(s, split->valid_by);
     struct filter *f = s->filters[k];
     TRY(filter_open(l, NULL, USE_TRAIN, f, err));
-    f->fraction = split->valid_fraction;
     f->rng = rng_make(split->seed, RNG_VALID, 0);
     TRY(row_expr_open(l, &where, WHAT, &f->where, err));
     TRY(row_expr_open(l, &valid, WHAT, &f->valid, err));
@@ -146,7 +145,7 @@ static enum status open_filters(struct search *s, const struct layout *l,
 
 /* ---- marking rows ---- */
 
-enum { BY_EARLIER_RUN = 1, BY_OWN_RUN = 2 };
+enum { BY_EARLIER_RUN = 1, BY_OWN_RUN = 2, BY_ANY_RUN = 3, PERHAPS = 4 };
 
 static enum status apply_span(struct search *s, const struct learnt_span *span,
                               const struct page_slice *rows, uint8_t learnt[PAGE_ROWS],
@@ -154,15 +153,20 @@ static enum status apply_span(struct search *s, const struct learnt_span *span,
 {
     uint64_t in_file = rows->first_row - span->file_row;
     struct page_slice chosen;
-    if (in_file >= span->end || !s->filters[span->split]) return ST_OK;
-    enum status st = filter_page(s->filters[span->split], rows->page,
-                                 span->number + in_file, &chosen, err);
-    s->has_failed_split |= st != ST_OK;
+    struct filter *f = s->filters[span->split];
+    uint8_t mark = span->is_earlier ? BY_EARLIER_RUN : BY_OWN_RUN;
+    if (span->is_guess) mark = PERHAPS;
+    if (in_file >= span->end || !f) return ST_OK;
+    bool lacks_numbers = span->is_guess && !f->by.expr;
+    f->fraction = lacks_numbers ? 0 : s->splits->splits[span->split].valid_fraction;
+    /* A filter that selects all rows gives its list as it is. */
+    for (uint32_t row = 0; row < PAGE_ROWS; row++) f->rows[row] = row;
+    enum status st = filter_page(f, rows->page, span->number + in_file, &chosen, err);
+    s->is_uncertain |= st != ST_OK;
     if (st != ST_OK) return st == ST_NOMEM ? st : ST_OK;
     for (size_t i = 0; i < chosen.n; i++) {
         uint64_t row = in_file + chosen.rows[i];
-        if (row >= span->first && row < span->end)
-            learnt[chosen.rows[i]] |= span->is_earlier ? BY_EARLIER_RUN : BY_OWN_RUN;
+        if (row >= span->first && row < span->end) learnt[chosen.rows[i]] |= mark;
     }
     return ST_OK;
 }
@@ -190,7 +194,8 @@ static enum status mark_slice(void *search, const struct page_slice *rows,
     for (size_t i = 0; i < rows->n; i++) {
         uint64_t row = rows->first_row + rows->rows[i], bit = UINT64_C(1) << row % 64;
         if (row / 64 != s->last.word) flush_marks(s, row / 64);
-        if (learnt[rows->rows[i]]) s->last.learnt |= bit;
+        if (learnt[rows->rows[i]] == PERHAPS) s->is_uncertain = true;
+        if (learnt[rows->rows[i]] & BY_ANY_RUN) s->last.learnt |= bit;
         if (learnt[rows->rows[i]] & BY_OWN_RUN) s->last.own |= bit;
     }
     return ST_OK;
@@ -211,9 +216,9 @@ static enum status mark_share(struct search *s, struct error *err)
     return st;
 }
 
-static void fold_failure(void *search, void *is_uncertain)
+static void fold_doubt(void *search, void *is_uncertain)
 {
-    *(bool *)is_uncertain |= ((struct search *)search)->has_failed_split;
+    *(bool *)is_uncertain |= ((struct search *)search)->is_uncertain;
 }
 
 static enum status mark_rows(const struct learnt *l, struct search *s, struct error *err)
@@ -226,7 +231,9 @@ static enum status mark_rows(const struct learnt *l, struct search *s, struct er
     TRY(team_agree(team, plan_filters(s, err), err));
     TRY(open_wider(s, err));
     TRY(team_agree(team, mark_share(s, err), err));
-    TRY(team_fold(team, &s->is_uncertain, sizeof s->is_uncertain, fold_failure, s, err));
+    bool is_uncertain = false;
+    TRY(team_fold(team, &is_uncertain, sizeof is_uncertain, fold_doubt, s, err));
+    s->is_uncertain = is_uncertain;
     return team_concatenate(team, &s->marks, err);
 }
 
@@ -245,12 +252,12 @@ static enum status set_excluded(const struct search *s, struct error *err)
     return ST_OK;
 }
 
-static enum status conclude(const struct search *s, bool leaves_out, struct overlap *out,
-                            struct error *err)
+static enum status conclude(const struct search *s, bool leaves_out,
+                            struct learnt_overlap *out, struct error *err)
 {
     struct unpacker u = unpacker_of(&s->marks);
-    *out =
-        (struct overlap){.rows = dataset_rows(s->data), .is_uncertain = s->is_uncertain};
+    *out = (struct learnt_overlap){.rows = dataset_rows(s->data),
+                                   .is_uncertain = s->is_uncertain};
     for (const struct marks *m; (m = unpack(&u, 1, sizeof *m));) {
         out->learnt += (uint64_t)__builtin_popcountll(m->learnt);
         if (m->own) leaves_out = false;
@@ -263,7 +270,7 @@ static enum status conclude(const struct search *s, bool leaves_out, struct over
 }
 
 enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_out,
-                         struct overlap *out, struct error *err)
+                         struct learnt_overlap *out, struct error *err)
 {
     struct search s = {.data = d};
     assert(!d->excluded && d->spec.use != USE_TRAIN);

@@ -8,7 +8,7 @@
 /* Learnt rows are left out only if so many others remain. */
 enum { OVERLAP_LEAST_ROWS = 100 };
 
-struct overlap {
+struct learnt_overlap {
     uint64_t rows;     /* that the data set had selected */
     uint64_t learnt;   /* of those */
     bool is_left_out;  /* the data set no longer selects the learnt ones */
@@ -19,6 +19,6 @@ struct overlap {
  * the learnt rows, unless too few would remain or the model's own run has learnt any: its
  * configuration asks for that. The data set may then have no open scan. */
 enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_out,
-                         struct overlap *out, struct error *err) MUST_USE;
+                         struct learnt_overlap *out, struct error *err) MUST_USE;
 
 #endif

@@ -8,13 +8,14 @@
 #include "common/base/parallel.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/follow/log_file.h"
+#include "data/prepared/learnt/first_rows.h"
 #include "data/prepared/pass/feed.h"
 #include "data/raw/io/source_input.h"
 
 #define WHAT "the record of learnt files"
 
 enum { FORMAT = 1 };
-static_assert(sizeof(struct learnt_file) == 72, "checkpoints store this struct");
+static_assert(sizeof(struct learnt_file) == 96, "checkpoints store this struct");
 
 enum status learnt_create(struct learnt **out, struct error *err)
 {
@@ -200,14 +201,13 @@ struct sampling {
     const struct dataset *data;
     const struct input_file *inputs; /* [n] */
     struct learnt_file *files;       /* [n] */
+    const struct file_place *places; /* [n] */
     size_t n;
 };
 
 /* A large compressed file is not read through for the hash of its text, and an object costs one request. */
-static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i,
-                               struct error *err)
+static enum status hash_bytes_of(const struct sampling *s, size_t i, struct error *err)
 {
-    const struct sampling *s = sampling;
     struct log_file f = {.path = s->inputs[i].path, .bytes = s->inputs[i].guard.bytes};
     uint64_t heads[LOG_FILE_HEADS];
     size_t n_heads;
@@ -228,6 +228,19 @@ static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i,
     return ST_OK;
 }
 
+static enum status sample_file(void *sampling, UNUSED size_t thread, size_t i,
+                               struct error *err)
+{
+    const struct sampling *s = sampling;
+    struct first_rows rows;
+    s->files[i] = (struct learnt_file){0};
+    TRY(hash_bytes_of(s, i, err));
+    enum status st = first_rows_read(s->data, s->places[i], &rows, err);
+    if (st == ST_OK) first_rows_choose(&rows, s->files[i].columns);
+    mem_free(rows.v);
+    return st;
+}
+
 /* No earlier file is forgotten here, since a resumed run must leave out the same validation rows. */
 enum status learnt_add_files(struct learnt *l, const struct dataset *train,
                              struct error *err)
@@ -240,20 +253,21 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train,
     l->is_incomplete |= first > 0;
     TRY(add_split(l, train->spec.schema->settings, &split, err));
     TRY(ARRAY_NEED(l->files, l->max_files, l->n_files + n + 1, WHAT, err));
-    struct sampling s = {train, in->files + first, l->files + l->n_files, n};
-    memset(s.files, 0, n * sizeof *s.files);
-    TRY(parallel_for(train->spec.threads, n, sample_file, &s, err));
     TRY(learnt_place_files(train, &places, err));
-    for (size_t i = 0; i < n; i++) {
+    struct sampling s = {train, in->files + first, l->files + l->n_files, places + first,
+                         n};
+    enum status st = parallel_for(train->spec.threads, n, sample_file, &s, err);
+    for (size_t i = 0; st == ST_OK && i < n; i++) {
         struct learnt_file f = s.files[i];
         f.end_row = places[first + i].n_rows;
         f.number = l->splits[split].valid_fraction > 0 ? places[first + i].number : 0;
         f.split = split;
         f.is_whole = true;
-        if (f.bytes && f.end_row) l->files[l->n_files++] = f;
+        bool can_be_recognised = f.bytes || f.columns[0];
+        if (can_be_recognised && f.end_row) l->files[l->n_files++] = f;
     }
     mem_free(places);
-    return ST_OK;
+    return st;
 }
 
 /* ---- a followed log ---- */

@@ -1,6 +1,6 @@
 /* The record of what a model has learnt: rows of files, and the splits that selected them. A file
- * is known by its contents (data/prepared/follow/log_file.h), and its name is not stored. Rows from
- * standard input or from a command without files are not recorded. Not thread-safe. */
+ * is known by its bytes (data/prepared/follow/log_file.h) or by its first rows, and its name is not
+ * stored. Not thread-safe. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_RECORD_H
 #define MTPS_DATA_PREPARED_LEARNT_RECORD_H
 
@@ -23,10 +23,13 @@ struct learnt_split {
     uint64_t command; /* a hash of the command that converts the files */
 };
 
+enum { LEARNT_COLUMNS = 3 };
+
 struct learnt_file {
     /* As in struct log_file. `hash` is 0 for an object of which only the head was fetched. */
     uint64_t bytes, hash, head, text_bytes, text_hash;
-    uint64_t first_row, end_row; /* among the file's accepted rows */
+    uint64_t columns[LEARNT_COLUMNS]; /* from first_rows_choose(), or zeros */
+    uint64_t first_row, end_row;      /* among the file's accepted rows */
     /* The number of the file's row 0, on which a validation fraction depends. A followed job has no
      * such fraction, and stores the file's id here. */
     uint64_t number;

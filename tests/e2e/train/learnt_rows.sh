@@ -41,6 +41,12 @@ says 'has learnt 4000 of these 5000 rows'
 head -n 3500 log.csv >short.csv
 expect_exit 0 "eval on the shortened file" "$MTPS" eval all short.csv
 says 'may have learnt'
+awk '{ print (NR == 1 ? "share" : NR % 2) "," $0 }' log.csv >wider.csv
+expect_exit 0 "eval on the file with one more column" "$MTPS" eval all wider.csv
+says 'has learnt 4000 of these 4000 rows'
+awk -F, -v OFS=, 'NR > 1 { $6 = NR % 2; $7 = NR % 3 > 0 } 1' log.csv >relabelled.csv
+expect_exit 0 "eval on the same ids with other labels" "$MTPS" eval all relabelled.csv
+is_silent
 expect_exit 0 "eval --on train" "$MTPS" eval all --on train
 is_silent
 
@@ -66,6 +72,8 @@ train "one file, split by days" early 'data.train.where=day <= 6' 'data.eval={fi
 is_silent
 train "a hot start on the next days" later hot_start.from=early 'data.train.where=day == 7' \
     'data.eval={files: log.csv, where: day > 7}'
+is_silent
+expect_exit 0 "those days of a shortened file" "$MTPS" eval later --set data.eval.files=short.csv
 is_silent
 expect_exit 0 "eval without the column of the split" "$MTPS" eval later copy.csv.gz
 says "has learnt $(days 1 7) of these 4000 rows"

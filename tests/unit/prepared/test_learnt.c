@@ -28,7 +28,7 @@ static void test_many_files_keep_the_newest(UNUSED void **state)
     assert_int_equal(l->files[0].hash, FILES - 20000);
     assert_int_equal(l->files[l->n_files - 1].hash, FILES - 1);
     learnt_pack(l, &bytes);
-    assert_true(bytes.n < 1500000);
+    assert_true(bytes.n < 2000000);
     buffer_close(&bytes);
     learnt_destroy(l);
 }
