@@ -61,6 +61,8 @@ struct wait_diagnosis wait_times_diagnose(const struct stage_times *workers,
         if (due[c] > due[most]) most = c;
     if (most == WAIT_NOTHING)
         return (struct wait_diagnosis){most, all > 0 ? waited / all : 0, 0};
+    /* In a short period, the slowest worker may have measured more time than the others. */
+    all = fmax(all, working(&workers[slowest]) + workers[slowest].wait);
     return (struct wait_diagnosis){most, due[most] / all,
                                    most == WAIT_SERVER ? busiest : slowest};
 }

@@ -29,6 +29,7 @@ static void test_the_largest_cause_is_named(void **state)
         {{{.model = 30, .wait = 70}, {.model = 30, .read = 70}},
          5,
          {WAIT_READING, 0.7, 1}},
+        {{{.model = 5, .wait = 5}, {.model = 10, .wait = 90}}, 0, {WAIT_NETWORK, 0.9, 1}},
         {{{.model = 0}, {.model = 0}}, 0, {WAIT_NOTHING, 0, 0}},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
