@@ -346,7 +346,7 @@ static enum status load_tables(struct loading *l, struct shard *shard, struct er
         TRY(l->only ? load_weights(&sink, l->ckpt, &l->only[sink.table], err)
                     : load_table(&sink, l->ckpt, err));
     }
-    return ckpt_sum_rest(l->ckpt, shard->buckets, tell, &sink, err);
+    return ST_OK;
 }
 
 static void load_shard(void *arg, size_t i)
@@ -372,31 +372,14 @@ static enum status load_all(struct loading *l, struct error *err)
     return ST_OK;
 }
 
-/* The leader adds up the sums of all servers and compares them (client_load). */
-static enum status load_and_reply(struct loading *l, struct buffer *reply,
-                                  struct error *err)
-{
-    size_t n = ckpt_n_sums(l->ckpt);
-    struct digest *sums = mem_zeroed(n, sizeof *sums);
-    if (!sums) return mem_error(err, "digests", n * sizeof *sums);
-    enum status st = ckpt_sum_rows(l->ckpt, sums, err);
-    if (st == ST_OK) st = load_all(l, err);
-    if (st == ST_OK) wire_begin_reply(reply, ST_OK, NULL);
-    for (size_t i = 0; i < n && st == ST_OK; i++) {
-        wire_put(reply, sums[i].low);
-        wire_put(reply, sums[i].high);
-    }
-    mem_free(sums);
-    return st;
-}
-
 enum status server_load(struct server *s, const char *path, const struct wire_load *loads,
                         const struct wire_keys *only, struct buffer *reply, struct error *err)
 {
     struct loading l = {.server = s, .loads = loads, .only = only};
     TRY(ckpt_open(path, false, &l.ckpt, err));
     server_clear(s);
-    enum status st = load_and_reply(&l, reply, err);
+    enum status st = load_all(&l, err);
+    if (st == ST_OK) wire_begin_reply(reply, ST_OK, NULL);
     if (st != ST_OK) server_clear(s);
     ckpt_close(l.ckpt);
     return st == ST_OK ? st : error_wrap(err, st, "%s", path);

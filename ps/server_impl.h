@@ -164,8 +164,7 @@ void server_fresh_slots(struct server *s);
 bool server_is_part(const struct server *s, size_t f, size_t *end);
 
 /* Rows of this server's buckets from a checkpoint (load.c). */
-/* loads: [n_tables], or NULL: every table is there, and fits, under its own name; the reply then has
- * the digests of what was read (ckpt_sum_rows).
+/* loads: [n_tables], or NULL: every table is there, and fits, under its own name.
  * only: [n_tables], or NULL. Just the weights of these keys are loaded, which is enough to score. */
 enum status server_load(struct server *s, const char *path, const struct wire_load *loads,
                         const struct wire_keys *only, struct buffer *reply, struct error *err) MUST_USE;

@@ -240,13 +240,23 @@ static const struct ckpt *find_since(const struct export *e)
     return c;
 }
 
+static enum status load_base(struct export *e, const char *path, struct error *err)
+{
+    enum status st = loaded_open(path, BUNDLE_CHECK_ALL | BUNDLE_WATCHED | (e->spec->mmap ? BUNDLE_MAPPED : 0), &e->base, err);
+    return st == ST_NOINPUT ? hint_candidates(e, error_wrap(err, st, "--delta-from"), err) : st;
+}
+
 enum status export_open_base(struct export *e, struct error *err)
 {
     char path[PATH_MAX];
     if (!e->spec->delta_from) return ST_OK;
-    TRY(find_base(e, path, err));
-    enum status st = loaded_open(path, BUNDLE_CHECK_ALL | BUNDLE_WATCHED | (e->spec->mmap ? BUNDLE_MAPPED : 0), &e->base, err);
-    if (st == ST_NOINPUT) return hint_candidates(e, error_wrap(err, st, "--delta-from"), err);
+    enum status st = find_base(e, path, err);
+    if (st == ST_OK) st = load_base(e, path, err);
+    if (st == ST_DATA) {
+        error_wrap(err, st, "--delta-from: the base is damaged, so this version is a full one");
+        if (e->spec->warn) e->spec->warn(NULL, err->text);
+        return ST_OK;
+    }
     TRY(st);
     const struct mtps_model *b = e->base;
     if (count_bases(b) == LOADED_MOST_BASES) return misfit(e, "the chain of deltas has reached its maximum length of 16", err);

@@ -73,9 +73,7 @@ static enum status update(struct side_part *part, struct side_job *job, struct e
 {
     struct stored_part fresh;
     uint64_t files = state_of_files(&job->cfg.source);
-    if (*part->stored.id && files == part->files &&
-        version_folder_has_part(job->folder, part->stored.id))
-        return ST_OK;
+    if (*part->stored.id && files == part->files) return ST_OK;
     version_folder_temp(job->folder, job->temp);
     enum status st = write_part(job, &fresh, err);
     export_drop_join(job->model, job->join);

@@ -14,7 +14,9 @@
 #include "data/prepared/retrieval/histories.h"
 #include "data/counters/followed/followed_counts.h"
 #include "data/raw/raw.h"
+#include "serve/infer/damage.h"
 #include "serve/publish/compactor.h"
+#include "serve/publish/part_watch.h"
 
 enum {
     SLICED_BYTES = 4 << 20, /* fewer rows are not worth a file for each server */
@@ -28,6 +30,7 @@ struct version_writer {
     const struct version_folder *folder; /* of the destination */
     struct served_version served;
     struct compactor rows;
+    struct part_watch watch;
     bool has_adopted; /* its parts are the served version's, and may lack any change */
     /* The model, as last described. */
     bool described;
@@ -131,6 +134,47 @@ enum status version_writer_try(const struct settings *settings,
     return st;
 }
 
+/* ---- shared parts ---- */
+
+static void list_parts(const struct version_writer *w, struct part_ids *out)
+{
+    for (out->n = 0; out->n < w->rows.n; out->n++)
+        out->v[out->n] = w->rows.chain[out->n].file.id;
+    out->n_of_rows = out->n;
+    for (size_t j = 0; j < w->model.settings->data.n_joins; j++)
+        if (*w->sides[j].stored.id) out->v[out->n++] = w->sides[j].stored.id;
+}
+
+static void watch_parts(struct version_writer *w)
+{
+    struct part_ids ids;
+    list_parts(w, &ids);
+    part_watch_set(&w->watch, &ids);
+}
+
+static void drop_damaged_parts(struct version_writer *w)
+{
+    struct error why;
+    watch_parts(w);
+    for (size_t i = 0; i < w->rows.n; i++) {
+        if (part_watch_check(&w->watch, w->rows.chain[i].file.id, &why) == ST_OK)
+            continue;
+        log_line(LOG_WARN, "publish",
+                 "a file of embedding rows is damaged, so this version is a full one: %s",
+                 why.text);
+        compactor_clear(&w->rows);
+    }
+    for (size_t j = 0; j < w->model.settings->data.n_joins; j++) {
+        const char *id = w->sides[j].stored.id;
+        if (!*id || part_watch_check(&w->watch, id, &why) == ST_OK) continue;
+        log_line(
+            LOG_WARN, "publish",
+            "a published side table is damaged or missing, so it is written again: %s",
+            why.text);
+        w->sides[j] = (struct side_part){0};
+    }
+}
+
 /* ---- what a version brings ---- */
 
 static bool has_same_tables(const struct row_shape *shape, const struct mtps_model *m)
@@ -186,6 +230,7 @@ enum status version_writer_prepare(struct version_writer *w,
     /* Every projected row changes with the dense parameters. */
     if (!c->n && !w->spec.project) adopt_served_parts(w, erasures);
     compactor_collect(c);
+    drop_damaged_parts(w);
     *needs = w->has_adopted ? VERSION_ROWS_DIFFERENT : VERSION_ROWS_CHANGED;
     if (!c->n || c->needs_all || w->spec.project) *needs = VERSION_ROWS_ALL;
     return side_parts_update(w->sides, &w->model, sides, w->folder, err);
@@ -241,10 +286,12 @@ static enum status subtract_chain(const struct version_writer *w,
     for (size_t i = 0; st == ST_OK && i < w->rows.n; i++) {
         if (version_parts_is_slice(w->rows.chain[i].buckets)) continue;
         version_folder_part(w->folder, w->rows.chain[i].file.id, path);
-        st = bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED, &files[n], err);
+        st = bundle_open(path, BUNDLE_CHECK_SMALL | BUNDLE_MAPPED | BUNDLE_WATCHED,
+                         &files[n], err);
         n += st == ST_OK;
     }
     if (st == ST_OK) st = subtract_states(&w->rows.shape, files, n, states, err);
+    for (size_t i = 0; st == ST_OK && i < n; i++) st = damage_confirm_file(files[i], err);
     while (n) bundle_close(files[--n]);
     return st;
 }
@@ -276,7 +323,9 @@ enum status version_writer_take_catalogue(struct version_writer *w,
 
 void version_writer_tidy(struct version_writer *w)
 {
-    if (compactor_has_finished(&w->rows)) compactor_collect(&w->rows);
+    if (!compactor_has_finished(&w->rows)) return;
+    compactor_collect(&w->rows);
+    watch_parts(w);
 }
 
 void version_writer_forget_rows(struct version_writer *w)
@@ -329,15 +378,6 @@ static enum status write_rows(struct version_writer *w, const struct version_con
 }
 
 /* ---- the version's own files ---- */
-
-static void list_parts(const struct version_writer *w, struct part_ids *out)
-{
-    for (out->n = 0; out->n < w->rows.n; out->n++)
-        out->v[out->n] = w->rows.chain[out->n].file.id;
-    out->n_of_rows = out->n;
-    for (size_t j = 0; j < w->model.settings->data.n_joins; j++)
-        if (*w->sides[j].stored.id) out->v[out->n++] = w->sides[j].stored.id;
-}
 
 static enum status check_finite(const struct dense_arrays *dense, struct error *err)
 {
@@ -393,6 +433,7 @@ static enum status write_version(struct version_writer *w,
     published->job = v->job;
     published->withheld = v->withheld;
     list_parts(w, &published->parts);
+    part_watch_set(&w->watch, &published->parts);
     TRY(check_finite(&v->dense, err));
     TRY(file_mkdirs(temp, err));
     snprintf(path, sizeof path, "%s/" BUNDLE_FILE, temp);
@@ -453,6 +494,7 @@ enum status version_writer_write(struct version_writer *w,
     compactor_start(&w->rows);
     list_parts(w, &in_use);
     remove_old(w, is_published, &in_use);
+    if (is_published) part_watch_reread(&w->watch);
     return st;
 }
 
@@ -481,7 +523,7 @@ enum status version_writer_open(const char *place, const char *copy, const char 
         return st;
     }
     w->build = build;
-    w->rows.folder = w->folder = &w->destination.folder;
+    w->watch.folder = w->rows.folder = w->folder = &w->destination.folder;
     *out = w;
     return ST_OK;
 }

@@ -247,6 +247,15 @@ static enum status check_exports(struct destination *d, uint64_t number,
                      d->address, v->number);
 }
 
+/* A job uploads a model file after its parts, so somebody else has written a part that is newer
+ * than the job's last upload. */
+static bool was_overwritten(const struct destination *d, const struct remote_entry *part)
+{
+    const struct bucket_version *last = bucket_index_version(&d->index, d->uploaded);
+    if (!d->generation || !last || last->generation != d->generation) return false;
+    return part->info.modified > last->info.modified;
+}
+
 /* Uploads a file of the local folder that versions share, unless the store has it. */
 static enum status upload_shared(const struct destination *d, const char *path,
                                  struct error *err)
@@ -257,7 +266,7 @@ static enum status upload_shared(const struct destination *d, const char *path,
     TRY(file_size(path, &bytes, err));
     const struct remote_entry *there =
         bucket_index_object(&d->index, address + strlen(d->address) + 1);
-    if (there && there->info.bytes == bytes) return ST_OK;
+    if (there && there->info.bytes == bytes && !was_overwritten(d, there)) return ST_OK;
     return remote_upload(path, address, err);
 }
 

@@ -11,7 +11,9 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
+#include "common/store/ckpt/ckpt_recheck.h"
 #include "common/store/lock.h"
+#include "worker/ckpt/base_check.h"
 #include "worker/ckpt/dense.h"
 #include "worker/hot/plan/rates.h"
 #include "worker/session/kernels.h"
@@ -55,22 +57,23 @@ struct saving {
     bool servers_done;          /* with these: */
     enum status servers_status;
     struct error servers_err;
-    atomic_bool over;
+    atomic_bool over, is_awaited;
     char *path; /* once committed */
     enum status status;
     struct error err;
 };
 
 /* Sparse files of the links, and of the full one at their end. */
-void saver_base_make(const struct ckpt *ckpt, struct saver_base *out)
+static void describe_base(const struct ckpt *ckpt, struct saver_base *out)
 {
     const char *slash = strrchr(ckpt_path(ckpt), '/');
-    *out = (struct saver_base){.step = ckpt_meta(ckpt)->step};
+    *out = (struct saver_base){.step = ckpt_meta(ckpt)->step, .read_at = clock_seconds()};
     snprintf(out->name, sizeof out->name, "%s", slash ? slash + 1 : ckpt_path(ckpt));
     snprintf(out->sha256, sizeof out->sha256, "%s", ckpt_sha256(ckpt));
     for (const struct ckpt *c = ckpt; c; c = ckpt_base(c)) {
         uint64_t bytes = 0;
         for (size_t i = 0; i + 2 < ckpt_n_files(c); i++) bytes += ckpt_file(c, i)->bytes;
+        for (size_t i = 0; i < ckpt_n_files(c); i++) out->all_bytes += ckpt_file(c, i)->bytes;
         if (ckpt_base(c)) {
             out->increments++;
             out->bytes += bytes;
@@ -78,6 +81,13 @@ void saver_base_make(const struct ckpt *ckpt, struct saver_base *out)
             out->full_bytes = bytes;
         }
     }
+}
+
+void saver_base_make(const struct ckpt *ckpt, struct saver_base *out)
+{
+    describe_base(ckpt, out);
+    out->stamp = ckpt_stamp(ckpt_path(ckpt), true);
+    out->is_only_loaded = true;
 }
 
 /* The best checkpoint is the run's result and stays for long: it is full, and holds no chain. */
@@ -148,8 +158,12 @@ static void note_base(struct saving *g)
 {
     struct ckpt *c;
     if (!g->spec.session->spec.settings->checkpoint.increments) return;
+    uint64_t own_stamp = ckpt_stamp(g->path, false);
     if (ckpt_open(g->path, false, &c, NULL) != ST_OK) return;
-    saver_base_make(c, &g->next);
+    describe_base(c, &g->next);
+    /* The bases keep their stamp from before this save, so that a change during it shows next time. */
+    g->next.stamp = own_stamp + g->base.stamp;
+    if (g->changes) g->next.read_at = g->base.read_at;
     ckpt_close(c);
 }
 
@@ -193,7 +207,7 @@ static void checkpoints_dir(const struct saver_spec *s, char *out, size_t size)
     snprintf(out, size, "%s/checkpoints", s->run_dir);
 }
 
-static enum status expect_bytes(struct saving *g, uint64_t *out, struct error *err)
+static enum status expect_bytes(struct saving *g, const char *dir, uint64_t *out, struct error *err)
 {
     const struct saver_spec *s = &g->spec;
     struct wire_stats stats;
@@ -201,7 +215,7 @@ static enum status expect_bytes(struct saving *g, uint64_t *out, struct error *e
     g->state.evicted += stats.evicted;
     size_t n;
     model_tensors(s->session->model, &n);
-    g->changes = !is_best(&g->state) && may_build(s, stats.changed_bytes);
+    g->changes = !is_best(&g->state) && may_build(s, stats.changed_bytes) && base_check_before_save(dir, s->base);
     if (g->changes) g->base = *s->base;
     uint64_t rows = g->changes ? stats.changed_bytes : stats.file_bytes;
     /* A power of two divides evenly among the usual numbers of threads. */
@@ -246,10 +260,13 @@ static enum status retire(const struct saving *g, struct error *err)
 static void *write_checkpoint(void *arg)
 {
     struct saving *g = arg;
+    char dir[4096];
+    checkpoints_dir(&g->spec, dir, sizeof dir);
     g->status = write_files(g, &g->err);
     if (g->status == ST_OK) g->status = commit(g, &g->path, &g->err);
     if (g->status == ST_OK) {
         note_base(g);
+        base_check_after_save(dir, &g->next, &g->is_awaited);
         g->status = retire(g, &g->err);
     } else {
         ckpt_abandon(g->save);
@@ -306,7 +323,7 @@ static enum status begin_in(struct saving *g, const char *dir, struct error *err
 {
     uint64_t bytes;
     TRY(file_mkdirs(dir, err));
-    TRY(expect_bytes(g, &bytes, err));
+    TRY(expect_bytes(g, dir, &bytes, err));
     TRY(plan_files(g, err));
     TRY(add_padding(g, &bytes, err));
     TRY(ckpt_begin(dir, g->state.step, lock_attempt(g->spec.lock), bytes, &g->save, err));
@@ -369,6 +386,7 @@ enum status saver_end(struct saving *g, char **path, struct error *err)
     uint64_t bytes = 0;
     double start = clock_seconds();
     ask_servers(g);
+    atomic_store(&g->is_awaited, true);
     background_join(&g->thread);
     double now = clock_seconds();
     enum status st = g->status;
@@ -391,6 +409,7 @@ void saver_drop(struct saving *g)
         error_set(&g->servers_err, ST_PEER, "the connection to a server was lost");
         tell(g, ST_PEER);
     }
+    atomic_store(&g->is_awaited, true);
     background_join(&g->thread);
     mem_free(g->path);
     saving_free(g);

@@ -21,6 +21,11 @@ struct saver_base {
     uint64_t step;
     size_t increments;         /* it and its bases hold, down to the full one; */
     uint64_t bytes, full_bytes; /* of their rows' files, and of the full one's */
+    /* For base_check.h. */
+    uint64_t all_bytes;  /* of all files of the chain */
+    uint64_t stamp;      /* ckpt_stamp() of the chain when it was last sound */
+    double read_at;      /* clock_seconds() when all of it was last read or written */
+    bool is_only_loaded; /* the bytes between its rows are not verified yet */
 };
 /* ckpt: the one that the run goes on from. */
 void saver_base_make(const struct ckpt *ckpt, struct saver_base *out);

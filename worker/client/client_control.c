@@ -190,28 +190,6 @@ enum status client_expire(struct client *c, const struct wire_expiry *tables, st
     return ask_plain(c, "confirmation that old embedding rows are evicted", err);
 }
 
-/* What the servers have read must add up to what was written. */
-static enum status check_loaded(struct client *c, const char *path, struct error *err)
-{
-    struct ckpt *ckpt;
-    TRY(ckpt_open(path, false, &ckpt, err));
-    size_t n = ckpt_n_sums(ckpt);
-    struct digest *sums = mem_zeroed(n, sizeof *sums), part;
-    enum status st = sums ? ST_OK : mem_error(err, "digests", n * sizeof *sums);
-    for (size_t i = 0; st == ST_OK && i < c->n_links; i++) {
-        for (size_t k = 0; k < n; k++) {
-            part.low = wire_get(&c->calls[i].reader);
-            part.high = wire_get(&c->calls[i].reader);
-            digest_add(&sums[k], &part);
-        }
-        st = wire_close(&c->calls[i].reader, err);
-    }
-    if (st == ST_OK) st = ckpt_check_sums(ckpt, sums, err);
-    mem_free(sums);
-    ckpt_close(ckpt);
-    return st;
-}
-
 static enum status load(struct client *c, const char *ckpt_path, const struct wire_load *loads,
                         const struct wire_keys *keys, struct error *err)
 {
@@ -227,8 +205,7 @@ static enum status load(struct client *c, const char *ckpt_path, const struct wi
             wire_put_bytes(request, own.keys, own.n * sizeof *own.keys);
         }
     }
-    TRY(client_call_all(c, "confirmation that the checkpoint is loaded", err));
-    return check_loaded(c, ckpt_path, err);
+    return ask_plain(c, "confirmation that the checkpoint is loaded", err);
 }
 
 enum status client_load(struct client *c, const char *ckpt_path, struct error *err)

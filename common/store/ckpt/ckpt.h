@@ -14,7 +14,7 @@
  *
  * No file is opened before the manifest's own SHA-256 holds and all sizes agree with it. A sparse
  * file has an index, by which each piece of rows is verified when it is read. Those of releases up
- * to 0.4.0 have none: their SHA-256 is compared first, or their rows are summed (ckpt_sum_rows). */
+ * to 0.4.0 have none: their SHA-256 is compared before their first row is read. */
 #ifndef MTPS_STORE_CKPT_CKPT_H
 #define MTPS_STORE_CKPT_CKPT_H
 
@@ -175,26 +175,14 @@ void ckpt_trust(struct ckpt *c);
 void ckpt_close(struct ckpt *c);
 
 /* For who loads all rows, so that each file is read once: as the functions above, but sparse files are
- * hashed only where they are small. Damage in others shows in ckpt_check_sums. */
+ * hashed only where they are small. Damage in others shows when their rows are read. */
 enum status ckpt_resolve_to_load(const char *path, void (*warn)(void *, const char *), void *arg,
                                  char **ckpt_path, struct error *err) MUST_USE;
 enum status ckpt_newest_to_load(const char *dir, void (*warn)(void *, const char *), void *arg,
                                 char **path, struct error *err) MUST_USE;
 enum status ckpt_open_to_load(const char *path, struct ckpt **out, struct error *err) MUST_USE;
-/* Before any row is read: rows of files without an index come unchecked, and their digests are added
- * to sums[ckpt_n_sums], one for each file of c and its bases. A row counts once, however often it is
- * read. sums is borrowed. */
-size_t ckpt_n_sums(const struct ckpt *c);
-enum status ckpt_sum_rows(struct ckpt *c, struct digest *sums, struct error *err) MUST_USE;
-/* Reads the rows of these buckets that the sums still lack. seen: for progress, or NULL. */
-enum status ckpt_sum_rest(struct ckpt *c, struct range buckets,
-                          void (*seen)(void *arg, const struct ckpt_rows *rows), void *arg,
-                          struct error *err) MUST_USE;
-/* sums: added up over processes that have read each bucket of each table once. ST_NOINPUT names
- * the file whose rows are not those that were written. */
-enum status ckpt_check_sums(struct ckpt *c, const struct digest *sums, struct error *err) MUST_USE;
 
-/* For who reads some rows and does not sum them: compares the hashes of the files without an index. */
+/* Compares the hashes of the files without an index, even after ckpt_trust(). */
 enum status ckpt_check_unindexed(struct ckpt *c, struct error *err) MUST_USE;
 
 /* After a failure: whether the files are to blame, by their hashes. */
@@ -244,7 +232,7 @@ const struct named_array *ckpt_find_state(struct ckpt *c, const char *name);
 const struct named_array *ckpt_state(const struct ckpt *c, size_t *n); /* all of them, once read */
 /* Rows of a table whose bucket is in [buckets.first, buckets.end), chunk by chunk,
  * in (bucket, key) order, from all files and bases. Checks order, owner and duplicates. Threads may
- * read from one checkpoint at a time once its hashes are compared, or trusted, or its rows summed. */
+ * read from one checkpoint at the same time. */
 enum status ckpt_read_rows(struct ckpt *c, size_t table, struct range buckets,
                            enum status (*visit)(void *arg, const struct ckpt_rows *rows, struct error *err),
                            void *arg, struct error *err) MUST_USE;

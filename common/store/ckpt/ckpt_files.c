@@ -78,11 +78,11 @@ static enum status open_shared(struct ckpt *c, size_t file, struct shared_file *
     struct manifest_file *mf = &m->files[file];
     char path[CKPT_PATH];
     TRY(manifest_path(ckpt_path(c), mf->info.name, path, sizeof path, err));
-    if (!mf->trusted && !mf->sum) /* libhdf5 must not parse damaged bytes */
+    if (!mf->trusted) /* libhdf5 must not parse damaged bytes */
         TRY(manifest_check_file(ckpt_path(c), mf, true, err));
     TRY(h5_open(path, &s->h5, err));
     atomic_fetch_add(&n_open, 1);
-    if (mf->hashed || mf->sum) h5_trust(s->h5);
+    if (mf->hashed) h5_trust(s->h5);
     enum status st = check_attributes(s->h5, path, file, m, err);
     if (st != ST_OK) close_shared(s);
     return st;
@@ -137,41 +137,5 @@ void ckpt_file_give(struct ckpt *c, size_t file)
     pthread_mutex_lock(&s->lock);
     assert(s->users > 0);
     if (--s->users == 0 && atomic_load(&n_open) > MAX_OPEN_FILES) close_descriptors(s);
-    pthread_mutex_unlock(&s->lock);
-}
-
-static uint64_t *summed(const struct manifest_file *f, const struct ckpt_span *span)
-{
-    return f->summed[2 * span->table + (span->part == CKPT_REMOVED)].bits;
-}
-
-static bool is_unsummed(const struct manifest_file *f, const struct ckpt_span *span)
-{
-    if (!f->sum || (span->part != CKPT_ROWS && span->part != CKPT_REMOVED)) return false;
-    for (size_t b = span->buckets.first; b < span->buckets.end; b++)
-        if (summed(f, span)[b / 64] >> b % 64 & 1) return false;
-    return true;
-}
-
-bool ckpt_file_lacks(struct ckpt *c, const struct ckpt_span *span)
-{
-    struct shared_file *s = &ckpt_files(c)->v[span->file];
-    pthread_mutex_lock(&s->lock);
-    bool lacking = is_unsummed(&ckpt_manifest(c)->files[span->file], span);
-    pthread_mutex_unlock(&s->lock);
-    return lacking;
-}
-
-void ckpt_file_add(struct ckpt *c, const struct ckpt_span *span,
-                   const struct digest *read)
-{
-    const struct manifest_file *f = &ckpt_manifest(c)->files[span->file];
-    struct shared_file *s = &ckpt_files(c)->v[span->file];
-    pthread_mutex_lock(&s->lock);
-    if (is_unsummed(f, span)) {
-        digest_add(f->sum, read);
-        for (size_t b = span->buckets.first; b < span->buckets.end; b++)
-            summed(f, span)[b / 64] |= UINT64_C(1) << b % 64;
-    }
     pthread_mutex_unlock(&s->lock);
 }

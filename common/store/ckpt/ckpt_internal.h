@@ -107,16 +107,8 @@ enum status ckpt_file_take_indexed(struct ckpt *c, size_t file, struct indexed_f
                                    struct error *err) MUST_USE;
 void ckpt_file_give(struct ckpt *c, size_t file);
 
-/* Some of a file, for ckpt_sum_rows. */
-struct ckpt_span {
-    size_t file, table;
-    enum ckpt_part part;
-    struct range buckets;
-};
-/* The file's sum takes such rows and has none of these. */
-bool ckpt_file_lacks(struct ckpt *c, const struct ckpt_span *span);
-/* All of the span was read: its digest is added, if the sum still lacks it. */
-void ckpt_file_add(struct ckpt *c, const struct ckpt_span *span, const struct digest *read);
+/* An empty file in the folder of a checkpoint that was found damaged. */
+#define CKPT_SKIPPED "SKIPPED"
 
 struct manifest *ckpt_manifest(struct ckpt *c);
 struct ckpt *ckpt_below(struct ckpt *c); /* its base, or NULL */

@@ -356,19 +356,17 @@ enum status ckpt_remove(const char *path, struct error *err)
     return remove_checkpoint(dir, slash ? slash + 1 : path, err);
 }
 
-static const char skipped_name[] = "SKIPPED";
-
 static bool was_skipped(const char *path)
 {
     char mark[CKPT_PATH];
-    return manifest_path(path, skipped_name, mark, sizeof mark, NULL) == ST_OK && file_exists(mark);
+    return manifest_path(path, CKPT_SKIPPED, mark, sizeof mark, NULL) == ST_OK && file_exists(mark);
 }
 
 void ckpt_unmark_skipped(const struct ckpt *c)
 {
     char mark[CKPT_PATH];
     for (; c; c = ckpt_base(c))
-        if (manifest_path(ckpt_path(c), skipped_name, mark, sizeof mark, NULL) == ST_OK) unlink(mark);
+        if (manifest_path(ckpt_path(c), CKPT_SKIPPED, mark, sizeof mark, NULL) == ST_OK) unlink(mark);
 }
 
 bool ckpt_looks_whole(const char *path, struct manifest *m)
@@ -398,7 +396,7 @@ static enum status mark_skipped(const char *dir, const char *name, struct error 
     char path[CKPT_PATH], mark[CKPT_PATH], base[CKPT_BASE_NAME];
     if (!looks_valid(dir, name, base)) return ST_OK;
     TRY(manifest_path(dir, name, path, sizeof path, err));
-    TRY(manifest_path(path, skipped_name, mark, sizeof mark, err));
+    TRY(manifest_path(path, CKPT_SKIPPED, mark, sizeof mark, err));
     return file_write_atomic(mark, "", 0, err);
 }
 

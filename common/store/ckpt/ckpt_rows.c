@@ -32,13 +32,11 @@ struct ckpt_reader {
     /* The open file: one of `h5` and `scan.file`, or neither. */
     struct h5 *h5;
     struct piece_scan scan;
-    struct ckpt_span span; /* what is read of it */
+    size_t open_file; /* its number */
     char path[CKPT_PATH];
     struct ckpt_order order;
     struct h5_data *columns[CKPT_COLUMNS];
     size_t rows, chunk, at;
-    float *scratch; /* a row, where rows are summed; else NULL */
-    struct digest sum;
 };
 
 static const struct ckpt_table *table_of(const struct ckpt_reader *r)
@@ -52,12 +50,9 @@ static void close_file(struct ckpt_reader *r)
         h5_data_close(r->columns[i]);
         r->columns[i] = NULL;
     }
-    if (r->h5 || r->scan.file) ckpt_file_give(r->ckpt, r->span.file);
-    mem_free(r->scratch);
-    r->scratch = NULL;
+    if (r->h5 || r->scan.file) ckpt_file_give(r->ckpt, r->open_file);
     r->h5 = NULL;
     r->scan.file = NULL;
-    r->sum = (struct digest){0};
     r->rows = r->at = 0;
 }
 
@@ -160,7 +155,7 @@ static enum status find_list(struct ckpt_reader *r, struct error *err)
 static enum status open_indexed(struct ckpt_reader *r, struct error *err)
 {
     struct piece_scan *s = &r->scan;
-    TRY(ckpt_file_take_indexed(r->ckpt, r->span.file, &s->file, err));
+    TRY(ckpt_file_take_indexed(r->ckpt, r->open_file, &s->file, err));
     TRY(find_list(r, err));
     TRY(make_buffers(r, smaller(r->most, RUN_ROWS), err));
     s->run_pieces = r->chunk / PIECE_ROWS;
@@ -227,14 +222,10 @@ static enum status lower_bound(struct ckpt_reader *r, size_t bucket, size_t *out
 static enum status open_hdf5(struct ckpt_reader *r, const struct ckpt_column *columns,
                              struct error *err)
 {
-    TRY(ckpt_file_take(r->ckpt, r->span.file, &r->h5, err));
+    TRY(ckpt_file_take(r->ckpt, r->open_file, &r->h5, err));
     for (size_t i = 0; i < r->n_columns; i++)
         if (reads_column(r, i)) TRY(open_column(r, &columns[i], i, err));
     TRY(make_buffers(r, r->most, err));
-    if (ckpt_file_lacks(r->ckpt, &r->span)) {
-        r->scratch = mem_array(ckpt_row_floats(table_of(r)), sizeof *r->scratch);
-        if (!r->scratch) return mem_error(err, "row buffer", ckpt_row_floats(table_of(r)));
-    }
     return r->buckets.first > r->order.buckets.first ? lower_bound(r, r->buckets.first, &r->at, err)
                                                      : ST_OK;
 }
@@ -250,8 +241,6 @@ static enum status read_hdf5(struct ckpt_reader *r, struct ckpt_rows *rows, stru
         if (r->columns[i]) TRY(h5_data_read(r->columns[i], r->at, n, r->buffers[i], err));
     r->at = n < most ? r->rows : r->at + n;
     *rows = buffered(r, 0, n);
-    if (r->scratch && r->part == CKPT_ROWS) ckpt_digest_rows(&r->sum, table_of(r), rows, r->scratch);
-    if (r->scratch && r->part == CKPT_REMOVED) ckpt_digest_removed(&r->sum, table_of(r), rows->keys, n);
     if (r->keys) *rows = keep_wanted(r, n);
     return ST_OK;
 }
@@ -263,9 +252,7 @@ static enum status open_file(struct ckpt_reader *r, size_t file, struct error *e
     const struct manifest_file *mf = &ckpt_manifest(r->ckpt)->files[file];
     struct ckpt_column columns[CKPT_COLUMNS];
     TRY(manifest_path(ckpt_path(r->ckpt), mf->info.name, r->path, sizeof r->path, err));
-    /* The digest that checks such a file covers whole rows, which should be read only once. */
-    if (mf->sum && r->part == CKPT_WEIGHTS && !r->capacity) r->part = CKPT_ROWS;
-    r->span = (struct ckpt_span){file, r->table, r->part, r->buckets};
+    r->open_file = file;
     r->order = (struct ckpt_order){.buckets = mf->buckets};
     r->rows = r->part == CKPT_REMOVED ? mf->removed[r->table] : mf->rows[r->table];
     TRY(list_columns(r, columns, err));
@@ -291,7 +278,6 @@ enum status ckpt_reader_next(struct ckpt_reader *r, struct ckpt_rows *rows, stru
             TRY(r->h5 ? read_hdf5(r, rows, err) : read_indexed(r, rows, err));
             if (rows->n) return ST_OK;
         }
-        if (r->scratch) ckpt_file_add(r->ckpt, &r->span, &r->sum);
         close_file(r);
         while (r->file < r->end_file && !has_rows(r, r->file)) r->file++;
         if (r->file == r->end_file) return ST_OK;

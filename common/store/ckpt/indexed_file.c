@@ -230,17 +230,33 @@ static enum status check_column(struct indexed_file *f, const struct row_list *l
     return st;
 }
 
+static enum status check_between_rows(const struct indexed_file *f, struct error *err)
+{
+    uint64_t check = 0;
+    TRY(indexed_file_hash_rest(f->fd, f->path, &f->index, &check, err));
+    if (check == f->index.rest_check) return ST_OK;
+    return has_changed(f->path, "the bytes between its rows do not match their check",
+                       err);
+}
+
 enum status indexed_file_check_rest(struct indexed_file *f, struct error *err)
 {
     const struct sparse_index *index = &f->index;
-    uint64_t check = 0;
     for (const struct row_list *l = index->lists; l < index->lists + index->n_lists; l++)
         for (size_t column = 0; column < l->n_columns; column++)
             TRY(check_column(f, l, column, err));
-    TRY(indexed_file_hash_rest(f->fd, f->path, index, &check, err));
-    if (check == index->rest_check) return ST_OK;
-    return has_changed(f->path, "the bytes between its rows do not match their check",
-                       err);
+    return check_between_rows(f, err);
+}
+
+enum status indexed_file_check_between_rows(const char *path,
+                                            const char sha256[SHA256_HEX],
+                                            struct error *err)
+{
+    struct indexed_file *f;
+    TRY(indexed_file_open(path, sha256, &f, err));
+    enum status st = check_between_rows(f, err);
+    indexed_file_close(f);
+    return st;
 }
 
 enum status indexed_file_check(const char *path, const char sha256[SHA256_HEX],
@@ -251,4 +267,24 @@ enum status indexed_file_check(const char *path, const char sha256[SHA256_HEX],
     enum status st = indexed_file_check_rest(f, err);
     indexed_file_close(f);
     return st;
+}
+
+enum status indexed_file_explain_cut(const char *path, uint64_t bytes, struct error *err)
+{
+    enum { END_ADDRESS = 28 }; /* its offset in HDF5's superblock of version 3 */
+    uint64_t hdf5_end = 0, last_word = 0;
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0) return ST_OK;
+    const bool is_read =
+        full_read(fd, &hdf5_end, sizeof hdf5_end, END_ADDRESS) > 0 &&
+        full_read(fd, &last_word, sizeof last_word, bytes - sizeof last_word) > 0;
+    close(fd);
+    if (!is_read || hdf5_end != bytes || last_word == SPARSE_INDEX_MAGIC) return ST_OK;
+    has_changed(path,
+                "an HDF5 program has opened it for writing, as h5py's mode r+ does, "
+                "and has cut off the index of its rows",
+                err);
+    return error_hint(
+        err, ST_NOINPUT,
+        "restore the file from a backup, and open checkpoints only for reading");
 }

@@ -142,14 +142,17 @@ enum status list_writer_finish(struct list_writer *w, struct ckpt_file_info *inf
                                struct error *err)
 {
     struct h5 *h5 = w->h5;
-    uint64_t offset;
+    const size_t bytes = (w->index.n + TAIL_WORDS) * sizeof *w->index.v;
+    uint64_t offset = 0;
+    TRY(h5_reserve_end(h5, bytes, &offset, err));
     w->h5 = NULL;
     TRY(h5_close(h5, err));
-    TRY(file_size(w->path, &offset, err));
+    TRY(file_size(w->path, &info->bytes, err));
+    if (info->bytes != offset + bytes)
+        return error_set(
+            err, ST_IO, "%s: the file does not end with the room for its index", w->path);
     TRY(complete_index(w, offset, err));
-    size_t bytes = w->index.n * sizeof *w->index.v;
     TRY(write_at(w, offset, w->index.v, bytes, err));
-    info->bytes = offset + bytes;
     bytes_sha256(w->index.v, bytes, info->sha256);
     TRY(file_fsync(w->path, err));
     if (info->bytes > CACHED_BYTES) release_cache(w);

@@ -562,11 +562,12 @@ void manifest_close(struct manifest *m)
     m->arena = NULL;
 }
 
-static enum status check_whole(const char *path, const char sha256[SHA256_HEX], struct error *err)
+enum status manifest_check_contents(const char *path, const struct manifest_file *f, struct error *err)
 {
     char hex[SHA256_HEX];
+    if (f->indexed) return indexed_file_check(path, f->info.sha256, err);
     TRY(file_sha256(path, hex, NULL, NULL, err));
-    if (!strcmp(hex, sha256)) return ST_OK;
+    if (!strcmp(hex, f->info.sha256)) return ST_OK;
     return error_set(err, ST_NOINPUT,
                      "%s: changed after it was written (SHA-256 does not match the manifest)", path);
 }
@@ -578,6 +579,7 @@ enum status manifest_check_file(const char *folder, struct manifest_file *f, boo
     uint64_t bytes;
     TRY(manifest_path(folder, f->info.name, path, sizeof path, err));
     TRY(file_size(path, &bytes, err));
+    if (f->indexed && bytes < f->info.bytes) TRY(indexed_file_explain_cut(path, bytes, err));
     if (bytes != f->info.bytes)
         return error_set(err, ST_NOINPUT,
                          "%s: the file has %" PRIu64 " bytes, but the manifest says %" PRIu64,
@@ -590,7 +592,7 @@ enum status manifest_check_file(const char *folder, struct manifest_file *f, boo
         f->hashed = true;
         return ST_OK;
     }
-    TRY((f->indexed ? indexed_file_check : check_whole)(path, f->info.sha256, err));
+    TRY(manifest_check_contents(path, f, err));
     if (found) verified_files_add(&before, f->info.sha256);
     f->hashed = true;
     return ST_OK;

@@ -20,10 +20,6 @@ enum {
 
 enum file_role { ROLE_SPARSE, ROLE_DENSE, ROLE_STATE, ROLE_COUNT };
 
-struct bucket_set {
-    uint64_t bits[N_BUCKETS / 64];
-};
-
 struct manifest_file {
     struct ckpt_file_info info;
     enum file_role role;
@@ -33,8 +29,6 @@ struct manifest_file {
     bool indexed;        /* it is a sparse file with an index (indexed_file.h) */
     bool hashed;         /* all its bytes were verified in this process */
     bool trusted;        /* or by another rank of the job */
-    struct digest *sum;  /* not NULL: of the rows read, which checks it instead (ckpt_sum_rows) */
-    struct bucket_set *summed; /* [n_tables, 2] whose rows, and whose removed keys, are in it */
 };
 
 struct manifest_tensor {
@@ -84,5 +78,8 @@ void manifest_trust_file(const char *folder, struct manifest_file *f);
 
 /* out = folder/name. */
 enum status manifest_path(const char *folder, const char *name, char *out, size_t size, struct error *err) MUST_USE;
+
+/* Reads and verifies all bytes of the file at this path, even if this process has done so before. */
+enum status manifest_check_contents(const char *path, const struct manifest_file *f, struct error *err) MUST_USE;
 
 #endif

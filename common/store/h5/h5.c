@@ -152,6 +152,18 @@ static void leave_group(struct h5 *f)
     f->group = H5I_INVALID_HID;
 }
 
+enum status h5_reserve_end(struct h5 *f, uint64_t bytes, uint64_t *offset, struct error *err)
+{
+    hsize_t end = 0;
+    h5_enter();
+    /* The flush gives all metadata its place first. */
+    if (H5Fflush(f->id, H5F_SCOPE_LOCAL) < 0 || H5Fincrement_filesize(f->id, bytes) < 0 ||
+        H5Fget_filesize(f->id, &end) < 0)
+        return h5_leave(h5_fail(f, ST_IO, err, "cannot write the file"));
+    *offset = end - bytes;
+    return h5_leave(ST_OK);
+}
+
 enum status h5_close(struct h5 *f, struct error *err)
 {
     if (!f) return ST_OK;

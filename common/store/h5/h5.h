@@ -27,6 +27,9 @@ enum status h5_open(const char *path, struct h5 **out, struct error *err) MUST_U
 void h5_trust(struct h5 *f);
 /* Closing a file that was written can fail (disk full). NULL is fine. Always frees. */
 enum status h5_close(struct h5 *f, struct error *err) MUST_USE;
+/* Extends the file by bytes that HDF5 counts as its own but never uses, so that no other program cuts them off.
+ * Only h5_close() may follow. */
+enum status h5_reserve_end(struct h5 *f, uint64_t bytes, uint64_t *offset, struct error *err) MUST_USE;
 
 /* cols = 0: one-dimensional. Rows grow by appending. chunk_rows 0 = about 1 MiB. */
 enum status h5_data_create(struct h5 *f, const char *name, enum dtype type, size_t cols,

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/base/hash.h"
+#include "common/base/log.h"
 #include "common/remote/remote.h"
 #include "common/store/journal.h"
 #include "common/store/mirror/scan.h"
@@ -202,11 +203,27 @@ static enum status commit(struct copier *c, struct frontier at, struct error *er
 
 /* ---- hauls ---- */
 
+/* A file without an object is uploaded again. */
+static void forget_lost_objects(struct copier *c)
+{
+    size_t n_lost = 0;
+    for (struct mirror_file *f = c->known.v; f < c->known.v + c->known.n; f++) {
+        if (!haul_has_missed(&c->haul, f)) continue;
+        if (!n_lost++)
+            log_line(
+                LOG_WARN, "mirror",
+                "%s: missing or damaged copies are uploaded again, beginning with %s",
+                c->tenure->address, f->path);
+        f->object = NULL;
+    }
+}
+
 /* A checkpoint that the job has deleted or replaced meanwhile is no failure. */
 static void end_haul(struct copier *c)
 {
     struct haul *h = &c->haul;
     if (!atomic_load(&h->is_over)) return;
+    forget_lost_objects(c);
     note_uploads(c, &h->upload);
     if (h->has_swept) c->swept = c->sweeping;
     c->haul_status = h->status == ST_NOINPUT ? ST_OK : h->status;

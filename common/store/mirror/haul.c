@@ -10,8 +10,11 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/hash.h"
 #include "common/base/log.h"
+#include "common/base/os/file.h"
 #include "common/remote/remote.h"
+#include "common/store/ckpt/ckpt_recheck.h"
 
 /* `object` is "FOLDER/NAME". Whatever does not begin with a generation is not ours. */
 static bool is_garbage(const struct sweep *s, const char *folder, const char *name,
@@ -29,6 +32,20 @@ static bool is_garbage(const struct sweep *s, const char *folder, const char *na
            text_set_find(&s->needed, (struct text){object, strlen(object)}) == SET_NONE;
 }
 
+static uint64_t hash_object(const char *object, uint64_t bytes)
+{
+    return hash_pair(hash_bytes(object, strlen(object), 0), bytes);
+}
+
+bool haul_has_missed(const struct haul *h, const struct mirror_file *f)
+{
+    if (!h->has_listed || !f->object) return false;
+    /* Any other object may have been stored after the listing. */
+    const struct text name = {f->object, strlen(f->object)};
+    if (text_set_find(&h->sweep.needed, name) == SET_NONE) return false;
+    return key_set_find(&h->listed, hash_object(f->object, f->bytes)) == SET_NONE;
+}
+
 static enum status sweep_folder(struct haul *h, const char *folder, struct error *err)
 {
     char text[PATH_MAX];
@@ -42,7 +59,11 @@ static enum status sweep_folder(struct haul *h, const char *folder, struct error
         if (is_garbage(&h->sweep, folder, all.v[i].name, text))
             st = mirror_files_add(&garbage,
                                   (struct mirror_file){.path = "", .object = text}, err);
+        else if (key_set_add(&h->listed, hash_object(text, all.v[i].info.bytes)) ==
+                 SET_NONE)
+            st = mem_error(err, "the mirror", all.n);
     }
+    if (!strcmp(folder, OBJECT_FOLDER)) h->has_listed = st == ST_OK;
     if (st == ST_OK) st = transfer_remove(&h->transfer, &garbage, err);
     mirror_files_close(&garbage);
     remote_listing_close(&all);
@@ -59,11 +80,31 @@ static enum status sweep(struct haul *h, struct error *err)
     return ST_OK;
 }
 
+/* A damaged checkpoint would displace a sound one. The check marks it, so later scans leave it out. */
+static enum status verify_upload(struct haul *h, struct error *err)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/" MIRROR_CHECKPOINTS "%s", h->transfer.run_dir,
+             mirror_file_checkpoint(h->upload.v).text);
+    const struct ckpt_recheck how = {.depth = RECHECK_UNVERIFIED,
+                                     .stop = h->transfer.stop};
+    const uint64_t stamp = ckpt_stamp(path, false);
+    const enum status st = ckpt_recheck(path, how, err);
+    if (st == ST_OK) return ST_OK;
+    for (size_t i = 0; i < h->upload.n; i++) h->upload.v[i].object = NULL;
+    /* Without the mark, as on a full disk, only a failure makes the next attempt wait. */
+    if (st == ST_NOINPUT && stamp && stamp == ckpt_stamp(path, false)) return ST_IO;
+    if (st == ST_NOINPUT && file_exists(path))
+        log_line(LOG_WARN, "mirror", "a checkpoint is not mirrored: %s", err->text);
+    return st;
+}
+
 static enum status upload(struct haul *h, struct error *err)
 {
     double begun = clock_seconds();
     uint64_t bytes = 0;
     if (!h->upload.n) return ST_OK;
+    TRY(verify_upload(h, err));
     TRY(transfer_upload(&h->transfer, &h->upload, err));
     for (size_t i = 0; i < h->upload.n; i++) bytes += h->upload.v[i].bytes;
     log_line(LOG_INFO, "mirror", "uploaded %s bytes=%" PRIu64 " secs=%.2f",
@@ -99,5 +140,6 @@ void haul_close(struct haul *h)
     background_join(&h->thread);
     mirror_files_close(&h->upload);
     text_set_close(&h->sweep.needed);
+    key_set_close(&h->listed);
     *h = (struct haul){0};
 }

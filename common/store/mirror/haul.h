@@ -24,12 +24,16 @@ struct haul {
 
     struct background thread;
     atomic_bool is_over;
-    bool has_swept;
+    bool has_swept, has_listed;
+    struct key_set
+        listed; /* hashes of the names and sizes of the objects that the sweep saw */
     enum status status;
     struct error err;
 };
 
 enum status haul_start(struct haul *h, struct error *err) MUST_USE;
+/* Whether the sweep has shown that the object of this file is missing or has another size. */
+bool haul_has_missed(const struct haul *h, const struct mirror_file *f);
 /* Waits for it, frees it and zeroes it. */
 void haul_close(struct haul *h);
 

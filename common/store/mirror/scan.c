@@ -196,6 +196,20 @@ static enum status add_listed(struct scan *s, const char *folder,
     return add_file(s, name, NULL, err);
 }
 
+/* A checkpoint that was damaged after its upload keeps its sound copy, until the job deletes it. */
+static enum status keep_copy(struct scan *s, const char *step, struct error *err)
+{
+    const struct mirror_files *known = s->known;
+    for (size_t i = 0; i < known->n; i++)
+        if (!known->v[i].object &&
+            !strcmp(mirror_file_checkpoint(&known->v[i]).text, step))
+            return ST_OK;
+    for (size_t i = 0; i < known->n; i++)
+        if (!strcmp(mirror_file_checkpoint(&known->v[i]).text, step))
+            TRY(mirror_files_add(s->out, known->v[i], err));
+    return ST_OK;
+}
+
 /* `mtps forget` exchanges a checkpoint for another of its name, which the stamp of the manifest
  * shows. */
 static enum status add_checkpoint(struct scan *s, const char *step, struct error *err)
@@ -209,11 +223,12 @@ static enum status add_checkpoint(struct scan *s, const char *step, struct error
     uint64_t before = mirror_stamp(path, &bytes);
     enum status st = manifest_read(folder, &m, err);
     if (st == ST_OK) {
-        if (ckpt_looks_whole(folder, &m) && has_base(s, &m))
-            st = add_listed(s, name, &m, err);
+        if (has_base(s, &m))
+            st = ckpt_looks_whole(folder, &m) ? add_listed(s, name, &m, err)
+                                              : keep_copy(s, step, err);
         manifest_close(&m);
     } else if (st != ST_NOMEM) {
-        st = ST_OK;
+        st = file_is_dir(folder) ? keep_copy(s, step, err) : ST_OK;
     }
     TRY(st);
     return mirror_stamp(path, &bytes) == before ? ST_OK : has_changed(s, name, err);

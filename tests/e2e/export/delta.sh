@@ -81,7 +81,12 @@ for from in b runs/small; do
     check "and one that is damaged is passed over with a warning" grep -q '^warning: .*b/21/model.mtps: ' "$err"
     number=$((number + 1))
 done
+printf damage | dd of=b/20/model.mtps bs=1 seek=$(($(stat -c %s b/20/model.mtps) / 2)) conv=notrunc status=none
+expect_exit 0 "a damaged base that is named" "$MTPS" export --ckpt runs/next -o b --version 22 --rows f16 --delta-from b/20
+check "gives a warning" grep -q '^warning: .*this version is a full one: b/20/model.mtps' "$err"
 rm -r b/20 b/21
+expect_exit 0 "and a version that stands alone" "$MTPS" predict --bundle b/22 eval.csv -o x.csv
+rm -r b/22
 expect_error 78 'runs/next: the output folder .* has no full version .* from this checkpoint' "a checkpoint that was not exported" \
     "$MTPS" export --ckpt runs/next -o b --version 9 --delta-from runs/next
 check "the hint names those that are there" grep -q "^hint: the full versions in b are: 1 (step $first); use" "$err"

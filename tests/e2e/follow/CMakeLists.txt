@@ -23,3 +23,4 @@ mtps_e2e(follow_counter_versions counter_versions EXTENDED "the default set has 
 mtps_e2e(follow_forget forget EXTENDED "the default set has a shorter test of it" COST 10)
 mtps_e2e(follow_recommending recommending ROOMS serve worker)
 mtps_e2e(follow_heartbeats heartbeats COST 2 ROOMS data/prepared data/raw)
+mtps_e2e(follow_damage damage COST 5 ROOMS common/store serve worker)

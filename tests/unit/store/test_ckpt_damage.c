@@ -570,17 +570,14 @@ static enum status hash_rows(void *arg, const struct ckpt_rows *rows, struct err
 }
 
 /* As three servers load the files of two. */
-static enum status load_summed(struct fixture *f, uint64_t *hash)
+static enum status load_rows(struct fixture *f, uint64_t *hash)
 {
     struct ckpt *c;
-    struct digest sums[N_FILES] = {{0}};
     enum status st = ST_OK;
     *hash = 0;
     OK(f, ckpt_open(f->path, false, &c, &f->err));
-    assert_int_equal(ckpt_sum_rows(c, sums, NULL), ST_OK);
     for (size_t i = 0; i < 3 * SAMPLE_TABLES && st == ST_OK; i++)
         st = ckpt_read_rows(c, i / 3, partition_buckets(i % 3, 3), hash_rows, hash, &f->err);
-    if (st == ST_OK) st = ckpt_check_sums(c, sums, &f->err);
     ckpt_close(c);
     return st;
 }
@@ -591,12 +588,12 @@ static void expect_checks_while_reading(struct fixture *f, const char *check)
     size_t n, by_check = 0;
     uint64_t sound, hash;
     char *data = load(f, files[4], &n);
-    OK(f, load_summed(f, &sound));
+    OK(f, load_rows(f, &sound));
     for (size_t at = 0; at < n; at += 97) {
         data[at] = (char)(data[at] ^ 1 << at % 8);
         store(f, files[4], data, n);
         data[at] = (char)(data[at] ^ 1 << at % 8);
-        enum status st = load_summed(f, &hash);
+        enum status st = load_rows(f, &hash);
         if (st == ST_OK && hash == sound) continue;
         assert_int_equal(st, ST_NOINPUT);
         assert_non_null(strstr(f->err.text, files[4]));
@@ -611,7 +608,7 @@ static void test_rows_checked_while_read(void **state)
 {
     expect_checks_while_reading(*state, "do not match their check");
     ignore_indexes(*state);
-    expect_checks_while_reading(*state, "digest");
+    expect_checks_while_reading(*state, "SHA-256");
 }
 
 int main(void)

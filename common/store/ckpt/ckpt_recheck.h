@@ -1,0 +1,32 @@
+/* Checks of committed checkpoints by the job that builds on them or copies them. A checkpoint that
+ * fails one is marked as skipped, so that retention keeps sound ones in its place. */
+#ifndef MTPS_STORE_CKPT_CKPT_RECHECK_H
+#define MTPS_STORE_CKPT_CKPT_RECHECK_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/status.h"
+
+/* The sum of the stamps (common/base/os/recheck.h) of a checkpoint's files. It reads only manifests. */
+uint64_t ckpt_stamp(const char *path, bool with_bases);
+
+enum recheck_depth {
+    RECHECK_BETWEEN_ROWS, /* the bytes that loading a checkpoint does not read */
+    RECHECK_UNVERIFIED, /* every file, unless this process has verified it as it is now */
+    RECHECK_ALL
+};
+
+struct ckpt_recheck {
+    enum recheck_depth depth;
+    bool with_bases;
+    const atomic_bool
+        *stop; /* ends the check after the current file, with ST_STOPPED; or NULL */
+};
+
+/* ST_NOINPUT or ST_IO names the damaged file. */
+enum status ckpt_recheck(const char *path, struct ckpt_recheck how,
+                         struct error *err) MUST_USE;
+
+#endif

@@ -1,0 +1,29 @@
+/* Finds damage in the parts that a job's next version would share with earlier ones. It reads a
+ * part only if its stamp has changed, or if a periodic check is due (common/base/os/recheck.h).
+ * One thread at a time calls these functions. */
+#ifndef MTPS_SERVE_PUBLISH_PART_WATCH_H
+#define MTPS_SERVE_PUBLISH_PART_WATCH_H
+
+#include "serve/versions/version_folder.h"
+
+struct part_watch { /* zeroed, with the folder set */
+    const struct version_folder *folder;
+    struct watched_part {
+        char id[BUNDLE_ID];
+        uint64_t stamp; /* of the file when it was last sound; 0: it is suspect */
+        uint64_t bytes;
+    } v[PARTS_MAX];
+    size_t n;
+    double read_at; /* clock_seconds() */
+};
+
+/* Watches exactly these parts from now on. New ones among them count as sound, so the caller must
+ * have just written them, or must verify them before it builds on them. */
+void part_watch_set(struct part_watch *w, const struct part_ids *ids);
+/* Fails if this watched part is damaged or missing. */
+enum status part_watch_check(struct part_watch *w, const char *id,
+                             struct error *err) MUST_USE;
+/* Reads all parts if that is due. part_watch_check() reports what it has found. */
+void part_watch_reread(struct part_watch *w);
+
+#endif

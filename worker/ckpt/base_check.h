@@ -1,0 +1,17 @@
+/* Keeps increments off a damaged chain. A function that finds damage warns and zeroes *base, so
+ * that the next checkpoint is a full one. `dir` is the run's folder of checkpoints. */
+#ifndef MTPS_WORKER_CKPT_BASE_CHECK_H
+#define MTPS_WORKER_CKPT_BASE_CHECK_H
+
+#include <stdatomic.h>
+
+#include "worker/ckpt/saver.h"
+
+/* Whether an increment may build on the base. Training waits for this, so rows are read only if a
+ * file of the chain has changed. */
+bool base_check_before_save(const char *dir, struct saver_base *base);
+/* Reads the whole chain if that is due (common/base/os/recheck.h). It gives up on a large chain once *stop is set. */
+void base_check_after_save(const char *dir, struct saver_base *base,
+                           const atomic_bool *stop);
+
+#endif
