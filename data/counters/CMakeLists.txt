@@ -5,8 +5,8 @@ target_sources(mtps_feature PRIVATE
   arithmetic/state.c arithmetic/walk.c
   request/held.c request/request_events.c)
 target_sources(mtps_raw PRIVATE
-  snapshots.c warnings.c
+  overlap.c snapshots.c warnings.c
   finished/finished_counts.c finished/history.c finished/lines.c finished/merge.c finished/pieces.c finished/plan.c
   finished/record_exchange.c finished/scan.c finished/spool.c finished/timeline.c finished/values.c
-  followed/followed_counts.c followed/group_log.c followed/groups.c followed/hot_start.c followed/stored.c
+  followed/followed_counts.c followed/group_log.c followed/groups.c followed/eras.c followed/stored.c
   followed/wrong_times.c)

@@ -57,6 +57,12 @@ bool counter_past_skips(const struct counter_past *past, const struct counter_cf
 
 /* ---- reading ---- */
 
+struct counter_snapshot counter_snapshot_empty(void)
+{
+    return (struct counter_snapshot){.times = {NAN, NAN, NAN, -(double)INFINITY, 0, 0},
+                                     .unmarked = -(double)INFINITY};
+}
+
 /* Takes the first snapshot off the bytes. False if they do not begin with a whole one. */
 static bool take_snapshot(struct text *rest, struct counter_snapshot *out)
 {
@@ -134,6 +140,7 @@ struct text counter_past_columns(struct text past)
 
 size_t counter_snapshot_place(const struct counter_snapshot *s, uint64_t key)
 {
+    if (!s->n) return SIZE_MAX;
     const uint64_t *found = bsearch(&key, s->keys, s->n, sizeof key, order_u64);
     return found ? (size_t)(found - s->keys) : SIZE_MAX;
 }

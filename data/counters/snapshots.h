@@ -57,6 +57,9 @@ struct counter_snapshot {
         unmarked; /* the time of the latest pending event without a mark, or -INFINITY */
 };
 
+/* That of a run without rows. */
+struct counter_snapshot counter_snapshot_empty(void);
+
 enum { COUNTER_MOST_SNAPSHOTS = 2 };
 struct counter_snapshots {
     struct counter_snapshot v[COUNTER_MOST_SNAPSHOTS]; /* the oldest first */

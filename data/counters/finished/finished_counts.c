@@ -41,7 +41,7 @@ struct counting {
     struct buffer *prior_bytes; /* [plan->n] */
     struct text *priors;        /* [plan->n] the same */
     size_t family;              /* that is being worked on */
-    bool *are_distinct;         /* [plan->n_families] of counter_merge_are_distinct() */
+    bool *are_new;              /* [plan->n_families] of counter_merge_are_new() */
     double before, horizon;     /* as in struct counter_cut */
     const struct raw_assignment *assignment;
     struct counter_values *values;
@@ -55,7 +55,7 @@ static void close_counting(struct counting *g)
         buffer_close(&g->prior_bytes[i]);
     mem_free(g->prior_bytes);
     mem_free(g->priors);
-    mem_free(g->are_distinct);
+    mem_free(g->are_new);
     counter_records_close(&g->records);
 }
 
@@ -63,8 +63,8 @@ static enum status open_counting(struct counting *g, struct error *err)
 {
     g->prior_bytes = mem_zeroed(g->plan->n + 1, sizeof *g->prior_bytes);
     g->priors = mem_zeroed(g->plan->n + 1, sizeof *g->priors);
-    g->are_distinct = mem_zeroed(g->plan->n + 1, sizeof *g->are_distinct);
-    if (!g->prior_bytes || !g->priors || !g->are_distinct)
+    g->are_new = mem_zeroed(g->plan->n + 1, sizeof *g->are_new);
+    if (!g->prior_bytes || !g->priors || !g->are_new)
         return mem_error(err, "counters", g->plan->n);
     return counter_records_open(g->plan, &g->records, err);
 }
@@ -90,19 +90,15 @@ static enum status gather_events(const struct team *team,
     return st;
 }
 
-/* Collective. Appends the prior of the newest snapshot, with the rows that it lacks. A followed job
- * forgets groups, so a row may not be new although no state has it. */
+/* Collective. Appends the prior of the newest snapshot, with the rows that it lacks. */
 static enum status extend_prior(const struct counting *g,
                                 const struct counter_merge_spec *merge,
                                 struct buffer *out, struct error *err)
 {
     const struct counter_snapshot *s = &merge->snapshots.v[merge->snapshots.n - 1];
     uint64_t key = counter_prior_key(merge->rows->family.counters[0]);
-    bool are_distinct = g->are_distinct[g->family];
     struct counter_first_events all = {0};
-    enum status st = ST_OK;
-    if (are_distinct || !isnan(s->times.origin))
-        st = counter_merge_new_events(merge, are_distinct, &all, err);
+    enum status st = counter_merge_new_events(merge, g->are_new[g->family], &all, err);
     st = team_agree(merge->team, st, err);
     if (st == ST_OK) st = gather_events(merge->team, &all, err);
     counter_first_events_merge(&all, counter_snapshot_find(s, key));
@@ -190,7 +186,7 @@ static enum status end_scans(struct counting *g, struct error *err)
         const struct counter_rows_spec rows = rows_of_family(g);
         const struct counter_merge_spec merge = merge_of_family(g, &rows);
         if (f->snapshots.n)
-            TRY(counter_merge_are_distinct(&merge, &g->are_distinct[g->family], err));
+            TRY(counter_merge_are_new(&merge, &g->are_new[g->family], err));
         for (size_t i = f->first; i < f->first + f->family.n; i++)
             if (counter_learns_prior(g->plan->counters[i]))
                 TRY(find_prior(g, &merge, i, err));
@@ -260,7 +256,7 @@ static enum status run_families(struct counting *g, struct error *err)
         struct counter_merge *merge = NULL;
         enum status st = ST_OK;
         if (spec.snapshots.n)
-            st = counter_merge_create(&spec, g->are_distinct[g->family], &merge, err);
+            st = counter_merge_create(&spec, g->are_new[g->family], &merge, err);
         if (st == ST_OK) st = run_bins(g, &rows, merge, err);
         counter_merge_destroy(merge);
         TRY(st);

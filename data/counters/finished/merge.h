@@ -1,10 +1,5 @@
-/* Counts the rows of one counter together with its snapshots (data/counters/snapshots.h), so that a row which
- * both have counts once, and no row sees a later one.
- *
- * The snapshots cut the time of each group into *eras*. An era begins with the folded part of a
- * snapshot's state, or with nothing, and ends where the next snapshot has folded its last event.
- * Its events are those of the rows, and the pending ones that no row repeats. The final state comes
- * from the last era alone. */
+/* Counts the bins of one counter era by era (data/counters/overlap.h), in bounded memory. An era's
+ * events are those of the rows, and the pending ones that no row repeats. */
 #ifndef MTPS_DATA_COUNTERS_FINISHED_MERGE_H
 #define MTPS_DATA_COUNTERS_FINISHED_MERGE_H
 
@@ -21,19 +16,19 @@ struct counter_merge_spec {
     double before; /* the states get no event of a row from this time on */
 };
 
-/* Collective, and comes before any member sends values. Tells whether the rows repeat none of the
- * snapshots' events without a mark, although some look alike. */
-enum status counter_merge_are_distinct(const struct counter_merge_spec *spec, bool *out,
-                                       struct error *err) MUST_USE;
+/* Collective, and comes before any member sends values. Gives the verdict of overlap_are_new()
+ * on the rows of all members. */
+enum status counter_merge_are_new(const struct counter_merge_spec *spec, bool *out,
+                                  struct error *err) MUST_USE;
 
 /* Adds the events of this member's groups that the newest snapshot has not counted. */
-enum status counter_merge_new_events(const struct counter_merge_spec *spec,
-                                     bool are_distinct, struct counter_first_events *out,
+enum status counter_merge_new_events(const struct counter_merge_spec *spec, bool are_new,
+                                     struct counter_first_events *out,
                                      struct error *err) MUST_USE;
 
 struct counter_merge;
 /* The spec is borrowed. Destroy the result also after a failure. */
-enum status counter_merge_create(const struct counter_merge_spec *spec, bool are_distinct,
+enum status counter_merge_create(const struct counter_merge_spec *spec, bool are_new,
                                  struct counter_merge **out, struct error *err) MUST_USE;
 void counter_merge_destroy(struct counter_merge *m);
 

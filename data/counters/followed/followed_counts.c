@@ -34,7 +34,6 @@ static enum status set_up(struct followed_counts *c, struct error *err)
     ARENA_ARRAY(&c->arena, c->committed.times, n + 1);
     ARENA_ARRAY(&c->arena, c->ended.times, n + 1);
     ARENA_ARRAY(&c->arena, c->current.times, n + 1);
-    ARENA_ARRAY(&c->arena, c->earlier, n + 1);
     TRY(arena_status(&c->arena, "counters", err));
     c->ended.below = &c->committed;
     c->current.below = &c->ended;
@@ -69,9 +68,6 @@ void followed_counts_destroy(struct followed_counts *c)
     group_log_close(&c->ended.groups);
     group_log_close(&c->current.groups);
     buffer_close(&c->saved);
-    for (size_t i = 0; c->earlier && i < c->data->n_counters; i++)
-        key_set_close(&c->earlier[i].identities);
-    buffer_close(&c->new_rows);
     key_set_close(&c->moments);
     mem_free(c->values);
     buffer_close(&c->items);
@@ -81,20 +77,20 @@ void followed_counts_destroy(struct followed_counts *c)
 
 /* ---- layers ---- */
 
-struct text counting_find(struct counting x, uint64_t key, bool is_parked)
+struct text counting_find(struct counting x, uint64_t key, enum state_role role)
 {
     const struct group_record *r = NULL;
     for (const struct followed_layer *l = x.layer; l && !r; l = l->below)
-        r = group_log_find(&l->groups, is_parked ? followed_parked_key(key) : key);
-    bool is_own = r && r->owner == followed_owner(x.counter, is_parked);
+        r = group_log_find(&l->groups, followed_key_in(role, key));
+    bool is_own = r && r->owner == followed_owner(x.counter, role);
     return is_own ? group_record_bytes(r) : (struct text){0};
 }
 
-enum status counting_put(struct counting x, uint64_t key, bool is_parked,
+enum status counting_put(struct counting x, uint64_t key, enum state_role role,
                          struct text state, struct error *err)
 {
-    return group_log_put(&x.layer->groups, is_parked ? followed_parked_key(key) : key,
-                         followed_owner(x.counter, is_parked), state, err);
+    return group_log_put(&x.layer->groups, followed_key_in(role, key),
+                         followed_owner(x.counter, role), state, err);
 }
 
 /* Makes a layer show just what lies below it. */
@@ -174,13 +170,13 @@ void followed_counts_add_row(const struct counter_cfg *cfg, const struct counter
 struct set_run {
     struct followed_counts *counts;
     struct counting x;
-    bool of_parked;
+    enum state_role role;
 };
 
 static struct text find_state(void *arg, const struct counter_group *group)
 {
     const struct set_run *run = arg;
-    return counting_find(run->x, group->key, run->of_parked);
+    return counting_find(run->x, group->key, run->role);
 }
 
 static enum status take_values(void *arg, const struct counter_record *row,
@@ -194,35 +190,32 @@ static enum status take_state(void *arg, const struct counter_group *group,
                               struct text state, struct error *err)
 {
     const struct set_run *run = arg;
-    if (run->of_parked && !find_state(arg, group).n) return ST_OK;
-    return counting_put(run->x, group->key, run->of_parked, state, err);
+    if (run->role == ROLE_PARKED && !find_state(arg, group).n) return ST_OK;
+    return counting_put(run->x, group->key, run->role, state, err);
 }
 
-/* Adds a set's events to the counter's prior, and gives a copy of its state. */
-static enum status learn_prior(struct counting x, struct text set, struct buffer *out,
-                               struct error *err)
+/* Makes these events the counter's prior, and gives a copy of its state. */
+static enum status learn_prior(struct counting x, struct counter_first_events *first,
+                               struct buffer *out, struct error *err)
 {
     uint64_t key = counter_prior_key(x.cfg);
-    const struct text before = counting_find(x, key, false);
-    struct counter_first_events first = {0};
-    counter_first_events_merge(&first, before);
-    counter_rows_first_events(family_of(&x.cfg), 0, set, &first);
-    enum status st = counter_first_events_save(&first, out, err);
-    counter_first_events_close(&first);
-    TRY(st);
+    const struct text before = counting_find(x, key, ROLE_OWN);
+    TRY(counter_first_events_save(first, out, err));
     bool is_same =
         out->n == before.n && (!out->n || !memcmp(out->text, before.s, out->n));
-    return is_same ? ST_OK
-                   : counting_put(x, key, false, (struct text){out->text, out->n}, err);
+    return is_same
+               ? ST_OK
+               : counting_put(x, key, ROLE_OWN, (struct text){out->text, out->n}, err);
 }
 
 /* The top layer gives the rows their values, and the others take their events. Parked states take
  * them too, so that a group loses nothing if it returns to one. */
-static enum status run_set(struct followed_counts *c, struct counting x, struct text set,
-                           struct text prior, double horizon, struct error *err)
+static enum status run_set(struct followed_counts *c, struct counting x,
+                           const struct divided_set *d, struct text prior, double horizon,
+                           struct error *err)
 {
     bool gives_values = x.layer == &c->current;
-    struct set_run run = {c, x, false};
+    struct set_run run = {c, x, ROLE_OWN};
     const struct counter_rows_spec spec = {.family = family_of(&x.cfg),
                                            .priors = &prior,
                                            .find_state = find_state,
@@ -231,10 +224,11 @@ static enum status run_set(struct followed_counts *c, struct counting x, struct 
                                            .take_state = gives_values ? NULL : take_state,
                                            .horizon = horizon,
                                            .arg = &run};
-    TRY(counter_rows_run(&spec, set, err));
+    for (; run.role <= ROLE_SECOND_ERA; run.role++)
+        TRY(counter_rows_run(&spec, d->sets[run.role], err));
     if (gives_values || !x.layer->times[x.counter].has_parked) return ST_OK;
-    run.of_parked = true;
-    return counter_rows_run(&spec, set, err);
+    run.role = ROLE_PARKED;
+    return counter_rows_run(&spec, d->sets[ROLE_OWN], err);
 }
 
 /* An older delivery that is accepted later does not show that the log has gone back. */
@@ -253,15 +247,17 @@ static enum status find_horizon(const struct followed_counts *c, struct counting
 static enum status count_set(struct followed_counts *c, struct counting x,
                              struct text set, struct error *err)
 {
-    double horizon;
-    if (!set.n) return ST_OK;
-    TRY(followed_join_past(c, x, &set, err));
-    TRY(find_horizon(c, x, set, &horizon, err));
+    double horizon = NAN;
+    struct divided_set divided = {0};
     struct buffer prior = {0};
-    enum status st =
-        counter_learns_prior(x.cfg) ? learn_prior(x, set, &prior, err) : ST_OK;
+    if (!set.n) return ST_OK;
+    enum status st = followed_divide(c, x, set, &divided, err);
+    if (st == ST_OK) st = find_horizon(c, x, set, &horizon, err);
+    if (st == ST_OK && counter_learns_prior(x.cfg))
+        st = learn_prior(x, &divided.first, &prior, err);
     if (st == ST_OK)
-        st = run_set(c, x, set, (struct text){prior.text, prior.n}, horizon, err);
+        st = run_set(c, x, &divided, (struct text){prior.text, prior.n}, horizon, err);
+    divided_set_close(&divided);
     buffer_close(&prior);
     return st;
 }
@@ -283,13 +279,13 @@ static enum status count_released_row(struct counting x, struct released_row row
     const struct counter_addition add = {.events = &event, .n = 1, .horizon = INFINITY};
     struct counter_walk walk = {0};
     buffer_clear(state);
-    enum status st = counter_state_add(&walk, x.cfg, counting_find(x, row.key, false),
+    enum status st = counter_state_add(&walk, x.cfg, counting_find(x, row.key, ROLE_OWN),
                                        &add, state, err);
     counter_walk_close(&walk);
     TRY(st);
     times->folded = fmax(times->folded, row.time);
     times->until = row.time;
-    return counting_put(x, row.key, false, (struct text){state->text, state->n}, err);
+    return counting_put(x, row.key, ROLE_OWN, (struct text){state->text, state->n}, err);
 }
 
 static enum status count_released(struct counting x, struct text rows, struct error *err)

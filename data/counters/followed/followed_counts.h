@@ -6,7 +6,7 @@
  * followed_counts_begin() works out a delivery's values without changing the counts, and
  * followed_counts_commit() adds the deliveries of a pass once it is known to be trained on.
  *
- * After a hot start, they go on from data.counter_past (hot_start.c).
+ * After a hot start, they go on from data.counter_past (eras.c).
  *
  * A wrong time neither freezes nor empties a group (wrong_times.c).
  *

@@ -43,7 +43,7 @@ static enum status put_copy(struct followed_counts *c, const struct group_record
     if (!copy) return mem_error(err, "counters", r->size);
     memcpy(copy, r + 1, r->size);
     enum status st = group_log_put(&c->committed.groups, key,
-                                   followed_owner(followed_counter_of(r), false),
+                                   followed_owner(followed_counter_of(r), ROLE_OWN),
                                    (struct text){copy, r->size}, err);
     mem_free(copy);
     return st;
@@ -55,9 +55,10 @@ static enum status put_copy(struct followed_counts *c, const struct group_record
 static bool has_expired(const struct followed_counts *c, const struct group_record *r)
 {
     const struct counter_cfg *cfg = cfg_of(c, r);
+    const struct counter_times *times = &c->committed.times[followed_counter_of(r)];
+    if (followed_role_of(r) >= ROLE_FIRST_ERA) return followed_is_beyond_past(c, times);
     double expiry = counter_state_expiry(cfg, group_record_bytes(r));
-    return expiry + fmax(cfg->gap, cfg->window) <
-           c->committed.times[followed_counter_of(r)].present;
+    return expiry + fmax(cfg->gap, cfg->window) < times->present;
 }
 
 /* A group would return to its parked state with its next row (wrong_times.c). One that gets no row
@@ -69,7 +70,7 @@ static enum status unpark_if_due(struct followed_counts *c, const struct group_r
     double present = c->committed.times[followed_counter_of(r)].present;
     bool is_due = counter_state_folded(group_record_bytes(r)) <= present;
     if (!is_due) return ST_OK;
-    TRY(put_copy(c, r, followed_parked_key(parked.key), err));
+    TRY(put_copy(c, r, followed_group_of(&parked), err));
     return remove_group(c, &parked, err);
 }
 
@@ -82,7 +83,7 @@ static enum status sweep(struct followed_counts *c, uint64_t n_groups, struct er
             l->places[PLACE_SWEEP] = 0;
             break;
         }
-        if (followed_is_parked(r))
+        if (followed_role_of(r) == ROLE_PARKED)
             TRY(unpark_if_due(c, r, err));
         else if (has_expired(c, r))
             TRY(remove_group(c, r, err));
@@ -148,7 +149,7 @@ enum status followed_counts_visit(const struct followed_counts *c, size_t counte
     assert(!only_changed || l->keeps_removals);
     uint64_t at = only_changed ? l->places[PLACE_CHANGES] : 0;
     for (const struct group_record *r; (r = group_log_next(l, &at));)
-        if (r->owner == followed_owner(counter, false) && (r->size || only_changed))
+        if (r->owner == followed_owner(counter, ROLE_OWN) && (r->size || only_changed))
             TRY(visit(arg, r->key, group_record_bytes(r), err));
     return ST_OK;
 }
@@ -188,7 +189,7 @@ static bool is_erased(const struct followed_counts *c, const struct erasure *e,
                       const struct group_record *r)
 {
     const struct counter_cfg *cfg = cfg_of(c, r);
-    uint64_t key = followed_is_parked(r) ? followed_parked_key(r->key) : r->key;
+    uint64_t key = followed_group_of(r);
     if (cfg->of.n == 1) return key_set_find(&e->keys, key) != SET_NONE;
     const uint64_t *parts = counter_state_parts(cfg, group_record_bytes(r));
     for (size_t k = 0; parts && k < cfg->of.n; k++)
@@ -211,7 +212,7 @@ enum status followed_counts_erase(struct followed_counts *c, const char *column,
     uint64_t at = 0;
     for (const struct group_record *r; st == ST_OK && (r = next_group(l, &at));) {
         if (!is_erased(c, &e, r)) continue;
-        *n_groups += !followed_is_parked(r);
+        *n_groups += followed_role_of(r) == ROLE_OWN;
         st = remove_group(c, r, err);
     }
     key_set_close(&e.keys);

@@ -2,7 +2,7 @@
  *
  *   followed_counts.c   deliveries: their values, their changes, committing
  *   wrong_times.c       each counter's clock, and groups whose time was wrong
- *   hot_start.c         going on from the states of an earlier run
+ *   eras.c              going on from the states of an earlier run
  *   groups.c            forgetting, visiting and erasing the committed groups
  *   stored.c            saving and loading
  *
@@ -16,6 +16,7 @@
 #include "common/base/mem.h"
 #include "data/counters/followed/followed_counts.h"
 #include "data/counters/followed/group_log.h"
+#include "data/counters/overlap.h"
 
 /* What time it is for one counter, by its own `time`. Checkpoints store it. */
 struct counter_times {
@@ -24,7 +25,7 @@ struct counter_times {
     double present; /* both the clock and the last delivery have reached it; or NaN */
     double until;   /* of followed_counts_until() */
     uint32_t has_parked;
-    uint32_t era; /* 1 + the index of the snapshot that it went on from; 0: none */
+    uint32_t era; /* the number of snapshots that it goes on from */
 };
 
 struct followed_layer {
@@ -42,13 +43,6 @@ struct counted_value {
     uint32_t n_items, item_bytes;
 };
 
-/* The pending events of the snapshot that a counter has gone on from, once they are needed. */
-struct earlier_events {
-    uint32_t era;   /* as in struct counter_times */
-    bool has_marks; /* the identities are for rows with fingerprints */
-    struct key_set identities;
-};
-
 struct followed_counts {
     const struct data_cfg *data;
     struct arena arena;
@@ -62,9 +56,6 @@ struct followed_counts {
     double said_full;    /* by clock_seconds() */
     struct buffer saved; /* a copy of the committed groups */
 
-    struct earlier_events *earlier; /* [data->n_counters] */
-    struct buffer new_rows;         /* a set without the events of the earlier run */
-
     /* Of the delivery that is being read. */
     struct key_set moments;
     struct counted_value *values; /* [moments.n] */
@@ -72,12 +63,14 @@ struct followed_counts {
     struct buffer items;
 };
 
-/* A group may have a second, *parked* state (wrong_times.c). It has a key and an owner of its own. */
-enum { OWNERS_PER_COUNTER = 2 };
+/* Beside its own state, a group may have a parked one (wrong_times.c), and one for each earlier era
+ * whose rows are being read again (eras.c). Each has a key and an owner of its own. */
+enum state_role { ROLE_OWN, ROLE_PARKED, ROLE_FIRST_ERA, ROLE_SECOND_ERA };
+enum { OWNERS_PER_COUNTER = ROLE_FIRST_ERA + COUNTER_MOST_SNAPSHOTS };
 
-static inline size_t followed_owner(size_t counter, bool is_parked)
+static inline size_t followed_owner(size_t counter, enum state_role role)
 {
-    return counter * OWNERS_PER_COUNTER + is_parked;
+    return counter * OWNERS_PER_COUNTER + role;
 }
 
 static inline size_t followed_counter_of(const struct group_record *r)
@@ -85,15 +78,21 @@ static inline size_t followed_counter_of(const struct group_record *r)
     return r->owner / OWNERS_PER_COUNTER;
 }
 
-static inline bool followed_is_parked(const struct group_record *r)
+static inline enum state_role followed_role_of(const struct group_record *r)
 {
     return r->owner % OWNERS_PER_COUNTER;
 }
 
-/* It also leads back from the parked key to the group's. */
-static inline uint64_t followed_parked_key(uint64_t key)
+static inline uint64_t followed_key_in(enum state_role role, uint64_t key)
 {
-    return ~key;
+    static const uint64_t masks[OWNERS_PER_COUNTER] = {0, UINT64_MAX, 0x5555555555555555,
+                                                       0xaaaaaaaaaaaaaaaa};
+    return key ^ masks[role];
+}
+
+static inline uint64_t followed_group_of(const struct group_record *r)
+{
+    return followed_key_in(followed_role_of(r), r->key);
 }
 
 /* One counter in the layer that is being changed. */
@@ -104,9 +103,9 @@ struct counting {
 };
 
 /* A group's state, which is valid until the layer changes. It is empty if there is none. */
-struct text counting_find(struct counting x, uint64_t key, bool is_parked);
+struct text counting_find(struct counting x, uint64_t key, enum state_role role);
 /* An empty state removes it. */
-enum status counting_put(struct counting x, uint64_t key, bool is_parked,
+enum status counting_put(struct counting x, uint64_t key, enum state_role role,
                          struct text state, struct error *err) MUST_USE;
 
 /* ---- wrong_times.c ---- */
@@ -119,12 +118,23 @@ enum status followed_follow_jumps(struct counting x, struct text set,
 /* Tells the clock of a delivery, and gives the horizon up to which its events may be folded. */
 double followed_advance(struct counter_times *t, struct time_span period);
 
-/* ---- hot_start.c ---- */
+/* ---- eras.c ---- */
 
-/* Comes before a set is counted. A counter's first set gives it the states of data.counter_past.
- * *set loses the events that those have already, and is valid until the next call. */
-enum status followed_join_past(struct followed_counts *c, struct counting x,
-                               struct text *set, struct error *err) MUST_USE;
+/* Whether the counter has passed all rows of data.counter_past. */
+bool followed_is_beyond_past(const struct followed_counts *c,
+                             const struct counter_times *t);
+
+/* A set, divided among the states that take its rows. A zeroed struct is empty. */
+struct divided_set {
+    struct text sets[OWNERS_PER_COUNTER];
+    struct buffer room[OWNERS_PER_COUNTER];
+    struct counter_first_events first; /* of the prior, with those that the set adds */
+};
+void divided_set_close(struct divided_set *d);
+/* Comes before a set is counted. A counter's first set gives it the states of data.counter_past. The
+ * result lacks the events that those have already, and may point into the set. */
+enum status followed_divide(struct followed_counts *c, struct counting x, struct text set,
+                            struct divided_set *out, struct error *err) MUST_USE;
 
 /* ---- groups.c ---- */
 

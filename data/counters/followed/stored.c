@@ -10,7 +10,9 @@
 #include "data/counters/followed/parts.h"
 
 /* In its place, 0.3.0 has the hash of a counter's definition. */
-static const uint64_t HEAD_MARK = 0x3273746e756f63; /* "counts2" */
+static const uint64_t HEAD_MARK = 0x3373746e756f63; /* "counts3" */
+/* Releases 0.4.0 and 0.5.0 have only the roles before ROLE_FIRST_ERA. */
+static const uint64_t TWO_ROLES_MARK = 0x3273746e756f63; /* "counts2" */
 
 struct stored_head {
     uint64_t mark, n_counters;
@@ -49,7 +51,7 @@ void followed_counts_continue(struct followed_counts *c, size_t counter,
 /* Takes the times of the stored counters that are still configured, and gives the new owner of each
  * stored one. */
 static void match_counters(struct followed_counts *c, const char *stored, size_t n,
-                           uint16_t *owners)
+                           size_t n_roles, uint16_t *owners)
 {
     for (size_t k = 0; k < n; k++) {
         struct stored_counter counter;
@@ -59,10 +61,9 @@ static void match_counters(struct followed_counts *c, const char *stored, size_t
             i++;
         bool is_kept = i < c->data->n_counters;
         if (is_kept) c->committed.times[i] = counter.times;
-        owners[followed_owner(k, false)] =
-            is_kept ? (uint16_t)followed_owner(i, false) : GROUP_DROPPED;
-        owners[followed_owner(k, true)] =
-            is_kept ? (uint16_t)followed_owner(i, true) : GROUP_DROPPED;
+        for (enum state_role role = 0; role < n_roles; role++)
+            owners[k * n_roles + role] =
+                is_kept ? (uint16_t)followed_owner(i, role) : GROUP_DROPPED;
     }
 }
 
@@ -70,7 +71,7 @@ static enum status check_states(const struct followed_counts *c, struct error *e
 {
     uint64_t at = 0;
     for (const struct group_record *r; (r = group_log_next(&c->committed.groups, &at));) {
-        uint64_t key = followed_is_parked(r) ? followed_parked_key(r->key) : r->key;
+        uint64_t key = followed_group_of(r);
         if (!counter_state_is_valid(&c->data->counters[followed_counter_of(r)], key,
                                     group_record_bytes(r)))
             return followed_damaged(err);
@@ -85,13 +86,15 @@ static enum status load(struct followed_counts *c, struct text head, struct text
     memcpy(&stored, head.s, sizeof stored);
     size_t n = (head.n - sizeof stored) / sizeof(struct stored_counter);
     if (stored.n_counters != n) return followed_damaged(err);
-    uint16_t *owners = mem_array(n * OWNERS_PER_COUNTER + 1, sizeof *owners);
+    size_t n_roles =
+        stored.mark == HEAD_MARK ? OWNERS_PER_COUNTER : (size_t)ROLE_FIRST_ERA;
+    uint16_t *owners = mem_array(n * n_roles + 1, sizeof *owners);
     if (!owners) return mem_error(err, "counters", n);
-    match_counters(c, head.s + sizeof stored, n, owners);
+    match_counters(c, head.s + sizeof stored, n, n_roles, owners);
     const uint64_t places[GROUP_PLACES] = {
         [PLACE_OLDEST] = stored.oldest, [PLACE_SWEEP] = stored.sweep};
-    enum status st = group_log_load(&c->committed.groups, groups, owners,
-                                    n * OWNERS_PER_COUNTER, places, err);
+    enum status st =
+        group_log_load(&c->committed.groups, groups, owners, n * n_roles, places, err);
     mem_free(owners);
     return st;
 }
@@ -121,7 +124,7 @@ static enum status put_released(struct counting x, struct released_group *groups
         buffer_clear(state);
         counter_state_of_released(x.cfg, groups[i].entry, state);
         if (state->failed) return mem_error(err, "counters", n);
-        TRY(counting_put(x, groups[i].key, false, (struct text){state->text, state->n},
+        TRY(counting_put(x, groups[i].key, ROLE_OWN, (struct text){state->text, state->n},
                          err));
     }
     struct counter_times *times = &x.layer->times[x.counter];
@@ -147,8 +150,9 @@ static enum status load_released(UNUSED struct followed_counts *c, struct counti
 enum status followed_counts_load(struct followed_counts *c, struct text head,
                                  struct text groups, struct error *err)
 {
-    bool has_mark = head.n >= sizeof(struct stored_head) &&
-                    !memcmp(head.s, &HEAD_MARK, sizeof HEAD_MARK);
+    uint64_t mark = 0;
+    if (head.n >= sizeof(struct stored_head)) memcpy(&mark, head.s, sizeof mark);
+    bool has_mark = mark == HEAD_MARK || mark == TWO_ROLES_MARK;
     TRY(has_mark
             ? load(c, head, groups, err)
             : followed_read_blocks(c, &c->committed, head, sizeof(struct released_group),

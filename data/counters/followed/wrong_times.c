@@ -87,11 +87,11 @@ static enum status copy_state(struct jumping *j, struct text state, struct text 
 
 static enum status return_to_parked(struct jumping *j, uint64_t key, struct error *err)
 {
-    struct text parked = counting_find(j->x, key, true);
+    struct text parked = counting_find(j->x, key, ROLE_PARKED);
     if (!parked.n || counter_state_folded(parked) > j->period.last) return ST_OK;
     TRY(copy_state(j, parked, &parked, err));
-    TRY(counting_put(j->x, key, false, parked, err));
-    return counting_put(j->x, key, true, (struct text){0}, err);
+    TRY(counting_put(j->x, key, ROLE_OWN, parked, err));
+    return counting_put(j->x, key, ROLE_PARKED, (struct text){0}, err);
 }
 
 /* Whether a group that is moved back once more keeps the state that it has parked before. It does if
@@ -99,21 +99,21 @@ static enum status return_to_parked(struct jumping *j, uint64_t key, struct erro
 static bool keeps_parked(const struct jumping *j, uint64_t key)
 {
     const struct log_clock *clock = &j->times->clock;
-    const struct text parked = counting_find(j->x, key, true);
+    const struct text parked = counting_find(j->x, key, ROLE_PARKED);
     return parked.n &&
            counter_state_folded(parked) <= clock->highest + log_clock_reach(clock);
 }
 
 static enum status move_back(struct jumping *j, uint64_t key, struct error *err)
 {
-    struct text state = counting_find(j->x, key, false);
+    struct text state = counting_find(j->x, key, ROLE_OWN);
     double folded = counter_state_folded(state);
     if (folded <= j->future) return ST_OK;
     TRY(copy_state(j, state, &state, err));
-    if (!keeps_parked(j, key)) TRY(counting_put(j->x, key, true, state, err));
+    if (!keeps_parked(j, key)) TRY(counting_put(j->x, key, ROLE_PARKED, state, err));
     j->times->has_parked = true;
     counter_state_move(j->x.cfg, j->copy.text, j->period.first - STRAY_S - folded);
-    return counting_put(j->x, key, false, state, err);
+    return counting_put(j->x, key, ROLE_OWN, state, err);
 }
 
 /* A delivery that is itself late says nothing about the present. */

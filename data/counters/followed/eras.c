@@ -1,0 +1,239 @@
+/* Divides the deliveries of a followed log among the eras of a hot start (data/counters/overlap.h).
+ *
+ * A group's own state is that of its last era, and so has the whole past from the first delivery on.
+ * Rows of an earlier era are counted in a state beside it, which only gives them their values. All
+ * this follows from the deliveries alone, so a resume and a replay do the same. */
+#include <assert.h>
+#include <math.h>
+
+#include "common/base/log.h"
+#include "data/counters/followed/parts.h"
+
+/* So many older rows are usual in any delivery. */
+static const double LATE_SHARE = 0.01;
+
+static const struct counter_record *record_at(struct text set, size_t at)
+{
+    return (const void *)(set.s + at);
+}
+
+static bool is_prior(const struct counter_cfg *cfg, uint64_t key)
+{
+    return counter_learns_prior(cfg) && key == counter_prior_key(cfg);
+}
+
+bool followed_is_beyond_past(const struct followed_counts *c,
+                             const struct counter_times *t)
+{
+    const struct counter_past *past = c->data->counter_past;
+    return !past || !past->hash || t->folded > past->until;
+}
+
+bool followed_counts_need_past(const struct followed_counts *c)
+{
+    for (size_t i = 0; i < c->data->n_counters; i++)
+        if (!counter_is_untimed(&c->data->counters[i]) &&
+            !followed_is_beyond_past(c, &c->committed.times[i]))
+            return true;
+    return false;
+}
+
+/* ---- the first delivery ---- */
+
+static double earliest_time(struct text set)
+{
+    double time = INFINITY;
+    for (size_t at = 0; at < set.n; at += record_at(set, at)->size)
+        time = fmin(time, record_at(set, at)->time);
+    return time;
+}
+
+/* As snapshot_times.first_row. */
+static uint64_t first_row_at(const struct counter_cfg *cfg, struct text set, double time)
+{
+    uint64_t row = UINT64_MAX;
+    for (size_t at = 0; at < set.n; at += record_at(set, at)->size) {
+        const struct counter_row read = counter_record_row(cfg, record_at(set, at));
+        if (read.event.time == time && read.fingerprint < row) row = read.fingerprint;
+    }
+    return row;
+}
+
+static enum status put_states(struct counting x, const struct counter_snapshot *s,
+                              double horizon, struct error *err)
+{
+    const struct counter_cut cut = {INFINITY, horizon};
+    struct counter_walk walk = {0};
+    struct buffer folded = {0};
+    enum status st = ST_OK;
+    for (size_t i = 0; st == ST_OK && i < s->n; i++) {
+        struct text state = counter_snapshot_state(s, i);
+        if (!is_prior(x.cfg, s->keys[i])) {
+            buffer_clear(&folded);
+            st = counter_state_cut(&walk, x.cfg, state, cut, &folded, err);
+            state = (struct text){folded.text, folded.n};
+        }
+        if (st == ST_OK) st = counting_put(x, s->keys[i], ROLE_OWN, state, err);
+    }
+    counter_walk_close(&walk);
+    buffer_close(&folded);
+    return st;
+}
+
+/* The columns of the fingerprints that the events of a set have. The files may lack some. */
+static struct text columns_of(const struct followed_counts *c, struct counting x,
+                              struct text set)
+{
+    for (size_t at = 0; at < set.n; at += record_at(set, at)->size) {
+        const struct counter_row row = counter_record_row(x.cfg, record_at(set, at));
+        if (!isnan(row.event.known) && !row.fingerprint) return (struct text){0};
+    }
+    return c->data->counter_past->columns;
+}
+
+static void warn_if_inexact(const struct overlap *o, struct text set)
+{
+    double first = earliest_time(set);
+    const char *why = overlap_warning(overlap_newest(o), first,
+                                      first_row_at(o->cfg, set, first), o->columns);
+    if (why && !o->are_new)
+        log_line(LOG_WARN, "hot", "hot start: counter/%s keeps its states, but %s",
+                 o->cfg->name, why);
+}
+
+/* A counter that goes on with other expressions usually reads another log. The rows in which the two
+ * overlap cannot be recognised. */
+static void warn_of_overlap(struct followed_counts *c, struct counting x, struct text set)
+{
+    size_t n_rows = 0, n_older = 0;
+    if (c->loaded_definitions[x.counter] == c->definitions[x.counter] || !set.n) return;
+    c->loaded_definitions[x.counter] = c->definitions[x.counter];
+    for (size_t at = 0; at < set.n; at += record_at(set, at)->size, n_rows++)
+        n_older += record_at(set, at)->time < c->committed.times[x.counter].until;
+    if ((double)n_older <= LATE_SHARE * (double)n_rows) return;
+    log_line(LOG_WARN, "hot",
+             "hot start: counter/%s has already counted the time of %zu new rows, "
+             "so these rows see their own outcomes and count twice; "
+             "follow only later files, or first roll back to the pass before them",
+             x.cfg->name, n_older);
+}
+
+/* ---- all deliveries ---- */
+
+struct dividing {
+    struct counting x;
+    const struct counter_past *past;
+    struct overlap overlap;
+    const struct overlap_group *group; /* of the current row */
+    struct divided_set *out;
+};
+
+static void recall_prior(struct counting x, struct divided_set *out)
+{
+    if (!counter_learns_prior(x.cfg)) return;
+    counter_first_events_merge(&out->first,
+                               counting_find(x, counter_prior_key(x.cfg), ROLE_OWN));
+}
+
+static struct counter_row row_of(const struct dividing *d, const struct counter_record *r)
+{
+    struct counter_row row = counter_record_row(d->x.cfg, r);
+    if (counter_past_skips(d->past, d->x.cfg, row.parts, r->time)) row.event.known = NAN;
+    return row;
+}
+
+static enum status find_verdict(struct dividing *d, struct text set, struct error *err)
+{
+    struct overlap *o = &d->overlap;
+    double first = earliest_time(set);
+    if (!overlap_needs_verdict(overlap_newest(o), first)) return ST_OK;
+    for (size_t at = 0; at < set.n; at += record_at(set, at)->size) {
+        const struct counter_row row = row_of(d, record_at(set, at));
+        struct overlap_row noted;
+        TRY(overlap_note(o, &row, &noted, err));
+    }
+    o->are_new = overlap_are_new(o, &o->evidence, first);
+    overlap_clear(o);
+    return ST_OK;
+}
+
+/* The state of an earlier era is made when the group's first row of that era comes. */
+static enum status add_to_era(void *dividing, size_t era, const struct counter_row *row,
+                              uint64_t tag, struct error *err)
+{
+    struct dividing *d = dividing;
+    bool is_last = era == overlap_era_at(&d->overlap, d->group, INFINITY);
+    assert(is_last || era < COUNTER_MOST_SNAPSHOTS);
+    enum state_role role = is_last ? ROLE_OWN : (enum state_role)(ROLE_FIRST_ERA + era);
+    struct buffer *set = &d->out->room[role];
+    followed_counts_add_row(d->x.cfg, row, tag, set);
+    if (set->failed) return mem_error(err, "counters", set->n);
+    d->out->sets[role] = (struct text){set->text, set->n};
+    if (is_last || era == 0 || counting_find(d->x, row->key, role).n) return ST_OK;
+    return counting_put(d->x, row->key, role, d->group->states[era], err);
+}
+
+/* The states keep their pending events, so a row that repeats one adds nothing. */
+static enum status divide_row(struct dividing *d, const struct counter_record *r,
+                              struct error *err)
+{
+    const struct counter_row row = row_of(d, r);
+    struct overlap_row noted;
+    TRY(overlap_note(&d->overlap, &row, &noted, err));
+    if (noted.adds_to_prior && counter_learns_prior(d->x.cfg))
+        counter_first_events_add(&d->out->first, r->time, row.event.number);
+    d->group = &d->overlap.groups[noted.group];
+    struct overlap_eras eras = overlap_eras_of(&d->overlap, d->group, &row, r->tag);
+    if (eras.of_event != OVERLAP_NO_ERA && noted.repeats[eras.of_event])
+        eras.of_event = OVERLAP_NO_ERA;
+    return overlap_divide(eras, &row, r->tag, add_to_era, d, err);
+}
+
+/* A counter without a snapshot gets an empty one, because it must still skip erased ids. */
+static enum status divide_set(const struct followed_counts *c, struct dividing *d,
+                              struct text set, struct error *err)
+{
+    struct counter_times *times = &d->x.layer->times[d->x.counter];
+    struct counter_snapshots *found = &d->overlap.snapshots;
+    bool is_first = isnan(times->folded);
+    *found = counter_past_find(d->past->snapshots, d->x.cfg);
+    if (is_first) times->era = (uint32_t)found->n;
+    /* Release 0.5.0 left out the snapshots whose rows it read again. */
+    if (times->era < found->n) found->n = times->era;
+    if (!found->n) found->v[found->n++] = counter_snapshot_empty();
+    TRY(find_verdict(d, set, err));
+    if (is_first)
+        TRY(put_states(d->x, overlap_newest(&d->overlap), earliest_time(set), err));
+    if (is_first && d->x.layer == &c->committed) warn_if_inexact(&d->overlap, set);
+    recall_prior(d->x, d->out);
+    for (size_t at = 0; at < set.n; at += record_at(set, at)->size)
+        TRY(divide_row(d, record_at(set, at), err));
+    return ST_OK;
+}
+
+enum status followed_divide(struct followed_counts *c, struct counting x, struct text set,
+                            struct divided_set *out, struct error *err)
+{
+    warn_of_overlap(c, x, set);
+    if (followed_is_beyond_past(c, &x.layer->times[x.counter])) {
+        out->sets[ROLE_OWN] = set;
+        recall_prior(x, out);
+        if (counter_learns_prior(x.cfg))
+            counter_rows_first_events((struct counter_family){&x.cfg, 1}, 0, set,
+                                      &out->first);
+        return ST_OK;
+    }
+    struct dividing d = {.x = x,
+                         .past = c->data->counter_past,
+                         .overlap = {.cfg = x.cfg, .columns = columns_of(c, x, set)},
+                         .out = out};
+    enum status st = divide_set(c, &d, set, err);
+    overlap_close(&d.overlap);
+    return st;
+}
+
+void divided_set_close(struct divided_set *d)
+{
+    for (size_t i = 0; i < OWNERS_PER_COUNTER; i++) buffer_close(&d->room[i]);
+    counter_first_events_close(&d->first);
+}

@@ -1,0 +1,267 @@
+#include "data/counters/overlap.h"
+
+#include <assert.h>
+#include <math.h>
+
+#include "common/base/containers/array.h"
+#include "data/counters/arithmetic/rows.h"
+
+/* The largest shares of the rows that are believed to be late, and to continue the time at which the
+ * earlier run's files were cut. */
+static const double MOST_LATE = 0.25, MOST_AT_CUT = 0.05;
+
+static enum status no_memory(struct error *err)
+{
+    return mem_error(err, "the earlier states of counters", sizeof(struct overlap_group));
+}
+
+void overlap_close(struct overlap *o)
+{
+    for (size_t e = 0; e < OVERLAP_ERAS; e++) {
+        key_set_close(&o->pending[e].identities);
+        mem_free(o->pending[e].unrepeated);
+    }
+    key_set_close(&o->keys);
+    mem_free(o->groups);
+}
+
+void overlap_clear(struct overlap *o)
+{
+    key_set_clear(&o->keys);
+    for (size_t e = 0; e < OVERLAP_ERAS; e++) key_set_clear(&o->pending[e].identities);
+}
+
+/* ---- eras ---- */
+
+struct overlap_group overlap_group_of(const struct overlap *o, uint64_t key)
+{
+    struct overlap_group g = {0};
+    for (size_t i = 0; i < o->snapshots.n; i++)
+        g.states[i + 1] = counter_snapshot_find(&o->snapshots.v[i], key);
+    return g;
+}
+
+size_t overlap_era_at(const struct overlap *o, const struct overlap_group *g, double time)
+{
+    size_t e = o->snapshots.n;
+    while (e && (!g->states[e].n || counter_state_folded(g->states[e]) >= time)) e--;
+    return e;
+}
+
+bool overlap_has_folded(const struct overlap *o, const struct overlap_group *g,
+                        size_t era, double known)
+{
+    assert(era <= o->snapshots.n);
+    return !o->are_new && known <= counter_state_folded(g->states[era]);
+}
+
+/* A late row meets its group's present state, as it does within a followed job. */
+static size_t era_of(const struct overlap *o, const struct overlap_group *g, double time)
+{
+    return overlap_era_at(o, g, o->are_new ? (double)INFINITY : time);
+}
+
+struct overlap_eras overlap_eras_of(const struct overlap *o,
+                                    const struct overlap_group *g,
+                                    const struct counter_row *row, uint64_t tag)
+{
+    struct overlap_eras eras = {OVERLAP_NO_ERA, OVERLAP_NO_ERA};
+    if (tag != COUNTER_NO_TAG) eras.of_value = era_of(o, g, row->event.time);
+    if (!isnan(row->event.known)) eras.of_event = era_of(o, g, row->event.known);
+    return eras;
+}
+
+enum status overlap_divide(struct overlap_eras eras, const struct counter_row *row,
+                           uint64_t tag, overlap_taker *take, void *arg,
+                           struct error *err)
+{
+    bool is_whole = eras.of_event == eras.of_value;
+    if (eras.of_event != OVERLAP_NO_ERA)
+        TRY(take(arg, eras.of_event, row, is_whole ? tag : COUNTER_NO_TAG, err));
+    if (is_whole || eras.of_value == OVERLAP_NO_ERA) return ST_OK;
+    struct counter_row query = *row;
+    query.event.known = NAN;
+    return take(arg, eras.of_value, &query, tag, err);
+}
+
+/* ---- pending events ---- */
+
+struct counter_kept overlap_pending_begin(const struct overlap *o, size_t era,
+                                          uint64_t key)
+{
+    assert(era > 0 && era <= o->snapshots.n);
+    return counter_kept_begin(o->cfg, &o->snapshots.v[era - 1], key, o->columns);
+}
+
+static enum status list_pending(struct overlap *o, size_t era, uint64_t key,
+                                struct error *err)
+{
+    struct overlap_pending *p = &o->pending[era];
+    struct counter_kept kept = overlap_pending_begin(o, era, key);
+    struct counter_mark mark;
+    for (struct counter_event e; counter_kept_next(&kept, &e, &mark);) {
+        size_t n = p->identities.n;
+        TRY(ARRAY_NEED(p->unrepeated, p->capacity, n + 1, "counters", err));
+        uint32_t i = key_set_add(&p->identities, counter_mark_identity(mark));
+        if (i == SET_NONE) return no_memory(err);
+        p->unrepeated[i] = i == n ? 1 : p->unrepeated[i] + 1;
+    }
+    return ST_OK;
+}
+
+/* Takes one such event off those that are unrepeated. False if there is none. */
+static bool take_pending(struct overlap_pending *p, struct counter_mark mark)
+{
+    uint32_t i = key_set_find(&p->identities, counter_mark_identity(mark));
+    if (i == SET_NONE || !p->unrepeated[i]) return false;
+    p->unrepeated[i]--;
+    return true;
+}
+
+static bool take_repeated(struct overlap *o, size_t era, const struct counter_row *row)
+{
+    uint64_t event = counter_event_fingerprint(row->key, &row->event);
+    struct overlap_pending *p = &o->pending[era];
+    if (row->fingerprint &&
+        take_pending(p, (struct counter_mark){event, row->fingerprint}))
+        return true;
+    return !o->are_new && take_pending(p, (struct counter_mark){event, 0});
+}
+
+bool overlap_next_unrepeated(struct overlap *o, size_t era, struct counter_kept *kept,
+                             struct counter_event *out)
+{
+    for (struct counter_mark mark; counter_kept_next(kept, out, &mark);)
+        if (take_pending(&o->pending[era], mark)) return true;
+    return false;
+}
+
+/* ---- rows ---- */
+
+static enum status find_group(struct overlap *o, uint64_t key, size_t *out,
+                              struct error *err)
+{
+    size_t n = o->keys.n;
+    TRY(ARRAY_NEED(o->groups, o->max_groups, n + 1, "counters", err));
+    *out = key_set_add(&o->keys, key);
+    if (*out == SET_NONE) return no_memory(err);
+    if (*out < n) return ST_OK;
+    o->groups[n] = overlap_group_of(o, key);
+    for (size_t e = 1; e <= o->snapshots.n; e++) TRY(list_pending(o, e, key, err));
+    return ST_OK;
+}
+
+static void compare_with_folded(struct overlap *o, struct overlap_group *g, double known)
+{
+    double last = counter_state_folded(g->states[o->snapshots.n]);
+    if (known > last) return;
+    o->evidence.n_folded_groups += !g->has_folded_rows;
+    g->has_folded_rows = true;
+    if (known < last) return;
+    o->evidence.n_last_folded += !g->has_last_folded;
+    g->has_last_folded = true;
+}
+
+/* A followed job forgets groups, so an old row may have counted although no state has it. Snapshots
+ * that stem from such a job have no origin. */
+static bool may_be_forgotten(const struct overlap *o, double time)
+{
+    const struct snapshot_times *t = &overlap_newest(o)->times;
+    return !o->are_new && isnan(t->origin) && time <= t->latest;
+}
+
+enum status overlap_note(struct overlap *o, const struct counter_row *row,
+                         struct overlap_row *out, struct error *err)
+{
+    const size_t newest = o->snapshots.n;
+    const struct counter_event *event = &row->event;
+    assert(newest > 0);
+    *out = (struct overlap_row){0};
+    TRY(find_group(o, row->key, &out->group, err));
+    o->evidence.n_rows++;
+    o->evidence.n_old_rows += event->time <= overlap_newest(o)->times.latest;
+    if (isnan(event->known)) return ST_OK;
+    struct overlap_group *g = &o->groups[out->group];
+    for (size_t e = 1; e <= newest; e++)
+        out->repeats[e] =
+            !overlap_has_folded(o, g, e, event->known) && take_repeated(o, e, row);
+    o->evidence.n_repeated += out->repeats[newest];
+    compare_with_folded(o, g, event->known);
+    bool is_counted =
+        out->repeats[newest] || overlap_has_folded(o, g, newest, event->known);
+    out->adds_to_prior = !is_counted && !may_be_forgotten(o, event->time);
+    return ST_OK;
+}
+
+/* ---- the verdict ---- */
+
+bool overlap_needs_verdict(const struct counter_snapshot *newest, double first)
+{
+    return first == newest->times.latest || counter_snapshot_is_cut_at(newest, first);
+}
+
+void overlap_evidence_add(struct overlap_evidence *to,
+                          const struct overlap_evidence *from)
+{
+    to->n_rows += from->n_rows;
+    to->n_old_rows += from->n_old_rows;
+    to->n_repeated += from->n_repeated;
+    to->n_folded_groups += from->n_folded_groups;
+    to->n_last_folded += from->n_last_folded;
+}
+
+static uint64_t count_latest_pending(const struct overlap *o)
+{
+    const struct counter_snapshot *s = overlap_newest(o);
+    uint64_t n = 0;
+    for (size_t i = 0; i < s->n; i++) {
+        const struct text state = counter_snapshot_state(s, i);
+        if (counter_state_latest(state) != s->times.latest) continue;
+        struct counter_unfolded events = counter_unfolded_begin(o->cfg, state);
+        for (struct counter_event e; counter_unfolded_next(&events, &e);)
+            n += e.time == s->times.latest;
+    }
+    return n;
+}
+
+static bool are_few_old(const struct overlap_evidence *all, double share)
+{
+    return (double)all->n_old_rows <= share * (double)all->n_rows;
+}
+
+/* A log is often cut into files within one second or date, and then rows on both sides look alike.
+ * Rows that begin at that time repeat either all of the snapshot's rows of that time, or none. */
+static bool continue_latest_time(const struct overlap *o,
+                                 const struct overlap_evidence *all)
+{
+    const struct counter_snapshot *s = overlap_newest(o);
+    uint64_t n_pending = count_latest_pending(o);
+    if (n_pending) return all->n_repeated < n_pending;
+    return counter_snapshot_is_cut_at(s, s->times.latest) &&
+           are_few_old(all, MOST_AT_CUT);
+}
+
+/* Files that are read again, and go on beyond the snapshot, have each group's last folded event. A
+ * late row has that very time only by chance. */
+bool overlap_are_new(const struct overlap *o, const struct overlap_evidence *all,
+                     double first)
+{
+    assert(!o->are_new && all->n_last_folded <= all->n_folded_groups);
+    if (first == overlap_newest(o)->times.latest) return continue_latest_time(o, all);
+    return are_few_old(all, MOST_LATE) && 2 * all->n_last_folded < all->n_folded_groups;
+}
+
+const char *overlap_warning(const struct counter_snapshot *newest, double first,
+                            uint64_t first_row, struct text columns)
+{
+    if (counter_snapshot_is_cut_at(newest, first) ||
+        counter_snapshot_has_other_rows_at(newest, first, first_row))
+        return "the new files begin before the checkpoint's counts end; "
+               "rows from that overlap are not counted again unless they look like late rows, "
+               "and their counters may miss rows from before the new files";
+    if (counter_snapshot_is_vague_at(newest, columns, first))
+        return "their rows cannot be recognised, so a new row with "
+               "the same group, time and value as an earlier one may be skipped; "
+               "train on later files, or keep the earlier run's columns";
+    return NULL;
+}

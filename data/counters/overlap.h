@@ -1,0 +1,122 @@
+/* How the rows of a run meet the snapshots that it goes on from (snapshots.h), so that a row which
+ * both have counts once, and a row that is read again does not see later ones. A finished run asks
+ * this of all its files, and a followed job of each delivery.
+ *
+ * The snapshots cut the time of each group into *eras*. Era 0 begins with nothing, and era e with the
+ * state in snapshot e - 1. An era ends where the next snapshot has folded its last event. The
+ * group's state comes from its last era alone. The others only give values to rows that come again.
+ *
+ * A pending event with a mark is recognised by it. Other events cannot be recognised one by one, so
+ * the rows are noted twice: first for the evidence, and then with the verdict of overlap_are_new(). */
+#ifndef MTPS_DATA_COUNTERS_OVERLAP_H
+#define MTPS_DATA_COUNTERS_OVERLAP_H
+
+#include "common/base/containers/sets.h"
+#include "data/counters/arithmetic/prior.h"
+#include "data/counters/arithmetic/reader.h"
+#include "data/counters/snapshots.h"
+
+enum { OVERLAP_ERAS = COUNTER_MOST_SNAPSHOTS + 1 };
+#define OVERLAP_NO_ERA SIZE_MAX
+
+struct overlap_group {
+    struct text
+        states[OVERLAP_ERAS]; /* with which the eras begin; empty: it lacks that era */
+    bool has_folded_rows, has_last_folded; /* as counted in struct overlap_evidence */
+};
+
+/* What the noted rows have in common with the newest snapshot. Those of different groups add up. */
+struct overlap_evidence {
+    uint64_t n_rows;
+    uint64_t n_old_rows;      /* that are no later than its latest row */
+    uint64_t n_repeated;      /* of its pending events */
+    uint64_t n_folded_groups; /* that have an event no later than their last folded one */
+    uint64_t n_last_folded;   /* those of them that have one at just that time */
+};
+
+/* The pending events of one era, in the groups that have been noted. */
+struct overlap_pending {
+    struct key_set identities;
+    uint32_t *unrepeated; /* [identities.n] how many of these no row has repeated */
+    size_t capacity;
+};
+
+/* Set the first members, and zero the rest. */
+struct overlap {
+    const struct counter_cfg *cfg;
+    struct counter_snapshots snapshots; /* at least one */
+    struct text columns;                /* of the rows' fingerprints */
+    bool are_new;                       /* the verdict; false while it is not known */
+
+    struct key_set keys;
+    struct overlap_group *groups; /* [keys.n] */
+    size_t max_groups;
+    struct overlap_pending pending[OVERLAP_ERAS];
+    struct overlap_evidence evidence;
+};
+void overlap_close(struct overlap *o);
+/* Forgets the groups that have been noted, but not the evidence. */
+void overlap_clear(struct overlap *o);
+
+static inline const struct counter_snapshot *overlap_newest(const struct overlap *o)
+{
+    return &o->snapshots.v[o->snapshots.n - 1];
+}
+
+/* ---- eras ---- */
+
+struct overlap_group overlap_group_of(const struct overlap *o, uint64_t key);
+/* The latest era that has folded nothing from this time on. INFINITY gives the last era. */
+size_t overlap_era_at(const struct overlap *o, const struct overlap_group *g,
+                      double time);
+/* Whether the state with which an era begins has folded the event that is known at this time. */
+bool overlap_has_folded(const struct overlap *o, const struct overlap_group *g,
+                        size_t era, double known);
+
+/* An event that becomes known late may belong to a later era than its row. */
+struct overlap_eras {
+    size_t of_value, of_event; /* or OVERLAP_NO_ERA */
+};
+struct overlap_eras overlap_eras_of(const struct overlap *o,
+                                    const struct overlap_group *g,
+                                    const struct counter_row *row, uint64_t tag);
+/* Gives a row to those eras. Each gets only its own part: the tag, the event, or both. */
+typedef enum status overlap_taker(void *arg, size_t era, const struct counter_row *row,
+                                  uint64_t tag, struct error *err);
+enum status overlap_divide(struct overlap_eras eras, const struct counter_row *row,
+                           uint64_t tag, overlap_taker *take, void *arg,
+                           struct error *err) MUST_USE;
+
+/* ---- rows ---- */
+
+struct overlap_row {
+    size_t group;               /* in o->groups */
+    bool repeats[OVERLAP_ERAS]; /* a pending event of that era */
+    bool adds_to_prior;         /* the newest snapshot's prior lacks its event */
+};
+enum status overlap_note(struct overlap *o, const struct counter_row *row,
+                         struct overlap_row *out, struct error *err) MUST_USE;
+
+/* These go through the pending events of a noted group that no row has repeated. Each comes once. */
+struct counter_kept overlap_pending_begin(const struct overlap *o, size_t era,
+                                          uint64_t key);
+bool overlap_next_unrepeated(struct overlap *o, size_t era, struct counter_kept *kept,
+                             struct counter_event *out);
+
+/* ---- the verdict ---- */
+
+/* Whether rows from this time on need one. */
+bool overlap_needs_verdict(const struct counter_snapshot *newest, double first);
+void overlap_evidence_add(struct overlap_evidence *to,
+                          const struct overlap_evidence *from);
+/* Whether the rows that cannot be recognised are new ones that come late. Otherwise the earlier run
+ * is taken to have counted them. `first` is the time of the earliest row. */
+bool overlap_are_new(const struct overlap *o, const struct overlap_evidence *all,
+                     double first);
+
+/* Says why the counter may not be exact for rows that begin so, or returns NULL. `first_row` is as in
+ * struct snapshot_times. */
+const char *overlap_warning(const struct counter_snapshot *newest, double first,
+                            uint64_t first_row, struct text columns);
+
+#endif
