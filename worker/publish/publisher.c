@@ -264,7 +264,9 @@ static enum status choose_rows(struct publisher *p, const struct publish_request
     struct publication *v = &p->current;
     const struct publish_cfg *cfg = &r->session->spec.settings->publish;
     const struct row_chain chain = version_writer_chain(p->writer);
-    bool all = v->rows != VERSION_ROWS_CHANGED;
+    bool has_counts = r->counts && chain.shape->n_counters;
+    bool are_counts_reloaded = has_counts && !followed_counts_know_changes(r->counts);
+    bool all = v->rows != VERSION_ROWS_CHANGED || are_counts_reloaded;
     TRY(client_list_changes(r->client, cfg->min_count, cfg->max_age, &all,
                             v->server_counts, err));
     if (!all || v->rows == VERSION_ROWS_ALL) return ST_OK;

@@ -76,6 +76,8 @@ enum status followed_counts_visit(const struct followed_counts *c, size_t counte
                                   bool only_changed, followed_counts_visitor *visit,
                                   void *arg, struct error *err) MUST_USE;
 void followed_counts_restart_changes(struct followed_counts *c);
+/* Whether that has been called. Counts that were just loaded may differ from any version. */
+bool followed_counts_know_changes(const struct followed_counts *c);
 
 /* Removes the groups in which an `of` that is just this column has one of n values, given by their
  * counter_part(). Nothing of them stays in what is saved afterwards. *n_groups is their number.

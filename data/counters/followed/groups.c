@@ -161,6 +161,11 @@ void followed_counts_restart_changes(struct followed_counts *c)
     l->places[PLACE_CHANGES] = l->size;
 }
 
+bool followed_counts_know_changes(const struct followed_counts *c)
+{
+    return c->committed.groups.keeps_removals;
+}
+
 /* ---- erasing ---- */
 
 struct erasure {
