@@ -90,6 +90,8 @@ static enum status take_items(struct session *s, struct text bytes, struct inher
     taken->n_lacking = taken->new_column ? taken->n_items : 0;
     TRY(catalogue_merge(s->catalogue, earlier, how, err));
     if (session_follows(s)) return ST_OK;
+    /* An item that returns may bring rows that have been counted. */
+    TRY(catalogue_relist(earlier, true, err));
     TRY(prepare_untimed(s, h, err));
     return earlier_rows_open(&h->rows, err);
 }

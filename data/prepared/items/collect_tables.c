@@ -50,7 +50,7 @@ static bool is_unlisted(void *item_table, const struct catalogue *c, size_t plac
 static enum status take_items(struct item_table *t, struct catalogue *c,
                               struct error *err)
 {
-    TRY(catalogue_remove(c, is_unlisted, t, err));
+    TRY(catalogue_unlist(c, is_unlisted, t, err));
     for (uint32_t row = 0; row < raw_join_rows(t->rows); row++) {
         char room[VALUES_ID];
         uint32_t place;
@@ -60,7 +60,7 @@ static enum status take_items(struct item_table *t, struct catalogue *c,
         if (key_set_find(catalogue_erased(c), mark) == SET_NONE)
             TRY(catalogue_list(c, id, &place, err));
     }
-    return ST_OK;
+    return catalogue_relist(c, false, err);
 }
 
 /* key_columns[t->cfg->keys.n] are of the catalogue. */

@@ -31,6 +31,8 @@ struct catalogue {
     size_t max_items, max_times, max_cells;
     struct latest_rows latest;
     struct key_set erased;
+    struct catalogue
+        *unlisted; /* with the ids as its only column, the oldest first; or NULL */
     struct catalogue *rests[N_RESTS]; /* both or none */
     double eval_time;                 /* INFINITY: there is no data.eval */
 };
@@ -60,6 +62,7 @@ void catalogue_destroy(struct catalogue *c)
     text_set_close(&c->ids);
     text_set_close(&c->texts);
     catalogue_drop_rests(c);
+    catalogue_destroy(c->unlisted);
     latest_rows_close(&c->latest);
     key_set_close(&c->erased);
     mem_free(c->items);
@@ -321,9 +324,20 @@ static enum status merge_except(struct catalogue *to, const struct catalogue *fr
     return st;
 }
 
+static enum status add_unlisted(struct catalogue *c, const struct catalogue *from,
+                                catalogue_leaves *ignores, void *arg, struct error *err)
+{
+    const struct catalogue_merging how = {.adds_items = true, .keeps_steps = true};
+    if (!c->unlisted) TRY(catalogue_create(c->columns, 1, &c->unlisted, err));
+    TRY(merge_except(c->unlisted, from, how, ignores, arg, err));
+    key_set_clear(&c->unlisted->erased);
+    return ST_OK;
+}
+
 enum status catalogue_merge(struct catalogue *to, const struct catalogue *from,
                             struct catalogue_merging how, struct error *err)
 {
+    if (from->unlisted) TRY(add_unlisted(to, from->unlisted, NULL, NULL, err));
     return merge_except(to, from, how, NULL, NULL, err);
 }
 
@@ -356,8 +370,8 @@ enum status catalogue_with_rests(const struct catalogue *c, enum rest_kind last,
 }
 
 /* A copy also frees the texts that no item has any more. */
-enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void *arg,
-                             struct error *err)
+static enum status remove_items(struct catalogue *c, catalogue_leaves *leaves, void *arg,
+                                struct error *err)
 {
     size_t first = 0;
     while (first < catalogue_size(c) && !leaves(arg, c, first)) first++;
@@ -372,11 +386,61 @@ enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void
         *c = *kept;
         *kept = old;
         c->eval_time = old.eval_time;
+        c->unlisted = old.unlisted;
+        kept->unlisted = NULL;
         memcpy(c->rests, old.rests, sizeof c->rests);
         memset(kept->rests, 0, sizeof kept->rests);
     }
     catalogue_destroy(kept);
     return st;
+}
+
+enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void *arg,
+                             struct error *err)
+{
+    if (c->unlisted) TRY(remove_items(c->unlisted, leaves, arg, err));
+    return remove_items(c, leaves, arg, err);
+}
+
+/* ---- items that may return ---- */
+
+struct unlisting {
+    catalogue_leaves *leaves;
+    void *arg;
+};
+
+static bool needs_no_memory(void *unlisting, const struct catalogue *c, size_t place)
+{
+    const struct unlisting *u = unlisting;
+    return !catalogue_count(c, place) || !u->leaves(u->arg, c, place);
+}
+
+static bool has_left_long_ago(UNUSED void *arg, const struct catalogue *unlisted,
+                              size_t place)
+{
+    return catalogue_size(unlisted) - place > CATALOGUE_UNLISTED;
+}
+
+enum status catalogue_unlist(struct catalogue *c, catalogue_leaves *leaves, void *arg,
+                             struct error *err)
+{
+    struct unlisting u = {leaves, arg};
+    TRY(add_unlisted(c, c, needs_no_memory, &u, err));
+    TRY(remove_items(c->unlisted, has_left_long_ago, NULL, err));
+    return remove_items(c, leaves, arg, err);
+}
+
+static bool has_returned(void *listed, const struct catalogue *unlisted, size_t place)
+{
+    return catalogue_find(listed, catalogue_id(unlisted, place)) != SET_NONE;
+}
+
+enum status catalogue_relist(struct catalogue *c, bool all, struct error *err)
+{
+    const struct catalogue_merging how = {.adds_items = all, .keeps_steps = true};
+    if (!c->unlisted) return ST_OK;
+    TRY(merge_except(c, c->unlisted, how, NULL, NULL, err));
+    return remove_items(c->unlisted, has_returned, c, err);
 }
 
 /* ---- as bytes ----
@@ -385,7 +449,8 @@ enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void
  * lengths of all cells item by item (TEXT_MISSING for a missing one), and their texts. The
  * first cell is the id, and RELEASED_FORMAT ends here. FORMAT goes on with the items' times, the
  * number of ids that are spelt in another way and each as its place and its text, the latest rows,
- * the number of erased items and their marks, the time of data.eval, the number of rests, and those. */
+ * the number of erased items and their marks, the time of data.eval, the number of rests, and those.
+ * The catalogue of the unlisted items follows if there are any. */
 
 static void pack_spellings(const struct catalogue *c, struct buffer *out)
 {
@@ -436,6 +501,7 @@ void catalogue_pack(const struct catalogue *c, struct buffer *out)
     pack(out, &c->eval_time, sizeof c->eval_time);
     pack_u64(out, c->rests[0] ? N_RESTS : 0);
     for (size_t k = 0; k < N_RESTS && c->rests[k]; k++) catalogue_pack(c->rests[k], out);
+    if (c->unlisted && catalogue_size(c->unlisted)) catalogue_pack(c->unlisted, out);
 }
 
 static enum status damaged(struct error *err)
@@ -567,6 +633,8 @@ enum status catalogue_unpack(struct text bytes, struct catalogue **out, struct e
     enum status st = unpack_one(&u, &c, &n_rests, err);
     for (size_t k = 0; st == ST_OK && !n_nested && k < n_rests; k++)
         st = unpack_one(&u, &c->rests[k], &n_nested, err);
+    if (st == ST_OK && !n_nested && u.left)
+        st = unpack_one(&u, &c->unlisted, &n_nested, err);
     if (st == ST_OK && (n_nested || u.bad || u.left)) st = damaged(err);
     if (st == ST_OK)
         *out = c;

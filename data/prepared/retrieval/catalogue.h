@@ -124,6 +124,16 @@ typedef bool catalogue_leaves(void *arg, const struct catalogue *c, size_t place
 enum status catalogue_remove(struct catalogue *c, catalogue_leaves *leaves, void *arg,
                              struct error *err) MUST_USE;
 
+/* Removes the items that a side table no longer lists, but remembers the counts and latest rows of
+ * the last CATALOGUE_UNLISTED of them, since an item may only be sold out for a while. A merge hands
+ * these on, and catalogue_remove() applies to them too. */
+enum { CATALOGUE_UNLISTED = 1 << 18 };
+enum status catalogue_unlist(struct catalogue *c, catalogue_leaves *leaves, void *arg,
+                             struct error *err) MUST_USE;
+/* Gives those counts and rows back to the items that it has again. With `all`, it first adds the
+ * others. */
+enum status catalogue_relist(struct catalogue *c, bool all, struct error *err) MUST_USE;
+
 /* ---- as bytes ---- */
 
 /* Equal catalogues give equal bytes, which have nothing of removed items or replaced cells. */
