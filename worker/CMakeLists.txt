@@ -9,7 +9,7 @@ mtps_library(worker
     ckpt/ckpt_import.c ckpt/data_keys.c ckpt/dense.c ckpt/needed_rows.c ckpt/base_check.c ckpt/saver.c ckpt/saver_fallback.c
     ckpt/table_csv.c
     client/client.c client/client_changes.c client/client_control.c client/client_move.c client/crew.c
-    counters/inherit.c counters/stored.c
+    counters/fates.c counters/inherit.c counters/stored.c
     erase/erasure.c
     eval/evaluator.c eval/importance.c eval/known_users.c eval/named_scores.c eval/recall.c
     eval/recall_warnings.c eval/row_cache.c eval/scorer.c eval/slices.c eval/top_items.c eval/unseen_ids.c

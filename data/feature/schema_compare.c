@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/config/config.h"
+#include "common/config/same_meaning.h"
 #include "data/counters/arithmetic/continued.h"
 #include "data/feature/schema_plan.h"
 
@@ -23,8 +24,7 @@ static bool same_list(const struct list_cfg *a, const struct list_cfg *b,
     return true;
 }
 
-/* Spaces count only between quotes. */
-static bool same_expression(const char *a, const char *b)
+bool schema_same_expression(const char *a, const char *b)
 {
     if (!a || !b) return a == b;
     for (char quote = 0;; a++, b++) {
@@ -42,22 +42,24 @@ static bool same_expression(const char *a, const char *b)
 
 static bool same_counter(const struct counter_cfg *a, const struct counter_cfg *b)
 {
-    return same_list(&a->of, &b->of, same_expression) &&
-           same_expression(a->time.text, b->time.text) && a->gap == b->gap &&
-           a->gives == b->gives && same_expression(a->where.text, b->where.text) &&
-           same_expression(a->sum.text, b->sum.text) &&
-           same_expression(a->mean.text, b->mean.text) &&
-           same_expression(a->value.text, b->value.text) && a->last == b->last &&
+    return same_list(&a->of, &b->of, schema_same_expression) &&
+           schema_same_expression(a->time.text, b->time.text) && a->gap == b->gap &&
+           a->gives == b->gives && schema_same_expression(a->where.text, b->where.text) &&
+           schema_same_expression(a->sum.text, b->sum.text) &&
+           schema_same_expression(a->mean.text, b->mean.text) &&
+           schema_same_expression(a->value.text, b->value.text) && a->last == b->last &&
            a->smooth == b->smooth && a->prior == b->prior &&
            a->prior_from_log == b->prior_from_log && a->window == b->window &&
            a->half_life == b->half_life && a->delay == b->delay;
 }
 
 static bool is_declared_same(const struct settings *now, const struct counter_cfg *cfg,
-                             const struct data_cfg *earlier)
+                             const struct settings *then)
 {
-    return declares_same_meaning(&now->hot_start, "counter/", cfg->name) &&
-           counter_continued(&now->hot_start, cfg, earlier);
+    const struct raw_columns no_columns = {0};
+    return same_meaning_is_declared(&now->hot_start, &then->hot_start, "counter/",
+                                    cfg->name) &&
+           counter_fate_of(now, cfg, then, &no_columns).earlier;
 }
 
 /* The list behind an indicator or a rate of `in`, or NULL. */
@@ -74,7 +76,7 @@ static bool makes(const struct items_cfg *items, const char *column)
                             same_text(items->count, column) || list_of(items, column));
 }
 
-static bool other_items(const struct items_cfg *a, const struct items_cfg *b,
+bool schema_other_items(const struct items_cfg *a, const struct items_cfg *b,
                         const char *column)
 {
     return makes(a, column) && makes(b, column) &&
@@ -91,15 +93,16 @@ static const char *other_column(const struct schema *a, size_t i, const struct s
     const struct data_cfg *da = &a->settings->data, *db = &b->settings->data;
     const struct counter_cfg *ca = counter_named(da, x->name),
                              *cb = counter_named(db, y->name);
-    if (ca && cb && !same_counter(ca, cb) && !is_declared_same(a->settings, ca, db))
+    if (ca && cb && !same_counter(ca, cb) &&
+        !is_declared_same(a->settings, ca, b->settings))
         return "data.counters";
-    if (other_items(&da->train.items, &db->train.items, x->name))
+    if (schema_other_items(&da->train.items, &db->train.items, x->name))
         return "data.train.items";
     if (x->owner < 0 || y->owner < 0) return NULL;
     const struct join_cfg *ja = &da->joins[x->owner], *jb = &db->joins[y->owner];
     bool same = same_text(ja->key.text, jb->key.text) &&
                 same_text(ja->as_of.text, jb->as_of.text) &&
-                !other_items(&ja->source.items, &jb->source.items, x->name);
+                !schema_other_items(&ja->source.items, &jb->source.items, x->name);
     return same ? NULL : "data.joins";
 }
 
@@ -143,7 +146,8 @@ static const char *other_value(const struct schema *a, size_t i, const struct sc
         return same_text(a->plan->columns[u].name, b->plan->columns[v].name)
                    ? other_column(a, u, b, v)
                    : "column";
-    if (!same_expression(a->features[i].cfg->expr.text, b->features[j].cfg->expr.text))
+    if (!schema_same_expression(a->features[i].cfg->expr.text,
+                                b->features[j].cfg->expr.text))
         return "expr";
     return other_inputs(a, &x->expr, b, &y->expr);
 }
@@ -175,8 +179,8 @@ const char *schema_other_label(const struct schema *a, size_t i, const struct sc
 {
     const struct task_cfg *x = &a->settings->tasks[i], *y = &b->settings->tasks[j];
     const struct task_plan *u = &a->plan->tasks[i], *v = &b->plan->tasks[j];
-    if (!same_expression(x->label.text, y->label.text)) return "label";
-    if (!same_expression(x->duration.text, y->duration.text)) return "duration";
+    if (!schema_same_expression(x->label.text, y->label.text)) return "label";
+    if (!schema_same_expression(x->duration.text, y->duration.text)) return "duration";
     const char *key = other_inputs(a, &u->label, b, &v->label);
     return key ? key : other_inputs(a, &u->duration, b, &v->duration);
 }
@@ -185,8 +189,9 @@ const char *schema_other_examples(const struct schema *a, size_t i,
                                   const struct schema *b, size_t j)
 {
     const struct task_cfg *x = &a->settings->tasks[i], *y = &b->settings->tasks[j];
-    if (!same_expression(x->present.text, y->present.text)) return "present";
-    return same_expression(x->row_weight.text, y->row_weight.text) ? NULL : "row_weight";
+    if (!schema_same_expression(x->present.text, y->present.text)) return "present";
+    return schema_same_expression(x->row_weight.text, y->row_weight.text) ? NULL
+                                                                          : "row_weight";
 }
 
 /* ---- all values ---- */

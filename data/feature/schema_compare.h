@@ -26,4 +26,10 @@ const char *schema_other_reading(const struct schema *a, const struct schema *b)
 /* Compares the `missing` lists of two features. */
 bool schema_same_missing(const struct feature_cfg *a, const struct feature_cfg *b);
 
+/* Spaces count only between quotes. Either text may be NULL. */
+bool schema_same_expression(const char *a, const char *b);
+/* Whether both make this column, but from different lists. */
+bool schema_other_items(const struct items_cfg *a, const struct items_cfg *b,
+                        const char *column);
+
 #endif

@@ -6,7 +6,10 @@
 #include "common/base/log.h"
 #include "common/config/config.h"
 #include "common/config/seen.h"
-#include "data/counters/arithmetic/continued.h"
+#include "data/counters/overlap.h"
+#include "worker/counters/fates.h"
+#include "common/config/same_meaning.h"
+#include "data/prepared/fit/counted_files.h"
 #include "data/feature/schema_plan.h"
 #include "data/prepared/fit/carried.h"
 #include "data/prepared/fit/lists.h"
@@ -20,28 +23,11 @@
 struct inheriting {
     const struct settings *now;
     struct ckpt *ckpt;
-    struct settings *then;
-    struct carried *old; /* of `then` */
+    struct counter_fates fates;
+    struct carried *old; /* of the earlier run */
     struct buffer after; /* snapshots that the checkpoint does not have as such */
     struct buffer past;  /* the result */
 };
-
-static bool goes_on(const struct settings *now, const struct settings *then,
-                    const char *counter)
-{
-    const struct counter_cfg *cfg = counter_named(&now->data, counter);
-    return cfg && counter_continued(&now->hot_start, cfg, &then->data);
-}
-
-/* The lists of a sequence would no longer be aligned if only some of them went on. */
-static bool has_same_neighbours(const struct settings *s, const struct counter_cfg *cfg)
-{
-    const struct list_cfg *other = &counter_named(&s->data, cfg->name)->beside;
-    if (other->n != cfg->beside.n) return false;
-    for (size_t k = 0; k < other->n; k++)
-        if (strcmp(other->v[k], cfg->beside.v[k]) != 0) return false;
-    return true;
-}
 
 static bool is_excluded(const struct settings *s, const struct counter_cfg *cfg)
 {
@@ -56,7 +42,8 @@ static bool is_wanted(const struct inheriting *g, const struct counter_cfg *cfg)
     const struct settings *now = g->now;
     if (now->pretrain.settings || now->hot_start.mode == HOT_COLD) return false;
     if (counter_is_untimed(cfg) || is_excluded(now, cfg)) return false;
-    return goes_on(now, g->then, cfg->name) && has_same_neighbours(now, cfg);
+    const struct counter_cfg *heir = counter_named(&now->data, cfg->name);
+    return heir && g->fates.v[heir - now->data.counters].earlier;
 }
 
 /* ---- a followed job ---- */
@@ -69,16 +56,24 @@ static enum status list_group(void *groups, uint64_t key, struct text state,
     return b->failed ? mem_error(err, "the states of counters", b->n) : ST_OK;
 }
 
+/* The job may itself have had a hot start, and may not have passed the rows of that yet. */
 static enum status add_counts(struct inheriting *g, const struct followed_counts *counts,
                               size_t i, struct error *err)
 {
-    const struct snapshot_times times = {NAN, NAN, followed_counts_until(counts, i),
-                                         NAN, 0,   0};
+    const struct counter_cfg *cfg = &g->fates.then->data.counters[i];
+    const struct counter_snapshots before =
+        counter_past_find(g->old->before.snapshots, cfg);
+    struct snapshot_times times = {NAN, NAN, followed_counts_until(counts, i), NAN, 0, 0};
+    if (before.n && isnan(times.latest)) {
+        counter_past_hand_on(&before.v[before.n - 1], cfg, &g->after);
+        return g->after.failed ? mem_error(err, "the states of counters", g->after.n)
+                               : ST_OK;
+    }
+    if (before.n) times.latest = fmax(times.latest, before.v[before.n - 1].times.latest);
     struct buffer groups = {0};
     enum status st = followed_counts_visit(counts, i, false, list_group, &groups, err);
     if (st == ST_OK)
-        st = counter_past_add(&g->then->data.counters[i], times,
-                              (struct text){groups.text, groups.n},
+        st = counter_past_add(cfg, times, (struct text){groups.text, groups.n},
                               (struct counter_marks){0}, &g->after, err);
     buffer_close(&groups);
     return st;
@@ -86,11 +81,11 @@ static enum status add_counts(struct inheriting *g, const struct followed_counts
 
 static enum status read_job(struct inheriting *g, struct error *err)
 {
-    const struct data_cfg *data = &g->then->data;
+    const struct data_cfg *data = &g->fates.then->data;
     const struct log_clock no_clock = {0};
     struct join_state *joins;
-    enum status st =
-        join_state_open(g->then, join_state_stored(g->ckpt), &no_clock, &joins, err);
+    enum status st = join_state_open(g->fates.then, join_state_stored(g->ckpt), &no_clock,
+                                     &joins, err);
     for (size_t i = 0; st == ST_OK && i < data->n_counters; i++)
         if (is_wanted(g, &data->counters[i]))
             st = add_counts(g, join_state_counts(joins), i, err);
@@ -103,20 +98,22 @@ static enum status read_job(struct inheriting *g, struct error *err)
 static enum status count_old_files(struct inheriting *g, struct raw_columns *columns,
                                    struct error *err)
 {
-    const struct data_cfg *data = &g->then->data;
-    size_t *which = arena_take(g->then->arena, data->n_counters, sizeof *which);
+    const struct data_cfg *data = &g->fates.then->data;
+    size_t *which = arena_take(g->fates.then->arena, data->n_counters, sizeof *which);
     struct finished_counts_states spec = {.data = data, .which = which};
     if (!which) return mem_error(err, "counters", data->n_counters);
     /* A command or the standard input would give other rows today. */
     if (source_is_command(&data->train) || !strcmp(data->train.files.v[0], SOURCE_STREAM))
         return error_set(err, ST_NOINPUT, "its rows came from a stream");
-    TRY(lists_attach(g->then, lists_of_ckpt(g->ckpt), g->then, err));
+    TRY(counted_files_select(g->ckpt, &g->fates.then->data.train, g->fates.then->arena,
+                             err));
+    TRY(lists_attach(g->fates.then, lists_of_ckpt(g->ckpt), g->fates.then, err));
     TRY(raw_columns_read(data, &data->train, columns, err));
     for (size_t i = 0; i < data->n_counters; i++)
         if (is_wanted(g, &data->counters[i]) &&
             carried_is_computed(columns, &data->counters[i]))
             which[spec.n++] = i;
-    return carried_count(g->then, &spec, &g->after, err);
+    return carried_count(g->fates.then, &spec, &g->after, err);
 }
 
 static enum status read_old_files(struct inheriting *g, struct error *err)
@@ -140,7 +137,7 @@ static enum status read_old_files(struct inheriting *g, struct error *err)
 static enum status find_last_states(struct inheriting *g, struct text *out,
                                     struct error *err)
 {
-    const struct data_cfg *data = &g->then->data;
+    const struct data_cfg *data = &g->fates.then->data;
     bool wants_any = false;
     for (size_t i = 0; i < data->n_counters; i++)
         wants_any |= is_wanted(g, &data->counters[i]);
@@ -174,7 +171,7 @@ static enum status find_latest_row(const struct inheriting *g, double *latest,
 {
     const struct named_array *a = ckpt_find_state(g->ckpt, CATALOGUE_ARRAY);
     struct catalogue *c;
-    if (!a || a->type != DTYPE_U8 || !seen_clock(&g->then->data)) return ST_OK;
+    if (!a || a->type != DTYPE_U8 || !seen_clock(&g->fates.then->data)) return ST_OK;
     TRY(catalogue_unpack((struct text){a->data, a->rows}, &c, err));
     double time = catalogue_last_time(c);
     for (enum rest_kind k = 0; k < N_RESTS; k++)
@@ -191,7 +188,7 @@ static enum status inherit_erasures(const struct inheriting *g, double latest,
     struct erased_ids erased = g->old->erased;
     if (!erased.n) return ST_OK;
     TRY(find_latest_row(g, &latest, err));
-    double *until = arena_take(g->then->arena, erased.n + 1, sizeof *until);
+    double *until = arena_take(g->fates.then->arena, erased.n + 1, sizeof *until);
     if (!until) return mem_error(err, "erased ids", erased.n);
     for (size_t i = 0; i < erased.n; i++)
         until[i] = isinf(erased.until[i]) && !isnan(latest) ? latest : erased.until[i];
@@ -202,11 +199,9 @@ static enum status inherit_erasures(const struct inheriting *g, double latest,
 static enum status inherit(struct inheriting *g, struct carried *into, struct error *err)
 {
     struct text after;
-    enum status st = settings_parse(ckpt_meta(g->ckpt)->config, ckpt_path(g->ckpt), NULL,
-                                    0, &g->then, err);
-    if (st != ST_OK) return st == ST_NOMEM ? st : ST_MISMATCH;
-    const struct data_cfg *data = &g->then->data;
-    TRY(carried_create(&g->then->data, g->then->arena, &g->old, err));
+    TRY(counter_fates_open(g->now, g->ckpt, &g->fates, err));
+    const struct data_cfg *data = &g->fates.then->data;
+    TRY(carried_create(&g->fates.then->data, g->fates.then->arena, &g->old, err));
     TRY(carried_read(g->old, g->ckpt, err));
     TRY(find_last_states(g, &after, err));
     for (size_t i = 0; i < data->n_counters; i++)
@@ -228,7 +223,7 @@ enum status inherit_counters(struct run_parts *state, struct ckpt *from,
     enum status st = inherit(&g, state->carried, err);
     buffer_close(&g.after);
     buffer_close(&g.past);
-    settings_destroy(g.then);
+    counter_fates_close(&g.fates);
     return st == ST_OK ? st : error_wrap(err, st, "hot_start.from");
 }
 
@@ -244,59 +239,40 @@ static struct hot_note describe_snapshots(const struct hot_plan *p,
     const struct counter_snapshot *s = &before.v[before.n - 1];
     struct hot_note note = note_loaded(arena_printf(p->arena, "%zu states", s->n));
     const struct snapshot_times *own = &after.v[0].times;
-    note.warns =
-        after.n && (counter_snapshot_is_cut_at(s, own->first) ||
-                    counter_snapshot_has_other_rows_at(s, own->first, own->first_row));
-    if (note.warns)
-        note.reason = arena_printf(
-            p->arena,
-            "%zu states, but the new files begin before the checkpoint's counts end; "
-            "rows from that overlap are not counted again, "
-            "and their counters may miss rows from before the new files",
-            s->n);
-    if (note.warns || !after.n) return note;
-    note.warns = counter_snapshot_is_vague_at(s, after.v[0].marks.columns, own->first);
-    if (note.warns)
-        note.reason = arena_printf(
-            p->arena,
-            "%zu states, but their rows cannot be recognised, so a new row with "
-            "the same group, time and value as an earlier one may be skipped; "
-            "train on later files, or keep the earlier run's columns",
-            s->n);
+    if (!after.n) return note;
+    const char *why =
+        overlap_warning(s, own->first, own->first_row, after.v[0].marks.columns);
+    note.warns = why != NULL;
+    if (why) note.reason = arena_printf(p->arena, "%zu states, but %s", s->n, why);
     return note;
 }
 
 /* The hint is given only if following it would keep the states. */
-static struct hot_note describe_change(const struct hot_plan *p,
-                                       const struct counter_cfg *cfg)
+static const char *why_restarted(const struct hot_plan *p, const struct counter_cfg *cfg,
+                                 struct counter_fate fate)
 {
-    const char *all[] = {"counter/*"};
-    const struct hot_start_cfg declared = {.rename = {.key = all, .value = all, .n = 1}};
-    if (!counter_continued(&declared, cfg, &p->then->data))
-        return note_restarted("its definition has changed", true);
-    return note_restarted(
-        arena_printf(p->arena,
-                     "its definition has changed; if it counts the same as before, "
-                     "set hot_start.rename={counter/%s: counter/%s}",
-                     cfg->name, cfg->name),
-        true);
+    if (!fate.changed_key) return "the checkpoint has no such counter";
+    if (!fate.may_be_declared)
+        return arena_printf(p->arena, "its definition has changed (%s)",
+                            fate.changed_key);
+    return arena_printf(
+        p->arena, "its definition has changed (%s); if it counts the same as before, %s",
+        fate.changed_key,
+        same_meaning_hint(p->arena, &p->then->hot_start, "counter/", cfg->name));
 }
 
 static struct hot_note describe_counter(const struct hot_plan *p, const struct session *s,
-                                        const struct counter_cfg *cfg)
+                                        const struct counter_cfg *cfg,
+                                        struct counter_fate fate)
 {
     if (p->settings->pretrain.settings && !s->continues_job)
         return note_restarted("pretraining has other data", false);
-    if (!counter_named(&p->then->data, cfg->name))
-        return note_restarted("the checkpoint has no such counter", true);
-    if (!goes_on(p->settings, p->then, cfg->name)) return describe_change(p, cfg);
+    if (!fate.earlier) return note_restarted(why_restarted(p, cfg, fate), true);
     if (s->continues_job) return note_loaded("");
     if (p->settings->hot_start.mode == HOT_COLD)
         return note_restarted("mode cold", false);
     if (is_excluded(p->settings, cfg))
         return note_restarted("in hot_start.exclude", false);
-    if (!has_same_neighbours(p->then, cfg))
-        return note_restarted("the other lists of its sequence have changed", true);
     return describe_snapshots(p, s->spec.carried, cfg);
 }
 
@@ -306,13 +282,21 @@ void describe_counters(const struct run_parts *state, struct state_notes *out)
     const struct session *s = state->session;
     const struct data_cfg *data = &plan->settings->data;
     const struct carried *c = s->spec.carried;
+    struct counter_fates fates = {0};
+    struct error why;
     if (!c) return;
-    for (size_t i = 0; i < data->n_counters; i++) {
+    /* The start has read the same already, so only memory can be short. */
+    bool has_fates =
+        counter_fates_open(plan->settings, plan->ckpt, &fates, &why) == ST_OK;
+    if (!has_fates)
+        log_line(LOG_WARN, "hot", "hot start: the plan lacks the counters: %s", why.text);
+    for (size_t i = 0; has_fates && i < data->n_counters; i++) {
         const struct counter_cfg *cfg = &data->counters[i];
         if (session_keeps_states(s, cfg))
             state_note(out, arena_printf(plan->arena, "counter/%s", cfg->name),
-                       describe_counter(plan, s, cfg));
+                       describe_counter(plan, s, cfg, fates.v[i]));
     }
+    counter_fates_close(&fates);
     if (c->erased.n)
         state_note(out, "erasures",
                    note_loaded(arena_printf(plan->arena, "%zu ids", c->erased.n)));

@@ -3,6 +3,7 @@
 
 #include "data/prepared/fit/carried.h"
 #include "worker/erase/erasure.h"
+#include "worker/counters/fates.h"
 #include "worker/state/part_functions.h"
 
 static void lend_arrays(const struct carried *c, struct state_arrays *out)
@@ -19,9 +20,36 @@ enum status store_counters(const struct run_parts *state, struct state_arrays *o
     return ST_OK;
 }
 
+/* A followed job may be changed while it still needs the snapshots of its hot start. */
+static enum status keep_continued(struct run_parts *state, struct ckpt *from,
+                                  struct error *err)
+{
+    const struct data_cfg *data = &state->settings->data;
+    struct carried *c = state->carried;
+    struct counter_fates fates;
+    struct buffer kept = {0};
+    enum status st = counter_fates_open(state->settings, from, &fates, err);
+    for (size_t i = 0; st == ST_OK && i < data->n_counters; i++) {
+        if (!fates.v[i].earlier) continue;
+        const struct counter_snapshots found =
+            counter_past_find(c->before.snapshots, fates.v[i].earlier);
+        for (size_t k = 0; k < found.n; k++)
+            counter_past_hand_on(&found.v[k], &data->counters[i], &kept);
+    }
+    if (kept.failed) st = mem_error(err, "the states of counters", kept.n);
+    if (st == ST_OK)
+        st = carried_set_states(c, &c->before, (struct text){kept.text, kept.n}, err);
+    buffer_close(&kept);
+    counter_fates_close(&fates);
+    return st;
+}
+
 enum status load_counters(struct run_parts *state, struct ckpt *from, struct error *err)
 {
-    return carried_read(state->carried, from, err);
+    struct carried *c = state->carried;
+    TRY(carried_read(c, from, err));
+    return c->is_followed && c->before.snapshots.n ? keep_continued(state, from, err)
+                                                   : ST_OK;
 }
 
 /* ---- erasing ---- */

@@ -9,6 +9,7 @@
 #include "common/config/config.h"
 #include "data/prepared/fit/lists.h"
 #include "model/assemble/assemble.h"
+#include "worker/counters/fates.h"
 #include "worker/erase/erasure.h"
 #include "worker/state/part_functions.h"
 
@@ -28,20 +29,18 @@ static struct log_clock read_clock(struct text bytes, const struct timeline *t,
     return stored.by_rows == by_rows ? stored.clock : (struct log_clock){0};
 }
 
-/* Only hot_start.rename lets a changed counter go on, and that needs the earlier configuration. */
 static enum status open_joins(const struct settings *settings, struct ckpt *past,
                               const struct log_clock *clock, struct join_state **out,
                               struct error *err)
 {
     struct stored_joins saved = join_state_stored(past);
-    struct settings *then = NULL;
-    if (past && settings->hot_start.rename.n) {
-        TRY(settings_parse(ckpt_meta(past)->config, ckpt_path(past), NULL, 0, &then,
-                           err));
-        saved.saver = &then->data;
-    }
-    enum status st = join_state_open(settings, saved, clock, out, err);
-    settings_destroy(then);
+    struct counter_fates fates = {0};
+    enum status st = ST_OK;
+    if (past && settings->data.n_counters)
+        st = counter_fates_open(settings, past, &fates, err);
+    saved.fates = fates.v;
+    if (st == ST_OK) st = join_state_open(settings, saved, clock, out, err);
+    counter_fates_close(&fates);
     return st;
 }
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/config/seen.h"
-#include "data/counters/arithmetic/continued.h"
+#include "worker/counters/fates.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/prepared/items/collect.h"
 #include "worker/hot/plan/hot_plan.h"
@@ -96,22 +96,23 @@ static enum status take_items(struct session *s, struct text bytes, struct inher
     return earlier_rows_open(&h->rows, err);
 }
 
-/* Lets the lists that hot_start.rename declares take the histories of their earlier definitions. */
+/* Tells each list whose histories it takes. Seen items depend only on their own definition. */
 static enum status continue_lists(struct session *s, struct error *err)
 {
-    const struct hot_start_cfg *hot = &s->spec.settings->hot_start;
-    struct settings *then;
-    if (!hot->rename.n) return ST_OK;
-    TRY(settings_parse(ckpt_meta(s->hot)->config, ckpt_path(s->hot), NULL, 0, &then,
-                       err));
-    for (size_t i = 0; i < s->histories.n; i++) {
+    const struct settings *now = s->spec.settings;
+    struct counter_fates fates;
+    if (!s->histories.n) return ST_OK;
+    enum status st = counter_fates_open(now, s->hot, &fates, err);
+    for (size_t i = 0; st == ST_OK && i < s->histories.n; i++) {
         struct counter_histories *c = &s->histories.v[i];
-        const struct counter_cfg *earlier = counter_continued(hot, c->cfg, &then->data);
-        if (earlier && !counter_is_seen_items(c->cfg) && !counter_is_seen_items(earlier))
-            c->earlier_definition = counter_definition(earlier);
+        const struct counter_cfg *cfg = counter_named(&now->data, c->cfg->name);
+        if (!cfg || counter_is_seen_items(c->cfg)) continue;
+        const struct counter_cfg *earlier = fates.v[cfg - now->data.counters].earlier;
+        c->is_restarted = !earlier;
+        if (earlier) c->earlier_definition = counter_definition(earlier);
     }
-    settings_destroy(then);
-    return ST_OK;
+    counter_fates_close(&fates);
+    return st;
 }
 
 static enum status take(struct session *s, struct inheritance *h, struct error *err)
@@ -122,6 +123,7 @@ static enum status take(struct session *s, struct inheritance *h, struct error *
     TRY(continue_lists(s, err));
     if (histories.n)
         TRY(histories_merge(&s->histories, histories, HISTORIES_OWN_TURNS, err));
+    for (size_t i = 0; i < s->histories.n; i++) s->histories.v[i].is_restarted = false;
     histories_end_holding(&s->histories);
     for (size_t i = 0; n_groups && i < s->histories.n; i++)
         n_groups[i] = s->histories.v[i].groups.n;

@@ -1,38 +1,151 @@
 #include "data/counters/arithmetic/continued.h"
 
-#include <fnmatch.h>
 #include <string.h>
 
 #include "common/config/config.h"
-#include "data/counters/arithmetic/key.h"
+#include "common/config/same_meaning.h"
+#include "data/counters/arithmetic/prior.h"
+#include "data/feature/expr/expr.h"
+#include "data/feature/schema_compare.h"
 
-bool declares_same_meaning(const struct hot_start_cfg *h, const char *kind,
-                           const char *name)
+/* ---- the counter's own keys ---- */
+
+static bool same(struct text_cfg a, struct text_cfg b)
 {
-    const size_t n = strlen(kind);
-    for (size_t i = 0; i < h->rename.n; i++) {
-        const char *entry = h->rename.key[i];
-        if (strncmp(entry, kind, n) != 0 || strcmp(entry, h->rename.value[i]) != 0)
-            continue;
-        if (!fnmatch(entry + n, name, FNM_NOESCAPE)) return true;
+    return schema_same_expression(a.text, b.text);
+}
+
+static bool same_expressions(const struct list_cfg *a, const struct list_cfg *b)
+{
+    for (size_t k = 0; k < a->n && k < b->n; k++)
+        if (!schema_same_expression(a->v[k], b->v[k])) return false;
+    return a->n == b->n;
+}
+
+/* A key that shapes the states, so that no declaration can save them. `smooth` and `prior` apply only
+ * when a value is taken, but a prior that is learnt has a state of its own. */
+static const char *other_shape(const struct counter_cfg *a, const struct counter_cfg *b)
+{
+    if (!same_expressions(&a->of, &b->of)) return "of";
+    if (a->last != b->last) return "last";
+    if (a->kind != b->kind) return a->mean.text || b->mean.text ? "mean" : "sum";
+    if (a->gives != b->gives) return "gives";
+    if (counter_is_untimed(a) != counter_is_untimed(b)) return "others";
+    if (a->gap != b->gap) return "gap";
+    if (a->window != b->window) return "window";
+    if (a->half_life != b->half_life) return "half_life";
+    if (a->delay != b->delay) return "delay";
+    if (counter_learns_prior(a) != counter_learns_prior(b))
+        return a->prior_from_log == b->prior_from_log ? "smooth" : "prior";
+    /* They would no longer be aligned if only some of them went on. */
+    return same_expressions(&a->beside, &b->beside) ? NULL : "the lists of its sequence";
+}
+
+static const char *other_expression(const struct counter_cfg *a,
+                                    const struct counter_cfg *b)
+{
+    if (!same(a->time, b->time)) return "time";
+    if (!same(a->where, b->where)) return "where";
+    if (!same(a->sum, b->sum)) return "sum";
+    if (!same(a->mean, b->mean)) return "mean";
+    return same(a->value, b->value) ? NULL : "value";
+}
+
+/* ---- the columns that it reads ---- */
+
+static bool same_events(const struct join_cfg *a, const struct join_cfg *b)
+{
+    const struct events_cfg *x = &a->events, *y = &b->events;
+    if (!x->given || !y->given) return x->given == y->given;
+    return x->wait == y->wait && x->early == y->early && same(x->time, y->time) &&
+           same_expressions(&x->match, &y->match) &&
+           schema_same_expression(x->flag, y->flag) &&
+           same(a->source.where, b->source.where);
+}
+
+static bool has_such_join(const struct data_cfg *data, const struct join_cfg *join,
+                          const char *column)
+{
+    for (size_t j = 0; j < data->n_joins; j++) {
+        const struct join_cfg *other = &data->joins[j];
+        if (same(other->key, join->key) && same(other->as_of, join->as_of) &&
+            same_events(other, join) &&
+            !schema_other_items(&other->source.items, &join->source.items, column))
+            return true;
     }
     return false;
 }
 
-const struct counter_cfg *counter_continued(const struct hot_start_cfg *h,
-                                            const struct counter_cfg *cfg,
-                                            const struct data_cfg *earlier)
+struct comparison {
+    const struct data_cfg *now, *then;
+    const struct raw_columns *columns; /* of `then` */
+};
+
+/* If a side table is gone and none has taken its place, the column has moved into the main files, and
+ * keeps its meaning as it does for a feature. */
+static bool is_joined_differently(const struct comparison *c, size_t column)
 {
-    const struct counter_cfg *then = counter_named(earlier, cfg->name);
-    if (!then || then->kind != cfg->kind) return NULL;
-    if (counter_is_untimed(then) != counter_is_untimed(cfg)) return NULL;
-    struct counter_cfg respelt = *cfg;
-    if (declares_same_meaning(h, "counter/", cfg->name)) {
-        respelt.where = then->where;
-        respelt.time = then->time;
-        respelt.sum = then->sum;
-        respelt.mean = then->mean;
-        respelt.value = then->value;
-    }
-    return counter_definition(&respelt) == counter_definition(then) ? then : NULL;
+    const char *name = c->columns->names[column];
+    int owner = c->columns->owner[column];
+    if (owner < 0 || (size_t)owner >= c->then->n_joins) return false;
+    if (has_such_join(c->now, &c->then->joins[owner], name)) return false;
+    for (size_t j = 0; j < c->now->n_joins; j++)
+        if (!has_such_join(c->then, &c->now->joins[j], name)) return true;
+    return false;
+}
+
+static const char *other_column(const struct comparison *c, const char *name)
+{
+    if (schema_other_items(&c->now->train.items, &c->then->train.items, name))
+        return "data.train.items";
+    for (size_t i = 0; i < c->columns->n; i++)
+        if (!strcmp(c->columns->names[i], name) && is_joined_differently(c, i))
+            return "data.joins";
+    return NULL;
+}
+
+/* An expression cannot be parsed if the files had the counter as a column, and lacked its inputs. */
+static const char *other_inputs(const struct comparison *c, struct text_cfg text)
+{
+    struct expr *e;
+    struct error ignored;
+    const char *key = NULL;
+    if (!text.text || !c->columns->n) return NULL;
+    if (expr_parse(&text, c->columns->names, c->columns->n, &e, &ignored) != ST_OK)
+        return NULL;
+    for (size_t i = 0; !key && i < expr_n_columns(e); i++)
+        key = other_column(c, expr_column(e, i));
+    expr_destroy(e);
+    return key;
+}
+
+static const char *other_source(const struct comparison *c, const struct counter_cfg *cfg)
+{
+    const struct text_cfg texts[] = {cfg->time, cfg->where, cfg->sum, cfg->mean,
+                                     cfg->value};
+    const char *key = NULL;
+    for (size_t k = 0; !key && k < sizeof texts / sizeof *texts; k++)
+        key = other_inputs(c, texts[k]);
+    for (size_t k = 0; !key && k < cfg->of.n; k++)
+        key = other_inputs(c,
+                           (struct text_cfg){cfg->of.v[k], cfg->of.at, &c->then->values});
+    return key;
+}
+
+struct counter_fate counter_fate_of(const struct settings *now,
+                                    const struct counter_cfg *cfg,
+                                    const struct settings *then,
+                                    const struct raw_columns *columns)
+{
+    const struct comparison c = {&now->data, &then->data, columns};
+    const struct counter_cfg *earlier = counter_named(&then->data, cfg->name);
+    if (!earlier) return (struct counter_fate){0};
+    const char *key = other_shape(cfg, earlier);
+    if (key) return (struct counter_fate){.changed_key = key};
+    key = other_expression(cfg, earlier);
+    if (!key) key = other_source(&c, earlier);
+    if (key && !same_meaning_is_declared(&now->hot_start, &then->hot_start, "counter/",
+                                         cfg->name))
+        return (struct counter_fate){.changed_key = key, .may_be_declared = true};
+    return (struct counter_fate){.earlier = earlier};
 }

@@ -1,20 +1,26 @@
-/* Counters that keep their states in a hot start although their expressions have changed, as when a
- * job goes from a log of events to a log of impressions. Only the user can know that the new
- * expressions mean the same, and declares it in hot_start.rename. */
+/* Decides whether a counter's states still mean the same under another configuration. Every way of
+ * going on asks here: a hot start, a followed job that is changed, and the plans of both.
+ *
+ * Keys that say how the files are spelt change no state, and neither do those that choose the rows
+ * for training (docs/counter-rules.md). */
 #ifndef MTPS_DATA_COUNTERS_ARITHMETIC_CONTINUED_H
 #define MTPS_DATA_COUNTERS_ARITHMETIC_CONTINUED_H
 
-#include "common/config/settings.h"
+#include "data/feature/schema.h"
 
-/* Whether hot_start.rename has an entry {KIND/PATTERN: KIND/PATTERN} that fits this name. `kind` ends
- * with its slash. */
-bool declares_same_meaning(const struct hot_start_cfg *h, const char *kind,
-                           const char *name);
+struct counter_fate {
+    const struct counter_cfg
+        *earlier;            /* whose states it takes over; NULL: it starts empty */
+    const char *changed_key; /* which is the cause; NULL if the counter is new */
+    bool
+        may_be_declared; /* hot_start.rename could excuse that (common/config/same_meaning.h) */
+};
 
-/* The counter of the earlier run whose states `cfg` takes over, or NULL. It has the same name and
- * definition. If the counter is declared, its `where`, `time`, `sum`, `mean` and `value` may differ. */
-const struct counter_cfg *counter_continued(const struct hot_start_cfg *h,
-                                            const struct counter_cfg *cfg,
-                                            const struct data_cfg *earlier);
+/* `cfg` is a counter of `now`. `columns` are those of the earlier run; if it has none, the sources of
+ * columns are not compared. */
+struct counter_fate counter_fate_of(const struct settings *now,
+                                    const struct counter_cfg *cfg,
+                                    const struct settings *then,
+                                    const struct raw_columns *columns);
 
 #endif

@@ -93,7 +93,7 @@ enum status followed_counts_erase(struct followed_counts *c, const char *column,
 enum status followed_counts_save(struct followed_counts *c, struct buffer *head,
                                  struct text *groups, struct error *err) MUST_USE;
 /* Makes followed_counts_load() give a counter the groups of one that it continues
- * (data/counters/arithmetic/continued.h). */
+ * (data/counters/arithmetic/continued.h). With NULL it gets none. */
 void followed_counts_continue(struct followed_counts *c, size_t counter,
                               const struct counter_cfg *earlier);
 /* Loads these into a new object, or the `head` that release 0.3.0 saved. A counter whose definition

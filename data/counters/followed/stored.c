@@ -45,7 +45,7 @@ enum status followed_counts_save(struct followed_counts *c, struct buffer *head,
 void followed_counts_continue(struct followed_counts *c, size_t counter,
                               const struct counter_cfg *earlier)
 {
-    c->loaded_definitions[counter] = counter_definition(earlier);
+    c->loaded_definitions[counter] = earlier ? counter_definition(earlier) : 0;
 }
 
 /* Takes the times of the stored counters that are still configured, and gives the new owner of each

@@ -517,6 +517,7 @@ enum status histories_merge(struct histories *h, struct text bytes, uint64_t tur
         const struct text packed = unpack_text(&u);
         if (u.bad) return damaged(err);
         for (struct counter_histories *c = h->v; c < h->v + h->n; c++) {
+            if (c->is_restarted) continue;
             bool continues = c->earlier_definition && c->earlier_definition == definition;
             if (!continues && !takes(h, c->cfg, definition, is_released)) continue;
             struct merging m = {

@@ -44,7 +44,9 @@ struct counter_histories {
     const struct counter_cfg *cfg;
     uint64_t
         earlier_definition; /* of the counter that it continues in a hot start, or 0 */
-    struct text_set ids;    /* by code */
+    bool
+        is_restarted; /* histories_merge() skips it, while a hot start merges the earlier ones */
+    struct text_set ids; /* by code */
     /* [ids.n] The key of each id for a feature with `key: hash`, and with `key: uint64`. */
     struct id_keys {
         uint64_t hash, number;

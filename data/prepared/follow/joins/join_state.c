@@ -130,16 +130,6 @@ bool pass_note_find(const struct settings *settings, uint64_t pass,
 
 /* ---- opening and saving ---- */
 
-static void continue_counters(struct join_state *s, const struct data_cfg *earlier)
-{
-    const struct data_cfg *data = &s->settings->data;
-    for (size_t i = 0; i < data->n_counters; i++) {
-        const struct counter_cfg *then =
-            counter_continued(&s->settings->hot_start, &data->counters[i], earlier);
-        if (then) followed_counts_continue(s->counts, i, then);
-    }
-}
-
 static enum status load(struct join_state *s, struct stored_joins saved,
                         struct error *err)
 {
@@ -155,7 +145,8 @@ static enum status load(struct join_state *s, struct stored_joins saved,
     if (deferred.n) buffer_add(&s->deferred, deferred.s, deferred.n);
     TRY(packed_status(&s->deferred, "counters", err));
     s->judged = ledger_pass(s->ledger);
-    if (saved.saver) continue_counters(s, saved.saver);
+    for (size_t i = 0; saved.fates && i < s->settings->data.n_counters; i++)
+        followed_counts_continue(s->counts, i, saved.fates[i].earlier);
     return followed_counts_load(s->counts, (struct text){u.at, u.left}, saved.counts,
                                 err);
 }

@@ -18,8 +18,8 @@
 #define JOIN_COUNTS_ARRAY "counter_groups"
 struct stored_joins {
     struct text state, counts;
-    /* The configuration that saved them. If it is NULL, no changed counter keeps its groups. */
-    const struct data_cfg *saver;
+    /* Of each counter; NULL if the configuration is the one that saved them. */
+    const struct counter_fate *fates;
 };
 /* Those of a checkpoint whose state has been read. They are empty unless a followed job has saved
  * them, and also if `c` is NULL. */

@@ -1,0 +1,17 @@
+/* What becomes of a checkpoint's counters under the present configuration. */
+#ifndef MTPS_WORKER_COUNTERS_FATES_H
+#define MTPS_WORKER_COUNTERS_FATES_H
+
+#include "common/store/ckpt/ckpt.h"
+#include "data/counters/arithmetic/continued.h"
+
+struct counter_fates {
+    struct settings *then;  /* the checkpoint's; its arena owns the rest */
+    struct counter_fate *v; /* [now->data.n_counters] */
+};
+/* The checkpoint's state has been read. Close the result also after a failure. */
+enum status counter_fates_open(const struct settings *now, struct ckpt *ckpt,
+                               struct counter_fates *out, struct error *err) MUST_USE;
+void counter_fates_close(struct counter_fates *f);
+
+#endif
