@@ -113,20 +113,6 @@ enum status history_roll_back(struct history *h, uint64_t n,
     return ST_OK;
 }
 
-static enum status add_files(struct history *h, struct file_entries files,
-                             struct error *err)
-{
-    TRY(ARRAY_NEED(h->files.v, h->max_files, h->files.n + files.n, "the files read",
-                   err));
-    for (size_t i = 0; i < files.n; i++) {
-        const struct file_entry *kept =
-            codec_keep(&FILE_ENTRY_CODEC, &files.v[i], &h->paths);
-        if (!kept) return no_memory(err);
-        h->files.v[h->files.n++] = *kept;
-    }
-    return ST_OK;
-}
-
 /* A contest, a review or a version belongs to the newest event of its pass, if the journal still has
  * one. */
 static enum status add_contest(struct history *h, const struct journal_record *record,
@@ -166,13 +152,10 @@ static enum status add_record(void *history, const struct journal_record *record
     if (!h->first_record) h->first_record = record->n;
     switch (record->kind) {
     case RECORD_PASS:
-        TRY(add_files(h, record->pass.files, err));
-        return add_event(h, record, err);
     case RECORD_ACCEPT:
         return add_event(h, record, err);
     case RECORD_SKIP:
-        if (record->skip.copy_of) TRY(add_copy(h, record, err));
-        return add_files(h, record->skip.files, err);
+        return record->skip.copy_of ? add_copy(h, record, err) : ST_OK;
     case RECORD_CONTEST:
         return add_contest(h, record, err);
     case RECORD_REVIEW:
@@ -183,10 +166,6 @@ static enum status add_record(void *history, const struct journal_record *record
         return history_roll_back(h, record->n, &record->rollback, err);
     case RECORD_ERASURE:
         return add_erasure(h, record, err);
-    case RECORD_SNAPSHOT:
-        h->files.n = 0;
-        arena_close(&h->paths);
-        return add_files(h, record->snapshot.files, err);
     default:
         return ST_OK;
     }
@@ -201,14 +180,52 @@ enum status history_read(const char *run_dir, struct history *out, struct error 
 void history_close(struct history *h)
 {
     arena_close(&h->records);
-    arena_close(&h->paths);
     mem_free(h->events);
     mem_free(h->rollbacks);
     mem_free(h->copies);
     mem_free(h->versions);
     mem_free(h->erasures);
-    mem_free(h->files.v);
     *h = (struct history){0};
+}
+
+/* ---- files ---- */
+
+static enum status add_files(struct history_files *f, struct file_entries more,
+                             struct error *err)
+{
+    struct file_entries *all = &f->entries;
+    TRY(ARRAY_NEED(all->v, f->capacity, all->n + more.n, "the files read", err));
+    for (size_t i = 0; i < more.n; i++) {
+        all->v[all->n] = more.v[i];
+        all->v[all->n++].path = arena_strdup(&f->paths, more.v[i].path);
+    }
+    return arena_status(&f->paths, "the files read", err);
+}
+
+static enum status add_files_of(void *files, const struct journal_record *record,
+                                struct error *err)
+{
+    struct history_files *f = files;
+    if (record->kind == RECORD_PASS) return add_files(f, record->pass.files, err);
+    if (record->kind == RECORD_SKIP) return add_files(f, record->skip.files, err);
+    if (record->kind != RECORD_SNAPSHOT) return ST_OK;
+    if (!f->is_within_snapshot) history_files_close(f);
+    f->is_within_snapshot = record->snapshot.more;
+    return add_files(f, record->snapshot.files, err);
+}
+
+enum status history_files_read(const char *run_dir, struct history_files *out,
+                               struct error *err)
+{
+    *out = (struct history_files){0};
+    return journal_read(run_dir, add_files_of, out, err);
+}
+
+void history_files_close(struct history_files *f)
+{
+    arena_close(&f->paths);
+    mem_free(f->entries.v);
+    *f = (struct history_files){0};
 }
 
 /* ---- checkpoints ---- */

@@ -46,10 +46,7 @@ struct history {
     const struct journal_record **erasures;
     size_t n_erasures, max_erasures;
     uint64_t first_record; /* above 1 if the journal has been trimmed */
-    /* What has been read of which files, in order: a later entry supersedes an earlier one. */
-    struct file_entries files;
-    size_t max_files;
-    struct arena records, paths;
+    struct arena records;
 };
 
 /* Close the history also after a failure. */
@@ -71,6 +68,21 @@ const struct journal_record *history_next_erasure(const struct history *h, uint6
 const char *history_config(const struct history *h);
 /* The text of the newest configuration if a rollback has undone it, or NULL. */
 const char *history_undone_config(const struct history *h);
+
+/* ---- files ---- */
+
+/* What has been read of which files, in order: a later entry supersedes an earlier one. A job may
+ * know very many files, so only those who need them read them. */
+struct history_files {
+    struct file_entries entries;
+    size_t capacity;
+    struct arena paths;
+    bool is_within_snapshot;
+};
+/* Close them also after a failure. */
+enum status history_files_read(const char *run_dir, struct history_files *out,
+                               struct error *err) MUST_USE;
+void history_files_close(struct history_files *f);
 
 /* ---- checkpoints ---- */
 

@@ -24,6 +24,7 @@ enum {
     CHECK_BYTES = sizeof ",\"check\":\"0123456789abcdef\"}" - 1,
     NAME_DIGITS = 12,
     FILES_OF_JOURNAL = 4,
+    ENTRIES_OF_RECORD = 512, /* of a snapshot; the JSON tree of each takes over 1 KB */
     RESERVED_BYTES = 64 << 10
 };
 
@@ -32,7 +33,7 @@ struct journal {
     char path[PATH_MAX]; /* of the newest file */
     struct append_file file;
     uint64_t end;
-    uint64_t bytes, first_line_bytes; /* of the newest file */
+    uint64_t bytes, snapshot_bytes; /* of the newest file */
     struct journal_record *last[N_RECORD_KINDS];
 };
 
@@ -107,9 +108,10 @@ bool journal_exists(const char *run_dir)
 struct reading {
     journal_visit *visit;
     void *arg;
-    char path[PATH_MAX];              /* of the file that was read last, ... */
-    uint64_t bytes, first_line_bytes; /* ... and its whole records */
-    uint64_t next;                    /* the number that is expected */
+    char path[PATH_MAX];            /* of the file that was read last, ... */
+    uint64_t bytes, snapshot_bytes; /* ... and its whole records */
+    uint64_t next;                  /* the number that is expected */
+    bool is_within_snapshot;
 };
 
 /* `why` may be NULL. */
@@ -122,8 +124,7 @@ static enum status damaged(const struct reading *r, const char *why, struct erro
                       "directory with hot_start.from set to this one");
 }
 
-static enum status visit_line(const struct reading *r, struct text line,
-                              struct error *err)
+static enum status visit_line(struct reading *r, struct text line, struct error *err)
 {
     struct journal_record *record;
     struct error why;
@@ -131,6 +132,9 @@ static enum status visit_line(const struct reading *r, struct text line,
     if (st == ST_NOMEM) return mem_error(err, "a journal record", line.n);
     if (st != ST_OK) return damaged(r, why.text, err);
     st = record->n == r->next ? r->visit(r->arg, record, err) : damaged(r, NULL, err);
+    bool is_snapshot = record->kind == RECORD_SNAPSHOT;
+    if (is_snapshot) r->snapshot_bytes += line.n + 1;
+    r->is_within_snapshot = is_snapshot && record->snapshot.more;
     mem_free(record);
     return st;
 }
@@ -141,7 +145,7 @@ static enum status read_lines(struct reading *r, FILE *file, bool is_last,
     char *line = NULL;
     size_t capacity = 0;
     enum status st = ST_OK;
-    r->bytes = r->first_line_bytes = 0;
+    r->bytes = r->snapshot_bytes = 0;
     for (ssize_t n; st == ST_OK && (n = getline(&line, &capacity, file)) > 0;) {
         if (line[n - 1] != '\n' && is_last) break;
         const struct text text = {line, (size_t)n - 1};
@@ -149,12 +153,11 @@ static enum status read_lines(struct reading *r, FILE *file, bool is_last,
         if (!intact && is_last && getc(file) == EOF) break;
         st = intact ? visit_line(r, text, err) : damaged(r, NULL, err);
         r->next++;
-        if (!r->bytes) r->first_line_bytes = (uint64_t)n;
         r->bytes += (uint64_t)n;
     }
     free(line);
     if (st == ST_OK && !feof(file)) return file_error(ST_IO, err, "cannot read", r->path);
-    return st;
+    return st == ST_OK && r->is_within_snapshot ? damaged(r, NULL, err) : st;
 }
 
 static enum status read_files(const char *run_dir, struct reading *r, struct error *err)
@@ -237,7 +240,7 @@ static enum status recover(struct journal *j, struct error *err)
     if (r.next > 1 && !r.bytes) return damaged(&r, NULL, err);
     memcpy(j->path, r.path, sizeof j->path);
     j->bytes = r.bytes;
-    j->first_line_bytes = r.first_line_bytes;
+    j->snapshot_bytes = r.snapshot_bytes;
     return open_newest(j, err);
 }
 
@@ -300,7 +303,7 @@ uint64_t journal_last_pass(const struct journal *j)
 /* A snapshot may be large, and must not be written for every few records. */
 bool journal_is_full(const struct journal *j, uint64_t max_bytes)
 {
-    return j->bytes > max_bytes / FILES_OF_JOURNAL && j->bytes > 2 * j->first_line_bytes;
+    return j->bytes > max_bytes / FILES_OF_JOURNAL && j->bytes > 2 * j->snapshot_bytes;
 }
 
 static enum status trim(const struct journal *j, uint64_t max_bytes, uint64_t covered,
@@ -324,6 +327,24 @@ static enum status trim(const struct journal *j, uint64_t max_bytes, uint64_t co
     return st;
 }
 
+/* Appends the lines of a snapshot, and advances *end to its last record. */
+static enum status format_snapshot(struct snapshot_record snapshot, uint64_t *end,
+                                   struct buffer *out, struct error *err)
+{
+    struct journal_record record = {
+        .kind = RECORD_SNAPSHOT, .time = clock_unix_seconds(), .snapshot = snapshot};
+    struct snapshot_record *part = &record.snapshot;
+    for (size_t left = snapshot.files.n;; left -= ENTRIES_OF_RECORD) {
+        record.n = ++*end;
+        part->more = left > ENTRIES_OF_RECORD;
+        part->files.n = part->more ? ENTRIES_OF_RECORD : left;
+        TRY(format(&record, out, err));
+        if (!part->more) return ST_OK;
+        part->files.v += ENTRIES_OF_RECORD;
+        part->last.n = 0;
+    }
+}
+
 enum status journal_rotate(struct journal *j, struct snapshot_record snapshot,
                            uint64_t max_bytes, uint64_t covered, struct error *err)
 {
@@ -337,22 +358,19 @@ enum status journal_rotate(struct journal *j, struct snapshot_record snapshot,
     /* The hashes of erased ids must go when their journal file does. */
     for (size_t i = 0; i < snapshot.last.n; i++)
         if (last[i].record.kind == RECORD_ERASURE) last[i].record.erasure.hashes.n = 0;
-    const struct journal_record record = {.n = j->end + 1,
-                                          .kind = RECORD_SNAPSHOT,
-                                          .time = clock_unix_seconds(),
-                                          .snapshot = snapshot};
+    uint64_t end = j->end;
     struct buffer line = {0};
     char path[PATH_MAX];
-    file_path(j->run_dir, record.n, path);
-    enum status st = format(&record, &line, err);
+    file_path(j->run_dir, end + 1, path);
+    enum status st = format_snapshot(snapshot, &end, &line, err);
     if (st == ST_OK) st = file_write_atomic(path, line.text, line.n, err);
     size_t bytes = line.n;
     buffer_close(&line);
     /* The file may be there although it could not be synced, and would clash with the next record. */
     if (st != ST_OK) unlink(path);
     TRY(st);
-    j->end++;
-    j->bytes = j->first_line_bytes = bytes;
+    j->end = end;
+    j->bytes = j->snapshot_bytes = bytes;
     memcpy(j->path, path, sizeof path);
     TRY(open_newest(j, err));
     return trim(j, max_bytes, covered, err);

@@ -203,7 +203,8 @@ static const struct codec NEWEST_CODEC = CODEC(struct newest_record,
 
 static const struct codec SNAPSHOT_CODEC = CODEC(struct snapshot_record,
     FIELD_LIST(struct snapshot_record, files, FILE_ENTRY_CODEC, REQUIRED),
-    FIELD_MAP(struct snapshot_record, last, NEWEST_CODEC, OPTIONAL));
+    FIELD_MAP(struct snapshot_record, last, NEWEST_CODEC, OPTIONAL),
+    FIELD(struct snapshot_record, more, OPTIONAL));
 
 static const struct codec_variant RECORD_KINDS[N_RECORD_KINDS + 1] = {
     [RECORD_START] = {"start", &START_CODEC},

@@ -257,7 +257,8 @@ struct snapshot_record {
     struct {
         struct newest_record *v;
         size_t n;
-    } last; /* the journal fills this in */
+    } last;    /* the journal fills this in, ... */
+    bool more; /* ... and this: the next record has further files of the snapshot */
 };
 
 enum record_kind {

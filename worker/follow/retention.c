@@ -64,12 +64,18 @@ static enum status delete_passes(const char *run_dir, const struct key_set *need
 /* Begins a new file of the journal with a snapshot of the files that have been read, so that the
  * records up to `covered` can go. */
 static enum status rotate_journal(const struct settings *s, struct journal *journal,
-                                  struct file_entries files, uint64_t covered,
-                                  struct error *err)
+                                  uint64_t covered, struct error *err)
 {
-    TRY(log_files_compact(files.v, &files.n, &s->data.train.files, err));
-    return journal_rotate(journal, (struct snapshot_record){.files = files},
-                          s->follow.journal_bytes, covered, err);
+    struct history_files read;
+    struct file_entries *files = &read.entries;
+    enum status st = history_files_read(s->run_dir, &read, err);
+    if (st == ST_OK)
+        st = log_files_compact(files->v, &files->n, &s->data.train.files, err);
+    if (st == ST_OK)
+        st = journal_rotate(journal, (struct snapshot_record){.files = *files},
+                            s->follow.journal_bytes, covered, err);
+    history_files_close(&read);
+    return st;
 }
 
 enum status retention_apply(const struct settings *s, struct journal *journal,
@@ -90,8 +96,7 @@ enum status retention_apply(const struct settings *s, struct journal *journal,
     if (st == ST_OK) st = find_needed(&h, covered, &needed, err);
     if (st == ST_OK)
         st = delete_passes(s->run_dir, &needed, journal_last_pass(journal), err);
-    if (st == ST_OK && rotates) st = rotate_journal(s, journal, h.files, covered, err);
     key_set_close(&needed);
     history_close(&h);
-    return st;
+    return st == ST_OK && rotates ? rotate_journal(s, journal, covered, err) : st;
 }

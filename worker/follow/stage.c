@@ -590,6 +590,7 @@ enum status stage_start(struct stage *s, const struct follow_request *r,
     /* If the last pass ended within a delivery, the next one is the delivery's next part. */
     bool is_within_delivery = last && last->pass.more;
     bool takes_new_files = s->start.then == THEN_FOLLOW;
+    struct history_files files = {0};
     struct intake_spec spec = {
         .settings = settings,
         .columns = s->columns.names ? &s->columns : NULL,
@@ -598,13 +599,17 @@ enum status stage_start(struct stage *s, const struct follow_request *r,
         .replayed_run = r->replay,
         .last_wait = journal_last(journal, RECORD_WAIT),
         .has_readers = r->n_workers > 1,
-        .files = takes_new_files ? &s->history.files : NULL,
+        .files = takes_new_files ? &files.entries : NULL,
         .next_pass = journal_last_pass(journal) + 1,
         .next_part = is_within_delivery ? last->pass.part + 1 : 0,
         .change = s->changes ? r->change : NULL,
         .new_tasks = s->start.builds_model ? find_new_tasks(s, settings, past) : NULL};
     TRY(hand_out_passes(s, &spec, err));
-    return intake_open(&spec, &s->intake, err);
+    enum status st =
+        takes_new_files ? history_files_read(r->settings->run_dir, &files, err) : ST_OK;
+    if (st == ST_OK) st = intake_open(&spec, &s->intake, err);
+    history_files_close(&files);
+    return st;
 }
 
 enum status stage_await(struct stage *s, struct journal *journal, double seconds,

@@ -37,9 +37,10 @@ struct intake_spec {
     size_t n_later;
     const struct journal_record *last_wait; /* of the journal, or NULL */
     /* For new passes. */
-    bool has_readers;                 /* other workers read their files */
-    const struct file_entries *files; /* that were read; NULL: no new passes are wanted */
-    uint64_t next_pass, next_part;    /* its number, and its index in its delivery */
+    bool has_readers; /* other workers read their files */
+    /* Those that were read, which only intake_open() looks at; NULL: no new passes are wanted. */
+    const struct file_entries *files;
+    uint64_t next_pass, next_part; /* its number, and its index in its delivery */
     struct postponed_change
         *change;           /* or NULL; the thread changes it before INTAKE_END */
     const bool *new_tasks; /* [n_tasks] the first pass must have their labels; or NULL */

@@ -256,6 +256,8 @@ enum status known_files_trim(struct known_files *k, const struct list_cfg *patte
     if (k->n < 2 * k->n_compacted + GONE_KEPT) return ST_OK;
     struct known_files old = *k;
     enum status st = log_files_compact(old.v, &old.n, patterns, err);
+    k->n_compacted = old.n;
+    if (old.n == k->n) return st;
     *k = (struct known_files){.n_compacted = old.n};
     for (size_t i = 0; st == ST_OK && i < old.n; i++) {
         const struct log_file f = log_file_of_entry(&old.v[i]);

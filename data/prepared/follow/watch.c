@@ -43,13 +43,19 @@ enum status watch_open(const struct list_cfg *patterns, const struct follow_cfg 
     return st;
 }
 
+static void close_entry(const struct entry *e)
+{
+    mem_free((char *)e->listed.path);
+    mem_free(e->replaced);
+}
+
 void watch_close(struct log_watch *w)
 {
     if (!w) return;
     if (w->is_unavailable) notice_end(NOTICE_FOLDER_UNAVAILABLE);
     if (w->is_late) notice_end(NOTICE_FILE_INCOMPLETE);
     storage_changes_close(w->changes);
-    for (size_t i = 0; i < w->paths.n; i++) mem_free((char *)w->entries[i].listed.path);
+    for (size_t i = 0; i < w->paths.n; i++) close_entry(&w->entries[i]);
     text_set_close(&w->paths);
     text_set_close(&w->resumed);
     known_files_close(&w->known);
@@ -168,10 +174,11 @@ static bool is_continued(const struct log_watch *w, const struct log_file *old)
 static void check_replaced(struct log_watch *w)
 {
     for (struct entry *e = w->entries; e < w->entries + w->paths.n; e++) {
-        if (e->is_replaced && !is_continued(w, &e->given))
+        if (e->replaced && !is_continued(w, e->replaced))
             notice(NOTICE_FILE_SKIPPED, "%s was replaced before its last rows were read",
                    e->listed.path);
-        e->is_replaced = false;
+        mem_free(e->replaced);
+        e->replaced = NULL;
     }
 }
 
@@ -204,7 +211,7 @@ static void drop_vanished(struct log_watch *w)
     text_set_clear(&w->paths);
     for (const struct entry *e = w->entries; e < w->entries + n; e++) {
         if (e->scan != w->scan) {
-            mem_free((char *)e->listed.path);
+            close_entry(e);
             continue;
         }
         size_t place = text_set_add(&w->paths, raw_text_of(e->listed.path));
@@ -457,7 +464,7 @@ static enum status fill_arrival(struct log_watch *w, struct entry *e, struct arr
     out->status =
         known_files_recognise(&w->known, shares_passes, f, &known, &is_copy, &out->why);
     if (out->status == ST_NOMEM) return error_set(err, ST_NOMEM, "%s", out->why.text);
-    e->given = *f;
+    w->given = *f;
     if (out->status != ST_OK) return ST_OK;
     f->id = known.id ? known.id : hash_bytes(f->path, strlen(f->path), f->hash);
     f->next = known.next;
@@ -556,10 +563,13 @@ bool watch_fail(struct log_watch *w, bool retry)
     assert(w->head > 0);
     struct entry *e = w->queue[w->head - 1].e;
     /* A file that has changed since it was given has not failed: its new state will be read. */
-    bool may_have_changed = retry && e->given.hash;
-    e->is_replaced = may_have_changed && !refresh(w, e) && e->pending;
-    bool is_news = !e->failed && !e->is_replaced;
-    e->failed = !e->is_replaced;
+    bool may_have_changed = retry && w->given.hash;
+    bool is_replaced = may_have_changed && !refresh(w, e) && e->pending;
+    mem_free(e->replaced);
+    e->replaced = is_replaced ? mem_alloc(sizeof *e->replaced) : NULL;
+    if (e->replaced) *e->replaced = w->given;
+    bool is_news = !e->failed && !is_replaced;
+    e->failed = !is_replaced;
     e->ever_failed = true;
     e->is_ranked = false;
     e->retries = retry;

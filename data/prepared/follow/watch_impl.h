@@ -13,13 +13,12 @@ struct entry {
     struct source_guard state;
     uint64_t scan;                 /* the last one that has met it */
     double first_seen, changed_at; /* by clock_seconds() */
-    bool pending;                  /* it may have rows to give */
-    bool renamed;                  /* it has been seen to arrive by a rename */
-    bool failed, warned;           /* in this state */
+    struct log_file
+        *replaced;       /* what it was, if that could not be read in time; or NULL */
+    bool pending;        /* it may have rows to give */
+    bool renamed;        /* it has been seen to arrive by a rename */
+    bool failed, warned; /* in this state */
     bool ever_failed, retries;
-    /* What it was when it was last given, and whether it was replaced before that could be read. */
-    struct log_file given;
-    bool is_replaced;
     bool is_ranked;        /* the next three are set for this state */
     bool continues;        /* a pass has its first rows */
     double time;           /* of its first rows; NaN: unknown */
@@ -40,6 +39,7 @@ struct log_watch {
     struct storage_changes *changes;
     _Atomic bool interrupted;
     struct known_files known;
+    struct log_file given;   /* the last one */
     struct text_set resumed; /* the paths of watch_resume(), until they are queued */
     struct text_set paths;
     struct entry *entries; /* [paths.n], which only a scan moves */
