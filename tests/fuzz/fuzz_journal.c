@@ -118,6 +118,10 @@ static void use_journal(const char *run_dir)
     struct history h;
     struct journal *j;
     struct error err;
+    struct history_files files;
+    if (history_files_read(run_dir, &files, &err) == ST_OK)
+        FUZZ_CHECK(files.entries.n <= files.capacity);
+    history_files_close(&files);
     if (history_read(run_dir, &h, &err) == ST_OK)
         history_undoes(&h, (struct journal_position){1, 0});
     history_close(&h);

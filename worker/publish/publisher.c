@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "data/counters/followed/followed_counts.h"
 #include "common/base/background.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/config/config.h"
 #include "common/config/seen.h"
 #include "worker/counters/fates.h"
 #include "data/counters/arithmetic/key.h"

@@ -92,8 +92,20 @@ served over
 expect_exit 0 "a followed job goes on from another" hot ff f12 new "${follow[@]}"
 served ff
 expect_exit 0 "or counts its folder again" hot ff123 f12 whole "${follow[@]}"
-check "with a warning" has_warning 'counter/seen is restarted'
+check "with a warning" has_warning 'counter/seen .* not counted again'
 served ff123
+expect_exit 0 "(the same without the states)" hot anew f12 whole "${follow[@]}" --set 'hot_start.exclude=[counter/*]'
+same "and those rows see only earlier ones" "$(digest anew)" "$(digest ff123)"
+rm growing/day[23].csv
+expect_exit 0 "(it stops among them)" hot halted f12 growing "${follow[@]}"
+expect_exit 0 "a hot start from there has all days" hot after-halted halted day3.csv
+served after-halted
+cp day[23].csv growing
+expect_exit 0 "the job resumes" hot halted f12 growing "${follow[@]}"
+same "to the same bits" "$(digest ff123)" "$(digest halted)"
+rm growing/day1.csv
+expect_exit 0 "a followed window over a job's days" hot ff23 f12 growing "${follow[@]}"
+served ff23
 
 # ---- dates for times, and files that each have rows of all dates
 coarse() { "$MTPS" train -c coarse.json --run-dir "$1" --set "data.train.files=[$3]" --set "hot_start={from: $2, mode: all}" "${@:4}"; }

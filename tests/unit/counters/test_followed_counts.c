@@ -11,6 +11,7 @@
 #include "common/base/hash.h"
 #include "data/counters/arithmetic/key.h"
 #include "data/counters/followed/followed_counts.h"
+#include "data/counters/snapshots.h"
 
 enum { ROWS = 600, DELIVERY = 37, HOUR = 3600, GROUP_BYTES = 48 };
 
@@ -591,6 +592,59 @@ static void test_old_hours_leave_the_served_state_of_an_idle_user(UNUSED void **
     }
 }
 
+/* ---- after a hot start ---- */
+
+static enum status list_group(void *groups, uint64_t key, struct text state,
+                              UNUSED struct error *err)
+{
+    counter_groups_add(groups, key, state);
+    return ST_OK;
+}
+
+static void add_snapshot(struct counter_cfg cfg, const struct row *log, size_t n,
+                         struct buffer *past)
+{
+    const struct snapshot_times times = {NAN, NAN, log[n - 1].time, NAN, 0, 0};
+    struct followed_counts *c = create_as(cfg, 1 << 20);
+    struct buffer groups = {0};
+    double values[ROWS];
+    deliver(c, log, n, true, values);
+    assert_int_equal(followed_counts_visit(c, 0, false, list_group, &groups, NULL),
+                     ST_OK);
+    assert_int_equal(counter_past_add(&counter, times, text_of(&groups),
+                                      (struct counter_marks){0}, past, NULL),
+                     ST_OK);
+    buffer_close(&groups);
+    followed_counts_destroy(c);
+}
+
+/* Two earlier runs have ended at the pauses of the log. */
+static void test_rows_that_come_again_get_the_values_of_their_time(UNUSED void **state)
+{
+    static const struct counter_cfg kinds[] = {{.gap = 0},
+                                               {.kind = COUNTER_SUM, .delay = 7}};
+    struct row log[ROWS];
+    double values[ROWS];
+    make_log(log);
+    for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++) {
+        struct buffer both = {0};
+        add_snapshot(kinds[k], log, 249, &both);
+        add_snapshot(kinds[k], log, 499, &both);
+        const struct counter_past past = {
+            .snapshots = text_of(&both), .until = log[498].time, .hash = 1};
+        data.counter_past = &past;
+        struct followed_counts *c =
+            deliver_log(create_as(kinds[k], 1 << 20), log, DELIVERY, values);
+        data.counter_past = NULL;
+        for (size_t i = 0; i < ROWS; i++)
+            assert_true(are_same(values[i], expected(log, i)));
+        assert_int_equal(followed_counts_groups(c),
+                         4); /* those of the earlier eras are gone */
+        followed_counts_destroy(c);
+        buffer_close(&both);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -614,6 +668,7 @@ int main(void)
         cmocka_unit_test(test_a_window_slides_again_after_a_wrong_beginning),
         cmocka_unit_test(test_a_backfill_empties_no_window),
         cmocka_unit_test(test_old_hours_leave_the_served_state_of_an_idle_user),
+        cmocka_unit_test(test_rows_that_come_again_get_the_values_of_their_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -13,7 +14,7 @@
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/base/os/file.h"
-#include "common/store/journal.h"
+#include "common/store/history.h"
 #include "tests/lib/tmpdir.h"
 
 #define FIRST_FILE JOURNAL_FOLDER "/000000000001.jsonl"
@@ -186,6 +187,38 @@ static void a_copy_is_numbered_without_gaps(UNUSED void **state)
     tmpdir_remove(&to);
 }
 
+static void a_large_snapshot_takes_several_records(UNUSED void **state)
+{
+    enum { FILES = 1100 };
+    static struct file_entry files[FILES];
+    struct history_files read;
+    struct tmpdir d;
+    char path[512];
+    uint64_t bytes;
+    for (size_t i = 0; i < FILES; i++)
+        files[i] = (struct file_entry){.path = "f", .bytes = i};
+    mem_free(three_records(&d));
+    struct journal *j = open_in(&d);
+    const struct snapshot_record snapshot = {.files = {files, FILES}};
+    for (size_t i = 0; i < 2; i++)
+        assert_int_equal(journal_rotate(j, snapshot, UINT64_MAX, 0, &err), ST_OK);
+    journal_close(j);
+    assert_records(&d, "1p 2p 3p 4s 5s 6s 7s 8s 9s ");
+    assert_int_equal(history_files_read(d.path, &read, &err), ST_OK);
+    assert_int_equal(read.entries.n, FILES);
+    for (size_t i = 0; i < FILES; i++) assert_int_equal(read.entries.v[i].bytes, i);
+    history_files_close(&read);
+    j = open_in(&d);
+    assert_false(journal_is_full(j, 0));
+    journal_close(j);
+    /* Without its last record, the job would learn those files again. */
+    tmpdir_path(&d, JOURNAL_FOLDER "/000000000007.jsonl", path, sizeof path);
+    assert_int_equal(file_size(path, &bytes, &err), ST_OK);
+    assert_int_equal(truncate(path, (off_t)bytes - 5), 0);
+    assert_int_equal(journal_open(d.path, &j, &err), ST_NOINPUT);
+    tmpdir_remove(&d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +226,7 @@ int main(void)
         cmocka_unit_test(any_changed_byte_and_a_lost_line_are_found),
         cmocka_unit_test(a_record_of_the_wrong_shape_is_damage),
         cmocka_unit_test(only_old_files_that_are_covered_go),
+        cmocka_unit_test(a_large_snapshot_takes_several_records),
         cmocka_unit_test(a_copy_is_numbered_without_gaps),
     };
     return cmocka_run_group_tests_name("journal", tests, NULL, NULL);
