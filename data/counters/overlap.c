@@ -9,6 +9,8 @@
 /* The largest shares of the rows that are believed to be late, and to continue the time at which the
  * earlier run's files were cut. */
 static const double MOST_LATE = 0.25, MOST_AT_CUT = 0.05;
+/* Late rows come at less than this share of the rate of the later ones. */
+static const double LATE_RATE = 0.2;
 
 static enum status no_memory(struct error *err)
 {
@@ -61,13 +63,15 @@ static size_t era_of(const struct overlap *o, const struct overlap_group *g, dou
     return overlap_era_at(o, g, o->are_new ? (double)INFINITY : time);
 }
 
-struct overlap_eras overlap_eras_of(const struct overlap *o,
-                                    const struct overlap_group *g,
+struct overlap_eras overlap_eras_of(const struct overlap *o, struct overlap_group *g,
                                     const struct counter_row *row, uint64_t tag)
 {
-    struct overlap_eras eras = {OVERLAP_NO_ERA, OVERLAP_NO_ERA};
+    struct overlap_eras eras = {OVERLAP_NO_ERA, OVERLAP_NO_ERA, false};
     if (tag != COUNTER_NO_TAG) eras.of_value = era_of(o, g, row->event.time);
     if (!isnan(row->event.known)) eras.of_event = era_of(o, g, row->event.known);
+    if (row->event.known != counter_state_folded(g->states[o->snapshots.n])) return eras;
+    eras.is_surplus = --g->last_events < 0;
+    if (eras.is_surplus) eras.of_event = o->snapshots.n;
     return eras;
 }
 
@@ -147,6 +151,8 @@ static enum status find_group(struct overlap *o, uint64_t key, size_t *out,
     if (*out == SET_NONE) return no_memory(err);
     if (*out < n) return ST_OK;
     o->groups[n] = overlap_group_of(o, key);
+    o->groups[n].last_events =
+        counter_state_last_events(o->cfg, o->groups[n].states[o->snapshots.n]);
     for (size_t e = 1; e <= o->snapshots.n; e++) TRY(list_pending(o, e, key, err));
     return ST_OK;
 }
@@ -157,8 +163,9 @@ static void compare_with_folded(struct overlap *o, struct overlap_group *g, doub
     if (known > last) return;
     o->evidence.n_folded_groups += !g->has_folded_rows;
     g->has_folded_rows = true;
-    if (known < last) return;
-    o->evidence.n_last_folded += !g->has_last_folded;
+    if (known < last || g->has_last_folded) return;
+    o->evidence.n_last_folded++;
+    o->evidence.n_last_at_cut += last == overlap_newest(o)->times.latest;
     g->has_last_folded = true;
 }
 
@@ -179,7 +186,9 @@ enum status overlap_note(struct overlap *o, const struct counter_row *row,
     *out = (struct overlap_row){0};
     TRY(find_group(o, row->key, &out->group, err));
     o->evidence.n_rows++;
-    o->evidence.n_old_rows += event->time <= overlap_newest(o)->times.latest;
+    double ahead = event->time - overlap_newest(o)->times.latest;
+    o->evidence.n_old_rows += ahead <= 0;
+    o->evidence.seconds_ahead = fmax(o->evidence.seconds_ahead, ahead);
     if (isnan(event->known)) return ST_OK;
     struct overlap_group *g = &o->groups[out->group];
     for (size_t e = 1; e <= newest; e++)
@@ -208,6 +217,8 @@ void overlap_evidence_add(struct overlap_evidence *to,
     to->n_repeated += from->n_repeated;
     to->n_folded_groups += from->n_folded_groups;
     to->n_last_folded += from->n_last_folded;
+    to->n_last_at_cut += from->n_last_at_cut;
+    to->seconds_ahead = fmax(to->seconds_ahead, from->seconds_ahead);
 }
 
 static uint64_t count_latest_pending(const struct overlap *o)
@@ -241,14 +252,26 @@ static bool continue_latest_time(const struct overlap *o,
            are_few_old(all, MOST_AT_CUT);
 }
 
+static bool are_old_rows_sparse(const struct overlap_evidence *all, double seconds_behind)
+{
+    double old_rate = (double)all->n_old_rows / seconds_behind;
+    double new_rate = (double)(all->n_rows - all->n_old_rows) / all->seconds_ahead;
+    return are_few_old(all, MOST_AT_CUT) && old_rate < LATE_RATE * new_rate;
+}
+
 /* Files that are read again, and go on beyond the snapshot, have each group's last folded event. A
- * late row has that very time only by chance. */
+ * late row has that very time only by chance. But a busy group has rows on both sides of a cut, so
+ * there the rate of the rows must tell. */
 bool overlap_are_new(const struct overlap *o, const struct overlap_evidence *all,
                      double first)
 {
     assert(!o->are_new && all->n_last_folded <= all->n_folded_groups);
-    if (first == overlap_newest(o)->times.latest) return continue_latest_time(o, all);
-    return are_few_old(all, MOST_LATE) && 2 * all->n_last_folded < all->n_folded_groups;
+    double behind = overlap_newest(o)->times.latest - first;
+    if (behind == 0) return continue_latest_time(o, all);
+    if (!are_few_old(all, MOST_LATE)) return false;
+    uint64_t n_again = all->n_last_folded;
+    if (are_old_rows_sparse(all, behind)) n_again -= all->n_last_at_cut;
+    return 2 * n_again < all->n_folded_groups;
 }
 
 const char *overlap_warning(const struct counter_snapshot *newest, double first,

@@ -22,6 +22,7 @@ enum { OVERLAP_ERAS = COUNTER_MOST_SNAPSHOTS + 1 };
 struct overlap_group {
     struct text
         states[OVERLAP_ERAS]; /* with which the eras begin; empty: it lacks that era */
+    double last_events; /* counter_state_last_events() that no row has repeated yet */
     bool has_folded_rows, has_last_folded; /* as counted in struct overlap_evidence */
 };
 
@@ -32,6 +33,8 @@ struct overlap_evidence {
     uint64_t n_repeated;      /* of its pending events */
     uint64_t n_folded_groups; /* that have an event no later than their last folded one */
     uint64_t n_last_folded;   /* those of them that have one at just that time */
+    uint64_t n_last_at_cut;   /* those of these for which that is its latest time */
+    double seconds_ahead;     /* from its latest row to theirs */
 };
 
 /* The pending events of one era, in the groups that have been noted. */
@@ -76,9 +79,11 @@ bool overlap_has_folded(const struct overlap *o, const struct overlap_group *g,
 /* An event that becomes known late may belong to a later era than its row. */
 struct overlap_eras {
     size_t of_value, of_event; /* or OVERLAP_NO_ERA */
+    bool
+        is_surplus; /* the event has the time of the last folded ones, but all those have come */
 };
-struct overlap_eras overlap_eras_of(const struct overlap *o,
-                                    const struct overlap_group *g,
+/* Call it once for each row of the group. */
+struct overlap_eras overlap_eras_of(const struct overlap *o, struct overlap_group *g,
                                     const struct counter_row *row, uint64_t tag);
 /* Gives a row to those eras. Each gets only its own part: the tag, the event, or both. */
 typedef enum status overlap_taker(void *arg, size_t era, const struct counter_row *row,

@@ -292,6 +292,16 @@ double counter_state_folded(struct text state)
     return head_of(state)->last;
 }
 
+double counter_state_last_events(const struct counter_cfg *cfg, struct text state)
+{
+    if (!counter_remembers_value(cfg) || cfg->gives != COUNTER_ROWS) return INFINITY;
+    const struct counter_layout l = counter_layout_of(cfg, state);
+    double n = l.head->n - l.head->sum;
+    for (size_t i = 0; i < l.head->n_pending && l.pending[i].known <= l.head->last; i++)
+        n += l.pending[i].known == l.head->last;
+    return n;
+}
+
 double counter_state_expiry(const struct counter_cfg *cfg, struct text state)
 {
     if (head_of(state)->is_prior) return INFINITY;

@@ -171,6 +171,9 @@ bool counter_unfolded_next(struct counter_unfolded *u, struct counter_event *out
  * became known. They are -INFINITY if there is none. */
 double counter_state_latest(struct text state);
 double counter_state_folded(struct text state);
+/* At most so many of its events became known at that second time. Only a count of rows without
+ * weights knows that; for other counters it is INFINITY. */
+double counter_state_last_events(const struct counter_cfg *cfg, struct text state);
 /* Rows after this time get the values of an empty state, so the group may then be forgotten.
  * It is INFINITY without a gap, window or half-life, and for the state of a prior. */
 double counter_state_expiry(const struct counter_cfg *cfg, struct text state);

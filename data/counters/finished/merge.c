@@ -178,7 +178,8 @@ static enum status divide_row(struct counter_merge *m, const struct counter_row 
     struct overlap_eras eras = overlap_eras_of(o, &o->groups[i], row, tag);
     if (gives_states(m) && eras.of_event != OVERLAP_NO_ERA) {
         size_t era = final_era(m, i);
-        bool is_counted = overlap_has_folded(o, &o->groups[i], era, row->event.known);
+        bool is_counted = !eras.is_surplus &&
+                          overlap_has_folded(o, &o->groups[i], era, row->event.known);
         eras.of_event = is_counted ? OVERLAP_NO_ERA : era;
     }
     m->groups[i].has_events |= eras.of_event != OVERLAP_NO_ERA;

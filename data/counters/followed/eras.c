@@ -124,7 +124,7 @@ struct dividing {
     struct counting x;
     const struct counter_past *past;
     struct overlap overlap;
-    const struct overlap_group *group; /* of the current row */
+    struct overlap_group *group; /* of the current row */
     struct divided_set *out;
 };
 

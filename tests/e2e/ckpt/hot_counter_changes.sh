@@ -51,8 +51,10 @@ for from in finished followed; do
         done
     done
 done
-expect_exit 0 "the late rows are read once more" hot again followed--quiet-late late
-same "and still count once" "$(counted old/a.csv late/b.csv)" "$(served again)"
+for files in late window; do
+    expect_exit 0 "$files is read once more" hot "again-$files" "followed--quiet-$files" $files
+    same "  and still counts once" "$(counted old/a.csv ${files/window/next}/b.csv)" "$(served "again-$files")"
+done
 
 # ---- changed keys
 by_device=(--set data.joins.0.files=by_device.csv --set data.joins.0.key=device)
@@ -80,7 +82,7 @@ mkdir days
 rows 0 300 >days/a.csv
 rows 300 603 >days/b.csv
 expect_exit 0 "a run with little memory" train small days --set hot_start=null \
-    --set data.join_memory=20KiB --set data.cache=small-cache
+    --set data.join_memory=60KiB --set data.cache=small-cache
 check "leaves the states out" grep -q 'leave them out' "$err"
 rows 2000 2100 >days/c.csv
 expect_exit 0 "a file is added to its folder" hot added small next
