@@ -204,6 +204,7 @@ static enum status empty_tables(const struct server *s, struct shard *h)
         uint64_t every = s->tables[t].empty_every;
         if (every == 0 || s->step % every != 0) continue;
         if (rates_of_table(s, t).kind == RATE_FROZEN) continue;
+        if (s->n_rates && s->rates[s->tables[t].rate].keeps_rows) continue;
         if (h->waiting[t]) TRY(table_evict_all(h->waiting[t], &h->err));
         TRY(table_evict_all(h->tables[t], &h->err));
     }

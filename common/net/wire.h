@@ -260,6 +260,7 @@ void wire_get_dense(struct wire_reader *r, struct wire_dense *d);
 struct wire_rate {
     double scale;
     uint64_t from, open, opened;
+    bool keeps_rows; /* such a table is not emptied when an epoch begins */
 };
 enum { WIRE_MAX_RATES = 256 };
 struct wire_rates {

@@ -8,6 +8,7 @@
 #include "common/base/mem.h"
 #include "model/blocks/block.h"
 #include "worker/hot/plan/hot_names.h"
+#include "worker/hot/plan/rates.h"
 
 static const char *mode_name(const struct hot_start *h)
 {
@@ -223,16 +224,14 @@ static void write_file(const struct hot_start *h, const struct hot_coverage *cov
     json_decref(doc);
 }
 
-static void warn_each_epoch(const struct hot_plan *p)
+static void note_each_epoch(const struct hot_plan *p)
 {
-    for (size_t i = 0; i < p->n_tables && p->settings->train.epochs > 1; i++) {
-        const struct hot_target *t = &p->targets[i];
-        if (t->action != HOT_LOADED || !model_tables_cfg(p->settings, t->name + strlen("table/")).evict.each_epoch)
-            continue;
-        log_line(LOG_WARN, "hot",
-                 "hot start: evict.each_epoch deletes the loaded embedding rows of %s after the first epoch; "
-                 "set train.epochs=1 to keep them", t->name);
-    }
+    const struct train_cfg *train = &p->settings->train;
+    for (size_t i = 0; i < p->n_tables && train->epochs > 1; i++)
+        if (rates_keeps_rows(p, &p->targets[i]))
+            log_line(LOG_INFO, "hot", "%s keeps its loaded embedding rows in spite of evict.each_epoch%s",
+                     p->targets[i].name,
+                     train->early_stop ? "" : ", and does not learn before the last epoch");
 }
 
 static const char *verb_of(const struct hot_note *n)
@@ -259,7 +258,7 @@ enum status hot_report_run(const struct hot_start *h, const struct hot_coverage 
     mem_free(text);
     warn_of_notes(h->plan->notes, h->plan->n_notes);
     warn_of_notes(h->state.v, h->state.n);
-    warn_each_epoch(h->plan);
+    note_each_epoch(h->plan);
     write_file(h, coverage, run_dir);
     return ST_OK;
 }

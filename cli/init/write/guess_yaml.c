@@ -215,8 +215,8 @@ static void write_tables(struct guess *g, struct buffer *b)
     if (n_rare)
         text_comment(b, 2,
                      "Tables with each_epoch restart in every epoch, because their ids have few "
-                     "examples each and later epochs would memorise the labels. For a hot start, "
-                     "set train.epochs to 1, which keeps the loaded embeddings.");
+                     "examples each and later epochs would memorise the labels. A hot start keeps "
+                     "the embeddings that it loads.");
     buffer_printf(b, "  %s: {dim: %zu, init: {normal: 0.01}, optimizer: {%s}",
                   p->table ? p->table : "default", p->dim, p->table_optimizer);
     if (p->l2) buffer_printf(b, ", l2: %s", p->l2);

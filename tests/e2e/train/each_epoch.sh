@@ -22,6 +22,7 @@ cluster: {threads: 1}
 YAML
 train=("$MTPS" train -c anew.yaml)
 ids() { "$MTPS" ckpt dump --table id "$1" 2>/dev/null | tail -n +2; }
+weights() { ids "$1" | awk -F, '{ print $1, $NF }' | sort; }
 
 expect_exit 0 "four epochs with rows that stay" "${train[@]}" --json --run-dir kept \
     --set tables.id.evict.each_epoch=false
@@ -58,6 +59,19 @@ same "move the table alike" "$(ids plain)" "$(ids warm)"
 expect_exit 0 "a table that is frozen" "${train[@]}" --run-dir frozen --set train.max_steps=33 \
     --set 'hot_start={from: anew, freeze: [{names: [table/id]}]}'
 same "keeps its rows" 1024 "$(ids frozen | wc -l)"
+
+# The later rows have only half of the ids: 16 steps an epoch.
+hot=("${train[@]}" --set hot_start.from=anew --set 'data.train.where=part < 2 and id < 512'
+    --set 'tasks.high={label: kind > 3 and click}')
+expect_exit 0 "a hot start with a new task" "${hot[@]}" --run-dir hot
+same "keeps the loaded rows" 1024 "$(ids hot | wc -l)"
+same "and changes those of its data" 512 "$(comm -13 <(weights anew) <(weights hot) | wc -l)"
+expect_exit 75 "before the last epoch" "${hot[@]}" --run-dir hot-stopped --until 48
+same "they are as loaded" "$(weights anew | checksum)" "$(weights hot-stopped | checksum)"
+expect_exit 0 "it resumes on other ranks" ranks 3 "${hot[@]}" --run-dir hot-stopped
+same "to the same bits" "$(digest hot)" "$(digest hot-stopped)"
+expect_exit 0 "further epochs" "${hot[@]}" --run-dir hot --set train.epochs=5
+same "keep the rows too" 1024 "$(ids hot | wc -l)"
 
 expect_error 64 'each_epoch cannot be combined with train.epochs with a partial' "a last epoch in part is refused" \
     "${train[@]}" --set train.epochs=2.5

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "model/assemble/tables.h"
 #include "worker/hot/plan/hot_names.h"
 #include "worker/state/train_state.h"
 
@@ -61,11 +62,12 @@ static enum status read_values(struct rates *r, struct ckpt *c, size_t n, struct
     const uint64_t *steps = find(c, "rates/steps", DTYPE_U64, n, 2);
     const uint64_t *ramp = find(c, "rates/ramp", DTYPE_U64, 2, 0);
     const uint64_t *opened = find(c, "rates/opened", DTYPE_U64, n, 0);
+    const uint8_t *keeps_rows = find(c, "rates/keeps_rows", DTYPE_U8, n, 0);
     if (!values || !steps || !ramp || !n || n > WIRE_MAX_RATES) return damaged(err);
     r->n = n;
     for (size_t i = 0; i < n; i++)
         r->v[i] = (struct wire_rate){values[i], steps[2 * i], steps[2 * i + 1],
-                                     opened ? opened[i] : 0};
+                                     opened ? opened[i] : 0, keeps_rows && keeps_rows[i]};
     r->ramp_from = ramp[0];
     r->ramp = ramp[1];
     return ST_OK;
@@ -78,7 +80,8 @@ static enum status place_of(struct rates *r, struct wire_rate rate, uint8_t *out
 {
     size_t i = 0;
     while (i < r->n && (r->v[i].scale != rate.scale || r->v[i].from != rate.from ||
-                        r->v[i].open != rate.open || r->v[i].opened != rate.opened))
+                        r->v[i].open != rate.open || r->v[i].opened != rate.opened ||
+                        r->v[i].keeps_rows != rate.keeps_rows))
         i++;
     if (i == WIRE_MAX_RATES)
         return error_set(err, ST_MISMATCH,
@@ -103,6 +106,22 @@ static struct wire_rate rate_of(const struct hot_plan *plan, const struct hot_ta
         for (size_t j = 0; j < h->freeze[i].names.n; j++)
             if (hot_fits(h->freeze[i].names.v[j], t->name, s, &plan->features)) rate.from = h->freeze[i].until;
     if (t->action == HOT_LOADED && rate.from < plan->only_new) rate.from = plan->only_new;
+    return rate;
+}
+
+bool rates_keeps_rows(const struct hot_plan *plan, const struct hot_target *table)
+{
+    return table->action == HOT_LOADED &&
+           model_tables_cfg(plan->settings, table->name + strlen("table/")).evict.each_epoch;
+}
+
+static struct wire_rate table_rate(const struct hot_plan *plan, const struct hot_target *t,
+                                   uint64_t last_epoch)
+{
+    struct wire_rate rate = rate_of(plan, t);
+    rate.keeps_rows = rates_keeps_rows(plan, t);
+    bool waits = rate.keeps_rows && !plan->settings->train.early_stop;
+    if (waits && rate.from < last_epoch) rate.from = last_epoch;
     return rate;
 }
 
@@ -187,7 +206,7 @@ static enum status mark_all(struct rates *r, const struct hot_plan *plan,
     struct old_rates old;
     TRY(read_old(plan->ckpt, &old, err));
     for (size_t i = 0; i < m->n_tables; i++)
-        TRY(place_of(r, rate_of(plan, &plan->targets[i]), &r->tables[i], err));
+        TRY(place_of(r, table_rate(plan, &plan->targets[i], m->last_epoch), &r->tables[i], err));
     for (size_t i = 0; i < m->n_tensors; i++)
         TRY(mark_tensor(r, &plan->targets[m->n_tables + i], &m->tensors[i], plan, &old, err));
     for (struct wire_rate *v = r->v + 1; v < r->v + r->n; v++)
@@ -222,13 +241,15 @@ static bool list_values(struct rates *r)
     uint64_t *steps = arena_take(r->arena, 2 * r->n, sizeof *steps);
     uint64_t *ramp = arena_take(r->arena, 2, sizeof *ramp);
     uint64_t *opened = arena_take(r->arena, r->n, sizeof *opened);
+    uint8_t *keeps_rows = arena_take(r->arena, r->n, 1);
     bool any_opened = false;
-    if (!values || !steps || !ramp || !opened) return false;
+    if (!values || !steps || !ramp || !opened || !keeps_rows) return false;
     for (size_t i = 0; i < r->n; i++) {
         values[i] = r->v[i].scale;
         steps[2 * i] = r->v[i].from;
         steps[2 * i + 1] = r->v[i].open;
         opened[i] = r->v[i].opened;
+        keeps_rows[i] = r->v[i].keeps_rows;
         any_opened |= opened[i] > 0;
     }
     ramp[0] = r->ramp_from;
@@ -236,6 +257,7 @@ static bool list_values(struct rates *r)
     return add(r, "rates/values", DTYPE_F64, r->n, 0, 0, values) &&
            add(r, "rates/steps", DTYPE_U64, r->n, 2, 0, steps) &&
            add(r, "rates/ramp", DTYPE_U64, 2, 0, 0, ramp) &&
+           (!any(keeps_rows, r->n) || add(r, "rates/keeps_rows", DTYPE_U8, r->n, 0, 0, keeps_rows)) &&
            (!any_opened || add(r, "rates/opened", DTYPE_U64, r->n, 0, 0, opened));
 }
 
@@ -249,7 +271,7 @@ static bool list_tensor(struct rates *r, const struct model_tensor *t)
 
 static enum status list_arrays(struct rates *r, const struct rates_model *m, struct error *err)
 {
-    size_t most = 4 + m->n_tensors + r->n_tables + r->n_tasks;
+    size_t most = 5 + m->n_tensors + r->n_tables + r->n_tasks;
     r->arrays = arena_take(r->arena, most, sizeof *r->arrays);
     bool ok = r->arrays && list_values(r);
     for (size_t i = 0; ok && i < m->n_tensors; i++) ok = list_tensor(r, &m->tensors[i]);
