@@ -363,6 +363,16 @@ static enum status finish(struct train_run *r, bool trained, json_t **result, st
     return ST_OK;
 }
 
+static void warn_long_warmup(const struct train_run *r)
+{
+    const uint64_t warmup = r->settings->train.schedule.warmup_steps, steps = r->expected_end;
+    if (!leads(r) || r->state.step >= steps || warmup <= steps) return;
+    log_line(LOG_WARN, "train",
+             "the warm-up of %llu steps is longer than the run of %llu, so the learning rates reach "
+             "only %.3g %% of their values; lower train.schedule.warmup_steps",
+             (unsigned long long)warmup, (unsigned long long)steps, 100 * (double)steps / (double)warmup);
+}
+
 /* run_open() leaves a run without an end. */
 static void measure_data(struct train_run *r)
 {
@@ -370,6 +380,7 @@ static void measure_data(struct train_run *r)
     r->steps_per_epoch = session_epoch_steps(r->spec->session);
     r->expected_end = expected_end(r);
     r->start_rows = rows_until(r, &r->state);
+    warn_long_warmup(r);
     r->looked = r->state.step && run_is_due(r, &r->settings->train.eval_every);
 }
 
