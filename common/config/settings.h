@@ -142,6 +142,7 @@ struct source_cfg {
     const char *cache;               /* filled in: data.cache; NULL = none */
     const struct feature_cfg *features; /* [n_features] filled in: whose `split` a list gets */
     size_t n_features;
+    const struct settings *settings; /* filled in: whose tasks read the rows; NULL in a side table */
     struct origin at;
 };
 

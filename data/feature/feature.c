@@ -655,7 +655,7 @@ static enum status check_time(const struct schema *s, size_t task,
 {
     const struct task_cfg *t = &s->settings->tasks[task];
     const struct task_plan *p = &s->plan->tasks[task];
-    if (*y < 0) return bad_result(x, &p->label, *y, err, "label below 0", t->name);
+    if (*y < 0) return bad_result(x, &p->label, *y, err, FEATURE_NEGATIVE_TIME, t->name);
     if (!p->duration.expr) return ST_OK;
     float d;
     TRY(feature_duration(s, task, fields, x, &d, err));
@@ -680,14 +680,14 @@ static enum status label_and_weight(const struct schema *s, size_t task,
     *label = NAN;
     *weight = 0;
     bool present;
-    if (!p->label.expr) return ST_OK;
+    if (!p->label.expr || reads_absent(x, &p->label) || reads_absent(x, &p->present)) return ST_OK;
     TRY(is_present(s, &p->present, fields, x, &present, err));
     if (!present) return ST_OK;
     float y, w = 1;
     TRY(label_float(s, task, fields, x, &y, err));
     if (isnan(y)) return ST_OK;
     if (t->loss == LOSS_BCE && (y < 0 || y > 1))
-        return bad_result(x, &p->label, y, err, "the label is outside [0, 1]", t->name);
+        return bad_result(x, &p->label, y, err, FEATURE_NOT_BINARY, t->name);
     if (target_is_time(t->loss)) TRY(check_time(s, task, fields, x, &y, err));
     if (t->loss == LOSS_SOFTMAX) y = y > 0 ? 1 : NAN;
     if (isnan(y)) return ST_OK;

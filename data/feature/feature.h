@@ -93,4 +93,8 @@ enum status feature_duration(const struct schema *s, size_t task,
                              const struct raw_field *fields, struct feature_scratch *x,
                              float *duration, struct error *err) MUST_USE;
 
+/* Reasons of feature_label() for a bad row, which get a hint of their own. */
+#define FEATURE_NOT_BINARY "the label is outside [0, 1]"
+#define FEATURE_NEGATIVE_TIME "label below 0"
+
 #endif

@@ -77,15 +77,17 @@ enum status fit_create(const struct schema *s, struct fit **out, struct error *e
     f->presence = arena_take(f->arena, tasks, sizeof *f->presence);
     f->base = arena_take(f->arena, tasks, sizeof *f->base);
     f->labels = arena_take(f->arena, tasks, sizeof *f->labels);
+    f->limits = arena_take(f->arena, tasks, sizeof *f->limits);
     f->funnel = arena_take(f->arena, tasks, sizeof *f->funnel);
     f->distinct_share = arena_take(f->arena, s->n_ids + 1, sizeof *f->distinct_share);
     f->mean_per_row = arena_take(f->arena, s->n_ids + 1, sizeof *f->mean_per_row);
     if (!f->columns || !f->observed || !f->borders || !f->levels || !f->n_levels ||
         !f->presence || !f->base || !f->labels || !f->funnel || !f->distinct_share ||
-        !f->mean_per_row) {
+        !f->mean_per_row || !f->limits) {
         fit_destroy(f);
         return no_memory(err);
     }
+    for (size_t k = 0; k < tasks; k++) f->limits[k].label = f->limits[k].weight = INFINITY;
     for (size_t i = 0; i < s->n_features; i++) {
         const struct schema_feature *g = &s->features[i];
         for (size_t j = 0; g->kind == FEATURE_DENSE && j < g->width; j++) {
@@ -145,6 +147,11 @@ bool fit_spread(const struct fit *f, size_t k, struct fit_spread *out)
 double fit_presence(const struct fit *f, size_t task)
 {
     return f->presence[task];
+}
+
+const struct fit_limits *fit_limits(const struct fit *f, size_t task)
+{
+    return &f->limits[task];
 }
 
 double fit_base(const struct fit *f, size_t task)

@@ -26,6 +26,17 @@ enum fit_labels { FIT_LABELS_GIVEN, FIT_LABELS_ABSENT, FIT_LABELS_EQUAL };
 /* Unless this is GIVEN, the base rate comes from an earlier training. With ABSENT the
  * presence rate does, too. */
 enum fit_labels fit_labels(const struct fit *f, size_t task);
+/* Training treats a label as missing if its magnitude or its row weight reaches these limits
+ * (data/prepared/fit/extremes.h). Without a limit they are INFINITY. */
+struct fit_limits {
+    float label, weight;
+    bool were_reached; /* in the rows of the statistics; false if these were loaded */
+};
+const struct fit_limits *fit_limits(const struct fit *f, size_t task);
+static inline bool fit_is_extreme(const struct fit_limits *l, float label, float weight)
+{
+    return label >= l->label || -label >= l->label || weight >= l->weight;
+}
 /* Row counts of a later funnel step; all 0 when the statistics were loaded. */
 const struct funnel_rows *fit_funnel(const struct fit *f, size_t task);
 size_t fit_levels(const struct fit *f, size_t one_hot);

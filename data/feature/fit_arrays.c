@@ -4,10 +4,10 @@
 #include "common/base/mem.h"
 #include "data/feature/fit_impl.h"
 
-/* Names: fit/feature/NAME/{default,statistics,borders,levels,repeat}, fit/task/NAME and
- * observed/NAME. Everything is found by name, so the order of features may change. */
+/* Names: fit/feature/NAME/{default,statistics,borders,levels,repeat}, fit/task/NAME, limits/TASK
+ * and observed/NAME. Everything is found by name, so the order of features may change. */
 
-enum { REPEAT = 2, LABELS = 2, OBSERVED = sizeof(struct fit_observed) / sizeof(double) };
+enum { REPEAT = 2, LABELS = 2, LIMITS = 2, OBSERVED = sizeof(struct fit_observed) / sizeof(double) };
 
 static enum status no_memory(struct error *err)
 {
@@ -68,10 +68,22 @@ static bool list_id(struct fit *f, size_t i, const struct schema_feature *g)
                                   g->cfg->bucketize - 1, 0, f->borders[i]));
 }
 
+static const char *limits_array(struct fit *f, size_t task)
+{
+    return arena_printf(f->arena, "limits/%s", f->schema->settings->tasks[task].name);
+}
+
+static bool list_limits(struct fit *f, size_t task)
+{
+    const float limits[LIMITS] = {f->limits[task].label, f->limits[task].weight};
+    if (isinf(limits[0]) && isinf(limits[1])) return true;
+    return add(f, limits_array(f, task), DTYPE_F32, LIMITS, 0, limits);
+}
+
 enum status fit_list_arrays(struct fit *f, struct error *err)
 {
     const struct schema *s = f->schema;
-    size_t most = 3 * s->n_features + s->settings->n_tasks + 1;
+    size_t most = 3 * s->n_features + 2 * s->settings->n_tasks + 1;
     f->arrays = arena_take(f->arena, most, sizeof *f->arrays);
     f->n_arrays = 0;
     bool ok = f->arrays != NULL;
@@ -92,7 +104,7 @@ enum status fit_list_arrays(struct fit *f, struct error *err)
         double labels[LABELS] = {f->presence[k], f->base[k]};
         const char *name =
             arena_printf(f->arena, "fit/task/%s", s->settings->tasks[k].name);
-        ok = add(f, name, DTYPE_F64, LABELS, 0, labels);
+        ok = add(f, name, DTYPE_F64, LABELS, 0, labels) && list_limits(f, k);
     }
     return ok ? ST_OK : no_memory(err);
 }
@@ -194,6 +206,18 @@ static void restore_observed(struct fit *f, const struct fit_source *from, size_
         for (size_t j = 0; j < n; j++) o[j].count = FIT_COUNT_UNKNOWN;
 }
 
+static enum status restore_limits(struct fit *f, const struct fit_source *from, size_t task,
+                                  struct error *err)
+{
+    const struct named_array *a;
+    const char *name = limits_array(f, task);
+    if (name && !from->find(from->arg, name)) return ST_OK;
+    TRY(find(f, from, name, DTYPE_F32, LIMITS, 0, &a, err));
+    const float *limits = a->data;
+    f->limits[task] = (struct fit_limits){.label = limits[0], .weight = limits[1]};
+    return ST_OK;
+}
+
 static enum status restore(struct fit *f, const struct fit_source *from, struct error *err)
 {
     const struct schema *s = f->schema;
@@ -214,6 +238,7 @@ static enum status restore(struct fit *f, const struct fit_source *from, struct 
         TRY(find(f, from, name, DTYPE_F64, LABELS, 0, &a, err));
         f->presence[k] = ((const double *)a->data)[0];
         f->base[k] = ((const double *)a->data)[1];
+        TRY(restore_limits(f, from, k, err));
     }
     return fit_list_arrays(f, err);
 }

@@ -30,6 +30,7 @@ struct fit {
     size_t *n_levels;
     double *presence, *base;               /* [n_tasks] */
     enum fit_labels *labels;               /* [n_tasks] */
+    struct fit_limits *limits;             /* [n_tasks] */
     struct funnel_rows *funnel;            /* [n_tasks] counted by fit_compute alone */
     double *distinct_share, *mean_per_row; /* [n_ids] */
     const struct histories *histories;     /* borrowed: fit_set_histories() */

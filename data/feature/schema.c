@@ -12,6 +12,7 @@
 #include "common/config/name_match.h"
 #include "data/feature/ranking/ranking.h"
 #include "data/feature/schema_index.h"
+#include "data/feature/task_columns.h"
 
 static enum status no_memory(struct error *err)
 {
@@ -240,6 +241,14 @@ static bool lacks_column(const struct schema *s, const struct text_cfg *text)
     return lacks;
 }
 
+/* Held-out files may be older than a task. They still measure the other tasks. */
+static bool is_unmeasured(const struct schema *s, const struct task_cfg *t)
+{
+    const struct schema_plan *p = s->plan;
+    bool lacks = lacks_column(s, &t->label) || (t->present.text && lacks_column(s, &t->present));
+    return lacks && p->has_features && task_columns_have_a_label(s->settings, p->known, p->n_known);
+}
+
 static enum status build_task(struct schema *s, const struct task_cfg *t, enum purpose purpose,
                               struct task_plan *plan, struct error *err)
 {
@@ -251,7 +260,7 @@ static enum status build_task(struct schema *s, const struct task_cfg *t, enum p
         TRY(parse_of(s, t, "duration", &t->duration, &plan->duration, err));
     }
     if (plan->duration.expr) p->durations = true;
-    bool absent = false;
+    bool absent = purpose == FOR_EVALUATION && is_unmeasured(s, t);
     if (p->labels_optional) TRY(find_label(s, t, &absent, err));
     if (absent) return ST_OK;
     TRY(parse_of(s, t, "label", &t->label, &plan->label, err));

@@ -28,7 +28,9 @@ static inline struct text raw_field_first(const struct raw_field *f)
 /* Columns that rows have. owner[i]: -1 the main rows, else the join that brings it, or
  * COLUMN_OF_PATH or COLUMN_OF_COUNTER. Arrays and strings are one block: mem_free(*names). */
 enum {
-    COLUMN_OF_PATH = -2,   /* of the main rows, from their folders' names: no pattern takes it */
+    /* Of the main rows, but not in the first file: from their folders' names, or a task's column
+     * that only other files have. No pattern takes it. */
+    COLUMN_OF_PATH = -2,
     COLUMN_OF_COUNTER = -3 /* of the main rows, made of those before (data.counters) */
 };
 struct raw_columns {

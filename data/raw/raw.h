@@ -99,6 +99,8 @@ enum status raw_common_files(const struct source_cfg *a, const struct source_cfg
 enum status raw_columns_read(const struct data_cfg *data, const struct source_cfg *source,
                              struct raw_columns *out, struct error *err) MUST_USE;
 void raw_columns_close(struct raw_columns *c);
+/* Adds a COLUMN_OF_PATH, unless there is a column of that name. */
+enum status raw_columns_append(struct raw_columns *c, const char *name, struct error *err) MUST_USE;
 /* Adds the columns that a source has in the names of its folders, such as date=20260105. */
 struct raw_names;
 enum status raw_columns_add_paths(const struct source_cfg *source, struct raw_names *all,
@@ -116,8 +118,8 @@ enum status raw_columns_unpack(const char *bytes, size_t n, struct raw_columns *
  *   bad       borrowed; counts this pass
  * Side tables are read here, used columns only; a duplicate join key is ST_DATA
  * with both lines; their own `where` is applied. Files are opened one after another; each
- * file's header must hold the wanted columns (order may differ). Source `where` is not
- * applied. */
+ * file's header must hold the wanted columns (order may differ), except for those of
+ * data/feature/task_columns.h. Source `where` is not applied. */
 enum status raw_open(const struct data_cfg *data, const struct source_cfg *source,
                      const char *const *columns, const struct list_cfg *const *missing,
                      size_t n, struct bad_rows *bad, struct raw **out,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/text/raw_text.h"
+#include "data/feature/feature.h"
 #include "data/raw/raw.h"
 
 enum { EXCERPT_COLUMNS = 60 };
@@ -76,6 +77,17 @@ enum status bad_rows_join(struct bad_rows *b, const struct bad_rows *more, struc
     return bad_rows_check(b, false, err);
 }
 
+/* A higher limit would drop the rows for all tasks, although only one label is at fault. */
+static const char *remedy(const char *first)
+{
+    if (strstr(first, FEATURE_NOT_BINARY))
+        return "if -1 means that the label is unknown, give the task `present: \"COLUMN >= 0\"`; "
+               "for other classes or for counts, write `label: \"COLUMN > 0\"`";
+    if (strstr(first, FEATURE_NEGATIVE_TIME))
+        return "if a negative label means that it is unknown, give the task `present: \"COLUMN >= 0\"`";
+    return "fix the data or raise data.bad_rows.max";
+}
+
 enum status bad_rows_check(const struct bad_rows *b, bool at_end, struct error *err)
 {
     double n_rows = (double)b->n_bad + (double)b->n_good;
@@ -93,5 +105,5 @@ enum status bad_rows_check(const struct bad_rows *b, bool at_end, struct error *
                   "%llu rows are bad, more than the limit of %.0f; the first is %s",
                   (unsigned long long)b->n_bad, b->max, b->n_shown ? b->shown[0] : "");
     }
-    return error_hint(err, ST_DATA, "fix the data or raise data.bad_rows.max");
+    return error_hint(err, ST_DATA, "%s", remedy(b->n_shown ? b->shown[0] : ""));
 }

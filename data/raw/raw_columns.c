@@ -8,6 +8,7 @@
 #include "common/base/mem.h"
 #include "common/base/text/raw_text.h"
 #include "data/raw/convert/raw_convert.h"
+#include "data/raw/later_columns.h"
 #include "data/raw/raw_missing_column.h"
 #include "data/raw/raw_path.h"
 #include "data/raw/raw_reader.h"
@@ -202,6 +203,7 @@ static enum status pack_described(const struct source_cfg *source, const struct 
     TRY(pack(all, n_owned, n_owners, out, err));
     for (size_t i = n_read; i < n_owned[0]; i++) out->owner[i] = COLUMN_OF_COUNTER;
     enum status st = raw_missing_column_describe(source, out, err);
+    if (st == ST_OK) st = later_columns_add(source, out, err);
     if (st != ST_OK) raw_columns_close(out);
     return st;
 }
@@ -235,12 +237,16 @@ void raw_columns_close(struct raw_columns *c)
 
 enum { MAX_OWNER = 1 << 16 };
 
+static void pack_one(struct buffer *b, int owner, const char *name)
+{
+    buffer_printf(b, "%d %s%c", owner, name, 0);
+}
+
 enum status raw_columns_pack(const struct raw_columns *c, char **bytes, size_t *n,
                              struct error *err)
 {
     struct buffer b = {0};
-    for (size_t i = 0; i < c->n; i++)
-        buffer_printf(&b, "%d %s%c", c->owner[i], c->names[i], 0);
+    for (size_t i = 0; i < c->n; i++) pack_one(&b, c->owner[i], c->names[i]);
     *n = b.n;
     return buffer_take(&b, bytes, err);
 }
@@ -276,5 +282,24 @@ enum status raw_columns_unpack(const char *bytes, size_t n, struct raw_columns *
                          i);
     }
     *out = (struct raw_columns){.names = names, .owner = owner, .n = count};
+    return ST_OK;
+}
+
+enum status raw_columns_append(struct raw_columns *c, const char *name, struct error *err)
+{
+    for (size_t i = 0; i < c->n; i++)
+        if (!strcmp(c->names[i], name)) return ST_OK;
+    struct buffer b = {0};
+    struct raw_columns longer = {0};
+    for (size_t i = 0; i < c->n; i++) pack_one(&b, c->owner[i], c->names[i]);
+    pack_one(&b, COLUMN_OF_PATH, name);
+    enum status st = b.failed ? mem_error(err, "column names", b.n)
+                              : raw_columns_unpack(b.text, b.n, &longer, err);
+    buffer_close(&b);
+    TRY(st);
+    mem_free(c->names);
+    c->names = longer.names;
+    c->owner = longer.owner;
+    c->n = longer.n;
     return ST_OK;
 }

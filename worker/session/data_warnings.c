@@ -68,6 +68,11 @@ void warn_labels(const struct fit *fit, const struct settings *s)
                 LOG_WARN, "data",
                 "task %s: no training row is positive, so it learns nothing yet; if this is unexpected, check the task's `label`",
                 s->tasks[k].name);
+        else if (labels != FIT_LABELS_GIVEN && s->follow.enabled && !s->hot_start.given)
+            log_line(
+                LOG_WARN, "data",
+                "task %s: the first pass has no labels or only one class, so the task learns from later files",
+                s->tasks[k].name);
         else if (labels != FIT_LABELS_GIVEN)
             log_line(
                 LOG_WARN, "data",
@@ -128,7 +133,8 @@ void warn_results(const struct settings *s, const struct metric_result *results,
     for (size_t i = 0; i < s->n_scores; i++) {
         const struct metric_result *r = &results[i];
         const struct task_cfg *t = &s->tasks[s->scores[i].task];
-        if (t->loss != LOSS_BCE || s->scores[i].given != SCORE_OF_TASK) continue;
+        if (t->loss == LOSS_SOFTMAX || s->scores[i].given != SCORE_OF_TASK) continue;
+        if (r->rows && t->loss != LOSS_BCE) continue;
         if (r->rows && r->positives > 0 && r->positives < (double)r->rows) continue;
         if (r->rows)
             log_line(LOG_WARN, "data",

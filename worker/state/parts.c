@@ -72,7 +72,7 @@ static const struct part PARTS[] = {
 
     /* The plan describes them with their features and tasks. */
     {.name = "statistics",
-     .arrays = {"fit/feature/*", "fit/task/*", "observed/*"},
+     .arrays = {"fit/feature/*", "fit/task/*", "observed/*", "limits/*"},
      .moment = STATE_BEFORE_MODEL,
      .store = store_statistics,
      .load = load_statistics,

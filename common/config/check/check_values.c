@@ -29,6 +29,7 @@ void check_values(struct settings *s)
     link_source(&d->train, s);
     link_source(&d->eval, s);
     link_source(&d->valid.source, s);
+    d->train.settings = d->eval.settings = d->valid.source.settings = s;
     d->valid.where.values = d->valid.by.values = d->group.values = d->time.values =
         values;
     d->user.values = d->holdout.values = values;

@@ -2,8 +2,10 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "common/base/log.h"
 #include "common/math/target.h"
 #include "data/feature/fit_values.h"
+#include "data/feature/task_columns.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/fit/repeats.h"
 #include "data/prepared/fit/summary.h"
@@ -153,17 +155,60 @@ static enum status fit_task(struct fitting *g, size_t k, const struct label_summ
         of_first[1] = f->base[first];
         past = of_first;
     }
+    /* A followed log may begin before its files had the label. All later rows will have it. */
+    static const double unknown[2] = {1, 0.5};
+    const bool comes_later = g->schema->settings->follow.enabled && k < first &&
+                             task_columns_came_later(g->schema, k);
+    if (!past && comes_later) past = unknown;
     if (absent && !past) return no_label(g, k, err);
     bool equal = !absent && t->loss == LOSS_BCE && l->low == l->high;
     if (equal && !past) return equal_labels(g, k, l->low, err);
     f->funnel[k] = l->funnel;
     f->labels[k] = absent ? FIT_LABELS_ABSENT : equal ? FIT_LABELS_EQUAL : FIT_LABELS_GIVEN;
-    f->presence[k] = absent ? past[0] : weight / (double)dataset_rows(g->d);
+    f->presence[k] = absent ? past[0] : weight / (double)(comes_later ? l->n : dataset_rows(g->d));
     f->base[k] = absent || equal ? past[1] : exact_sum_value(&l->target) / weight;
     if (isfinite(target_logit(t->loss, f->base[k]))) return ST_OK;
     error_set(err, ST_DATA, "task %s: the mean training label is %g", t->name, f->base[k]);
     return error_hint(err, ST_DATA,
                       "the task's loss cannot learn from such labels: check the task's `label`");
+}
+
+static void warn_of_extremes(const struct fitting *g, size_t k, const char *what, uint64_t n,
+                             float limit)
+{
+    if (!n || team_self(g->d->spec.team)) return;
+    log_line(LOG_WARN, "data",
+             "task %s: %llu training row%s an extreme %s, beyond %.9g and far from all others, so the "
+             "task does not learn from %s; set `present` to leave such rows out of the metrics too",
+             g->schema->settings->tasks[k].name, (unsigned long long)n, n == 1 ? " has" : "s have",
+             what, (double)limit, n == 1 ? "it" : "them");
+}
+
+/* Returns whether the task's labels must be counted again within the limits. */
+static bool set_limits(struct fitting *g, size_t k, const struct label_summary *l)
+{
+    const float label = extremes_label_limit(&l->labels), weight = extremes_weight_limit(&l->weights);
+    const uint64_t n_labels = magnitudes_from(&l->labels, label);
+    const uint64_t n_weights = magnitudes_from(&l->weights, weight);
+    g->fit->limits[k] = (struct fit_limits){label, weight, n_labels || n_weights};
+    warn_of_extremes(g, k, "label", n_labels, label);
+    warn_of_extremes(g, k, "row_weight", n_weights, weight);
+    /* The gradient of huber is bounded, so its bias would never come back from a distant mean. */
+    if (g->schema->settings->tasks[k].loss == LOSS_HUBER)
+        g->request.clip[k] = extremes_robust_limit(&l->labels);
+    return n_labels || n_weights || magnitudes_from(&l->labels, g->request.clip[k]);
+}
+
+static enum status take_labels(struct fitting *g, const struct summary *s, struct error *err)
+{
+    const size_t n_tasks = g->schema->settings->n_tasks;
+    bool again = false;
+    for (size_t k = 0; g->request.is_first && k < n_tasks; k++)
+        again |= set_limits(g, k, &s->labels[k]);
+    g->request.labels = again;
+    g->needs_round |= again;
+    for (size_t k = 0; !again && k < n_tasks; k++) TRY(fit_task(g, k, &s->labels[k], err));
+    return ST_OK;
 }
 
 /* ---- rounds ---- */
@@ -188,8 +233,6 @@ static enum status take_first_round(struct fitting *g, struct summary *s, struct
         fit->borders[f] = arena_take(fit->arena, h->n_buckets, sizeof(float));
         if (!fit->borders[f] || !histogram_boundaries(h, fit->borders[f])) return no_memory(err);
     }
-    for (size_t k = 0; k < schema->settings->n_tasks; k++)
-        TRY(fit_task(g, k, &s->labels[k], err));
     return ST_OK;
 }
 
@@ -218,6 +261,7 @@ static enum status take_round(struct fitting *g, struct summary *s, struct error
     const struct schema *schema = g->schema;
     g->needs_round = false;
     if (g->request.is_first) TRY(take_first_round(g, s, err));
+    if (g->request.labels) TRY(take_labels(g, s, err));
     for (size_t k = 0; k < schema->n_dense; k++) fit_transforms(g, k, &s->numbers[k]);
     for (size_t o = 0; o < schema->n_one_hot; o++)
         if (!take_levels(g, o, &s->levels[o])) return no_memory(err);
@@ -239,7 +283,8 @@ static enum status begin(struct fitting *g, struct error *err)
                          "no training rows are left after filtering (`where`) and the "
                          "validation split");
     TRY(fit_create(s, &g->fit, err));
-    *r = (struct summary_request){.fit = g->fit, .is_first = true};
+    *r = (struct summary_request){.fit = g->fit, .is_first = true, .labels = true};
+    ARENA_ARRAY(&g->arena, r->clip, s->settings->n_tasks);
     ARENA_ARRAY(&g->arena, r->stage, s->n_dense);
     ARENA_ARRAY(&g->arena, r->levels, s->n_one_hot);
     ARENA_ARRAY(&g->arena, g->levels, s->n_one_hot);
@@ -250,6 +295,7 @@ static enum status begin(struct fitting *g, struct error *err)
         bool sums = t < c->n_transforms && c->transform[t].kind == TRANSFORM_STANDARDIZE;
         r->stage[k] = sums ? t : NO_STAGE;
     }
+    for (size_t k = 0; k < s->settings->n_tasks; k++) r->clip[k] = INFINITY;
     for (size_t o = 0; o < s->n_one_hot; o++) r->levels[o].range.to = UINT64_MAX;
     return ST_OK;
 }

@@ -8,7 +8,7 @@
 #include "data/prepared/read/survey.h"
 
 enum {
-    SUMMARY_VERSION = 3, /* raise this when the same rows give another summary */
+    SUMMARY_VERSION = 4, /* raise this when the same rows give another summary */
     LEAST_LEVELS =
         1 << 17 /* are counted in one round, whatever data.dictionary_limit is */
 };
@@ -121,6 +121,12 @@ static bool count_levels(struct summary *s, const struct page_slice *slice, size
     return true;
 }
 
+/* Whether the gradient or the output bias grows in proportion to the label. */
+static bool is_unbounded(enum loss_kind loss)
+{
+    return loss == LOSS_MSE || loss == LOSS_HUBER || loss == LOSS_WEIGHTED_LOGISTIC;
+}
+
 static void count_labels(struct summary *s, const struct page *p, size_t row)
 {
     const struct schema *schema = schema_of(s);
@@ -134,15 +140,22 @@ static void count_labels(struct summary *s, const struct page *p, size_t row)
                        : 1;
     for (size_t k = 0; k < settings->n_tasks; k++) {
         struct label_summary *t = &s->labels[k];
-        float y = funnel_label(settings, s->row_labels, k), weight = factor, duration = 0;
+        float y = funnel_label(settings, s->row_labels, k), weight = 1, duration = 0;
         funnel_count(settings, s->row_labels, k, &t->funnel);
         if (isnan(y)) continue;
-        if (schema->plan->row_weights)
-            weight *= column_number(&p->columns[l->weights + k], row);
+        if (schema->plan->row_weights) {
+            weight = column_number(&p->columns[l->weights + k], row);
+            magnitudes_add(&t->weights, weight);
+        }
+        if (is_unbounded(settings->tasks[k].loss)) magnitudes_add(&t->labels, y);
+        if (fit_is_extreme(&s->request->fit->limits[k], y, weight)) continue;
+        weight *= factor;
+        t->n++;
         if (schema->plan->durations)
             duration = column_number(&p->columns[l->durations + k], row);
         if (y < t->low) t->low = y;
         if (y > t->high) t->high = y;
+        if (fabsf(y) > s->request->clip[k]) y = copysignf(s->request->clip[k], y);
         exact_sum_add(&t->weight, weight, 1);
         exact_sum_add(&t->target,
                       weight * target_of_label(settings->tasks[k].loss, y, duration), 1);
@@ -158,7 +171,7 @@ static enum status count_slice(void *summary, const struct page_slice *slice,
         if (!count_numbers(s, slice, q)) return no_memory(err);
     for (size_t o = 0; o < plan->n_one_hot; o++)
         if (!count_levels(s, slice, o)) return no_memory(err);
-    if (!s->request->is_first) return ST_OK;
+    if (!s->request->labels) return ST_OK;
     for (size_t i = 0; i < slice->n; i++) {
         count_labels(s, slice->page, slice->rows[i]);
         for (size_t m = 0; m < plan->n_multi; m++) {
@@ -188,6 +201,9 @@ static void merge_labels(struct label_summary *t, const struct label_summary *mo
     exact_sum_merge(&t->target, &more->target);
     t->low = fmin(t->low, more->low);
     t->high = fmax(t->high, more->high);
+    t->n += more->n;
+    magnitudes_merge(&t->labels, &more->labels);
+    magnitudes_merge(&t->weights, &more->weights);
     t->funnel.violations += more->funnel.violations;
     t->funnel.ended += more->funnel.ended;
     t->funnel.unlabelled += more->funnel.unlabelled;

@@ -2,13 +2,15 @@
  * rounding, so that of a data set is the same however its rows are divided.
  *
  * One round over the rows nearly always suffices. Another is needed only for a `standardize`
- * that follows a transform with statistics, and for a one_hot with very many values. */
+ * that follows a transform with statistics, for a one_hot with very many values, and for extreme
+ * labels. */
 #ifndef MTPS_DATA_PREPARED_FIT_SUMMARY_H
 #define MTPS_DATA_PREPARED_FIT_SUMMARY_H
 
 #include "common/math/exact_sum.h"
 #include "data/feature/fit_impl.h"
 #include "data/prepared/dataset.h"
+#include "data/prepared/fit/extremes.h"
 #include "data/prepared/fit/histogram.h"
 #include "data/prepared/fit/level_count.h"
 
@@ -17,6 +19,8 @@
 struct summary_request {
     const struct fit *fit; /* with the statistics of the transforms before each stage */
     bool is_first;         /* only the first round counts what is not listed here */
+    bool labels;           /* are counted, within the limits of the fit */
+    float *clip;   /* [n_tasks] the largest magnitude of a label in the sum of targets */
     size_t *stage; /* [n_dense] the transform whose input is summed, or NO_STAGE */
     struct level_request {
         struct hash_range range;
@@ -36,6 +40,8 @@ struct label_summary {
     struct exact_sum weight, target; /* of row weights, and of weighted targets */
     double low, high;                /* INFINITY and -INFINITY without a label */
     struct funnel_rows funnel;
+    uint64_t n;
+    struct magnitudes labels, weights; /* empty where no value can be extreme */
 };
 
 struct summary {

@@ -19,6 +19,7 @@
 #include "data/prepared/rows/filter.h"
 #include "data/raw/convert/raw_convert.h"
 #include "data/raw/io/source_guard.h"
+#include "data/raw/later_columns.h"
 
 /* If data.bad_rows is a share, so many bad rows are allowed in any file. One bad line would otherwise
  * reject a small file. */
@@ -171,7 +172,8 @@ static enum status read_schema(struct pass_maker *m, struct error *err)
     m->foreign_file = false;
     TRY(m->spec.joiner ? joiner_columns(m->spec.joiner, &m->source, &columns, err)
                        : raw_columns_read(&s->data, &m->source, &columns, err));
-    enum status st = schema_build(s, &columns, false, &m->schema, err);
+    enum status st = later_columns_add(&s->data.train, &columns, err);
+    if (st == ST_OK) st = schema_build(s, &columns, false, &m->schema, err);
     m->foreign_file = st != ST_OK && !has_feature(s, &columns);
     raw_columns_close(&columns);
     return st;

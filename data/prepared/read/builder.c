@@ -6,9 +6,12 @@
  * The keys of a pool of negatives follow those of the rows. */
 #include "data/prepared/read/builder.h"
 
+#include <math.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #include "common/base/containers/array.h"
+#include "common/base/log.h"
 #include "data/prepared/read/distinct.h"
 #include "data/prepared/read/gathering.h"
 
@@ -275,6 +278,32 @@ static void weigh_negatives(const struct gathering *g, float *weights)
     }
 }
 
+/* The statistics of one pass or of a followed log have not seen all rows. */
+static void warn_of_extreme(const char *task, float label, float weight)
+{
+    static atomic_flag said = ATOMIC_FLAG_INIT;
+    if (atomic_flag_test_and_set(&said)) return;
+    log_line(LOG_WARN, "data",
+             "task %s: a training row has the label %.9g and the weight %.9g, which is extreme beside "
+             "the other rows, so the task does not learn from such rows",
+             task, (double)label, (double)weight);
+}
+
+static void drop_extremes(const struct gathering *g, size_t task, struct batch_buffer *to)
+{
+    const struct schema *s = g->record->schema;
+    const struct fit_limits *limits = fit_limits(g->record->fit, task);
+    const size_t tasks = s->settings->n_tasks;
+    if (isinf(limits->label) && isinf(limits->weight)) return;
+    for (size_t at = task; at < g->rows->n * tasks; at += tasks) {
+        const float weight = s->plan->row_weights ? to->weights[at] : 1;
+        if (!fit_is_extreme(limits, to->labels[at], weight)) continue;
+        if (!limits->were_reached)
+            warn_of_extreme(s->settings->tasks[task].name, to->labels[at], weight);
+        to->labels[at] = NAN;
+    }
+}
+
 static void build_rest(const struct gathering *g, struct batch_buffer *to)
 {
     const struct schema *s = g->record->schema;
@@ -285,6 +314,7 @@ static void build_rest(const struct gathering *g, struct batch_buffer *to)
     gather_words(g->own, n, w->labels, tasks, to->labels, tasks);
     if (s->plan->row_weights)
         gather_words(g->own, n, w->weights, tasks, to->weights, tasks);
+    for (size_t k = 0; g->rows->trains && k < tasks; k++) drop_extremes(g, k, to);
     bool has_factor = w->factor < w->bounds; /* only if negatives were sampled */
     if (has_factor) weigh_negatives(g, to->weights);
     if (to->durations) gather_words(g->own, n, w->durations, tasks, to->durations, tasks);

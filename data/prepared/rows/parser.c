@@ -10,6 +10,7 @@
 
 #include "common/base/log.h"
 #include "data/counters/arithmetic/cell.h"
+#include "data/feature/task_columns.h"
 #include "data/feature/values/values.h"
 #include "data/prepared/rows/kept_counter.h"
 #include "data/prepared/rows/runs.h"
@@ -82,8 +83,9 @@ static enum status list_columns(struct parsers *all, struct error *err)
         all->missing[i] = plan->columns[i].missing;
         size_t k = all->missing[i] ? SIZE_MAX : layout_kept(l, all->names[i]);
         if (k != SIZE_MAX) all->kept_field[k] = i;
-        all->absent[i] =
-            plan->columns[i].for_training && k == SIZE_MAX && !is_training_source(all);
+        all->absent[i] = k == SIZE_MAX && !is_training_source(all) &&
+                         (plan->columns[i].for_training ||
+                          task_columns_reader(l->schema->settings, all->names[i]));
     }
     all->n_names = plan->n_columns;
     for (size_t k = 0; k < l->n_kept; k++) {
@@ -144,6 +146,30 @@ static void note_absent_weights(const struct parsers *all)
     }
 }
 
+/* The name of the first input that the source lacks, or NULL. */
+static const char *absent_input(const struct parsers *all, const struct schema_expr *e)
+{
+    for (size_t i = 0; i < e->n; i++)
+        if (all->absent[e->inputs[i]]) return all->names[e->inputs[i]];
+    return NULL;
+}
+
+/* Held-out files may lack the labels of some tasks, but not of all. Scores need their durations. */
+static enum status check_absent_labels(const struct parsers *all, struct error *err)
+{
+    const struct schema *s = all->layout->schema;
+    const char *needed = NULL;
+    for (size_t k = 0; k < s->settings->n_tasks; k++) {
+        needed = absent_input(all, &s->plan->tasks[k].label);
+        if (!needed) needed = absent_input(all, &s->plan->tasks[k].present);
+        if (!needed) break;
+    }
+    for (size_t k = 0; !needed && k < s->settings->n_tasks; k++)
+        needed = absent_input(all, &s->plan->tasks[k].duration);
+    if (!needed) return ST_OK;
+    return raw_check(&s->settings->data, all->source, &needed, 1, err);
+}
+
 enum status parsers_open(const struct layout *l, const struct source_cfg *source,
                          const struct bad_rows *limit, struct parsers **out,
                          struct error *err)
@@ -174,6 +200,7 @@ enum status parsers_open_followed(const struct layout *l, const struct source_cf
         st = raw_open_uncounted(&l->schema->settings->data, source, all->names,
                                 all->missing, all->absent, all->n_names, &all->side_bad,
                                 &all->raw, err);
+    if (st == ST_OK) st = check_absent_labels(all, err);
     if (st == ST_OK) note_absent_weights(all);
     if (st == ST_OK) st = set_uses(all, err);
     if (st == ST_OK) st = group_features(all, err);

@@ -6,10 +6,12 @@
 #include "common/base/compiler.h"
 #include "common/base/containers/array.h"
 #include "common/base/containers/buffer.h"
+#include "common/base/hash.h"
 #include "common/base/log.h"
 #include "common/base/mem.h"
 #include "common/base/text/nearest.h"
 #include "common/base/text/raw_text.h"
+#include "data/feature/task_columns.h"
 #include "data/feature/values/values.h"
 #include "data/raw/raw_reader.h"
 #include "data/raw/format/plain_row.h"
@@ -28,7 +30,8 @@ struct raw_csv {
     size_t n_fields;        /* cells of a good row */
     size_t number;          /* a column that held a number on the first good row; SIZE_MAX: none */
     bool has_row;
-    uint32_t *place;        /* [n] wanted column -> cell */
+    uint32_t *place;        /* [n] wanted column -> cell, or SET_NONE */
+    bool lacks_columns;     /* some place is SET_NONE */
     const struct list_cfg **missing; /* [n] */
     struct values_screen screen;     /* for the source's list */
     struct text *texts;              /* [n] */
@@ -186,15 +189,43 @@ bool raw_csv_header_fault(const struct raw_csv *c, struct raw_fault *fault)
     return false;
 }
 
+/* A file has many readers and a log has many files, so each task gets one line. A followed job
+ * runs for long, and gets one for each file. */
+static void warn_of_absent_column(const struct settings *s, const struct task_cfg *task,
+                                  const char *path, const char *name)
+{
+    enum { SLOTS = 64 };
+    static _Atomic uint64_t said[SLOTS];
+    const char *subject = s->follow.enabled ? path : task->name;
+    const uint64_t hash = hash_id(subject, strlen(subject));
+    if (atomic_exchange(&said[(size_t)(task - s->tasks) % SLOTS], hash) == hash) return;
+    log_line(LOG_WARN, "data",
+             "%s has no column '%s', which task %s reads: its values are missing in all files without it",
+             path, name, task->name);
+}
+
+/* Accepts that the file lacks a task's column, if the rows can have the label of some task. */
 static enum status no_column(struct raw_csv *c, const char *path, const char *name,
                              struct error *err)
 {
+    const struct settings *s = c->want.source->settings;
+    const struct task_cfg *task = s ? task_columns_reader(s, name) : NULL;
     struct raw_names known = {0};
     enum status st = raw_csv_names(c, &known, err);
-    if (st == ST_OK) {
+    for (size_t j = 0, place; task && st == ST_OK && j < s->data.n_joins; j++) {
+        const char *flag = s->data.joins[j].events.flag;
+        if (flag) st = raw_names_add(&known, raw_text_of(flag), &place, err);
+    }
+    if (st == ST_OK && task && task_columns_have_a_label(s, known.v, known.n)) {
+        warn_of_absent_column(s, task, path, name);
+        c->lacks_columns = true;
+    } else if (st == ST_OK) {
         st = error_set(err, ST_DATA, "%s: has no column '%s'", path, name);
         const char *near = nearest_word(name, known.v, known.n);
-        if (near) error_hint(err, st, "did you mean '%s'?", near);
+        if (near)
+            error_hint(err, st, "did you mean '%s'?", near);
+        else
+            error_hint(err, st, "add the column, which may be empty, or leave the file out");
     }
     raw_names_close(&known);
     return st;
@@ -219,10 +250,12 @@ static enum status find_columns(struct raw_csv *c, const char *path, struct erro
     struct text_set names = {0};
     uint32_t *cell = mem_array(c->n_fields + 1, sizeof *cell);
     enum status st = ST_OK;
+    c->lacks_columns = false;
     if (!cell || !index_cells(c, &names, cell)) st = mem_error(err, "header", c->n_fields);
     for (size_t i = 0; st == ST_OK && i < c->want.n; i++) {
         const char *name = c->want.names[i];
         uint32_t found = text_set_find(&names, raw_text_of(name));
+        c->place[i] = SET_NONE;
         if (found == SET_NONE)
             st = no_column(c, path, name, err);
         else if (cell[found] == SET_NONE)
@@ -462,6 +495,10 @@ static void set_fields(struct raw_csv *c, struct text record)
     bool compose = values_normalized(screen->cfg) && !raw_text_is_ascii(record);
     bool verbatim = !compose && !c->split.trim;
     for (size_t i = 0, n = c->want.n; i < n; i++) {
+        if (UNLIKELY(c->place[i] == SET_NONE)) {
+            c->fields[i].n = 0;
+            continue;
+        }
         struct raw_cell *cell = &c->split.cells[c->place[i]];
         struct text *t = &c->texts[i];
         if (LIKELY(verbatim && !cell->doubled))
@@ -503,6 +540,7 @@ static bool refuse_header(const struct raw_csv *c, struct text record, struct ra
 
 static bool split_as_plain(struct raw_csv *c, struct source_lines *lines, struct text record)
 {
+    if (c->lacks_columns) return false;
     return c->want.plain && c->has_row && source_lines_is_plain(lines) && !repeats_header(c, record) &&
            plain_row_split(&c->plain, record, c->split.delimiter[0], c->n_fields);
 }
@@ -585,6 +623,7 @@ const struct plain_row *raw_csv_plain(const struct raw_csv *c)
 
 size_t raw_csv_offset(const struct raw_csv *c, size_t column)
 {
+    if (c->place[column] == SET_NONE) return 0;
     if (c->is_plain) return c->plain.starts[c->place[column]];
     return c->split.cells[c->place[column]].begin;
 }

@@ -1,0 +1,98 @@
+/* These questions come before there is a schema, so the expressions are parsed here. The schema
+ * reports their faults later. */
+#include "data/feature/task_columns.h"
+
+#include <string.h>
+
+#include "data/feature/schema_plan.h"
+
+static bool reads(const struct text_cfg *text, const char *column)
+{
+    struct expr *e;
+    if (!text->text) return false;
+    if (!strcmp(text->text, column)) return true;
+    if (expr_parse(text, NULL, 0, &e, NULL) != ST_OK) return false;
+    bool found = false;
+    for (size_t i = 0; i < expr_n_columns(e); i++)
+        found |= !strcmp(expr_column(e, i), column);
+    expr_destroy(e);
+    return found;
+}
+
+static bool is_listed(const struct list_cfg *names, const char *column)
+{
+    for (size_t i = 0; i < names->n; i++)
+        if (!strcmp(names->v[i], column)) return true;
+    return false;
+}
+
+static bool feature_reads(const struct feature_cfg *f, const char *column)
+{
+    if (f->expr.text) return reads(&f->expr, column);
+    return f->column ? !strcmp(f->column, column) : is_listed(&f->names, column);
+}
+
+static bool is_needed_elsewhere(const struct settings *s, const char *column)
+{
+    const struct data_cfg *d = &s->data;
+    const struct text_cfg *texts[] = {
+        &d->train.where, &d->eval.where, &d->valid.where, &d->valid.by,
+        &d->holdout,     &d->time,       &d->group,       NULL};
+    for (size_t i = 0; texts[i]; i++)
+        if (reads(texts[i], column)) return true;
+    for (size_t i = 0; i < s->n_features; i++)
+        if (feature_reads(&s->features[i], column)) return true;
+    for (size_t i = 0; i < d->n_joins; i++)
+        if (is_listed(&d->joins[i].keys, column)) return true;
+    return false;
+}
+
+const struct task_cfg *task_columns_reader(const struct settings *s, const char *column)
+{
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        const struct task_cfg *t = &s->tasks[k];
+        if (reads(&t->label, column) || reads(&t->present, column) ||
+            reads(&t->row_weight, column) || reads(&t->duration, column))
+            return is_needed_elsewhere(s, column) ? NULL : t;
+    }
+    return NULL;
+}
+
+static bool suffice(const char *const *columns, size_t n, const struct text_cfg *text)
+{
+    struct expr *e;
+    if (!text->text) return true;
+    if (!n || expr_parse(text, columns, n, &e, NULL) != ST_OK) return false;
+    expr_destroy(e);
+    return true;
+}
+
+bool task_columns_have_a_label(const struct settings *s, const char *const *columns,
+                               size_t n)
+{
+    for (size_t k = 0; k < s->n_tasks; k++)
+        if (suffice(columns, n, &s->tasks[k].label)) return true;
+    return false;
+}
+
+bool task_columns_are_complete(const struct settings *s, const char *const *columns,
+                               size_t n)
+{
+    for (size_t k = 0; k < s->n_tasks; k++) {
+        const struct task_cfg *t = &s->tasks[k];
+        if (!suffice(columns, n, &t->label) || !suffice(columns, n, &t->present) ||
+            !suffice(columns, n, &t->row_weight) || !suffice(columns, n, &t->duration))
+            return false;
+    }
+    return true;
+}
+
+bool task_columns_came_later(const struct schema *s, size_t task)
+{
+    const struct raw_columns known = schema_columns(s);
+    for (size_t i = 0; i < known.n; i++)
+        if (known.owner[i] == COLUMN_OF_PATH &&
+            reads(&s->settings->tasks[task].label, known.names[i]))
+            return true;
+    return false;
+}

@@ -1,0 +1,23 @@
+/* The columns that a file may lack. A label is often added to a log on some day, so a file needs
+ * only the label of one task. The other columns of tasks are then missing in all its rows. */
+#ifndef MTPS_DATA_FEATURE_TASK_COLUMNS_H
+#define MTPS_DATA_FEATURE_TASK_COLUMNS_H
+
+#include "data/feature/schema.h"
+
+/* The first task that reads the column in its label, `present`, `row_weight` or `duration`.
+ * It is NULL if there is none, and also if a feature, a filter, a join, data.time or data.group
+ * names the column, because then no file may lack it. */
+const struct task_cfg *task_columns_reader(const struct settings *s, const char *column);
+
+/* Whether these columns suffice for the label of at least one task. */
+bool task_columns_have_a_label(const struct settings *s, const char *const *columns,
+                               size_t n);
+/* Whether they suffice for everything that the tasks read. */
+bool task_columns_are_complete(const struct settings *s, const char *const *columns,
+                               size_t n);
+
+/* Whether the header of the schema's first file lacked a column of the task's label. */
+bool task_columns_came_later(const struct schema *s, size_t task);
+
+#endif

@@ -1,0 +1,88 @@
+/* Gaps are measured in bins, so a gap of 7 is a factor of 128. */
+#include "data/prepared/fit/extremes.h"
+
+#include <assert.h>
+#include <math.h>
+
+enum {
+    LEAST_VALUES = 100,
+    NARROW_GAP = 7, /* suffices for a few stray labels ... */
+    STRAY = 2000,   /* ... which are one in so many, or a single one */
+    WIDE_GAP = 13,  /* suffices for a marker ... */
+    MARKED = 4,     /* ... in up to one of so many rows */
+    WIDEST_GAP = 24,
+    ROBUST_GAP = 6
+};
+
+void magnitudes_add(struct magnitudes *m, float x)
+{
+    int bin;
+    if (x == 0 || !isfinite(x)) return;
+    (void)frexpf(x, &bin);
+    assert(bin < MAGNITUDE_BINS);
+    m->count[bin > 0 ? bin : 0]++;
+}
+
+void magnitudes_merge(struct magnitudes *m, const struct magnitudes *more)
+{
+    for (int bin = 0; bin < MAGNITUDE_BINS; bin++) m->count[bin] += more->count[bin];
+}
+
+static uint64_t count_above(const struct magnitudes *m, int bin)
+{
+    uint64_t n = 0;
+    while (++bin < MAGNITUDE_BINS) n += m->count[bin];
+    return n;
+}
+
+static uint64_t count_all(const struct magnitudes *m)
+{
+    return count_above(m, -1);
+}
+
+uint64_t magnitudes_from(const struct magnitudes *m, float limit)
+{
+    return isfinite(limit) ? count_above(m, ilogbf(limit)) : 0;
+}
+
+/* The lowest bin that has at most one in so many values above it, or a single one. */
+static int top_of_bulk(const struct magnitudes *m, uint64_t one_in)
+{
+    const uint64_t n = count_all(m), most = n > one_in ? n / one_in : 1;
+    int bin = 0;
+    while (count_above(m, bin) > most) bin++;
+    return bin;
+}
+
+/* The end of the first gap of this width above the bulk. */
+static float end_of_gap(const struct magnitudes *m, uint64_t one_in, int gap)
+{
+    if (count_all(m) < LEAST_VALUES) return INFINITY;
+    int top = top_of_bulk(m, one_in);
+    for (int bin = top + 1; bin < MAGNITUDE_BINS && bin <= top + gap; bin++)
+        if (m->count[bin]) top = bin;
+    return ldexpf(1, top + gap);
+}
+
+float extremes_label_limit(const struct magnitudes *labels)
+{
+    const float narrow = end_of_gap(labels, STRAY, NARROW_GAP);
+    const float wide = end_of_gap(labels, MARKED, WIDE_GAP);
+    return magnitudes_from(labels, narrow) > magnitudes_from(labels, wide) ? narrow
+                                                                           : wide;
+}
+
+/* Weights that balance a rare class also lie beyond a gap. But none of them outweighs all the
+ * other rows together, so the gap grows with the rows. */
+float extremes_weight_limit(const struct magnitudes *weights)
+{
+    const uint64_t n = count_all(weights);
+    int gap = WIDE_GAP;
+    while (gap < WIDEST_GAP && n >> gap) gap++;
+    return end_of_gap(weights, MARKED, gap);
+}
+
+float extremes_robust_limit(const struct magnitudes *labels)
+{
+    return ldexpf(1, top_of_bulk(labels, MARKED) + ROBUST_GAP);
+}

@@ -1,0 +1,30 @@
+/* Finds the labels and row weights that are far beyond all others, such as 2^31 - 1 for "unknown".
+ * One such value would decide the output bias, and its gradient would stop the shared layers from
+ * learning. Training therefore treats the label as missing.
+ *
+ * A value is extreme only beyond a wide gap without any values, so a long tail stays whole. */
+#ifndef MTPS_DATA_PREPARED_FIT_EXTREMES_H
+#define MTPS_DATA_PREPARED_FIT_EXTREMES_H
+
+#include <stdint.h>
+
+enum { MAGNITUDE_BINS = 129 };
+
+/* count[b] is the number of values with 2^(b-1) <= |x| < 2^b. Bin 0 has all below 1, but zeros
+ * are not counted. A zeroed struct is empty. */
+struct magnitudes {
+    uint64_t count[MAGNITUDE_BINS];
+};
+void magnitudes_add(struct magnitudes *m, float x);
+void magnitudes_merge(struct magnitudes *m, const struct magnitudes *more);
+/* The number of values that reach one of the limits below. */
+uint64_t magnitudes_from(const struct magnitudes *m, float limit);
+
+/* The magnitude from which a value is extreme, also in rows that come later. It is a power of
+ * two, or INFINITY if there are too few values to tell. */
+float extremes_label_limit(const struct magnitudes *labels);
+float extremes_weight_limit(const struct magnitudes *weights);
+/* The magnitude to which labels are clipped for a mean that a long tail does not decide. */
+float extremes_robust_limit(const struct magnitudes *labels);
+
+#endif
