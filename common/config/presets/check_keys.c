@@ -91,6 +91,11 @@ static enum status check_outputs(const struct settings *s, struct error *err)
         if (t->output.n || t->tower.given || t->tower.of.n) continue;
         config_fail(err, t->at, "tasks.%s: the task has neither an output nor a tower",
                     t->name);
+        if (s->n_tasks > s->n_ranking_tasks)
+            return error_hint(
+                err, ST_USAGE,
+                "for another behaviour of a feed, give the task `retrieve: {}`; for a "
+                "ranking task, add model.towers: {layers: [32], of: \"*\"}");
         return error_hint(err, ST_USAGE,
                           "set model.output to the block that is its logit, or add "
                           "model.towers: {layers: [32]}");

@@ -13,6 +13,7 @@
 #include "common/base/os/file.h"
 #include "common/config/seen.h"
 #include "common/store/journal.h"
+#include "data/feature/task_columns.h"
 #include "data/prepared/follow/file_rows.h"
 #include "data/prepared/follow/pass_file.h"
 #include "data/prepared/pass/feed.h"
@@ -199,9 +200,19 @@ enum status pass_maker_check_columns(const struct settings *s, const char *path,
     return st;
 }
 
+/* A label that vanishes from a followed log is a fault, and the file is left out until it is
+ * repaired. Files may lack a task's column only if the log began without one. */
+static void require_labels(struct pass_maker *m)
+{
+    m->source.settings = NULL;
+    for (size_t k = 0; k < m->spec.settings->n_tasks; k++)
+        if (task_columns_came_later(m->schema, k)) m->source.settings = m->spec.settings;
+}
+
 static enum status open_parsing(struct pass_maker *m, struct error *err)
 {
     if (!m->schema) TRY(read_schema(m, err));
+    require_labels(m);
     TRY(census_open(m->schema, true, &m->census, err));
     const struct raw_names *time = &m->census.time.columns;
     const struct keep_request keep = {time->v, time->n, "data.time"};
