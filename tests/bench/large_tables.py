@@ -3,11 +3,12 @@
 
 ratios    The size of an embedding row, and the speed of training, saving, a hot start, its plan and predict.
           The commands take turns in each round, and the result has the medians of the rounds.
-          50 million embedding rows need 9 GB of memory and 20 GB of disk.
+          50 million embedding rows need 10 GB of memory and 20 GB of disk.
 life      Trains and saves a model with bf16 and row-wise AdaGrad, resumes it on two servers, adds a task by a
           hot start, exports it as int8 and serves one request. It keeps at most two checkpoints.
           200 million embedding rows need 40 GB of disk.
 
+Both also save once while they train. Every command that reads a checkpoint or a bundle begins with a cold cache.
 MTPS names the program. Nothing else should run.
 """
 
@@ -36,7 +37,7 @@ TABLES, BATCH = 10, 4096
 BLOCK = 10_000  # examples whose ids begin with the same digits
 SMALL_TABLE_IDS = 50_000
 TIMED_STEPS, LOGGED_STEPS = 240, 20
-STOPPED = 75  # the exit code of --until
+COMMITTED = r"committed step=(?P<step>\d+) .* secs=(?P<secs>\S+) paused=(?P<paused>\S+)"
 FEATURES = [f"f{i}" for i in range(TABLES)]
 MODEL = f"""version: 2
 name: large
@@ -106,6 +107,7 @@ def bytes_in(folder: str) -> int:
 def drop_from_cache(folder: str) -> None:
     for file in files_in(folder):
         with open(file, "rb") as opened:
+            os.fsync(opened.fileno())  # dirty pages would stay
             os.posix_fadvise(opened.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
@@ -155,7 +157,6 @@ class Command:
         self,
         *words: object,
         done: Callable[["Command"], bool] | None = None,
-        code: int = 0,
     ) -> None:
         self.lines: list[tuple[float, str]] = []
         self.memory = self.disk = 0
@@ -169,6 +170,7 @@ class Command:
             stderr=subprocess.STDOUT,
             text=True,
         )
+        self.pid = process.pid
         watcher = threading.Thread(
             target=self.watch, args=(process.pid, done), daemon=True
         )
@@ -182,7 +184,7 @@ class Command:
         process.returncode = os.waitstatus_to_exitcode(status)
         self.memory = max(self.memory, 1024 * usage.ru_maxrss)
         self.disk = max(self.disk, bytes_in("."))
-        if not self.killed and (done or process.returncode != code):
+        if not self.killed and (done or process.returncode):
             log = "".join(line for _, line in self.lines[-20:])
             sys.exit(
                 f"{log}error: `{' '.join(process.args)}` failed, with exit code {process.returncode}"
@@ -222,7 +224,7 @@ class Command:
         )
 
     def saving_seconds(self) -> float:
-        return float(self.find(r"committed .* secs=([\d.]+)")[1][1])
+        return float(self.find(COMMITTED)[1]["secs"])
 
 
 def train(config: str, run: str, *keys: str) -> list[object]:
@@ -242,6 +244,54 @@ def train_until(step: int, run: str, command: list[object]) -> Command:
     return Command(
         *command, done=lambda _: any(record["step"] >= step for record in steps_of(run))
     )
+
+
+def from_cold_cache(folder: str, *words: object) -> Command:
+    drop_from_cache(folder)
+    return Command(*words)
+
+
+class SaveDuringTraining:
+    """Asks a job of one process for a checkpoint once a step is logged, and lets it train until the commit.
+
+    The TIMED_STEPS up to that step give its usual speed. The command must have far more steps.
+    """
+
+    def __init__(self, step: int, run: str, words: list[object]) -> None:
+        self.asked_step, self.run = step, run
+        self.memory_before = 0
+        self.command = Command(*words, done=self.is_over)
+        commit = self.command.find(COMMITTED)[1]
+        self.step = int(commit["step"])
+        self.seconds, self.pause = float(commit["secs"]), float(commit["paused"])
+        speeds = {record["step"]: record["rows_per_s"] for record in steps_of(run)}
+        self.speed_before = statistics.median(
+            speed for at, speed in speeds.items() if step - TIMED_STEPS < at <= step
+        )
+        # Unlike a median, this mean counts the steps that had to wait.
+        self.speed = statistics.harmonic_mean(
+            [speed for at, speed in speeds.items() if at > self.step]
+        )
+
+    def is_over(self, command: Command) -> bool:
+        step = max((record["step"] for record in steps_of(self.run)), default=0)
+        if step >= self.asked_step and not self.memory_before:
+            self.memory_before = command.memory
+            os.kill(command.pid, signal.SIGUSR1)
+        if command.find("checkpoint at step .* failed"):
+            raise OSError("the checkpoint could not be written")
+        commit = command.find(COMMITTED)
+        return commit is not None and step > int(commit[1]["step"])
+
+    def figures(self) -> dict[str, float]:
+        return {
+            "saving during training, s": self.seconds,
+            "pause for that save, ms": 1000 * self.pause,
+            "speed of training during it, over that before": self.speed
+            / self.speed_before,
+            "peak memory before it, GB": self.memory_before / 1e9,
+            "peak memory with it, GB": self.command.memory / 1e9,
+        }
 
 
 # ---- ratios ----
@@ -268,18 +318,16 @@ def smaller_rows(ids: int) -> dict[str, float]:
     return figures
 
 
-def timed_steps(run: str, *keys: str) -> tuple[Command, float]:
-    """Trains the model with the new task, and also returns its examples per second."""
-    command = train_until(
-        TIMED_STEPS, run, train("next.yaml", run, *keys, "train.epochs=1000")
-    )
+def timed_steps(run: str, *keys: str) -> float:
+    """Trains the model with the new task, and returns its examples per second."""
+    train_until(TIMED_STEPS, run, train("next.yaml", run, *keys, "train.epochs=1000"))
     speed = statistics.median(
         record["rows_per_s"]
         for record in steps_of(run)
         if record["step"] <= TIMED_STEPS
     )
     shutil.rmtree(run)
-    return command, speed
+    return speed
 
 
 def one_round() -> dict[str, float]:
@@ -294,13 +342,17 @@ def one_round() -> dict[str, float]:
     drop_from_cache("run")
     reading = Command("sh", "-c", 'cat "$@" >/dev/null', "sh", *files_in("run/checkpoints")).seconds
     drop_from_cache("run")
-    hot_start, known = timed_steps("next")
-    _, small = timed_steps("few", "data.train=few.csv", "hot_start=null")
-    plan = Command(
-        MTPS, "hotstart", "plan", "-c", "next.yaml", "--set", "data.train=20000.csv"
+    save = SaveDuringTraining(
+        TIMED_STEPS, "next", train("next.yaml", "next", "train.epochs=1000")
+    )
+    shutil.rmtree("next")
+    hot_start, known = save.command, save.speed_before
+    small = timed_steps("few", "data.train=few.csv", "hot_start=null")
+    plan = from_cold_cache(
+        "run", MTPS, "hotstart", "plan", "-c", "next.yaml", "--set", "data.train=20000.csv"
     )
     many, few = (
-        Command(MTPS, "predict", "--ckpt", "run", "-i", f"{n}.csv", "-o", "scores.csv")
+        from_cold_cache("run", MTPS, "predict", "--ckpt", "run", "-i", f"{n}.csv", "-o", "scores.csv")
         for n in (20000, 100)
     )
     return {
@@ -315,6 +367,7 @@ def one_round() -> dict[str, float]:
         "saving, s": saving,
         "dd with fsync, s": writing,
         "speed of saving, over that of dd": writing / saving,
+        **save.figures(),
         "reading from a cold cache, s": reading,
         "loading for a hot start, s": hot_start.loading_seconds(),
         "speed of that loading, over that of reading": reading
@@ -355,7 +408,7 @@ def ratios(ids: int, args: argparse.Namespace) -> None:
         )
     if args.bundle:
         print(
-            f"| export, s | {number(Command(MTPS, 'export', 'run', '-o', args.bundle).seconds)} | |"
+            f"| export, s | {number(from_cold_cache('run', MTPS, 'export', 'run', '-o', args.bundle).seconds)} | |"
         )
     shutil.rmtree("run")
     for name, size in smaller_rows(ids).items():
@@ -401,16 +454,19 @@ def life(ids: int, args: argparse.Namespace) -> None:
     )
     first = train("first.yaml", "run", *COMPACT, "train.epochs=1000")
 
-    command = Command(*first, "--until", steps, code=STOPPED)
-    saved = f"{bytes_in('run/checkpoints') / 1e9:.2f} GB saved in {command.saving_seconds():.1f} s"
-    report(
-        "train and save",
-        command,
-        f"{bytes_of_a_row('run'):.1f} bytes for a row; {saved}",
-    )
+    save = SaveDuringTraining(steps + TIMED_STEPS, "run", first)
+    figures = {
+        "bytes for a row": bytes_of_a_row("run"),
+        "checkpoint, GB": bytes_in("run/checkpoints") / 1e9,
+        **save.figures(),
+    }
+    note = "; ".join(f"{name}: {number(x)}" for name, x in figures.items())
+    report("train, and save meanwhile", save.command, note)
 
+    os.remove("run/metrics.jsonl")  # it has steps from after the checkpoint
+    drop_from_cache("run")
     command = train_until(
-        steps + LOGGED_STEPS,
+        save.step + LOGGED_STEPS,
         "run",
         [MTPS, "launch", "--local", 3, *first, "--servers", 2],
     )
@@ -423,16 +479,17 @@ def life(ids: int, args: argparse.Namespace) -> None:
     os.remove("log.csv")
     shutil.rmtree("cache")
 
-    command = Command(*train("next.yaml", "next", *COMPACT))
+    command = from_cold_cache("run", *train("next.yaml", "next", *COMPACT))
     note = f"loaded in {command.loading_seconds():.1f} s; saved in {command.saving_seconds():.1f} s"
     report("add a task by a hot start, and save", command, note)
     shutil.rmtree("run")
 
     bundle = str(args.bundle or "bundle")
-    command = Command(MTPS, "export", "next", "--rows", "int8", "-o", bundle)
+    command = from_cold_cache("next", MTPS, "export", "next", "--rows", "int8", "-o", bundle)
     report("export as int8", command, f"the bundle has {bytes_in(bundle) / 1e9:.2f} GB")
     shutil.rmtree("next")
 
+    drop_from_cache(bundle)
     command = Command(
         MTPS, "serve", "--bundle", bundle, "--mmap", "--port", 0, done=scores_a_request
     )
