@@ -11,7 +11,7 @@ is_full() { ! grep -q '"base"' "$1/MANIFEST.json"; }
 kind() { if is_full "$(newest "$1")"; then echo full; else echo increment; fi; }
 full_of() { grep -L '"base"' "$1"/checkpoints/step-*/MANIFEST.json | tail -n 1 | xargs dirname; }
 chain=(--set checkpoint.increments=50 --set checkpoint.increments_share=10)
-sparse=sparse-00000-of-00001.h5
+sparse='sparse-00000-of-00001.h5'
 
 # ---- before a resume, in bytes of a large file that loading does not read
 log_rows 1 3000 >large.csv
