@@ -33,8 +33,7 @@ static void log_length(const struct train_run *r, const struct settings *then)
         log_line(
             LOG_WARN, "train",
             "the checkpoint of step %" PRIu64 " is already past the last step, %" PRIu64
-            ", "
-            "that train.epochs and train.max_steps allow, so the model stays as it is; "
+            ", that train.epochs and train.max_steps allow, so the model stays as it is; "
             "use a new run directory (--run-dir NEW) for a shorter training",
             step, r->total_steps);
     bool goes_on = step && step < r->total_steps && !r->state.stopped_early;
@@ -42,14 +41,13 @@ static void log_length(const struct train_run *r, const struct settings *then)
     if (step >= planned)
         log_line(LOG_WARN, "train",
                  "the cosine decay had finished at step %" PRIu64
-                 " and now ends at step %" PRIu64 ", "
-                 "so the learning rates rise again; "
+                 " and now ends at step %" PRIu64 ", so the learning rates rise again; "
                  "use a new run directory (--run-dir NEW) for a single decay",
                  planned, r->expected_end);
     else if (planned != resume_last_step(r->settings, r->spec->start_ckpt))
         log_line(LOG_INFO, "train",
-                 "the cosine decay now ends at step %" PRIu64 ", "
-                 "so the learning rates move to the new curve",
+                 "the cosine decay now ends at step %" PRIu64
+                 ", so the learning rates move to the new curve",
                  r->expected_end);
 }
 
@@ -68,8 +66,7 @@ static void log_changes(const struct train_run *r, const struct settings *then,
     if (stored->has_best && stored->best_step != stored->step && !now->train.early_stop)
         log_line(LOG_WARN, "train",
                  "early stopping is now off, so the best checkpoint, of step %" PRIu64
-                 ", "
-                 "is no longer the run's model and may be deleted",
+                 ", is no longer the run's model and may be deleted",
                  stored->best_step);
     if (now->train.table_memory != then->train.table_memory)
         log_line(

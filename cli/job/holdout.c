@@ -185,8 +185,7 @@ enum status holdout_check_resume(const struct settings *s, const char *resume,
     if (run.step <= run.last) return ST_OK;
     error_set(err, ST_MISMATCH,
               "the checkpoint of step %" PRIu64 " is already past the last step, %" PRIu64
-              ", "
-              "that train.epochs and train.max_steps allow, "
+              ", that train.epochs and train.max_steps allow, "
               "so the metrics of data.holdout would describe another model",
               run.step, run.last);
     return error_hint(err, ST_MISMATCH,
