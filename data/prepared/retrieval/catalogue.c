@@ -633,6 +633,7 @@ enum status catalogue_unpack(struct text bytes, struct catalogue **out, struct e
     enum status st = unpack_one(&u, &c, &n_rests, err);
     for (size_t k = 0; st == ST_OK && !n_nested && k < n_rests; k++)
         st = unpack_one(&u, &c->rests[k], &n_nested, err);
+    assert(st != ST_OK || c);
     if (st == ST_OK && !n_nested && u.left)
         st = unpack_one(&u, &c->unlisted, &n_nested, err);
     if (st == ST_OK && (n_nested || u.bad || u.left)) st = damaged(err);

@@ -73,7 +73,7 @@ pairs_in() { # RUN COUNTER
     bundle "$1" && "$MTPS" predict --bundle bundle -i users.csv --keep "user,$2" -o kept.csv >/dev/null 2>&1 &&
         awk '{ n = split($0, v, /[^a-z0-9]+/); for (i = 2; i <= n; i++) if (v[i] ~ /^i[0-9]+$/) print v[1], v[i] }' kept.csv | sort
 }
-cut -d, -f1,2 users.csv >asked.csv
+{ echo user,item,request && seq -f 'u%g,,' 0 29; } >asked.csv
 unseen() { bundle "$1" && "$MTPS" recommend bundle -i asked.csv --top-k 60 -o lists.csv -q >/dev/null 2>&1 && tail -n +2 lists.csv | cut -d, -f1,2 | sort; }
 never_shown=$(awk '{ had[$0] } END { for (u = 0; u < 30; u++) for (i = 0; i < 60; i++) if (!(("u" u ",i" i) in had)) print "u" u ",i" i }' shown | sort)
 
@@ -112,3 +112,4 @@ check "its states do not fit, so it restarts" has_line 'restarted +counter/histo
 expect_exit 0 "a run on the events" "$MTPS" train -c events.yaml --run-dir first
 expect_exit 0 "a hot start on the impressions" "$MTPS" train -c impressions.yaml --run-dir second --set hot_start.from=first
 keeps_all second
+finish
