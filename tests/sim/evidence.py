@@ -15,10 +15,14 @@ class Evidence:
     def __init__(self, world):
         job = world.job
         self.looks, self.first_look = job.looks, job.first_look
+        self._hot_start_look = world.hot_start_look
         self.traces = observe.traces(job)
         self.user_counts = observe.user_counts(job) if world.setup.unseen else {}
-        self.versions = {number: observe.version(job, number) for number in job.versions()}
-        self.passes = job.passes()
+        self.versions = {n: world.intact_versions.get(n) or observe.version(job, n) for n in job.versions()}
+        self.damages = world.damages
+        self.passes = []
+        self._add_passes(world.inherited, range(self.first_look, world.hot_start_look))
+        self._add_passes(job.passes(), range(max(self.first_look, world.hot_start_look), len(self.looks)))
         self.offers, self.served_lists = {}, None  # all items that a model may recommend, and the default lists
         if world.setup.retrieves:
             self._ask_for_lists(job)
@@ -26,7 +30,6 @@ class Evidence:
         self.has_notices = any(name.startswith("notices_total/") for look in self.looks for name in look.metrics)
         self._passes_of_path = collections.defaultdict(list)
         for p in self.passes:
-            p["look"] = self._look_of_pass(p["pass"])
             for path in set(p["files"]):
                 self._passes_of_path[path].append(p)
 
@@ -39,10 +42,12 @@ class Evidence:
             self.served_lists = observe.lists(job, "served", users, "--top-k", str(LIST_LENGTH))
         self.offers = {model: observe.lists(job, model, users, "--by", "next", "--top-k", "10000") for model in models}
 
-    def _look_of_pass(self, number):
-        """The first look by which the job reported the pass."""
-        later = range(self.first_look, len(self.looks))
-        return next((i for i in later if self.looks[i].metrics.get("pass", 0) >= number), len(self.looks) - 1)
+    def _add_passes(self, passes, looks):
+        """Adds those of one run. `pass` counts through all runs, and `look` is the first that reported it."""
+        before = len(self.passes)
+        for p in passes:
+            look = next((i for i in looks if self.looks[i].metrics.get("pass", 0) >= p["pass"]), looks[-1])
+            self.passes.append(p | {"pass": before + p["pass"], "pass_in_run": p["pass"], "look": look})
 
     def look_of_version(self, number):
         return next(i for i, look in enumerate(self.looks) if look.version >= number)
@@ -68,7 +73,7 @@ class Evidence:
             return True
         # A running job may write the file a little later.
         after = self.looks[i + 1 if look.code is None else i].metrics
-        before = self.looks[i - 1].metrics if i > 0 else {}
+        before = self.looks[i - 1].metrics if i not in (0, self._hot_start_look) else {}
         for kind in kinds:
             total, since = f"notices_total/{kind}", f"waiting_since_timestamp_seconds/{kind}"
             if max(look.metrics.get(total, 0), after.get(total, 0)) > before.get(total, 0) or look.metrics.get(since):
@@ -77,7 +82,7 @@ class Evidence:
 
 
 def about_pass(p):
-    return rf"\bpass {p['pass']}\b"
+    return rf"\bpass {p['pass_in_run']}\b"
 
 
 def about_paths(paths):

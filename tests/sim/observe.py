@@ -113,6 +113,12 @@ def _bundle(path):
     return header, sections
 
 
+def files_of_version(job, number):
+    own = f"served/{number}/model.mtps"
+    header, _ = _bundle(os.path.join(job.root, own))
+    return [own, *(f"served/parts/{part}.mtps" for key in ("row_parts", "side_parts") for part in header.get(key, ()))]
+
+
 def _editions(job, number):
     served = os.path.join(job.root, "served")
     header, _ = _bundle(os.path.join(served, str(number), "model.mtps"))

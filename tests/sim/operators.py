@@ -1,9 +1,15 @@
 """What people do to a followed job. Each is a fault in the sense of faults.py."""
 
+import json
+
 from faults import AFTERWARDS, HISTORY, fault, has_side, span, spoil
 from writers import SparkStream
 
 _LEARNT = ("learnt", "accepted", "not published")
+
+
+def can_delete_files(w):
+    return w.writer.keeps_files and not isinstance(w.writer, SparkStream)
 
 
 def request(w, *arguments):
@@ -106,12 +112,56 @@ def run_directory_lost(w, rng):
     w.disk.remove("run")
     w.job.first_look = len(w.job.looks)
     w.harms.append(w.job.first_look)
-    if w.writer.keeps_files and not isinstance(w.writer, SparkStream) and rng.random() < 0.7:
+    if can_delete_files(w) and rng.random() < 0.7:
         w.tell("and so are the files of the log")
         for chunk in w.traffic.between(0, tick - 1):
             chunk.deleted = True
             for path in chunk.paths:
                 w.disk.remove(path)
+
+
+def hot_start(w, rng, passes):
+    """The job goes on in an empty run directory, from the run `earlier`, whose files are deleted."""
+    w.tell("the job is hot-started from another run, and the files of that run are deleted")
+    for path in {path for p in passes for path in p["files"]}:
+        w.disk.remove(path)
+    if rng.random() < 0.5:
+        w.tell("it has a new feature")
+        w.configuration["features"].append({"name": "pair", "cross": ["hint", "slot"]})
+    w.configuration["hot_start"] = {"from": "earlier", "mode": rng.choice(["sparse+shared", "all"])}
+    w.job.configure(w.configuration)
+    w.inherited, w.hot_start_look = passes, len(w.job.looks)
+    w.restarts += 1
+
+
+@fault(can_delete_files, weight=5, claims="run operator files events")
+def hot_start_from_followed_run(w, rng):
+    tick, _ = span(w, rng, earliest=4)
+    yield tick
+    was_free = not w.job.looks[-1].obstacles
+    w.job.stop()
+    passes = w.job.passes()
+    if passes and was_free and not w.obstacles:
+        w.disk.rename("run", "earlier")
+        hot_start(w, rng, passes)
+
+
+@fault(lambda w: can_delete_files(w) and not w.events, weight=8, claims="run operator files data clock side")
+def hot_start_from_finished_run(w, rng):
+    """Somebody trains a new model on the whole log without --follow, and lets the job go on from that."""
+    tick, _ = span(w, rng, earliest=4)
+    yield tick
+    if w.obstacles:
+        return
+    w.job.stop()
+    w.disk.remove("run")
+    w.job.first_look = len(w.job.looks)
+    if w.job.command("train", "-c", "job.yaml", "--run-dir", "earlier", "--set", "follow=null") != 0:
+        w.complaints.append((4, "job fails", "the log cannot be learnt without --follow"))
+        return
+    files = [path for chunk in w.traffic.between(0, tick - 1) for path in chunk.paths]
+    rows = json.loads(w.disk.read("earlier/result.json"))["rows"]
+    hot_start(w, rng, [{"pass": 1, "rows": rows, "outcome": "learnt", "files": files}])
 
 
 def trial(w, *arguments):

@@ -1,4 +1,4 @@
-"""The four rules of a job that is left alone.
+"""The five rules of a job that is left alone.
 
 1. Every sound row is learnt exactly once, or a warning and a metric say why not.
 2. Its labels and counters are those of a plain join over the true log, or are reported as unknown.
@@ -6,6 +6,9 @@
 3. No served version is clearly worse than the one before, or refuses a request that worked, without a
    warning or a rollback.
 4. When the faults end, the job catches up by itself.
+5. Nothing is built on a damaged file: later checkpoints and versions are sound.
+
+After a hot start, the rules hold for both runs together, as if they were one.
 
 A warning excuses only what a fault of the world has really touched. The one exception is a false alarm
 of the guard. Those are counted, and run.py limits their share over all seeds.
@@ -13,6 +16,7 @@ of the guard. Those are counted, and run.py limits their share over all seeds.
 
 import collections
 import functools
+import itertools
 import math
 import signal
 from typing import NamedTuple
@@ -84,6 +88,7 @@ class _Judge:
         self.job_keeps_up()
         self.tables_need_no_pass()
         self.job_ends_up_to_date()
+        self.damage_does_not_spread()
         healthy = [p for p in self.e.passes if self.is_healthy(p)]
         return Verdict(self.breaches, len(healthy), len(self.false_alarms))
 
@@ -406,7 +411,8 @@ class _Judge:
         before = None
         for number, version in versions.items():
             if not version:
-                self.breach(3, "version unusable", f"version {number} cannot be loaded, or gives no scores")
+                rule = 5 if self.w.intact_versions else 3
+                self.breach(rule, "version unusable", f"version {number} cannot be loaded, or gives no scores")
                 continue
             until = self.e.look_of_version(number) + 1
             if number in restores:
@@ -435,7 +441,7 @@ class _Judge:
         return any(self.e.was_reported(r"\b(pass|version|model)\b", kinds, since, until) for since in self.w.harms)
 
     def metrics_show_the_version(self):
-        for look in self.e.looks[: self.e.first_look or None]:
+        for look in self.e.looks[: self.e.first_look or self.w.hot_start_look or None]:
             is_current = look.code in (None, 0) and not look.is_command and "write run/" not in look.obstacles
             if is_current and look.metrics.get("version", look.version) != look.version:
                 shown = look.metrics["version"]
@@ -487,11 +493,16 @@ class _Judge:
             if not is_served and not self.e.was_reported("side table", ("version_held",), i, i + 1):
                 self.breach(4, "table not published", f"in tick {look.tick}, a new side table waits for a pass")
 
+    def passes_on_trial(self):
+        """A new job must prove that it matches the served version, which takes more rows than a pass has here."""
+        own = self.e.passes[len(self.w.inherited) :] if self.w.inherited else []
+        return {p["pass"] for p in itertools.takewhile(lambda p: not p.get("version"), own)}
+
     def job_ends_up_to_date(self):
         s, passes = self.setup, self.e.passes
         first_harm = min(self.w.harms, default=math.inf)
         held = [p for p in passes if p["outcome"] == "not published" and p["look"] < first_harm and self.is_healthy(p)]
-        self.false_alarms |= {p["pass"] for p in held}
+        self.false_alarms |= {p["pass"] for p in held} - self.passes_on_trial()
         if len(self.false_alarms) > MAX_FALSE_ALARMS * math.ceil(s.n_ticks / 24):
             self.breach(4, "guard does not recover", f"the healthy passes {sorted(self.false_alarms)} are held back")
         calm = [c for c in self.chunks if c.tick >= s.n_ticks - CALM // 2]
@@ -501,3 +512,15 @@ class _Judge:
         if last and last.get("version") not in self.e.versions:
             if not self.e.was_reported(r"\b(version|model|publish)", _HELD_KINDS, self.e.first_look):
                 self.breach(4, "publishes no more", f"pass {last['pass']} has no version, and no warning says why")
+
+    # ---- rule 5 ----
+
+    def damage_does_not_spread(self):
+        """versions_are_no_worse() checks the later versions."""
+        for damage in self.e.damages:
+            for path in (path for path, is_sound in damage.checkpoints.items() if not is_sound):
+                self.breach(5, "built on damage", f"{path} is unusable, though it is newer than the damage")
+            folder = damage.path.split("/")[-2]
+            is_named = any(folder in warning for look in self.e.looks[damage.look :] for warning in look.warnings)
+            if damage.must_be_reported and not is_named:
+                self.breach(5, "damage unreported", f"no warning names the checkpoint of {damage.path}")

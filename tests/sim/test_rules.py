@@ -18,6 +18,7 @@ import faults
 import rules
 import run
 import setup
+from damage import Damage
 from evidence import STRANGER, Evidence
 from world import World
 
@@ -181,6 +182,16 @@ class Rules(unittest.TestCase):
     def test_a_last_pass_without_a_version_is_found(self):
         del self.e.versions[max(self.e.versions)]
         self.assertEqual(self.kinds(), {"publishes no more"})
+
+    def test_a_checkpoint_on_a_damaged_base_is_found(self):
+        self.e.damages = [Damage("run/checkpoints/step-1/dense.h5", 5, {"run/checkpoints/step-2": False})]
+        self.assertEqual(self.kinds(), {"built on damage"})
+
+    def test_damage_needs_a_warning_that_names_its_checkpoint(self):
+        self.e.damages = [Damage("run/checkpoints/step-1/dense.h5", 5, must_be_reported=True)]
+        self.assertEqual(self.kinds(), {"damage unreported"})
+        self.e.looks[5].warnings.append("run/checkpoints/step-1 is skipped")
+        self.assertEqual(self.kinds(), set())
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ import os
 import random
 import time
 
+import damage  # noqa: F401 (it adds to faults.ALL)
 import faults
 import operators  # noqa: F401 (it adds to faults.ALL)
 import setup
@@ -51,6 +52,10 @@ class World:
         self.accepted = set()  # passes that an operator has accepted
         self.quiet_tables = []  # (edition, look): a side table that a job without rows must publish in that look
         self.restarts = 0  # with another configuration
+        self.damages = []  # of stored files
+        self.intact_versions = {}  # by number, as they were before a file of theirs was damaged
+        self.inherited = []  # the passes of the run from which the present one was hot-started
+        self.hot_start_look = 0  # the first look after that hot start
         self.complaints = []  # (rule, kind, text): what an operator saw go wrong
 
         self.faults = [f for f in faults.draw(self, self.rng("faults")) if f.name not in without]
