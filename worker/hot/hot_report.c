@@ -227,11 +227,17 @@ static void write_file(const struct hot_start *h, const struct hot_coverage *cov
 static void note_each_epoch(const struct hot_plan *p)
 {
     const struct train_cfg *train = &p->settings->train;
-    for (size_t i = 0; i < p->n_tables && train->epochs > 1; i++)
-        if (rates_keeps_rows(p, &p->targets[i]))
-            log_line(LOG_INFO, "hot", "%s keeps its loaded embedding rows in spite of evict.each_epoch%s",
-                     p->targets[i].name,
-                     train->early_stop ? "" : ", and does not learn before the last epoch");
+    bool any_kept = false;
+    for (size_t i = 0; i < p->n_tables && train->epochs > 1; i++) {
+        if (!rates_keeps_rows(p, &p->targets[i])) continue;
+        any_kept = true;
+        log_line(LOG_INFO, "hot", "%s keeps its loaded embedding rows in spite of evict.each_epoch%s",
+                 p->targets[i].name,
+                 train->early_stop ? "" : ", and does not learn before the last epoch");
+    }
+    if (any_kept)
+        log_line(LOG_INFO, "hot",
+                 "a new task that is unlike the old ones may need a second table of such ids (docs/hot-start.md)");
 }
 
 static const char *verb_of(const struct hot_note *n)
