@@ -30,6 +30,8 @@ clean_up() {
     for pid in "${children[@]}"; do kill -KILL "$pid" 2>/dev/null || true; done
     chmod -R u+w "$work" 2>/dev/null || true
     rm -rf "$work" "$work.tmp"
+    # A failed case fails the test, even if its script does not call `finish`.
+    [ "$n_failed" = 0 ] || exit 1
 }
 trap clean_up EXIT
 cd "$work"

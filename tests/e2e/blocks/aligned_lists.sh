@@ -94,3 +94,4 @@ expect_exit 0 "columns of the log that only max_len makes differ" columns 0
 check "  get no warning" is_silent
 expect_exit 0 "columns with gaps" columns 7
 check "  get a warning that counts them" warns "in 7 of 200 sampled rows"
+finish

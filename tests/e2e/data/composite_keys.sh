@@ -113,3 +113,4 @@ refuses 64 "join key 'town'" "a column that the log lacks" --set 'data.joins.0.k
 expect_error 64 "name of a column" "a key that is an expression" "$MTPS" config check job.yaml --set 'data.joins.0.key=concat(item, shop)'
 echo "1,7,1" >>stock.csv
 refuses 65 "key item, shop '1', '1' appears twice" "a key twice in the table"
+finish

@@ -39,3 +39,4 @@ keeps_labels "a like without an item, in a file of its own" 1b.csv u1,
 keeps_labels "a row without a key after the events of a file" 1.csv ,
 expect_exit 0 "a heartbeat in a file of its own" play 1b.csv ,
 same "  is believed" "0.25 0.25 0.00 " "$(rates)"
+finish

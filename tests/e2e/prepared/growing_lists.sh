@@ -33,3 +33,4 @@ for staleness in 0 2; do
     expect_exit 0 "and resumes" "$MTPS" "${train[@]}" --run-dir "$runs/parts"
     same "has them, too" "$want" "$(digest "$runs/parts")"
 done
+finish

@@ -137,3 +137,4 @@ write "{name: x, column: topic_again}" x "" ""
 same "in a table that is keyed by the row" "found leak:topic_again" "$(found)"
 write "{name: slot}" slot "" ""
 same "and in a named score" "found missed:price" "$(found --set 'ranking.scores.feed=click * price')"
+finish
