@@ -66,6 +66,22 @@ static size_t drop_banners(char *text, size_t size)
     return (size_t)(end - text);
 }
 
+/* A request to stop is repeated until the job ends, and Open MPI reports each one. */
+static size_t drop_signal_lines(char *text, size_t size)
+{
+    char *end = text + size;
+    for (char *line = text, *after; (after = find(line, end, "\n"));) {
+        after++;
+        if (find(line, after, ": Forwarding signal ")) {
+            memmove(line, after, (size_t)(end - after));
+            end -= after - line;
+        } else {
+            line = after;
+        }
+    }
+    return (size_t)(end - text);
+}
+
 /* It empties the pipe, so that no banner is cut in two. */
 static void receive(struct stderr_relay *relay)
 {
@@ -78,6 +94,7 @@ static void receive(struct stderr_relay *relay)
     relay->heard_at = clock_seconds();
     relay->sent = 0;
     relay->size = drop_banners(relay->text, (size_t)n);
+    relay->size = drop_signal_lines(relay->text, relay->size);
     scan_lines(relay, relay->text, relay->size);
 }
 

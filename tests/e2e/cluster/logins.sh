@@ -60,7 +60,7 @@ same "srun is not limited to the cores of one task" SLURM_JOB_ID=1 "$(grep -E '^
 for level in 1 2; do
     OMPI_MCA_pml=ucx expect_exit 75 "a job stops as asked" \
         launch --local 2 env LD_PRELOAD="$site" SITE_UCX=$level "$MTPS" "${train[@]}" --until 2 --run-dir runs/ucx$level
-    same "without a banner" 0 "$(grep -c -e non-zero -e '^-----' "$err")"
+    same "without a banner" 0 "$(grep -c -e non-zero -e '^-----' -e 'Forwarding signal' "$err")"
     [ "$mpi" = mpich ] || said "MPI is asked for no more threads than UCX has" "MPI thread level $((level + 1))"
 done
 ruler=$(printf -- '-%.0s' {1..74})
