@@ -18,7 +18,6 @@ from runs import Broken, Folder, blocks_of, counters_of, require
 
 AUC_TOLERANCE = 0.02
 LEAST_COLD_AUC = 0.7  # The best is about 0.85. A comparison with a model that has learnt nothing could not fail.
-BEST_TOLERANCE = 0.005  # The best checkpoint is chosen on other rows than those that test it.
 COUNTER_TOLERANCE = 1e-6  # relative; a counter is served as a float
 PARTS = ("table/user", "table/item", "input/item", "input/price", "tower/click", "optimiser/sparse", "optimiser/dense")
 _MISMATCH = 78
@@ -92,11 +91,13 @@ def check_refusal(d, folder, name, source):
     require(not folder.checkpoint_files("new"), "the refused run has written a checkpoint")
 
 
-def check_best_checkpoint(d, earlier, done):
+def check_best_checkpoint(d, folder, earlier, done):
     metric = d.new["train"]["early_stop"]["metric"]
-    old, new = (json.loads(run.stdout)["eval"]["click"][metric] for run in (earlier, done))
+    records = map(json.loads, (folder.path / "earlier/metrics.jsonl").read_text().splitlines())
+    by_step = {r["step"]: r["tasks"]["click"][metric] for r in records if r["kind"] == "valid"}
+    old, new = (by_step[json.loads(run.stdout)["best_step"]] for run in (earlier, done))
     loss = old - new if metric == "auc" else new - old
-    require(loss <= BEST_TOLERANCE, f"the best checkpoint is lost: its {metric} went from {old:.4f} to {new:.4f}")
+    require(loss <= 0, f"the best checkpoint is lost: its {metric} went from {old:.4f} to {new:.4f}")
 
 
 # ---- figures and counters ----
@@ -163,7 +164,7 @@ def check_resume(d, folder, source, earlier):
     if expected:
         require(folder.digest("earlier") == expected, f"the model differs from that of the {min(models)} run")
     if any(c.outcome == CONVERTED for c in d.changes):
-        check_best_checkpoint(d, earlier, done)
+        check_best_checkpoint(d, folder, earlier, done)
     return check_model(d, folder, "earlier", done, cold)
 
 
