@@ -81,12 +81,13 @@ hot("row weight removed", RESET, "optimiser/sparse", {"tasks.like.row_weight": N
     {"tasks.like.row_weight": "price"} | ADAGRAD, **GRADIENTS)
 hot("larger batch", CONVERTED, "optimiser/sparse", {"train.batch_size": 128}, {"train.batch_size": 16} | ADAGRAD,
     **GRADIENTS)
-hot("other label", RESET, "tower/click", {"tasks.click.label": "share"}, MODE_ALL, **GRADIENTS)
+hot("other label", RESET, "tower/click optimiser/sparse", {"tasks.click.label": "share"}, MODE_ALL | ADAGRAD, **GRADIENTS)
 hot("label rewritten and declared", CARRIED, "",
     {"tasks.click.label": "click", "hot_start.rename": {"task/click": "task/click"}},
     {"tasks.click.label": "click > 0"} | MODE_ALL)
 hot("other label under an old rename", RESET, "tower/click", {"tasks.click.label": "share"},
-    {"hot_start.rename": {"task/*": "task/*"}} | MODE_ALL, oldest={"tasks.click.label": "click > 0"}, **GRADIENTS)
+    {"hot_start.rename": {"task/*": "task/*"}} | MODE_ALL, oldest={"tasks.click.label": "click > 0"},
+    topic="gradients", unchecked="optimiser/sparse optimiser/dense")
 hot("task renamed", CARRIED, "tower/heart",
     {"tasks.like": None, "tasks.heart": {"label": "like"}, "hot_start.rename": {"task/heart": "task/like"}}, MODE_ALL)
 
@@ -145,6 +146,7 @@ hot("other counter under an old rename", RESET, "counter/rate", {"data.counters.
 
 # ---- hot starts: files and splits ----
 
+LEARNS_ALL = TEST_FILE | MEMORY | NO_EARLY_STOP  # Validation rows would not be learnt.
 SAME_FILE = {"run.files": {"day1.csv": DAYS[1]}}
 GROWN_FILE = {"run.files": {"day1.csv": DAYS[1] + DAYS[2]}}
 hot("file grown", CARRIED, "", GROWN_FILE, COUNTERS, topic="files")
@@ -152,12 +154,11 @@ hot("file added", CARRIED, "", {"run.files": {"day1.csv": DAYS[1], "day2.csv": D
 hot("file replaced", CARRIED, "", {"run.files": {"day1.csv": DAYS[2]}}, COUNTERS, topic="files")
 hot("sliding window", CARRIED, "", {"run.files": {"window.csv": DAYS[1][1:] + DAYS[2]}}, COUNTERS, topic="files")
 hot("same holdout again", CARRIED, "", SAME_FILE, HOLDOUT | MEMORY, topic="files")
-hot("holdout of learnt rows", CARRIED, "", SAME_FILE | HOLDOUT | {"run.all_learnt": True}, TEST_FILE | MEMORY,
-    topic="files")
+hot("holdout of learnt rows", CARRIED, "", SAME_FILE | HOLDOUT | {"run.all_learnt": True}, LEARNS_ALL, topic="files")
 hot("old holdout on a grown file", CARRIED, "", GROWN_FILE,
     HOLDOUT | MEMORY | {"run.held_out": (DAYS[1][-1], DAYS[2][-1])}, oldest={"run.held_out": None}, topic="files")
 hot("test file learnt earlier", CARRIED, "", {"run.test_files": {"day1.csv": DAYS[1]}, "run.all_learnt": True},
-    TEST_FILE | MEMORY, topic="files")
+    LEARNS_ALL, topic="files")
 hot("one test file learnt two runs ago", CARRIED, "",
     {"run.test_files": {"day0.csv": DAYS[0], "evening.csv": DAYS[2][2:]}, "run.files": {"day2.csv": DAYS[2][:2]}},
     TEST_FILE | MEMORY, oldest=TEST_FILE, topic="files")
@@ -189,7 +190,7 @@ resume("holdout added", CARRIED, HOLDOUT, TEST_FILE | MEMORY, **LENGTH)
 resume("holdout removed", CARRIED, TEST_FILE, HOLDOUT | FINISHED)
 resume("other holdout", CARRIED, {"run.held_out": DAYS[1][:1]}, HOLDOUT | MEMORY | FINISHED, **LENGTH)
 resume("training file as test file", CARRIED, {"run.test_files": {"day1.csv": DAYS[1]}, "run.all_learnt": True},
-       TEST_FILE | MEMORY, **LENGTH)
+       LEARNS_ALL, **LENGTH)
 resume("increments", CARRIED, {"checkpoint": {"every": "50 steps", "increments": 3, "increments_share": 10}})
 resume("more threads", CARRIED, {"cluster.threads": 2})
 resume("resumed on a grown file", REFUSED, GROWN_FILE, says="data|files")

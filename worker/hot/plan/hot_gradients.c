@@ -410,6 +410,14 @@ struct hot_factor hot_gradients_factor(const struct hot_gradients *g,
     return hot_factor_times(f, g->of_all);
 }
 
+const char *hot_gradients_relabelled(const struct hot_gradients *g, const char *part)
+{
+    for (size_t k = 0; k < g->now.n_tasks; k++)
+        if (g->changes->tasks[k].other_labels && trains(&g->now, k, part))
+            return g->now.settings->tasks[k].name;
+    return NULL;
+}
+
 struct hot_factor hot_gradients_share(const struct hot_gradients *g)
 {
     return g->share;

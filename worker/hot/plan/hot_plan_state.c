@@ -103,6 +103,12 @@ static struct hot_factor factor_of(struct planning *pl, const struct hot_target 
         .old_name = part_of(pl, &pl->then, t->source),
         .has_task_columns = t->is_table && hot_is_by_task(&pl->now, t->name),
         .is_summed = t->optimizer.kind != OPT_ADAM};
+    /* Under loaded layers, embeddings must move far to fit other labels. The accumulators
+     * of the old labels would prevent that. */
+    const bool loads_layers = pl->now.settings->hot_start.mode != HOT_SPARSE;
+    const char *task = hot_gradients_relabelled(pl->changes->gradients, part.name);
+    if (task && loads_layers && t->is_table && part.is_summed && !part.has_task_columns)
+        return hot_factor_up_to(0, hot_text(pl, "the labels of task %s changed", task));
     struct hot_factor share = hot_gradients_share(pl->changes->gradients);
     /* Adam has a mean over steps, and the noise of a step falls with the root of its examples. */
     if (!part.is_summed) share.low = share.high = sqrt(share.low);
