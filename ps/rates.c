@@ -63,6 +63,16 @@ void rates_before(const struct server *s, size_t first, size_t n, struct rates_b
         if (s->slots[k]) memcpy(b->slots[k], s->slots[k] + first, n * sizeof *b->params);
 }
 
+/* Adam's count of updates goes on while a weight is frozen, so its moments must go on too. Empty
+ * moments with a high count would give steps of several times the learning rate. */
+static bool tracks_while_frozen(const struct server *s, size_t at)
+{
+    size_t stop;
+    const struct optimizer_cfg *o = server_is_part(s, at, &stop) ? &s->spec.dense_part.optimizer
+                                                                 : &s->spec.dense_optimizer;
+    return o->kind == OPT_ADAM;
+}
+
 void rates_after(struct server *s, size_t first, size_t n, const struct rates_block *b)
 {
     for (size_t i = 0; b->used && i < n; i++) {
@@ -74,6 +84,7 @@ void rates_after(struct server *s, size_t first, size_t n, const struct rates_bl
             continue;
         }
         *w = rate.kind == RATE_SET ? rate.x : b->params[i];
+        if (rate.kind == RATE_FROZEN && tracks_while_frozen(s, first + i)) continue;
         for (size_t k = 0; k < OPTIM_MAX_SLOTS; k++)
             if (s->slots[k]) s->slots[k][first + i] = b->slots[k][i];
     }

@@ -526,7 +526,7 @@ static void user_row(const struct started *s, float *w)
 
 static const float FIRST = 0.5f; /* of every row */
 
-/* What is frozen keeps values and state until its step, and learns from then on. */
+/* What is frozen keeps its values until its step, while Adam's moments follow the gradients. */
 static void frozen_parts_thaw(void **state)
 {
     (void)state;
@@ -536,7 +536,7 @@ static void frozen_parts_thaw(void **state)
     start(&s, SETS(ALL, freeze));
     learn(&s, 3);
     assert_true(is_saved(&s, "tower/click/layer0/w"));
-    assert_true(is_saved_state(&s, 0, "tower/click/layer0/w"));
+    assert_false(is_saved_state(&s, 0, "tower/click/layer0/w"));
     assert_false(is_saved(&s, "tower/like/layer0/w"));
     user_row(&s, w);
     assert_true(w[0] == FIRST && w[3] == FIRST);
