@@ -23,7 +23,7 @@ mtps_library(prepared
     follow/joins/joiner.c follow/joins/joiner_deliveries.c follow/joins/joiner_passes.c
     follow/joins/joiner_sides.c
     follow/joins/ledger.c follow/joins/scan.c follow/joins/side_watch.c
-    learnt/first_rows.c learnt/match.c learnt/overlap.c learnt/record.c
+    learnt/changed.c learnt/first_rows.c learnt/match.c learnt/overlap.c learnt/record.c
     stream/ahead.c stream/deal.c stream/passes.c stream/stream.c stream/windows.c
   PUBLIC mtps::base mtps::config mtps::feature mtps::raw mtps::store PkgConfig::JANSSON
   PRIVATE mtps::math)

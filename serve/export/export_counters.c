@@ -14,6 +14,7 @@
 #include "data/prepared/fit/carried.h"
 #include "data/prepared/follow/joins/join_state.h"
 #include "data/counters/finished/finished_counts.h"
+#include "data/prepared/learnt/changed.h"
 #include "serve/export/export_impl.h"
 
 /* Those of data.counters, and the one that retrieve.seen may add. */
@@ -311,13 +312,36 @@ static enum status states_of_job(const struct export *e, struct stored_joins sav
     return st;
 }
 
+static enum status warn_of_lost_files(const struct export *e, struct error *err)
+{
+    const struct named_array *a = ckpt_find_state(e->ckpt, LEARNT_ARRAY);
+    struct learnt *record;
+    size_t n_lost = 0;
+    char share[64];
+    bool has_read_files = false;
+    for (size_t i = 0; i < e->counters.n; i++)
+        has_read_files |= !counter_is_untimed(e->counters.v[i]);
+    if (!has_read_files || !a || a->type != DTYPE_U8) return ST_OK;
+    TRY(learnt_create(&record, err));
+    enum status st = learnt_unpack(record, &(struct unpacker){a->data, a->rows, false}, err);
+    if (st == ST_OK) st = learnt_count_lost(record, &e->settings->data.train, &n_lost, err);
+    snprintf(share, sizeof share, "%zu of %zu", n_lost, record->n_files - record->n_earlier);
+    learnt_destroy(record);
+    if (n_lost)
+        warn(e, "the counters may lack the rows of ", share,
+             " training files, which have changed or are gone; "
+             "restore them, or export a hot start from this run");
+    return st;
+}
+
 static enum status read_timed(struct export *e, struct error *err)
 {
     struct state_lists *states = &e->counters.states;
     const struct stored_joins saved = join_state_stored(e->ckpt);
     if (!saved.state.n) {
         TRY(carried_attach(e->settings, e->ckpt, err));
-        return export_states_of_files(e, &e->settings->data, states, err);
+        TRY(export_states_of_files(e, &e->settings->data, states, err));
+        return warn_of_lost_files(e, err);
     }
     return states_of_job(e, saved, states, err);
 }

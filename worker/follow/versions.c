@@ -9,7 +9,9 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/log.h"
 #include "common/base/notice.h"
+#include "common/base/os/address.h"
 #include "worker/follow/contest.h"
 #include "worker/follow/verdicts.h"
 
@@ -372,12 +374,29 @@ enum status versions_idle(struct follow_run *f, struct error *err)
     return ST_OK;
 }
 
+/* No later version of a job that finishes would make up for damage in its last one. */
+static enum status replace_damaged(struct follow_run *f, struct error *err)
+{
+    const char *dir = f->settings->follow.publish;
+    struct mtps_model *m;
+    struct error why;
+    if (!dir || address_is(dir) || !f->caught_up || !is_model_published(f)) return ST_OK;
+    if (publisher_newest(f->spec->publisher) != last_version(f)->number) return ST_OK;
+    enum status st = loaded_open(dir, BUNDLE_CHECK_ALL | BUNDLE_MAPPED, &m, &why);
+    if (st == ST_OK) loaded_release(m);
+    if (st != ST_DATA && st != ST_NOINPUT) return ST_OK;
+    log_line(LOG_WARN, "publish", "the newest version is damaged: %s", why.text);
+    TRY(offer_version(f, NULL, NULL, err));
+    return await_version(f, err);
+}
+
 /* A job that finishes tries a failed version once more, and fails if it is still not written. */
 enum status versions_end(struct follow_run *f, bool finishes, struct error *err)
 {
     if (!f->spec->publisher) return ST_OK;
     TRY(await_version(f, err));
     if (finishes) TRY(take_tables(f, true, err));
+    if (finishes) TRY(replace_damaged(f, err));
     if (!finishes || !f->versions.has_failed) return ST_OK;
     f->versions.is_last_try = true;
     if (f->caught_up) TRY(versions_caught_up(f, err));

@@ -50,6 +50,7 @@ struct pass_maker {
     struct page page;
     struct parsers *parsers;
     uint64_t joins_version; /* of their side tables */
+    struct raw_followed unjoined; /* for the parsers of a log without a joiner */
 
     /* The open pass. */
     struct open_pass open;
@@ -240,6 +241,12 @@ static enum status open_parsers(struct pass_maker *m, const struct log_file *f,
     TRY(joiner_prepare(m->spec.joiner, &m->layout, f, m->files.n, err));
     if (m->spec.joiner) TRY(log_file_check(f, err));
     const struct raw_followed *joins = joiner_followed(m->spec.joiner, &version);
+    /* The file's own header may lack a label that the log got later. */
+    if (!joins && m->source.settings) {
+        m->unjoined = (struct raw_followed){.data = &m->spec.settings->data,
+                                            .columns = schema_columns(m->schema)};
+        joins = &m->unjoined;
+    }
     if (m->parsers && version == m->joins_version)
         return parsers_switch(m->parsers, &m->source, err);
     parsers_close(m->parsers);

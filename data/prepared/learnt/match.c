@@ -4,6 +4,7 @@
 
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/follow/log_file.h"
+#include "data/prepared/learnt/changed.h"
 #include "data/prepared/learnt/first_rows.h"
 #include "data/raw/io/source_input.h"
 
@@ -15,7 +16,8 @@ struct matching {
     /* Each key has a list of links. Entry i has the links 2i + 1 and 2i + 2, and 0 ends a list. */
     struct key_set keys;
     uint32_t *first, *next;
-    size_t *matched; /* by entry: the last file that has continued it, plus 1 */
+    size_t *matched;       /* by entry: the last file that has continued it, plus 1 */
+    bool *has_other_sides; /* by split: a side table that it reads has changed */
     struct arena arena;
     struct buffer *spans;
     bool is_uncertain;
@@ -32,7 +34,13 @@ static enum status make_index(struct matching *m, struct error *err)
     ARENA_ARRAY(&m->arena, m->first, 2 * n);
     ARENA_ARRAY(&m->arena, m->next, 2 * n + 1);
     ARENA_ARRAY(&m->arena, m->matched, n);
+    ARENA_ARRAY(&m->arena, m->has_other_sides, m->record->n_splits);
     TRY(arena_status(&m->arena, "learnt files", err));
+    for (size_t k = 0; k < m->record->n_splits; k++) {
+        const struct learnt_split *then = &m->record->splits[k];
+        m->has_other_sides[k] =
+            then->sides && then->sides != learnt_hash_sides(m->data->spec.schema, then);
+    }
     for (uint32_t link = 1; link <= 2 * n; link++) {
         const struct learnt_file *e = &m->record->files[entry_of(link)];
         uint32_t key = key_set_add(&m->keys, link % 2 ? e->head : e->columns[0]);
@@ -62,6 +70,7 @@ static bool was_held_out(const struct matching *m, const struct learnt_file *e,
     const struct dataset_spec *spec = &m->data->spec;
     if (spec->source != &spec->schema->settings->data.train) return false;
     if (!learnt_validate_alike(then, &m->split)) return false;
+    if (m->has_other_sides[e->split] && !validates_by_number(then)) return false;
     return !validates_by_number(then) ||
            (e->number == place.number && e->end_row == place.n_rows);
 }
@@ -74,7 +83,7 @@ static void add_guess(struct matching *m, const struct learnt_file *e,
                                      .end = place.n_rows,
                                      .split = e->split,
                                      .is_guess = true};
-    if (m->data->spec.one_pass)
+    if (m->data->spec.one_pass || m->has_other_sides[e->split])
         m->is_uncertain = true;
     else
         pack(m->spans, &span, sizeof span);
@@ -88,7 +97,8 @@ static void add_span(struct matching *m, const struct learnt_file *e,
     bool lacks_numbers = is_all && e->end_row != place.n_rows &&
                          validates_by_number(&m->record->splits[e->split]);
     bool lacks_end = !is_all && e->end_row == LEARNT_UNCOUNTED;
-    if (lacks_numbers || lacks_end || m->data->spec.one_pass) {
+    bool lacks_split = m->data->spec.one_pass || m->has_other_sides[e->split];
+    if (lacks_numbers || lacks_end || lacks_split) {
         add_guess(m, e, place);
         return;
     }

@@ -8,6 +8,7 @@
 #include "common/base/parallel.h"
 #include "data/prepared/dataset_impl.h"
 #include "data/prepared/follow/log_file.h"
+#include "data/prepared/learnt/changed.h"
 #include "data/prepared/learnt/first_rows.h"
 #include "data/prepared/pass/feed.h"
 #include "data/raw/io/source_input.h"
@@ -76,12 +77,12 @@ static enum status append_split(struct learnt *l, struct learnt_split split,
     return ST_OK;
 }
 
-static enum status add_split(struct learnt *l, const struct settings *s, uint32_t *index,
+static enum status add_split(struct learnt *l, struct learnt_split split, uint32_t *index,
                              struct error *err)
 {
-    const struct learnt_split split = learnt_split_of(s, &s->data.train);
     for (*index = 0; *index < l->n_splits; ++*index) {
         const struct learnt_split *known = &l->splits[*index];
+        if (known->sides != split.sides) continue;
         bool reads_alike =
             known->command == split.command && !strcmp(known->where, split.where);
         if (reads_alike && learnt_validate_alike(known, &split)) return ST_OK;
@@ -104,6 +105,7 @@ void learnt_pack(const struct learnt *l, struct buffer *out)
         pack(out, &s->valid_fraction, sizeof s->valid_fraction);
         pack_u64(out, s->seed);
         pack_u64(out, s->command);
+        pack_u64(out, s->sides);
     }
     pack_u64(out, l->n_earlier);
     pack_u64(out, l->n_files);
@@ -120,6 +122,7 @@ static struct learnt_split unpack_split(struct unpacker *u)
     s.valid_fraction = fraction ? *fraction : 0;
     s.seed = unpack_u64(u);
     s.command = unpack_u64(u);
+    s.sides = unpack_u64(u);
     return s;
 }
 
@@ -251,7 +254,10 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train,
     uint32_t split;
     struct file_place *places;
     l->is_incomplete |= first > 0;
-    TRY(add_split(l, train->spec.schema->settings, &split, err));
+    const struct settings *settings = train->spec.schema->settings;
+    struct learnt_split own = learnt_split_of(settings, &settings->data.train);
+    own.sides = learnt_hash_sides(train->spec.schema, &own);
+    TRY(add_split(l, own, &split, err));
     TRY(ARRAY_NEED(l->files, l->max_files, l->n_files + n + 1, WHAT, err));
     TRY(learnt_place_files(train, &places, err));
     struct sampling s = {train, in->files + first, l->files + l->n_files, places + first,
@@ -302,7 +308,7 @@ enum status learnt_add_pass(struct learnt *l, const struct settings *s,
                             struct file_entries files, struct error *err)
 {
     uint32_t split;
-    TRY(add_split(l, s, &split, err));
+    TRY(add_split(l, learnt_split_of(s, &s->data.train), &split, err));
     TRY(ARRAY_NEED(l->files, l->max_files, l->n_files + files.n, WHAT, err));
     for (size_t i = 0; i < files.n; i++) {
         const struct file_entry *e = &files.v[i];

@@ -21,6 +21,7 @@ struct learnt_split {
     double valid_fraction;
     uint64_t seed;    /* of that fraction, or 0 */
     uint64_t command; /* a hash of the command that converts the files */
+    uint64_t sides;   /* from learnt_hash_sides(); 0 in a followed job */
 };
 
 enum { LEARNT_COLUMNS = 3 };
