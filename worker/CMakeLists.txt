@@ -24,7 +24,7 @@ mtps_library(worker
     hot/plan/hot_plan_changes.c hot/plan/hot_plan_check.c hot/plan/hot_plan_fields.c hot/plan/hot_gradients.c
     hot/plan/hot_plan_pad.c hot/plan/hot_plan_repeated.c hot/plan/hot_plan_state.c hot/plan/hot_plan_gate.c
     hot/plan/rates.c
-    learnt/held_out.c
+    learnt/fitted_files.c learnt/held_out.c
     publish/publisher.c publish/row_queue.c publish/served_recall.c publish/server_files.c
     report/curves.c report/model_file.c report/pass_report.c report/prometheus.c report/report.c
     report/report_health.c report/tensorboard.c report/wait_times.c

@@ -10,6 +10,7 @@
 #include "common/store/ckpt/ckpt_merge.h"
 #include "worker/calibrate/calibrator.h"
 #include "worker/eval/evaluator.h"
+#include "worker/learnt/fitted_files.h"
 #include "worker/learnt/held_out.h"
 #include "worker/report/report.h"
 #include "worker/calibrate/applied/session_calibration.h"
@@ -103,14 +104,15 @@ static enum status checkpoints_dir(const char *run_dir, char out[PATH_MAX],
 
 /* ---- the new run directory, at the leader ---- */
 
-/* The model's state, with this calibration in place of all that belongs to an earlier one. */
+/* The model's state, with this calibration in place of all that belongs to an earlier one.
+ * There is room for one more array. */
 static enum status list_state(struct ckpt *ckpt, const struct calibration *c,
                               struct named_array **out, size_t *n, struct error *err)
 {
     size_t n_old;
     TRY(ckpt_read_state(ckpt, err));
     const struct named_array *old = ckpt_state(ckpt, &n_old);
-    *out = mem_array(n_old + c->n_arrays, sizeof **out);
+    *out = mem_array(n_old + c->n_arrays + 1, sizeof **out);
     if (!*out) return mem_error(err, "state", n_old * sizeof **out);
     memcpy(*out, c->arrays, c->n_arrays * sizeof **out);
     *n = c->n_arrays;
@@ -130,10 +132,19 @@ static enum status write_checkpoint(const struct job *j, const char *from,
     TRY(checkpoints_dir(run_dir, dir, err));
     TRY(ckpt_open(from, true, &ckpt, err));
     enum status st = list_state(ckpt, j->session->calibration, &state, &n, err);
+    const struct session *s = j->session;
+    struct buffer files = {0};
+    bool has_own_files = !s->valid || j->settings->data.valid.source.files.n;
+    if (st == ST_OK && has_own_files)
+        st = fitted_files_pack(s->valid ? s->valid : s->eval, &files, err);
+    if (st == ST_OK && state && files.n)
+        state[n++] =
+            (struct named_array){FITTED_FILES_ARRAY, DTYPE_U8, files.n, 0, 0, files.text};
     if (st == ST_OK) st = settings_print(j->settings, false, &config, err);
     const struct ckpt_rewrite changes = {.config = config, .state = state, .n_state = n};
     if (st == ST_OK) st = ckpt_merge_with(ckpt, &changes, dir, path, err);
     if (st != ST_OK) rmdir(dir); /* it would be in the way of the next try */
+    buffer_close(&files);
     mem_free(config);
     mem_free(state);
     ckpt_close(ckpt);

@@ -10,6 +10,7 @@
 #include "common/base/mem.h"
 #include "data/feature/expr/expr.h"
 #include "worker/calibrate/calibrator.h"
+#include "worker/learnt/fitted_files.h"
 #include "worker/learnt/held_out.h"
 #include "worker/session/data_warnings.h"
 #include "worker/eval/evaluator.h"
@@ -160,7 +161,8 @@ static enum status measure(const struct args *a, struct job *j, const char *path
     json_t *calibrated = NULL;
     if (a->uncalibrated) session_set_calibration(j->session, NULL);
     watched.members = true;
-    enum status st = health_create(j->session->model, &watched.health, err);
+    enum status st = fitted_files_check(j->session, path, scorer.data, a->on->what, err);
+    if (st == ST_OK) st = health_create(j->session->model, &watched.health, err);
     if (st == ST_OK) st = unseen_create(j->session, &watched.unseen, err);
     if (st == ST_OK) st = evaluate(&watched, results, err);
     if (st == ST_OK && j->leader) {

@@ -64,7 +64,7 @@ static const struct part PARTS[] = {
      .describe = describe_learnt},
 
     {.name = "calibration",
-     .arrays = {"calibration/*"},
+     .arrays = {"calibration/*", "calibration_files"},
      .moment = STATE_BEFORE_MODEL,
      .store = store_calibration,
      .load = load_calibration,

@@ -255,7 +255,7 @@ enum status learnt_add_files(struct learnt *l, const struct dataset *train,
     struct file_place *places;
     l->is_incomplete |= first > 0;
     const struct settings *settings = train->spec.schema->settings;
-    struct learnt_split own = learnt_split_of(settings, &settings->data.train);
+    struct learnt_split own = learnt_split_of(settings, train->spec.source);
     own.sides = learnt_hash_sides(train->spec.schema, &own);
     TRY(add_split(l, own, &split, err));
     TRY(ARRAY_NEED(l->files, l->max_files, l->n_files + n + 1, WHAT, err));

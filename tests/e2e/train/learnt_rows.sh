@@ -112,6 +112,9 @@ expect_exit 0 "calibrate" "$MTPS" calibrate spoilt -o calibrated
 says "$note"
 expect_exit 0 "  keeps the record" "$MTPS" eval calibrated
 says "$note"
+expect_exit 0 "calibrate on new files" "$MTPS" calibrate all other.csv -o fitted
+expect_exit 0 "  eval on these and others" ranks 3 "$MTPS" eval fitted other.csv new.csv
+says 'calibration was fitted on 1000 of these 2000 rows'
 expect_exit 0 "compare" "$MTPS" compare -c m.yaml --set data.eval=log.csv --vary train.epochs=1 --out compared
 says "$note"
 
