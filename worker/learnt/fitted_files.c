@@ -46,8 +46,7 @@ enum status fitted_files_check(const struct session *s, const char *path,
     if (leads && overlap.learnt)
         log_line(LOG_WARN, "data",
                  "%s: the calibration was fitted on %" PRIu64 " of these %" PRIu64
-                 " rows, "
-                 "so the calibrated metrics on them are not held out",
+                 " rows, so the calibrated metrics on them are not held out",
                  name, overlap.learnt, overlap.rows);
     return st;
 }
