@@ -12,6 +12,7 @@
 #include "cli/job/layout.h"
 #include "cli/launch/mpirun.h"
 #include "common/base/log.h"
+#include "common/base/long_wait.h"
 #include "common/base/mem.h"
 #include "common/base/os/numa.h"
 #include "common/math/gemm/blas.h"
@@ -105,6 +106,7 @@ static enum status setup(struct job *j, struct error *err)
     if (!j->is_server) TRY(blas_select(j->settings->train.products == PRODUCTS_BLAS, err));
     TRY(threads_create(threads, &j->threads, err));
     numa_spread(j->threads);
+    long_wait_watch_files(true);
     return ST_OK;
 }
 
@@ -448,6 +450,7 @@ enum status job_reset(struct job *j, enum status st, struct error *err)
 static void free_all(struct job *j)
 {
     free_training(j);
+    long_wait_watch_files(false);
     mem_free(j->resources);
     threads_destroy(j->threads);
     topology_close(&j->topology);

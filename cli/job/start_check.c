@@ -73,9 +73,11 @@ static enum status check_on_host(struct job *j, const char *folder, const char *
     if (!wait_for_file(path))
         return not_shared(j, rank, dir, what,
                           "that host cannot see the files that rank 0 writes there", err);
-    if (write_marker(folder, rank, &why) != ST_OK)
-        return not_shared(j, rank, dir, what, why.text, err);
-    return ST_OK;
+    if (write_marker(folder, rank, &why) == ST_OK) return ST_OK;
+    error_set(err, ST_CANTCREATE, "%s: host %s cannot write to %s: %s", dir,
+              transport_host(j->net, rank), what, why.text);
+    return error_hint(err, ST_CANTCREATE,
+                      "check the mount options, the user id and the quota on that host");
 }
 
 /* The leader waits for the marker of every other host. */

@@ -54,7 +54,7 @@ static const struct cli_option options[] = {
              "pass (default: 5)"},
     {"wait", 'w', "SECONDS", AS_WHOLE(wait, 0, MAX_WAIT_S),
      .help = "before the first attempt, wait up to this long for hosts, and try those "
-             "again that fail (default: one try of up to 120 s, or 600 s under Slurm)"},
+             "again that fail (default: three tries within 120 s, or 600 s under Slurm)"},
     {"local", 0, "N", AS_WHOLE(local, 1, MAX_RANKS),
      .help = "run the command line that follows, such as 'mtps predict ...', on N ranks "
              "of this host, without restarts"},
@@ -164,7 +164,7 @@ static double answer_limit_s(const struct launch *l)
 
 static enum status find_hosts(struct launch *l, struct error *err)
 {
-    const struct probe_spec spec = {.self = l->mpirun.self,
+    const struct probe_spec spec = {.mpirun = &l->mpirun,
                                     .run_dir = l->settings->run_dir,
                                     .storage = &l->storage,
                                     .wanted = l->args.use,
@@ -358,7 +358,7 @@ int cmd_launch(int argc, char **argv)
     struct error err = {0};
     if (argc > 2 && !strcmp(argv[1], "--guard")) return daemon_guard_run(argv + 2);
     if (argc > 2 && !strcmp(argv[1], "--shell")) return remote_shell_run(argv + 2);
-    if (argc > 2 && !strcmp(argv[1], "--probe")) return probe_answer(argv[2]);
+    if (argc > 2 && !strcmp(argv[1], "--probe")) return probe_answer(argv[2], argv[3]);
     if (argc > 4 && !strcmp(argv[1], "--proxy")) return remote_shell_proxy(argv + 2);
     int n_own = count_own_args(argc, argv), code = 0;
     enum status st = cli_parse(&command_line, n_own, argv, &l.args, &l.args.common, &err);

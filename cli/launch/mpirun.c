@@ -15,6 +15,7 @@
 #include "common/base/mem.h"
 #include "common/base/os/child.h"
 #include "common/base/os/control_group.h"
+#include "common/base/os/full_io.h"
 
 enum { MAX_OPTIONS = 48 };
 
@@ -152,9 +153,9 @@ static const struct open_mpi_names open_mpi_5 = {
     .binding = "PRTE_MCA_hwloc_default_binding_policy",
     .exit_without_sync = "PRTE_MCA_prte_allowed_exit_without_sync"};
 
-/* Other hosts may not have the daemon in PATH. It lies beside mpirun, unless that is a
+/* Open MPI's other programs may not be in PATH. They lie beside mpirun, unless that is a
  * wrapper. */
-static void daemon_path(const struct mpirun *m, const char *name, char path[PATH_MAX])
+static void tool_path(const struct mpirun *m, const char *name, char path[PATH_MAX])
 {
     const char *slash = strrchr(m->path, '/');
     int n = slash ? (int)(slash - m->path) : 0;
@@ -163,11 +164,50 @@ static void daemon_path(const struct mpirun *m, const char *name, char path[PATH
         snprintf(path, PATH_MAX, "%s", name);
 }
 
+static void ask_for_shell_options(const struct mpirun *m, struct mpirun_login *out)
+{
+    static const char key[] = ":plm_rsh_args:value:";
+    char program[PATH_MAX], text[1 << 15] = "";
+    tool_path(m, "ompi_info", program);
+    const char *const argv[] = {program,   "--parsable", "--level", "9",
+                                "--param", "plm",        "rsh",     NULL};
+    const struct child_spec spec = {.argv = argv, .errors = {.path = "/dev/null"}};
+    pid_t pid;
+    int fd;
+    if (child_start_piped(&spec, &pid, &fd, NULL) != ST_OK) return;
+    ssize_t n = full_read(fd, text, sizeof text - 1, FULL_IO_NEXT);
+    close(fd);
+    child_wait(pid);
+    const char *value = n > 0 ? strstr(text, key) : NULL;
+    if (!value) return;
+    value += strlen(key);
+    bool is_quoted = *value == '"'; /* as is any value with a colon */
+    value += is_quoted;
+    snprintf(out->shell_options, sizeof out->shell_options, "%.*s",
+             (int)strcspn(value, is_quoted ? "\"\n" : "\n"), value);
+}
+
+void mpirun_describe_login(const struct mpirun *m, struct mpirun_login *out)
+{
+    *out = (struct mpirun_login){0};
+    if (m->kind == LAUNCHER_HYDRA) return;
+    bool is_5 = m->kind == LAUNCHER_OPEN_MPI_5;
+    tool_path(m, is_5 ? open_mpi_5.daemon : open_mpi_4.daemon, out->daemon);
+    if (*out->daemon != '/') *out->daemon = '\0'; /* a wrapper may set another PATH */
+    if (remote_shell_is_srun()) return;
+    const char *options =
+        getenv(is_5 ? "PRTE_MCA_plm_ssh_args" : "OMPI_MCA_plm_rsh_args");
+    if (options)
+        snprintf(out->shell_options, sizeof out->shell_options, "%s", options);
+    else if (!is_5)
+        ask_for_shell_options(m, out);
+}
+
 static void open_mpi_remote(const struct mpirun *m, const struct open_mpi_names *names,
                             struct command_line *line)
 {
     char daemon[PATH_MAX];
-    daemon_path(m, names->daemon, daemon);
+    tool_path(m, names->daemon, daemon);
     const char *libraries = remote_shell_library_path();
     const char *guard =
         arena_printf(&line->arena, "%s launch --guard %s", m->self, daemon);

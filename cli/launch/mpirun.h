@@ -52,4 +52,12 @@ bool mpirun_hides_lost_hosts(const struct mpirun *m);
 /* The user's replacement for ssh in the variables of any MPI, or NULL. */
 const char *mpirun_remote_shell(void);
 
+/* What Open MPI needs to start on another host. Each text is empty if it is unknown. */
+struct mpirun_login {
+    char daemon[PATH_MAX];
+    char shell_options[1024]; /* which mpirun adds to those of the remote shell */
+};
+/* This may run ompi_info, which knows the files of parameters. */
+void mpirun_describe_login(const struct mpirun *m, struct mpirun_login *out);
+
 #endif

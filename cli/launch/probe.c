@@ -20,6 +20,8 @@
 #include "common/base/os/unique.h"
 
 enum { POLL_MS = 20, MARKER_POLL_MS = 200, MARKER_SIZE = 2 * PATH_MAX };
+enum { CONNECTION_TRIES = 3 };
+enum { UNFIT = 126, NOT_FOUND = 127 }; /* exit codes, as those of a shell */
 static const double RETRY_PAUSE_S = 1, FIRST_NOTE_S = 5;
 static const double MARKER_WAIT_S = 5; /* some file systems show a new file late */
 /* Hosts are used in the order given, so a spare replaces only one that is clearly slower. */
@@ -29,6 +31,7 @@ struct probe {
     pid_t pid;  /* 0 while none runs */
     int errors; /* the pipe of its stderr, while it runs */
     double started_at, next_at;
+    int tries;
     bool lacks_folder;
     char line[HOST_REASON_SIZE]; /* the incomplete current line, of n bytes */
     size_t n;
@@ -40,17 +43,34 @@ struct round {
     const struct probe_spec *spec;
     struct probe *probes; /* one for each host */
     char marker[MARKER_SIZE];
+    struct mpirun_login login;
     double start, last_answer_s;
 };
 
-int probe_answer(const char *marker)
+static int check_writable(const char *marker)
 {
+    char folder[MARKER_SIZE];
+    const char *slash = strrchr(marker, '/');
+    if (!slash || slash == marker) return 0; /* launch could not write there either */
+    snprintf(folder, sizeof folder, "%.*s", (int)(slash - marker), marker);
+    if (access(folder, W_OK) == 0) return 0;
+    fprintf(stderr, "it cannot write to %.200s: %s\n", folder, strerror(errno));
+    return UNFIT;
+}
+
+int probe_answer(const char *marker, const char *daemon)
+{
+    if (daemon && access(daemon, X_OK)) {
+        fprintf(stderr, "Open MPI's %s cannot be run there: %s\n", daemon,
+                strerror(errno));
+        return UNFIT;
+    }
     struct stat info;
     for (double end = clock_seconds() + MARKER_WAIT_S; shared_file_stat(marker, &info);) {
         if (clock_seconds() > end) return status_exit_code(ST_CANTCREATE);
         poll(NULL, 0, MARKER_POLL_MS);
     }
-    return 0;
+    return check_writable(marker);
 }
 
 /* ---- one host ---- */
@@ -84,21 +104,34 @@ static void read_errors(struct probe *p)
 static enum status start(const struct round *r, const char *host, struct probe *p,
                          struct error *err)
 {
-    const char *const command[] = {r->spec->self, "launch", "--probe", r->marker, NULL};
+    const char *daemon = *r->login.daemon ? r->login.daemon : NULL;
+    const char *const command[] = {
+        r->spec->mpirun->self, "launch", "--probe", r->marker, daemon, NULL};
     const struct child_stream null = {.path = "/dev/null"};
     int ends[2];
     assert(!p->pid);
-    *p = (struct probe){.started_at = clock_seconds(), .next_at = INFINITY};
+    *p = (struct probe){
+        .started_at = clock_seconds(), .next_at = INFINITY, .tries = p->tries + 1};
     if (pipe2(ends, O_CLOEXEC))
         return error_set(err, ST_IO, "it cannot be probed: %s", strerror(errno));
     fcntl(ends[0], F_SETFL, O_NONBLOCK);
     p->errors = ends[0];
     const struct child_spec spec = {
         .in = null, .out = null, .errors = {.fd = ends[1]}, .own_group = true};
-    enum status st = remote_shell_start(host, command, spec, &p->pid, err);
+    enum status st =
+        remote_shell_start(r->login.shell_options, host, command, spec, &p->pid, err);
     close(ends[1]);
     if (st != ST_OK) close(ends[0]);
     return st;
+}
+
+/* A busy sshd, name server or Slurm controller fails now and then. A refused key is not offered
+ * again, because sites ban clients for that. */
+static bool may_be_temporary(const struct probe *p, int code)
+{
+    if (p->lacks_folder || code == UNFIT || code == NOT_FOUND) return false;
+    return !strstr(p->said, "Permission denied") &&
+           !strstr(p->said, "authentication failures");
 }
 
 static void conclude(struct round *r, struct host *host, struct probe *p, int code)
@@ -113,8 +146,11 @@ static void conclude(struct round *r, struct host *host, struct probe *p, int co
         r->hosts->slowest_login_s = fmax(r->hosts->slowest_login_s, now - p->started_at);
         return;
     }
-    if (now - r->start < r->spec->retry_s) p->next_at = now + RETRY_PAUSE_S;
     p->lacks_folder = code == status_exit_code(ST_CANTCREATE);
+    if (now - r->start < r->spec->retry_s)
+        p->next_at = now + RETRY_PAUSE_S;
+    else if (p->tries < CONNECTION_TRIES && may_be_temporary(p, code))
+        p->next_at = now + p->tries * RETRY_PAUSE_S;
     if (p->lacks_folder)
         snprintf(host->reason, sizeof host->reason,
                  "the run directory %.200s is not shared with it", r->spec->run_dir);
@@ -225,6 +261,7 @@ enum status probe_hosts(struct hosts *h, const struct probe_spec *spec, struct e
         *h->v[i].reason = '\0';
         if (is_local) r.probes[i].next_at = INFINITY;
     }
+    if (h->remote) mpirun_describe_login(spec->mpirun, &r.login);
     bool has_marker = h->remote && make_marker(spec->run_dir, r.marker);
     r.start = clock_seconds();
     await_answers(&r);

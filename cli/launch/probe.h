@@ -1,16 +1,17 @@
 /* Finds out which hosts can take part in a job. It runs mtps itself on all of them at once, in
  * the way that mpirun will (remote_shell.h), and lets it look for a new file in the run
  * directory. So it finds a refused key, a missing program or library, and a folder that is not
- * shared. */
+ * shared or not writable. A connection that fails gets three tries. */
 #ifndef MTPS_CLI_LAUNCH_PROBE_H
 #define MTPS_CLI_LAUNCH_PROBE_H
 
 #include "cli/launch/hosts.h"
+#include "cli/launch/mpirun.h"
 
 #include "common/base/long_wait.h"
 
 struct probe_spec {
-    const char *self; /* the path of mtps */
+    const struct mpirun *mpirun;
     const char *run_dir;
     struct long_wait *storage; /* renewed while the run directory does not block us */
     size_t wanted;             /* so many hosts are enough; the others are spares */
@@ -23,7 +24,7 @@ struct probe_spec {
 enum status probe_hosts(struct hosts *h, const struct probe_spec *spec,
                         struct error *err) MUST_USE;
 
-/* `mtps launch --probe FILE`, on the other host. Gives an exit code. */
-int probe_answer(const char *marker);
+/* `mtps launch --probe FILE [DAEMON]`, on the other host. Gives an exit code. */
+int probe_answer(const char *marker, const char *daemon);
 
 #endif

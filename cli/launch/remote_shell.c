@@ -58,11 +58,15 @@ const char *remote_shell_library_path(void)
     return path;
 }
 
-/* The words of remote_shell_text(), which point into `text`. Gives their number. */
-static size_t shell_words(char text[REMOTE_SHELL_SIZE], const char **words)
+/* The words of remote_shell_text() and of the options, which point into `text`.
+ * Gives their number. */
+static size_t shell_words(const char *options, char text[REMOTE_SHELL_SIZE],
+                          const char **words)
 {
     size_t n = 0;
     remote_shell_text(text);
+    size_t length = strlen(text);
+    snprintf(text + length, REMOTE_SHELL_SIZE - length, " %s", options);
     for (char *word; n < REMOTE_SHELL_WORDS && (word = strsep(&text, " "));)
         if (*word) words[n++] = word;
     return n;
@@ -118,15 +122,16 @@ static void write_line(const char *const *command, struct buffer *line)
 }
 
 /* srun takes words, and ssh takes a line for the shell of the other host. */
-enum status remote_shell_start(const char *host, const char *const *command,
-                               struct child_spec spec, pid_t *pid, struct error *err)
+enum status remote_shell_start(const char *options, const char *host,
+                               const char *const *command, struct child_spec spec,
+                               pid_t *pid, struct error *err)
 {
     char text[REMOTE_SHELL_SIZE];
     struct buffer line = {0};
     size_t n_command = count_words(command);
     const char **words = mem_zeroed(REMOTE_SHELL_WORDS + n_command + 2, sizeof *words);
     if (!words) return mem_error(err, "command", n_command * sizeof *words);
-    size_t n = shell_words(text, words);
+    size_t n = shell_words(options, text, words);
     words[n++] = host;
     if (remote_shell_is_srun()) {
         memcpy(words + n, command, n_command * sizeof *words);
@@ -156,7 +161,7 @@ static int run_guarded_on(const char *host, const char *const *command)
     struct error err;
     pid_t pid = 0;
     block_sigterm();
-    enum status st = remote_shell_start(host, words, spec, &pid, &err);
+    enum status st = remote_shell_start("", host, words, spec, &pid, &err);
     mem_free(words);
     if (st == ST_OK) return child_wait(pid).code;
     fprintf(stderr, "error: %s\n", err.text);

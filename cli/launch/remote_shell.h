@@ -9,7 +9,7 @@
 
 #include "common/base/os/child.h"
 
-enum { REMOTE_SHELL_SIZE = 1024, REMOTE_SHELL_WORDS = 16 };
+enum { REMOTE_SHELL_SIZE = 1024, REMOTE_SHELL_WORDS = 64 };
 enum { REMOTE_SHELL_LOST = SIGURG }; /* a signal that is ignored by default */
 
 bool remote_shell_is_srun(void);
@@ -22,10 +22,11 @@ void remote_shell_text(char text[REMOTE_SHELL_SIZE]);
  * quotes. */
 const char *remote_shell_library_path(void);
 
-/* Starts a command, which ends with NULL, on another host. `spec` needs no argv. */
-enum status remote_shell_start(const char *host, const char *const *command,
-                               struct child_spec spec, pid_t *pid,
-                               struct error *err) MUST_USE;
+/* Starts a command, which ends with NULL, on another host. `spec` needs no argv. `options` are
+ * more words for the remote shell, separated by spaces. */
+enum status remote_shell_start(const char *options, const char *host,
+                               const char *const *command, struct child_spec spec,
+                               pid_t *pid, struct error *err) MUST_USE;
 
 /* The helpers that mpirun runs. Their arguments end with NULL, and they give an exit code.
  *

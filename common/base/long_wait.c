@@ -7,9 +7,22 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/os/file_calls.h"
 
 /* Time is counted in ticks, so that a process that was suspended has not waited. */
 enum { TICKS_PER_LINE = 10, STACK_BYTES = 256 << 10 };
+
+static struct long_wait files; /* for all of the process's calls in file_calls.h */
+
+/* Gives the length of the wait in ticks. */
+static unsigned tick(struct long_wait *w)
+{
+    if (w != &files) return atomic_fetch_add(&w->ticks, 1) + 1;
+    char path[PATH_MAX] = "";
+    unsigned ticks = file_calls_tick(path);
+    snprintf(w->what, sizeof w->what, "the file system of %.360s to answer", path);
+    return ticks;
+}
 
 static void *count_ticks(void *wait)
 {
@@ -21,8 +34,8 @@ static void *count_ticks(void *wait)
         for (double until = clock_seconds() + tick_s;
              !w->ends && clock_seconds() < until;)
             background_wait_until(&w->wake, &w->mutex, until);
-        unsigned ticks = atomic_fetch_add(&w->ticks, 1) + 1;
-        if (w->ends || ticks % TICKS_PER_LINE) continue;
+        unsigned ticks = tick(w);
+        if (w->ends || !ticks || ticks % TICKS_PER_LINE) continue;
         snprintf(line, sizeof line, "waited %.0f s so far for %s", ticks * tick_s,
                  w->what);
         log_apart(LOG_WARN, "job", line); /* the log's file may be what hangs */
@@ -66,4 +79,12 @@ void long_wait_end(struct long_wait *w)
     pthread_mutex_unlock(&w->mutex);
     background_join(&w->thread);
     free_locks(w);
+}
+
+void long_wait_watch_files(bool on)
+{
+    long_wait_end(&files);
+    files.ends = false;
+    file_calls_record(on);
+    if (on) long_wait_begin(&files, "a file");
 }

@@ -26,4 +26,7 @@ void long_wait_renew(struct long_wait *w);
 /* Does nothing unless it has begun. */
 void long_wait_end(struct long_wait *w);
 
+/* Starts or stops warning of any call of os/file_calls.h that hangs. For the main thread. */
+void long_wait_watch_files(bool on);
+
 #endif

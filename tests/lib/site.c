@@ -4,6 +4,9 @@
  * SITE_NFS      Every file system is NFS without delegations, and refuses leases. A relative path
  *               that was missing stays so until this process opens its folder or makes that name.
  * SITE_AWAY     The name of a file. While it exists, the file server does not answer futimens().
+ * SITE_STUCK    A file NAME does not open while NAME.no-open exists, and pread() of it hangs while
+ *               NAME.no-read exists.
+ * SITE_READ_ONLY  access() finds every file system mounted read-only.
  * SITE_SPEED    The monotonic clock and sleeps run so many times as fast, to shorten long waits.
  * SITE_UCX      The thread level of UCX: 1 without --enable-mt, or 2. The level that MPI is asked
  *               for is printed. */
@@ -11,6 +14,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/magic.h>
 #include <poll.h>
 #include <pthread.h>
@@ -69,12 +73,36 @@ static bool seems_missing(const char *path)
     return found;
 }
 
+static void hang_while_marked(const char *path, const char *mark)
+{
+    char marker[PATH_MAX + NAME_BYTES];
+    snprintf(marker, sizeof marker, "%s.%s", path, mark);
+    while (access(marker, F_OK) == 0) poll(NULL, 0, 20);
+}
+
+ssize_t pread(int fd, void *to, size_t n, off_t offset)
+{
+    char link[NAME_BYTES], path[PATH_MAX] = "";
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    if (setting("SITE_STUCK") && readlink(link, path, sizeof path - 1) > 0)
+        hang_while_marked(path, "no-read");
+    return REAL(pread)(fd, to, n, offset);
+}
+
+int access(const char *path, int mode)
+{
+    if (!(mode & W_OK) || !setting("SITE_READ_ONLY")) return REAL(access)(path, mode);
+    errno = EROFS;
+    return -1;
+}
+
 int open(const char *path, int flags, ...)
 {
     va_list args;
     va_start(args, flags);
     mode_t mode = va_arg(args, mode_t);
     va_end(args);
+    if (setting("SITE_STUCK")) hang_while_marked(path, "no-open");
     forget(path, flags & O_CREAT);
     return !(flags & O_CREAT) && seems_missing(path) ? -1 : REAL(open)(path, flags, mode);
 }

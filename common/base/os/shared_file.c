@@ -10,6 +10,8 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "common/base/os/file_calls.h"
+
 static bool may_be_outdated(int why)
 {
     return why == ENOENT || why == ESTALE;
@@ -49,10 +51,15 @@ void shared_file_refresh(const char *path)
 
 static int open_afresh(const char *path, int flags, mode_t mode)
 {
+    struct file_call call = {.path = path};
+    file_calls_begin(&call);
     int fd = open(path, flags, mode);
-    if (fd >= 0 || !may_be_outdated(errno)) return fd;
-    shared_file_refresh(path);
-    return open(path, flags, mode);
+    if (fd < 0 && may_be_outdated(errno)) {
+        shared_file_refresh(path);
+        fd = open(path, flags, mode);
+    }
+    file_calls_end(&call);
+    return fd;
 }
 
 int shared_file_open(const char *path, int flags)
@@ -76,7 +83,7 @@ static void refresh_attributes(const char *path)
 #endif
 }
 
-int shared_file_stat(const char *path, struct stat *out)
+static int stat_afresh(const char *path, struct stat *out)
 {
     if (stat(path, out) == 0) {
         bool is_on_own_disk = major(out->st_dev) != 0;
@@ -87,4 +94,13 @@ int shared_file_stat(const char *path, struct stat *out)
         shared_file_refresh(path);
     }
     return stat(path, out);
+}
+
+int shared_file_stat(const char *path, struct stat *out)
+{
+    struct file_call call = {.path = path};
+    file_calls_begin(&call);
+    int result = stat_afresh(path, out);
+    file_calls_end(&call);
+    return result;
 }

@@ -16,6 +16,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/os/address.h"
 #include "common/base/os/file.h"
+#include "common/base/os/file_calls.h"
 #include "common/base/os/shared_file.h"
 #include "common/remote/remote.h"
 #include "data/raw/listing/storage_objects.h"
@@ -52,9 +53,18 @@ bool storage_has(const char *folder, const char *name)
     return access(path, F_OK) == 0; /* listing the folder has refreshed its names */
 }
 
+static int resolve_local(const char *path, char out[PATH_MAX])
+{
+    struct file_call call = {.path = path};
+    file_calls_begin(&call);
+    int why = realpath(path, out) ? 0 : errno;
+    file_calls_end(&call);
+    return why;
+}
+
 int storage_resolve(const char *path, char out[PATH_MAX])
 {
-    if (!address_is(path)) return realpath(path, out) ? 0 : errno;
+    if (!address_is(path)) return resolve_local(path, out);
     size_t n = strlen(path);
     while (path[n - 1] == '/') n--;
     snprintf(out, PATH_MAX, "%.*s", (int)n, path);
@@ -102,11 +112,9 @@ static const struct dirent *next_entry(DIR *dir)
     }
 }
 
-int storage_list(const char *path, struct storage_folder *out)
+static int list_local(const char *path, struct storage_folder *out)
 {
     const struct dirent *e;
-    *out = (struct storage_folder){0};
-    if (address_is(path)) return objects_list(path, out);
     DIR *dir = opendir(path);
     if (!dir) return errno;
     while ((e = next_entry(dir))) {
@@ -116,6 +124,17 @@ int storage_list(const char *path, struct storage_folder *out)
     }
     int why = e ? ENOMEM : errno;
     closedir(dir);
+    return why;
+}
+
+int storage_list(const char *path, struct storage_folder *out)
+{
+    *out = (struct storage_folder){0};
+    if (address_is(path)) return objects_list(path, out);
+    struct file_call call = {.path = path};
+    file_calls_begin(&call);
+    int why = list_local(path, out);
+    file_calls_end(&call);
     return why;
 }
 

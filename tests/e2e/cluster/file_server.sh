@@ -23,6 +23,16 @@ done
 run "${train[@]}" --set data.train.files=log --run-dir runs/alone
 same "and train the model of one process" "$(digest runs/alone)" "$(digest runs/6)"
 
+# ---- the data is on another file server than the run directory, and that one hangs
+for call in open read; do
+    rows 1000 1200 >$call.csv
+    touch $call.csv.no-$call
+    in_background "${site[@]}" SITE_STUCK=1 SITE_SPEED=60 "${train[@]}" --set data.train.files=$call.csv --run-dir runs/$call
+    says "a file is named again and again while its $call hangs" "waited 60 s so far for the file system of .*$call.csv"
+    rm $call.csv.no-$call
+    ends_with 0 "and the job goes on afterwards"
+done
+
 # ---- leases, and a file server that is away
 { echo item,kind && seq 0 82 | awk '{ print "i" $1 "," $1 % 5 }'; } >items.csv
 follow=("${train[@]}" --follow --set data.train.files=log --set follow.complete=rename

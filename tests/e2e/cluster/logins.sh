@@ -10,14 +10,21 @@ mpi_on_network lo
 export OMPI_MCA_rtc=^hwloc # daemons on one machine would share its memory
 cat >shell <<END
 #!/bin/sh
+port=22
+[ "\$1" != -p ] || { port=\$2; shift 2; }
 host=\$1
 shift
+echo \$host >>$PWD/logins
 case \$host in
 *.3) [ -e $PWD/awake ] || { until grep -q 'waiting up to' $err; do sleep 0.1; done; touch $PWD/awake; } ;;
 *.4) printf 'Welcome\r\nPermission denied (publickey).\r\n' >&2; exit 255 ;;
 *.5) printf '%s\n' 'libhdf5.so: cannot open shared object file' 'srun: error: task 0: Exited with exit code 127' >&2; exit 127 ;;
 *.6) set -- "\$(echo "\$*" | sed s,/runs/,/other-disk/,)" ;;
 *.7) exec sleep 1000 ;;
+*.8) [ -e $PWD/calm ] || { touch $PWD/calm; echo 'Connection reset by peer' >&2; exit 255; } ;;
+*.9) [ \$port = 2222 ] || { echo 'Connection refused' >&2; exit 255; } ;;
+*.10) set -- "\$(echo "\$*" | sed 's,/[op]rted,/absent&,')" ;;
+*.11) set -- "export LD_PRELOAD=$site ASAN_OPTIONS=verify_asan_link_order=0 SITE_READ_ONLY=1; \$*" ;;
 esac
 mkdir -p $TMPDIR/\$host
 exec env -i PATH="$PATH" HOME="$HOME" TMPDIR=$TMPDIR/\$host sh -c "\$*"
@@ -33,11 +40,14 @@ expect_exit 0 "a job starts on five hosts, of which three are broken" \
 same "it waits for the slow one" 127.0.0.2:2,127.0.0.3:2 "$(json hosts <runs/five/attempts.jsonl)"
 said "and says so" 'waiting up to [0-9]+ s more for 127.0.0.[23]'
 said "a refused key is named" 'without 127.0.0.4: Permission denied \(publickey\).$'
-said "so is a missing library" 'without 127.0.0.5: libhdf5.so: cannot open'
+same "and is not offered again" 1 "$(grep -cx 127.0.0.4 logins)"
+said "a missing library is named" 'without 127.0.0.5: libhdf5.so: cannot open'
 said "and a folder that is not shared" 'without 127.0.0.6: the run directory runs/five is not shared'
 said "the log names the transport" "transport between hosts is (TCP|MPICH's device)"
-expect_exit 0 "a job gets one host of two" launch --hosts 127.0.0.2,127.0.0.4 "${train[@]}" --run-dir runs/half
-same "and has the lanes of both" 2 "$(cat runs/half/checkpoints/step-*/MANIFEST.json | json lanes)"
+expect_exit 0 "a job gets one host of two, whose first connection is reset" \
+    launch --hosts 127.0.0.8,127.0.0.11 "${train[@]}" --run-dir runs/half
+said "a read-only mount is named" 'without 127.0.0.11: it cannot write to .*runs/half: Read-only file system'
+same "the job has the lanes of both" 2 "$(cat runs/half/checkpoints/step-*/MANIFEST.json | json lanes)"
 LD_PRELOAD=$site SITE_SPEED=100 expect_error 76 '127.0.0.7: it did not answer within' "a silent host is given up" \
     launch --hosts 127.0.0.7 "${train[@]}" --run-dir runs/silent
 
@@ -55,6 +65,13 @@ same "a wrong setting prints no banner" 0 "$(grep -c non-zero "$err")"
 PATH=$PWD/bin:$PATH SLURM_JOB_ID=1 SLURM_CPUS_PER_TASK=4 SRUN_CPUS_PER_TASK=4 SLURM_TRES_PER_TASK=cpu=4 \
     run "$MTPS" launch --hosts 127.0.0.2 "${train[@]}" --run-dir runs/slurm
 same "srun is not limited to the cores of one task" SLURM_JOB_ID=1 "$(grep -E '^SLURM_JOB_ID|_PER_TASK' seen.env)"
+if [ "$mpi" = open_mpi ]; then
+    echo 'plm_rsh_args = -p 2222' >home/.openmpi/mca-params.conf
+    [[ $("$mpirun_path" --version) == *') 4.'* ]] || export PRTE_MCA_plm_ssh_args='-p 2222'
+    HOME=$PWD/home expect_exit 0 "hosts are probed with the options that mpirun gives to ssh" \
+        launch --hosts 127.0.0.9,127.0.0.10 "${train[@]}" --run-dir runs/port
+    said "a host without Open MPI's daemon is named" 'without 127.0.0.10: .*rted cannot be run there: No such file'
+fi
 
 # ---- stops, and UCX
 for level in 1 2; do

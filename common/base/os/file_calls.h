@@ -1,0 +1,28 @@
+/* The calls of file systems that this process is in, so that long_wait.h can name a file whose
+ * server does not answer. Any thread may call these functions, but no signal handler. */
+#ifndef MTPS_BASE_OS_FILE_CALLS_H
+#define MTPS_BASE_OS_FILE_CALLS_H
+
+#include <limits.h>
+#include <stdbool.h>
+
+/* It lives on the caller's stack. The caller sets `path` or `fd`, and leaves the rest zero. */
+struct file_call {
+    const char *path;
+    int fd;
+    unsigned ticks;
+    bool is_listed;
+    struct file_call *older;
+};
+
+/* Both keep errno, and take no lock unless calls are recorded. */
+void file_calls_begin(struct file_call *call);
+void file_calls_end(struct file_call *call);
+
+/* Recording is off at first. */
+void file_calls_record(bool on);
+/* Makes every call one tick older. Gives the age and the file of the oldest, or 0 if there is
+ * none. Reads of pipes and sockets do not count. */
+unsigned file_calls_tick(char path[PATH_MAX]);
+
+#endif
