@@ -33,7 +33,7 @@ static const struct option follow_rows[] = {
      AT(follow_cfg, poll_s), .unhashed = UNHASHED_ALWAYS,
      .help = "How often the folder is listed. Changes made on the job's own host are "
              "noticed at once. A large folder is listed less often, so that listing "
-             "takes at most 0.5% of the time."},
+             "usually takes at most 0.5% of the time."},
     {"pass_rows", OPTION_COUNT, .def = "250000", .min = 1, .max = 1e9, .unit = "rows",
      AT(follow_cfg, pass_rows), .unhashed = UNHASHED_ALWAYS,
      .help = "A larger file or folder is cut into passes of this many rows, counted "

@@ -351,6 +351,15 @@ static void note_unavailable(void *watch, const struct error *why)
                  why->text);
 }
 
+/* The pause after a scan that took `cost` seconds. Time that the number of files does not explain
+ * comes from a busy or restarting file server, and must not hide new files for hours. */
+static double pause_after_scan(const struct log_watch *w, double cost)
+{
+    const double folder_s = 0.05, file_s = 0.001;
+    double explained = fmin(cost, folder_s + file_s * (double)w->paths.n);
+    return fmax(IDLE_PER_SCAN * explained, IDLE_PER_PROMPTED_SCAN * cost);
+}
+
 /* Listing is budgeted by the time that passes, since on a network most of it is waiting. The
  * shorter of two scans counts, so that one hiccup does not cause a long pause. */
 static enum status list_files(struct log_watch *w, struct error *err)
@@ -368,9 +377,9 @@ static enum status list_files(struct log_watch *w, struct error *err)
     storage_changes_clear(w->changes);
     double end = clock_seconds(), cost = fmin(end - w->now, w->took[w->thorough]);
     w->took[w->thorough] = end - w->now;
-    if (w->thorough) w->next_thorough_scan = end + 2 * IDLE_PER_SCAN * cost;
+    if (w->thorough) w->next_thorough_scan = end + 2 * pause_after_scan(w, cost);
     if (!w->took[false]) w->took[false] = cost;
-    w->next_scan = end + fmax(w->cfg->poll_s, IDLE_PER_SCAN * cost);
+    w->next_scan = end + fmax(w->cfg->poll_s, pause_after_scan(w, cost));
     w->next_prompted_scan = end + IDLE_PER_PROMPTED_SCAN * cost;
     return ST_OK;
 }

@@ -1,5 +1,6 @@
 /* data/prepared/follow/watch: which files are given, and when. A settle time of an hour keeps
  * the results independent of the machine's speed. */
+#include <dirent.h>
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -371,6 +373,43 @@ static void a_file_that_is_replaced_while_it_waits_is_missed_unless_rotated(void
     }
 }
 
+/* A stand-in for a slow file server: opening a folder moves the clock on by stall_s. */
+static time_t stall_s, skipped_s;
+int __real_clock_gettime(clockid_t clock, struct timespec *t);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *t);
+DIR *__real_opendir(const char *path);
+DIR *__wrap_opendir(const char *path);
+
+int __wrap_clock_gettime(clockid_t clock, struct timespec *t)
+{
+    int result = __real_clock_gettime(clock, t);
+    if (clock == CLOCK_MONOTONIC) t->tv_sec += skipped_s;
+    return result;
+}
+
+DIR *__wrap_opendir(const char *path)
+{
+    skipped_s += stall_s;
+    return __real_opendir(path);
+}
+
+/* Without watch_sleep(), the watch hears of no change, as if another host wrote the file. */
+static void a_small_folder_is_listed_soon_after_slow_listings(void **state)
+{
+    struct fixture *f = *state;
+    struct arrival a;
+    stall_s = 5;
+    for (int scan = 0; scan < 3; scan++) {
+        skipped_s += 86400;
+        assert_int_equal(watch_next(f->watch, &a, &err), ST_OK);
+    }
+    stall_s = 0;
+    deliver(f, "logs/a", "a\n");
+    skipped_s += 60;
+    assert_int_equal(watch_next(f->watch, &a, &err), ST_OK);
+    assert_non_null(a.file.path);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -385,6 +424,7 @@ int main(void)
         TEST(a_done_file_that_came_first_completes_nothing),
         TEST(only_committed_files_of_spark_are_given),
         TEST(files_of_a_folder_that_is_away_are_remembered),
+        TEST(a_small_folder_is_listed_soon_after_slow_listings),
         TEST(deleted_files_are_forgotten),
         TEST(a_file_that_is_replaced_while_it_waits_is_missed_unless_rotated),
         TEST(batches_of_part_files_come_in_the_order_of_writing),
