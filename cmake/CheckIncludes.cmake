@@ -57,7 +57,7 @@ set(generated build_id.h)
 
 # Headers of wrapped libraries -> the file that may include them (and tests that must).
 set(home_argp.h cli/options.c)
-set(home_mpi.h common/net/transport_mpi.c)
+set(home_mpi.h common/net/transport_mpi.c tests/machines/plain_mpi.c)
 # tests write what common/store/h5 never would
 set(home_hdf5.h common/store/h5/h5.c common/store/h5/h5_attributes.c common/store/h5/h5_data.c
     common/store/h5/h5_library.c common/store/h5/h5_rows.c

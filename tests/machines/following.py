@@ -27,7 +27,7 @@ def expect_scores(work, found):
 
 
 def replace_mapped_files(work, server):
-    """Another host renames copies over the served files, as rsync does. On NFS, their mappings are then stale."""
+    """Another host renames copies over the served files, as rsync does. On NFS 3, their mappings are then stale."""
     work.run("login", f"grep versions/parts /proc/{server.pid()}/maps")
     work.run("node3", "cd versions/parts; for part in *.mtps; do cp $part .copy; mv .copy $part; done")
     work.machines.administer("files", "exportfs -f; echo 3 >/proc/sys/vm/drop_caches")
