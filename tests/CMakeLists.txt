@@ -48,7 +48,7 @@ mtps_test_folder(bench)
 mtps_test_folder(fuzz)
 if(MTPS_MPI) # tests/machines compiles it itself; this target tells the linters how.
   add_executable(plain_mpi EXCLUDE_FROM_ALL machines/plain_mpi.c)
-  target_link_libraries(plain_mpi PRIVATE MPI::MPI_C)
+  target_link_libraries(plain_mpi PRIVATE mtps::base MPI::MPI_C)
 endif()
 
 add_test(NAME lint.includes

@@ -41,12 +41,12 @@ def cut_once(work, job, roles, event, delay_s):
         work.machines.boot()
     if victims != ["files"]:
         job.await_line("resumed from", after=since)
-    work.machines.boot()
-    catch_up(work, job)
-
-
-def catch_up(work, job):
     work.deliver("login")
+    work.machines.boot()
+    await_saved(work, job)
+
+
+def await_saved(work, job):
     work.await_version(job)
     job.await_line(f"committed step={work.steps[work.delivered - 1]} ")
 
@@ -73,7 +73,8 @@ def power_cuts(work):
     work.make_data(1 + 2 * len(CUTS))
     work.follow_reference()
     job = work.start("login", LAUNCH)
-    catch_up(work, job)
+    work.deliver("login")
+    await_saved(work, job)
     for roles, event in draw.sample(CUTS, len(CUTS)):
         cut_once(work, job, roles, event, draw.uniform(0, LONGEST_DELAY_S[event]))
     expect_nothing_lost(work, job.stop(75))
@@ -84,10 +85,12 @@ def dead_lock_owner(work):
     work.make_data(hours=2)
     work.follow_reference()
     job = work.start("login", LAUNCH)
-    catch_up(work, job)
+    work.deliver("login")
+    await_saved(work, job)
     work.machines.cut("node1")
     for lock in "run/LOCK", "versions/parts/LOCK":
         work.say(job.await_line(f"{lock}: .*On NFS 3, remove this file.*")[0])
         work.run("login", f"rm {lock}")
-    catch_up(work, job)
+    work.deliver("login")
+    await_saved(work, job)
     expect_nothing_lost(work, job.stop(75))
