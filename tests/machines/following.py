@@ -27,12 +27,12 @@ def expect_scores(work, found):
 
 
 def replace_mapped_files(work, server):
-    """Another host renames copies over the served files, as rsync does. On NFS 3, their mappings are then stale."""
+    """Another host renames copies over the served files, as rsync does. NFS may then make their mappings stale."""
     work.run("login", f"grep versions/parts /proc/{server.pid()}/maps")
     work.run("node3", "cd versions/parts; for part in *.mtps; do cp $part .copy; mv .copy $part; done")
     work.machines.administer("files", "exportfs -f; echo 3 >/proc/sys/vm/drop_caches")
     work.machines.administer("login", "echo 3 >/proc/sys/vm/drop_caches")
-    # Nobody has asked for these categories yet, so their pages must come from the file server.
+    # These categories lie all over the mapped side table.
     rows = "".join(f"1,1,0,{category}\n" for category in range(0, CATEGORIES, 1000))
     (work.local / "eval.csv").write_text("user,item,device,category\n" + rows)
     expect_scores(work, until(lambda: served_scores(work), "the server to open its version again", pause_s=5))

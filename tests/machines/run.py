@@ -38,7 +38,6 @@ def parse_arguments():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("scenarios", nargs="*", metavar="SCENARIO", help="default: all")
     parser.add_argument("--program", type=Path, help="an mtps with Debian's Open MPI (default: build build/release)")
-    parser.add_argument("--folder", type=Path, default=IMAGE / "run", help="for the disks and logs of the machines")
     parser.add_argument("--seed", type=int, default=1, help="draws the order and the moments of the power cuts")
     parser.add_argument("--keep", action="store_true", help="leave the machines running for the next call")
     parser.add_argument("--down", action="store_true", help="only end the machines that were left running")
@@ -92,7 +91,7 @@ def passes(name, machines, program, seed):
 
 def main():
     arguments = parse_arguments()
-    machines = Machines(IMAGE, arguments.folder.resolve())
+    machines = Machines(IMAGE, IMAGE / "run")
     if arguments.down:
         machines.destroy()
         return 0

@@ -45,7 +45,7 @@ def resume(work):
 
 def unfit_hosts(work):
     """launch waits for a slow login. It names a host that lacks the run directory, and one that refuses the key."""
-    prepare(work, "--set train.lanes=8")  # Three workers choose eight lanes.
+    prepare(work, "--set train.lanes=4")  # For so small a batch, three workers choose four lanes.
     work.run("node2", "mkdir run")
     faults = [("node1", "echo sleep 15 >~user/.ssh/rc", "rm ~user/.ssh/rc"),
               ("node2", f"mount -t tmpfs own {work.shared}/run", f"umount {work.shared}/run"),
