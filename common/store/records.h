@@ -11,7 +11,7 @@
 
 /* ---- files ---- */
 
-/* Rows of a file, and the contents that the file had (data/prepared/follow/log_file.h). */
+/* Rows of a file, and the contents that the file had (data/prepared/identity/log_file.h). */
 struct file_entry {
     const char *path;
     uint64_t bytes;

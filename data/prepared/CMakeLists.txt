@@ -14,7 +14,7 @@ mtps_library(prepared
     fit/carried.c fit/counted_files.c fit/dependence.c fit/fit_compute.c fit/histogram.c fit/level_count.c fit/lists.c fit/mark_columns.c
     fit/extremes.c fit/repeats.c fit/summary.c
     pass/count.c pass/feed.c pass/one_pass.c pass/sample.c
-    follow/file_rows.c follow/intake.c follow/known_files.c follow/log_file.c
+    follow/file_rows.c follow/intake.c follow/known_files.c identity/log_file.c
     follow/census.c follow/pass_file.c follow/pass_maker.c follow/watch.c
     follow/watch_order.c
     follow/joins/join_state.c follow/joins/patience.c follow/joins/waiting.c

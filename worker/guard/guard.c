@@ -211,7 +211,7 @@ size_t guard_collect_rows(struct guard *g, size_t task)
 
 /* ---- is the pass sound? ---- */
 
-static void explain_repeat(struct overlap o, struct verdict *v)
+static void explain_repeat(struct pass_overlap o, struct verdict *v)
 {
     double percent = 100 * fmax(o.share, o.minor);
     *v = (struct verdict){.aside = o.is_certain,

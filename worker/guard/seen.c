@@ -100,9 +100,10 @@ static double most_by_chance(const struct seen_rows *s)
 /* Estimates the share of the pass that is known. A match whose pass is sampled more thinly than
  * this one stands for several. With `is_unlikely`, chance is ruled out otherwise, so a pass of a
  * few rows counts if all are known. */
-static struct overlap weigh_matches(struct seen_rows *s, float rate, bool is_unlikely)
+static struct pass_overlap weigh_matches(struct seen_rows *s, float rate,
+                                         bool is_unlikely)
 {
-    struct overlap o = {.first = UINT64_MAX};
+    struct pass_overlap o = {.first = UINT64_MAX};
     double sum = 0, squares = 0;
     for (size_t i = 0; i < s->own.n; i++) {
         const struct seen_row *r = &s->own_rows[i].known;
@@ -133,7 +134,7 @@ static bool is_distinctive(const struct seen *m, const struct census *c)
 }
 
 /* A minor overlap counts only while there is no large one. */
-static bool is_larger(struct overlap o, struct overlap best)
+static bool is_larger(struct pass_overlap o, struct pass_overlap best)
 {
     return o.share > best.share || (best.share == 0 && o.minor > best.minor);
 }
@@ -142,15 +143,15 @@ static bool is_larger(struct overlap o, struct overlap best)
  * the same checksum overrides that, because all of it has come again. */
 enum status seen_compare(struct seen *m, const struct census *c, struct error *err)
 {
-    struct overlap *out = &m->overlap;
-    *out = (struct overlap){0};
+    struct pass_overlap *out = &m->overlap;
+    *out = (struct pass_overlap){0};
     for (enum identity by = 0; by < N_IDENTITIES; by++) {
         TRY(list_own_rows(&m->rows[by], c->hashes[by], c->n[by], err));
         find_own_rows(&m->rows[by], c->rate);
         bool continues_repeat = m->continues && m->tables.was_repeat;
         bool is_rarely_chance = m->has_times && m->rows[by].chance < 0.01;
         bool is_unlikely = continues_repeat || is_rarely_chance;
-        struct overlap o = weigh_matches(&m->rows[by], c->rate, is_unlikely);
+        struct pass_overlap o = weigh_matches(&m->rows[by], c->rate, is_unlikely);
         /* Rows that match in their times, too, are the same examples. Without times, a few
          * matches mean nothing. */
         o.is_certain |= o.share > 0 && m->has_times;
@@ -160,11 +161,11 @@ enum status seen_compare(struct seen *m, const struct census *c, struct error *e
     for (size_t i = 0; i < m->tables.n_passes && i < SEEN_PASSES; i++) {
         const struct seen_pass *p = &m->tables.passes[i];
         if (p->checksum == c->checksum && is_distinctive(m, c))
-            *out = (struct overlap){.same = true,
-                                    .share = 1,
-                                    .is_certain = true,
-                                    .first = p->pass,
-                                    .last = p->pass};
+            *out = (struct pass_overlap){.same = true,
+                                         .share = 1,
+                                         .is_certain = true,
+                                         .first = p->pass,
+                                         .last = p->pass};
     }
     m->tables.was_repeat = out->is_certain;
     return ST_OK;

@@ -28,7 +28,7 @@ struct seen_rows {
     double found;  /* the share of them that is known, less if few matches say so */
 };
 
-struct overlap {
+struct pass_overlap {
     bool same;    /* one earlier pass had exactly these rows and labels */
     double share; /* of the distinct rows; 0 unless chance cannot explain it */
     /* The rows are the same examples. Without times, a partial overlap may instead mean that
@@ -43,7 +43,7 @@ struct seen {
     bool has_times; /* set by the owner */
     bool continues; /* likewise: the next pass is of the same delivery as the last */
     struct seen_rows rows[N_IDENTITIES];
-    struct overlap overlap; /* of the pass that was compared last */
+    struct pass_overlap overlap; /* of the pass that was compared last */
     struct seen_tables {
         uint64_t n_passes;
         uint64_t was_repeat; /* the pass that was compared last */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/smaller.h"
-#include "data/prepared/follow/log_file.h"
+#include "data/prepared/identity/log_file.h"
 #include "data/raw/raw.h"
 
 enum {

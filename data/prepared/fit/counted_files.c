@@ -5,7 +5,7 @@
 
 #include "common/base/log.h"
 #include "common/store/ckpt/manifest.h"
-#include "data/prepared/follow/log_file.h"
+#include "data/prepared/identity/log_file.h"
 #include "data/prepared/rows/packed.h"
 #include "data/raw/io/source_guard.h"
 #include "data/raw/raw_range.h"

@@ -5,7 +5,7 @@
 
 #include <stdatomic.h>
 
-#include "data/prepared/follow/log_file.h"
+#include "data/prepared/identity/log_file.h"
 #include "data/prepared/rows/parser.h"
 
 /* Buffers of parsed pages, which serve one file after another. A zeroed one is empty. */

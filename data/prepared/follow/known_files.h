@@ -6,7 +6,7 @@
 
 #include "common/base/containers/sets.h"
 #include "common/config/settings.h"
-#include "data/prepared/follow/log_file.h"
+#include "data/prepared/identity/log_file.h"
 
 /* A zeroed struct knows no files. Pointers into it are valid until it is changed. */
 struct known_files {

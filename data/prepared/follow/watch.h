@@ -7,7 +7,7 @@
 #define MTPS_DATA_PREPARED_FOLLOW_WATCH_H
 
 #include "common/config/settings.h"
-#include "data/prepared/follow/log_file.h"
+#include "data/prepared/identity/log_file.h"
 
 struct log_watch;
 /* The arguments are borrowed. Deliveries come in the order of their names. */

@@ -5,7 +5,7 @@
 
 #include "common/base/containers/sets.h"
 #include "data/prepared/dataset_impl.h"
-#include "data/prepared/follow/log_file.h"
+#include "data/prepared/identity/log_file.h"
 
 static bool reads_join(const struct schema *s, const char *text, size_t join)
 {

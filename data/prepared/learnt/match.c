@@ -3,7 +3,7 @@
 #include "data/prepared/learnt/match.h"
 
 #include "data/prepared/dataset_impl.h"
-#include "data/prepared/follow/log_file.h"
+#include "data/prepared/identity/log_file.h"
 #include "data/prepared/learnt/changed.h"
 #include "data/prepared/learnt/first_rows.h"
 #include "data/raw/io/source_input.h"

@@ -7,7 +7,7 @@
 #include "common/base/os/address.h"
 #include "common/base/parallel.h"
 #include "data/prepared/dataset_impl.h"
-#include "data/prepared/follow/log_file.h"
+#include "data/prepared/identity/log_file.h"
 #include "data/prepared/learnt/changed.h"
 #include "data/prepared/learnt/first_rows.h"
 #include "data/prepared/pass/feed.h"

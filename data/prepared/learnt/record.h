@@ -1,5 +1,5 @@
 /* The record of what a model has learnt: rows of files, and the splits that selected them. A file
- * is known by its bytes (data/prepared/follow/log_file.h) or by its first rows, and its name is not
+ * is known by its bytes (data/prepared/identity/log_file.h) or by its first rows, and its name is not
  * stored. Not thread-safe. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_RECORD_H
 #define MTPS_DATA_PREPARED_LEARNT_RECORD_H

@@ -65,7 +65,9 @@ hot=("${train[@]}" --set hot_start.from=anew --set 'data.train.where=part < 2 an
     --set 'tasks.high={label: kind > 3 and click}')
 expect_exit 0 "a hot start with a new task" "${hot[@]}" --run-dir hot
 same "keeps the loaded rows" 1024 "$(ids hot | wc -l)"
-same "and changes those of its data" 512 "$(comm -13 <(weights anew) <(weights hot) | wc -l)"
+weights anew >anew.weights
+weights hot >hot.weights
+same "and changes those of its data" 512 "$(comm -13 anew.weights hot.weights | wc -l)"
 expect_exit 75 "before the last epoch" "${hot[@]}" --run-dir hot-stopped --until 48
 same "they are as loaded" "$(weights anew | checksum)" "$(weights hot-stopped | checksum)"
 expect_exit 0 "it resumes on other ranks" ranks 3 "${hot[@]}" --run-dir hot-stopped

@@ -512,7 +512,7 @@ struct memory {
     struct census census;
 };
 
-static struct overlap compare(struct memory *m, struct rows r)
+static struct pass_overlap compare(struct memory *m, struct rows r)
 {
     struct census *c = &m->census;
     *c = (struct census){.rows = r.n, .rate = fminf(1, CENSUS_HASHES / (float)r.n)};
@@ -545,13 +545,13 @@ static void test_rows_are_recognised_in_any_order_and_division(void **state)
     struct memory *m = mem_zeroed(1, sizeof *m);
     for (uint64_t i = 0; i < 10; i++)
         learn_fresh(m, (struct rows){.first = i * 100000, .n = 100000});
-    struct overlap reversed =
+    struct pass_overlap reversed =
         compare(m, (struct rows){.first = 199999, .n = 100000, .step = UINT64_MAX});
     assert_true(reversed.same && reversed.first == 2);
-    struct overlap relabelled =
+    struct pass_overlap relabelled =
         compare(m, (struct rows){.first = 100000, .n = 100000, .labels = 1});
     assert_true(!relabelled.same && relabelled.share > 0.95 && relabelled.last == 2);
-    struct overlap shuffled =
+    struct pass_overlap shuffled =
         compare(m, (struct rows){.first = 0, .n = 500, .step = 2000});
     assert_true(shuffled.share > 0.75 && shuffled.first == 1 && shuffled.last == 10);
     assert_float_equal(compare(m, (struct rows){.first = 990000, .n = 20000}).share, 0.5,
@@ -589,7 +589,7 @@ static void test_without_times_a_partial_overlap_may_become_usual(void **state)
         struct memory *m = mem_zeroed(1, sizeof *m);
         m->seen.has_times = has_times;
         learn_fresh(m, (struct rows){.first = 0, .n = 2000});
-        struct overlap half = compare(m, (struct rows){.first = 1000, .n = 2000});
+        struct pass_overlap half = compare(m, (struct rows){.first = 1000, .n = 2000});
         assert_true(half.share == 0.5 && half.is_certain == has_times);
         assert_int_equal(seen_add_pass(&m->seen, 2, &m->census, NULL), ST_OK);
         assert_int_equal(compare(m, (struct rows){.first = 2000, .n = 2000}).share > 0,

@@ -10,7 +10,7 @@
 
 #include "common/base/os/file.h"
 #include "common/base/text/raw_text.h"
-#include "data/prepared/follow/log_file.h"
+#include "data/prepared/identity/log_file.h"
 #include "data/raw/io/source_guard.h"
 #include "data/raw/io/source_hash.h"
 

@@ -8,7 +8,7 @@
 #include "common/base/containers/array.h"
 #include "common/base/parallel.h"
 #include "common/config/config.h"
-#include "data/prepared/follow/log_file.h"
+#include "data/prepared/identity/log_file.h"
 #include "data/raw/join/moments.h"
 #include "data/raw/raw_range.h"
 #include "data/raw/raw_reader.h"

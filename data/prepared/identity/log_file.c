@@ -1,6 +1,6 @@
 /* Fingerprints of files, and their entries in the journal. A plain file is sampled, so that a
  * large log which grows is cheap to know again. A compressed one must be read through anyway. */
-#include "data/prepared/follow/log_file.h"
+#include "data/prepared/identity/log_file.h"
 
 #include <assert.h>
 #include <inttypes.h>

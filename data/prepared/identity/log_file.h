@@ -1,7 +1,7 @@
-/* A file of a followed log: which contents it had, and how far it has been read. The
+/* A file of a log: which contents it had, and how far it has been read. The
  * journal stores this as a file_entry. */
-#ifndef MTPS_DATA_PREPARED_FOLLOW_LOG_FILE_H
-#define MTPS_DATA_PREPARED_FOLLOW_LOG_FILE_H
+#ifndef MTPS_DATA_PREPARED_IDENTITY_LOG_FILE_H
+#define MTPS_DATA_PREPARED_IDENTITY_LOG_FILE_H
 
 #include <limits.h>
 #include <stdbool.h>
