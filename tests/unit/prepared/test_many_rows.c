@@ -22,7 +22,6 @@ static void repeat_segment(struct data_sample *s)
         segments[i].first_row = i * SEGMENT_ROWS;
     }
     mem_free(d->segments);
-    mem_free(d->before);
     d->segments = segments;
     d->n_segments = N_SEGMENTS;
     expect_ok(s, dataset_select(d, &s->err));
