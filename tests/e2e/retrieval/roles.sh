@@ -57,7 +57,7 @@ refuses "the item by another name" "{name: x, column: item}" item
 refuses "an expression of it" '{name: x, expr: "concat(slot, item)"}' item
 refuses "a cross with it" "{name: x, cross: [user, item]}" item
 refuses "a counter of it" "{name: x, column: times_seen}" item
-refuses "a counter of a column of its table" "{name: x, column: of_maker}" maker
+refuses "a counter of a column of its table" "{name: x, column: of_maker}" item
 refuses "one of retrieve.columns" "{name: x, column: price}" price
 expect_error 64 "depends on the column 'price'" "config check says so too" "$MTPS" config check job.yaml
 
@@ -65,14 +65,14 @@ write "{name: x, column: slot}" x "" topic
 warned() { # OPTION...: the warnings of the configuration, which config check and train must share
     "$MTPS" config check job.yaml "$@" 2>&1 | grep '^warning: ' >checked || true
     "$MTPS" train -c job.yaml --run-dir "warned$RANDOM$RANDOM" --set train.max_steps=1 "$@" >log 2>&1 || echo failed
-    grep '^warning: ' log | cmp -s - checked || echo differs
+    sed -n '/^warning: /p' log | cmp -s - checked || echo differs
     sed -n 's/.*reads the list counter \([a-z]*\) as a number.*/number:\1/p
             s/.*the list [a-z]* has values of \([a-z]*\),.*/value:\1/p
             s/.*the list [a-z]* is grouped by \([a-z]*\),.*/of:\1/p' checked | xargs echo warned
 }
 same "a score that adds a list gets a warning" "warned number:makers" "$(warned --set 'ranking.scores.feed=next + makers')"
 same "one that asks for a list, or adds a count, does not" warned \
-    "$(warned --set 'ranking.scores.feed=next + is_missing(makers) + if(makers, 1, 0) + times_seen')"
+    "$(warned --set 'ranking.scores.feed=next + is_missing(makers) + n_items(makers, " ") + times_seen')"
 seen_list() { warned --set tasks.next.retrieve.seen=had --set "data.counters=[{name: had, last: 3, $1}]"; }
 same "seen items that are no items get a warning" "warned value:maker" "$(seen_list "of: user, value: maker")"
 same "and so do those of an item" "warned of:item" "$(seen_list "of: item, value: item")"
@@ -102,7 +102,7 @@ check "  does not warn" lacks "side table"
 n_runs=0
 found() { # OPTION...: the columns that get a warning, each with its kind
     "${launcher[@]}" "$MTPS" train -c job.yaml --run-dir "run$((n_runs += 1))_$RANDOM" "$@" >log 2>&1 || echo failed
-    sed -n 's/.*reads the column \([a-z_]*\), which the item decides.*/leak:\1/p
+    sed -n 's/.*reads the column \([a-z_]*\), which depends on the item.*/leak:\1/p
             s/.*the column \([a-z_]*\) does not belong to the item.*/foreign:\1/p
             s/.*the column \([a-z_]*\) belongs to the item.*/missed:\1/p' log | LC_ALL=C sort | xargs echo found
 }
