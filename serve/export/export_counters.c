@@ -323,9 +323,12 @@ static enum status warn_of_lost_files(const struct export *e, struct error *err)
         has_read_files |= !counter_is_untimed(e->counters.v[i]);
     if (!has_read_files || !a || a->type != DTYPE_U8) return ST_OK;
     TRY(learnt_create(&record, err));
-    enum status st = learnt_unpack(record, &(struct unpacker){a->data, a->rows, false}, err);
-    if (st == ST_OK) st = learnt_count_lost(record, &e->settings->data.train, &n_lost, err);
-    snprintf(share, sizeof share, "%zu of %zu", n_lost, record->n_files - record->n_earlier);
+    enum status st =
+        learnt_unpack(record, &(struct unpacker){a->data, a->rows, false}, err);
+    if (st == ST_OK)
+        st = learnt_count_lost(record, &e->settings->data.train, &n_lost, err);
+    snprintf(share, sizeof share, "%zu of %zu", n_lost,
+             record->n_files - record->n_earlier);
     learnt_destroy(record);
     if (n_lost)
         warn(e, "the counters may lack the rows of ", share,

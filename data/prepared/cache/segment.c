@@ -171,6 +171,7 @@ enum status segment_reader_open(struct segment_reader *r, const char *path,
     if (path) TRY(open_file(r, err));
     uint64_t end = r->size - sizeof f;
     TRY(get(r, end, sizeof f, &r->tail, &bytes, err));
+    assert(bytes.s && bytes.n == sizeof f);
     memcpy(&f, bytes.s, sizeof f);
     TRY(get(r, end - f.tail_bytes, f.tail_bytes, &r->tail, &bytes, err));
     if (f.checksum != hash_bytes(bytes.s, bytes.n, f.n_pages)) return damaged(r, err);

@@ -49,7 +49,7 @@ struct pass_maker {
     struct page_writer writer;
     struct page page;
     struct parsers *parsers;
-    uint64_t joins_version; /* of their side tables */
+    uint64_t joins_version;       /* of their side tables */
     struct raw_followed unjoined; /* for the parsers of a log without a joiner */
 
     /* The open pass. */
