@@ -42,6 +42,7 @@ struct args {
     uint64_t until; /* 0: the end */
     uint64_t pause_fd; /* 0: none */
     bool is_earlier; /* a training before the run's own: it neither prints nor publishes */
+    const char *resumed_run; /* in a first training of data.holdout: the run's directory, if the run resumes */
 };
 
 /* A replay usually has the file of a served job, so only the command line makes it publish or gives
@@ -217,6 +218,7 @@ static enum status take_place(const struct args *a, struct job *j, struct place 
     bool has_begun = a->resume == RESUME_REQUIRE && s->holdout && holdout_has_begun(s);
     TRY(resume_find(s->run_dir, has_begun ? RESUME_AUTO : a->resume, &p->resume, err));
     if (!p->resume && s->hot_start.from) TRY(hot_start_find(s, a->dry_run, &p->hot, err));
+    if (a->resumed_run) TRY(holdout_start_like_run(a->resumed_run, &p->hot, err));
     TRY(inherit_from_checkpoint(j->settings, p->resume, &p->hot, err));
     TRY(choose_lanes(j, p->resume, err));
     if (p->resume) TRY(resume_check_settings(s, p->resume, err));
@@ -420,6 +422,7 @@ static enum status plan_holdout(const struct args *a, const struct settings *s, 
                                 char **trains, struct error *err)
 {
     if (a->dry_run && holdout_has_begun(s)) return ST_OK;
+    TRY(holdout_drop_if_stale(s, &p->hot, err));
     TRY(holdout_find(s, p->resume, &p->held_out, err));
     if (p->held_out) return ST_OK;
     log_line(LOG_INFO, "train", "data.holdout: a first training in %s has the rows where %s as its data.eval",
@@ -453,7 +456,9 @@ static enum status hold_out(const struct args *a, struct job *j, struct place *p
     bool has_figures = !trains;
     mem_free(trains);
     if (st != ST_OK || has_figures) return st;
-    st = train_earlier(a, j, s->holdout, err);
+    struct args first = *a;
+    if (resumes) first.resumed_run = s->run_dir;
+    st = train_earlier(&first, j, s->holdout, err);
     if (st != ST_OK) return st == ST_STOPPED ? error_wrap(err, st, "the first training") : st;
     st = settings_set_lanes(s, s->holdout->train.lanes, err);
     if (st == ST_OK && j->leader && !a->dry_run) st = take_held_out(s, p, err);

@@ -211,6 +211,78 @@ enum status holdout_find(const struct settings *s, const char *resume, json_t **
     return resume ? file_remove_tree(path_of(s, "result.json", path), err) : ST_OK;
 }
 
+/* ---- where both start ---- */
+
+/* The plan of a training's hot start, or NULL. */
+static json_t *read_plan(const char *run_dir)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/hot_start.json", run_dir);
+    return json_load_file(path, 0, NULL);
+}
+
+/* Plans up to release 0.5.0 have only the step. */
+static bool began_from(const json_t *plan, const char *checkpoint)
+{
+    struct ckpt *ckpt;
+    struct error why;
+    if (!checkpoint || ckpt_open(checkpoint, false, &ckpt, &why) != ST_OK) return false;
+    const char *sha256 = json_string_value(json_object_get(plan, "sha256"));
+    uint64_t step = (uint64_t)json_integer_value(json_object_get(plan, "step"));
+    bool is_same =
+        sha256 ? !strcmp(sha256, ckpt_sha256(ckpt)) : step == ckpt_meta(ckpt)->step;
+    ckpt_close(ckpt);
+    return is_same;
+}
+
+static bool began_elsewhere(const json_t *plan, const char *checkpoint)
+{
+    return json_object_get(plan, "step") && !began_from(plan, checkpoint);
+}
+
+enum status holdout_drop_if_stale(const struct settings *s, const struct hot_start *hot,
+                                  struct error *err)
+{
+    if (!hot->path) return ST_OK;
+    json_t *plan = read_plan(s->holdout->run_dir);
+    bool is_stale = began_elsewhere(plan, hot->path);
+    char *counterpart = is_stale ? holdout_counterpart(hot->path) : NULL;
+    if (began_from(plan, counterpart)) is_stale = false;
+    mem_free(counterpart);
+    json_decref(plan);
+    if (!is_stale) return ST_OK;
+    log_line(LOG_INFO, "train", "%s did not begin from %s, so it starts again",
+             s->holdout->run_dir, hot->path);
+    return discard(s->holdout->run_dir, err);
+}
+
+static enum status start_like(const json_t *plan, struct hot_start *hot,
+                              struct error *err)
+{
+    const char *from = json_string_value(json_object_get(plan, "from"));
+    if (!from || !began_elsewhere(plan, hot->path)) return ST_OK;
+    if (began_from(plan, from) && !ckpt_is_damaged(from)) {
+        hot_start_close(hot);
+        return hot_start_open(from, hot, err);
+    }
+    log_line(
+        LOG_WARN, "train",
+        "data.holdout: the run began from %s, which is gone or has changed; "
+        "the first training starts from %s, so the metrics may not describe the run's model",
+        from, hot->path);
+    return ST_OK;
+}
+
+enum status holdout_start_like_run(const char *run_dir, struct hot_start *hot,
+                                   struct error *err)
+{
+    if (!hot->path) return ST_OK;
+    json_t *plan = read_plan(run_dir);
+    enum status st = start_like(plan, hot, err);
+    json_decref(plan);
+    return st;
+}
+
 /* ---- its checkpoints ---- */
 
 /* The name of a result's checkpoint, or "". The run may have moved since, so the rest of the path is of no use. */

@@ -11,6 +11,7 @@
 #include <jansson.h>
 
 #include "common/config/settings.h"
+#include "worker/hot/hot_start.h"
 
 /* Whether a first training has been started in this run directory. */
 bool holdout_has_begun(const struct settings *s);
@@ -25,6 +26,16 @@ enum status holdout_check_resume(const struct settings *s, const char *resume,
  * `resume` is the run's checkpoint, or NULL. */
 enum status holdout_find(const struct settings *s, const char *resume, json_t **result,
                          struct error *err) MUST_USE;
+
+/* Both trainings must start alike, but hot_start.from may name a run that has trained on meanwhile.
+ *
+ * For a run without a checkpoint, which will start from `hot`: discards a first training that began elsewhere. */
+enum status holdout_drop_if_stale(const struct settings *s, const struct hot_start *hot,
+                                  struct error *err) MUST_USE;
+/* For a new first training of a run that resumes: replaces `hot` with the checkpoint from which the run
+ * began, or warns that it is gone. */
+enum status holdout_start_like_run(const char *run_dir, struct hot_start *hot,
+                                   struct error *err) MUST_USE;
 
 /* Deletes the checkpoints that a finished first training need not keep. Trouble is a warning. */
 void holdout_trim_checkpoints(const struct settings *s, const json_t *result);

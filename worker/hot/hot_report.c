@@ -95,6 +95,7 @@ json_t *hot_report_json(const struct hot_start *h, const struct hot_coverage *co
                             "loaded", (json_int_t)p->n_loaded, "targets", targets);
     if (doc && h->ckpt)
         json_object_set_new(doc, "step", json_integer((json_int_t)ckpt_meta(h->ckpt)->step));
+    if (doc && h->ckpt) json_object_set_new(doc, "sha256", json_string(ckpt_sha256(h->ckpt)));
     if (doc) json_object_set_new(doc, "changes", notes_json(p->notes, p->n_notes));
     if (doc) json_object_set_new(doc, "state", notes_json(h->state.v, h->state.n));
     if (doc && p->advice) json_object_set_new(doc, "advice", json_string(p->advice));

@@ -138,6 +138,25 @@ check "  deletes the first training's model" test ! -e held/holdout/checkpoints
 train "a hot start without that model" known "${held[@]}" hot_start.from=held
 check "  says so beside the metrics" grep -q "data.holdout: the model has learnt $(days 7 11) of" "$out"
 
+# ---- both trainings start from one checkpoint, although hot_start.from moves on
+
+moving=(hot_start.from=moving hot_start.mode=all train.max_steps=2)
+train "a young model" moving data.train=other.csv train.max_steps=1
+train "a hot start from it" young "${moving[@]}" "${held[@]}"
+train "one with another holdout" changed "${moving[@]}" 'data.holdout=day > 8'
+cp -r young unsaved
+rm -r unsaved/checkpoints
+train "the model trains on" moving data.train=other.csv
+train "a resume that repeats the first training" changed "${moving[@]}" "${held[@]}"
+same "  measures the young model" "$(metrics young/result.json)" "$(metrics changed/result.json)"
+train "a hot start from the trained model" mature "${moving[@]}" "${held[@]}"
+train "a run that has only its first training" unsaved "${moving[@]}" "${held[@]}"
+same "  starts from the trained model" "$(digest mature)" "$(digest unsaved)"
+same "  and measures that" "$(metrics mature/result.json)" "$(metrics unsaved/result.json)"
+rm -r moving/checkpoints/step-000000000001 young/holdout
+train "a first training whose start is gone" young "${moving[@]}" "${held[@]}"
+says 'is gone or has changed'
+
 # ---- followed jobs
 
 mkdir feed
