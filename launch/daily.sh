@@ -78,6 +78,18 @@ section() {
     "$mtps" config show -c "$config" "${sets[@]}" --set "vars.day=$1" | sed -n "/^$2:/,/^[a-z]/{/^ /p}"
 }
 
+# DAY FILE: empties this JSON of eval if the model has learnt some of the day's rows.
+drop_learnt() {
+    local learnt
+    learnt=$(number learnt "$2") || return 0
+    if [ "$learnt" = 0 ]; then
+        echo "warning: daily: the AUC of day $1 may be too high, because the previous model was trained on a version of its files" >&2
+        return
+    fi
+    echo "warning: daily: day $1 has no AUC, because the previous model has learnt $learnt of its rows" >&2
+    echo '{}' >"$2"
+}
+
 # DAY BEFORE: AUC of the day before's model on this day's rows, kept so that it is measured once.
 # If the model's configuration has changed since then (exit code 78), it is measured with its own.
 evaluate() {
@@ -92,6 +104,7 @@ evaluate() {
         echo "warning: daily: day $1 has no AUC, because the previous model cannot read its data" >&2
         echo '{}' >"$out.tmp"
     fi
+    drop_learnt "$1" "$out.tmp"
     mv "$out.tmp" "$out"
 }
 

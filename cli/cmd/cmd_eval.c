@@ -162,6 +162,8 @@ static enum status measure(const struct args *a, struct job *j, const char *path
     if (a->uncalibrated) session_set_calibration(j->session, NULL);
     watched.members = true;
     enum status st = fitted_files_check(j->session, path, scorer.data, a->on->what, err);
+    if (st == ST_OK && a->on->use == SESSION_TRAIN && a->scoring.common.json)
+        st = held_out_count_train(j->session, err);
     if (st == ST_OK) st = health_create(j->session->model, &watched.health, err);
     if (st == ST_OK) st = unseen_create(j->session, &watched.unseen, err);
     if (st == ST_OK) st = evaluate(&watched, results, err);

@@ -20,7 +20,7 @@ struct finding {
 };
 
 struct held_out {
-    struct finding valid, eval;
+    struct finding train, valid, eval;
 };
 
 static bool leads(const struct session *s)
@@ -172,6 +172,17 @@ enum status held_out_check_model(struct session *s, const char *path,
     return held_out_check(s, err);
 }
 
+enum status held_out_count_train(struct session *s, struct error *err)
+{
+    assert(s->held_out && s->train);
+    struct finding *f = &s->held_out->train;
+    const struct learnt none = {0};
+    f->name = "data.train";
+    TRY(overlap_find(leads(s) ? s->learnt : &none, s->train, false, &f->overlap, err));
+    write_note(f);
+    return ST_OK;
+}
+
 static bool loads_weights(const struct settings *s)
 {
     return s->hot_start.mode != HOT_COLD || s->hot_start.include.n;
@@ -198,7 +209,8 @@ enum status held_out_is_known_to(struct session *s, struct ckpt *hot, bool *out,
 static const struct finding *finding_of(const struct session *s, const struct dataset *d)
 {
     static const struct finding none;
-    if (!s->held_out || !d || d == s->train) return &none;
+    if (!s->held_out || !d) return &none;
+    if (d == s->train) return &s->held_out->train;
     return d == s->valid ? &s->held_out->valid : &s->held_out->eval;
 }
 
@@ -224,11 +236,12 @@ static json_t *finding_json(const struct finding *f)
 
 void held_out_add_json(const struct session *s, json_t *result)
 {
-    json_t *both =
-        json_pack("{s:o*, s:o*}", "valid", finding_json(finding_of(s, s->valid)), "eval",
+    json_t *findings =
+        json_pack("{s:o*, s:o*, s:o*}", "train", finding_json(finding_of(s, s->train)),
+                  "valid", finding_json(finding_of(s, s->valid)), "eval",
                   finding_json(finding_of(s, s->eval)));
-    if (json_object_size(both)) json_object_set(result, "learnt", both);
-    json_decref(both);
+    if (json_object_size(findings)) json_object_set(result, "learnt", findings);
+    json_decref(findings);
 }
 
 void held_out_print(const json_t *result)

@@ -68,6 +68,7 @@ static bool was_held_out(const struct matching *m, const struct learnt_file *e,
 {
     const struct learnt_split *then = &m->record->splits[e->split];
     const struct dataset_spec *spec = &m->data->spec;
+    if (spec->use == USE_TRAIN) return false;
     if (spec->source != &spec->schema->settings->data.train) return false;
     if (!learnt_validate_alike(then, &m->split)) return false;
     if (m->has_other_sides[e->split] && !validates_by_number(then)) return false;

@@ -273,7 +273,7 @@ enum status overlap_find(const struct learnt *l, struct dataset *d, bool leaves_
                          struct learnt_overlap *out, struct error *err)
 {
     struct search s = {.data = d};
-    assert(!(leaves_out && d->excluded) && d->spec.use != USE_TRAIN);
+    assert(!leaves_out || (!d->excluded && d->spec.use != USE_TRAIN));
     enum status st = mark_rows(l, &s, err);
     if (st == ST_OK) st = conclude(&s, leaves_out, out, err);
     for (size_t k = 0; s.filters && k < s.splits->n_splits; k++)

@@ -1,4 +1,4 @@
-/* Finds the rows of test or validation data that a model has learnt, by applying the splits of its
+/* Finds the rows of a data set that a model has learnt, by applying the splits of its
  * trainings to the files that they have read. */
 #ifndef MTPS_DATA_PREPARED_LEARNT_OVERLAP_H
 #define MTPS_DATA_PREPARED_LEARNT_OVERLAP_H

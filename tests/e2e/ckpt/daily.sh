@@ -103,6 +103,11 @@ if [ "${1:-}" != kuairand ]; then
     same "has the AUCs of the previous model" "$(sed -n 3p "$table" | cut -f 5-)"$'\t-' "$(sed -n 3p changed/daily.tsv | cut -f 5-)"
     same "and a column for the new task" "auc.long - -" "$(cut -f 8 changed/daily.tsv | xargs)"
 
+    # ---- days that overlap
+    expect_exit 0 "windows of two days" daily --runs windows --set 'data.train.where=day == ${day} or day == ${day} + 1' 1 2 4
+    check "warn of the repeated day" grep -q "day 2 has no AUC.* $(grep -c '^2,' train.csv) of its rows" "$err"
+    same "and have an AUC only for new rows" "- - 0" "$(tail -n +2 windows/daily.tsv | cut -f 5 | cut -c 1 | xargs)"
+
     # ---- exports of days that are equally long
     for day in 2 3 4; do
         expect_exit 0 "day $day is exported without a version number" "$MTPS" export "whole/day-$day" -o versions
