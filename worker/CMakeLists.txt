@@ -22,7 +22,8 @@ mtps_library(worker
     hot/hot_coverage.c hot/hot_report.c hot/hot_start.c
     hot/plan/hot_blocks.c hot/plan/hot_changes.c hot/plan/hot_names.c hot/plan/hot_plan.c
     hot/plan/hot_plan_changes.c hot/plan/hot_plan_check.c hot/plan/hot_plan_fields.c hot/plan/hot_gradients.c
-    hot/plan/hot_plan_pad.c hot/plan/hot_plan_repeated.c hot/plan/hot_plan_state.c hot/plan/hot_plan_gate.c
+    hot/plan/hot_plan_pad.c hot/plan/hot_plan_repeated.c hot/plan/hot_plan_sampled.c
+    hot/plan/hot_plan_state.c hot/plan/hot_plan_gate.c
     hot/plan/rates.c
     learnt/fitted_files.c learnt/held_out.c
     publish/publisher.c publish/row_queue.c publish/served_recall.c publish/server_files.c

@@ -88,6 +88,20 @@ expect_error 64 '1 of its 2 files are training files' "sampled and complete file
     "${own[@]}" 'data.eval=[sampled.csv, eval.csv]'
 expect_error 64 "'w'|\"w\"" "training needs the column" "${short[@]}" --run-dir lacking --set tasks.click.row_weight=w
 
+# ---- a hot start whose tasks change which rows count as sampled
+
+alarms() { # RUN KEY=VALUE...
+    local dir=$1
+    shift
+    "${sampled[@]}" --set data.negatives.sampled=0.125 --set hot_start.from=told --set train.max_steps=1 \
+        --run-dir "$dir" "${@/#/--set=}" >"$out" 2>"$err" && grep -c ' W .*data.negatives.tasks' "$err"
+}
+same "the same tasks get no warning" 0 "$(alarms unchanged)"
+same "a new binary task gets one" 1 "$(alarms added 'tasks.long.label=watch > 1.5')"
+check "  that names the old tasks" grep -qF '[click, buy]' "$err"
+same "  unless they are listed" 0 "$(alarms listed 'tasks.long.label=watch > 1.5' 'data.negatives.tasks=[click, buy]')"
+same "another label gets one" 1 "$(alarms relabelled 'tasks.click.label=watch > 1.5')"
+
 # ---- a followed log
 
 mkdir logs

@@ -484,6 +484,7 @@ static enum status make(struct planning *pl, const struct hot_model *m)
     TRY(hot_fit_states(pl));
     TRY(hot_plan_padding(pl));
     hot_note_repeated(pl);
+    hot_note_sampled(pl);
     hot_drop_spent_wait(pl);
     TRY(find_min_steps(pl));
     list_skipped(pl);

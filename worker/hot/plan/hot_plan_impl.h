@@ -69,6 +69,9 @@ bool hot_was_excluded(const struct planning *pl, const char *pattern);
 void hot_note_repeated(struct planning *pl);
 void hot_drop_spent_wait(struct planning *pl);
 
+/* hot_plan_sampled.c: warns if other tasks have changed the default of data.negatives.tasks. */
+void hot_note_sampled(struct planning *pl);
+
 /* hot_plan_changes.c: a target that would be loaded is restarted, mapped or shifted. */
 enum status hot_begin_changes(struct planning *pl) MUST_USE;
 void hot_change_table(struct planning *pl, struct hot_target *t);
