@@ -255,6 +255,9 @@ static enum status finish_metrics(struct predicting *p, struct metric_result **o
     if (!results) return mem_error(err, "metrics", s->n_scores * sizeof *results);
     TRY(metric_finalize(p->metric, NULL, results, err));
     evaluator_drop_meaningless(s, results);
+    log_line(LOG_INFO, "data",
+             "a bundle does not list its training files, so it is unknown whether these "
+             "rows are held out; `mtps eval RUN FILE` checks that");
     /* Rows that are only scored may well have labels that are all the same. */
     if (spec->file)
         warn_ungrouped(s, results, spec->what);

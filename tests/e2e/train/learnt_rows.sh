@@ -38,6 +38,9 @@ says 'has learnt 4000 of these 4000 rows'
 same "  also in JSON" false "$(json held_out <"$out")"
 expect_exit 0 "eval on the grown file" "$MTPS" eval all grown.csv
 says 'has learnt 4000 of these 5000 rows'
+expect_exit 0 "an export" "$MTPS" export all -o all.bundle
+expect_exit 0 "eval of the bundle" "$MTPS" eval all.bundle log.csv
+says 'unknown whether these rows are held out'
 head -n 3500 log.csv >short.csv
 expect_exit 0 "eval on the shortened file" "$MTPS" eval all short.csv
 says 'may have learnt'
